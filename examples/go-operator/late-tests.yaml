@@ -4,6 +4,8 @@ metadata:
   name: late-tests
   title: Tests of a Go package, whose watch of Jobs is late for a while
 
+crds: config/crd/bases
+
 topology:
   nodes: 3
 

@@ -4,11 +4,14 @@ use crate::args::Cli;
 use clap::ValueEnum;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use std::ffi::OsString;
-use std::io::IsTerminal;
+use std::io::{IsTerminal, Write};
 use std::time::Duration;
 
 /// The width of text that is not written to a terminal.
 const WIDTH_ELSEWHERE: usize = 100;
+
+/// How often a line is written about what takes long, where there is no terminal.
+const TOLD_EVERY: Duration = Duration::from_secs(15);
 
 /// Lines longer than this are hard to read, however wide the terminal.
 const WIDTH_MAX: usize = 120;
@@ -83,10 +86,15 @@ impl Console {
         if columns == 0 { WIDTH_ELSEWHERE } else { usize::from(columns).min(WIDTH_MAX) }
     }
 
-    /// Begins to show how far something is, on the standard error and only if that is a terminal.
+    /// Begins to show how far something is, on the standard error: steadily on a terminal, and elsewhere a line now and then.
     pub(crate) fn progress(&self, what: &str) -> ProgressBar {
         if !self.shows_progress {
-            return ProgressBar::hidden();
+            let bar = ProgressBar::hidden();
+            bar.set_prefix(what.to_owned());
+            if !self.quiet {
+                tell(&bar);
+            }
+            return bar;
         }
         let bar = ProgressBar::with_draw_target(None, ProgressDrawTarget::stderr());
         let style = ProgressStyle::with_template("{spinner} {prefix} {pos}/{len} {wide_msg}");
@@ -95,6 +103,19 @@ impl Console {
         bar.enable_steady_tick(Duration::from_millis(120));
         bar
     }
+}
+
+/// Writes a line about what takes long, for as long as it does.
+fn tell(bar: &ProgressBar) {
+    let bar = bar.downgrade();
+    std::thread::spawn(move || {
+        loop {
+            std::thread::sleep(TOLD_EVERY);
+            let Some(bar) = bar.upgrade().filter(|bar| !bar.is_finished()) else { return };
+            let count = bar.length().map_or(String::new(), |length| format!(" {}/{length}", bar.position()));
+            let _ = writeln!(std::io::stderr(), "{}{count} {}", bar.prefix(), bar.message());
+        }
+    });
 }
 
 fn is_dumb() -> bool {

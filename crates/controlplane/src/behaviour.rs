@@ -3,6 +3,7 @@
 //! This is given by the scenario, as the weather is: kubelets ask it, nobody else does.
 
 use crate::command::{Script, words};
+use crate::web::Page;
 use object::{ObjectExt, Text, Time, Value};
 use std::time::Duration;
 
@@ -131,6 +132,8 @@ pub struct Behaviour {
     pub log: Text,
     /// What commands answer that are run beside it.
     pub replies: Vec<Reply>,
+    /// What it answers over HTTP, by the beginning of the path; the last that fits.
+    pub pages: Vec<Page>,
 }
 
 impl Default for Behaviour {
@@ -143,6 +146,7 @@ impl Default for Behaviour {
             usage: Usage::default(),
             log: Text::default(),
             replies: Vec::new(),
+            pages: Vec::new(),
         }
     }
 }

@@ -16,7 +16,7 @@ use crate::http_client::HttpClient;
 use crate::kinds::NAMESPACES;
 use crate::kubelet::{self, NodeConfig};
 use crate::machinery::{Client, Election, LeaderElector, Transport};
-use crate::program::{Component, Orders, Place, Program, Programs};
+use crate::program::{Component, Hosting, Orders, Place, Program, Programs};
 use crate::provisioner::{self, StorageConfig};
 use crate::scheduler;
 use crate::server::{self, ServerConfig};
@@ -24,7 +24,7 @@ use crate::world::{Listening, World};
 use apiserver::{Exports, ServerOptions};
 use object::{ObjectExt, Text, Time, Value, value};
 use schema::KubernetesVersion;
-use sim::{Ctx, Sim};
+use sim::{Ctx, Instant, Sim};
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use std::sync::Arc;
@@ -177,6 +177,9 @@ pub enum ClusterError {
         /// The names that exist.
         known: Vec<&'static str>,
     },
+    /// A program is called like a process that every cluster has.
+    #[error("a process of the cluster itself is called {0}; give the program another name")]
+    Taken(String),
     /// An initial object cannot be stored.
     #[error("{object} cannot be loaded: {why}")]
     Object {
@@ -304,7 +307,8 @@ impl Cluster {
             let elect = config.leader_elect || config.controller_managers > 1;
             if let Some(program) = config.programs.of(Component::ControllerManager, &name) {
                 let component = Some(Component::ControllerManager);
-                cluster.spawn_program(&name, program, Orders { component, elect, ..orders.clone() });
+                let orders = Orders { component, elect, ..orders.clone() };
+                cluster.spawn_program(&name, program, orders, Hosting::default());
                 continue;
             }
             let manager = ControllerManager {
@@ -326,7 +330,8 @@ impl Cluster {
             let name = format!("{}-{i}", Component::Scheduler.name());
             if let Some(program) = config.programs.of(Component::Scheduler, &name) {
                 let component = Some(Component::Scheduler);
-                cluster.spawn_program(&name, program, Orders { component, elect, ..orders.clone() });
+                let orders = Orders { component, elect, ..orders.clone() };
+                cluster.spawn_program(&name, program, orders, Hosting::default());
                 continue;
             }
             let world = cluster.world.clone();
@@ -337,18 +342,32 @@ impl Cluster {
             });
         }
         for (name, program) in config.programs.others() {
-            cluster.spawn_program(name, program.clone(), orders.clone());
+            if cluster.sim.control().find(name).is_some() {
+                return Err(ClusterError::Taken(name.to_owned()));
+            }
+            let hosting = config.programs.hosting(name);
+            cluster.world.serving.borrow_mut().insert(name.to_owned(), hosting.service.clone());
+            cluster.spawn_program(name, program.clone(), orders.clone(), hosting);
         }
         Ok(cluster)
     }
 
     /// Starts a program as a process.
-    fn spawn_program(&self, name: &str, program: Arc<dyn Program>, orders: Orders) {
+    fn spawn_program(&self, name: &str, program: Arc<dyn Program>, orders: Orders, hosting: Hosting) {
         let (world, servers) = (self.world.clone(), self.servers.clone());
         self.sim.spawn_process(name, move |ctx| {
             let client = HttpClient::new(servers.clone());
-            ctx.spawn("http2-connection", client.clone().keep_connected(ctx.clone()));
-            program.run(ctx, Place { client, world: world.clone(), orders: orders.clone() })
+            let place =
+                Place { client, world: world.clone(), orders: orders.clone(), hosting: hosting.clone() };
+            let program = program.clone();
+            async move {
+                if !place.hosting.start_at.is_zero() {
+                    ctx.sleep_until(Instant::START + place.hosting.start_at).await;
+                }
+                place.begin(&ctx);
+                ctx.spawn("http2-connection", place.client.clone().keep_connected(ctx.clone()));
+                program.run(ctx, place).await;
+            }
         });
     }
 

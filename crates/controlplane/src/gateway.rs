@@ -6,8 +6,11 @@
 //! This module must never know how a request came in, nor what time it is there.
 
 use crate::http_client::{HttpClient, Listener};
+use crate::webhooks::{Question, Replied, SERVING};
+use crate::world::World;
 use apiserver::HttpRequest;
-use sim::{Control, ProcessId};
+use sim::sync::{Notify, oneshot};
+use sim::{Control, Ctx, ProcessId};
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -19,11 +22,24 @@ const NAME_BYTES_MAX: usize = 63;
 /// What programs are called that do not say what they are.
 const NAMELESS: &str = "outside";
 
+/// Answers a webhook's question, now or later. It must not wait.
+pub type Answerer = Rc<dyn Fn(Question, oneshot::Sender<Replied>)>;
+
+/// What is known of a program.
+#[derive(Clone)]
+struct Known {
+    client: Rc<HttpClient>,
+    process: ProcessId,
+    answerer: Rc<RefCell<Option<Answerer>>>,
+    /// Told when it begins to answer.
+    answers: Rc<Notify>,
+}
+
 /// The way in. It may be used between runs of the kernel, and from calls at an instant.
 pub struct Gateway {
     control: Control,
     servers: Rc<[String]>,
-    programs: RefCell<BTreeMap<String, (Rc<HttpClient>, ProcessId)>>,
+    programs: RefCell<BTreeMap<String, Known>>,
     /// Who asked what, by the number that the caller gave it.
     asked: Rc<RefCell<BTreeMap<u64, Rc<HttpClient>>>>,
 }
@@ -39,7 +55,7 @@ impl Gateway {
     /// # Panics
     /// If the number is in use.
     pub fn ask(&self, id: u64, program: &str, request: HttpRequest, mut listener: Listener) {
-        let (client, _) = self.client(program);
+        let client = self.known(program).client;
         self.asked.borrow_mut().insert(id, client.clone());
         let asked = self.asked.clone();
         let listen = move |heard: crate::Heard| {
@@ -66,33 +82,69 @@ impl Gateway {
         }
     }
 
-    /// Gives the process that stands for a program inside, for what befalls the program as a whole.
-    pub fn process(&self, program: &str) -> ProcessId {
-        self.client(program).1
+    /// Has a program answer the webhooks of a Service, by its namespace and name, for as long as its process runs.
+    pub fn serve(&self, world: &World, program: &str, service: (&str, &str), answerer: Answerer) {
+        let known = self.known(program);
+        let process = self.control.name(known.process).to_string();
+        world.serving.borrow_mut().insert(process, Some((service.0.to_owned(), service.1.to_owned())));
+        *known.answerer.borrow_mut() = Some(answerer);
+        known.answers.notify_one();
     }
 
-    fn client(&self, program: &str) -> (Rc<HttpClient>, ProcessId) {
+    /// Gives the process that stands for a program inside, for what befalls the program as a whole.
+    pub fn process(&self, program: &str) -> ProcessId {
+        self.known(program).process
+    }
+
+    fn known(&self, program: &str) -> Known {
         let mut programs = self.programs.borrow_mut();
         let name = name_of(program);
         let is_known = programs.len() < PROGRAMS_MAX || programs.contains_key(&name);
         let name = if is_known { name } else { NAMELESS.to_owned() };
-        if let Some(client) = programs.get(&name) {
-            return client.clone();
+        if let Some(known) = programs.get(&name) {
+            return known.clone();
         }
         let client = HttpClient::new(self.servers.clone());
+        let (answerer, answers) =
+            (Rc::<RefCell<Option<Answerer>>>::default(), Rc::new(Notify::named("webhooks")));
         // A program may be called like a process of the simulation.
         let taken = self.control.find(&name).is_some();
         let process = if taken { format!("{NAMELESS}-{name}") } else { name.clone() };
-        let inner = client.clone();
+        let (inner, answering, told) = (client.clone(), answerer.clone(), answers.clone());
         let process = self.control.spawn_process(&process, move |ctx| {
             if ctx.incarnation() > 1 {
                 // What an earlier incarnation waited for is gone with it.
                 inner.lose_all();
             }
+            ctx.spawn("serving", take_questions(ctx.clone(), answering.clone(), told.clone()));
             inner.clone().keep_connected(ctx)
         });
-        programs.insert(name, (client.clone(), process));
-        (client, process)
+        let known = Known { client, process, answerer, answers };
+        programs.insert(name, known.clone());
+        known
+    }
+}
+
+/// Takes the questions of webhooks to a program, once it answers any.
+async fn take_questions(ctx: Ctx, answerer: Rc<RefCell<Option<Answerer>>>, answers: Rc<Notify>) {
+    let answer = loop {
+        if let Some(answer) = answerer.borrow().clone() {
+            break answer;
+        }
+        answers.notified().await;
+    };
+    let listener = ctx.listen(SERVING);
+    loop {
+        let (connection, answer) = (listener.accept().await, answer.clone());
+        ctx.spawn("question", async move {
+            let Ok(question) = connection.recv().await else { return };
+            let (sender, replied) = oneshot::channel();
+            answer(question.take(), sender);
+            if let Ok(replied) = replied.await {
+                // Whoever asked may have given up.
+                let _ = connection.send::<Replied>(replied, "webhook");
+            }
+        });
     }
 }
 

@@ -2,6 +2,7 @@
 //!
 //! This module must never know what such a program is made of, nor how it runs.
 
+use crate::constants::{CONTAINER_BACKOFF_MAX, CONTAINER_BACKOFF_MIN, CONTAINER_BACKOFF_RESET};
 use crate::gates::is_known_gate;
 use crate::http_client::HttpClient;
 use crate::world::World;
@@ -12,6 +13,10 @@ use std::fmt;
 use std::pin::Pin;
 use std::rc::Rc;
 use std::sync::Arc;
+use std::time::Duration;
+
+/// How long a program must run until an orderly end before that is forgotten: it was no use yet, and a new start mended it.
+const SETTLED: Duration = Duration::from_secs(60);
 
 /// What names Kubernetes's own programs, before the release.
 pub const KUBERNETES: &str = "kubernetes@";
@@ -26,6 +31,20 @@ pub trait Program: Send + Sync {
     fn remembering(&self, until: Instant) -> Option<Arc<dyn Program>>;
 }
 
+/// A program that does nothing: it stands for one that is not loaded yet.
+#[derive(Debug)]
+pub struct Placeholder;
+
+impl Program for Placeholder {
+    fn run(&self, _: Ctx, _: Place) -> Pin<Box<dyn Future<Output = ()>>> {
+        Box::pin(std::future::pending())
+    }
+
+    fn remembering(&self, _: Instant) -> Option<Arc<dyn Program>> {
+        None
+    }
+}
+
 /// What a program finds where it runs.
 pub struct Place {
     /// The way to the API servers.
@@ -34,6 +53,41 @@ pub struct Place {
     pub world: Rc<World>,
     /// What it is told to do.
     pub orders: Orders,
+    /// How it is kept running.
+    pub hosting: Hosting,
+}
+
+impl Place {
+    /// Takes note that an incarnation begins: if it lasts, it makes good how earlier ones ended.
+    pub fn begin(&self, ctx: &Ctx) {
+        ctx.control().supervise(ctx.process(), None);
+        if !self.hosting.is_restarted {
+            return;
+        }
+        let (settling, world) = (ctx.clone(), self.world.clone());
+        ctx.spawn("settled", async move {
+            settling.sleep(SETTLED).await;
+            let process = settling.process_name();
+            world.failures.borrow_mut().retain(|failure| failure.is_crash || failure.process != *process);
+            settling.sleep(CONTAINER_BACKOFF_RESET).await;
+            world.restarts.borrow_mut().remove(&*process);
+        });
+    }
+
+    /// Takes note that an incarnation ended, and has the next one started when it is its turn.
+    pub fn end(&self, ctx: &Ctx, failure: Option<Failure>) {
+        self.world.failures.borrow_mut().extend(failure);
+        if !self.hosting.is_restarted {
+            return;
+        }
+        let mut restarts = self.world.restarts.borrow_mut();
+        let count = restarts.entry(ctx.process_name().to_string()).or_default();
+        // The first start comes at once.
+        let doubled = count.checked_sub(1).map(|doubled| CONTAINER_BACKOFF_MIN * 2_u32.pow(doubled.min(8)));
+        let wait = doubled.unwrap_or(Duration::from_secs(1)).min(CONTAINER_BACKOFF_MAX);
+        *count += 1;
+        ctx.control().supervise(ctx.process(), Some(wait));
+    }
 }
 
 /// What a component is told to do, which upstream's take as flags.
@@ -105,11 +159,33 @@ impl Orders {
     }
 }
 
+/// How a program of a user's own is kept running, as its Deployment would, and where it is found.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Hosting {
+    /// When it is started for the first time.
+    pub start_at: Duration,
+    /// Whether it is started again each time it ends, with the kubelet's back-off.
+    pub is_restarted: bool,
+    /// The Service by which webhooks reach it, by namespace and name. Without one a lone program is behind every Service that has
+    /// no endpoints.
+    pub service: Option<(String, String)>,
+}
+
 /// Programs by the process that they are, or by the component that all its processes are.
 #[derive(Clone, Default)]
-pub struct Programs(BTreeMap<String, Option<Arc<dyn Program>>>);
+pub struct Programs(BTreeMap<String, Option<Arc<dyn Program>>>, BTreeMap<String, Hosting>);
 
 impl Programs {
+    /// Says how a program is kept running.
+    pub fn host(&mut self, name: &str, hosting: Hosting) {
+        self.1.insert(name.to_owned(), hosting);
+    }
+
+    /// Gives how a program is kept running.
+    pub(crate) fn hosting(&self, name: &str) -> Hosting {
+        self.1.get(name).cloned().unwrap_or_default()
+    }
+
     /// Says which program a process or a component is; none for a model.
     pub fn set(&mut self, name: &str, program: Option<Arc<dyn Program>>) {
         self.0.insert(name.to_owned(), program);
@@ -135,7 +211,7 @@ impl Programs {
                 program.map(|program| program.remembering(until).unwrap_or_else(|| program.clone())),
             )
         });
-        Self(each.collect())
+        Self(each.collect(), self.1.clone())
     }
 
     /// Gives the program of one process of a component; none if it is a model.
@@ -174,4 +250,6 @@ pub struct Failure {
     pub why: String,
     /// The last lines of its log.
     pub log: Vec<String>,
+    /// Whether it came to grief, and did not end itself in good order.
+    pub is_crash: bool,
 }

@@ -1,5 +1,5 @@
-//! What webhooks answer: programs in pods, which here are as good as their annotations, and programs outside of the
-//! simulation, which whoever drives it asks.
+//! What webhooks answer: programs in pods, which here are as good as their annotations; programs that are processes of the
+//! simulation, over its network; and programs outside of it, which whoever drives it asks.
 //!
 //! A pod's program allows everything, changes nothing and is quick, unless its pod says otherwise.
 
@@ -16,6 +16,55 @@ pub type Asked = oneshot::Sender<Result<Value, String>>;
 
 /// Asks webhooks outside of the simulation. It is called while the kernel runs and must not wait.
 pub type Outside = Box<dyn Fn(WebhookCall, Asked)>;
+
+/// The port on which programs that are processes take questions, whatever the ports of their own servers.
+pub const SERVING: &str = "serving";
+
+/// What a process is asked over [`SERVING`]; it answers with a [`Replied`].
+#[derive(Clone, Debug)]
+pub struct Question {
+    /// The port of its server.
+    pub port: u16,
+    /// The path, with its parameters.
+    pub target: String,
+    /// What is asked, as JSON.
+    pub body: String,
+}
+
+/// What a server answers: an HTTP status and the body; status 0 is no answer, with the reason.
+#[derive(Clone, Debug)]
+pub struct Replied(pub u16, pub String);
+
+/// Words an HTTP status that is no success (`NewGenericServerResponse` of `k8s.io/apimachinery/pkg/api/errors`).
+pub fn refusal(code: u16, said: &str) -> String {
+    let text = match code {
+        400 => "the server rejected our request for an unknown reason",
+        401 => "the server has asked for the client to provide credentials",
+        403 | 415 => said,
+        404 => "the server could not find the requested resource",
+        405 => "the server does not allow this method on the requested resource",
+        406 if said.is_empty() || said == "unknown" => {
+            "the server was unable to respond with a content type that the client supports"
+        }
+        406 => said,
+        409 => "the server reported a conflict",
+        422 => "the server rejected our request due to an error in our request",
+        429 => "the server has received too many requests and has asked us to try again later",
+        503 => "the server is currently unable to handle the request",
+        504 => {
+            "the server was unable to return a response in the time allotted, but may still be processing the request"
+        }
+        500.. => {
+            return format!("an error on the server ({said:?}) has prevented the request from succeeding");
+        }
+        code => {
+            return format!(
+                "the server responded with the status code {code} but did not return more information"
+            );
+        }
+    };
+    text.to_owned()
+}
 
 /// What the program in a pod does with a review.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -51,6 +100,15 @@ impl Program {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn answers_that_are_none_are_worded_as_client_go_words_them() {
+        let check = |code: u16, expected: &str| assert_eq!(refusal(code, "no \"x\""), expected);
+        check(404, "the server could not find the requested resource");
+        check(403, "no \"x\"");
+        check(500, "an error on the server (\"no \\\"x\\\"\") has prevented the request from succeeding");
+        check(302, "the server responded with the status code 302 but did not return more information");
+    }
 
     #[test]
     fn a_program_does_what_its_pod_says() {

@@ -12,7 +12,7 @@ use crate::rest::Rest;
 use crate::webhooks::Outside;
 use object::{GroupResource, GroupVersionResource, Text, Value};
 use std::cell::{Cell, RefCell};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::rc::Rc;
 use std::time::Duration;
 use store::{Event, Snapshot, Store};
@@ -89,6 +89,14 @@ pub struct World {
     pub metrics_of_programs: RefCell<Vec<MetricsOfProgram>>,
     /// The programs that ended as none should.
     pub failures: RefCell<Vec<Failure>>,
+    /// What programs asked of the API servers, and how often, by process and request without names of objects.
+    pub asked: RefCell<BTreeMap<(Text, Text), u64>>,
+    /// The last lines that programs logged, by process.
+    pub logged: RefCell<BTreeMap<Text, VecDeque<String>>>,
+    /// How often programs were started again in a row, by process.
+    pub(crate) restarts: RefCell<BTreeMap<String, u32>>,
+    /// The programs of users' own, which serve webhooks, each with its Service if one was named.
+    pub(crate) serving: RefCell<BTreeMap<String, Option<(String, String)>>>,
     /// Whether components record Events.
     pub records_events: Cell<bool>,
     /// What ails etcd.
@@ -166,6 +174,14 @@ impl World {
         writes.iter().map(|((by, of), count)| ((by.clone(), of.to_string().into()), *count)).collect()
     }
 
+    /// Gives how often a process has changed something beside leases and events, which even one that gets nowhere writes.
+    pub fn writes_of(&self, process: &str) -> u64 {
+        let counts = |(by, of): &(Text, GroupResource)| {
+            by.split('/').next() == Some(process) && !matches!(&*of.resource, "leases" | "events")
+        };
+        self.writes.borrow().iter().filter(|(key, _)| counts(key)).map(|(_, count)| *count).sum()
+    }
+
     /// Counts something that a metric of the real component counts, such as `stale_sync_skips_total`.
     pub fn count(&self, component: &str, what: &'static str) {
         *self.counters.borrow_mut().entry((component.into(), what)).or_default() += 1;
@@ -192,6 +208,22 @@ impl World {
         own.chain(of_programs).sum::<f64>() + 0.0
     }
 
+    /// Says what programs are busy with: the most frequent requests, and the last lines of their logs.
+    pub fn describe_programs(&self) -> String {
+        const REQUESTS: usize = 5;
+        let asked = self.asked.borrow();
+        let mut busiest: Vec<_> = asked.iter().collect();
+        busiest.sort_by_key(|(what, count)| (std::cmp::Reverse(**count), *what));
+        let mut out = String::new();
+        for ((process, request), count) in busiest.into_iter().take(REQUESTS) {
+            out += &format!("\n  {process} asked {count} times: {request}");
+        }
+        for (process, lines) in self.logged.borrow().iter() {
+            out += &lines.iter().map(|line| format!("\n  {process} | {line}")).collect::<String>();
+        }
+        out
+    }
+
     /// Has containers do something else from now on.
     pub fn behave(&self, target: Target, behaviour: Behaviour) {
         self.behaviours.borrow_mut().add(target, behaviour);
@@ -201,5 +233,29 @@ impl World {
     /// Gives the present state.
     pub fn snapshot(&self) -> Snapshot {
         self.disk.borrow().snapshot()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use object::value;
+
+    #[test]
+    fn who_only_renews_a_lease_has_changed_nothing() {
+        let world = World::new();
+        let write = |resource: &str, name: &str| {
+            let object = value!({"metadata": {"namespace": "default", "name": name}});
+            let transaction = store::Transaction::create(&GroupResource::new("", resource), object);
+            let before = world.disk.borrow().revision();
+            world.disk.borrow_mut().commit(transaction).expect("it is new");
+            let events = world.disk.borrow().events_after(before).expect("kept").cloned().collect();
+            let (at, wall) = (sim::Instant::START, object::Time::from_unix_seconds(0));
+            world.committed(&Commit { at, wall, user_agent: "op".into(), events, after: world.snapshot() });
+        };
+        write("leases", "op");
+        assert_eq!(world.writes_of("op"), 0);
+        write("configmaps", "a");
+        assert_eq!((world.writes_of("op"), world.writes_of("o")), (1, 0));
     }
 }

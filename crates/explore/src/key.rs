@@ -177,8 +177,17 @@ impl fmt::Display for Key {
             write!(out, "~{digest:08x}")?;
         }
         write!(out, "@{}", self.seed)?;
-        let Settings { parameters, gates, components, programs: _, without, overrides, mutants, past } =
-            &self.settings;
+        let Settings {
+            parameters,
+            gates,
+            components,
+            programs: _,
+            without,
+            overrides,
+            mutants,
+            past,
+            watch: _,
+        } = &self.settings;
         for (name, on) in gates {
             write!(out, "+gate.{}={on}", escape(name))?;
         }

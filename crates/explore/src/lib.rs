@@ -24,7 +24,7 @@ pub use plan::PlannedFault;
 pub use replay::{Replay, ReplayError, TraceFilter, prove, replay};
 pub use run::{
     Answers, Course, FaultReport, Figure, Finding, FindingKind, Keep, Run, RunError, RunResult, Silence,
-    StepEnd, User, Writes, run, run_on, set_up,
+    StepEnd, User, Writes, check, run, run_on, set_up,
 };
 pub use scenario::*;
 pub use twin::{Twins, WritesOfBoth};

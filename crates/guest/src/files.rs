@@ -1,58 +1,303 @@
-//! The files that a guest finds: what every pod has of its service account, so that a program which looks for its
-//! cluster there finds it (`InClusterConfig` in client-go's `rest/config.go`).
+//! The files of a guest: what every pod has of its service account, so that a program which looks for its cluster there finds
+//! it (`InClusterConfig` in client-go's `rest/config.go`), what a scenario gives it, and what it writes itself.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
-/// The files by their paths, and what stands in them.
-const FILES: &[(&str, &str)] = &[
-    ("var/run/secrets/kubernetes.io/serviceaccount/namespace", "default"),
-    ("var/run/secrets/kubernetes.io/serviceaccount/token", "guest"),
-];
 /// The descriptor of the folder in which all paths begin.
 pub(crate) const ROOT: i32 = 3;
 /// The most files that are open at once.
-const OPEN_MAX: usize = 64;
+const OPEN_MAX: usize = 1024;
+/// The most that all files hold, in bytes.
+const BYTES_MAX: usize = 256 << 20;
+/// The folder of what a pod has of its service account.
+pub(crate) const ACCOUNT: &str = "var/run/secrets/kubernetes.io/serviceaccount";
 
-/// What a guest has opened.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Files {
-    /// By descriptor: the text, and how much of it was read.
-    open: BTreeMap<i32, (&'static str, usize)>,
+/// Why something cannot be done with a file: the numbers of WASI.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[repr(u16)]
+pub(crate) enum Refused {
+    BadDescriptor = 8,
+    Exists = 20,
+    Invalid = 28,
+    IsFolder = 31,
+    ManyOpen = 41,
+    Missing = 44,
+    Full = 51,
+    NoFolder = 54,
+    NotEmpty = 55,
 }
 
-/// Finds a file by its path from the root.
-fn find(path: &str) -> Option<&'static str> {
-    let path = path.trim_start_matches('/');
-    FILES.iter().find(|(name, _)| *name == path).map(|(_, text)| *text)
+type Done<T> = Result<T, Refused>;
+
+/// What a guest wants of a file that it opens.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Opening {
+    pub(crate) create: bool,
+    pub(crate) folder: bool,
+    pub(crate) new: bool,
+    pub(crate) empty: bool,
+    pub(crate) append: bool,
+}
+
+#[derive(Clone, Debug)]
+struct Open {
+    path: Arc<str>,
+    at: usize,
+    append: bool,
+}
+
+/// What a guest has of files.
+#[derive(Clone, Debug)]
+pub(crate) struct Files {
+    /// By their paths from the root.
+    files: BTreeMap<Arc<str>, Arc<Vec<u8>>>,
+    folders: BTreeSet<Arc<str>>,
+    open: BTreeMap<i32, Open>,
+}
+
+impl Default for Files {
+    fn default() -> Self {
+        let mut files = Self { files: BTreeMap::new(), folders: BTreeSet::new(), open: BTreeMap::new() };
+        files.folders.insert("".into());
+        files.folders.insert("tmp".into());
+        files.put(&format!("{ACCOUNT}/namespace"), b"default".to_vec());
+        files.put(&format!("{ACCOUNT}/token"), b"guest".to_vec());
+        files
+    }
+}
+
+/// Gives a path from the root, without steps that lead nowhere.
+fn plain(path: &str) -> String {
+    let mut steps: Vec<&str> = Vec::new();
+    for step in path.split('/') {
+        match step {
+            "" | "." => {}
+            ".." => drop(steps.pop()),
+            step => steps.push(step),
+        }
+    }
+    steps.join("/")
 }
 
 impl Files {
-    /// Opens a file; none if there is no such file, or too many are open.
-    pub(crate) fn open(&mut self, path: &str) -> Option<i32> {
-        let text = find(path).filter(|_| self.open.len() < OPEN_MAX)?;
-        let descriptor =
-            (ROOT + 1..=ROOT + OPEN_MAX as i32).find(|descriptor| !self.open.contains_key(descriptor))?;
-        self.open.insert(descriptor, (text, 0));
-        Some(descriptor)
+    /// Puts a file where a scenario wants it, with the folders on the way.
+    pub(crate) fn put(&mut self, path: &str, bytes: Vec<u8>) {
+        let path = plain(path);
+        for (at, _) in path.match_indices('/') {
+            self.folders.insert(path[..at].into());
+        }
+        self.files.insert(path.into(), Arc::new(bytes));
     }
 
-    /// Gives the size of an open file.
-    pub(crate) fn size(&self, descriptor: i32) -> Option<u64> {
-        self.open.get(&descriptor).map(|(text, _)| text.len() as u64)
+    /// Gives what stands in a file.
+    pub(crate) fn get(&self, path: &str) -> Option<&Arc<Vec<u8>>> {
+        self.files.get(&*plain(path))
     }
 
-    /// Reads on in an open file, as far as there is room; gives how much it was.
-    pub(crate) fn read(&mut self, descriptor: i32, into: &mut [u8]) -> Option<usize> {
-        let (text, read) = self.open.get_mut(&descriptor)?;
-        let rest = &text.as_bytes()[*read..];
+    fn has_parent(&self, path: &str) -> bool {
+        self.folders.contains(path.rsplit_once('/').map_or("", |(parent, _)| parent))
+    }
+
+    /// Opens a file or a folder.
+    pub(crate) fn open(&mut self, path: &str, how: Opening) -> Done<i32> {
+        let path = plain(path);
+        let (is_folder, has_parent) = (self.folders.contains(&*path), self.has_parent(&path));
+        match self.files.get_mut(&*path) {
+            Some(_) if how.folder => return Err(Refused::NoFolder),
+            Some(_) if how.create && how.new => return Err(Refused::Exists),
+            Some(bytes) if how.empty => *bytes = Arc::default(),
+            Some(_) => {}
+            None if is_folder && how.create => return Err(Refused::IsFolder),
+            None if is_folder => {}
+            None if how.create && has_parent => {
+                self.files.insert(path.as_str().into(), Arc::default());
+            }
+            None => return Err(Refused::Missing),
+        }
+        let free = (ROOT + 1..=ROOT + OPEN_MAX as i32).find(|descriptor| !self.open.contains_key(descriptor));
+        let descriptor = free.ok_or(Refused::ManyOpen)?;
+        self.open.insert(descriptor, Open { path: path.into(), at: 0, append: how.append });
+        Ok(descriptor)
+    }
+
+    fn opened(&mut self, descriptor: i32) -> Done<&mut Open> {
+        self.open.get_mut(&descriptor).ok_or(Refused::BadDescriptor)
+    }
+
+    /// Tells whether a path is a folder, and how large it is.
+    pub(crate) fn about(&self, path: &str) -> Done<(bool, u64)> {
+        let path = plain(path);
+        match self.files.get(&*path) {
+            Some(bytes) => Ok((false, bytes.len() as u64)),
+            None if self.folders.contains(&*path) => Ok((true, 0)),
+            None => Err(Refused::Missing),
+        }
+    }
+
+    /// Tells the same of what is open.
+    pub(crate) fn about_open(&self, descriptor: i32) -> Done<(bool, u64)> {
+        if descriptor == ROOT {
+            return Ok((true, 0));
+        }
+        let open = self.open.get(&descriptor).ok_or(Refused::BadDescriptor)?;
+        // What was deleted meanwhile is empty.
+        Ok(self.about(&open.path).unwrap_or_default())
+    }
+
+    /// Reads from where the last read or write ended, or from a place; gives how much it was.
+    pub(crate) fn read(&mut self, descriptor: i32, from: Option<usize>, into: &mut [u8]) -> Done<usize> {
+        let open = self.opened(descriptor)?;
+        let (path, at) = (open.path.clone(), from.unwrap_or(open.at));
+        let bytes = self.files.get(&path).cloned().unwrap_or_default();
+        let rest = bytes.get(at..).unwrap_or_default();
         let taken = rest.len().min(into.len());
         into[..taken].copy_from_slice(&rest[..taken]);
-        *read += taken;
-        Some(taken)
+        if from.is_none() {
+            self.opened(descriptor)?.at += taken;
+        }
+        Ok(taken)
     }
 
-    /// Closes a file; false if it was not open.
-    pub(crate) fn close(&mut self, descriptor: i32) -> bool {
-        self.open.remove(&descriptor).is_some()
+    /// Writes where the last read or write ended, or at a place.
+    pub(crate) fn write(&mut self, descriptor: i32, to: Option<usize>, bytes: &[u8]) -> Done<()> {
+        let all: usize = self.files.values().map(|bytes| bytes.len()).sum();
+        let open = self.opened(descriptor)?.clone();
+        let file = Arc::make_mut(self.files.get_mut(&open.path).ok_or(Refused::Missing)?);
+        let at = if open.append { file.len() } else { to.unwrap_or(open.at) };
+        let end = at.checked_add(bytes.len()).filter(|end| *end + all <= BYTES_MAX).ok_or(Refused::Full)?;
+        file.resize(file.len().max(end), 0);
+        file[at..end].copy_from_slice(bytes);
+        if to.is_none() {
+            self.opened(descriptor)?.at = end;
+        }
+        Ok(())
+    }
+
+    /// Gives a file another size.
+    pub(crate) fn resize(&mut self, descriptor: i32, size: u64) -> Done<()> {
+        let path = self.opened(descriptor)?.path.clone();
+        let size = usize::try_from(size).ok().filter(|size| *size <= BYTES_MAX).ok_or(Refused::Full)?;
+        Arc::make_mut(self.files.get_mut(&path).ok_or(Refused::Missing)?).resize(size, 0);
+        Ok(())
+    }
+
+    /// Moves the place of the next read or write: from the beginning, from where it is, or from the end.
+    pub(crate) fn seek(&mut self, descriptor: i32, by: i64, whence: i32) -> Done<u64> {
+        let (_, size) = self.about_open(descriptor)?;
+        let open = self.opened(descriptor)?;
+        let base = match whence {
+            0 => 0,
+            1 => open.at as i64,
+            2 => size as i64,
+            _ => return Err(Refused::Invalid),
+        };
+        let at = base.checked_add(by).and_then(|at| u64::try_from(at).ok()).ok_or(Refused::Invalid)?;
+        open.at = at as usize;
+        Ok(at)
+    }
+
+    /// Lists a folder: names, and whether each is a folder.
+    pub(crate) fn list(&self, descriptor: i32) -> Done<Vec<(String, bool)>> {
+        let path = match self.open.get(&descriptor) {
+            Some(open) => open.path.to_string(),
+            None if descriptor == ROOT => String::new(),
+            None => return Err(Refused::BadDescriptor),
+        };
+        let within = if path.is_empty() { path } else { format!("{path}/") };
+        let name = |path: &Arc<str>| {
+            let rest = path.strip_prefix(&*within).filter(|rest| !rest.is_empty() && !rest.contains('/'));
+            rest.map(ToOwned::to_owned)
+        };
+        let folders = self.folders.iter().filter_map(|path| Some((name(path)?, true)));
+        Ok(folders.chain(self.files.keys().filter_map(|path| Some((name(path)?, false)))).collect())
+    }
+
+    /// Makes a folder.
+    pub(crate) fn make_folder(&mut self, path: &str) -> Done<()> {
+        let path = plain(path);
+        match self.about(&path) {
+            Ok(_) => Err(Refused::Exists),
+            Err(_) if !self.has_parent(&path) => Err(Refused::Missing),
+            Err(_) => {
+                self.folders.insert(path.into());
+                Ok(())
+            }
+        }
+    }
+
+    /// Deletes a file, or an empty folder.
+    pub(crate) fn delete(&mut self, path: &str, folder: bool) -> Done<()> {
+        let path = plain(path);
+        let (is_folder, _) = self.about(&path)?;
+        match (is_folder, folder) {
+            (false, false) => drop(self.files.remove(&*path)),
+            (true, false) => return Err(Refused::IsFolder),
+            (false, true) => return Err(Refused::NoFolder),
+            (true, true) => {
+                let within = format!("{path}/");
+                let is_within = |other: &Arc<str>| other.starts_with(&within);
+                if self.folders.iter().any(is_within) || self.files.keys().any(is_within) {
+                    return Err(Refused::NotEmpty);
+                }
+                self.folders.remove(&*path);
+            }
+        }
+        Ok(())
+    }
+
+    /// Gives a file or a folder another path.
+    pub(crate) fn rename(&mut self, from: &str, to: &str) -> Done<()> {
+        let (from, to) = (plain(from), plain(to));
+        self.about(&from)?;
+        if !self.has_parent(&to) {
+            return Err(Refused::Missing);
+        }
+        let moved = |path: &Arc<str>| -> Arc<str> {
+            match path.strip_prefix(&*from) {
+                Some(rest) if rest.is_empty() || rest.starts_with('/') => format!("{to}{rest}").into(),
+                _ => path.clone(),
+            }
+        };
+        // What stood there before is replaced, whatever its name sorts after.
+        self.files.remove(&*to);
+        self.files =
+            std::mem::take(&mut self.files).into_iter().map(|(path, bytes)| (moved(&path), bytes)).collect();
+        self.folders = std::mem::take(&mut self.folders).iter().map(moved).collect();
+        Ok(())
+    }
+
+    /// Closes a file.
+    pub(crate) fn close(&mut self, descriptor: i32) -> Done<()> {
+        self.open.remove(&descriptor).map(drop).ok_or(Refused::BadDescriptor)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_program_writes_reads_moves_and_deletes_its_files() {
+        let mut files = Files::default();
+        let create = Opening { create: true, ..Opening::default() };
+        assert_eq!(files.open("/etc/app/a", create), Err(Refused::Missing), "the folder is missing");
+        for folder in ["etc", "/etc/app"] {
+            files.make_folder(folder).expect("its parent is there");
+        }
+        let file = files.open("/etc/app/a", create).expect("made");
+        files.write(file, None, b"ahoy").expect("written");
+        files.write(file, None, b" there").expect("written on");
+        let mut read = [0; 16];
+        assert_eq!(files.read(file, Some(5), &mut read), Ok(5));
+        assert_eq!(&read[..5], b"there");
+        files.rename("etc/app", "/tmp/app").expect("moved");
+        assert_eq!(files.about("/tmp/app/a"), Ok((false, 10)));
+        let tmp = files.open("/tmp", Opening::default()).expect("a folder");
+        assert_eq!(files.list(tmp), Ok(vec![("app".to_owned(), true)]));
+        assert_eq!(files.delete("/tmp/app", true), Err(Refused::NotEmpty));
+        files.delete("/tmp/app/a", false).expect("deleted");
+        files.delete("/tmp/app", true).expect("deleted");
+        assert_eq!(files.about("tmp/app"), Err(Refused::Missing));
     }
 }

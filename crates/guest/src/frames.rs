@@ -25,6 +25,15 @@ pub enum Said {
     },
     /// It answers a question of the simulation.
     Answer(String),
+    /// One of its own servers answers.
+    Served {
+        /// The question.
+        id: u32,
+        /// The HTTP status; 0 if there is no answer.
+        code: u16,
+        /// The body, or why there is none.
+        body: String,
+    },
 }
 
 /// What a guest hears.
@@ -67,8 +76,26 @@ pub enum Heard<'a> {
         /// The request.
         id: u32,
     },
+    /// The request went nowhere.
+    Failed {
+        /// The request.
+        id: u32,
+        /// Why, in the words of Go's dialer.
+        why: &'a str,
+    },
     /// The simulation asks what the program has at a path, such as `/metrics`.
     Ask(&'a str),
+    /// A webhook's question to one of its own servers.
+    Serve {
+        /// Names the question.
+        id: u32,
+        /// Where the server listens.
+        port: u16,
+        /// The path, with its parameters.
+        target: &'a str,
+        /// What is asked.
+        body: &'a str,
+    },
 }
 
 /// A guest sent what is no message.
@@ -107,6 +134,10 @@ impl Said {
             }
             2 => Ok(Self::Cancel { id }),
             3 => Ok(Self::Answer(text(&mut rest)?.to_string())),
+            4 => {
+                let code = number(&mut rest)? as u16;
+                Ok(Self::Served { id, code, body: text(&mut rest)?.to_string() })
+            }
             _ => Err(Garbled("its kind is unknown")),
         }
     }
@@ -140,6 +171,8 @@ impl Heard<'_> {
             Self::End { .. } => 4,
             Self::Lost { .. } => 5,
             Self::Ask(_) => 6,
+            Self::Serve { .. } => 7,
+            Self::Failed { .. } => 8,
         };
         out.extend([0, 0, 0, 0, kind]);
         let mut put = Put(out);
@@ -170,6 +203,16 @@ impl Heard<'_> {
             }
             Self::End { id } | Self::Lost { id } => put.number(*id),
             Self::Ask(path) => put.text(path),
+            Self::Failed { id, why } => {
+                put.number(*id);
+                put.text(why);
+            }
+            Self::Serve { id, port, target, body } => {
+                put.number(*id);
+                put.number(u32::from(*port));
+                put.text(target);
+                put.text(body);
+            }
         }
         let length = (out.len() - begin - 5) as u32;
         out[begin..begin + 4].copy_from_slice(&length.to_le_bytes());

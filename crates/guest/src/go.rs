@@ -20,6 +20,7 @@ macro_rules! file {
 /// The package `seaworthy`.
 const PACKAGE: &[(&str, &str)] = &[
     file!("seaworthy/", "doc.go"),
+    file!("seaworthy/", "files.go"),
     file!("seaworthy/", "frames.go"),
     file!("seaworthy/", "questions.go"),
     file!("seaworthy/", "step.go"),
@@ -38,6 +39,24 @@ const LIBRARY: &[(&str, &str, &str)] = &[
         "if t-h < uint32(len(pp.runq)) {\n\t\tdrawn := (h + randn(t-h+1)) % uint32(len(pp.runq))\n\t\t\
          pp.runq[t%uint32(len(pp.runq))] = pp.runq[drawn]\n\t\tpp.runq[drawn].set(gp)\n",
     ),
+    // Whatever client a program makes, its requests go into the simulation, but for those to servers of its own.
+    (
+        "net/http/transport.go",
+        "func (t *Transport) roundTrip(req *Request) (_ *Response, err error) {\n",
+        "var Simulated func(*Request) (*Response, error)\n\n\
+         func (t *Transport) roundTrip(req *Request) (_ *Response, err error) {\n\
+         \tif Simulated != nil && req.URL != nil {\n\
+         \t\tif answer, err := Simulated(req); answer != nil || err != nil {\n\t\t\treturn answer, err\n\t\t}\n\t}\n",
+    ),
+    // On WASI a program has a network of its own, in which it finds its servers.
+    (
+        "net/net_fake.go",
+        "const defaultBuffer = 65535\n",
+        "const defaultBuffer = 65535\n\n\
+         func Listening() []string {\n\tvar found []string\n\tsockets.Range(func(_, fd any) bool {\n\
+         \t\tif fd := fd.(*netFD); fd.fakeNetFD != nil && fd.incoming != nil {\n\
+         \t\t\tfound = append(found, fd.laddr.String())\n\t\t}\n\t\treturn true\n\t})\n\treturn found\n}\n",
+    ),
     // Whoever waits for signals would look for them for ever, and never rest.
     ("os/signal/signal_unix.go", "process(syscall.Signal(signal_recv()))", "select {}"),
 ];
@@ -52,10 +71,42 @@ const GAPS: &[(&str, &str)] = &[
     file!("_overlay/", "go.etcd.io/etcd/client/pkg/v3/transport/sockopt_unix.go"),
     file!("_overlay/", "go.etcd.io/etcd/client/pkg/v3/transport/sockopt_wasm.go"),
     file!("_overlay/", "k8s.io/apiserver/pkg/server/options/serving_unix.go"),
+    file!("_overlay/", "k8s.io/client-go/tools/remotecommand/simulated_wasip1.go"),
     file!("_overlay/", "k8s.io/kubernetes/pkg/probe/dialer_others.go"),
     file!("_overlay/", "k8s.io/kubernetes/pkg/securitycontext/util_wasip1.go"),
     file!("_overlay/", "k8s.io/kubernetes/pkg/util/filesystem/util_wasip1.go"),
     file!("_overlay/", "k8s.io/mount-utils/mount_helper_unix.go"),
+];
+
+/// Lines of other modules that are other ones in the simulation, where a release has them: the file, what stands there, what is
+/// to stand there.
+const LINES: &[(&str, &str, &str)] = &[
+    // Nobody else changes a program's files, so whoever waits for that waits in peace. Releases differ in where they say no.
+    (
+        "github.com/fsnotify/fsnotify/backend_other.go",
+        "func newBackend(ev chan Event, errs chan error) (backend, error) {\n",
+        "func newBackend(ev chan Event, errs chan error) (backend, error) {\n\
+         \tif ev != nil {\n\t\treturn &other{Events: ev, Errors: errs}, nil\n\t}\n",
+    ),
+    (
+        "github.com/fsnotify/fsnotify/backend_other.go",
+        "func NewWatcher() (*Watcher, error) {\n",
+        "func NewWatcher() (*Watcher, error) {\n\tif events := make(chan Event); events != nil {\n\
+         \t\treturn &Watcher{Events: events, Errors: make(chan error)}, nil\n\t}\n",
+    ),
+    // A command in a pod is run by one request; the protocols that carry it elsewhere need a connection.
+    (
+        "k8s.io/client-go/tools/remotecommand/spdy.go",
+        "func (e *spdyStreamExecutor) StreamWithContext(ctx context.Context, options StreamOptions) error {\n",
+        "func (e *spdyStreamExecutor) StreamWithContext(ctx context.Context, options StreamOptions) error {\n\
+         \tif http.Simulated != nil {\n\t\treturn simulated(ctx, e.url.String(), options)\n\t}\n",
+    ),
+    (
+        "k8s.io/client-go/tools/remotecommand/websocket.go",
+        "func (e *wsStreamExecutor) StreamWithContext(ctx context.Context, options StreamOptions) error {\n",
+        "func (e *wsStreamExecutor) StreamWithContext(ctx context.Context, options StreamOptions) error {\n\
+         \tif http.Simulated != nil {\n\t\treturn simulated(ctx, e.url, options)\n\t}\n",
+    ),
 ];
 
 /// The folder that holds the package `seaworthy` in the module of a program, as far as the compiler sees it.
@@ -207,10 +258,11 @@ impl Program<'_> {
         let used = go(self.folder, &[&["list", "-deps", "-e", "-f", form], tests, &[self.package]].concat())?;
         let used = used.lines().filter_map(|line| line.split_once(' ')).collect::<BTreeMap<_, _>>();
         let mut copies: BTreeMap<&str, PathBuf> = BTreeMap::new();
-        for (file, text) in GAPS {
+        // Gives the place of a file in a copy of its module; none if the program does not use its package.
+        let mut copied = |file: &str| -> Result<Option<PathBuf>, BuildError> {
             let package = file.rsplit_once('/').map_or("", |(package, _)| package);
             let Some((module, source)) = used.get(package).and_then(|found| found.split_once(' ')) else {
-                continue;
+                return Ok(None);
             };
             let copy = self.scratch.join("modules").join(module);
             if !copies.contains_key(module) {
@@ -218,7 +270,20 @@ impl Program<'_> {
                     .map_err(|why| BuildError::File { path: copy.clone(), why })?;
                 copies.insert(module, copy.clone());
             }
-            write(&copy.join(file.trim_start_matches(module).trim_start_matches('/')), text)?;
+            Ok(Some(copy.join(file.trim_start_matches(module).trim_start_matches('/'))))
+        };
+        for (file, text) in GAPS {
+            if let Some(place) = copied(file)? {
+                write(&place, text)?;
+            }
+        }
+        for (file, before, after) in LINES {
+            let Some(place) = copied(file)? else { continue };
+            if let Ok(text) = fs::read_to_string(&place)
+                && text.contains(before)
+            {
+                write(&place, &text.replace(before, after))?;
+            }
         }
         if copies.is_empty() {
             return Ok(Vec::new());

@@ -1,12 +1,17 @@
 //! What a guest sees of the world: WASI preview 1, answered by the kernel's clock and choices.
 //!
-//! A guest has a clock, entropy, arguments, two streams for its log, the files that a pod has of its service account, and
-//! one descriptor on which it hears the simulation. There are no sockets and no threads. Upstream: `wasi_snapshot_preview1.witx`.
+//! A guest has a clock, entropy, arguments, two streams for its log, files ([`crate::disk`]), and one descriptor on which it
+//! hears the simulation. There are no sockets and no threads. Upstream: `wasi_snapshot_preview1.witx`.
 
-use crate::files::{Files, ROOT};
+use crate::code::Code;
+use crate::disk;
+use crate::files::Files;
 use crate::frames::{Heard, Said};
+use crate::module::Guest;
+use crate::parts::{LOAD, LOAD_INSTRUCTIONS};
 use std::collections::VecDeque;
-use wasmtime::{Caller, Extern, FuncType, Linker, Memory, Module, StoreLimits, Val, ValType};
+use std::sync::Arc;
+use wasmtime::{Caller, Extern, FuncType, Instance, Linker, Memory, StoreLimits, Val, ValType};
 
 /// How many instructions of a guest take a second of virtual time. Go programs that encode JSON and fill maps took 20 thousand
 /// million of them, as WebAssembly, for what their native twins did in a second.
@@ -18,7 +23,6 @@ const LOG_LINE_BYTES_MAX: usize = 4096;
 
 const ERRNO_SUCCESS: u16 = 0;
 const ERRNO_AGAIN: u16 = 6;
-const ERRNO_BADF: u16 = 8;
 const ERRNO_NOENT: u16 = 44;
 const ERRNO_NOSYS: u16 = 52;
 /// What a program is called before it starts.
@@ -67,6 +71,8 @@ pub(crate) struct Host {
     pub(crate) lines: Vec<String>,
     /// The files it has opened.
     pub(crate) files: Files,
+    /// What its parts share, see [`crate::parts`].
+    pub(crate) links: Arc<[Extern]>,
     /// How much memory it may take.
     pub(crate) limits: StoreLimits,
     /// The newest lines of its log.
@@ -107,7 +113,7 @@ impl Host {
     }
 }
 
-type Context<'a> = Caller<'a, Host>;
+pub(crate) type Context<'a> = Caller<'a, Host>;
 
 /// Gives how long the guest has run since it last began, in nanoseconds.
 fn elapsed(caller: &Context<'_>) -> u64 {
@@ -121,7 +127,7 @@ pub(crate) fn time_of(instructions: u64) -> u64 {
     (u128::from(instructions) * 1_000_000_000 / u128::from(INSTRUCTIONS_PER_SECOND)) as u64
 }
 
-fn memory(caller: &mut Context<'_>) -> wasmtime::Result<Memory> {
+pub(crate) fn memory(caller: &mut Context<'_>) -> wasmtime::Result<Memory> {
     match caller.get_export("memory") {
         Some(Extern::Memory(memory)) => Ok(memory),
         _ => Err(wasmtime::Error::msg("the guest exports no memory")),
@@ -129,12 +135,12 @@ fn memory(caller: &mut Context<'_>) -> wasmtime::Result<Memory> {
 }
 
 /// Gives a part of the guest's memory.
-fn part(bytes: &mut [u8], at: i32, length: i32) -> wasmtime::Result<&mut [u8]> {
+pub(crate) fn part(bytes: &mut [u8], at: i32, length: i32) -> wasmtime::Result<&mut [u8]> {
     let (at, length) = (at as u32 as usize, length as u32 as usize);
     bytes.get_mut(at..at + length).ok_or_else(|| wasmtime::Error::msg("the guest points outside its memory"))
 }
 
-fn put<const N: usize>(bytes: &mut [u8], at: i32, value: [u8; N]) -> wasmtime::Result<()> {
+pub(crate) fn put<const N: usize>(bytes: &mut [u8], at: i32, value: [u8; N]) -> wasmtime::Result<()> {
     part(bytes, at, N as i32)?.copy_from_slice(&value);
     Ok(())
 }
@@ -145,10 +151,14 @@ fn u32_at(bytes: &[u8], at: usize) -> wasmtime::Result<u32> {
 }
 
 /// Gives what [`Host`] offers to a module.
-pub(crate) fn linker(module: &Module) -> wasmtime::Result<Linker<Host>> {
+pub(crate) fn linker(guest: &Guest) -> wasmtime::Result<Linker<Host>> {
     const WASI: &str = "wasi_snapshot_preview1";
+    let module = &guest.core;
     let mut linker = Linker::new(module.engine());
-    // There are no files, and what is not answered below is unknown.
+    let code = guest.code.clone();
+    linker
+        .func_wrap(LOAD.0, LOAD.1, move |caller: Context<'_>, slot: i32| load(caller, &code, slot as u32))?;
+    // What is not answered below is unknown.
     linker.allow_shadowing(true);
     for import in module.imports().filter(|import| import.module() == WASI) {
         if let Some(ty) = import.ty().func().cloned() {
@@ -190,19 +200,7 @@ pub(crate) fn linker(module: &Module) -> wasmtime::Result<Linker<Host>> {
             wasmtime::Result::Ok(i32::from(ERRNO_SUCCESS))
         })?;
     }
-    linker.func_wrap(WASI, "fd_prestat_get", fd_prestat_get)?;
-    linker.func_wrap(WASI, "fd_prestat_dir_name", |mut caller: Context<'_>, _: i32, at: i32, _: i32| {
-        let memory = memory(&mut caller)?;
-        put(memory.data_mut(&mut caller), at, *b"/").map(|()| i32::from(ERRNO_SUCCESS))
-    })?;
-    linker.func_wrap(WASI, "path_open", path_open)?;
-    linker.func_wrap(WASI, "fd_close", |mut caller: Context<'_>, fd: i32| {
-        i32::from(if caller.data_mut().files.close(fd) { ERRNO_SUCCESS } else { ERRNO_BADF })
-    })?;
-    linker.func_wrap(WASI, "fd_filestat_get", |mut caller: Context<'_>, fd: i32, at: i32| {
-        let Some(size) = caller.data().files.size(fd) else { return Ok(i32::from(ERRNO_BADF)) };
-        put_stat(&mut caller, at, size)
-    })?;
+    disk::add(&mut linker)?;
     Ok(linker)
 }
 
@@ -212,6 +210,16 @@ fn refuse(ty: &FuncType, results: &mut [Val], error: u16) -> wasmtime::Result<()
         *result = Val::I32(i32::from(error));
     }
     Ok(())
+}
+
+/// Loads the part that belongs to an empty place of the table. If there is none, the call that wanted it fails by itself.
+fn load(mut caller: Context<'_>, code: &Code, slot: u32) -> wasmtime::Result<()> {
+    let Some(part) = code.at(slot).map_err(wasmtime::Error::msg)? else { return Ok(()) };
+    let links = caller.data().links.clone();
+    // Whether a part was there already makes no difference to the time, and filling the table counts as instructions, too.
+    let fuel = caller.get_fuel()?;
+    Instance::new(&mut caller, &part, &links)?;
+    caller.set_fuel(fuel + LOAD_INSTRUCTIONS)
 }
 
 fn send(mut caller: Context<'_>, at: i32, length: i32) -> wasmtime::Result<()> {
@@ -246,26 +254,24 @@ fn random_get(mut caller: Context<'_>, at: i32, length: i32) -> wasmtime::Result
 }
 
 /// Gives the buffers that a list of (address, length) names.
-fn buffers(bytes: &[u8], list: i32, count: i32) -> wasmtime::Result<Vec<(i32, i32)>> {
+pub(crate) fn buffers(bytes: &[u8], list: i32, count: i32) -> wasmtime::Result<Vec<(i32, i32)>> {
     let list = list as u32 as usize;
     let read = |n: usize| Ok((u32_at(bytes, list + n * 8)? as i32, u32_at(bytes, list + n * 8 + 4)? as i32));
     (0..count.max(0) as usize).map(read).collect()
 }
 
 fn fd_read(mut caller: Context<'_>, fd: i32, list: i32, count: i32, read: i32) -> wasmtime::Result<i32> {
+    if fd != SIMULATION {
+        return disk::read_into(&mut caller, fd, None, (list, count), read);
+    }
     let memory = memory(&mut caller)?;
     let (bytes, host) = memory.data_and_store_mut(&mut caller);
-    if fd == SIMULATION && host.inbox.is_empty() {
+    if host.inbox.is_empty() {
         return Ok(i32::from(ERRNO_AGAIN));
     }
     let mut total = 0_u32;
     for (at, length) in buffers(bytes, list, count)? {
         let into = part(bytes, at, length)?;
-        if fd != SIMULATION {
-            let Some(taken) = host.files.read(fd, into) else { return Ok(i32::from(ERRNO_BADF)) };
-            total += taken as u32;
-            continue;
-        }
         let taken = into.len().min(host.inbox.len());
         for (slot, byte) in into.iter_mut().zip(host.inbox.drain(..taken)) {
             *slot = byte;
@@ -278,7 +284,7 @@ fn fd_read(mut caller: Context<'_>, fd: i32, list: i32, count: i32, read: i32) -
 
 fn fd_write(mut caller: Context<'_>, fd: i32, list: i32, count: i32, written: i32) -> wasmtime::Result<i32> {
     if !matches!(fd, 1 | 2) {
-        return Ok(i32::from(ERRNO_BADF));
+        return disk::write_from(&mut caller, fd, None, (list, count), written);
     }
     let memory = memory(&mut caller)?;
     let (bytes, host) = memory.data_and_store_mut(&mut caller);
@@ -291,45 +297,6 @@ fn fd_write(mut caller: Context<'_>, fd: i32, list: i32, count: i32, written: i3
     Ok(i32::from(ERRNO_SUCCESS))
 }
 
-/// Names the one folder that is there from the beginning.
-fn fd_prestat_get(mut caller: Context<'_>, fd: i32, at: i32) -> wasmtime::Result<i32> {
-    if fd != ROOT {
-        return Ok(i32::from(ERRNO_BADF));
-    }
-    let memory = memory(&mut caller)?;
-    // That it is a folder, and how long its name is.
-    put(memory.data_mut(&mut caller), at, [0, 0, 0, 0, 1, 0, 0, 0]).map(|()| i32::from(ERRNO_SUCCESS))
-}
-
-#[expect(clippy::too_many_arguments, reason = "WASI fixes the signature")]
-fn path_open(
-    mut caller: Context<'_>,
-    _folder: i32,
-    _lookup: i32,
-    path: i32,
-    length: i32,
-    _create: i32,
-    _rights: i64,
-    _inherited: i64,
-    _flags: i32,
-    opened: i32,
-) -> wasmtime::Result<i32> {
-    let memory = memory(&mut caller)?;
-    let (bytes, host) = memory.data_and_store_mut(&mut caller);
-    let path = String::from_utf8_lossy(part(bytes, path, length)?).into_owned();
-    let Some(fd) = host.files.open(&path) else { return Ok(i32::from(ERRNO_NOENT)) };
-    put(bytes, opened, fd.to_le_bytes()).map(|()| i32::from(ERRNO_SUCCESS))
-}
-
-/// Writes what there is to know of a file: what it is, and its size.
-fn put_stat(caller: &mut Context<'_>, at: i32, size: u64) -> wasmtime::Result<i32> {
-    let memory = memory(caller)?;
-    let mut stat = [0_u8; 64];
-    stat[16] = REGULAR_FILE;
-    stat[32..40].copy_from_slice(&size.to_le_bytes());
-    put(memory.data_mut(caller), at, stat).map(|()| i32::from(ERRNO_SUCCESS))
-}
-
 /// Says what a descriptor is: a stream, which never blocks if it is the simulation's, a folder or a file.
 fn fd_fdstat_get(mut caller: Context<'_>, fd: i32, at: i32) -> wasmtime::Result<i32> {
     const CHARACTER_DEVICE: u8 = 2;
@@ -337,9 +304,11 @@ fn fd_fdstat_get(mut caller: Context<'_>, fd: i32, at: i32) -> wasmtime::Result<
     const NONBLOCK: u8 = 4;
     let kind = match fd {
         0..=2 => CHARACTER_DEVICE,
-        ROOT => DIRECTORY,
-        _ if caller.data().files.size(fd).is_some() => REGULAR_FILE,
-        _ => return Ok(i32::from(ERRNO_BADF)),
+        _ => match caller.data().files.about_open(fd) {
+            Ok((true, _)) => DIRECTORY,
+            Ok((false, _)) => REGULAR_FILE,
+            Err(refused) => return Ok(i32::from(refused as u16)),
+        },
     };
     let memory = memory(&mut caller)?;
     let mut stat = [0_u8; 24];

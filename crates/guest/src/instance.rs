@@ -3,16 +3,24 @@
 //! A guest runs until nothing is left to do at this moment, and then rests: no function of it is on the stack, so all it
 //! is lies in its memory and its globals, and both can be copied. This module must never know the kernel.
 
+use crate::files::ACCOUNT;
 use crate::frames::{Heard, Said};
 use crate::host::{self, Exit, Host, time_of};
-use crate::module::{GLOBAL_PREFIX, Guest};
+use crate::module::Guest;
+use crate::parts::LINK;
 use std::sync::Arc;
-use wasmtime::{Global, InstancePre, Memory, Store, StoreLimitsBuilder, Trap, TypedFunc, Val};
+use wasmtime::{
+    Extern, Global, InstancePre, Memory, Mutability, Store, StoreLimitsBuilder, Trap, TypedFunc, Val,
+};
 
 /// The size in which memory is compared and copied, in bytes.
 const PAGE_BYTES: usize = 4096;
 /// A page of WebAssembly, in bytes: memory grows by these.
 const WASM_PAGE_BYTES: usize = 65_536;
+
+/// Where a program finds its certificate, and the names of its files (`guests/go/seaworthy/files.go`).
+const CERTIFICATES: &str = "/tmp/k8s-webhook-server/serving-certs";
+const CERTIFICATE: [&str; 3] = ["ca.crt", "tls.crt", "tls.key"];
 
 /// What a guest may use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -76,7 +84,6 @@ impl Snapshot {
 /// What all instances of one module begin with.
 pub struct Template {
     prepared: InstancePre<Host>,
-    globals: usize,
     /// The memory of a new instance.
     fresh: Arc<[u8]>,
     bounds: Bounds,
@@ -98,10 +105,9 @@ impl Template {
     /// # Errors
     /// With what the module wants that no guest gets.
     pub fn new(guest: &Guest, bounds: Bounds) -> Result<Self, String> {
-        let linker = host::linker(&guest.module).map_err(|error| format!("{error:#}"))?;
-        let prepared = linker.instantiate_pre(&guest.module).map_err(|error| format!("{error:#}"))?;
-        let globals = guest.module.exports().filter(|it| it.name().starts_with(GLOBAL_PREFIX)).count();
-        let mut template = Self { prepared, globals, fresh: Arc::new([]), bounds };
+        let linker = host::linker(guest).map_err(|error| format!("{error:#}"))?;
+        let prepared = linker.instantiate_pre(&guest.core).map_err(|error| format!("{error:#}"))?;
+        let mut template = Self { prepared, fresh: Arc::new([]), bounds };
         let first = template.instantiate().map_err(|error| format!("{error:#}"))?;
         template.fresh = first.memory.data(&first.store).into();
         Ok(template)
@@ -134,8 +140,11 @@ impl Template {
         let instance = self.prepared.instantiate(&mut store)?;
         let missing = || wasmtime::Error::msg("the guest exports no memory");
         let memory = instance.get_memory(&mut store, "memory").ok_or_else(missing)?;
-        let named = |n| instance.get_global(&mut store, &format!("{GLOBAL_PREFIX}{n}"));
-        let globals = (0..self.globals).map_while(named).collect();
+        let links = (0..).map_while(|n: usize| instance.get_export(&mut store, &format!("{LINK}{n}")));
+        let links: Arc<[Extern]> = links.collect();
+        let globals = links.iter().filter_map(|link| link.clone().into_global());
+        let globals = globals.filter(|global| global.ty(&store).mutability() == Mutability::Var).collect();
+        store.data_mut().links = links;
         let start = instance.get_typed_func(&mut store, "_initialize")?;
         let step = instance.get_typed_func(&mut store, "seaworthy_step")?;
         Ok(Running { store, memory, globals, start, step, bounds: self.bounds })
@@ -158,7 +167,8 @@ impl Template {
         for (global, value) in running.globals.clone().iter().zip(&from.globals) {
             global.set(&mut running.store, *value).expect("both are of one module");
         }
-        *running.store.data_mut() = from.host.clone();
+        let links = running.store.data().links.clone();
+        *running.store.data_mut() = Host { links, ..from.host.clone() };
         running
     }
 
@@ -195,6 +205,26 @@ impl Running {
     /// Begins its source of entropy anew.
     pub fn seed(&mut self, seed: u64) {
         self.store.data_mut().entropy = seed;
+    }
+
+    /// Gives it files by their paths, folders with the certificate that it made when it was loaded, and its namespace.
+    pub(crate) fn furnish(
+        &mut self,
+        files: &[(String, Vec<u8>)],
+        certificates: &[String],
+        namespace: Option<&str>,
+    ) {
+        let own = &mut self.store.data_mut().files;
+        if let Some(namespace) = namespace {
+            own.put(&format!("{ACCOUNT}/namespace"), namespace.as_bytes().to_vec());
+        }
+        for (path, bytes) in files {
+            own.put(path, bytes.clone());
+        }
+        for (folder, name) in certificates.iter().flat_map(|folder| CERTIFICATE.map(|name| (folder, name))) {
+            let made = own.get(&format!("{CERTIFICATES}/{name}")).map(|bytes| bytes.to_vec());
+            own.put(&format!("{folder}/{name}"), made.unwrap_or_default());
+        }
     }
 
     /// Lets the guest run until it rests; the clocks are the monotonic one and what the one on the wall is ahead of it,
@@ -243,7 +273,7 @@ impl Running {
         let step = self.step(now_ns, wall_offset_ns).ok()?;
         step.said.into_iter().find_map(|(_, said)| match said {
             Said::Answer(text) => Some(text),
-            Said::Request { .. } | Said::Cancel { .. } => None,
+            _ => None,
         })
     }
 

@@ -1,5 +1,7 @@
 //! Real controllers inside the simulation.
 
+mod code;
+mod disk;
 mod files;
 mod frames;
 pub mod go;
@@ -8,6 +10,7 @@ mod instance;
 pub mod kubernetes;
 mod library;
 mod module;
+mod parts;
 mod past;
 mod process;
 

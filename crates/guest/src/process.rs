@@ -4,15 +4,15 @@
 //! have taken: what it said on the way leaves it at its own moment, and what it hears meanwhile waits.
 
 use crate::frames::{Heard, Said};
-use crate::instance::{Bounds, End, Snapshot, Template};
+use crate::instance::{Bounds, End, Running, Snapshot, Template};
 use crate::module::Guest;
 use crate::past::{Actor, Ended, Past};
-use apiserver::{EventForm, HttpResponse, User};
-use controlplane::{Failure, HttpClient, Orders, Place, Program};
-use object::Time;
+use apiserver::{EventForm, HttpRequest, HttpResponse, User};
+use controlplane::{Failure, Orders, Place, Program, Question, Replied, SERVING, World};
+use object::{Text, Time};
 use schema::KubernetesVersion;
 use sim::sync::Notify;
-use sim::{Ctx, Instant};
+use sim::{Connection, Ctx, Instant};
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::pin::Pin;
@@ -22,6 +22,9 @@ use std::time::Duration;
 
 /// How far a program's random numbers are moved on at most before it starts.
 const DRAWS_MAX: u64 = 1 << 16;
+
+/// How many lines of a log are remembered for whoever asks what keeps a run from its end.
+const LINES_KEPT: usize = 5;
 
 /// What a component of Kubernetes says when it leads no more.
 const LOST_LEASE: &str = "leaderelection lost";
@@ -36,6 +39,12 @@ pub struct Loaded {
     release: Option<KubernetesVersion>,
     args: Vec<String>,
     environment: Vec<(String, String)>,
+    /// Files by their paths.
+    files: Vec<(String, Vec<u8>)>,
+    /// Folders with a certificate to serve with.
+    certificates: Vec<String>,
+    /// Its service account, by namespace and name; without one it may do anything.
+    account: Option<(String, String)>,
     past: Option<Arc<Past>>,
 }
 
@@ -54,8 +63,19 @@ impl Loaded {
         let template = Arc::new(Template::new(guest, bounds)?);
         let mut running = template.boot()?;
         let booted = Arc::new(template.copy(&mut running));
-        let (args, environment) = (Vec::new(), Vec::new());
-        Ok(Self { template, booted, name: name.to_owned(), release, args, environment, past: None })
+        let (args, environment, files, certificates, account) = Default::default();
+        Ok(Self {
+            template,
+            booted,
+            name: name.to_owned(),
+            release,
+            args,
+            environment,
+            files,
+            certificates,
+            account,
+            past: None,
+        })
     }
 
     /// Gives it arguments, after those that a component of Kubernetes gets anyway.
@@ -68,6 +88,29 @@ impl Loaded {
     #[must_use]
     pub fn with_environment(self, environment: Vec<(String, String)>) -> Self {
         Self { environment, ..self }
+    }
+
+    /// Gives it files, by their paths, and folders in which it finds a certificate to serve with.
+    #[must_use]
+    pub fn with_files(self, files: Vec<(String, Vec<u8>)>, certificates: Vec<String>) -> Self {
+        Self { files, certificates, ..self }
+    }
+
+    /// Has it act as a service account, by namespace and name: what its roles do not allow is refused.
+    #[must_use]
+    pub fn with_account(self, account: Option<(String, String)>) -> Self {
+        Self { account, ..self }
+    }
+
+    /// Gives who it is to the API server.
+    fn user(&self, process: &str) -> User {
+        let Some((namespace, name)) = &self.account else {
+            // It shows a certificate, as every component does; what it may do is no question here.
+            return User::new(&format!("system:{process}"), &["system:masters"]);
+        };
+        let own = format!("system:serviceaccounts:{namespace}");
+        let groups = ["system:serviceaccounts", &own, "system:authenticated"];
+        User::new(&format!("system:serviceaccount:{namespace}:{name}"), &groups)
     }
 
     fn arguments(&self, orders: &Orders) -> Vec<String> {
@@ -83,9 +126,11 @@ impl Program for Loaded {
         let name = (&*process, ctx.incarnation());
         // Whoever starts later has a past of its own.
         let past = self.past.as_ref().filter(|past| past.includes(nanoseconds(ctx.now())));
-        let actor = Actor::start(&self.template, &self.booted, seed, past, name);
+        let namespace = self.account.as_ref().map(|(namespace, _)| namespace.as_str());
+        let furnish = |running: &mut Running| running.furnish(&self.files, &self.certificates, namespace);
+        let actor = Actor::start(&self.template, &self.booted, seed, past, name, furnish);
         let draws = ctx.choose("guest-draws", &process, DRAWS_MAX) as u32;
-        let mailbox = Rc::new(Mailbox::default());
+        let mailbox = Rc::new(Mailbox::of(self.user(&process)));
         let (args, environment) = (&self.arguments(&place.orders), &self.environment);
         Heard::Start { draws, args, environment }.write(&mut mailbox.frames.borrow_mut());
         let actor = Rc::new(RefCell::new(actor));
@@ -94,15 +139,20 @@ impl Program for Loaded {
         let ask = move || asked.upgrade().and_then(|actor| actor.borrow_mut().ask("/metrics"));
         place.world.metrics_of_programs.borrow_mut().push(Box::new(ask));
         Box::pin(async move {
-            let Ended { end, log, .. } = run(&ctx, &actor, &place.client, &mailbox).await;
+            if place.orders.component.is_none() {
+                ctx.spawn("serving", take_questions(ctx.clone(), mailbox.clone()));
+            }
+            let Ended { end, log, .. } = run(&ctx, &actor, &place, &mailbox).await;
             ctx.trace("guest-end", &process, || end.to_string());
             // A component that lost its lease ends by design, and is started again (`leaderElectAndRun` upstream).
             let lost_lease =
                 place.orders.elect && log.iter().rev().take(3).any(|line| line.contains(LOST_LEASE));
-            if end != End::Exited(0) && !lost_lease {
+            let is_crash = !matches!(end, End::Exited(_)) || log.iter().any(|line| is_panic(line));
+            let failure = (end != End::Exited(0) && !lost_lease).then(|| {
                 let (process, why) = (process.to_string(), end.to_string());
-                place.world.failures.borrow_mut().push(Failure { process, at: ctx.now(), why, log });
-            }
+                Failure { process, at: ctx.now(), why, log, is_crash }
+            });
+            place.end(&ctx, failure);
             ctx.exit(&end.to_string()).await;
         })
     }
@@ -112,9 +162,32 @@ impl Program for Loaded {
     }
 }
 
+/// Tells whether Go's runtime says that a program came to grief.
+fn is_panic(line: &str) -> bool {
+    ["panic: ", "fatal error: ", "runtime: "].iter().any(|begin| line.starts_with(begin))
+}
+
+/// Takes the questions of webhooks to the program.
+async fn take_questions(ctx: Ctx, mailbox: Rc<Mailbox>) {
+    let listener = ctx.listen(SERVING);
+    for id in 0.. {
+        let connection = listener.accept().await;
+        let mailbox = mailbox.clone();
+        ctx.spawn("question", async move {
+            let Ok(question) = connection.recv().await else { return };
+            let Question { port, target, body } = question.take();
+            mailbox.asked.borrow_mut().insert(id, connection);
+            mailbox.put(&Heard::Serve { id, port, target: &target, body: &body });
+        });
+    }
+}
+
 /// What waits for a guest until it runs again.
-#[derive(Default)]
 struct Mailbox {
+    /// Who it is to the API server.
+    user: User,
+    /// Who waits for an answer of the program.
+    asked: RefCell<BTreeMap<u32, Connection>>,
     frames: RefCell<Vec<u8>>,
     /// How many events of which watch it gets with them.
     events: RefCell<BTreeMap<u64, u64>>,
@@ -122,6 +195,11 @@ struct Mailbox {
 }
 
 impl Mailbox {
+    fn of(user: User) -> Self {
+        let (frames, events, asked, came) = Default::default();
+        Self { user, asked, frames, events, came }
+    }
+
     fn put(&self, frame: &Heard<'_>) {
         frame.write(&mut self.frames.borrow_mut());
         self.came.notify_one();
@@ -129,12 +207,12 @@ impl Mailbox {
 }
 
 /// Runs a guest until it ends.
-async fn run(ctx: &Ctx, guest: &RefCell<Actor>, client: &Rc<HttpClient>, mailbox: &Rc<Mailbox>) -> Ended {
+async fn run(ctx: &Ctx, guest: &RefCell<Actor>, place: &Place, mailbox: &Rc<Mailbox>) -> Ended {
     let process = ctx.process_name();
     loop {
         let frames = mailbox.frames.take();
         for (id, events) in mailbox.events.take() {
-            client.grant(id, events);
+            place.client.grant(id, events);
         }
         let began = ctx.now();
         let began_ns = nanoseconds(began);
@@ -142,17 +220,17 @@ async fn run(ctx: &Ctx, guest: &RefCell<Actor>, client: &Rc<HttpClient>, mailbox
         let step = match outcome {
             Ok(step) => step,
             Err(ended) => {
-                log(ctx, &ended.lines);
+                log(ctx, &place.world, &ended.lines);
                 return ended;
             }
         };
-        log(ctx, &step.lines);
+        log(ctx, &place.world, &step.lines);
         if !step.said.is_empty() {
             ctx.trace("guest-said", &format!("{process} {:016x}", guest.borrow().digest()), String::new);
         }
         for (at_ns, said) in step.said {
             ctx.sleep_until(began + Duration::from_nanos(at_ns)).await;
-            carry_out(ctx, said, client, mailbox);
+            carry_out(ctx, said, place, mailbox);
         }
         ctx.sleep_until(began + Duration::from_nanos(step.busy_ns)).await;
         if !mailbox.frames.borrow().is_empty() {
@@ -169,8 +247,15 @@ async fn run(ctx: &Ctx, guest: &RefCell<Actor>, client: &Rc<HttpClient>, mailbox
     }
 }
 
-/// Shows what a guest logs in the trace.
-fn log(ctx: &Ctx, lines: &[String]) {
+/// Shows what a guest logs in the trace, and remembers the end of it.
+fn log(ctx: &Ctx, world: &World, lines: &[String]) {
+    if lines.is_empty() {
+        return;
+    }
+    let mut logged = world.logged.borrow_mut();
+    let kept = logged.entry((*ctx.process_name()).into()).or_default();
+    kept.extend(lines.iter().rev().take(LINES_KEPT).rev().cloned());
+    kept.drain(..kept.len().saturating_sub(LINES_KEPT));
     for line in lines {
         ctx.trace("guest-log", &ctx.process_name(), || line.clone());
     }
@@ -181,15 +266,24 @@ fn nanoseconds(now: Instant) -> u64 {
     u64::try_from(now.elapsed().as_nanos()).unwrap_or(u64::MAX - 1) + 1
 }
 
-fn carry_out(ctx: &Ctx, said: Said, client: &Rc<HttpClient>, mailbox: &Rc<Mailbox>) {
+fn carry_out(ctx: &Ctx, said: Said, place: &Place, mailbox: &Rc<Mailbox>) {
     match said {
-        Said::Cancel { id } => client.cancel(u64::from(id)),
+        Said::Cancel { id } => place.client.cancel(u64::from(id)),
         // Whoever asked has it already.
         Said::Answer(_) => {}
+        Said::Served { id, code, body } => {
+            let asked = mailbox.asked.borrow_mut().remove(&id);
+            // Whoever asked may have given up.
+            let _ = asked.map(|connection| connection.send(Replied(code, body), "webhook"));
+        }
+        Said::Request { id, request } if !is_for_api(&request) => {
+            let (ctx, world, mailbox) = (ctx.clone(), place.world.clone(), mailbox.clone());
+            ctx.clone().spawn("http", browse(ctx, world, id, request, mailbox));
+        }
         Said::Request { id, mut request } => {
-            // It shows a certificate, as every component does; what it may do is no question here.
-            request.certificate_user =
-                Some(User::new(&format!("system:{}", ctx.process_name()), &["system:masters"]));
+            let asked = (Text::from(&*ctx.process_name()), described(&request));
+            *place.world.asked.borrow_mut().entry(asked).or_default() += 1;
+            request.certificate_user = Some(mailbox.user.clone());
             let (ctx, mailbox) = (ctx.clone(), mailbox.clone());
             let mut form = EventForm::default();
             let listener = move |heard: controlplane::Heard| match heard {
@@ -204,14 +298,56 @@ fn carry_out(ctx: &Ctx, said: Said, client: &Rc<HttpClient>, mailbox: &Rc<Mailbo
                     }
                 }
                 controlplane::Heard::Event(event) => {
-                    let bytes = form.write(&event, Time::from_nanos(ctx.wall()));
+                    let mut bytes = form.write(&event, Time::from_nanos(ctx.wall()));
+                    if matches!(form, EventForm::Channels) {
+                        // Each part stands behind its length, since frames run together.
+                        bytes = [&(bytes.len() as u32).to_le_bytes(), &*bytes].concat();
+                    }
                     *mailbox.events.borrow_mut().entry(u64::from(id)).or_default() += 1;
                     mailbox.put(&Heard::Body { id, bytes: &bytes });
                 }
                 controlplane::Heard::End => mailbox.put(&Heard::End { id }),
                 controlplane::Heard::Lost => mailbox.put(&Heard::Lost { id }),
             };
-            client.ask(u64::from(id), request, Box::new(listener));
+            place.client.ask(u64::from(id), request, Box::new(listener));
         }
+    }
+}
+
+/// Says what a request is about, without the names of objects: `PUT /apis/apps/v1/deployments/status`.
+fn described(request: &HttpRequest) -> Text {
+    let (path, query) = request.target.split_once('?').unwrap_or((&request.target, ""));
+    let mut steps: Vec<&str> = path.split('/').filter(|step| !step.is_empty()).collect();
+    let first = if steps.first() == Some(&"apis") { 3 } else { 2 };
+    if steps.get(first) == Some(&"namespaces") && steps.len() > first + 2 {
+        steps.drain(first..first + 2);
+    }
+    if steps.len() > first + 1 {
+        steps.remove(first + 1);
+    }
+    let verb = if query.contains("watch=") { "WATCH" } else { &*request.method };
+    format!("{verb} /{}", steps.join("/")).into()
+}
+
+/// Tells whether a request goes to the API server: one whose host is the cluster's own, or a name that only it can mean.
+fn is_for_api(request: &HttpRequest) -> bool {
+    let host = request.header("host").unwrap_or_default();
+    !host.contains('.') || host.starts_with("kubernetes.default")
+}
+
+/// Asks a pod over HTTP.
+async fn browse(ctx: Ctx, world: Rc<World>, id: u32, request: HttpRequest, mailbox: Rc<Mailbox>) {
+    let host = request.header("host").unwrap_or_default();
+    let (host, port) = host.rsplit_once(':').unwrap_or((host, "80"));
+    match world.browse(&ctx, host.trim_matches(['[', ']']), port.parse().unwrap_or(80), &request.target).await
+    {
+        Ok((code, body)) => {
+            let headers =
+                [("content-type", "text/plain".to_owned()), ("content-length", body.len().to_string())];
+            mailbox.put(&Heard::Head { id, code, headers: &headers });
+            mailbox.put(&Heard::Body { id, bytes: body.as_bytes() });
+            mailbox.put(&Heard::End { id });
+        }
+        Err(why) => mailbox.put(&Heard::Failed { id, why: &why }),
     }
 }

@@ -2,12 +2,16 @@
 
 #![expect(clippy::print_stdout, reason = "a test says that it was skipped, and why")]
 
-use controlplane::{Cluster, ClusterConfig, Fault, Program as _, Programs, Target};
+use controlplane::{
+    Cluster, ClusterConfig, Fault, Hosting, Program as _, Programs, Question, Replied, SERVING, Target,
+};
 use guest::go::{BuildError, Program};
 use guest::{Bounds, End, Guest, Heard, Loaded, Running, Template};
 use schema::KubernetesVersion;
 use sim::{Instant, TraceLevel};
+use std::cell::RefCell;
 use std::path::Path;
+use std::rc::Rc;
 use std::sync::{Arc, LazyLock};
 
 /// Few enough that a program that hangs is found at once.
@@ -169,4 +173,88 @@ fn runs_that_share_their_past_go_on_as_if_each_had_run_it() {
     assert!(lines.len() > 40 && lines.iter().all(|line| line.starts_with("me --beat ")), "{lines:?}");
     let same = lines.iter().zip(&each[1].0).take_while(|(one, other)| one == other).count();
     assert!((20..=30).contains(&same), "they part at half time, after {same} lines");
+}
+
+/// Code that was made quickly, part by part, and code that was made well of many parts do the same in the same time.
+#[test]
+fn nobody_can_tell_how_a_program_was_translated() {
+    let Some(_) = &*PROGRAM else { return };
+    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("guests");
+    let kept = folder.join("tiers");
+    let _ = std::fs::remove_dir_all(&kept);
+    let times = || {
+        let guest = Guest::load(&folder.join("program.wasm"), Some(&kept)).expect("it was built");
+        let template = Template::new(&guest, BOUNDS).expect("a guest");
+        let mut running = start(&template, "order", SEED);
+        let steps: Vec<u64> = (1..5)
+            .map(|hour| running.step(hour * 3_600_000_000_000, WALL_NS).map_or(0, |step| step.busy_ns))
+            .collect();
+        let is_grouped = || {
+            let files = std::fs::read_dir(&kept).into_iter().flatten().flatten();
+            let mut files =
+                files.flat_map(|entry| std::fs::read_dir(entry.path()).into_iter().flatten().flatten());
+            files.any(|file| file.path().extension().is_some_and(|end| end == "parts"))
+        };
+        while !is_grouped() {
+            std::thread::sleep(std::time::Duration::from_millis(50));
+        }
+        (steps, running.digest())
+    };
+    let quickly = times();
+    assert_eq!(times(), quickly);
+}
+
+/// Runs a program as a process for so many virtual seconds; gives what is left of the cluster.
+fn hosted(command: &str, hosting: Hosting, seconds: u64) -> Option<(Cluster, Vec<String>)> {
+    let guest = PROGRAM.as_ref()?;
+    let program = Loaded::new(guest, command, None, BOUNDS).expect("a guest");
+    let files = vec![("/etc/greeting".to_owned(), b"ahoy".to_vec())];
+    let program = program.with_files(files, vec!["/certificates".to_owned()]);
+    let mut programs = Programs::default();
+    programs.set("hosted", Some(Arc::new(program)));
+    programs.host("hosted", hosting);
+    let mut sim = sim::Config::with_seed(SEED);
+    sim.keep_trace = TraceLevel::Events;
+    let mut cluster =
+        Cluster::new(ClusterConfig { programs, ..ClusterConfig::new(KubernetesVersion::LATEST, sim) })
+            .expect("a cluster");
+    cluster.sim.run_until(Instant::from_secs(seconds));
+    let logged = cluster.world.logged.borrow().values().flatten().cloned().collect();
+    Some((cluster, logged))
+}
+
+/// A webhook's question reaches the program's own server, takes as long as that takes, and comes back.
+#[test]
+fn a_program_serves_webhooks_with_the_files_that_it_was_given() {
+    let Some((mut cluster, logged)) = hosted("serve", Hosting::default(), 1) else { return };
+    assert_eq!(logged, ["ahoy"]);
+    let heard = Rc::new(RefCell::new(None));
+    let told = heard.clone();
+    cluster.user("asker", move |ctx, _| {
+        let told = told.clone();
+        async move {
+            let connection = ctx.connect("hosted", SERVING).await.expect("it serves");
+            let began = ctx.now();
+            let question = Question { port: 9443, target: "/greet".to_owned(), body: "hello".to_owned() };
+            connection.send(question, "webhook").expect("it hears");
+            let Replied(code, body) = connection.recv().await.expect("it answers").take();
+            *told.borrow_mut() =
+                Some((code, body, ctx.now().elapsed().as_secs() - began.elapsed().as_secs()));
+        }
+    });
+    cluster.sim.run_until(Instant::from_secs(10));
+    assert_eq!(heard.take(), Some((200, "hello to you".to_owned(), 1)));
+}
+
+/// A program that ends is started again, at once and then ever later, and what came to grief is remembered.
+#[test]
+fn a_program_that_ends_is_started_again_as_in_a_deployment() {
+    let hosting =
+        Hosting { is_restarted: true, start_at: std::time::Duration::from_secs(5), ..Hosting::default() };
+    let Some((cluster, _)) = hosted("panic", hosting, 60) else { return };
+    let process = cluster.sim.control().find("hosted").expect("it was started");
+    // At 5 s, 6 s, 16 s and 36 s.
+    assert_eq!(cluster.sim.control().incarnation(process), 4);
+    let failures = cluster.world.failures.borrow();
+    assert!(failures.iter().all(|failure| failure.is_crash) && failures.len() == 4, "{failures:?}");
 }

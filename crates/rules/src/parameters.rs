@@ -1,5 +1,6 @@
 //! What can be set about rules: declared with a type, a default and bounds; given by scenario files and command lines.
 
+use crate::property::Formula;
 use object::{GoDuration, Value};
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -22,6 +23,10 @@ pub enum ParameterType {
     Duration,
     /// A text.
     Text,
+    /// A text that must be given.
+    Required,
+    /// An expression that is true or false of an object, which must be given.
+    Expression,
     /// A list of texts.
     Texts,
 }
@@ -70,7 +75,8 @@ impl ParameterType {
             Self::Number => "a number that is not negative".to_owned(),
             Self::Bool => "true or false".to_owned(),
             Self::Duration => "a duration such as 90s or 5m".to_owned(),
-            Self::Text => "a text".to_owned(),
+            Self::Text | Self::Required => "a text".to_owned(),
+            Self::Expression => "an expression in CEL that is true or false".to_owned(),
             Self::Texts => "a list of texts".to_owned(),
         }
     }
@@ -87,7 +93,9 @@ impl ParameterType {
             }
             Self::Bool => value.as_bool().map(Setting::Bool),
             Self::Duration => duration(value.as_str()?).map(Setting::Duration),
-            Self::Text => value.as_str().map(|text| Setting::Text(text.to_owned())),
+            Self::Text | Self::Required | Self::Expression => {
+                value.as_str().map(|text| Setting::Text(text.to_owned()))
+            }
             Self::Texts => {
                 let texts = value.as_list()?.iter().map(|item| item.as_str().map(str::to_owned));
                 texts.collect::<Option<_>>().map(Setting::Texts)
@@ -101,7 +109,7 @@ impl ParameterType {
             Self::Int { .. } => Value::from(text.parse::<i64>().ok()?),
             Self::Number => Value::from(text.parse::<f64>().ok()?),
             Self::Bool => Value::from(text.parse::<bool>().ok()?),
-            Self::Duration | Self::Text => Value::from(text),
+            Self::Duration | Self::Text | Self::Required | Self::Expression => Value::from(text),
             Self::Texts => text.split(',').map(|part| Value::from(part.trim())).collect(),
         };
         self.read(&value)
@@ -130,6 +138,24 @@ pub enum ParameterError {
         /// The names there are.
         known: Vec<&'static str>,
     },
+    /// A parameter that must be given is missing.
+    #[error("{rule} needs the parameter {name}")]
+    Missing {
+        /// The rule or check.
+        rule: String,
+        /// The parameter.
+        name: String,
+    },
+    /// An expression is wrong.
+    #[error("parameter {name} of {rule}: {why}")]
+    Expression {
+        /// The rule or check.
+        rule: String,
+        /// The parameter.
+        name: String,
+        /// What is wrong, and where.
+        why: String,
+    },
     /// There is no check of that name.
     #[error("{0:?} names no parameter of a check, as pod-health.not-ready-grace does")]
     NoCheck(String),
@@ -157,8 +183,10 @@ impl ParameterError {
     /// Gives the name of the parameter that is wrong, if it is one.
     pub fn parameter(&self) -> Option<&str> {
         match self {
-            Self::Unknown { name, .. } | Self::Type { name, .. } => Some(name),
-            Self::NotAMap { .. } | Self::NoCheck(_) => None,
+            Self::Unknown { name, .. } | Self::Type { name, .. } | Self::Expression { name, .. } => {
+                Some(name)
+            }
+            Self::Missing { .. } | Self::NotAMap { .. } | Self::NoCheck(_) => None,
         }
     }
 }
@@ -190,6 +218,20 @@ impl Arguments {
         for (key, value) in given.entries() {
             let read = |of: ParameterType| of.read(value).ok_or_else(|| object::json::to_string(value));
             arguments.set(rule, declared, key.as_str(), read)?;
+        }
+        for parameter in declared {
+            let is_required = matches!(parameter.of, ParameterType::Required | ParameterType::Expression);
+            let (rule, name) = (rule.to_owned(), parameter.name.to_owned());
+            if is_required && !arguments.0.contains_key(parameter.name) {
+                return Err(ParameterError::Missing { rule, name });
+            }
+            if parameter.of == ParameterType::Expression {
+                let formula = Formula::new(&arguments.text(parameter.name));
+                let formula = formula.and_then(|formula| {
+                    if formula.is_demand() { Ok(()) } else { Err("it is neither true nor false".to_owned()) }
+                });
+                formula.map_err(|why| ParameterError::Expression { rule, name, why })?;
+            }
         }
         Ok(arguments)
     }

@@ -7,6 +7,7 @@ use crate::process::Life;
 use apiserver::{HttpRequest, User};
 use bytes::Bytes;
 use controlplane::EVENTS_UNREAD_MAX;
+use controlplane::Replied;
 use http::{Request, Response, StatusCode};
 use http_body::{Body as _, Frame, SizeHint};
 use kube::client::Body;
@@ -46,6 +47,13 @@ pub(crate) enum Order {
     Cancel {
         /// The request.
         id: u64,
+    },
+    /// A program answers a webhook's question.
+    Serve {
+        /// The question.
+        id: u64,
+        /// The answer.
+        replied: Replied,
     },
     /// Something happened to a program that people should know of.
     Note(String),

@@ -6,6 +6,7 @@
 use crate::connection::{Order, Way};
 use crate::stage::Stage;
 use apiserver::User;
+use controlplane::{Question, Replied};
 use std::fmt;
 use std::future::{Future, poll_fn};
 use std::pin::{Pin, pin};
@@ -149,6 +150,24 @@ impl Program {
     pub fn rejoin(&self) {
         let door = self.stage.door(&self.name);
         self.stage.act(&format!("{} is reachable again", self.name), |control| control.rejoin(door));
+    }
+
+    /// Has the program answer the webhooks of a Service, by its namespace and name, as its server does: `answer` gets the path
+    /// and the review, and gives the review with its response. A program that is down answers nothing.
+    ///
+    /// The configuration that names the Service, and the Service, are for the test to create.
+    pub fn answer_webhooks<F, Fut>(&self, service: (&str, &str), answer: F)
+    where
+        F: Fn(String, serde_json::Value) -> Fut + 'static,
+        Fut: Future<Output = serde_json::Value> + Send + 'static,
+    {
+        let answer = move |question: Question| -> Pin<Box<dyn Future<Output = Replied> + Send>> {
+            let path = question.target.split('?').next().unwrap_or_default().to_owned();
+            let review = serde_json::from_str(&question.body).expect("the API server writes JSON");
+            let answered = answer(path, review);
+            Box::pin(async move { Replied(200, answered.await.to_string()) })
+        };
+        self.stage.serve(&self.name, service, Box::new(answer));
     }
 
     /// Gives the name by which faults know the program.

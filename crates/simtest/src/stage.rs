@@ -9,11 +9,12 @@ use crate::log::{Log, Request};
 use crate::process::Life;
 use crate::{panics, words};
 use apiserver::User;
-use controlplane::{Cluster, Fault, FaultId, Gateway, Heard, World};
+use controlplane::{Cluster, Fault, FaultId, Gateway, Heard, Question, Replied, World};
 use object::Time;
 use sim::{Control, ProcessId};
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
+use std::pin::Pin;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
@@ -28,6 +29,12 @@ const IDLE: Duration = Duration::from_hours(1);
 /// How often it is asked whether the API answers.
 const READY_POLL: Duration = Duration::from_millis(100);
 
+/// Where an answer to a webhook's question goes.
+type Replying = sim::sync::oneshot::Sender<Replied>;
+
+/// Answers the questions of webhooks.
+pub(crate) type Webhooks = Box<dyn Fn(Question) -> Pin<Box<dyn Future<Output = Replied> + Send>>>;
+
 /// One run's cluster, and all that is known of the run.
 pub(crate) struct Stage {
     cluster: RefCell<Cluster>,
@@ -39,6 +46,8 @@ pub(crate) struct Stage {
     judge: Rc<RefCell<Judge>>,
     /// The faults in force, in words.
     faults: RefCell<BTreeMap<FaultId, String>>,
+    /// The questions of webhooks that programs have not answered yet.
+    asked: Rc<RefCell<BTreeMap<u64, Replying>>>,
     /// The wall clock at the beginning.
     epoch: Time,
     start: Instant,
@@ -67,6 +76,7 @@ impl Stage {
             log: Rc::default(),
             judge,
             faults: RefCell::default(),
+            asked: Rc::default(),
             epoch,
             start: Instant::now(),
             nudged,
@@ -131,6 +141,10 @@ impl Stage {
             }
             Order::Grant { id, events } => self.gateway.grant(id, events),
             Order::Cancel { id } => self.gateway.cancel(id),
+            Order::Serve { id, replied } => {
+                let asked = self.asked.borrow_mut().remove(&id);
+                let _ = asked.map(|asked| asked.send(replied));
+            }
             Order::Note(note) => self.note(note),
         }
     }
@@ -193,6 +207,19 @@ impl Stage {
     /// Gives the process that stands for a program in the simulation.
     pub(crate) fn door(&self, program: &str) -> ProcessId {
         self.gateway.process(program)
+    }
+
+    /// Has a program answer the webhooks of a Service.
+    pub(crate) fn serve(&self, program: &str, service: (&str, &str), answer: Webhooks) {
+        let (asked, way, next) = (self.asked.clone(), self.way.clone(), Cell::new(0));
+        let answerer = move |question: Question, sender: Replying| {
+            let id = next.replace(next.get() + 1);
+            asked.borrow_mut().insert(id, sender);
+            let (replied, way) = (answer(question), way.clone());
+            tokio::spawn(async move { way.order(Order::Serve { id, replied: replied.await }) });
+        };
+        self.gateway.serve(&self.world, program, service, Rc::new(answerer));
+        self.nudged.notify_one();
     }
 
     /// Does something to the simulation, and notes it.

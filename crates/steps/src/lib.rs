@@ -7,14 +7,16 @@
 
 mod act;
 mod check;
+mod definitions;
 mod drain;
 mod model;
 mod read;
 mod rights;
 
 pub use act::{act, remember};
+pub use definitions::{defined, definitions};
 pub use model::{Action, Condition, Repeat, Step, Target};
-pub use read::{Surroundings, read_objects, read_plain_steps, read_steps};
+pub use read::{Surroundings, actions, read_objects, read_plain_steps, read_steps};
 pub use rights::{Right, rights};
 
 use apiserver::{ApiError, Request};

@@ -15,6 +15,9 @@ const OBJECTS_MAX: usize = 10_000;
 /// The most replicas a step may ask for.
 const REPLICAS_MAX: i64 = 1_000_000;
 
+/// What to do about a kind that nobody brings.
+const DEFINE: &str = "; a custom one needs its definition, under crds or objects";
+
 /// What a step refers to.
 pub struct Surroundings<'a> {
     /// The kinds that there are.
@@ -197,6 +200,11 @@ const ACTIONS: &[(&str, ReadAction)] = &[
     }),
 ];
 
+/// Names what steps can do.
+pub fn actions() -> impl Iterator<Item = &'static str> {
+    ACTIONS.iter().map(|(name, _)| *name)
+}
+
 fn read_ask(node: &Node<'_>, around: &Surroundings<'_>, refusal: Option<String>) -> Read<Action> {
     let mut objects = placed(node, around)?;
     match (objects.pop(), objects.is_empty()) {
@@ -285,7 +293,8 @@ fn read_resource<'s>(fields: &mut Fields<'_>, around: &Surroundings<'s>) -> Read
             None if around.has_machine && version.is_none() => {
                 "; of a custom one, say the apiVersion, too".to_owned()
             }
-            None => String::new(),
+            None if around.has_machine => String::new(),
+            None => DEFINE.to_owned(),
         };
         kind.error(format!("Kubernetes {} has no kind {text:?}{meant}", around.schema.version()))
     })?;
@@ -351,7 +360,8 @@ fn place_object<'s>(
     let resource =
         around.schema.resource_for_kind(group, version, &kind).or_else(custom).ok_or_else(|| {
             let release = around.schema.version();
-            node.error(format!("Kubernetes {release} has no kind {kind} in {}", object.api_version()))
+            let hint = if around.has_machine || !group.contains('.') { "" } else { DEFINE };
+            node.error(format!("Kubernetes {release} has no kind {kind} in {}{hint}", object.api_version()))
         })?;
     if name.is_empty() && object["metadata"]["generateName"].str().is_empty() {
         return Err(node.error(format!("a {kind} needs metadata.name")));

@@ -143,6 +143,7 @@ impl controlplane::Program for Fragile {
                 at: ctx.now(),
                 why,
                 log,
+                is_crash: true,
             });
         })
     }

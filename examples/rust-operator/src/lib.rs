@@ -1,25 +1,38 @@
-//! An operator as one writes it with kube-rs: for each Backup it runs a Job, and says in the status how far that is.
+//! An operator as one writes it with kube-rs: for each Backup it runs a Job, and says in the status how far that is. Its
+//! webhook fills in what users leave out, and a finalizer keeps a Backup until its copies are forgotten.
 //!
 //! It has a bug that no test on a quiet cluster finds: see [`Naming`]. Nothing here knows of a simulation.
+
+mod lead;
+mod webhook;
+
+pub use lead::lead;
+pub use webhook::fill_in;
 
 use futures::StreamExt;
 use k8s_openapi::api::batch::v1::Job;
 use kube::api::{Api, ListParams, Patch, PatchParams, PostParams};
 use kube::runtime::controller::{Action, Controller};
+use kube::runtime::finalizer::{self, Event, finalizer};
 use kube::runtime::watcher;
 use kube::{Client, CustomResource, Resource, ResourceExt};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 /// What is to be backed up.
-#[derive(CustomResource, Clone, Debug, Deserialize, Serialize, JsonSchema)]
+#[derive(CustomResource, Clone, Debug, Default, Deserialize, Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
 #[kube(group = "sea.example", version = "v1", kind = "Backup", namespaced, status = "BackupStatus")]
 pub struct BackupSpec {
     /// The volume that is copied.
     pub volume: String,
+    /// For how many days the copy is kept; the webhook says 30 if nobody does.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub keep_days: Option<u32>,
 }
 
 /// How far a backup is.
@@ -41,6 +54,11 @@ pub enum Naming {
     AfterBackup,
 }
 
+/// What keeps a Backup until its copies are forgotten.
+const FINALIZER: &str = "sea.example/copies";
+/// How many backups were started.
+static STARTED: AtomicU64 = AtomicU64::new(0);
+
 struct Operator {
     client: Client,
     naming: Naming,
@@ -56,36 +74,60 @@ pub async fn run(client: Client, naming: Naming) {
         .await;
 }
 
-async fn reconcile(backup: Arc<Backup>, operator: Arc<Operator>) -> Result<Action, kube::Error> {
-    let phase = backup.status.as_ref().map(|status| status.phase.as_str());
-    match phase {
-        None => {
-            operator.start_job(&backup).await?;
-            operator.set_phase(&backup, "Running").await?;
-        }
-        Some("Running") if operator.is_copied(&backup).await? => operator.set_phase(&backup, "Done").await?,
-        Some(_) => {}
-    }
-    Ok(Action::await_change())
+type Failed = finalizer::Error<kube::Error>;
+
+async fn reconcile(backup: Arc<Backup>, operator: Arc<Operator>) -> Result<Action, Failed> {
+    let backups = Api::<Backup>::namespaced(operator.client.clone(), &backup.namespace().unwrap_or_default());
+    finalizer(&backups, FINALIZER, backup, async |event| match event {
+        Event::Apply(backup) => operator.back_up(&backup).await,
+        Event::Cleanup(backup) => operator.forget(&backup).await,
+    })
+    .await
 }
 
 impl Operator {
+    async fn back_up(&self, backup: &Backup) -> Result<Action, kube::Error> {
+        let phase = backup.status.as_ref().map(|status| status.phase.as_str());
+        match phase {
+            None => {
+                self.start_job(backup).await?;
+                self.set_phase(backup, "Running").await?;
+            }
+            Some("Running") if self.is_copied(backup).await? => self.set_phase(backup, "Done").await?,
+            Some(_) => {}
+        }
+        Ok(Action::await_change())
+    }
+
+    /// Has the copies of a Backup removed that is to go. The name says that this was asked for already.
+    async fn forget(&self, backup: &Backup) -> Result<Action, kube::Error> {
+        let name = format!("forget-{}", backup.name_any());
+        match self
+            .jobs(backup)
+            .create(&PostParams::default(), &job(&name, &["forget", &backup.spec.volume])?)
+            .await
+        {
+            Err(kube::Error::Api(status)) if status.is_already_exists() => {}
+            created => drop(created?),
+        }
+        Ok(Action::await_change())
+    }
+
+    fn jobs(&self, backup: &Backup) -> Api<Job> {
+        Api::namespaced(self.client.clone(), &backup.namespace().unwrap_or_default())
+    }
+
     async fn start_job(&self, backup: &Backup) -> Result<(), kube::Error> {
         let name = backup.name_any();
-        let mut job = json!({
-            "metadata": {"labels": {"backup": name}, "ownerReferences": [backup.controller_owner_ref(&())]},
-            "spec": {"template": {"spec": {
-                "restartPolicy": "OnFailure",
-                "containers": [{"name": "copy", "image": "restic:0.18", "args": ["backup", backup.spec.volume]}],
-            }}},
-        });
-        match self.naming {
-            Naming::Generated => job["metadata"]["generateName"] = json!(format!("{name}-")),
-            Naming::AfterBackup => job["metadata"]["name"] = json!(name),
+        let keep = format!("--keep-within={}d", backup.spec.keep_days.unwrap_or_default());
+        let mut job = job(&name, &["backup", &backup.spec.volume, &keep])?;
+        job.metadata.labels = Some([("backup".to_owned(), name.clone())].into());
+        job.metadata.owner_references = Some(vec![backup.controller_owner_ref(&()).expect("it is stored")]);
+        if self.naming == Naming::Generated {
+            (job.metadata.name, job.metadata.generate_name) = (None, Some(format!("{name}-")));
         }
-        let job: Job = serde_json::from_value(job).map_err(kube::Error::SerdeError)?;
-        let jobs = Api::<Job>::namespaced(self.client.clone(), &backup.namespace().unwrap_or_default());
-        match jobs.create(&PostParams::default(), &job).await {
+        STARTED.fetch_add(1, Ordering::Relaxed);
+        match self.jobs(backup).create(&PostParams::default(), &job).await {
             Err(kube::Error::Api(status))
                 if self.naming == Naming::AfterBackup && status.is_already_exists() =>
             {
@@ -97,9 +139,8 @@ impl Operator {
 
     /// Tells whether a Job of the backup has done its work.
     async fn is_copied(&self, backup: &Backup) -> Result<bool, kube::Error> {
-        let jobs = Api::<Job>::namespaced(self.client.clone(), &backup.namespace().unwrap_or_default());
         let own = ListParams::default().labels(&format!("backup={}", backup.name_any()));
-        let jobs = jobs.list(&own).await?;
+        let jobs = self.jobs(backup).list(&own).await?;
         Ok(jobs.iter().any(|job| job.status.as_ref().and_then(|status| status.succeeded) > Some(0)))
     }
 
@@ -109,4 +150,24 @@ impl Operator {
         backups.patch_status(&backup.name_any(), &PatchParams::default(), &status).await?;
         Ok(())
     }
+}
+
+/// Makes a Job that runs restic.
+fn job(name: &str, args: &[&str]) -> Result<Job, kube::Error> {
+    let job = json!({
+        "metadata": {"name": name},
+        "spec": {"template": {"spec": {
+            "restartPolicy": "OnFailure",
+            "containers": [{"name": "restic", "image": "restic:0.18", "args": args}],
+        }}},
+    });
+    serde_json::from_value(job).map_err(kube::Error::SerdeError)
+}
+
+/// Gives the metrics, in the text form of Prometheus.
+pub fn metrics() -> String {
+    format!(
+        "# TYPE backups_started_total counter\nbackups_started_total {}\n",
+        STARTED.load(Ordering::Relaxed)
+    )
 }

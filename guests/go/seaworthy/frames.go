@@ -13,17 +13,20 @@ const (
 	sendRequest = 1
 	sendCancel  = 2
 	sendAnswer  = 3
+	sendServed  = 4
 )
 
 // What the program hears.
 const (
-	hearIdle  = 0
-	hearStart = 1
-	hearHead  = 2
-	hearBody  = 3
-	hearEnd   = 4
-	hearLost  = 5
-	hearAsk   = 6
+	hearIdle   = 0
+	hearStart  = 1
+	hearHead   = 2
+	hearBody   = 3
+	hearEnd    = 4
+	hearLost   = 5
+	hearAsk    = 6
+	hearServe  = 7
+	hearFailed = 8
 )
 
 //go:wasmimport seaworthy send

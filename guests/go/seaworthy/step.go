@@ -31,6 +31,7 @@ func step() {
 			panic(err)
 		}
 		simulation = os.NewFile(0, "simulation")
+		makeCertificates()
 	}
 	for {
 		var head [5]byte
@@ -44,6 +45,8 @@ func step() {
 			start(&frame{rest})
 		case hearAsk:
 			ask((&frame{rest}).text())
+		case hearServe:
+			serve(&frame{rest})
 		default:
 			hear(kind, &frame{rest})
 		}

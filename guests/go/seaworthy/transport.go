@@ -5,27 +5,18 @@ package seaworthy
 import (
 	"bytes"
 	"context"
-	"crypto/tls"
+	"errors"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
+	"net/url"
+	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"syscall"
 )
-
-func init() {
-	// Clients that need no certificates of their own share this one, client-go's among them.
-	shared := http.DefaultTransport.(*http.Transport)
-	// It would look for HTTP/2 itself, and claim the name.
-	shared.TLSNextProto = map[string]func(string, *tls.Conn) http.RoundTripper{}
-	shared.RegisterProtocol("http", transport{})
-	shared.RegisterProtocol("https", transport{})
-}
-
-// transport is the way to the simulated API server, whatever the address.
-type transport struct{}
 
 // exchange is one request and what has come of its answer.
 type exchange struct {
@@ -44,8 +35,14 @@ var (
 	lastID    uint32
 )
 
-// RoundTrip sends a request and waits for the head of its answer; the body follows as it is read.
-func (transport) RoundTrip(request *http.Request) (*http.Response, error) {
+func init() { http.Simulated = roundTrip }
+
+// roundTrip sends a request into the simulation, whichever client it comes from, and waits for the head of its answer; the body
+// follows as it is read. What a server of this program answers stays within: then it gives neither answer nor error.
+func roundTrip(request *http.Request) (*http.Response, error) {
+	if isOwn(request.URL) {
+		return nil, nil
+	}
 	var body []byte
 	if request.Body != nil {
 		var err error
@@ -68,7 +65,12 @@ func (transport) RoundTrip(request *http.Request) (*http.Response, error) {
 	m.number(e.id)
 	m.text(request.Method)
 	m.text(request.URL.RequestURI())
-	m.headers(request.Header)
+	header := request.Header.Clone()
+	if header == nil {
+		header = http.Header{}
+	}
+	header.Set("Host", request.URL.Host)
+	m.headers(header)
 	m.text(string(body))
 	m.send()
 	// Whoever gives up tells the server, as a reset stream does.
@@ -79,6 +81,15 @@ func (transport) RoundTrip(request *http.Request) (*http.Response, error) {
 		return nil, e.end
 	}
 	return response, nil
+}
+
+// isOwn tells whether a server of this program is meant.
+func isOwn(target *url.URL) bool {
+	host, port := target.Hostname(), target.Port()
+	if ip := net.ParseIP(host); host != "localhost" && (ip == nil || !ip.IsLoopback()) {
+		return false
+	}
+	return slices.ContainsFunc(net.Listening(), func(address string) bool { return strings.HasSuffix(address, ":"+port) })
 }
 
 // cancel ends an exchange from this side.
@@ -152,6 +163,9 @@ func hear(kind byte, f *frame) {
 	case hearEnd:
 		delete(exchanges, e.id)
 		e.finish(io.EOF)
+	case hearFailed:
+		delete(exchanges, e.id)
+		e.finish(errors.New(f.text()))
 	case hearLost:
 		delete(exchanges, e.id)
 		e.finish(&net.OpError{Op: "read", Net: "tcp", Err: syscall.ECONNRESET})

@@ -184,7 +184,13 @@ impl<D: Driver> Call<'_, D> {
         }
         let undecodable =
             |why: String| Failure::Call(format!("received undecodable patch in webhook response: {why}"));
-        let bytes = Base64::decode_vec(patch.str()).map_err(|error| undecodable(error.to_string()))?;
+        // Go's decoder takes bytes as a list of numbers as well, and kube-rs writes them so.
+        let listed =
+            patch.as_list().map(|list| list.iter().map(|byte| u8::try_from(byte.int()).unwrap_or_default()));
+        let bytes = match listed {
+            Some(bytes) => bytes.collect(),
+            None => Base64::decode_vec(patch.str()).map_err(|error| undecodable(error.to_string()))?,
+        };
         let operations = json::parse(&bytes).map_err(|error| undecodable(error.to_string()))?;
         if operations.is_empty() {
             return Ok(None);

@@ -1,8 +1,10 @@
 //! `seaworthy guest`: programs that run inside the simulation.
 
+mod new;
+
 use super::Answer;
 use super::programs::folder;
-use super::scenario::read;
+use super::scenario::{manifests, read};
 use super::simulate::seeds;
 use crate::args::EXIT_CODES;
 use crate::console::Console;
@@ -28,6 +30,7 @@ pub(crate) struct GuestArgs {
 enum What {
     Build(BuildArgs),
     Test(TestArgs),
+    New(new::NewArgs),
     /// List the releases of Kubernetes that are built
     List,
 }
@@ -49,7 +52,7 @@ struct BuildArgs {
 /// Run the tests of a Go package inside the simulation, once for each seed
 ///
 /// They are ordinary tests. `ctrl.GetConfigOrDie()` and `rest.InClusterConfig()` find a cluster of three nodes with all
-/// of Kubernetes's controllers, and `time.Sleep` costs nothing.
+/// of Kubernetes's controllers and the definitions of config/crd/bases, and `time.Sleep` costs nothing.
 #[derive(Args, Debug)]
 struct TestArgs {
     /// The package, such as ./internal/controller
@@ -94,6 +97,7 @@ pub(super) fn run(args: &GuestArgs, console: &Console) -> Result<Answer, Failure
             Ok(Answer::Text(releases.iter().map(|it| format!("{KUBERNETES}{it}\n")).collect()))
         }
         What::Test(args) => test(args, &library, console),
+        What::New(args) => new::run(args),
         What::Build(args) => match args.package.strip_prefix(KUBERNETES) {
             Some(release) => {
                 if args.out.is_some() {
@@ -121,8 +125,13 @@ fn test(args: &TestArgs, library: &Library, console: &Console) -> Result<Answer,
     let file = match &args.scenario {
         Some(name) => read(name)?,
         None => {
-            ScenarioFile::parse("go-test", TEST_SCENARIO, &|path| Err(format!("there is no file {path}")))
-                .map_err(|error| Failure::internal(error.to_string()))?
+            // Definitions lie where kubebuilder puts them, and where tests have envtest look for them.
+            let root = here.ancestors().find(|folder| folder.join("go.mod").is_file());
+            let definitions = root.map(|root| root.join("config/crd/bases")).filter(|folder| folder.is_dir());
+            let crds = if definitions.is_some() { "crds: config/crd/bases\n" } else { "" };
+            let load = |_: &str| manifests(definitions.as_deref().unwrap_or(&here));
+            ScenarioFile::parse("go-test", &format!("{TEST_SCENARIO}{crds}"), &load)
+                .map_err(|error| Failure::usage(error.to_string()))?
         }
     };
     let scratch = library.scratch(&std::process::id().to_string());

@@ -4,7 +4,7 @@ use crate::console::Console;
 use crate::failure::Failure;
 use clap::ValueEnum;
 use controlplane::{Component, KUBERNETES, is_known_gate};
-use explore::{GuestCommand, MODEL, ScenarioFile, Settings, Topology};
+use explore::{GuestCommand, MODEL, ProgramPlace, ScenarioFile, Settings, Topology};
 use schema::KubernetesVersion;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -16,12 +16,30 @@ pub(crate) fn load(file: &ScenarioFile, settings: &mut Settings, console: &Conso
     check(&scenario.topology, &scenario.gates)?;
     // A path on the command line begins here, one in a file beside the file.
     let beside = Path::new(file.file()).parent().unwrap_or(Path::new("")).to_owned();
+    let given: Vec<String> = settings.components.values().cloned().collect();
+    let base_of = |what: &String| if given.contains(what) { Path::new("") } else { &*beside };
+    // What can be wrong is told before anything is translated.
+    for (process, what) in &scenario.topology.components {
+        let module = GuestCommand::parse(what).map(|command| command.program);
+        let missing =
+            module.filter(|module| !module.starts_with(KUBERNETES) && !base_of(what).join(module).is_file());
+        if let Some(module) = missing {
+            let message = format!("{process}: there is no file {}", base_of(what).join(module).display());
+            return Err(Failure::usage(message).hint("seaworthy guest build makes it of a Go package"));
+        }
+    }
+    if !scenario.topology.components.is_empty() {
+        explore::check(file, settings).map_err(|error| Failure::usage(error.to_string()))?;
+    }
     let mut programs = Programs::default();
     for (process, what) in &scenario.topology.components {
-        let is_given = settings.components.values().any(|given| given == what);
-        let base = if is_given { Path::new("") } else { &beside };
+        let base = base_of(what);
         let program = match GuestCommand::parse(what) {
-            Some(command) => Some(programs.load(process, &command, base, console)?),
+            Some(command) => {
+                let place = scenario.topology.places.get(process).cloned().unwrap_or_default();
+                settings.programs.host(process, place.hosting.clone());
+                Some(programs.load(process, &command, &place, base, console)?)
+            }
             None => {
                 assert_eq!(what, MODEL, "the scenario was checked");
                 None
@@ -148,6 +166,7 @@ impl Programs {
         &mut self,
         process: &str,
         command: &GuestCommand<'_>,
+        place: &ProgramPlace,
         base: &Path,
         console: &Console,
     ) -> Result<std::sync::Arc<dyn controlplane::Program>, Failure> {
@@ -168,8 +187,13 @@ impl Programs {
         });
         bar.finish_and_clear();
         let own = |(name, value): &(&str, &str)| ((*name).to_owned(), (*value).to_owned());
-        let environment = command.environment.iter().map(own).collect();
-        let loaded = loaded?.with_args(command.args.iter().copied()).with_environment(environment);
+        let environment = place.environment.clone().into_iter().chain(command.environment.iter().map(own));
+        let files = place.files.iter().map(|(path, text)| (path.clone(), text.clone().into_bytes()));
+        let loaded = loaded?
+            .with_args(command.args.iter().copied())
+            .with_environment(environment.collect())
+            .with_files(files.collect(), place.certificates.clone())
+            .with_account(place.account.clone());
         Ok(std::sync::Arc::new(loaded))
     }
 }
@@ -184,6 +208,7 @@ impl Programs {
         &mut self,
         process: &str,
         command: &GuestCommand<'_>,
+        _place: &ProgramPlace,
         _base: &Path,
         _console: &Console,
     ) -> Result<std::sync::Arc<dyn controlplane::Program>, Failure> {

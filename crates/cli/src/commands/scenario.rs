@@ -72,7 +72,22 @@ pub(crate) fn read(name: &str) -> Result<ScenarioFile, Failure> {
     }
     let text = files::read(path, BYTES_MAX)?;
     let folder = path.parent().unwrap_or(Path::new(".")).to_owned();
-    let load = |beside: &str| files::read(&folder.join(beside), BYTES_MAX).map_err(|failure| failure.message);
+    let load = |beside: &str| manifests(&folder.join(beside));
     ScenarioFile::parse(name, &text, &load)
         .map_err(|error| Failure::usage(error.to_string()).hint("scenarios/README.md describes the format"))
+}
+
+/// Reads a file of objects, or all that lie in a folder, in the order of their names.
+pub(crate) fn manifests(path: &Path) -> Result<String, String> {
+    let read = |path: &Path| files::read(path, BYTES_MAX).map_err(|failure| failure.message);
+    let Ok(entries) = std::fs::read_dir(path) else { return read(path) };
+    let mut paths: Vec<_> = entries.filter_map(|entry| Some(entry.ok()?.path())).collect();
+    paths.sort();
+    let is_manifest = |path: &&std::path::PathBuf| {
+        let is_kustomization = path.file_stem().is_some_and(|stem| stem == "kustomization");
+        !is_kustomization
+            && path.extension().is_some_and(|end| ["yaml", "yml", "json"].iter().any(|known| end == *known))
+    };
+    let texts = paths.iter().filter(is_manifest).map(|path| read(path));
+    Ok(texts.collect::<Result<Vec<_>, _>>()?.join("\n---\n"))
 }

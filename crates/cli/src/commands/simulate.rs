@@ -15,13 +15,16 @@ use crate::output::{Format, OutputArgs};
 use crate::sources::parse_duration;
 use chapter::{Told, replay};
 use clap::Args;
-use explore::{Campaign, CampaignResult, Keep, Past, RunResult, ScenarioFile, Settings};
+use explore::{Campaign, CampaignResult, Keep, Past, RunResult, ScenarioFile, Settings, Watch};
+use indicatif::ProgressBar;
 use report::{Draft, Report, Source};
 use rules::property::Outcome;
+use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::num::NonZeroUsize;
 use std::ops::Range;
 use std::path::Path;
+use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 /// Run a scenario over many seeds and say what held and what did not.
@@ -58,8 +61,26 @@ pub(crate) struct SimulateArgs {
     #[arg(long)]
     stop_at_violation: bool,
 
+    /// Break off a run that takes longer than this on this machine, and say what kept it
+    #[arg(long, value_name = "DURATION", default_value = "5m", value_parser = parse_duration)]
+    pub time_limit: Duration,
+
     #[command(flatten)]
     pub output: OutputArgs,
+}
+
+/// Has runs end that take longer than a limit, and shows how far they are.
+pub(super) fn watch(limit: Duration, bar: &ProgressBar) -> Watch {
+    let (began, bar) = (Mutex::new(BTreeMap::new()), bar.clone());
+    Watch::new(move |seed, at, of| {
+        let mut began = began.lock().unwrap_or_else(PoisonError::into_inner);
+        let since = *began.entry(seed).or_insert_with(Instant::now);
+        bar.set_message(format!("seed {seed}: {} of {}", words::minutes(at), words::minutes(of)));
+        if since.elapsed() < limit {
+            return Ok(());
+        }
+        Err(format!("the run took longer than {} on this machine (--time-limit)", words::minutes(limit)))
+    })
 }
 
 /// Reads how many seeds, or which.
@@ -86,6 +107,8 @@ pub(super) fn run(args: &SimulateArgs, console: &Console) -> Result<Answer, Fail
         Some(jobs) => jobs,
         None => std::thread::available_parallelism().unwrap_or(NonZeroUsize::MIN),
     };
+    let bar = console.progress(file.name());
+    settings.watch = watch(args.time_limit, &bar);
     let campaign = Campaign {
         file: &file,
         settings,
@@ -93,7 +116,6 @@ pub(super) fn run(args: &SimulateArgs, console: &Console) -> Result<Answer, Fail
         jobs,
         stop_at_violation: args.stop_at_violation,
     };
-    let bar = console.progress(file.name());
     bar.set_length(args.seeds.end - args.seeds.start);
     sim::quiet_panics();
     if args.twin {
@@ -145,8 +167,17 @@ pub(super) fn report(
     let source = Source::new("simulation", file.name()).kubernetes_version(format!("v{}", scenario.version));
     let mut draft = Draft::new(command, source);
     draft.chapters.push(chapter);
-    draft.next.extend(result.violated().next().map(|run| replay(run, own)));
+    draft.next.extend(first_found(result).map(|run| replay(run, own)));
     Ok(draft.conclude())
+}
+
+/// Gives the run to look at first: one with a violation, or else one in which the first finding was made.
+fn first_found(result: &CampaignResult) -> Option<&RunResult> {
+    result.violated().next().or_else(|| {
+        let first = result.findings.first()?;
+        let is_it = |found: &explore::Finding| (found.kind, &found.subject) == (first.kind, &first.subject);
+        result.runs.iter().find(|run| run.findings.iter().any(is_it))
+    })
 }
 
 /// Writes what people want to know of a campaign.
@@ -204,6 +235,11 @@ fn describe(title: &str, own: Option<&str>, result: &CampaignResult, wall_s: f64
     }
     for finding in &result.findings {
         let _ = writeln!(out, "\n{}: {}", finding.subject, finding.message);
+    }
+    if result.violated().next().is_none()
+        && let Some(run) = first_found(result)
+    {
+        let _ = writeln!(out, "\nreplay seed {}: {}", run.seed, replay(run, own));
     }
     out
 }

@@ -6,7 +6,7 @@
 use super::driver::RequestDriver;
 use crate::constants::{WEBHOOK_DELAY_MAX, WEBHOOK_DELAY_MIN};
 use crate::dataplane::{Backend, Reach, of_service};
-use crate::webhooks::Program;
+use crate::webhooks::{Program, Question, Replied, SERVING, refusal};
 use apiserver::{Driver, ReadAt, WebhookCall, WebhookService};
 use object::{GroupResource, Value};
 use sim::ConnectError;
@@ -15,6 +15,9 @@ use std::future::pending;
 
 /// The port on which machines are asked whether they are there.
 const MACHINE_PORT: &str = "pod";
+
+/// Where controller-runtime serves webhooks (`DefaultPort` of `pkg/webhook`).
+const WEBHOOK_PORT: u16 = 9443;
 
 /// Why a program in a pod gave no answer.
 enum Failure {
@@ -28,7 +31,13 @@ impl RequestDriver {
     /// Asks a webhook, wherever it is.
     pub(super) async fn ask_webhook(&self, call: WebhookCall) -> Result<Value, String> {
         let Some(service) = &call.service else { return self.ask_outside(call).await };
-        let Some(backend) = self.drawn(service).await else { return Err(call.refused()) };
+        let backend = self.drawn(service).await;
+        if let Some(process) = self.serving(service, backend.is_none()) {
+            let port = self.target_port(service).await;
+            let asked = self.server.ctx.timeout(call.timeout, self.ask_process(&process, port, &call)).await;
+            return asked.unwrap_or_else(|_| Err(call.failed("context deadline exceeded")));
+        }
+        let Some(backend) = backend else { return Err(call.refused()) };
         if backend.pod.name.is_empty() {
             // Whoever wrote such an endpoint leads out of the cluster, often to a program on their machine.
             let address = backend.address.into();
@@ -39,6 +48,64 @@ impl RequestDriver {
             Ok(Err(Failure::Refused)) => Err(call.refused()),
             Ok(Err(Failure::Ended)) => Err(call.failed("EOF")),
             Err(_) => Err(call.failed("context deadline exceeded")),
+        }
+    }
+
+    /// Gives the process that is behind a service: one that runs of those of which that was said, or the lone program if no pod
+    /// is there.
+    fn serving(&self, service: &WebhookService, is_empty: bool) -> Option<String> {
+        let (programs, control) = (self.server.world.serving.borrow(), self.server.ctx.control());
+        let is_named = |(namespace, name): &(String, String)| {
+            (namespace.as_str(), name.as_str()) == (&*service.namespace, &*service.name)
+        };
+        let mut named: Vec<&String> = programs
+            .iter()
+            .filter(|(_, of)| of.as_ref().is_some_and(is_named))
+            .map(|(process, _)| process)
+            .collect();
+        if named.len() > 1 {
+            let runs = |process: &str| control.find(process).is_some_and(|id| control.is_running(id));
+            // Whoever is down is no endpoint; if all are, one of them refuses.
+            let running: Vec<&String> = named.iter().copied().filter(|process| runs(process)).collect();
+            named = if running.is_empty() { named } else { running };
+            let drawn =
+                self.server.ctx.choose("webhook-endpoint", &self.subject, named.len() as u64) as usize;
+            return Some(named[drawn].clone());
+        }
+        let lone = programs.iter().next().filter(|(_, of)| is_empty && programs.len() == 1 && of.is_none());
+        named.first().copied().or(lone.map(|(process, _)| process)).cloned()
+    }
+
+    /// Gives the port on which the program behind a service listens; that of controller-runtime where only a name stands.
+    async fn target_port(&self, service: &WebhookService) -> u16 {
+        let services = GroupResource::new("", "services");
+        let found = self.get(&services, &service.namespace, &service.name, ReadAt::Any).await;
+        let found = found.ok().flatten().unwrap_or_default();
+        let ports = found["spec"]["ports"].items().iter();
+        let target =
+            ports.filter(|port| port["port"] == service.port).find_map(|port| port["targetPort"].as_i64());
+        target.and_then(|port| u16::try_from(port).ok()).unwrap_or(WEBHOOK_PORT)
+    }
+
+    /// Asks a program that is a process; never ends if nothing comes back.
+    async fn ask_process(&self, process: &str, port: u16, call: &WebhookCall) -> Result<Value, String> {
+        let connection = loop {
+            match self.server.ctx.connect(process, SERVING).await {
+                Ok(connection) => break connection,
+                Err(ConnectError::TimedOut) => {}
+                Err(_) => return Err(call.refused()),
+            }
+        };
+        let target = call.url.splitn(4, '/').nth(3).unwrap_or_default();
+        let question = Question { port, target: format!("/{target}"), body: call.body.to_string() };
+        let lost = |_| call.failed("EOF");
+        connection.send(question, "webhook").map_err(lost)?;
+        let Replied(code, body) = connection.recv().await.map_err(lost)?.take();
+        match code {
+            0 => Err(call.failed(body)),
+            200..=206 => object::json::parse(body.as_bytes())
+                .map_err(|error| format!("couldn't get version/kind; json parse error: {error}")),
+            code => Err(refusal(code, body.trim())),
         }
     }
 

@@ -4,10 +4,11 @@ use crate::run::result::{Figure, FindingKind, RunResult};
 use crate::scenario::{FigureKind, FigureSpec, Owner};
 use controlplane::{Commit, World};
 use object::{ObjectExt, Text, Value};
-use rules::property::is_live;
-use std::collections::BTreeMap;
+use rules::property::{Formula, is_live};
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use store::{Event, EventKind, Snapshot};
+use view::View;
 
 /// The user agents that count as controllers when amplification is measured.
 const CONTROLLERS: &str = "kube-controller-manager";
@@ -33,6 +34,8 @@ struct Gauge {
     course: Vec<(Duration, f64)>,
     /// Of amplification: the sum of sizes over changes.
     size: f64,
+    /// Of live pods: those that count, by uid.
+    live: BTreeSet<Text>,
     /// Of reaction time: since when the spec of which owner waits to be seen, by uid.
     unseen: BTreeMap<Text, Duration>,
 }
@@ -65,7 +68,9 @@ impl Figures {
     pub(crate) fn begin_anew(&mut self, at: Duration, state: &Snapshot) {
         for (spec, gauge) in self.specs.iter().zip(&mut self.gauges) {
             if let FigureKind::MaxLivePods(owner) | FigureKind::LivePods(owner) = &spec.of {
-                gauge.now = state.list("pods", None).filter(|pod| counts(owner, pod)).count() as f64;
+                let live = state.list("pods", None).filter(|pod| counts(owner, pod, state));
+                gauge.live = live.map(|pod| pod.uid().into()).collect();
+                gauge.now = gauge.live.len() as f64;
                 gauge.peak = gauge.peak.max(gauge.now);
                 gauge.note(at);
             }
@@ -97,7 +102,12 @@ impl Figures {
     }
 
     /// Gives what came out.
-    pub(crate) fn finish(&self, world: &World, verdicts: &[rules::property::Verdict]) -> Vec<Figure> {
+    pub(crate) fn finish(
+        &self,
+        world: &World,
+        view: &View,
+        verdicts: &[rules::property::Verdict],
+    ) -> Vec<Figure> {
         let value = |spec: &FigureSpec, gauge: &Gauge| match &spec.of {
             FigureKind::MaxLivePods(_) => Some(gauge.peak),
             FigureKind::LivePods(_) | FigureKind::Writes { .. } => Some(gauge.now),
@@ -107,6 +117,15 @@ impl Figures {
                 verdict.and_then(|verdict| verdict.recovered_after).map(|time| time.as_secs_f64())
             }
             FigureKind::Counter(suffix) => Some(world.sum_of_counters(suffix)),
+            FigureKind::Value(of, text) => {
+                let fits = |wanted: &str, is: &str| wanted.is_empty() || wanted == is;
+                let object = view.snapshot().iter().map(|(_, object)| object).find(|object| {
+                    object.kind() == of.kind
+                        && fits(&of.namespace, object.namespace())
+                        && fits(&of.name, object.name())
+                });
+                object.and_then(|object| Formula::new(text).ok()?.number(object, view).ok())
+            }
             // What was never seen took longer than anybody can say.
             FigureKind::ReactionTime(_) => gauge.unseen.is_empty().then_some(gauge.peak),
         };
@@ -136,9 +155,13 @@ impl Gauge {
         let writer = &*commit.user_agent;
         match kind {
             FigureKind::MaxLivePods(owner) | FigureKind::LivePods(owner) if is_pod(event) => {
-                let before = event.previous.as_ref().is_some_and(|pod| counts(owner, pod));
-                let after = event.kind != EventKind::Deleted && counts(owner, &event.object);
-                self.now += f64::from(u8::from(after)) - f64::from(u8::from(before));
+                let uid = event.object.uid();
+                if event.kind != EventKind::Deleted && counts(owner, &event.object, &commit.after) {
+                    self.live.insert(uid.into());
+                } else {
+                    self.live.remove(uid);
+                }
+                self.now = self.live.len() as f64;
                 self.peak = self.peak.max(self.now);
             }
             FigureKind::Writes { resource, writer: prefix, kind } => {
@@ -201,9 +224,29 @@ fn change(before: Option<&Value>, after: &Value) -> f64 {
     }
 }
 
-/// Tells whether a pod is live and managed by an owner that matches.
-fn counts(owner: &Owner, pod: &Value) -> bool {
-    is_live(pod, false) && is_owned(owner, pod)
+/// Tells whether a pod is live and managed by an owner that matches, or by a workload that it manages.
+fn counts(owner: &Owner, pod: &Value, state: &Snapshot) -> bool {
+    is_live(pod, false)
+        && (is_owned(owner, pod) || manager(pod, state).is_some_and(|of| is_managed(owner, of, state)))
+}
+
+fn is_managed(owner: &Owner, workload: &Value, state: &Snapshot) -> bool {
+    is_owned(owner, workload) || manager(workload, state).is_some_and(|of| is_owned(owner, of))
+}
+
+/// Gives the workload that manages an object.
+fn manager<'a>(object: &Value, state: &'a Snapshot) -> Option<&'a Value> {
+    let of = object.controller_of()?;
+    let resource = match of.kind {
+        "ReplicaSet" => "replicasets.apps",
+        "StatefulSet" => "statefulsets.apps",
+        "DaemonSet" => "daemonsets.apps",
+        "Deployment" => "deployments.apps",
+        "Job" => "jobs.batch",
+        "CronJob" => "cronjobs.batch",
+        _ => return None,
+    };
+    state.get(resource, object.namespace(), of.name)
 }
 
 fn is_owned(owner: &Owner, pod: &Value) -> bool {
@@ -218,7 +261,7 @@ fn is_owner(owner: &Owner, object: &Value) -> bool {
     let fits = |wanted: &str, is: &str| wanted.is_empty() || wanted == is;
     let is_workload =
         matches!(object.kind(), "ReplicaSet" | "StatefulSet" | "Deployment" | "DaemonSet" | "Job");
-    is_workload
+    (is_workload || (!owner.kind.is_empty() && object.api_version().contains('.')))
         && fits(&owner.kind, object.kind())
         && fits(&owner.namespace, object.namespace())
         && fits(&owner.name, object.name())

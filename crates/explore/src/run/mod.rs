@@ -2,6 +2,7 @@
 
 mod answers;
 mod figures;
+mod glance;
 mod inject;
 mod live;
 mod result;
@@ -21,6 +22,7 @@ use crate::scenario::{
 pub use answers::Answers;
 use controlplane::{Cluster, ClusterConfig, ClusterError, Gates, HotLoop, HotLoops};
 use figures::Figures;
+use glance::Glance;
 use inject::Injector;
 use object::{ObjectExt, Time};
 use rules::property::{Commit, Fact, Monitor, Outcome};
@@ -28,6 +30,7 @@ use sim::{Control, Instant, TraceLevel};
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
+use std::sync::Arc;
 use std::time::Duration;
 use steps::{Action, Step};
 use view::View;
@@ -137,6 +140,19 @@ pub fn run(file: &ScenarioFile, settings: &Settings, seed: u64, keep: &Keep) -> 
     play(file, file.resolve(settings)?, None, settings, seed, keep)
 }
 
+/// Finds out whether a run can be made, before its programs are loaded: that may take a while.
+///
+/// # Errors
+/// As [`run()`].
+pub fn check(file: &ScenarioFile, settings: &Settings) -> Result<(), RunError> {
+    let scenario = file.resolve(settings)?;
+    let mut settings = settings.clone();
+    for process in scenario.topology.components.iter().filter(|(_, what)| *what != crate::scenario::MODEL) {
+        settings.programs.set(process.0, Some(Arc::new(controlplane::Placeholder)));
+    }
+    Stage::set(file, &scenario, None, &settings, 1, &Keep::default()).map(drop)
+}
+
 /// Runs a scenario file once on a cluster that is there: its objects stand before those of the scenario, its clock and
 /// its Kubernetes version hold. The key of such a run names the scenario only, and does not give it again.
 ///
@@ -182,6 +198,7 @@ struct Stage<'a> {
     /// What keeps the run from getting anywhere.
     hot_loop: Rc<RefCell<Option<HotLoop>>>,
     seed: u64,
+    glance: Glance,
     /// When the run goes on by a seed of its own, if it shares its past, and that seed.
     fork: Option<(Duration, u64)>,
     after_steps: Option<Duration>,
@@ -262,6 +279,7 @@ impl<'a> Stage<'a> {
             log,
             hot_loop,
             seed,
+            glance: Glance::new(&settings.watch, seed),
             fork,
             after_steps: keep.after_steps,
         })
@@ -308,6 +326,17 @@ impl<'a> Stage<'a> {
             }
             self.cluster.sim.control().branch(seed);
         }
+        let length = self.scenario.deadlines.run_length;
+        let mut at = self.cluster.sim.now().elapsed();
+        while at + glance::EVERY < until {
+            if let Some(why) = self.glance.look(&self.cluster.world, at, length) {
+                return Some(why);
+            }
+            at += glance::EVERY;
+            if self.cluster.sim.run_until(Instant::START + at) != sim::Outcome::TimeReached {
+                break;
+            }
+        }
         match self.cluster.sim.run_until(Instant::START + until) {
             sim::Outcome::TimeReached => None,
             other => {
@@ -326,10 +355,10 @@ impl<'a> Stage<'a> {
     fn finish(self, mut key: Key, broken_off: Option<String>) -> Run {
         let (at, view) = self.now();
         let verdicts = self.monitor.replace(Monitor::new([])).finish(at, &view);
-        let figures = self.figures.borrow().finish(&self.cluster.world, &verdicts);
+        let figures = self.figures.borrow().finish(&self.cluster.world, &view, &verdicts);
         let courses = self.figures.borrow().courses();
         let control = self.cluster.sim.control();
-        key.trace_hash = Some(control.trace_hash());
+        key.trace_hash = (!self.glance.is_given_up).then(|| control.trace_hash());
         let mut result = RunResult {
             seed: key.seed,
             key,
@@ -385,6 +414,8 @@ fn cluster_config(scenario: &Scenario, settings: &Settings, seed: u64, keep: &Ke
         config.without_controllers.push(controlplane::controllers::REPLICATION.to_owned());
     }
     config.programs = settings.programs.clone();
+    // Operators apply on the server's side, which goes by who manages which fields.
+    config.api.tracks_managed_fields = !topology.places.is_empty();
     config
 }
 
@@ -510,7 +541,7 @@ fn writes(cluster: &Cluster) -> Vec<Writes> {
 
 /// Tells of a program that ended as none should, with the end of its log.
 fn failure(failure: &controlplane::Failure) -> Finding {
-    let controlplane::Failure { process, at, why, log } = failure;
+    let controlplane::Failure { process, at, why, log, .. } = failure;
     let log: String = log.iter().map(|line| format!("\n  | {line}")).collect();
     let message = format!("{process}, {:.1} s into the run: {why}{log}", at.elapsed().as_secs_f64());
     Finding { kind: FindingKind::ProgramFailed, subject: process.clone(), message }

@@ -1,6 +1,7 @@
 //! What the programs in containers do, as files say it.
 
 use super::model::BehaviourRule;
+use controlplane::Page;
 use controlplane::behaviour::{Behaviour, Course, Reply, Span, Target, Usage, Use};
 use document::{Fields, Node, Read};
 use object::Quantity;
@@ -32,6 +33,7 @@ fn read_behaviour(node: &Node<'_>) -> Read<BehaviourRule> {
         },
         log: fields.text("log")?.into(),
         replies: fields.or("exec", Vec::new(), |node| node.items()?.iter().map(read_reply).collect())?,
+        pages: fields.or("http", Vec::new(), |node| node.items()?.iter().map(read_page).collect())?,
     };
     fields.finish()?;
     Ok(BehaviourRule { at, target, behaviour })
@@ -47,6 +49,18 @@ fn read_reply(node: &Node<'_>) -> Read<Reply> {
     };
     fields.finish()?;
     Ok(reply)
+}
+
+/// Reads what a path answers over HTTP.
+fn read_page(node: &Node<'_>) -> Read<Page> {
+    let mut fields = node.fields()?;
+    let page = Page {
+        path: fields.or("path", "/".to_owned(), |node| node.text().map(str::to_owned))?.into(),
+        output: fields.text("output")?.into(),
+        code: fields.or("code", 200, |node| node.int(200, 599))?.try_into().unwrap_or(200),
+    };
+    fields.finish()?;
+    Ok(page)
 }
 
 fn read_target(node: &Node<'_>) -> Read<Target> {

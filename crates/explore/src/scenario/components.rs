@@ -1,8 +1,11 @@
 //! What processes are: models, or programs.
 
+use super::model::ProgramPlace;
 use controlplane::Component;
-use document::{Node, Read};
+use document::{Fields, Node, Read};
 use std::collections::BTreeMap;
+use std::time::Duration;
+use steps::Loader;
 
 /// What is said of a process that runs as a model.
 pub const MODEL: &str = "model";
@@ -33,14 +36,89 @@ impl<'a> GuestCommand<'a> {
     }
 }
 
-/// Reads what processes are, by name.
-pub(super) fn read(node: &Node<'_>) -> Read<BTreeMap<String, String>> {
-    let mut components = BTreeMap::new();
+/// The most processes that one program is.
+const REPLICAS_MAX: u32 = 20;
+
+/// What processes are, and what those find that are programs of users' own.
+type Components = (BTreeMap<String, String>, BTreeMap<String, ProgramPlace>);
+
+/// Reads what processes are, by name: a text, or a map that says more of a program.
+pub(super) fn read(node: &Node<'_>, load: Loader<'_>) -> Read<Components> {
+    let (mut components, mut places) = (BTreeMap::new(), BTreeMap::new());
     for (name, what) in node.entries()? {
-        let (name, text) = check(name, what.text()?).map_err(|why| what.error(why))?;
-        components.insert(name, text);
+        if what.value.as_map().is_none() {
+            let (name, text) = check(name, what.text()?).map_err(|why| what.error(why))?;
+            if Component::of(&name).is_none() {
+                places.insert(name.clone(), deployed());
+            }
+            components.insert(name, text);
+            continue;
+        }
+        let mut fields = what.fields()?;
+        let program = fields.require("program")?;
+        let (name, text) = check(name, program.text()?).map_err(|why| program.error(why))?;
+        if Component::of(&name).is_some() {
+            return Err(what.error(format!(
+                "{name} is a component of Kubernetes, of which topology says how many there are"
+            )));
+        }
+        let replicas = fields.or("replicas", 1, |node| node.int(1, REPLICAS_MAX.into()))?;
+        let place = read_place(&mut fields, load)?;
+        fields.finish()?;
+        for number in 0..replicas {
+            let name = if replicas == 1 { name.clone() } else { format!("{name}-{number}") };
+            components.insert(name.clone(), text.clone());
+            places.insert(name, place.clone());
+        }
     }
-    Ok(components)
+    Ok((components, places))
+}
+
+/// Gives what a program finds of which nothing is said but its name.
+pub(super) fn deployed() -> ProgramPlace {
+    let hosting = controlplane::Hosting { is_restarted: true, ..controlplane::Hosting::default() };
+    ProgramPlace { hosting, ..ProgramPlace::default() }
+}
+
+fn read_place(fields: &mut Fields<'_>, load: Loader<'_>) -> Read<ProgramPlace> {
+    let start_at = fields.or("startAt", Duration::ZERO, Node::duration)?;
+    let named = |node: &Node<'_>| {
+        let pair = node.text()?.split_once('/');
+        let pair = pair.filter(|(namespace, name)| !namespace.is_empty() && !name.is_empty());
+        pair.map(|(namespace, name)| (namespace.to_owned(), name.to_owned()))
+            .ok_or_else(|| node.error("it is named by NAMESPACE/NAME"))
+    };
+    let (service, account) = (fields.maybe("service", named)?, fields.maybe("account", named)?);
+    let text = |(name, node): (&str, Node<'_>)| Ok((name.to_owned(), plain(&node)?));
+    let environment = fields.get("env").map_or(Ok(Vec::new()), |node| node.entries())?;
+    let file = |(path, node): (&str, Node<'_>)| {
+        if !path.starts_with('/') {
+            return Err(node
+                .document
+                .key_error(&node.pointer, format!("{path:?} does not begin at the root, /")));
+        }
+        let Some(from) = node.value["file"].as_str() else { return Ok((path.to_owned(), plain(&node)?)) };
+        Ok((path.to_owned(), load(from).map_err(|why| node.error(why))?))
+    };
+    let files = fields.get("files").map_or(Ok(Vec::new()), |node| node.entries())?;
+    let certificates = fields.or("certificates", Vec::new(), |node| {
+        node.items()?.iter().map(|item| item.text().map(str::to_owned)).collect()
+    })?;
+    Ok(ProgramPlace {
+        hosting: controlplane::Hosting { start_at, service, is_restarted: true },
+        environment: environment.into_iter().map(text).collect::<Read<_>>()?,
+        files: files.into_iter().map(file).collect::<Read<_>>()?,
+        certificates,
+        account,
+    })
+}
+
+/// Gives a value as text, as an environment and a file hold it.
+fn plain(node: &Node<'_>) -> Read<String> {
+    if node.value.as_map().is_some() || node.value.as_list().is_some() {
+        return Err(node.error("this is one text"));
+    }
+    Ok(node.value.as_str().map_or_else(|| node.value.to_string(), str::to_owned))
 }
 
 /// Checks that a process can be what is said of it; gives the process its full name.

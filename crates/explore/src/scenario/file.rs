@@ -6,9 +6,11 @@ use super::model::Scenario;
 use super::read::{read_metadata, read_scenario};
 use super::substitute::Substitution;
 use super::{API_VERSION, Loader};
+use controlplane::Component;
 use document::{Document, DocumentError as ScenarioError, Node, Read, unknown};
 use object::Value;
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
 
 /// The most settings that a matrix may stand for.
@@ -34,6 +36,40 @@ pub struct Past {
     pub seed: u64,
 }
 
+/// What is told of a run while it goes on: its seed, how far it is, and how long it lasts.
+type Glance = dyn Fn(u64, Duration, Duration) -> Result<(), String> + Send + Sync;
+
+/// Whoever watches runs from outside, with a clock of their own, and may break one off with a reason.
+#[derive(Clone, Default)]
+pub struct Watch(Option<Arc<Glance>>);
+
+impl Watch {
+    /// Has runs watched.
+    pub fn new(
+        watch: impl Fn(u64, Duration, Duration) -> Result<(), String> + Send + Sync + 'static,
+    ) -> Self {
+        Self(Some(Arc::new(watch)))
+    }
+
+    /// Tells of a run, and hears whether it may go on.
+    pub(crate) fn look(&self, seed: u64, at: Duration, of: Duration) -> Result<(), String> {
+        self.0.as_ref().map_or(Ok(()), |watch| watch(seed, at, of))
+    }
+}
+
+impl std::fmt::Debug for Watch {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "Watch({})", self.0.is_some())
+    }
+}
+
+/// Who watches changes nothing about a run.
+impl PartialEq for Watch {
+    fn eq(&self, _: &Self) -> bool {
+        true
+    }
+}
+
 /// What a run changes about a scenario.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Settings {
@@ -53,6 +89,8 @@ pub struct Settings {
     pub mutants: controlplane::Mutants,
     /// What the run has in common with others; nothing if it has a past of its own.
     pub past: Option<Past>,
+    /// Who watches the run.
+    pub watch: Watch,
 }
 
 /// A scenario file that was read and found right.
@@ -148,6 +186,9 @@ impl ScenarioFile {
         scenario.topology.mutants = settings.mutants;
         for (name, what) in &settings.components {
             let (name, what) = components::check(name, what).map_err(|why| self.refuse(why))?;
+            if Component::of(&name).is_none() {
+                scenario.topology.places.entry(name.clone()).or_insert_with(components::deployed);
+            }
             scenario.topology.components.insert(name, what);
         }
         let end = scenario.deadlines.run_length;

@@ -7,6 +7,7 @@ mod behaviour;
 mod components;
 mod expression;
 pub(crate) mod fault;
+mod figure;
 mod file;
 mod model;
 mod read;
@@ -18,9 +19,11 @@ pub use document::DocumentError as ScenarioError;
 pub(crate) use document::unknown;
 pub use expression::Scalar;
 pub use fault::{Alternative, Backup, Draw, FaultKind, FaultPlan, Plan, check_faults};
-pub use file::{Parameter, Past, ScenarioFile, Settings};
+pub use figure::FIGURES;
+pub use file::{Parameter, Past, ScenarioFile, Settings, Watch};
 pub use model::{
-    BehaviourRule, Deadlines, Expectation, FigureKind, FigureSpec, Owner, PropertySpec, Scenario, Topology,
+    BehaviourRule, Deadlines, Expectation, FigureKind, FigureSpec, Owner, ProgramPlace, PropertySpec,
+    Scenario, Topology,
 };
 pub(crate) use setup::Maker;
 

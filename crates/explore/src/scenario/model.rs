@@ -58,6 +58,8 @@ pub struct Topology {
     pub leader_elect: bool,
     /// What processes and components are that are no models, by name: `guest:kubernetes@1.36.3`, `guest:operator.wasm`.
     pub components: BTreeMap<String, String>,
+    /// What programs of users' own find where they run, by the process.
+    pub places: BTreeMap<String, ProgramPlace>,
     /// The controllers that run; nothing means all.
     pub controllers: Option<Vec<String>>,
     /// Schedulers.
@@ -80,6 +82,21 @@ pub struct Topology {
     pub stale_retry: Option<Duration>,
     /// Deliberate errors of the models.
     pub mutants: controlplane::Mutants,
+}
+
+/// What a program of a user's own finds where it runs, as its Deployment says it.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ProgramPlace {
+    /// How it is kept running.
+    pub hosting: controlplane::Hosting,
+    /// Variables of its environment, beside those that stand before the program.
+    pub environment: BTreeMap<String, String>,
+    /// Files by their paths, with what stands in them.
+    pub files: BTreeMap<String, String>,
+    /// Folders in which it finds a certificate to serve with, beside that of controller-runtime.
+    pub certificates: Vec<String>,
+    /// Its service account, by namespace and name, whose roles say what it may do; without one it may do anything.
+    pub account: Option<(String, String)>,
 }
 
 /// What the programs in some containers do from a time on.
@@ -157,6 +174,8 @@ pub enum FigureKind {
     TimeToRecover(String),
     /// The sum of the counters whose names end like this.
     Counter(String),
+    /// What an expression comes to in the end, of the first object that matches.
+    Value(Owner, String),
     /// The longest time in seconds from a change of an owner's `spec` until its status says that the controller saw it.
     ReactionTime(Owner),
 }

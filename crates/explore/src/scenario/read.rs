@@ -4,13 +4,14 @@ use super::behaviour::read_behaviours;
 use super::components;
 use super::expression::Scalar;
 use super::fault::{FaultKind, FaultPlan, Plan, read_faults};
-use super::model::{Deadlines, Expectation, FigureKind, FigureSpec, Owner, PropertySpec, Scenario, Topology};
+use super::figure::read_figures;
+use super::model::{Deadlines, Expectation, FigureSpec, PropertySpec, Scenario, Topology};
 use super::{Loader, setup};
 use controlplane::NodeConfig;
 use document::{Document, Fields, Node, Read};
-use object::Value;
+use object::{ObjectExt, Value};
 use rules::property::{Kind, KindName, Outcome, Property, PropertyError};
-use schema::{KubernetesVersion, Schema};
+use schema::{KubernetesVersion, Resource, Schema};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use steps::{Action, Step, Surroundings, read_objects, read_steps};
@@ -44,25 +45,42 @@ pub(crate) fn read_scenario(
         KubernetesVersion::parse(&text).map_err(|error| node.error(error.to_string()))
     })?;
     let gates = fields.or("featureGates", BTreeMap::new(), |node| read_gates(node, version))?;
-    let topology = fields.or("topology", default_topology(), |node| read_topology(node, version))?;
+    let topology = fields.or("topology", default_topology(), |node| read_topology(node, version, load))?;
     let faults = fields.or("faults", Vec::new(), read_faults)?;
     let (deadlines, liveness) = read_deadlines(&mut fields, &faults)?;
     check_faults(document, &faults, deadlines.faults_stop, Schema::for_version(version))?;
     let waiting: Vec<&str> = faults.iter().filter(|fault| fault.waits()).map(|fault| &*fault.name).collect();
+    let crds = fields.or("crds", Vec::new(), |node| read_definitions(node, load))?;
+    let customs = steps::definitions(value, load).into_iter().chain(crds.iter().cloned());
+    let customs: Vec<Resource> = customs.flat_map(|definition| steps::defined(&definition)).collect();
     let around = Surroundings {
-        customs: &[],
+        customs: &customs,
         schema: Schema::for_version(version),
         faults_stop: deadlines.faults_stop,
         load,
         faults: &waiting,
         has_machine: false,
     };
-    let objects = fields.or("objects", Vec::new(), |node| {
-        let objects = read_objects(node, &around)?;
-        setup::complete(version, objects.into_iter().map(|(_, object)| object)).map_err(|why| node.error(why))
-    })?;
+    let given = fields.get("objects");
+    let objects = given.as_ref().map_or(Ok(Vec::new()), |node| read_objects(node, &around))?;
+    let mut objects: Vec<Value> = objects.into_iter().map(|(_, object)| object).collect();
+    if !crds.is_empty() {
+        let accounts = topology.places.values().filter_map(|place| place.account.as_ref());
+        let added = setup::surroundings(&objects, accounts.map(|(namespace, _)| namespace.as_str()));
+        objects.splice(0..0, added);
+    }
+    let objects = crds.into_iter().chain(objects);
+    let objects = setup::complete(version, objects.collect())
+        .map_err(|why| given.unwrap_or(root.clone()).error(why))?;
     let behaviours = fields.or("behaviours", Vec::new(), read_behaviours)?;
     let steps = fields.or("steps", Vec::new(), |node| read_steps(node, &around))?;
+    if let Some(step) = steps.iter().find(|step| topology.components.contains_key(&step.actor)) {
+        let (step, actor) = (&step.name, &step.actor);
+        return Err(root.error(format!(
+            "{actor} is a program of this file and does a step, {step:?}; have somebody else do that (as: NAME), or name the \
+             program differently"
+        )));
+    }
     let begins =
         |name: &str| steps.iter().any(|step| matches!(&step.action, Action::Fault(of) if of == name));
     if let Some(idle) = waiting.iter().find(|name| !begins(name)) {
@@ -92,6 +110,30 @@ pub(crate) fn read_scenario(
         figures,
         expectations,
     })
+}
+
+/// Reads the definitions of custom resources: files and folders of them.
+fn read_definitions(node: &Node<'_>, load: Loader<'_>) -> Read<Vec<Value>> {
+    let paths = if node.value.as_list().is_some() { node.items()? } else { vec![node.clone()] };
+    let mut definitions = Vec::new();
+    for path in paths {
+        let documents =
+            load(path.text()?).and_then(|text| object::yaml::parse_all(&text).map_err(|why| why.to_string()));
+        let documents = documents.map_err(|why| path.error(why))?;
+        let (crds, others): (Vec<Value>, Vec<Value>) =
+            documents.into_iter().partition(|document| document.kind() == "CustomResourceDefinition");
+        if let Some(other) = others.first() {
+            let kind = if other.kind().is_empty() { "something without a kind" } else { other.kind() };
+            return Err(path.error(format!(
+                "crds takes definitions of custom resources, and here is {kind}; objects takes all"
+            )));
+        }
+        if crds.is_empty() {
+            return Err(path.error("no definition of a custom resource is there"));
+        }
+        definitions.extend(crds);
+    }
+    Ok(definitions)
 }
 
 fn read_header(fields: &mut Fields<'_>) -> Read<()> {
@@ -151,6 +193,7 @@ fn default_topology() -> Topology {
         controller_managers: 1,
         leader_elect: false,
         components: BTreeMap::new(),
+        places: BTreeMap::new(),
         controllers: None,
         schedulers: 1,
         nodes: Vec::new(),
@@ -166,7 +209,7 @@ fn default_topology() -> Topology {
 }
 
 /// Reads which processes there are.
-fn read_topology(node: &Node<'_>, version: KubernetesVersion) -> Read<Topology> {
+fn read_topology(node: &Node<'_>, version: KubernetesVersion, load: Loader<'_>) -> Read<Topology> {
     let mut fields = node.fields()?;
     let default = default_topology();
     let known: Vec<&str> = controlplane::controllers::CONTROLLERS.iter().map(|c| c.name).collect();
@@ -186,13 +229,16 @@ fn read_topology(node: &Node<'_>, version: KubernetesVersion) -> Read<Topology> 
         if write.1 < write.0 { Err(node.error("writeMax is less than writeMin")) } else { Ok(write) }
     })?;
     let provisioner = fields.or("provisioner", default.provisioner, Node::bool)?;
+    let (components, places) =
+        fields.or("components", Default::default(), |node| components::read(node, load))?;
     let topology = Topology {
         apiservers: fields.or("apiservers", default.apiservers, |node| {
             node.int(1, PROCESSES_MAX.into()).map(|n| usize::try_from(n).unwrap_or(1))
         })?,
         controller_managers: fields.or("controllerManagers", 1, |node| node.count(PROCESSES_MAX))?,
         leader_elect: fields.or("leaderElect", false, Node::bool)?,
-        components: fields.or("components", BTreeMap::new(), components::read)?,
+        components,
+        places,
         controllers,
         schedulers: fields.or("schedulers", default.schedulers, |node| node.count(PROCESSES_MAX))?,
         nodes: fields.or("nodes", Vec::new(), |node| read_nodes(node, version))?,
@@ -419,82 +465,6 @@ fn read_property(node: &Node<'_>, liveness: Duration) -> Read<PropertySpec> {
     let name = fields.or("name", rule_name.clone(), |node| node.text().map(str::to_owned))?;
     fields.finish()?;
     Ok(PropertySpec { name, rule: rule_name, parameters: given, kind: kind.with(within) })
-}
-
-fn read_figures(node: &Node<'_>, properties: &[PropertySpec]) -> Read<Vec<FigureSpec>> {
-    let mut specs: Vec<FigureSpec> = Vec::new();
-    for item in node.items()? {
-        let mut fields = item.fields()?;
-        let name = fields.require("name")?.text()?.to_owned();
-        let of = read_figure(&mut fields, properties)?;
-        fields.finish()?;
-        if specs.iter().any(|other| other.name == name) {
-            return Err(item.error(format!("a second figure is named {name:?}")));
-        }
-        specs.push(FigureSpec { name, of });
-    }
-    Ok(specs)
-}
-
-const FIGURES: [&str; 7] =
-    ["maxLivePods", "livePods", "writes", "amplification", "timeToRecover", "counter", "reactionTime"];
-
-fn read_figure(fields: &mut Fields<'_>, properties: &[PropertySpec]) -> Read<FigureKind> {
-    let nodes = FIGURES.map(|name| fields.get(name));
-    let [max_pods, pods, writes, amplification, recover, counter, reaction] = &nodes;
-    if nodes.iter().filter(|node| node.is_some()).count() != 1 {
-        let known = FIGURES.join(", ");
-        return Err(fields.node().error(format!("a figure measures exactly one of {known}")));
-    }
-    if let Some(node) = max_pods {
-        return read_owner(node).map(FigureKind::MaxLivePods);
-    }
-    if let Some(node) = pods {
-        return read_owner(node).map(FigureKind::LivePods);
-    }
-    if let Some(node) = amplification {
-        return read_owner(node).map(FigureKind::Amplification);
-    }
-    if let Some(node) = reaction {
-        return read_owner(node).map(FigureKind::ReactionTime);
-    }
-    if let Some(node) = recover {
-        let name = node.text()?;
-        let known: Vec<&str> = properties.iter().map(|property| property.name.as_str()).collect();
-        return if known.contains(&name) {
-            Ok(FigureKind::TimeToRecover(name.to_owned()))
-        } else {
-            Err(node.error(document::unknown("property", name, &known)))
-        };
-    }
-    if let Some(node) = counter {
-        return Ok(FigureKind::Counter(node.text()?.to_owned()));
-    }
-    let node = writes.as_ref().expect("one of them is given");
-    let mut fields = node.fields()?;
-    let kinds = [
-        ("create", store::EventKind::Created),
-        ("update", store::EventKind::Updated),
-        ("delete", store::EventKind::Deleted),
-    ];
-    let figure = FigureKind::Writes {
-        resource: fields.text("resource")?,
-        writer: fields.text("writer")?,
-        kind: fields.maybe("verb", |node| node.word(&kinds))?,
-    };
-    fields.finish()?;
-    Ok(figure)
-}
-
-fn read_owner(node: &Node<'_>) -> Read<Owner> {
-    let mut fields = node.fields()?;
-    let owner = Owner {
-        kind: fields.text("kind")?,
-        namespace: fields.text("namespace")?,
-        name: fields.text("name")?,
-    };
-    fields.finish()?;
-    Ok(owner)
 }
 
 fn read_expectations(

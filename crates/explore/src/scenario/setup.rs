@@ -8,17 +8,55 @@ use std::collections::BTreeSet;
 /// When a scenario's own objects were created: the moment at which the clock of a run begins.
 const CREATED: i64 = 1_767_225_600;
 
+/// Gives what an operator finds in any cluster at hand and a file leaves out: the namespaces of what lies in them, the roles
+/// that everybody has, and for claims a class by default with the driver that makes its volumes.
+pub(crate) fn surroundings<'a>(objects: &'a [Value], used: impl Iterator<Item = &'a str>) -> Vec<Value> {
+    const DRIVER: &str = "disk.csi.example";
+    let is_given = |kind: &str, name: &str| {
+        objects.iter().any(|object| object.kind() == kind && (name.is_empty() || object.name() == name))
+    };
+    let accounts: Vec<&str> = used.collect();
+    let used: BTreeSet<&str> =
+        objects.iter().map(ObjectExt::namespace).chain(accounts.iter().copied()).collect();
+    let is_missing = |name: &&str| {
+        !name.is_empty() && !controlplane::SYSTEM_NAMESPACES.contains(name) && !is_given("Namespace", name)
+    };
+    let namespace = |name| value!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}});
+    let mut added: Vec<Value> = used.into_iter().filter(is_missing).map(namespace).collect();
+    if !accounts.is_empty() {
+        let initial = apiserver::initial_objects(Time::from_unix_seconds(CREATED)).into_iter();
+        let is_role = |object: &Value| {
+            object.api_version().starts_with("rbac.") && !is_given(object.kind(), object.name())
+        };
+        added.extend(initial.filter(is_role));
+    }
+    if !is_given("StorageClass", "") {
+        let default = value!({"storageclass.kubernetes.io/is-default-class": "true"});
+        added.extend([
+            value!({"apiVersion": "storage.k8s.io/v1", "kind": "CSIDriver", "metadata": {"name": DRIVER}}),
+            value!({
+                "apiVersion": "storage.k8s.io/v1", "kind": "StorageClass",
+                "metadata": {"name": "standard", "annotations": default},
+                "provisioner": DRIVER, "volumeBindingMode": "WaitForFirstConsumer",
+            }),
+        ]);
+    }
+    added
+}
+
 /// Creates objects on an API server in memory and gives what it made of them; an object with a uid was created before.
+/// Definitions of custom resources are established, whatever stands before them.
 ///
 /// # Errors
 /// What the API server refused.
-pub(crate) fn complete(
-    version: KubernetesVersion,
-    objects: impl Iterator<Item = Value>,
-) -> Result<Vec<Value>, String> {
+pub(crate) fn complete(version: KubernetesVersion, mut objects: Vec<Value>) -> Result<Vec<Value>, String> {
+    objects.sort_by_key(|object| object.kind() != DEFINITION);
     let mut maker = Maker::new(version, Time::from_unix_seconds(CREATED));
-    objects.map(|object| maker.complete(object)).collect()
+    let made = objects.into_iter().map(|object| maker.complete(object)).collect::<Result<Vec<_>, _>>()?;
+    Ok(made.into_iter().map(|object| maker.established(object)).collect())
 }
+
+const DEFINITION: &str = "CustomResourceDefinition";
 
 /// An API server in memory that completes objects.
 pub(crate) struct Maker {
@@ -64,6 +102,18 @@ impl Maker {
         self.server.unknown_fields(object)
     }
 
+    /// Gives a definition as the server has it once it is served, and any other object as it is.
+    fn established(&self, object: Value) -> Value {
+        if object.kind() != DEFINITION {
+            return object;
+        }
+        let kept = self.driver.snapshot();
+        let kept = kept.get("customresourcedefinitions.apiextensions.k8s.io", "", object.name()).cloned();
+        let mut kept = kept.unwrap_or(object);
+        kept.remove(&["metadata", "resourceVersion"]);
+        kept
+    }
+
     /// Completes one object, which is created unless its uid says that it was.
     pub(crate) fn complete(&mut self, object: Value) -> Result<Value, String> {
         if !object.uid().is_empty() {
@@ -96,10 +146,8 @@ fn ask(
     request: fn(&GroupVersionResource, Value) -> Request,
     object: Value,
 ) -> Result<Value, String> {
-    let (group, version) = schema::split_api_version(object.api_version());
-    let resource = server.schema().resource_for_kind(group, version, object.kind());
-    let resource =
-        resource.ok_or_else(|| format!("there is no kind {}", object.kind()))?.group_version_resource();
+    let resource = resource_of(server, driver, &object);
+    let resource = resource.ok_or_else(|| format!("there is no kind {}", object.kind()))?;
     let what = format!("{} {}", object.kind(), object.full_name());
     let response = driver.handle(server, request(&resource, object));
     match response.body {
@@ -109,4 +157,18 @@ fn ask(
             Err(format!("{what}: an unexpected answer"))
         }
     }
+}
+
+/// Finds the resource of an object, a custom one by its definition.
+fn resource_of(server: &Server, driver: &MemoryDriver, object: &Value) -> Option<GroupVersionResource> {
+    let (group, version) = schema::split_api_version(object.api_version());
+    if let Some(resource) = server.schema().resource_for_kind(group, version, object.kind()) {
+        return Some(resource.group_version_resource());
+    }
+    let kept = driver.snapshot();
+    let customs = kept.list("customresourcedefinitions.apiextensions.k8s.io", None).flat_map(steps::defined);
+    let is_it = |custom: &schema::Resource| {
+        (&*custom.group, &*custom.version, &*custom.kind) == (group, version, object.kind())
+    };
+    customs.into_iter().find(is_it).map(|custom| custom.group_version_resource())
 }

@@ -2,6 +2,7 @@
 
 mod campaigns;
 mod codes;
+mod custom;
 mod expected;
 mod faults;
 mod k8s_107457;
@@ -9,6 +10,7 @@ mod k8s_120328;
 mod k8s_121793;
 mod k8s_129795;
 mod k8s_134937;
+mod listed;
 mod missed_add;
 mod reading;
 mod runs;

@@ -29,7 +29,22 @@ func main() {
 		client()
 	case "beat":
 		beat()
+	case "serve":
+		serve()
 	}
+}
+
+// serve answers over HTTPS, with the certificate that it finds where a scenario puts it.
+func serve() {
+	if text, err := os.ReadFile("/etc/greeting"); err == nil {
+		fmt.Println(string(text))
+	}
+	http.HandleFunc("/greet", func(answer http.ResponseWriter, request *http.Request) {
+		body, _ := io.ReadAll(request.Body)
+		time.Sleep(time.Second)
+		fmt.Fprintf(answer, "%s to you", body)
+	})
+	panic(http.ListenAndServeTLS(":9443", "/certificates/tls.crt", "/certificates/tls.key", nil))
 }
 
 const maps = "http://kubernetes.default.svc/api/v1/namespaces/default/configmaps"

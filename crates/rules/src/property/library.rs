@@ -58,6 +58,28 @@ const COUNT: ParameterType = ParameterType::Int { min: 0, max: COUNT_MAX };
 /// All rules, by name. A static, so that no other crate compiles them again.
 pub static LIBRARY: &[Definition] = &[
     Definition {
+        name: "holds",
+        summary: "an expression is true of every object of a kind",
+        kind: KindName::Always,
+        parameters: &[
+            Parameter {
+                name: "kind",
+                of: ParameterType::Required,
+                default: "",
+                meaning: "The kind, such as Database.",
+            },
+            Parameter {
+                name: "expression",
+                of: ParameterType::Expression,
+                default: "",
+                meaning: "What must be true, in CEL: of `object`, and of `owned`, the list of what names it as owner.",
+            },
+            NAMESPACE,
+            NAME,
+        ],
+        make: |_, arguments| Box::new(rules::Holds::new(arguments)),
+    },
+    Definition {
         name: "no-orphans",
         summary: "every owner that an object names exists",
         kind: KindName::Eventually,

@@ -33,6 +33,7 @@
 //! This crate must never know where a view comes from, what simulates it, or how a verdict is shown.
 
 mod census;
+mod formula;
 mod kind;
 mod library;
 mod monitor;
@@ -43,6 +44,7 @@ mod rules;
 mod subject;
 mod verdict;
 
+pub use formula::Formula;
 pub use kind::{Kind, KindName, UnknownKind};
 pub use library::{Definition, LIBRARY, Property, PropertyError, definition};
 pub use monitor::{Commit, Monitor};

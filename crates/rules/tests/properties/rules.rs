@@ -425,7 +425,7 @@ fn parameters_are_typed() {
     refuse(
         "pods-bounded",
         Value::Null,
-        "there is no rule \"pods-bounded\"; there are no-orphans, one-daemon-pod-per-node, \
+        "there is no rule \"pods-bounded\"; there are holds, no-orphans, one-daemon-pod-per-node, \
          one-node-per-volume, one-pod-per-statefulset-identity, pod-count, pods-undisturbed, quiescent, replicas-converge, replicaset-pods-bounded, \
          silent-nodes-have-old-leases, writes-per-change-bounded",
     );
@@ -441,12 +441,13 @@ fn parameters_are_typed() {
         "parameter slack of replicaset-pods-bounded is a whole number from 0 to 1000000, not -1",
     );
     refuse("no-orphans", value!([]), "parameters of no-orphans are a map of names to values");
+    let must_be_given = |parameter: &rules::Parameter| {
+        matches!(parameter.of, rules::ParameterType::Required | rules::ParameterType::Expression)
+    };
     for definition in rules::property::LIBRARY {
-        assert!(
-            Property::new(definition.name, &Value::Null).is_ok(),
-            "{} with all defaults",
-            definition.name
-        );
+        let has_defaults = !definition.parameters.iter().any(must_be_given);
+        let made = Property::new(definition.name, &Value::Null);
+        assert_eq!(made.is_ok(), has_defaults, "{} with all defaults", definition.name);
     }
 }
 

@@ -8,11 +8,12 @@ mod trust;
 use crate::engine::Order;
 use crate::front::Front;
 use apiserver::WebhookCall;
+use controlplane::refusal;
 use http_body_util::{BodyExt, Full, LengthLimitError, Limited};
 use hyper::body::{Bytes, Incoming};
 use hyper::client::conn::http1;
 use hyper::header::{ACCEPT, CONTENT_TYPE, HOST, USER_AGENT};
-use hyper::{Request, Response, StatusCode, Uri};
+use hyper::{Request, Response, Uri};
 use hyper_util::rt::TokioIo;
 use object::{Value, json};
 use std::io::ErrorKind;
@@ -134,7 +135,7 @@ async fn read(response: Response<Incoming>) -> Result<Value, Failure> {
         let said = &body[..body.len().min(SAID_BYTES_MAX)];
         let said =
             if is_text { String::from_utf8_lossy(said).trim().to_owned() } else { "unknown".to_owned() };
-        return Err(Failure::Useless(refusal(status, &said)));
+        return Err(Failure::Useless(refusal(status.as_u16(), &said)));
     }
     if body.is_empty() {
         let (code, kind) = (status.as_u16(), if kind.is_empty() { "application/json" } else { kind });
@@ -143,51 +144,4 @@ async fn read(response: Response<Incoming>) -> Result<Value, Failure> {
     }
     json::parse(&body)
         .map_err(|error| Failure::Useless(format!("couldn't get version/kind; json parse error: {error}")))
-}
-
-/// Words a status that is no success (`NewGenericServerResponse` of `k8s.io/apimachinery/pkg/api/errors`).
-fn refusal(status: StatusCode, said: &str) -> String {
-    let text = match status.as_u16() {
-        400 => "the server rejected our request for an unknown reason",
-        401 => "the server has asked for the client to provide credentials",
-        403 | 415 => said,
-        404 => "the server could not find the requested resource",
-        405 => "the server does not allow this method on the requested resource",
-        406 if said.is_empty() || said == "unknown" => {
-            "the server was unable to respond with a content type that the client supports"
-        }
-        406 => said,
-        409 => "the server reported a conflict",
-        422 => "the server rejected our request due to an error in our request",
-        429 => "the server has received too many requests and has asked us to try again later",
-        503 => "the server is currently unable to handle the request",
-        504 => {
-            "the server was unable to return a response in the time allotted, but may still be processing the request"
-        }
-        500.. => {
-            return format!("an error on the server ({said:?}) has prevented the request from succeeding");
-        }
-        code => {
-            return format!(
-                "the server responded with the status code {code} but did not return more information"
-            );
-        }
-    };
-    text.to_owned()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn answers_that_are_none_are_worded_as_client_go_words_them() {
-        let check = |code: u16, expected: &str| {
-            assert_eq!(refusal(StatusCode::from_u16(code).expect("a status"), "no \"x\""), expected);
-        };
-        check(404, "the server could not find the requested resource");
-        check(403, "no \"x\"");
-        check(500, "an error on the server (\"no \\\"x\\\"\") has prevented the request from succeeding");
-        check(302, "the server responded with the status code 302 but did not return more information");
-    }
 }

@@ -1,11 +1,17 @@
 //! What is tried with the operator, and what must hold whatever goes wrong.
 
+use k8s_openapi::api::admissionregistration::v1::MutatingWebhookConfiguration;
 use k8s_openapi::api::batch::v1::Job;
+use k8s_openapi::api::core::v1::Service;
 use kube::api::{Api, PostParams};
 use kube::{Client, CustomResourceExt, ResourceExt};
 use rust_operator::{Backup, BackupSpec, Naming};
+use serde_json::json;
 use simtest::{Setup, Sim, View};
 use std::time::Duration;
+
+/// The Service by which the webhook is reached.
+const SERVICE: (&str, &str) = ("default", "backup-operator");
 
 /// Gives the cluster and the rules, for so many seeds.
 pub fn setup(seeds: u64) -> Setup {
@@ -33,7 +39,11 @@ fn no_backup_has_two_jobs(view: &View) -> Result<(), String> {
 /// Asks for a backup now and then while the seed lets things go wrong for the operator; all must be done in the end.
 pub async fn a_bad_minute(sim: Sim, naming: Naming) -> kube::Result<()> {
     sim.define(Backup::crd()).await;
-    let operator = sim.start("backup-operator", move |client| rust_operator::run(client, naming));
+    let operator = sim.start("backup-operator", move |client| async move {
+        rust_operator::lead(client.clone(), "one", rust_operator::run(client, naming)).await;
+    });
+    operator.answer_webhooks(SERVICE, |_, review| std::future::ready(rust_operator::fill_in(review)));
+    install_webhook(sim.client("user")).await?;
     let user = ask_for_backups(sim.client("user"));
     let (asked, ()) = tokio::join!(user, sim.disturb(&operator, Duration::from_mins(1)));
     asked?;
@@ -45,11 +55,37 @@ pub async fn a_bad_minute(sim: Sim, naming: Naming) -> kube::Result<()> {
     Ok(())
 }
 
+/// Tells the API server of the webhook, as the operator's manifests do.
+async fn install_webhook(client: Client) -> kube::Result<()> {
+    let (namespace, name) = SERVICE;
+    let service = json!({"metadata": {"name": name}, "spec": {"ports": [{"port": 443}]}});
+    let service: Service = serde_json::from_value(service).map_err(kube::Error::SerdeError)?;
+    Api::namespaced(client.clone(), namespace).create(&PostParams::default(), &service).await?;
+    let webhook = json!({"metadata": {"name": "backups"}, "webhooks": [{
+        "name": "defaults.sea.example", "admissionReviewVersions": ["v1"], "sideEffects": "None",
+        "clientConfig": {"service": {"namespace": namespace, "name": name, "path": "/mutate"}},
+        "rules": [{"apiGroups": ["sea.example"], "apiVersions": ["v1"], "operations": ["CREATE"], "resources": ["backups"]}],
+    }]});
+    let webhook: MutatingWebhookConfiguration =
+        serde_json::from_value(webhook).map_err(kube::Error::SerdeError)?;
+    Api::all(client).create(&PostParams::default(), &webhook).await?;
+    Ok(())
+}
+
 async fn ask_for_backups(client: Client) -> kube::Result<()> {
     let backups = Api::<Backup>::default_namespaced(client);
     for volume in ["orders", "users", "photos"] {
-        let backup = Backup::new(volume, BackupSpec { volume: volume.to_owned() });
-        backups.create(&PostParams::default(), &backup).await?;
+        let backup = Backup::new(volume, BackupSpec { volume: volume.to_owned(), keep_days: None });
+        // While the operator is down its webhook is, too, and nobody can ask.
+        let mut asked = backups.create(&PostParams::default(), &backup).await;
+        for _ in 0..120 {
+            if !matches!(&asked, Err(kube::Error::Api(status)) if status.code == 500) {
+                break;
+            }
+            tokio::time::sleep(Duration::from_secs(1)).await;
+            asked = backups.create(&PostParams::default(), &backup).await;
+        }
+        assert_eq!(asked?.spec.keep_days, Some(30), "the webhook fills it in");
         tokio::time::sleep(Duration::from_secs(20)).await;
     }
     Ok(())

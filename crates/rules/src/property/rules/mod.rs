@@ -3,6 +3,7 @@
 mod converge;
 mod daemon;
 mod found;
+mod holds;
 mod identity;
 mod orphans;
 mod pod_count;
@@ -16,6 +17,7 @@ mod writes;
 pub(crate) use converge::ReplicasConverge;
 pub(crate) use daemon::OneDaemonPodPerNode;
 pub(crate) use found::Found;
+pub(crate) use holds::Holds;
 pub(crate) use identity::OnePodPerIdentity;
 pub(crate) use orphans::NoOrphans;
 pub(crate) use pod_count::PodCount;

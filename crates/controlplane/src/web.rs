@@ -1,0 +1,91 @@
+//! HTTP from programs to pods: operators of databases ask them how they are.
+//!
+//! A name is looked up and a Service passes on as in a cluster at rest: what of that is late elsewhere is not late here.
+
+use crate::dataplane::{Reach, of_service};
+use crate::world::World;
+use object::{Text, Value};
+use sim::{ConnectError, Ctx};
+use std::future::pending;
+
+/// What a program answers over HTTP.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Page {
+    /// What the path begins with.
+    pub path: Text,
+    /// The status.
+    pub code: u16,
+    /// The body.
+    pub output: Text,
+}
+
+/// The port on which machines are asked whether they are there.
+const MACHINE_PORT: &str = "pod";
+
+impl World {
+    /// Gives what a program is answered that asks a host and a port for a path, or the error in the words of Go's dialer. Never
+    /// ends if nothing comes back.
+    pub async fn browse(
+        &self,
+        ctx: &Ctx,
+        host: &str,
+        port: i64,
+        path: &str,
+    ) -> Result<(u16, String), String> {
+        let address = self.address(ctx, host, port)?;
+        let (ip, port) = address.rsplit_once(':').unwrap_or_default();
+        let refused = || format!("dial tcp {address}: connect: connection refused");
+        let machine = self.data_plane.borrow().machine(&ctx.control(), ip);
+        let Some(machine) = machine else { return pending().await };
+        // A machine refuses connections to a port on which nobody listens, and that shows that both ways are open.
+        while let Err(ConnectError::TimedOut) = ctx.connect(machine, MACHINE_PORT).await {}
+        let reach = self.data_plane.borrow().reach(&ctx.control(), ip, port.parse().unwrap_or_default());
+        match reach {
+            Reach::Silent(_) => pending().await,
+            Reach::Refuses(_) => Err(refused()),
+            Reach::Answers => {
+                let state = self.snapshot();
+                let pod = state.list("pods", None).find(|pod| pod["status"]["podIP"] == *ip);
+                let page = pod.and_then(|pod| self.page(pod, path));
+                Ok(page.map_or((404, "404 page not found\n".to_owned()), |page| {
+                    (page.code, page.output.to_string())
+                }))
+            }
+        }
+    }
+
+    /// Finds the address and the port that a name stands for.
+    fn address(&self, ctx: &Ctx, host: &str, port: i64) -> Result<String, String> {
+        if host.parse::<std::net::IpAddr>().is_ok() {
+            return Ok(format!("{host}:{port}"));
+        }
+        let state = self.snapshot();
+        let unknown = || format!("dial tcp: lookup {host}: no such host");
+        let inside = host.trim_end_matches('.').trim_end_matches(".cluster.local").trim_end_matches(".svc");
+        match inside.split('.').collect::<Vec<_>>()[..] {
+            // A pod of a StatefulSet, by the name that its Service gives it.
+            [pod, service, namespace] => {
+                let pod =
+                    state.get("pods", namespace, pod).filter(|pod| pod["spec"]["subdomain"] == *service);
+                let ip = pod.and_then(|pod| pod["status"]["podIP"].as_str()).ok_or_else(unknown)?;
+                Ok(format!("{ip}:{port}"))
+            }
+            [service, namespace] if state.get("services", namespace, service).is_some() => {
+                let reach =
+                    |address: &str, port| self.data_plane.borrow().reach(&ctx.control(), address, port);
+                let backends = of_service(&state, (namespace, service), port, &reach);
+                let refused = || format!("dial tcp {host}:{port}: connect: connection refused");
+                backends.first().map(|backend| backend.address.clone()).ok_or_else(refused)
+            }
+            _ => Err(unknown()),
+        }
+    }
+
+    fn page(&self, pod: &Value, path: &str) -> Option<Page> {
+        let behaviours = self.behaviours.borrow();
+        let containers = pod["spec"]["containers"].items().iter();
+        let mut pages = containers.flat_map(|container| behaviours.of(pod, container, false).pages);
+        let path = path.split('?').next().unwrap_or_default();
+        pages.rfind(|page| path.starts_with(&*page.path))
+    }
+}

@@ -1,0 +1,100 @@
+//! What is measured, as files say it.
+
+use super::model::{FigureKind, FigureSpec, Owner, PropertySpec};
+use document::{Fields, Node, Read};
+
+/// Reads what is measured.
+pub(super) fn read_figures(node: &Node<'_>, properties: &[PropertySpec]) -> Read<Vec<FigureSpec>> {
+    let mut specs: Vec<FigureSpec> = Vec::new();
+    for item in node.items()? {
+        let mut fields = item.fields()?;
+        let name = fields.require("name")?.text()?.to_owned();
+        let of = read_figure(&mut fields, properties)?;
+        fields.finish()?;
+        if specs.iter().any(|other| other.name == name) {
+            return Err(item.error(format!("a second figure is named {name:?}")));
+        }
+        specs.push(FigureSpec { name, of });
+    }
+    Ok(specs)
+}
+
+/// What figures can measure.
+pub const FIGURES: [&str; 8] = [
+    "maxLivePods",
+    "livePods",
+    "writes",
+    "amplification",
+    "timeToRecover",
+    "counter",
+    "reactionTime",
+    "value",
+];
+
+fn read_figure(fields: &mut Fields<'_>, properties: &[PropertySpec]) -> Read<FigureKind> {
+    let nodes = FIGURES.map(|name| fields.get(name));
+    let [max_pods, pods, writes, amplification, recover, counter, reaction, value] = &nodes;
+    if nodes.iter().filter(|node| node.is_some()).count() != 1 {
+        let known = FIGURES.join(", ");
+        return Err(fields.node().error(format!("a figure measures exactly one of {known}")));
+    }
+    if let Some(node) = max_pods {
+        return read_owner(node).map(FigureKind::MaxLivePods);
+    }
+    if let Some(node) = pods {
+        return read_owner(node).map(FigureKind::LivePods);
+    }
+    if let Some(node) = amplification {
+        return read_owner(node).map(FigureKind::Amplification);
+    }
+    if let Some(node) = value {
+        let mut fields = node.fields()?;
+        let expression = fields.require("expression")?;
+        let text = expression.text()?.to_owned();
+        rules::property::Formula::new(&text).map_err(|why| expression.error(why))?;
+        let kind = fields.require("kind")?.text()?.to_owned();
+        let owner = Owner { kind, namespace: fields.text("namespace")?, name: fields.text("name")? };
+        fields.finish()?;
+        return Ok(FigureKind::Value(owner, text));
+    }
+    if let Some(node) = reaction {
+        return read_owner(node).map(FigureKind::ReactionTime);
+    }
+    if let Some(node) = recover {
+        let name = node.text()?;
+        let known: Vec<&str> = properties.iter().map(|property| property.name.as_str()).collect();
+        return if known.contains(&name) {
+            Ok(FigureKind::TimeToRecover(name.to_owned()))
+        } else {
+            Err(node.error(document::unknown("property", name, &known)))
+        };
+    }
+    if let Some(node) = counter {
+        return Ok(FigureKind::Counter(node.text()?.to_owned()));
+    }
+    let node = writes.as_ref().expect("one of them is given");
+    let mut fields = node.fields()?;
+    let kinds = [
+        ("create", store::EventKind::Created),
+        ("update", store::EventKind::Updated),
+        ("delete", store::EventKind::Deleted),
+    ];
+    let figure = FigureKind::Writes {
+        resource: fields.text("resource")?,
+        writer: fields.text("writer")?,
+        kind: fields.maybe("verb", |node| node.word(&kinds))?,
+    };
+    fields.finish()?;
+    Ok(figure)
+}
+
+fn read_owner(node: &Node<'_>) -> Read<Owner> {
+    let mut fields = node.fields()?;
+    let owner = Owner {
+        kind: fields.text("kind")?,
+        namespace: fields.text("namespace")?,
+        name: fields.text("name")?,
+    };
+    fields.finish()?;
+    Ok(owner)
+}

@@ -1,0 +1,364 @@
+//! A module taken apart, so that only what is called is ever translated.
+//!
+//! An operator with a cloud's libraries has two hundred thousand functions, of which a run calls a few thousand. Its *core*
+//! holds what it works on: memory, data, globals, and the table of functions, which is empty at first. Each *part* holds some
+//! neighbouring functions. A call that leaves a part goes over the table, and finds its place empty the first time: then the part
+//! that belongs there is loaded. This module must never know what runs the parts.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+use wasm_encoder::{
+    BlockType, CodeSection, ConstExpr, ElementSection, Elements, Encode, EntityType, ExportKind,
+    ExportSection, FuncType, Function, FunctionSection, GlobalType, ImportSection, Instruction, MemoryType,
+    Module, RawSection, SectionId, TableSection, TableType, TypeSection, ValType,
+};
+use wasmparser::{
+    BinaryReader, ElementItems, ElementKind, ExternalKind, FunctionBody, Operator, Parser, Payload, TypeRef,
+};
+
+/// What the core exports for the parts, and they import, begins with this; a number follows.
+pub(crate) const LINK: &str = "seaworthy_link_";
+/// The function that parts call before a place of the table that is empty: module and name.
+pub(crate) const LOAD: (&str, &str) = ("seaworthy", "load");
+/// What a call costs more if it finds its place empty, in instructions: those that lead to [`LOAD`].
+pub(crate) const LOAD_INSTRUCTIONS: u64 = 2;
+/// What a call by place costs more than one of a neighbour, in instructions, beside one for each parameter: see `by_place`.
+const CALL_INSTRUCTIONS: usize = 8;
+/// An instruction that does nothing, and is counted here.
+const NOP: u8 = 0x01;
+/// How much code a part has, in bytes, until the next begins.
+const PART_BYTES: usize = 1 << 10;
+
+type Read<T> = Result<T, String>;
+
+/// One function of the module's own.
+struct Own {
+    ty: u32,
+    body: Range<usize>,
+    /// Its place in the table.
+    slot: u32,
+}
+
+/// What a module consists of.
+pub(crate) struct Parts {
+    bytes: Vec<u8>,
+    types: Vec<FuncType>,
+    /// The functions it wants from outside: module, name, type.
+    hosts: Vec<(String, String, u32)>,
+    own: Vec<Own>,
+    /// The functions of each part, as a range of its own ones.
+    parts: Vec<Range<usize>>,
+    table: TableType,
+    memory: MemoryType,
+    globals: Vec<GlobalType>,
+    /// What it exports, functions by their number among its own.
+    exports: Vec<(String, ExternalKind, u32)>,
+    /// The sections that the core takes over as they are.
+    sections: BTreeMap<u8, Range<usize>>,
+}
+
+fn wrong(error: impl std::fmt::Display) -> String {
+    format!("this WebAssembly is damaged: {error}")
+}
+
+impl Parts {
+    /// Takes a module apart.
+    ///
+    /// # Errors
+    /// With what is wrong with it, or what it has that no Go program has.
+    pub(crate) fn of(bytes: Vec<u8>) -> Read<Self> {
+        let (mut types, mut hosts, mut exports, mut globals) =
+            (Vec::new(), Vec::new(), Vec::new(), Vec::new());
+        let (mut of_type, mut bodies, mut slots) = (Vec::new(), Vec::new(), BTreeMap::new());
+        let (mut tables, mut memories, mut sections) = (Vec::new(), Vec::new(), BTreeMap::new());
+        for payload in Parser::new(0).parse_all(&bytes) {
+            let payload = payload.map_err(wrong)?;
+            match &payload {
+                Payload::TypeSection(section) => {
+                    for ty in section.clone().into_iter_err_on_gc_types() {
+                        types.push(FuncType::try_from(ty.map_err(wrong)?).map_err(wrong)?);
+                    }
+                }
+                Payload::ImportSection(section) => {
+                    for import in section.clone().into_imports() {
+                        let import = import.map_err(wrong)?;
+                        let TypeRef::Func(ty) = import.ty else {
+                            return Err(format!("it imports {}, which is no function", import.name));
+                        };
+                        hosts.push((import.module.to_owned(), import.name.to_owned(), ty));
+                    }
+                }
+                Payload::FunctionSection(section) => {
+                    of_type = section.clone().into_iter().collect::<Result<_, _>>().map_err(wrong)?;
+                }
+                Payload::TableSection(section) => {
+                    for table in section.clone() {
+                        tables.push(TableType::try_from(table.map_err(wrong)?.ty).map_err(wrong)?);
+                    }
+                }
+                Payload::MemorySection(section) => {
+                    for memory in section.clone() {
+                        memories.push(MemoryType::from(memory.map_err(wrong)?));
+                    }
+                }
+                Payload::GlobalSection(section) => {
+                    for global in section.clone() {
+                        globals.push(GlobalType::try_from(global.map_err(wrong)?.ty).map_err(wrong)?);
+                    }
+                }
+                Payload::ExportSection(section) => {
+                    for export in section.clone() {
+                        let export = export.map_err(wrong)?;
+                        exports.push((export.name.to_owned(), export.kind, export.index));
+                    }
+                }
+                Payload::ElementSection(section) => {
+                    for element in section.clone() {
+                        let element = element.map_err(wrong)?;
+                        let (ElementKind::Active { offset_expr, .. }, ElementItems::Functions(functions)) =
+                            (&element.kind, &element.items)
+                        else {
+                            return Err("its table is filled in a way that Go does not use".to_owned());
+                        };
+                        let Ok(Operator::I32Const { value }) = offset_expr.get_operators_reader().read()
+                        else {
+                            return Err("its table begins where no number says".to_owned());
+                        };
+                        for (slot, function) in (value as u32..).zip(functions.clone()) {
+                            slots.insert(function.map_err(wrong)?, slot);
+                        }
+                    }
+                }
+                Payload::CodeSectionEntry(body) => bodies.push(body.range()),
+                Payload::StartSection { .. } => return Err("it starts by itself".to_owned()),
+                _ => {}
+            }
+            if let Some((id, range)) = payload.as_section() {
+                sections.insert(id, range);
+            }
+        }
+        let (&[mut table], &[memory]) = (&tables[..], &memories[..]) else {
+            return Err("it does not have one memory and one table".to_owned());
+        };
+        let count = hosts.len() as u32;
+        // Whoever stands in no table is called directly, and needs a place for that here.
+        let mut own = Vec::with_capacity(bodies.len());
+        for (number, (ty, body)) in of_type.into_iter().zip(bodies).enumerate() {
+            let slot = slots.get(&(count + number as u32)).copied().unwrap_or_else(|| {
+                table.minimum += 1;
+                table.minimum as u32 - 1
+            });
+            own.push(Own { ty, body, slot });
+        }
+        table.maximum = table.maximum.map(|maximum| maximum.max(table.minimum));
+        let parts = divide(&own);
+        Ok(Self { bytes, types, hosts, own, parts, table, memory, globals, exports, sections })
+    }
+
+    /// Gives how many parts there are beside the core.
+    pub(crate) fn count(&self) -> usize {
+        self.parts.len()
+    }
+
+    /// Gives the part that a place of the table belongs to.
+    pub(crate) fn slots(&self) -> BTreeMap<u32, usize> {
+        let each = self.parts.iter().enumerate();
+        each.flat_map(|(part, functions)| self.own[functions.clone()].iter().map(move |own| (own.slot, part)))
+            .collect()
+    }
+
+    /// Gives the number of the function [`LOAD`], in the core and in all parts.
+    fn load(&self) -> u32 {
+        self.hosts.len() as u32
+    }
+
+    /// Writes the types, which are the same everywhere: those of the module, the one of [`LOAD`], and for each of the module
+    /// that of a call by place, which has the place as well.
+    fn types(&self) -> TypeSection {
+        let mut section = TypeSection::new();
+        self.types.iter().for_each(|ty| section.ty().func_type(ty));
+        section.ty().function([ValType::I32], []);
+        for ty in &self.types {
+            let given = ty.params().iter().copied().chain([ValType::I32]);
+            section.ty().function(given.collect::<Vec<_>>(), ty.results().iter().copied());
+        }
+        section
+    }
+
+    /// Writes a function that calls what stands at a place of the table, which it is given last, and has the part that belongs there
+    /// loaded first if the place is empty.
+    fn by_place(&self, ty: u32) -> Function {
+        let place = self.types[ty as usize].params().len() as u32;
+        let mut function = Function::new([]);
+        let mut code = function.instructions();
+        code.local_get(place).table_get(0).ref_is_null().if_(BlockType::Empty);
+        code.local_get(place).call(self.load()).end();
+        (0..=place).for_each(|local| {
+            code.local_get(local);
+        });
+        code.return_call_indirect(0, ty).end();
+        function
+    }
+
+    /// Gives the type of a function that calls one of a type by its place.
+    fn type_by_place(&self, ty: u32) -> u32 {
+        self.types.len() as u32 + 1 + ty
+    }
+
+    /// Gives what parts import from the core, in their order.
+    fn links(&self) -> impl Iterator<Item = (EntityType, ExportKind, u32)> {
+        let hosts = self.hosts.iter().map(|(_, _, ty)| *ty).chain([self.types.len() as u32]);
+        let hosts = (0..).zip(hosts).map(|(n, ty)| (EntityType::Function(ty), ExportKind::Func, n));
+        let globals = (0..).zip(&self.globals);
+        let globals = globals.map(|(n, ty)| (EntityType::Global(*ty), ExportKind::Global, n));
+        let table = (EntityType::Table(self.table), ExportKind::Table, 0);
+        hosts.chain([table, (EntityType::Memory(self.memory), ExportKind::Memory, 0)]).chain(globals)
+    }
+
+    /// Writes the module that holds everything but functions.
+    pub(crate) fn core(&self) -> Vec<u8> {
+        let mut imports = ImportSection::new();
+        for (module, name, ty) in &self.hosts {
+            imports.import(module, name, EntityType::Function(*ty));
+        }
+        imports.import(LOAD.0, LOAD.1, EntityType::Function(self.types.len() as u32));
+        let (mut functions, mut code) = (FunctionSection::new(), CodeSection::new());
+        let mut exports = ExportSection::new();
+        for (name, kind, index) in &self.exports {
+            match kind {
+                ExternalKind::Func if *index >= self.load() => {
+                    let Own { ty, slot, .. } = self.own[(*index - self.load()) as usize];
+                    let by_place = self.load() + 1 + functions.len();
+                    exports.export(name, ExportKind::Func, by_place + 1);
+                    functions.function(self.type_by_place(ty)).function(ty);
+                    let mut function = Function::new([]);
+                    let mut calls = function.instructions();
+                    (0..self.types[ty as usize].params().len() as u32).for_each(|local| {
+                        calls.local_get(local);
+                    });
+                    calls.i32_const(slot as i32).call(by_place).end();
+                    code.function(&self.by_place(ty)).function(&function);
+                }
+                ExternalKind::Memory => {
+                    exports.export(name, ExportKind::Memory, *index);
+                }
+                _ => {}
+            }
+        }
+        for (number, (_, kind, index)) in self.links().enumerate() {
+            exports.export(&format!("{LINK}{number}"), kind, index);
+        }
+        let mut tables = TableSection::new();
+        tables.table(self.table);
+        let mut module = Module::new();
+        module.section(&self.types()).section(&imports).section(&functions).section(&tables);
+        let as_it_is = |module: &mut Module, id: SectionId| {
+            if let Some(range) = self.sections.get(&(id as u8)) {
+                module.section(&RawSection { id: id as u8, data: &self.bytes[range.clone()] });
+            }
+        };
+        as_it_is(&mut module, SectionId::Memory);
+        as_it_is(&mut module, SectionId::Global);
+        module.section(&exports);
+        as_it_is(&mut module, SectionId::DataCount);
+        module.section(&code);
+        as_it_is(&mut module, SectionId::Data);
+        module.finish()
+    }
+
+    /// Writes a module of some parts, by their numbers in ascending order.
+    ///
+    /// # Errors
+    /// If the code of a function is damaged.
+    pub(crate) fn module(&self, parts: &[usize]) -> Read<Vec<u8>> {
+        let within: Vec<usize> = parts.iter().flat_map(|part| self.parts[*part].clone()).collect();
+        let own: Vec<&Own> = within.iter().map(|function| &self.own[*function]).collect();
+        let mut imports = ImportSection::new();
+        for (number, (ty, _, _)) in self.links().enumerate() {
+            imports.import("", &format!("{LINK}{number}"), ty);
+        }
+        let first = self.load() + 1;
+        let mut by_place = Vec::new();
+        let (mut functions, mut code) = (FunctionSection::new(), CodeSection::new());
+        for function in &own {
+            functions.function(function.ty);
+            code.raw(&self.body(&function.body, &within, &mut by_place).map_err(wrong)?);
+        }
+        for ty in by_place {
+            functions.function(self.type_by_place(ty));
+            code.function(&self.by_place(ty));
+        }
+        let mut elements = ElementSection::new();
+        for run in (0..own.len()).collect::<Vec<_>>().chunk_by(|a, b| own[*a].slot + 1 == own[*b].slot) {
+            let place = ConstExpr::i32_const(own[run[0]].slot as i32);
+            let functions: Vec<u32> = run.iter().map(|n| first + *n as u32).collect();
+            elements.active(None, &place, Elements::Functions(functions.into()));
+        }
+        let mut exports = ExportSection::new();
+        exports.export("memory", ExportKind::Memory, 0);
+        let mut module = Module::new();
+        module.section(&self.types()).section(&imports).section(&functions).section(&exports);
+        module.section(&elements).section(&code);
+        Ok(module.finish())
+    }
+
+    /// Gives the code of a function of a part with its calls going where they have to go now. Behind the module's own functions stand
+    /// those that call others by their place, one for each of the types `by_place`.
+    fn body(
+        &self,
+        range: &Range<usize>,
+        within: &[usize],
+        by_place: &mut Vec<u32>,
+    ) -> Result<Vec<u8>, wasmparser::Error> {
+        let bytes = &self.bytes[range.clone()];
+        let mut operators = FunctionBody::new(BinaryReader::new(bytes, 0)).get_operators_reader()?;
+        let (mut changed, mut kept) = (Vec::with_capacity(bytes.len() + bytes.len() / 8), 0);
+        let first = self.load() + 1;
+        while !operators.eof() {
+            let at = operators.original_position();
+            let (ty, slot) = match operators.read()? {
+                Operator::Call { function_index } if function_index >= self.load() => {
+                    let callee = (function_index - self.load()) as usize;
+                    if let Ok(place) = within.binary_search(&callee) {
+                        changed.extend_from_slice(&bytes[kept..at]);
+                        // What a call by place costs more, so that time does not depend on who lies where.
+                        let given = self.types[self.own[callee].ty as usize].params().len();
+                        changed.resize(changed.len() + CALL_INSTRUCTIONS + given, NOP);
+                        Instruction::Call(first + place as u32).encode(&mut changed);
+                        kept = operators.original_position();
+                        continue;
+                    }
+                    (self.own[callee].ty, Some(self.own[callee].slot))
+                }
+                Operator::CallIndirect { type_index, .. } => (type_index, None),
+                _ => continue,
+            };
+            changed.extend_from_slice(&bytes[kept..at]);
+            if let Some(slot) = slot {
+                Instruction::I32Const(slot as i32).encode(&mut changed);
+            }
+            let known = by_place.iter().position(|known| *known == ty);
+            let known = known.unwrap_or_else(|| {
+                by_place.push(ty);
+                by_place.len() - 1
+            });
+            Instruction::Call(first + (within.len() + known) as u32).encode(&mut changed);
+            kept = operators.original_position();
+        }
+        changed.extend_from_slice(&bytes[kept..]);
+        Ok(changed)
+    }
+}
+
+/// Puts neighbours together until they are enough for a part.
+fn divide(own: &[Own]) -> Vec<Range<usize>> {
+    let (mut parts, mut begin, mut bytes) = (Vec::new(), 0, 0);
+    for (number, function) in own.iter().enumerate() {
+        bytes += function.body.len();
+        if bytes >= PART_BYTES || number + 1 == own.len() {
+            parts.push(begin..number + 1);
+            (begin, bytes) = (number + 1, 0);
+        }
+    }
+    parts
+}

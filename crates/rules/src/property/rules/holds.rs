@@ -1,0 +1,82 @@
+//! What a scenario itself demands of objects of a kind, as an expression.
+
+use super::Scope;
+use crate::parameters::Arguments;
+use crate::property::formula::Formula;
+use crate::property::rule::{Change, Explanation, Judge, Judgement, Moment, Touched};
+use crate::property::subject::Subject;
+use object::{GroupResource, ObjectExt, Text, Value};
+use std::collections::BTreeMap;
+
+pub(crate) struct Holds {
+    scope: Scope,
+    kind: String,
+    text: String,
+    formula: Formula,
+    /// The resource of each subject, by its uid.
+    known: BTreeMap<Text, GroupResource>,
+}
+
+impl Holds {
+    pub(crate) fn new(arguments: &Arguments) -> Self {
+        let text = arguments.text("expression");
+        Self {
+            scope: Scope::new(arguments),
+            kind: arguments.text("kind"),
+            formula: Formula::new(&text).expect("it was read before"),
+            text,
+            known: BTreeMap::new(),
+        }
+    }
+
+    fn find<'a>(&self, subject: &Subject, moment: &Moment<'a>) -> Option<&'a Value> {
+        let object = moment.view.get(self.known.get(&subject.uid)?, &subject.namespace, &subject.name)?;
+        subject.is(object).then_some(object)
+    }
+}
+
+impl Judge for Holds {
+    fn reads(&self) -> &'static [&'static str] {
+        &["*"]
+    }
+
+    fn forget(&mut self) {
+        self.known.clear();
+    }
+
+    fn observe(&mut self, change: &Change<'_>, touched: &mut Touched) {
+        let object = change.object;
+        if object.kind() == self.kind && self.scope.covers(object.namespace(), object.name()) {
+            let subject = Subject::of(object);
+            self.known.insert(subject.uid.clone(), change.resource.clone());
+            touched.add(subject);
+        }
+        // What it owns may be part of the expression.
+        let owners = object.owners().filter(|owner| owner.kind == self.kind);
+        for owner in owners.filter(|owner| self.known.contains_key(owner.uid)) {
+            touched.add(Subject {
+                kind: owner.kind.into(),
+                namespace: object.namespace().into(),
+                name: owner.name.into(),
+                uid: owner.uid.into(),
+                part: Text::default(),
+            });
+        }
+    }
+
+    fn judge(&self, subject: &Subject, moment: &Moment<'_>) -> Judgement {
+        let Some(object) = self.find(subject, moment) else { return Judgement::Idle };
+        // A field that is not there yet makes nothing true.
+        Judgement::when(self.formula.holds(object, moment.view) == Ok(true))
+    }
+
+    fn explain(&self, subject: &Subject, moment: &Moment<'_>) -> Explanation {
+        let found = self.find(subject, moment).map(|object| self.formula.holds(object, moment.view));
+        let observed = match found {
+            None => "it is gone".to_owned(),
+            Some(Ok(holds)) => holds.to_string(),
+            Some(Err(why)) => why,
+        };
+        Explanation { observed, allowed: self.text.clone(), evidence: Vec::new() }
+    }
+}

@@ -1,0 +1,74 @@
+//! Kinds that definitions of custom resources bring, wherever a file speaks of them.
+
+use crate::Loader;
+use object::{ObjectExt, Value, yaml};
+use schema::{Resource, Verbs};
+
+/// Gives the resources that a definition brings, those of the version in which it is stored first.
+pub fn defined(definition: &Value) -> Vec<Resource> {
+    let (spec, names) = (&definition["spec"], &definition["spec"]["names"]);
+    let kind = names["kind"].str();
+    let or_lower = |name: &Value| if name.is_null() { kind.to_lowercase() } else { name.str().to_owned() };
+    let resource = |version: &Value| Resource {
+        group: spec["group"].str().into(),
+        version: version["name"].str().into(),
+        kind: kind.into(),
+        plural: names["plural"].str().into(),
+        singular: or_lower(&names["singular"]).into(),
+        short_names: names["shortNames"].items().iter().map(|name| name.str().into()).collect(),
+        categories: Vec::new(),
+        namespaced: spec["scope"] == "Namespaced",
+        verbs: Verbs::ALL,
+        subresources: Vec::new(),
+    };
+    let mut served: Vec<&Value> =
+        spec["versions"].items().iter().filter(|version| version["served"].bool()).collect();
+    served.sort_by_key(|version| !version["storage"].bool());
+    served.into_iter().map(resource).collect()
+}
+
+/// Finds the definitions in a file, and in the files that it names as `{file: PATH}`. A file that cannot be read is told by whoever
+/// needs it.
+pub fn definitions(value: &Value, load: Loader<'_>) -> Vec<Value> {
+    let mut found = Vec::new();
+    gather(value, load, &mut found);
+    found
+}
+
+fn gather(value: &Value, load: Loader<'_>, found: &mut Vec<Value>) {
+    if value.kind() == "CustomResourceDefinition" && !value["spec"]["names"].is_null() {
+        found.push(value.clone());
+        return;
+    }
+    if let (Some(path), 1) = (value["file"].as_str(), value.entries().count()) {
+        let documents = load(path).ok().and_then(|text| yaml::parse_all(&text).ok()).unwrap_or_default();
+        found.extend(documents.into_iter().filter(|document| document.kind() == "CustomResourceDefinition"));
+    }
+    value.entries().for_each(|(_, value)| gather(value, load, found));
+    value.items().iter().for_each(|value| gather(value, load, found));
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use object::value;
+
+    #[test]
+    fn the_version_that_is_stored_comes_first() {
+        let version = |name: &str, storage: bool| value!({"name": name, "served": true, "storage": storage});
+        let definition = value!({"kind": "CustomResourceDefinition", "spec": {
+            "group": "sea.io", "scope": "Namespaced", "names": {"plural": "ships", "kind": "Ship", "shortNames": ["sh"]},
+            "versions": [version("v1alpha1", false), version("v1", true), {"name": "v0", "served": false}],
+        }});
+        let text = "kind: Ship\n---\nkind: CustomResourceDefinition\nspec: {group: in.file}\n";
+        let load = |path: &str| if path == "crds" { Ok(text.to_owned()) } else { Err("none".to_owned()) };
+        let found =
+            definitions(&value!({"objects": [definition, {"file": "crds"}, {"file": "other"}]}), &load);
+        let groups: Vec<&str> = found.iter().map(|found| found["spec"]["group"].str()).collect();
+        assert_eq!(groups, ["sea.io", "in.file"]);
+        let resources = defined(&found[0]);
+        let told: Vec<_> =
+            resources.iter().map(|it| (&*it.version, &*it.singular, it.is_called("sh"))).collect();
+        assert_eq!(told, [("v1", "ship", true), ("v1alpha1", "ship", true)]);
+    }
+}

@@ -1,0 +1,4 @@
+apiVersion: data.example/v1
+kind: Database
+metadata: {name: orders}
+spec: {replicas: 1}
