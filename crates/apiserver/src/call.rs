@@ -121,7 +121,9 @@ impl<'a, D: Driver> Call<'a, D> {
     /// Reads the object of a name in the request's namespace.
     pub async fn read_named(&self, name: &str, at: ReadAt) -> Result<Option<Value>, Refusal> {
         let found = self.driver.get(&self.storage, &self.request.namespace, name, at).await;
-        found.map_err(|error| read_refusal(error, at))
+        let mut found = found.map_err(|error| read_refusal(error, at))?;
+        self.convert(found.as_mut_slice()).await?;
+        Ok(found)
     }
 
     /// Reads an object of another resource.

@@ -90,7 +90,7 @@ impl<D: Driver> Call<'_, D> {
             let taken = self.read_named(object.name(), crate::driver::ReadAt::Latest).await?.is_some();
             return Ok((!taken).then_some(object));
         }
-        match self.driver.commit(Transaction::create(&self.storage, object)).await {
+        match self.commit(Transaction::create(&self.storage, object)).await? {
             Ok(committed) => Ok(Some(committed.object)),
             Err(CommitError::Conflict(conflict)) if conflict.unmet == Unmet::Exists => Ok(None),
             Err(error) => Err(commit_refusal(error)),

@@ -96,7 +96,8 @@ impl<D: Driver> Call<'_, D> {
 
     async fn delete_in(&self, namespace: &str, name: &str, options: &Options) -> Result<Deleted, Refusal> {
         let absent = || Refusal::not_found(&self.storage, name);
-        let read = self.read_other(&self.storage, namespace, name, ReadAt::Latest).await?;
+        let mut read = self.read_other(&self.storage, namespace, name, ReadAt::Latest).await?;
+        self.convert(read.as_mut_slice()).await?;
         let mut object = read.ok_or_else(absent)?;
         let ask = Ask::delete(&object);
         self.admit(ask, &mut Value::Null).await?;
@@ -280,7 +281,7 @@ impl<D: Driver> Call<'_, D> {
     async fn mark(&self, object: &Value, marked: Value) -> Result<Result<Value, Option<Value>>, Refusal> {
         let transaction =
             Transaction::put(&self.storage, marked).when(Precondition::revision(object.revision()));
-        match self.driver.commit(transaction).await {
+        match self.commit(transaction).await? {
             Ok(committed) => Ok(Ok(committed.object)),
             Err(CommitError::Conflict(conflict)) => Ok(Err(conflict.current)),
             Err(error) => Err(commit_refusal(error)),
@@ -303,7 +304,7 @@ impl<D: Driver> Call<'_, D> {
             op: Op::Delete { final_object: None },
             precondition,
         };
-        match self.driver.commit(transaction).await {
+        match self.commit(transaction).await? {
             Ok(committed) => Ok(Deleted { object: committed.object, gone: true }),
             Err(CommitError::Conflict(conflict)) => match conflict.unmet {
                 Unmet::NotFound if marked => Ok(Deleted { object, gone: true }),

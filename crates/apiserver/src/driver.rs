@@ -136,6 +136,12 @@ pub trait Driver {
         Err(call.refused())
     }
 
+    /// Tells whether conversion webhooks are asked. A server without a cluster asks none, and stores a custom resource in the
+    /// version in which it came.
+    fn asks_converters(&self) -> bool {
+        false
+    }
+
     /// Tells whether a program listens on a port of the server's own machine; where there is none, nothing does.
     fn is_listening(&self, _port: u16) -> bool {
         false

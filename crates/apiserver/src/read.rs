@@ -52,7 +52,7 @@ impl<D: Driver> Call<'_, D> {
                 labels,
                 fields,
             )
-            .reading(self.custom.cloned()),
+            .reading(self.custom.cloned(), self.converter().is_some()),
             bookmarks: options.allow_watch_bookmarks,
             initial_events_end: wants_list && options.allow_watch_bookmarks,
             timeout_s: options.timeout_s.filter(|seconds| *seconds > 0),
@@ -98,6 +98,8 @@ impl<D: Driver> Call<'_, D> {
                     && fields::matches(&self.storage, &fields, object))
         };
         self.fill(&mut list, &snapshot, &plan, fields.exact("metadata.name"), everything, pass);
+        self.convert(&mut list.items).await?;
+        list.items = list.items.into_iter().map(|object| self.shown(object)).collect();
         Ok(list)
     }
 
@@ -116,7 +118,7 @@ impl<D: Driver> Call<'_, D> {
         {
             // One name within one scope is one object: no need to look at the others.
             let found = snapshot.get(&self.storage, &self.request.namespace, name);
-            list.items.extend(found.filter(|object| pass(object)).map(|object| self.shown(object.clone())));
+            list.items.extend(found.filter(|object| pass(object)).cloned());
             return;
         }
         let mut entries = snapshot.entries_after(&self.storage, namespace, plan.after());
@@ -124,7 +126,7 @@ impl<D: Driver> Call<'_, D> {
             if !pass(object) {
                 continue;
             }
-            list.items.push(self.shown(object.clone()));
+            list.items.push(object.clone());
             if plan.limit > 0 && list.items.len() == plan.limit {
                 let remaining = entries.count();
                 if remaining > 0 {

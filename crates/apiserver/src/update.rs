@@ -237,7 +237,7 @@ impl<D: Driver> Call<'_, D> {
             }
             let transaction =
                 Transaction::put(&self.storage, new).when(Precondition::revision(old.revision()));
-            match self.driver.commit(transaction).await {
+            match self.commit(transaction).await? {
                 Ok(committed) => return Ok(committed.object),
                 Err(CommitError::Conflict(conflict)) => {
                     old = conflict.current.ok_or_else(absent)?;
@@ -284,7 +284,7 @@ impl<D: Driver> Call<'_, D> {
             op: Op::Delete { final_object: None },
             precondition,
         };
-        match self.driver.commit(transaction).await {
+        match self.commit(transaction).await? {
             Ok(_) => Ok(new),
             // Another one removed the last finalizer, too.
             Err(CommitError::Conflict(conflict)) if conflict.current.is_none() => Ok(new),

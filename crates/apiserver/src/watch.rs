@@ -1,7 +1,7 @@
-//! Watches: what a client is told of a change, as pure functions. When it is told is not decided here.
+//! Watches: what a client is told of a change. When it is told is not decided here.
 
 use crate::custom::CustomResource;
-use crate::driver::ReadAt;
+use crate::driver::{Driver, ReadAt};
 use crate::fields;
 use crate::status::Refusal;
 use object::{FieldSelector, GroupResource, ObjectExt, Selector, Text, Value, value};
@@ -100,6 +100,8 @@ pub struct WatchFilter {
     labels: Selector,
     fields: FieldSelector,
     custom: Option<Definition>,
+    /// Whether objects of other versions are left to [`Self::convert`].
+    converts: bool,
 }
 
 /// What a definition says of the objects watched. Two are equal if they are one.
@@ -122,12 +124,12 @@ impl WatchFilter {
         labels: Selector,
         fields: FieldSelector,
     ) -> Self {
-        Self { resource, kind, api_version, namespace, labels, fields, custom: None }
+        Self { resource, kind, api_version, namespace, labels, fields, custom: None, converts: false }
     }
 
     /// Has objects read as a definition says.
-    pub(crate) fn reading(self, custom: Option<Arc<CustomResource>>) -> Self {
-        Self { custom: custom.map(Definition), ..self }
+    pub(crate) fn reading(self, custom: Option<Arc<CustomResource>>, converts: bool) -> Self {
+        Self { custom: custom.map(Definition), converts, ..self }
     }
 
     /// Gives the namespace watched, `""` for all.
@@ -209,8 +211,27 @@ impl WatchFilter {
         event
     }
 
+    /// Tells whether events have to pass [`Self::convert`] before they are sent.
+    pub fn converts(&self) -> bool {
+        self.converts
+    }
+
+    /// Has the definition's webhook convert the object of an event; if it fails, the event is an error.
+    pub async fn convert(&self, driver: &impl Driver, mut event: WatchEvent) -> WatchEvent {
+        let converter = self.custom.as_ref().and_then(|custom| custom.0.converter.as_ref());
+        let has_object = !matches!(event.kind, WatchEventKind::Bookmark | WatchEventKind::Error);
+        let Some(converter) = converter.filter(|_| has_object) else { return event };
+        match converter.convert(driver, std::slice::from_mut(&mut event.object), &self.api_version).await {
+            Ok(()) => WatchEvent { object: self.in_version(event.object), ..event },
+            Err(refusal) => WatchEvent::error(&refusal),
+        }
+    }
+
     /// Gives the object in the version that the client asked for.
     fn in_version(&self, object: Value) -> Value {
+        if self.converts && object["apiVersion"] != *self.api_version {
+            return object;
+        }
         let object = in_version(object, &self.api_version, &self.kind);
         self.custom.as_ref().map_or_else(|| object.clone(), |custom| custom.0.completed(&object))
     }

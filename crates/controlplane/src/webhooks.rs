@@ -89,9 +89,21 @@ impl Program {
     /// Answers a review; none if it hangs.
     pub(crate) fn answer(self, review: &Value) -> Option<Value> {
         let mut response = value!({"uid": &review["request"]["uid"], "allowed": self.allows?});
-        if self.allows == Some(false) {
+        let denial = (self.allows == Some(false)).then(|| {
             let message = format!("the pod that was asked is annotated {ANSWER_ANNOTATION}: deny");
-            response.set(&["status"], value!({"code": 403, "message": message}));
+            value!({"code": 403, "message": message})
+        });
+        if review.kind() == "ConversionReview" {
+            let request = &review["request"];
+            let renamed =
+                |object: &Value| object.clone().with(&["apiVersion"], &request["desiredAPIVersion"]);
+            response.set(
+                &["convertedObjects"],
+                request["objects"].items().iter().map(renamed).collect::<Value>(),
+            );
+            response.set(&["result"], denial.unwrap_or_else(|| value!({"status": "Success"})));
+        } else if let Some(denial) = denial {
+            response.set(&["status"], denial);
         }
         Some(value!({"apiVersion": &review["apiVersion"], "kind": &review["kind"], "response": response}))
     }

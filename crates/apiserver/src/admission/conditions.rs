@@ -81,9 +81,10 @@ impl<D: Driver> Call<'_, D> {
         let roles = if asks { Roles::read(self.driver).await } else { None };
         let is_namespace = self.storage.group.is_empty() && &*self.storage.resource == "namespaces";
         let name = if self.request.name.is_empty() { object.name() } else { &*self.request.name };
+        let [shown, old] = self.as_matched(matched, object, ask.old).await?;
         Ok(Inputs {
-            object: matched.shown(object),
-            old: matched.shown(ask.old),
+            object: shown,
+            old,
             request: self.described(ask, object, matched),
             namespace: if is_namespace { Value::Null } else { self.namespace_object().await? },
             params: Value::Null,

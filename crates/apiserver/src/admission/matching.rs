@@ -8,22 +8,12 @@ use crate::driver::{Driver, ReadAt};
 use crate::request::{Request, Verb};
 use crate::status::Refusal;
 use crate::watch::in_version;
-use object::{GroupResource, ObjectExt, Selector, Value, value};
+use object::{GroupResource, ObjectExt, Selector, Text, Value, value};
 use schema::Resource;
 
 /// The version of the resource that a rule names, in which the object is shown.
 pub(super) struct Matched<'a> {
     resource: &'a Resource,
-}
-
-impl Matched<'_> {
-    /// Gives an object in the version that the rule names.
-    pub fn shown(&self, object: &Value) -> Value {
-        if object.is_null() {
-            return Value::Null;
-        }
-        in_version(object.clone(), &self.resource.api_version().into(), &self.resource.kind)
-    }
 }
 
 impl Operation {
@@ -90,13 +80,29 @@ impl<'c, D: Driver> Call<'c, D> {
             return None;
         }
         let schema = self.server.schema();
-        let mut others = schema.resources().iter().filter(|other| {
+        let others = schema.resources().iter().filter(|other| {
             other.group == self.resource.group
                 && other.plural == self.resource.plural
                 && other.version != self.resource.version
                 && self.server.resource(&other.group, &other.version, &other.plural).is_some()
         });
-        others.find(|other| means(other)).map(|resource| Matched { resource })
+        let custom = self.custom.into_iter().flat_map(|custom| &custom.equivalents);
+        custom.chain(others).find(|other| means(other)).map(|resource| Matched { resource })
+    }
+
+    /// Gives the object and the old one in the version that a rule names.
+    pub(super) async fn as_matched(
+        &self,
+        matched: &Matched<'_>,
+        object: &Value,
+        old: &Value,
+    ) -> Result<[Value; 2], Refusal> {
+        let (version, kind) = (Text::from(matched.resource.api_version()), &matched.resource.kind);
+        let mut objects = [object.clone(), old.clone()];
+        if let Some(converter) = self.converter() {
+            converter.convert(self.driver, &mut objects, &version).await?;
+        }
+        Ok(objects.map(|object| if object.is_null() { object } else { in_version(object, &version, kind) }))
     }
 
     /// Gives the version of the resource in which the request was made.

@@ -22,6 +22,7 @@ mod webhook;
 pub(crate) use conditions::environment;
 pub use plugin::AdmissionPlugin;
 pub use webhook::ANSWER_ANNOTATION;
+pub(crate) use webhook::webhook_call;
 
 use self::webhook::Rounds;
 use crate::call::Call;

@@ -18,7 +18,7 @@ use std::time::Duration;
 const GROUP: &str = "admissionregistration.k8s.io";
 
 /// The annotation that says what a program answers as a webhook without being asked: of a pod `allow`, `deny`, or `hang`
-/// for nothing; of a configuration `allow`, so that a copy of a cluster asks nobody who belongs to the original.
+/// for nothing; of a configuration or a definition `allow`, so that a copy of a cluster asks nobody who belongs to the original.
 pub const ANSWER_ANNOTATION: &str = "webhook.seaworthy.dev/answer";
 
 /// Which webhooks were asked about a request, and which are to be asked again because the object changed since.
@@ -97,7 +97,8 @@ impl<D: Driver> Call<'_, D> {
             }
         }
         let judged = |(hook, matched)| async move {
-            let answer = self.answer_of(ask, object, &hook, &matched).await;
+            let [object, old] = self.as_matched(&matched, object, ask.old).await?;
+            let answer = self.answer_of(Ask { old: &old, ..ask }, &object, &hook, &matched).await;
             self.unless_ignored(&hook, answer).map(drop)
         };
         all(meant.into_iter().map(judged)).await.into_iter().collect()
@@ -166,7 +167,8 @@ impl<D: Driver> Call<'_, D> {
         hook: &Value,
         matched: &Matched<'_>,
     ) -> Result<Option<Value>, Failure> {
-        let response = self.answer_of(ask, object, hook, matched).await?;
+        let [object, old] = self.as_matched(matched, object, ask.old).await.map_err(Failure::Refused)?;
+        let response = self.answer_of(Ask { old: &old, ..ask }, &object, hook, matched).await?;
         let (patch, kind) = (&response["patch"], &response["patchType"]);
         let invalid = |why: String| Failure::Call(format!("received invalid webhook response: {why}"));
         match (patch.is_empty(), kind.is_null()) {
@@ -204,9 +206,10 @@ impl<D: Driver> Call<'_, D> {
         if *kind != "JSONPatch" {
             return Err(Failure::Call(format!("unsupported patch type {:?}", kind.str())));
         }
-        let patched = patch::json(&matched.shown(object), &operations);
-        let patched =
+        let patched = patch::json(&object, &operations);
+        let mut patched =
             patched.map_err(|error| Failure::Refused(Refusal::internal_error(error.to_string())))?;
+        self.convert(std::slice::from_mut(&mut patched)).await.map_err(Failure::Refused)?;
         let decoded = self.decoded(&self.shown(patched), None);
         decoded.map(Some).map_err(|refusal| {
             let status = refusal.to_status();
@@ -242,7 +245,7 @@ impl<D: Driver> Call<'_, D> {
         let uid = self.driver.uid();
         let review = self.review_of(ask, object, matched, &uid, version.str());
         let seconds = hook["timeoutSeconds"].as_i64().unwrap_or(10).unsigned_abs();
-        let call = self.webhook_call(&hook["clientConfig"], review, seconds).await;
+        let call = webhook_call(self.driver, &hook["clientConfig"], review, seconds).await;
         let answer = match call {
             Ok(call) => self.driver.call_webhook(call).await,
             Err(error) => Err(error),
@@ -280,50 +283,6 @@ impl<D: Driver> Call<'_, D> {
         }
     }
 
-    /// Says where a webhook is asked, and what.
-    async fn webhook_call(&self, client: &Value, body: Value, seconds: u64) -> Result<WebhookCall, String> {
-        let mut call = WebhookCall {
-            url: String::new(),
-            address: Text::default(),
-            service: None,
-            ca_bundle: client["caBundle"].str().into(),
-            body,
-            timeout: Duration::from_secs(seconds),
-        };
-        let service = &client["service"];
-        if service.is_null() {
-            let url = client["url"].str();
-            let separator = if url.contains('?') { '&' } else { '?' };
-            let host = url.split(['/', '?']).nth(2).unwrap_or_default();
-            let has_port = host.rsplit(']').next().is_some_and(|end| end.contains(':'));
-            call.address = if has_port { host.into() } else { format!("{host}:443").into() };
-            call.url = format!("{url}{separator}timeout={seconds}s");
-            return Ok(call);
-        }
-        let (namespace, name) = (service["namespace"].str(), service["name"].str());
-        let port = service["port"].as_i64().unwrap_or(443);
-        let path = service["path"].str().trim_start_matches('/');
-        call.url = format!("https://{name}.{namespace}.svc:{port}/{path}?timeout={seconds}s");
-        let services = GroupResource::new("", "services");
-        let found = self.read_other(&services, namespace, name, ReadAt::Any).await.ok().flatten();
-        let found = found.ok_or_else(|| call.failed(format_args!("service {name:?} not found")))?;
-        // As `ResolveCluster` in `k8s.io/apiserver/pkg/util/proxy` has it.
-        let spec = &found["spec"];
-        if spec["type"] == "ExternalName" {
-            call.address = format!("{}:{port}", spec["externalName"].str()).into();
-            return Ok(call);
-        }
-        if spec["clusterIP"] == "None" {
-            return Err(call.failed("cannot route to service with ClusterIP \"None\""));
-        }
-        if !spec["ports"].items().iter().any(|served| served["port"] == port) {
-            return Err(call.failed(format_args!("no service port {port} found for service {name:?}")));
-        }
-        call.address = format!("{}:{port}", spec["clusterIP"].str()).into();
-        call.service = Some(WebhookService { namespace: namespace.into(), name: name.into(), port });
-        Ok(call)
-    }
-
     /// Makes the question that a webhook is asked.
     fn review_of(
         &self,
@@ -335,10 +294,59 @@ impl<D: Driver> Call<'_, D> {
     ) -> Value {
         let mut request = self.described(ask, object, matched);
         request.set(&["uid"], uid);
-        request.set(&["object"], matched.shown(object));
-        request.set(&["oldObject"], matched.shown(ask.old));
+        request.set(&["object"], object);
+        request.set(&["oldObject"], ask.old);
         value!({"kind": "AdmissionReview", "apiVersion": format!("admission.k8s.io/{version}"), "request": request})
     }
+}
+
+/// Says where a webhook is asked, and what.
+pub(crate) async fn webhook_call(
+    driver: &impl Driver,
+    client: &Value,
+    body: Value,
+    seconds: u64,
+) -> Result<WebhookCall, String> {
+    let mut call = WebhookCall {
+        url: String::new(),
+        address: Text::default(),
+        service: None,
+        ca_bundle: client["caBundle"].str().into(),
+        body,
+        timeout: Duration::from_secs(seconds),
+    };
+    let service = &client["service"];
+    if service.is_null() {
+        let url = client["url"].str();
+        let separator = if url.contains('?') { '&' } else { '?' };
+        let host = url.split(['/', '?']).nth(2).unwrap_or_default();
+        let has_port = host.rsplit(']').next().is_some_and(|end| end.contains(':'));
+        call.address = if has_port { host.into() } else { format!("{host}:443").into() };
+        call.url = format!("{url}{separator}timeout={seconds}s");
+        return Ok(call);
+    }
+    let (namespace, name) = (service["namespace"].str(), service["name"].str());
+    let port = service["port"].as_i64().unwrap_or(443);
+    let path = service["path"].str().trim_start_matches('/');
+    call.url = format!("https://{name}.{namespace}.svc:{port}/{path}?timeout={seconds}s");
+    let services = GroupResource::new("", "services");
+    let found = driver.get(&services, namespace, name, ReadAt::Any).await.ok().flatten();
+    let found = found.ok_or_else(|| call.failed(format_args!("service {name:?} not found")))?;
+    // As `ResolveCluster` in `k8s.io/apiserver/pkg/util/proxy` has it.
+    let spec = &found["spec"];
+    if spec["type"] == "ExternalName" {
+        call.address = format!("{}:{port}", spec["externalName"].str()).into();
+        return Ok(call);
+    }
+    if spec["clusterIP"] == "None" {
+        return Err(call.failed("cannot route to service with ClusterIP \"None\""));
+    }
+    if !spec["ports"].items().iter().any(|served| served["port"] == port) {
+        return Err(call.failed(format_args!("no service port {port} found for service {name:?}")));
+    }
+    call.address = format!("{}:{port}", spec["clusterIP"].str()).into();
+    call.service = Some(WebhookService { namespace: namespace.into(), name: name.into(), port });
+    Ok(call)
 }
 
 /// Waits for all futures together; gives what came of them, in the order in which they were ready.

@@ -103,7 +103,9 @@ impl Server {
         let spec = &definition["spec"];
         let plural = definition["status"]["acceptedNames"]["plural"].str();
         let stored = GroupResource::new(spec["group"].str(), plural);
-        let Some(version) = spec["versions"].items().iter().find(|version| version["served"].bool()) else {
+        // The version of the storage needs no conversion webhook, which may be gone already.
+        let served = spec["versions"].items().iter().filter(|version| version["served"].bool());
+        let Some(version) = served.min_by_key(|version| !version["storage"].bool()) else {
             return true;
         };
         let resource = GroupVersionResource::new(spec["group"].str(), version["name"].str(), plural);

@@ -2,6 +2,7 @@
 //!
 //! Upstream: `k8s.io/apiextensions-apiserver/pkg/apiserver/customresource_handler.go`.
 
+mod conversion;
 mod decode;
 mod definition;
 mod embedded;
@@ -23,6 +24,7 @@ pub(crate) use self::definition::Definition;
 pub(crate) use self::life::condemned;
 pub(crate) use self::served::Known;
 
+use self::conversion::Converter;
 use self::rules::Rules;
 use self::scale::Scale;
 use self::schema::Schema;
@@ -44,6 +46,10 @@ pub(crate) struct CustomResource {
     pub selectable: Vec<Text>,
     /// The columns in which its objects are shown.
     pub printer: Printer,
+    /// The same resource in the other versions that are served.
+    pub equivalents: Vec<Resource>,
+    /// The webhook that converts between versions; without one they differ by their name.
+    pub converter: Option<Converter>,
     schema: Schema,
     /// The schema of the version in which objects are stored, if that is another one.
     stored: Option<Schema>,
@@ -81,6 +87,20 @@ impl CustomResource {
         }
         let schema = &found["schema"]["openAPIV3Schema"];
         let read = Schema::read(schema);
+        let resource = Resource {
+            group: group.clone(),
+            version: version.into(),
+            kind: kind.clone(),
+            plural: text(&names["plural"]),
+            singular: text(&names["singular"]),
+            short_names: texts(&names["shortNames"]),
+            categories: texts(&names["categories"]),
+            namespaced: spec["scope"] == "Namespaced",
+            verbs: Verbs::ALL,
+            subresources,
+        };
+        let others = spec["versions"].items().iter().map(|other| other["name"].str());
+        let others = others.filter(|other| *other != version && is_served(definition, other));
         Some(Self {
             deprecation: deprecation(found, &group, &kind, spec["versions"].items()),
             established: definition.condition("Established")["lastTransitionTime"].as_time(),
@@ -99,18 +119,9 @@ impl CustomResource {
                 .find(|other| other["storage"].bool() && other["name"] != *version)
                 .map(|other| Schema::read(&other["schema"]["openAPIV3Schema"])),
             schema: read,
-            resource: Resource {
-                group,
-                version: version.into(),
-                kind,
-                plural: text(&names["plural"]),
-                singular: text(&names["singular"]),
-                short_names: texts(&names["shortNames"]),
-                categories: texts(&names["categories"]),
-                namespaced: spec["scope"] == "Namespaced",
-                verbs: Verbs::ALL,
-                subresources,
-            },
+            converter: Converter::read(definition),
+            equivalents: others.map(|other| Resource { version: other.into(), ..resource.clone() }).collect(),
+            resource,
         })
     }
 
@@ -128,8 +139,13 @@ impl CustomResource {
         pruned.map_or_else(|_| object.clone(), |pruned| prune::default(&pruned, &self.schema))
     }
 
-    /// Gives an object as it is stored: what the version of the storage does not know is lost.
+    /// Gives an object as it is stored, unless a webhook has to convert it first.
     pub fn stored(&self, object: &Value) -> Value {
+        if self.converter.is_some() { object.clone() } else { self.pruned_for_storage(object) }
+    }
+
+    /// Drops what the version of the storage does not know.
+    fn pruned_for_storage(&self, object: &Value) -> Value {
         let pruned = self.stored.as_ref().map(|schema| prune::prune(object, schema, None, &mut Vec::new()));
         pruned.and_then(Result::ok).unwrap_or_else(|| object.clone())
     }

@@ -40,6 +40,12 @@ impl RequestDriver {
         Self { server, user_agent: client.clone(), client, by_reflector: false, subject }
     }
 
+    /// Serves a watch whose events a webhook converts.
+    pub(super) fn for_watch(server: Rc<ApiServer>, client: Text, resource: &str) -> Self {
+        let subject = format!("{resource} for {client}");
+        Self { server, user_agent: client.clone(), client, by_reflector: false, subject }
+    }
+
     async fn latest(&self) -> Result<Snapshot, ReadError> {
         match self.server.call(EtcdRequest::Range { revision: None }).await {
             Some(EtcdReply::Range(snapshot)) => Ok(snapshot),
@@ -111,6 +117,10 @@ impl Driver for RequestDriver {
 
     async fn call_webhook(&self, call: WebhookCall) -> Result<Value, String> {
         self.ask_webhook(call).await
+    }
+
+    fn asks_converters(&self) -> bool {
+        true
     }
 
     async fn reaches_kubelet(&self, node: &str) -> bool {

@@ -3,6 +3,8 @@
 
 mod cache;
 mod canary;
+#[cfg(test)]
+mod conversion_tests;
 mod definitions;
 mod driver;
 mod output;

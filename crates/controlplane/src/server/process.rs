@@ -451,7 +451,7 @@ impl ApiServer {
 
     /// Runs one watch to its end.
     pub(super) async fn watch(
-        &self,
+        self: &Rc<Self>,
         connection: &Rc<Connection>,
         id: u64,
         asked: Asked,
@@ -537,7 +537,9 @@ impl ApiServer {
                 watcher.push(WatchEvent::expired(after, cache.oldest()));
             }
         });
-        watcher.run().await;
+        let converter =
+            start.filter.converts().then(|| RequestDriver::for_watch(self.clone(), client, &resource));
+        watcher.run(converter).await;
     }
 }
 

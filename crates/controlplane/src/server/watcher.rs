@@ -1,5 +1,6 @@
 //! One watch of one client: its buffer, its bookmarks, its deadline, and the faults that lie on its way out.
 
+use super::driver::RequestDriver;
 use crate::constants::{BOOKMARK_BEFORE_DEADLINE, BOOKMARK_PERIOD};
 use crate::faults::FaultId;
 use crate::rest::next_turn;
@@ -237,7 +238,7 @@ impl Watcher {
     }
 
     /// Sends what is in the buffer until the watch ends, or until whoever waits for this is dropped.
-    pub(super) async fn run(self: Rc<Self>) {
+    pub(super) async fn run(self: Rc<Self>, converter: Option<RequestDriver>) {
         let _over = EndOnDrop(self.clone());
         let mut held: VecDeque<(Instant, WatchEvent)> = VecDeque::new();
         loop {
@@ -271,7 +272,12 @@ impl Watcher {
                 }
                 Some(_) => {
                     self.config.window.take();
-                    let (_, event) = held.pop_front().expect("just looked");
+                    let (_, mut event) = held.pop_front().expect("just looked");
+                    if let Some(driver) = &converter {
+                        event = Box::pin(self.config.filter.convert(driver, event)).await;
+                        // Nothing may follow an event that was lost.
+                        self.cut.set(self.cut.get() || event.kind == WatchEventKind::Error);
+                    }
                     let is_error = event.kind == WatchEventKind::Error;
                     let frame = ServerFrame::Event { id: self.config.stream, event };
                     if self.connection.send_wait(frame, "watch-event").await.is_err() {

@@ -77,10 +77,13 @@ impl Contents {
                 }
             }
         };
-        for object in
-            self.restored.iter_mut().filter(|object| object.kind().ends_with("WebhookConfiguration"))
-        {
-            if object["webhooks"].items().iter().any(is_outside) {
+        for object in &mut self.restored {
+            let hooks = match object.kind() {
+                "CustomResourceDefinition" => std::slice::from_ref(&object["spec"]["conversion"]["webhook"]),
+                kind if kind.ends_with("WebhookConfiguration") => object["webhooks"].items(),
+                _ => continue,
+            };
+            if hooks.iter().any(is_outside) {
                 object.set(&["metadata", "annotations", ANSWER_ANNOTATION], "allow");
             }
         }
@@ -227,6 +230,13 @@ mod tests {
         assert_eq!(answers(service("away")).as_deref(), Some("allow"));
         assert_eq!(answers(service("inside")), None);
         assert_eq!(answers(value!({"url": "https://127.0.0.1:9443/judge"})), None);
+        let named = value!({"name": "ships.sea.io", "uid": "3"});
+        let definition = object("apiextensions.k8s.io/v1", "CustomResourceDefinition", named)
+            .with(&["spec", "conversion", "webhook", "clientConfig", "url"], "https://policy.sea.io/convert");
+        let mut contents = sorted(Vec::new());
+        contents.restored = vec![definition];
+        contents.keep_to_itself();
+        assert_eq!(contents.restored[0].annotation(ANSWER_ANNOTATION), Some("allow"));
     }
 
     #[test]

@@ -1,0 +1,163 @@
+//! Conversion of custom resources by the webhook that their definition names.
+//!
+//! A request works on objects in the version that it asks for: they are converted when they are read, and back when they are
+//! written. Upstream: `k8s.io/apiextensions-apiserver/pkg/apiserver/conversion/webhook_converter.go`.
+
+use crate::admission::{ANSWER_ANNOTATION, webhook_call};
+use crate::call::Call;
+use crate::driver::{CommitError, Driver};
+use crate::field::FieldPath;
+use crate::meta;
+use crate::status::Refusal;
+use object::{ObjectExt, Value, value};
+use store::{Committed, Op, Transaction};
+
+/// How long a webhook may take (`defaultRequestTimeout` of `k8s.io/apiserver/pkg/util/webhook`).
+const TIMEOUT_SECONDS: u64 = 30;
+
+/// The conversion webhook of a definition.
+#[derive(Debug)]
+pub(crate) struct Converter {
+    client: Value,
+    /// The `apiVersion` of the reviews that it takes.
+    review_version: String,
+    /// The `apiVersion` in which objects are stored.
+    storage_version: String,
+}
+
+impl Converter {
+    /// Reads a definition; none if it names no webhook, or one that is not to be asked.
+    pub fn read(definition: &Value) -> Option<Self> {
+        let (spec, conversion) = (&definition["spec"], &definition["spec"]["conversion"]);
+        if conversion["strategy"] != "Webhook" || definition.annotation(ANSWER_ANNOTATION) == Some("allow") {
+            return None;
+        }
+        let mut reviews = conversion["webhook"]["conversionReviewVersions"].items().iter().map(Value::str);
+        let review = reviews.find(|version| matches!(*version, "v1" | "v1beta1"))?;
+        let storage = spec["versions"].items().iter().find(|version| version["storage"].bool())?;
+        Some(Self {
+            client: conversion["webhook"]["clientConfig"].clone(),
+            review_version: format!("apiextensions.k8s.io/{review}"),
+            storage_version: format!("{}/{}", spec["group"].str(), storage["name"].str()),
+        })
+    }
+
+    /// Converts the objects that are of another version, all in one call.
+    pub async fn convert(
+        &self,
+        driver: &impl Driver,
+        objects: &mut [Value],
+        to: &str,
+    ) -> Result<(), Refusal> {
+        let others: Vec<&mut Value> =
+            objects.iter_mut().filter(|object| !object.is_null() && object.api_version() != to).collect();
+        let Some(first) = others.first() else { return Ok(()) };
+        let about = format!("conversion webhook for {}, Kind={}", first.api_version(), first.kind());
+        let refusal = |why: String| Refusal::internal(format!("{about} {why}"));
+        let sent = others.iter().map(|object| (**object).clone()).collect();
+        let answer = Box::pin(self.ask(driver, sent, to)).await;
+        let converted = answer.map_err(|why| refusal(format!("failed: {why}")))?;
+        let converted = converted.items();
+        if converted.len() != others.len() {
+            return Err(refusal(format!("returned {} objects, expected {}", converted.len(), others.len())));
+        }
+        for (index, (object, converted)) in others.into_iter().zip(converted).enumerate() {
+            *object = accept(object, converted, to)
+                .map_err(|why| refusal(format!("returned invalid object at index {index}: {why}")))?;
+        }
+        Ok(())
+    }
+
+    /// Sends a review; gives the objects of its answer.
+    async fn ask(&self, driver: &impl Driver, objects: Value, to: &str) -> Result<Value, String> {
+        let (uid, version) = (driver.uid(), self.review_version.as_str());
+        let request = value!({"uid": &uid, "desiredAPIVersion": to, "objects": objects});
+        let review = value!({"kind": "ConversionReview", "apiVersion": version, "request": request});
+        let call = webhook_call(driver, &self.client, review, TIMEOUT_SECONDS).await?;
+        let answer = driver.call_webhook(call).await?;
+        let (response, is_strict) = (&answer["response"], version.ends_with("/v1"));
+        if is_strict && (answer.api_version(), answer.kind()) != (version, "ConversionReview") {
+            let got = format!("{}, Kind={}", answer.api_version(), answer.kind());
+            return Err(format!("expected webhook response of {version}, Kind=ConversionReview, got {got}"));
+        }
+        if response.is_null() {
+            return Err("no response provided".to_owned());
+        }
+        if is_strict && response["uid"] != *uid {
+            return Err(format!("expected response.uid={:?}, got {:?}", &*uid, response["uid"].str()));
+        }
+        match (response["result"]["status"].str(), response["result"]["message"].str()) {
+            ("Success", _) => Ok(response["convertedObjects"].clone()),
+            (status, "") => Err(format!("response.result.status was '{status}', not 'Success'")),
+            (_, message) => Err(message.to_owned()),
+        }
+    }
+}
+
+/// Takes what a webhook made of an object. Of the metadata it may change labels and annotations only.
+fn accept(original: &Value, converted: &Value, to: &str) -> Result<Value, String> {
+    for (what, expected, found) in
+        [("groupVersion", to, converted.api_version()), ("kind", original.kind(), converted.kind())]
+    {
+        if expected != found {
+            return Err(format!("invalid {what} (expected {expected}, received {found})"));
+        }
+    }
+    let mut metadata = original["metadata"].clone();
+    for (what, field) in [("name", "name"), ("namespace", "namespace"), ("UID", "uid")] {
+        let (expected, found) = (metadata[field].str(), converted["metadata"][field].str());
+        if expected != found {
+            return Err(format!("must have the same {what}: {expected} != {found}"));
+        }
+    }
+    for field in ["labels", "annotations"] {
+        metadata.set_or_omit(&[field], &converted["metadata"][field]);
+    }
+    let mut errors = Vec::new();
+    if metadata != original["metadata"] {
+        meta::validate_embedded(&metadata, &FieldPath::new("metadata"), &mut errors);
+        meta::forgive_custom(&mut errors);
+    }
+    match errors.first() {
+        Some(error) => Err(error.to_string()),
+        None => Ok(converted.clone().with(&["metadata"], metadata)),
+    }
+}
+
+impl<D: Driver> Call<'_, D> {
+    /// Gives the webhook that converts the request's objects, if there is one to ask.
+    pub fn converter(&self) -> Option<&Converter> {
+        self.custom?.converter.as_ref().filter(|_| self.driver.asks_converters())
+    }
+
+    /// Brings objects into the version asked for, where that takes a webhook.
+    pub async fn convert(&self, objects: &mut [Value]) -> Result<(), Refusal> {
+        let Some(converter) = self.converter() else { return Ok(()) };
+        converter.convert(self.driver, objects, &self.api_version).await?;
+        for object in objects {
+            *object = self.shown(object.clone());
+        }
+        Ok(())
+    }
+
+    /// Writes an object of the request's resource. What goes in and what comes out is in the version asked for.
+    pub async fn commit(
+        &self,
+        mut transaction: Transaction,
+    ) -> Result<Result<Committed, CommitError>, Refusal> {
+        if let (Some(converter), Some(custom), Op::Put(object)) =
+            (self.converter(), self.custom, &mut transaction.op)
+        {
+            converter.convert(self.driver, std::slice::from_mut(object), &converter.storage_version).await?;
+            *object = custom.pruned_for_storage(object);
+        }
+        let mut outcome = self.driver.commit(transaction).await;
+        let stored = match &mut outcome {
+            Ok(committed) => std::slice::from_mut(&mut committed.object),
+            Err(CommitError::Conflict(conflict)) => conflict.current.as_mut_slice(),
+            Err(_) => &mut [],
+        };
+        self.convert(stored).await?;
+        Ok(outcome)
+    }
+}
