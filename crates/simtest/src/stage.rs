@@ -12,7 +12,7 @@ use apiserver::User;
 use controlplane::{Cluster, Fault, FaultId, Gateway, Heard, Question, Replied, World};
 use object::Time;
 use sim::{Control, ProcessId};
-use std::cell::{Cell, RefCell};
+use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::pin::Pin;
 use std::rc::Rc;
@@ -211,9 +211,10 @@ impl Stage {
 
     /// Has a program answer the webhooks of a Service.
     pub(crate) fn serve(&self, program: &str, service: (&str, &str), answer: Webhooks) {
-        let (asked, way, next) = (self.asked.clone(), self.way.clone(), Cell::new(0));
+        let (asked, way) = (self.asked.clone(), self.way.clone());
         let answerer = move |question: Question, sender: Replying| {
-            let id = next.replace(next.get() + 1);
+            // All programs share these numbers.
+            let id = asked.borrow().last_key_value().map_or(0, |(id, _)| id + 1);
             asked.borrow_mut().insert(id, sender);
             let (replied, way) = (answer(question), way.clone());
             tokio::spawn(async move { way.order(Order::Serve { id, replied: replied.await }) });
