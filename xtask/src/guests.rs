@@ -32,6 +32,6 @@ pub(crate) fn run(arguments: &[String]) -> Result<(), Failure> {
     }
     let mut tests =
         cargo_here(&["test", "--workspace", "--locked", "--no-fail-fast", "--features", FEATURES]);
-    tests.args(["--test", "real_controllers", "--test", "real_histories"]);
+    tests.args(["--test", "real_controllers", "--test", "real_histories", "--test", "operators"]);
     steps::run(&mut tests, "cargo test … --test NAME -- --nocapture shows how the two differ")
 }

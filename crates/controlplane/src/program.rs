@@ -61,6 +61,9 @@ impl Place {
     /// Takes note that an incarnation begins: if it lasts, it makes good how earlier ones ended.
     pub fn begin(&self, ctx: &Ctx) {
         ctx.control().supervise(ctx.process(), None);
+        if self.hosting.must_end {
+            self.world.unfinished.borrow_mut().insert(ctx.process_name().to_string());
+        }
         if !self.hosting.is_restarted {
             return;
         }
@@ -77,6 +80,7 @@ impl Place {
     /// Takes note that an incarnation ended, and has the next one started when it is its turn.
     pub fn end(&self, ctx: &Ctx, failure: Option<Failure>) {
         self.world.failures.borrow_mut().extend(failure);
+        self.world.unfinished.borrow_mut().remove(&*ctx.process_name());
         if !self.hosting.is_restarted {
             return;
         }
@@ -166,6 +170,8 @@ pub struct Hosting {
     pub start_at: Duration,
     /// Whether it is started again each time it ends, with the kubelet's back-off.
     pub is_restarted: bool,
+    /// Whether it has failed unless it ends before the run does, as tests have.
+    pub must_end: bool,
     /// The Service by which webhooks reach it, by namespace and name. Without one a lone program is behind every Service that has
     /// no endpoints.
     pub service: Option<(String, String)>,
@@ -220,7 +226,7 @@ impl Programs {
     }
 
     /// Gives the programs that are no component of Kubernetes.
-    pub(crate) fn others(&self) -> impl Iterator<Item = (&str, &Arc<dyn Program>)> {
+    pub fn others(&self) -> impl Iterator<Item = (&str, &Arc<dyn Program>)> {
         let programs = self.0.iter().filter_map(|(name, program)| Some((&**name, program.as_ref()?)));
         programs.filter(|(name, _)| Component::of(name).is_none())
     }

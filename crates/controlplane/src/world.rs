@@ -89,6 +89,8 @@ pub struct World {
     pub metrics_of_programs: RefCell<Vec<MetricsOfProgram>>,
     /// The programs that ended as none should.
     pub failures: RefCell<Vec<Failure>>,
+    /// The programs that must end, and have not yet.
+    pub unfinished: RefCell<BTreeSet<String>>,
     /// What programs asked of the API servers, and how often, by process and request without names of objects.
     pub asked: RefCell<BTreeMap<(Text, Text), u64>>,
     /// The last lines that programs logged, by process.

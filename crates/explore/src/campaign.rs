@@ -61,7 +61,8 @@ impl Campaign<'_> {
         let mut runs = self.each(|seed| {
             let result = run(self.file, &settings, seed, &Keep::default())?.result;
             progress(&result);
-            let is_last = self.stop_at_violation && result.is_violated();
+            // The next seeds would take as long.
+            let is_last = result.is_timed_out() || (self.stop_at_violation && result.is_violated());
             Ok((result, is_last))
         })?;
         if self.stop_at_violation
@@ -205,17 +206,28 @@ fn summarise(runs: &[RunResult]) -> Vec<Finding> {
     let mut findings = Vec::new();
     findings.extend(untested_properties(runs));
     findings.extend(unfired_faults(runs));
-    let mut repeated: BTreeMap<&Finding, (u64, u64)> = BTreeMap::new();
+    let mut repeated: BTreeMap<Finding, (&Finding, Vec<u64>)> = BTreeMap::new();
     for run in runs {
         let own = run.findings.iter();
         for finding in own.filter(|f| !matches!(f.kind, FindingKind::NeverReached | FindingKind::NeverFired))
         {
-            repeated.entry(finding).or_insert((0, run.seed)).0 += 1;
+            let mut key = finding.clone();
+            // Those with a log differ by their times and counts, and one log is enough.
+            if let (FindingKind::BrokenOff | FindingKind::ProgramFailed, Some((head, _))) =
+                (finding.kind, finding.message.split_once('\n'))
+            {
+                let (head, status) = head.split_once("exit status").unwrap_or((head, ""));
+                key.message = head.replace(|c: char| c.is_ascii_digit(), "") + status;
+            }
+            let (_, seeds) = repeated.entry(key).or_insert((finding, Vec::new()));
+            seeds.extend((seeds.last() != Some(&run.seed)).then_some(run.seed));
         }
     }
-    findings.extend(repeated.into_iter().map(|(finding, (count, seed))| {
+    findings.extend(repeated.into_values().map(|(finding, seeds)| {
+        let (head, log) =
+            finding.message.split_at(finding.message.find('\n').unwrap_or(finding.message.len()));
         let message =
-            format!("{} (in {count} of {} runs, first with seed {seed})", finding.message, runs.len());
+            format!("{head} (in {} of {} runs, first with seed {}){log}", seeds.len(), runs.len(), seeds[0]);
         Finding { message, ..finding.clone() }
     }));
     findings

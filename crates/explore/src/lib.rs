@@ -27,4 +27,5 @@ pub use run::{
     StepEnd, User, Writes, check, run, run_on, set_up,
 };
 pub use scenario::*;
+pub use steps::defined;
 pub use twin::{Twins, WritesOfBoth};

@@ -64,10 +64,12 @@ pub fn replay(file: &ScenarioFile, key: &Key, level: TraceLevel) -> Result<Repla
     let again = run(file, &key.settings, key.seed, &keep)?;
     let got = again.result.trace_hash;
     match key.trace_hash {
+        _ if again.result.is_timed_out() => {}
         Some(expected) if expected != got => return Err(ReplayError::Hash { expected, got }),
         Some(_) => {}
         None => {
-            prove(file, &key.settings, key.seed)?;
+            // It has come to its end once, so no clock need cut one of the two short.
+            prove(file, &Settings { watch: crate::Watch::default(), ..key.settings.clone() }, key.seed)?;
         }
     }
     Ok(Replay { result: again.result, trace: again.trace })

@@ -5,7 +5,7 @@
 #![expect(clippy::print_stdout, reason = "a bench shows its table")]
 
 use controlplane::{Cluster, ClusterConfig, Component, Programs};
-use guest::{Bounds, Guest, Heard, Library, Template};
+use guest::{Bounds, Container, Guest, Heard, Library, Template};
 use schema::KubernetesVersion;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -56,7 +56,8 @@ fn main() {
     load();
     let (loading, guest) = median(load);
     let template = Template::new(&guest, Bounds::default()).expect("a guest");
-    let (booting, mut booted) = median(|| template.boot().expect("it gets as far as its start"));
+    let (booting, mut booted) =
+        median(|| template.boot(&Container::named("bench")).expect("it gets as far as its start"));
     let (copying, copy) = median(|| template.copy(&mut booted));
     let (resuming, mut running) = median(|| template.resume(&copy));
     let args = ["kube-controller-manager", "--master=http://api", "--secure-port=0", "--leader-elect=false"];
@@ -74,8 +75,11 @@ fn main() {
     let many: Vec<_> = (0..10).map(|_| template.resume(&copy)).collect();
     let memory = (private_bytes() - before) / many.len() as u64;
 
-    let program =
-        library.program(Component::ControllerManager.name(), &format!("kubernetes@{RELEASE}"), Path::new(""));
+    let program = library.program(
+        Container::named(Component::ControllerManager.name()),
+        &format!("kubernetes@{RELEASE}"),
+        Path::new(""),
+    );
     let mut config = ClusterConfig::new(KubernetesVersion::LATEST, sim::Config::with_seed(1));
     let mut programs = Programs::default();
     programs.set(Component::ControllerManager.name(), Some(Arc::new(program.expect("it was built"))));

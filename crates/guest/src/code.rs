@@ -1,16 +1,17 @@
 //! Machine code: made quickly of each part when it is first called, and well of those that were, behind the runs.
 //!
-//! A first run waits for what it calls and for nothing else. Meanwhile a thread of its own puts parts that were called together
-//! into larger modules and has the compiler take its time; processes that start later run those. Both are kept in the user's cache
-//! under the digest of what they were made from. The two kinds do the same in the same count of instructions, so nobody can tell
-//! from a run which of them it had.
+//! A first run waits for what it calls and for nothing else; other cores meanwhile translate what that may call next. This quick
+//! code fits every build that has the same functions. Later, parts that were called together are put into groups, over which the
+//! compiler takes its time; processes that start after that run those. The two kinds do the same in the same count of
+//! instructions, so nobody can tell from a run which of them it had.
 
-use crate::parts::Parts;
-use std::collections::BTreeMap;
-use std::fs;
-use std::hash::{Hash, Hasher};
-use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
+use crate::cache::{self, Cache, digest};
+use crate::parts::{Addresses, Import, Parts};
+use std::collections::{BTreeMap, BTreeSet};
+use std::num::NonZeroUsize;
+use std::path::Path;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError, Weak};
 use std::thread;
 use std::time::Duration;
 use wasmtime::{Config, Engine, Module, OperatorCost, OptLevel};
@@ -20,29 +21,42 @@ const STACK_BYTES_MAX: usize = 1 << 20;
 /// How many parts are put together at most, and how often it is looked whether there are some.
 const GROUP_MAX: usize = 256;
 const LOOK_EVERY: Duration = Duration::from_millis(500);
-/// What the names of modules of several parts end with, and of the lists of these parts beside them.
-const CODE: &str = "cwasm";
-const LIST: &str = "parts";
+/// How many parts wait to be translated ahead of their call. The oldest are dropped: their callers have returned by then.
+const AHEAD_MAX: usize = 64;
 
 /// The functions of a program.
 pub(crate) struct Code {
     engine: Engine,
+    cache: Cache,
     parts: Parts,
     /// The part that each place of the table belongs to.
     slots: BTreeMap<u32, usize>,
-    ready: Vec<OnceLock<Result<Module, String>>>,
-    called: Mutex<Called>,
-    /// Where machine code is kept.
-    kept: Option<PathBuf>,
+    /// The best code of each part. Whoever translates one holds its lock.
+    ready: Vec<Mutex<Option<Arc<Translation>>>>,
+    /// The parts that were called and lie in no group yet, in the order of their first calls.
+    ungrouped: Mutex<Vec<usize>>,
+    ahead: (Mutex<Ahead>, Condvar),
+    /// The file of the cache that lists this program's groups, one in a line.
+    list: String,
+    /// How many modules were not in the cache when they were needed.
+    misses: AtomicUsize,
 }
 
-/// What became of the parts that were called.
+/// The machine code of a part or a group.
+pub(crate) struct Translation {
+    pub(crate) module: Module,
+    pub(crate) imports: Vec<Import>,
+}
+
+/// The parts that may be called soon, the likeliest last, and all that ever were among them.
 #[derive(Default)]
-struct Called {
-    /// Those that lie in no group yet, in the order in which they were first called.
-    alone: Vec<usize>,
-    /// The better module that each part lies in.
-    grouped: BTreeMap<usize, Module>,
+struct Ahead {
+    waiting: Vec<usize>,
+    seen: BTreeSet<usize>,
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// Gives the machine on which everything runs alike: no threads, one form of NaN, and counted instructions.
@@ -53,6 +67,9 @@ fn engine(takes_its_time: bool) -> Engine {
         .operator_cost(OperatorCost { Nop: 1, ..OperatorCost::default() })
         .cranelift_nan_canonicalization(true)
         .cranelift_opt_level(if takes_its_time { OptLevel::Speed } else { OptLevel::None })
+        .parallel_compilation(takes_its_time)
+        .generate_address_map(false)
+        .native_unwind_info(cfg!(windows))
         .max_wasm_stack(STACK_BYTES_MAX)
         .wasm_backtrace_max_frames(None)
         .wasm_relaxed_simd(false);
@@ -60,144 +77,142 @@ fn engine(takes_its_time: bool) -> Engine {
 }
 
 impl Code {
-    /// Makes a program's parts ready to be called; what is translated is kept in a folder.
-    pub(crate) fn new(parts: Parts, folder: Option<PathBuf>) -> Arc<Self> {
+    /// Makes the parts of a program, which has this digest, ready to be called; what is translated is kept in a folder.
+    pub(crate) fn new(parts: Parts, digest: &str, folder: Option<&Path>) -> Arc<Self> {
         let engine = engine(false);
-        let kept = folder.map(|folder| folder.with_extension(format!("{:016x}", compatibility(&engine))));
-        let ready = std::iter::repeat_with(OnceLock::new).take(parts.count()).collect();
-        let slots = parts.slots();
-        let code = Arc::new(Self { engine, slots, parts, ready, called: Mutex::default(), kept });
-        if let Some(folder) = &code.kept {
-            code.take_groups(folder);
-            let code = Arc::downgrade(&code);
-            thread::spawn(move || improve(&code));
+        let code = Arc::new(Self {
+            cache: Cache::new(&engine, folder),
+            slots: parts.slots(),
+            ready: std::iter::repeat_with(Mutex::default).take(parts.count()).collect(),
+            ungrouped: Mutex::default(),
+            ahead: Default::default(),
+            list: format!("{digest}.groups"),
+            misses: AtomicUsize::new(0),
+            engine,
+            parts,
+        });
+        if folder.is_some() {
+            let (groups, weak) = (code.load_groups(), Arc::downgrade(&code));
+            for _ in 1..thread::available_parallelism().map_or(1, NonZeroUsize::get) {
+                let weak = weak.clone();
+                thread::spawn(move || {
+                    while let Some(code) = weak.upgrade() {
+                        code.translate_ahead();
+                    }
+                });
+            }
+            thread::spawn(move || improve(&weak, groups));
         }
         code
     }
 
     /// Gives the module that every instance begins with.
     pub(crate) fn core(&self) -> Result<Module, String> {
-        self.translate("core", || Ok(self.parts.core()))
+        self.translate(&self.parts.core(), &[])
     }
 
-    /// Gives the module that belongs to a place of the table; none if nothing belongs there.
-    pub(crate) fn at(&self, slot: u32) -> Result<Option<Module>, String> {
+    /// Gives the code that belongs to a place of the table; none if nothing belongs there.
+    pub(crate) fn at(&self, slot: u32) -> Result<Option<Arc<Translation>>, String> {
         let Some(part) = self.slots.get(&slot).copied() else { return Ok(None) };
-        if let Some(module) = self.called().grouped.get(&part) {
-            return Ok(Some(module.clone()));
+        let mut ready = lock(&self.ready[part]);
+        if ready.is_none() {
+            let source = self.parts.module(&[part], Addresses::Imported)?;
+            let module = self.translate(&source.bytes, &source.callees)?;
+            *ready = Some(Arc::new(Translation { module, imports: source.imports }));
+            lock(&self.ungrouped).push(part);
         }
-        let mut is_new = false;
-        let module = self.ready[part].get_or_init(|| {
-            is_new = true;
-            self.translate(&part.to_string(), || self.parts.module(&[part]))
-        });
-        if is_new {
-            self.called().alone.push(part);
-        }
-        module.clone().map(Some)
+        Ok(ready.clone())
     }
 
-    fn called(&self) -> MutexGuard<'_, Called> {
-        self.called.lock().unwrap_or_else(PoisonError::into_inner)
+    /// Gives how many modules were not in the cache when they were needed.
+    pub(crate) fn misses(&self) -> usize {
+        self.misses.load(Ordering::Relaxed)
     }
 
     /// Translates a module quickly, or takes what an earlier time left.
-    fn translate(
-        &self,
-        name: &str,
-        module: impl FnOnce() -> Result<Vec<u8>, String>,
-    ) -> Result<Module, String> {
-        let kept = self.kept.as_ref().map(|folder| folder.join(name).with_extension(CODE));
-        if let Some(module) = kept.as_ref().and_then(|kept| kept_module(&self.engine, kept)) {
+    fn translate(&self, source: &[u8], callees: &[u32]) -> Result<Module, String> {
+        let name = digest(source);
+        if let Some(module) = self.cache.module(&name) {
             return Ok(module);
         }
-        let module = module()?;
+        self.misses.fetch_add(1, Ordering::Relaxed);
+        self.expect(callees);
         // A program that waits for this may have used most of its thread's stack.
-        let made = thread::scope(|scope| scope.spawn(|| Module::new(&self.engine, module)).join());
+        let made = thread::scope(|scope| scope.spawn(|| Module::new(&self.engine, source)).join());
         let module = made.map_err(|_| "the compiler panicked")?.map_err(|error| format!("{error:#}"))?;
-        if let (Some(kept), Ok(code)) = (kept, module.serialize()) {
-            keep(&code, &kept);
+        if let Ok(code) = module.serialize() {
+            self.cache.keep(&name, &code);
         }
         Ok(module)
     }
 
-    /// Takes the groups that earlier times left.
-    fn take_groups(&self, folder: &Path) {
-        let entries = fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path());
-        for list in entries.filter(|path| path.extension().is_some_and(|end| end == LIST)) {
-            let parts = fs::read_to_string(&list).unwrap_or_default();
-            let parts: Vec<usize> = parts.split_whitespace().filter_map(|part| part.parse().ok()).collect();
-            if let Some(module) = kept_module(&self.engine, &list.with_extension(CODE)) {
-                self.called().grouped.extend(parts.into_iter().map(|part| (part, module.clone())));
-            }
-        }
+    /// Has other cores translate the parts at some places of the table.
+    fn expect(&self, slots: &[u32]) {
+        let Ahead { waiting, seen } = &mut *lock(&self.ahead.0);
+        waiting.extend(slots.iter().rev().map(|slot| self.slots[slot]).filter(|part| seen.insert(*part)));
+        waiting.drain(..waiting.len().saturating_sub(AHEAD_MAX));
+        self.ahead.1.notify_all();
     }
 
-    /// Puts parts together and translates them well; what goes wrong leaves them as they are.
-    fn group(&self, slow: &Engine, folder: &Path, mut parts: Vec<usize>) {
-        parts.sort_unstable();
-        let names: Vec<String> = parts.iter().map(ToString::to_string).collect();
-        let names = names.join(" ");
-        let list =
-            folder.join(format!("group-{:016x}", object::fnv::digest(names.as_bytes()))).with_extension(LIST);
-        let code = self.parts.module(&parts).ok().and_then(|module| slow.precompile_module(&module).ok());
-        let Some(code) = code else { return };
-        let path = list.with_extension(CODE);
-        keep(&code, &path);
-        if let Some(module) = kept_module(&self.engine, &path) {
-            // The list comes last: without it nobody looks for the code.
-            keep(names.as_bytes(), &list);
-            self.called().grouped.extend(parts.into_iter().map(|part| (part, module.clone())));
+    /// Waits a while for a part that may be called soon, and puts its code into the cache.
+    fn translate_ahead(&self) -> Option<()> {
+        let waited =
+            self.ahead.1.wait_timeout_while(lock(&self.ahead.0), LOOK_EVERY, |it| it.waiting.is_empty());
+        let part = waited.ok()?.0.waiting.pop()?;
+        let _translating = self.ready[part].try_lock().ok().filter(|ready| ready.is_none())?;
+        let source = self.parts.module(&[part], Addresses::Imported).ok()?.bytes;
+        let name = Some(digest(&source)).filter(|name| self.cache.find(name).is_none())?;
+        self.cache.keep(&name, &self.engine.precompile_module(&source).ok()?);
+        Some(())
+    }
+
+    /// Takes the groups that earlier times left; gives the list of those that are still there.
+    fn load_groups(&self) -> String {
+        let list = self.cache.find(&self.list).and_then(|(path, _)| std::fs::read_to_string(path).ok());
+        let is_there = |line: &&str| {
+            let parts = line.split(' ').filter_map(|part| part.parse().ok());
+            let parts: Vec<usize> = parts.filter(|part| *part < self.parts.count()).collect();
+            self.group(&parts, None).is_some()
+        };
+        list.unwrap_or_default().lines().filter(is_there).map(|line| format!("{line}\n")).collect()
+    }
+
+    /// Has parts run as one module, which an engine makes or the cache has; what goes wrong leaves them as they are.
+    fn group(&self, parts: &[usize], slow: Option<&Engine>) -> Option<()> {
+        let source = self.parts.module(parts, Addresses::Inline).ok()?;
+        let name = digest(&source.bytes);
+        if let Some(slow) = slow {
+            self.cache.keep(&name, &slow.precompile_module(&source.bytes).ok()?);
         }
+        let group = Arc::new(Translation { module: self.cache.module(&name)?, imports: source.imports });
+        for part in parts {
+            *lock(&self.ready[*part]) = Some(group.clone());
+        }
+        Some(())
     }
 }
 
-/// Translates again what is called, for as long as the program is loaded.
-fn improve(code: &Weak<Code>) {
-    let slow = engine(true);
-    let mut seen = 0;
+/// Translates again what is called, for as long as the program is loaded, and adds to the list of its groups.
+fn improve(code: &Weak<Code>, mut list: String) {
+    if let Some(code) = code.upgrade().filter(|_| list.is_empty()) {
+        code.cache.trim(cache::BYTES_MAX);
+    }
+    let (slow, mut misses) = (engine(true), 0);
     loop {
         thread::sleep(LOOK_EVERY);
         let Some(code) = code.upgrade() else { return };
-        let Some(folder) = &code.kept else { return };
-        let mut called = code.called();
-        let count = called.alone.len();
-        // As long as others come, a run waits for them, and for the processor.
-        if count > 0 && count == seen {
-            let parts = called.alone.drain(..count.min(GROUP_MAX)).collect();
-            drop(called);
-            code.group(&slow, folder, parts);
-            seen = code.called().alone.len();
-        } else {
-            seen = count;
+        // As long as parts are missing, a run waits for them, and for the processor.
+        if std::mem::replace(&mut misses, code.misses()) != misses {
+            continue;
+        }
+        let mut ungrouped = lock(&code.ungrouped);
+        let count = ungrouped.len().min(GROUP_MAX);
+        let mut parts: Vec<usize> = ungrouped.drain(..count).collect();
+        drop(ungrouped);
+        parts.sort_unstable();
+        if count > 0 && code.group(&parts, Some(&slow)).is_some() {
+            list += &(parts.iter().map(ToString::to_string).collect::<Vec<_>>().join(" ") + "\n");
+            code.cache.keep(&code.list, list.as_bytes());
         }
     }
-}
-
-#[expect(unsafe_code, reason = "wasmtime trusts machine code that it reads back")]
-fn kept_module(engine: &Engine, path: &Path) -> Option<Module> {
-    if !path.is_file() {
-        return None;
-    }
-    // SAFETY: the file lies in the user's own cache, was written there by `keep` in one step, and is named after the
-    // digest of its source and the version and settings of the compiler. Whoever can change it can change this program.
-    unsafe { Module::deserialize_file(engine, path) }.ok()
-}
-
-/// Writes a file beside its place and moves it there, so that nobody reads half of it.
-fn keep(bytes: &[u8], path: &Path) {
-    let Some(folder) = path.parent() else { return };
-    let unfinished = path.with_extension(format!("{}.{:?}.tmp", std::process::id(), thread::current().id()));
-    let written = fs::create_dir_all(folder).and_then(|()| fs::write(&unfinished, bytes));
-    if written.and_then(|()| fs::rename(&unfinished, path)).is_err() {
-        let _ = fs::remove_file(&unfinished);
-    }
-}
-
-/// Gives a number that differs where machine code of one engine does not run on another.
-fn compatibility(engine: &Engine) -> u64 {
-    #[expect(deprecated, reason = "the one hasher of the standard library that does not change between runs")]
-    let mut hasher = std::hash::SipHasher::new();
-    engine.precompile_compatibility_hash().hash(&mut hasher);
-    hasher.finish()
 }

@@ -63,6 +63,7 @@ impl Default for Files {
         files.folders.insert("tmp".into());
         files.put(&format!("{ACCOUNT}/namespace"), b"default".to_vec());
         files.put(&format!("{ACCOUNT}/token"), b"guest".to_vec());
+        files.put("etc/hosts", b"127.0.0.1\tlocalhost\n".to_vec());
         files
     }
 }
@@ -84,10 +85,14 @@ impl Files {
     /// Puts a file where a scenario wants it, with the folders on the way.
     pub(crate) fn put(&mut self, path: &str, bytes: Vec<u8>) {
         let path = plain(path);
-        for (at, _) in path.match_indices('/') {
-            self.folders.insert(path[..at].into());
-        }
+        self.put_folder(&format!("{path}/.."));
         self.files.insert(path.into(), Arc::new(bytes));
+    }
+
+    /// Makes a folder, and those on the way.
+    pub(crate) fn put_folder(&mut self, path: &str) {
+        let path = plain(path) + "/";
+        self.folders.extend(path.match_indices('/').map(|(at, _)| path[..at].into()));
     }
 
     /// Gives what stands in a file.
@@ -281,17 +286,17 @@ mod tests {
     fn a_program_writes_reads_moves_and_deletes_its_files() {
         let mut files = Files::default();
         let create = Opening { create: true, ..Opening::default() };
-        assert_eq!(files.open("/etc/app/a", create), Err(Refused::Missing), "the folder is missing");
-        for folder in ["etc", "/etc/app"] {
+        assert_eq!(files.open("/opt/app/a", create), Err(Refused::Missing), "the folder is missing");
+        for folder in ["opt", "/opt/app"] {
             files.make_folder(folder).expect("its parent is there");
         }
-        let file = files.open("/etc/app/a", create).expect("made");
+        let file = files.open("/opt/app/a", create).expect("made");
         files.write(file, None, b"ahoy").expect("written");
         files.write(file, None, b" there").expect("written on");
         let mut read = [0; 16];
         assert_eq!(files.read(file, Some(5), &mut read), Ok(5));
         assert_eq!(&read[..5], b"there");
-        files.rename("etc/app", "/tmp/app").expect("moved");
+        files.rename("opt/app", "/tmp/app").expect("moved");
         assert_eq!(files.about("/tmp/app/a"), Ok((false, 10)));
         let tmp = files.open("/tmp", Opening::default()).expect("a folder");
         assert_eq!(files.list(tmp), Ok(vec![("app".to_owned(), true)]));

@@ -4,7 +4,7 @@
 //! -overlay`): the package `seaworthy`, which the program then imports; a few lines of Go's own library; and the few files
 //! of other modules that do not compile for WASI. `guests/go/README.md` gives the reason of each.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -57,11 +57,17 @@ const LIBRARY: &[(&str, &str, &str)] = &[
          \t\tif fd := fd.(*netFD); fd.fakeNetFD != nil && fd.incoming != nil {\n\
          \t\t\tfound = append(found, fd.laddr.String())\n\t\t}\n\t\treturn true\n\t})\n\treturn found\n}\n",
     ),
+    // Replicas tell each other apart by the names of their pods.
+    (
+        "syscall/syscall_wasip1.go",
+        "return \"wasip1\", nil",
+        "if name, ok := Getenv(\"HOSTNAME\"); ok {\n\t\t\treturn name, nil\n\t\t}\n\t\treturn \"wasip1\", nil",
+    ),
     // Whoever waits for signals would look for them for ever, and never rest.
     ("os/signal/signal_unix.go", "process(syscall.Signal(signal_recv()))", "select {}"),
 ];
 
-/// Files of other modules that do not compile for WASI, and what stands in their place.
+/// Files of other modules that do not compile for WASI, and what stands in their place; and files that are added.
 const GAPS: &[(&str, &str)] = &[
     file!("_overlay/", "github.com/coreos/go-systemd/v22/journal/journal_unix.go"),
     file!("_overlay/", "github.com/moby/term/term_unix.go"),
@@ -76,6 +82,7 @@ const GAPS: &[(&str, &str)] = &[
     file!("_overlay/", "k8s.io/kubernetes/pkg/securitycontext/util_wasip1.go"),
     file!("_overlay/", "k8s.io/kubernetes/pkg/util/filesystem/util_wasip1.go"),
     file!("_overlay/", "k8s.io/mount-utils/mount_helper_unix.go"),
+    file!("_overlay/", "sigs.k8s.io/controller-runtime/pkg/metrics/server/simulated_wasip1.go"),
 ];
 
 /// Lines of other modules that are other ones in the simulation, where a release has them: the file, what stands there, what is
@@ -94,6 +101,10 @@ const LINES: &[(&str, &str, &str)] = &[
         "func NewWatcher() (*Watcher, error) {\n\tif events := make(chan Event); events != nil {\n\
          \t\treturn &Watcher{Events: events, Errors: make(chan error)}, nil\n\t}\n",
     ),
+    // Libraries that operators often have, and that do not know WASI: there is no terminal, no user and no table of routes.
+    ("github.com/sirupsen/logrus/terminal_check_notappengine.go", "isTerminal(int(v.Fd()))", "v == nil"),
+    ("github.com/lib/pq/user_other.go", "//go:build js || android || hurd || zos\n", "//go:build wasip1\n"),
+    ("github.com/hashicorp/go-sockaddr/route_info_default.go", "//go:build ", "//go:build wasip1 || "),
     // A command in a pod is run by one request; the protocols that carry it elsewhere need a connection.
     (
         "k8s.io/client-go/tools/remotecommand/spdy.go",
@@ -111,6 +122,8 @@ const LINES: &[(&str, &str, &str)] = &[
 
 /// The folder that holds the package `seaworthy` in the module of a program, as far as the compiler sees it.
 const PACKAGE_FOLDER: &str = "seaworthyguest";
+/// The same for modules that differ from their source. Go writes this path into the program, so it must be the same everywhere.
+const MIRRORS_FOLDER: &str = "seaworthymodules";
 
 /// What is built.
 #[derive(Clone, Debug)]
@@ -147,6 +160,9 @@ pub enum BuildError {
         /// The file of its library that differs.
         file: &'static str,
     },
+    /// A package has no tests.
+    #[error("the package {0} has no tests; name one that has, such as ./internal/controller")]
+    NoTests(String),
     /// Go refused.
     #[error("go {command} failed:\n{output}")]
     Go {
@@ -199,17 +215,21 @@ impl Program<'_> {
         let (root, version) = about.trim_end().split_once('\n').unwrap_or((&about, ""));
         let mut overlay = self.library(Path::new(root), version)?;
         overlay.extend(self.package()?);
-        let modules = self.closed_gaps()?;
+        overlay.extend(self.closed_gaps()?);
         let replaced = serde_json::json!({ "Replace": overlay });
         let listed = self.scratch.join("overlay.json");
         write(&listed, &replaced.to_string())?;
         let unfinished = self.output.with_extension("wasm.tmp");
         let (listed, out) = (listed.to_string_lossy(), unfinished.to_string_lossy());
-        let flags = ["-trimpath", "-buildvcs=false", "-buildmode=c-shared", "-overlay", &listed];
+        // Images have the time zones as files.
+        let flags =
+            ["-trimpath", "-tags=timetzdata", "-buildvcs=false", "-buildmode=c-shared", "-overlay", &listed];
         let verb: &[&str] = if self.tests { &["test", "-c", "-vet=off"] } else { &["build"] };
-        let modules: Vec<&str> = modules.iter().map(String::as_str).collect();
         let last = ["-ldflags", self.linker_flags, "-o", &out, self.package];
-        go(self.folder, &[verb, &flags, &modules, &last].concat())?;
+        go(self.folder, &[verb, &flags, &last].concat())?;
+        if self.tests && !unfinished.exists() {
+            return Err(BuildError::NoTests(self.package.to_owned()));
+        }
         fs::rename(&unfinished, self.output)
             .map_err(|why| BuildError::File { path: self.output.to_owned(), why })
     }
@@ -250,73 +270,71 @@ impl Program<'_> {
         Ok(overlay)
     }
 
-    /// Finds the modules of the program that do not compile for WASI and copies them with their gaps closed; gives what
-    /// `go build` is to be told of it. Go reads the modules in its cache as they are, and only a copy may differ.
-    fn closed_gaps(&self) -> Result<Vec<String>, BuildError> {
+    /// Closes the gaps of the modules that the program uses; gives the files that are replaced. Go reads the modules in its cache
+    /// as they are, so of these a mirror is changed, and named in a `go.mod` or `go.work` that lies over the user's own.
+    fn closed_gaps(&self) -> Result<BTreeMap<PathBuf, PathBuf>, BuildError> {
         let tests: &[&str] = if self.tests { &["-test"] } else { &[] };
-        let form = "{{with .Module}}{{$.ImportPath}} {{.Path}} {{.Dir}}{{end}}";
+        let form = "{{with .Module}}{{$.ImportPath}}\t{{$.Dir}}\t{{.Path}}\t{{.Dir}}{{end}}";
         let used = go(self.folder, &[&["list", "-deps", "-e", "-f", form], tests, &[self.package]].concat())?;
-        let used = used.lines().filter_map(|line| line.split_once(' ')).collect::<BTreeMap<_, _>>();
-        let mut copies: BTreeMap<&str, PathBuf> = BTreeMap::new();
-        // Gives the place of a file in a copy of its module; none if the program does not use its package.
-        let mut copied = |file: &str| -> Result<Option<PathBuf>, BuildError> {
-            let package = file.rsplit_once('/').map_or("", |(package, _)| package);
-            let Some((module, source)) = used.get(package).and_then(|found| found.split_once(' ')) else {
-                return Ok(None);
+        let about = go(self.folder, &["env", "GOMODCACHE", "GOMOD", "GOWORK"])?;
+        let [cache, module_file, work_file] =
+            [0, 1, 2].map(|n| Path::new(about.lines().nth(n).unwrap_or_default()));
+        let (verb, own) = if work_file.is_file() { ("work", work_file) } else { ("mod", module_file) };
+        let changed = self.scratch.join("go").with_extension(verb);
+        write(
+            &changed,
+            &fs::read_to_string(own).map_err(|why| BuildError::File { path: own.to_owned(), why })?,
+        )?;
+        let (mut overlay, mut mirrored) = (BTreeMap::new(), BTreeSet::new());
+        let mirrors = own.with_file_name(MIRRORS_FOLDER);
+        for line in used.lines() {
+            let [package, folder, module, source] = line.split('\t').collect::<Vec<_>>()[..] else {
+                continue;
             };
-            let copy = self.scratch.join("modules").join(module);
-            if !copies.contains_key(module) {
-                copy_module(Path::new(source), &copy)
-                    .map_err(|why| BuildError::File { path: copy.clone(), why })?;
-                copies.insert(module, copy.clone());
-            }
-            Ok(Some(copy.join(file.trim_start_matches(module).trim_start_matches('/'))))
-        };
-        for (file, text) in GAPS {
-            if let Some(place) = copied(file)? {
-                write(&place, text)?;
-            }
-        }
-        for (file, before, after) in LINES {
-            let Some(place) = copied(file)? else { continue };
-            if let Ok(text) = fs::read_to_string(&place)
-                && text.contains(before)
-            {
-                write(&place, &text.replace(before, after))?;
+            let is_cached = Path::new(folder).starts_with(cache);
+            for (name, text) in changed_files(package, Path::new(folder)) {
+                if is_cached && mirrored.insert(module) {
+                    mirror(Path::new(source), &mirrors.join(module), &mut overlay)
+                        .map_err(|why| BuildError::File { path: source.into(), why })?;
+                    let replace = format!("-replace={module}=./{MIRRORS_FOLDER}/{module}");
+                    go(self.folder, &[verb, "edit", &replace, &changed.to_string_lossy()])?;
+                }
+                let place = self.scratch.join("modules").join(package).join(name);
+                write(&place, &text)?;
+                overlay
+                    .insert(if is_cached { mirrors.join(package) } else { folder.into() }.join(name), place);
             }
         }
-        if copies.is_empty() {
-            return Ok(Vec::new());
-        }
-        // The user's own go.mod stays as it is.
-        let own = go(self.folder, &["env", "GOMOD"])?;
-        let (own, changed) = (Path::new(own.trim_end()), self.scratch.join("go.mod"));
-        for (from, to) in
-            [(own.to_owned(), changed.clone()), (own.with_extension("sum"), changed.with_extension("sum"))]
-        {
-            fs::copy(&from, &to).map_err(|why| BuildError::File { path: from, why })?;
-        }
-        let file = changed.to_string_lossy().into_owned();
-        for (module, copy) in copies {
-            let replace = format!("-replace={module}={}", copy.display());
-            go(self.folder, &["mod", "edit", &replace, &file])?;
-        }
-        Ok(vec!["-mod=mod".to_owned(), format!("-modfile={file}")])
+        overlay.insert(own.to_owned(), changed);
+        Ok(overlay)
     }
 }
 
-/// Copies the files of a module that are compiled; those in Go's cache are read-only, the copies are not.
-fn copy_module(from: &Path, to: &Path) -> io::Result<()> {
-    fs::create_dir_all(to)?;
+/// Gives the files of a package that are other ones in the simulation, by their names.
+fn changed_files(package: &str, folder: &Path) -> BTreeMap<&'static str, String> {
+    let name =
+        |file: &'static str| file.rsplit_once('/').filter(|(of, _)| *of == package).map(|(_, name)| name);
+    let mut files: BTreeMap<_, _> =
+        GAPS.iter().filter_map(|(file, text)| Some((name(file)?, (*text).to_owned()))).collect();
+    for (file, before, after) in LINES {
+        let Some(name) = name(file) else { continue };
+        let text = files.get(name).cloned().or_else(|| fs::read_to_string(folder.join(name)).ok());
+        files.extend(
+            text.filter(|text| text.contains(before)).map(|text| (name, text.replace(before, after))),
+        );
+    }
+    files
+}
+
+/// Has the files of a module seem to lie in another folder, too.
+fn mirror(from: &Path, to: &Path, overlay: &mut BTreeMap<PathBuf, PathBuf>) -> io::Result<()> {
     for entry in fs::read_dir(from)? {
         let entry = entry?;
         let (path, name) = (entry.path(), entry.file_name());
-        if entry.file_type()?.is_dir() {
-            if name != "testdata" && name != "vendor" {
-                copy_module(&path, &to.join(name))?;
-            }
-        } else {
-            fs::write(to.join(name), fs::read(&path)?)?;
+        if !entry.file_type()?.is_dir() {
+            overlay.insert(to.join(name), path);
+        } else if name != "testdata" && name != "vendor" {
+            mirror(&path, &to.join(name), overlay)?;
         }
     }
     Ok(())

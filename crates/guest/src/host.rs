@@ -8,10 +8,13 @@ use crate::disk;
 use crate::files::Files;
 use crate::frames::{Heard, Said};
 use crate::module::Guest;
-use crate::parts::{LOAD, LOAD_INSTRUCTIONS};
+use crate::parts::{Import, LOAD, LOAD_INSTRUCTIONS};
 use std::collections::VecDeque;
 use std::sync::Arc;
-use wasmtime::{Caller, Extern, FuncType, Instance, Linker, Memory, StoreLimits, Val, ValType};
+use wasmtime::{
+    Caller, Extern, FuncType, Global, GlobalType, Instance, Linker, Memory, Mutability, StoreLimits, Val,
+    ValType,
+};
 
 /// How many instructions of a guest take a second of virtual time. Go programs that encode JSON and fill maps took 20 thousand
 /// million of them, as WebAssembly, for what their native twins did in a second.
@@ -25,11 +28,6 @@ const ERRNO_SUCCESS: u16 = 0;
 const ERRNO_AGAIN: u16 = 6;
 const ERRNO_NOENT: u16 = 44;
 const ERRNO_NOSYS: u16 = 52;
-/// What a program is called before it starts.
-const NAMES: &[&[u8]] = &[b"guest\0"];
-/// Where a program in a pod finds its cluster; the port is that of the service.
-const ENVIRONMENT: &[&[u8]] =
-    &[b"KUBERNETES_SERVICE_HOST=kubernetes.default.svc\0", b"KUBERNETES_SERVICE_PORT=443\0"];
 /// The descriptor on which a guest hears the simulation.
 const SIMULATION: i32 = 0;
 const REGULAR_FILE: u8 = 4;
@@ -69,6 +67,8 @@ pub(crate) struct Host {
     pub(crate) unfinished_line: Vec<u8>,
     /// The lines it logged since it last began to run.
     pub(crate) lines: Vec<String>,
+    /// Its arguments and its environment.
+    pub(crate) texts: Arc<[Vec<String>; 2]>,
     /// The files it has opened.
     pub(crate) files: Files,
     /// What its parts share, see [`crate::parts`].
@@ -178,23 +178,23 @@ pub(crate) fn linker(guest: &Guest) -> wasmtime::Result<Linker<Host>> {
     // Nobody else waits for the processor, and time passes with every instruction.
     linker.func_wrap(WASI, "sched_yield", || i32::from(ERRNO_SUCCESS))?;
     linker.func_wrap(WASI, "fd_fdstat_set_flags", |_: i32, _: i32| i32::from(ERRNO_SUCCESS))?;
-    // Arguments and environment come with the start of a program, since many are started from one copy of its memory.
-    // What packages look at while they are initialised is there from the beginning.
-    for (sizes, list, texts) in
-        [("args_sizes_get", "args_get", NAMES), ("environ_sizes_get", "environ_get", ENVIRONMENT)]
+    for (which, (sizes, list)) in
+        [("args_sizes_get", "args_get"), ("environ_sizes_get", "environ_get")].into_iter().enumerate()
     {
         linker.func_wrap(WASI, sizes, move |mut caller: Context<'_>, count: i32, size: i32| {
             let memory = memory(&mut caller)?;
-            let bytes = memory.data_mut(&mut caller);
+            let (bytes, host) = memory.data_and_store_mut(&mut caller);
+            let texts = &host.texts[which];
             put(bytes, count, (texts.len() as u32).to_le_bytes())?;
             put(bytes, size, (texts.concat().len() as u32).to_le_bytes()).map(|()| i32::from(ERRNO_SUCCESS))
         })?;
         linker.func_wrap(WASI, list, move |mut caller: Context<'_>, mut list: i32, mut at: i32| {
             let memory = memory(&mut caller)?;
-            let bytes = memory.data_mut(&mut caller);
+            let (bytes, host) = memory.data_and_store_mut(&mut caller);
+            let texts = &host.texts[which];
             for text in texts {
                 put(bytes, list, at.to_le_bytes())?;
-                part(bytes, at, text.len() as i32)?.copy_from_slice(text);
+                part(bytes, at, text.len() as i32)?.copy_from_slice(text.as_bytes());
                 (list, at) = (list + 4, at + text.len() as i32);
             }
             wasmtime::Result::Ok(i32::from(ERRNO_SUCCESS))
@@ -215,10 +215,18 @@ fn refuse(ty: &FuncType, results: &mut [Val], error: u16) -> wasmtime::Result<()
 /// Loads the part that belongs to an empty place of the table. If there is none, the call that wanted it fails by itself.
 fn load(mut caller: Context<'_>, code: &Code, slot: u32) -> wasmtime::Result<()> {
     let Some(part) = code.at(slot).map_err(wasmtime::Error::msg)? else { return Ok(()) };
-    let links = caller.data().links.clone();
+    let given = part.imports.iter().map(|import| {
+        let (ty, value) = match *import {
+            Import::Link(number) => return Ok(caller.data().links[number as usize].clone()),
+            Import::I32(value) => (ValType::I32, Val::I32(value)),
+            Import::I64(value) => (ValType::I64, Val::I64(value)),
+        };
+        Global::new(&mut caller, GlobalType::new(ty, Mutability::Const), value).map(Extern::Global)
+    });
+    let given = given.collect::<wasmtime::Result<Vec<Extern>>>()?;
     // Whether a part was there already makes no difference to the time, and filling the table counts as instructions, too.
     let fuel = caller.get_fuel()?;
-    Instance::new(&mut caller, &part, &links)?;
+    Instance::new(&mut caller, &part.module, &given)?;
     caller.set_fuel(fuel + LOAD_INSTRUCTIONS)
 }
 

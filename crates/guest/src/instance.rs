@@ -3,7 +3,7 @@
 //! A guest runs until nothing is left to do at this moment, and then rests: no function of it is on the stack, so all it
 //! is lies in its memory and its globals, and both can be copied. This module must never know the kernel.
 
-use crate::files::ACCOUNT;
+use crate::container::Container;
 use crate::frames::{Heard, Said};
 use crate::host::{self, Exit, Host, time_of};
 use crate::module::Guest;
@@ -17,10 +17,6 @@ use wasmtime::{
 const PAGE_BYTES: usize = 4096;
 /// A page of WebAssembly, in bytes: memory grows by these.
 const WASM_PAGE_BYTES: usize = 65_536;
-
-/// Where a program finds its certificate, and the names of its files (`guests/go/seaworthy/files.go`).
-const CERTIFICATES: &str = "/tmp/k8s-webhook-server/serving-certs";
-const CERTIFICATE: [&str; 3] = ["ca.crt", "tls.crt", "tls.key"];
 
 /// What a guest may use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -117,22 +113,28 @@ impl Template {
     ///
     /// # Errors
     /// With how it ended and the last lines of its log, if it does not get that far.
-    pub fn boot(&self) -> Result<Running, String> {
+    pub fn boot(&self, container: &Container) -> Result<Running, String> {
         let mut running = self.instantiate().map_err(|error| format!("{error:#}"))?;
         // Go's runtime takes a clock at zero for one that does not run.
         running.store.data_mut().began_ns = 1;
         running.store.data_mut().entropy = 1;
+        running.store.data_mut().texts = Arc::new(container.texts());
+        container.mount(&mut running.store.data_mut().files);
         let start = running.start.clone();
         let end = running.run(&start).and_then(|_| running.step(1, 0)).err();
         if let Some(end) = end {
             let log: Vec<&str> = running.log().collect();
             return Err(format!("{end}\n{}", log.join("\n")));
         }
+        // Its certificate is there now.
+        container.mount(&mut running.store.data_mut().files);
         Ok(running)
     }
 
     fn instantiate(&self) -> wasmtime::Result<Running> {
-        let limits = StoreLimitsBuilder::new().memory_size(self.bounds.memory_bytes_max).build();
+        // Each part that is called is an instance.
+        let limits =
+            StoreLimitsBuilder::new().instances(usize::MAX).memory_size(self.bounds.memory_bytes_max).build();
         let engine = self.prepared.module().engine();
         let mut store = Store::new(engine, Host { limits, ..Host::default() });
         store.limiter(|host| &mut host.limits);
@@ -205,26 +207,6 @@ impl Running {
     /// Begins its source of entropy anew.
     pub fn seed(&mut self, seed: u64) {
         self.store.data_mut().entropy = seed;
-    }
-
-    /// Gives it files by their paths, folders with the certificate that it made when it was loaded, and its namespace.
-    pub(crate) fn furnish(
-        &mut self,
-        files: &[(String, Vec<u8>)],
-        certificates: &[String],
-        namespace: Option<&str>,
-    ) {
-        let own = &mut self.store.data_mut().files;
-        if let Some(namespace) = namespace {
-            own.put(&format!("{ACCOUNT}/namespace"), namespace.as_bytes().to_vec());
-        }
-        for (path, bytes) in files {
-            own.put(path, bytes.clone());
-        }
-        for (folder, name) in certificates.iter().flat_map(|folder| CERTIFICATE.map(|name| (folder, name))) {
-            let made = own.get(&format!("{CERTIFICATES}/{name}")).map(|bytes| bytes.to_vec());
-            own.put(&format!("{folder}/{name}"), made.unwrap_or_default());
-        }
     }
 
     /// Lets the guest run until it rests; the clocks are the monotonic one and what the one on the wall is ahead of it,

@@ -1,6 +1,8 @@
 //! Real controllers inside the simulation.
 
+mod cache;
 mod code;
+mod container;
 mod disk;
 mod files;
 mod frames;
@@ -14,6 +16,7 @@ mod parts;
 mod past;
 mod process;
 
+pub use container::Container;
 pub use frames::{Garbled, Heard, Said};
 pub use instance::{Bounds, End, Running, Snapshot, Step, Template};
 pub use library::{Library, LibraryError};

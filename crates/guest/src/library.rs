@@ -1,7 +1,8 @@
 //! The programs that are there: Kubernetes's own, as `seaworthy guest build` leaves them, and modules of the user's.
 
+use crate::container::Container;
 use crate::go::BuildError;
-use crate::instance::Bounds;
+use crate::instance::{Bounds, Template};
 use crate::module::{Guest, ModuleError};
 use crate::process::Loaded;
 use controlplane::{Component, KUBERNETES};
@@ -9,11 +10,12 @@ use schema::KubernetesVersion;
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 /// Programs by what scenarios call them; each is loaded once.
 pub struct Library {
     folder: PathBuf,
-    loaded: BTreeMap<PathBuf, Loaded>,
+    templates: BTreeMap<PathBuf, Arc<Template>>,
 }
 
 /// There is no such program.
@@ -58,7 +60,7 @@ fn others(built: &[String]) -> String {
 impl Library {
     /// Opens the library in a folder, which need not exist: beside programs it holds machine code made from them.
     pub fn open(folder: &Path) -> Self {
-        Self { folder: folder.to_owned(), loaded: BTreeMap::new() }
+        Self { folder: folder.to_owned(), templates: BTreeMap::new() }
     }
 
     /// Gives the folder of a release's programs.
@@ -93,39 +95,48 @@ impl Library {
         self.release(release).join(format!("{}.wasm", component.name()))
     }
 
-    /// Loads the program that a process is to be: `kubernetes@1.36.3`, or a module, relative to a folder.
+    /// Loads the program of a container, which is named like its process: `kubernetes@1.36.3`, or a module, relative to a folder.
     ///
     /// # Errors
     /// [`LibraryError`] if it is not there or does not run.
-    pub fn program(&mut self, process: &str, what: &str, base: &Path) -> Result<Loaded, LibraryError> {
-        let component = Component::of(process);
+    pub fn program(
+        &mut self,
+        mut container: Container,
+        what: &str,
+        base: &Path,
+    ) -> Result<Loaded, LibraryError> {
+        let component = Component::of(&container.name);
+        match component {
+            Some(component) => container.name = component.name().to_owned(),
+            None => {
+                container.environment.entry("HOSTNAME".to_owned()).or_insert(container.name.clone());
+            }
+        }
         let Some(release) = what.strip_prefix(KUBERNETES) else {
-            let name = component.map_or(process, |component| component.name());
-            return self.load(&base.join(what), name, None);
+            return self.load(&base.join(what), container, None);
         };
-        let component = component.ok_or_else(|| LibraryError::Component(process.to_owned()))?;
+        let component = component.ok_or_else(|| LibraryError::Component(container.name.clone()))?;
         let version = release.rsplit_once('.').and_then(|(minor, _)| KubernetesVersion::parse(minor).ok());
         let version = version.ok_or_else(|| LibraryError::Release(release.to_owned()))?;
         let file = self.program_file(release, component);
         if !file.is_file() {
             return Err(LibraryError::NotBuilt { release: release.to_owned(), built: self.releases() });
         }
-        self.load(&file, component.name(), Some(version))
+        self.load(&file, container, Some(version))
     }
 
     fn load(
         &mut self,
         path: &Path,
-        name: &str,
+        container: Container,
         release: Option<KubernetesVersion>,
     ) -> Result<Loaded, LibraryError> {
-        if let Some(loaded) = self.loaded.get(path) {
-            return Ok(loaded.clone());
+        let failed = |why| LibraryError::Load { path: path.to_owned(), why };
+        if !self.templates.contains_key(path) {
+            let guest = Guest::load(path, Some(&self.compiled()))?;
+            let template = Template::new(&guest, Bounds::default()).map_err(failed)?;
+            self.templates.insert(path.to_owned(), Arc::new(template));
         }
-        let guest = Guest::load(path, Some(&self.compiled()))?;
-        let loaded = Loaded::new(&guest, name, release, Bounds::default());
-        let loaded = loaded.map_err(|why| LibraryError::Load { path: path.to_owned(), why })?;
-        self.loaded.insert(path.to_owned(), loaded.clone());
-        Ok(loaded)
+        Loaded::new(self.templates[path].clone(), container, release).map_err(failed)
     }
 }

@@ -4,7 +4,6 @@
 
 use crate::code::Code;
 use crate::parts::Parts;
-use sha2::{Digest, Sha256};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -59,8 +58,8 @@ impl Guest {
         if !bytes.starts_with(b"\0asm") {
             return Err("this is no WebAssembly; build it with `seaworthy guest build`".to_owned());
         }
-        let digest = hex(&Sha256::digest(&bytes));
-        let code = Code::new(Parts::of(bytes)?, cache.map(|folder| folder.join(&digest)));
+        let digest = crate::cache::digest(&bytes);
+        let code = Code::new(Parts::of(bytes)?, &digest, cache);
         let core = code.core()?;
         if core.get_export("seaworthy_step").is_none() {
             return Err("the program does not use the package seaworthy, or was not built with \
@@ -74,12 +73,9 @@ impl Guest {
     pub fn digest(&self) -> &str {
         &self.digest
     }
-}
 
-fn hex(bytes: &[u8]) -> String {
-    use std::fmt::Write;
-    bytes.iter().fold(String::new(), |mut text, byte| {
-        let _ = write!(text, "{byte:02x}");
-        text
-    })
+    /// Gives how many of its parts had to be translated while a run waited.
+    pub fn translated(&self) -> usize {
+        self.code.misses()
+    }
 }

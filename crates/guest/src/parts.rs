@@ -5,16 +5,17 @@
 //! neighbouring functions. A call that leaves a part goes over the table, and finds its place empty the first time: then the part
 //! that belongs there is loaded. This module must never know what runs the parts.
 
+mod part;
+
+pub(crate) use part::{Addresses, Import};
 use std::collections::BTreeMap;
 use std::ops::Range;
 use wasm_encoder::{
-    BlockType, CodeSection, ConstExpr, ElementSection, Elements, Encode, EntityType, ExportKind,
-    ExportSection, FuncType, Function, FunctionSection, GlobalType, ImportSection, Instruction, MemoryType,
-    Module, RawSection, SectionId, TableSection, TableType, TypeSection, ValType,
+    BlockType, CodeSection, EntityType, ExportKind, ExportSection, FuncType, Function, FunctionSection,
+    GlobalType, ImportSection, MemoryType, Module, RawSection, SectionId, TableSection, TableType,
+    TypeSection, ValType,
 };
-use wasmparser::{
-    BinaryReader, ElementItems, ElementKind, ExternalKind, FunctionBody, Operator, Parser, Payload, TypeRef,
-};
+use wasmparser::{ElementItems, ElementKind, ExternalKind, Operator, Parser, Payload, TypeRef};
 
 /// What the core exports for the parts, and they import, begins with this; a number follows.
 pub(crate) const LINK: &str = "seaworthy_link_";
@@ -22,10 +23,6 @@ pub(crate) const LINK: &str = "seaworthy_link_";
 pub(crate) const LOAD: (&str, &str) = ("seaworthy", "load");
 /// What a call costs more if it finds its place empty, in instructions: those that lead to [`LOAD`].
 pub(crate) const LOAD_INSTRUCTIONS: u64 = 2;
-/// What a call by place costs more than one of a neighbour, in instructions, beside one for each parameter: see `by_place`.
-const CALL_INSTRUCTIONS: usize = 8;
-/// An instruction that does nothing, and is counted here.
-const NOP: u8 = 0x01;
 /// How much code a part has, in bytes, until the next begins.
 const PART_BYTES: usize = 1 << 10;
 
@@ -151,6 +148,13 @@ impl Parts {
             own.push(Own { ty, body, slot });
         }
         table.maximum = table.maximum.map(|maximum| maximum.max(table.minimum));
+        let mut used = own.iter().map(|own| own.ty).chain(hosts.iter().map(|host| host.2));
+        let mut exported = exports.iter().filter(|export| export.1 == ExternalKind::Func);
+        if used.any(|ty| ty as usize >= types.len())
+            || exported.any(|export| export.2 as usize >= hosts.len() + own.len())
+        {
+            return Err(wrong("it names a type or a function that it does not have"));
+        }
         let parts = divide(&own);
         Ok(Self { bytes, types, hosts, own, parts, table, memory, globals, exports, sections })
     }
@@ -167,12 +171,12 @@ impl Parts {
             .collect()
     }
 
-    /// Gives the number of the function [`LOAD`], in the core and in all parts.
+    /// Gives the number of the function [`LOAD`] in the core.
     fn load(&self) -> u32 {
         self.hosts.len() as u32
     }
 
-    /// Writes the types, which are the same everywhere: those of the module, the one of [`LOAD`], and for each of the module
+    /// Writes the core's types: those of the module, the one of [`LOAD`], and for each of the module
     /// that of a call by place, which has the place as well.
     fn types(&self) -> TypeSection {
         let mut section = TypeSection::new();
@@ -185,34 +189,16 @@ impl Parts {
         section
     }
 
-    /// Writes a function that calls what stands at a place of the table, which it is given last, and has the part that belongs there
-    /// loaded first if the place is empty.
-    fn by_place(&self, ty: u32) -> Function {
-        let place = self.types[ty as usize].params().len() as u32;
-        let mut function = Function::new([]);
-        let mut code = function.instructions();
-        code.local_get(place).table_get(0).ref_is_null().if_(BlockType::Empty);
-        code.local_get(place).call(self.load()).end();
-        (0..=place).for_each(|local| {
-            code.local_get(local);
-        });
-        code.return_call_indirect(0, ty).end();
-        function
-    }
-
     /// Gives the type of a function that calls one of a type by its place.
     fn type_by_place(&self, ty: u32) -> u32 {
         self.types.len() as u32 + 1 + ty
     }
 
-    /// Gives what parts import from the core, in their order.
-    fn links(&self) -> impl Iterator<Item = (EntityType, ExportKind, u32)> {
-        let hosts = self.hosts.iter().map(|(_, _, ty)| *ty).chain([self.types.len() as u32]);
-        let hosts = (0..).zip(hosts).map(|(n, ty)| (EntityType::Function(ty), ExportKind::Func, n));
-        let globals = (0..).zip(&self.globals);
-        let globals = globals.map(|(n, ty)| (EntityType::Global(*ty), ExportKind::Global, n));
-        let table = (EntityType::Table(self.table), ExportKind::Table, 0);
-        hosts.chain([table, (EntityType::Memory(self.memory), ExportKind::Memory, 0)]).chain(globals)
+    /// Gives what parts may import from the core, in its order.
+    fn links(&self) -> impl Iterator<Item = (ExportKind, u32)> {
+        let hosts = (0..=self.load()).map(|n| (ExportKind::Func, n));
+        let globals = (0..self.globals.len() as u32).map(|n| (ExportKind::Global, n));
+        hosts.chain([(ExportKind::Table, 0), (ExportKind::Memory, 0)]).chain(globals)
     }
 
     /// Writes the module that holds everything but functions.
@@ -228,16 +214,17 @@ impl Parts {
             match kind {
                 ExternalKind::Func if *index >= self.load() => {
                     let Own { ty, slot, .. } = self.own[(*index - self.load()) as usize];
-                    let by_place = self.load() + 1 + functions.len();
-                    exports.export(name, ExportKind::Func, by_place + 1);
+                    let caller = self.load() + 1 + functions.len();
+                    exports.export(name, ExportKind::Func, caller + 1);
                     functions.function(self.type_by_place(ty)).function(ty);
                     let mut function = Function::new([]);
                     let mut calls = function.instructions();
                     (0..self.types[ty as usize].params().len() as u32).for_each(|local| {
                         calls.local_get(local);
                     });
-                    calls.i32_const(slot as i32).call(by_place).end();
-                    code.function(&self.by_place(ty)).function(&function);
+                    calls.i32_const(slot as i32).call(caller).end();
+                    code.function(&by_place(ty, self.types[ty as usize].params().len(), self.load()))
+                        .function(&function);
                 }
                 ExternalKind::Memory => {
                     exports.export(name, ExportKind::Memory, *index);
@@ -245,7 +232,7 @@ impl Parts {
                 _ => {}
             }
         }
-        for (number, (_, kind, index)) in self.links().enumerate() {
+        for (number, (kind, index)) in self.links().enumerate() {
             exports.export(&format!("{LINK}{number}"), kind, index);
         }
         let mut tables = TableSection::new();
@@ -265,97 +252,30 @@ impl Parts {
         as_it_is(&mut module, SectionId::Data);
         module.finish()
     }
-
-    /// Writes a module of some parts, by their numbers in ascending order.
-    ///
-    /// # Errors
-    /// If the code of a function is damaged.
-    pub(crate) fn module(&self, parts: &[usize]) -> Read<Vec<u8>> {
-        let within: Vec<usize> = parts.iter().flat_map(|part| self.parts[*part].clone()).collect();
-        let own: Vec<&Own> = within.iter().map(|function| &self.own[*function]).collect();
-        let mut imports = ImportSection::new();
-        for (number, (ty, _, _)) in self.links().enumerate() {
-            imports.import("", &format!("{LINK}{number}"), ty);
-        }
-        let first = self.load() + 1;
-        let mut by_place = Vec::new();
-        let (mut functions, mut code) = (FunctionSection::new(), CodeSection::new());
-        for function in &own {
-            functions.function(function.ty);
-            code.raw(&self.body(&function.body, &within, &mut by_place).map_err(wrong)?);
-        }
-        for ty in by_place {
-            functions.function(self.type_by_place(ty));
-            code.function(&self.by_place(ty));
-        }
-        let mut elements = ElementSection::new();
-        for run in (0..own.len()).collect::<Vec<_>>().chunk_by(|a, b| own[*a].slot + 1 == own[*b].slot) {
-            let place = ConstExpr::i32_const(own[run[0]].slot as i32);
-            let functions: Vec<u32> = run.iter().map(|n| first + *n as u32).collect();
-            elements.active(None, &place, Elements::Functions(functions.into()));
-        }
-        let mut exports = ExportSection::new();
-        exports.export("memory", ExportKind::Memory, 0);
-        let mut module = Module::new();
-        module.section(&self.types()).section(&imports).section(&functions).section(&exports);
-        module.section(&elements).section(&code);
-        Ok(module.finish())
-    }
-
-    /// Gives the code of a function of a part with its calls going where they have to go now. Behind the module's own functions stand
-    /// those that call others by their place, one for each of the types `by_place`.
-    fn body(
-        &self,
-        range: &Range<usize>,
-        within: &[usize],
-        by_place: &mut Vec<u32>,
-    ) -> Result<Vec<u8>, wasmparser::Error> {
-        let bytes = &self.bytes[range.clone()];
-        let mut operators = FunctionBody::new(BinaryReader::new(bytes, 0)).get_operators_reader()?;
-        let (mut changed, mut kept) = (Vec::with_capacity(bytes.len() + bytes.len() / 8), 0);
-        let first = self.load() + 1;
-        while !operators.eof() {
-            let at = operators.original_position();
-            let (ty, slot) = match operators.read()? {
-                Operator::Call { function_index } if function_index >= self.load() => {
-                    let callee = (function_index - self.load()) as usize;
-                    if let Ok(place) = within.binary_search(&callee) {
-                        changed.extend_from_slice(&bytes[kept..at]);
-                        // What a call by place costs more, so that time does not depend on who lies where.
-                        let given = self.types[self.own[callee].ty as usize].params().len();
-                        changed.resize(changed.len() + CALL_INSTRUCTIONS + given, NOP);
-                        Instruction::Call(first + place as u32).encode(&mut changed);
-                        kept = operators.original_position();
-                        continue;
-                    }
-                    (self.own[callee].ty, Some(self.own[callee].slot))
-                }
-                Operator::CallIndirect { type_index, .. } => (type_index, None),
-                _ => continue,
-            };
-            changed.extend_from_slice(&bytes[kept..at]);
-            if let Some(slot) = slot {
-                Instruction::I32Const(slot as i32).encode(&mut changed);
-            }
-            let known = by_place.iter().position(|known| *known == ty);
-            let known = known.unwrap_or_else(|| {
-                by_place.push(ty);
-                by_place.len() - 1
-            });
-            Instruction::Call(first + (within.len() + known) as u32).encode(&mut changed);
-            kept = operators.original_position();
-        }
-        changed.extend_from_slice(&bytes[kept..]);
-        Ok(changed)
-    }
 }
 
-/// Puts neighbours together until they are enough for a part.
+/// Writes a function that calls what stands at a place of the table, which it is given after `given` others, and calls `load` first
+/// if the place is empty.
+fn by_place(ty: u32, given: usize, load: u32) -> Function {
+    let place = given as u32;
+    let mut function = Function::new([]);
+    let mut code = function.instructions();
+    code.local_get(place).table_get(0).ref_is_null().if_(BlockType::Empty);
+    code.local_get(place).call(load).end();
+    for local in 0..=place {
+        code.local_get(local);
+    }
+    code.return_call_indirect(0, ty).end();
+    function
+}
+
+/// Puts small neighbours together until they are enough for a part. A large function stands alone, so a change to the program
+/// moves no border beyond the next one.
 fn divide(own: &[Own]) -> Vec<Range<usize>> {
     let (mut parts, mut begin, mut bytes) = (Vec::new(), 0, 0);
     for (number, function) in own.iter().enumerate() {
         bytes += function.body.len();
-        if bytes >= PART_BYTES || number + 1 == own.len() {
+        if bytes >= PART_BYTES || own.get(number + 1).is_none_or(|next| next.body.len() >= PART_BYTES) {
             parts.push(begin..number + 1);
             (begin, bytes) = (number + 1, 0);
         }

@@ -70,14 +70,13 @@ enum State {
 }
 
 impl Actor {
-    /// Starts an incarnation of a process from a copy; `seed` begins its entropy, `furnish` gives it its files.
+    /// Starts an incarnation of a process from a copy; `seed` begins its entropy.
     pub(crate) fn start(
         template: &Arc<Template>,
         from: &Snapshot,
         seed: u64,
         past: Option<&Arc<Past>>,
         name: (&str, u32),
-        furnish: impl FnOnce(&mut Running),
     ) -> Self {
         let name = (name.0.to_owned(), name.1);
         let state = match past.map(|past| (past, past.tapes().get(&name).cloned())) {
@@ -85,7 +84,6 @@ impl Actor {
             recorded => {
                 let mut running = template.resume(from);
                 running.seed(seed);
-                furnish(&mut running);
                 match recorded {
                     Some((past, _)) => {
                         State::Recorded { running, steps: Vec::new(), past: past.clone(), name }

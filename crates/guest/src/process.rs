@@ -3,9 +3,9 @@
 //! The kernel decides when it runs. A guest runs in no time until it rests, and then as long as its instructions would
 //! have taken: what it said on the way leaves it at its own moment, and what it hears meanwhile waits.
 
+use crate::container::Container;
 use crate::frames::{Heard, Said};
-use crate::instance::{Bounds, End, Running, Snapshot, Template};
-use crate::module::Guest;
+use crate::instance::{End, Snapshot, Template};
 use crate::past::{Actor, Ended, Past};
 use apiserver::{EventForm, HttpRequest, HttpResponse, User};
 use controlplane::{Failure, Orders, Place, Program, Question, Replied, SERVING, World};
@@ -29,22 +29,17 @@ const LINES_KEPT: usize = 5;
 /// What a component of Kubernetes says when it leads no more.
 const LOST_LEASE: &str = "leaderelection lost";
 
+/// What controller-runtime logs when a reconciler panics (`logPanic` of `k8s.io/apimachinery/pkg/util/runtime`).
+const RECOVERED: &str = "Observed a panic";
+
 /// A program that is loaded, from which any number of processes start.
 #[derive(Clone)]
 pub struct Loaded {
     template: Arc<Template>,
     booted: Arc<Snapshot>,
-    name: String,
+    container: Container,
     /// The release of Kubernetes that it is a component of; none for a program of the user's own.
     release: Option<KubernetesVersion>,
-    args: Vec<String>,
-    environment: Vec<(String, String)>,
-    /// Files by their paths.
-    files: Vec<(String, Vec<u8>)>,
-    /// Folders with a certificate to serve with.
-    certificates: Vec<String>,
-    /// Its service account, by namespace and name; without one it may do anything.
-    account: Option<(String, String)>,
     past: Option<Arc<Past>>,
 }
 
@@ -55,67 +50,20 @@ impl Loaded {
     /// # Errors
     /// With what keeps it from running, and the end of its log.
     pub fn new(
-        guest: &Guest,
-        name: &str,
+        template: Arc<Template>,
+        container: Container,
         release: Option<KubernetesVersion>,
-        bounds: Bounds,
     ) -> Result<Self, String> {
-        let template = Arc::new(Template::new(guest, bounds)?);
-        let mut running = template.boot()?;
-        let booted = Arc::new(template.copy(&mut running));
-        let (args, environment, files, certificates, account) = Default::default();
-        Ok(Self {
-            template,
-            booted,
-            name: name.to_owned(),
-            release,
-            args,
-            environment,
-            files,
-            certificates,
-            account,
-            past: None,
-        })
-    }
-
-    /// Gives it arguments, after those that a component of Kubernetes gets anyway.
-    #[must_use]
-    pub fn with_args(self, args: impl IntoIterator<Item = impl Into<String>>) -> Self {
-        Self { args: args.into_iter().map(Into::into).collect(), ..self }
-    }
-
-    /// Gives it variables of its environment, beside those of every pod.
-    #[must_use]
-    pub fn with_environment(self, environment: Vec<(String, String)>) -> Self {
-        Self { environment, ..self }
-    }
-
-    /// Gives it files, by their paths, and folders in which it finds a certificate to serve with.
-    #[must_use]
-    pub fn with_files(self, files: Vec<(String, Vec<u8>)>, certificates: Vec<String>) -> Self {
-        Self { files, certificates, ..self }
-    }
-
-    /// Has it act as a service account, by namespace and name: what its roles do not allow is refused.
-    #[must_use]
-    pub fn with_account(self, account: Option<(String, String)>) -> Self {
-        Self { account, ..self }
-    }
-
-    /// Gives who it is to the API server.
-    fn user(&self, process: &str) -> User {
-        let Some((namespace, name)) = &self.account else {
-            // It shows a certificate, as every component does; what it may do is no question here.
-            return User::new(&format!("system:{process}"), &["system:masters"]);
-        };
-        let own = format!("system:serviceaccounts:{namespace}");
-        let groups = ["system:serviceaccounts", &own, "system:authenticated"];
-        User::new(&format!("system:serviceaccount:{namespace}:{name}"), &groups)
+        let booted = Arc::new(template.copy(&mut template.boot(&container)?));
+        Ok(Self { template, booted, container, release, past: None })
     }
 
     fn arguments(&self, orders: &Orders) -> Vec<String> {
         let flags = self.release.map(|release| orders.flags(release)).unwrap_or_default();
-        std::iter::once(self.name.clone()).chain(flags).chain(self.args.iter().cloned()).collect()
+        std::iter::once(self.container.name.clone())
+            .chain(flags)
+            .chain(self.container.args.iter().cloned())
+            .collect()
     }
 }
 
@@ -126,13 +74,11 @@ impl Program for Loaded {
         let name = (&*process, ctx.incarnation());
         // Whoever starts later has a past of its own.
         let past = self.past.as_ref().filter(|past| past.includes(nanoseconds(ctx.now())));
-        let namespace = self.account.as_ref().map(|(namespace, _)| namespace.as_str());
-        let furnish = |running: &mut Running| running.furnish(&self.files, &self.certificates, namespace);
-        let actor = Actor::start(&self.template, &self.booted, seed, past, name, furnish);
+        let actor = Actor::start(&self.template, &self.booted, seed, past, name);
         let draws = ctx.choose("guest-draws", &process, DRAWS_MAX) as u32;
-        let mailbox = Rc::new(Mailbox::of(self.user(&process)));
-        let (args, environment) = (&self.arguments(&place.orders), &self.environment);
-        Heard::Start { draws, args, environment }.write(&mut mailbox.frames.borrow_mut());
+        let mailbox = Rc::new(Mailbox::of(self.container.user(&process)));
+        Heard::Start { draws, args: &self.arguments(&place.orders), environment: &[] }
+            .write(&mut mailbox.frames.borrow_mut());
         let actor = Rc::new(RefCell::new(actor));
         // One that has crashed is gone, and its counters with it.
         let asked = Rc::downgrade(&actor);
@@ -142,12 +88,17 @@ impl Program for Loaded {
             if place.orders.component.is_none() {
                 ctx.spawn("serving", take_questions(ctx.clone(), mailbox.clone()));
             }
-            let Ended { end, log, .. } = run(&ctx, &actor, &place, &mailbox).await;
+            let Ended { end, mut log, lines } = run(&ctx, &actor, &place, &mailbox).await;
             ctx.trace("guest-end", &process, || end.to_string());
             // A component that lost its lease ends by design, and is started again (`leaderElectAndRun` upstream).
             let lost_lease =
                 place.orders.elect && log.iter().rev().take(3).any(|line| line.contains(LOST_LEASE));
-            let is_crash = !matches!(end, End::Exited(_)) || log.iter().any(|line| is_panic(line));
+            let panic = lines.iter().position(|line| is_panic(line));
+            // The reason of a panic stands before its stack, which may be longer than what is kept of a log.
+            if let Some(at) = panic.filter(|at| lines.len() - at > log.len()) {
+                log = lines[at..at + log.len()].to_vec();
+            }
+            let is_crash = !matches!(end, End::Exited(_)) || panic.is_some();
             let failure = (end != End::Exited(0) && !lost_lease).then(|| {
                 let (process, why) = (process.to_string(), end.to_string());
                 Failure { process, at: ctx.now(), why, log, is_crash }
@@ -220,11 +171,11 @@ async fn run(ctx: &Ctx, guest: &RefCell<Actor>, place: &Place, mailbox: &Rc<Mail
         let step = match outcome {
             Ok(step) => step,
             Err(ended) => {
-                log(ctx, &place.world, &ended.lines);
+                log(ctx, place, &ended.lines);
                 return ended;
             }
         };
-        log(ctx, &place.world, &step.lines);
+        log(ctx, place, &step.lines);
         if !step.said.is_empty() {
             ctx.trace("guest-said", &format!("{process} {:016x}", guest.borrow().digest()), String::new);
         }
@@ -248,13 +199,22 @@ async fn run(ctx: &Ctx, guest: &RefCell<Actor>, place: &Place, mailbox: &Rc<Mail
 }
 
 /// Shows what a guest logs in the trace, and remembers the end of it.
-fn log(ctx: &Ctx, world: &World, lines: &[String]) {
+fn log(ctx: &Ctx, place: &Place, lines: &[String]) {
     if lines.is_empty() {
         return;
     }
-    let mut logged = world.logged.borrow_mut();
+    let recovered = lines.iter().find(|line| place.hosting.is_restarted && line.contains(RECOVERED));
+    let (process, mut failures) = (ctx.process_name().to_string(), place.world.failures.borrow_mut());
+    if let Some(line) = recovered.filter(|_| !failures.iter().any(|it| it.is_crash && it.process == process))
+    {
+        let why = "the program panicked, and went on".to_owned();
+        failures.push(Failure { process, at: ctx.now(), why, log: vec![line.clone()], is_crash: true });
+    }
+    let mut logged = place.world.logged.borrow_mut();
     let kept = logged.entry((*ctx.process_name()).into()).or_default();
-    kept.extend(lines.iter().rev().take(LINES_KEPT).rev().cloned());
+    // A frame of a stack is two lines, the second of them indented.
+    let is_frame = |at: usize| lines[at..].iter().take(2).any(|line| line.starts_with('\t'));
+    kept.extend((0..lines.len()).filter(|at| !is_frame(*at)).map(|at| lines[at].clone()));
     kept.drain(..kept.len().saturating_sub(LINES_KEPT));
     for line in lines {
         ctx.trace("guest-log", &ctx.process_name(), || line.clone());

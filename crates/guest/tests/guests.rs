@@ -6,7 +6,7 @@ use controlplane::{
     Cluster, ClusterConfig, Fault, Hosting, Program as _, Programs, Question, Replied, SERVING, Target,
 };
 use guest::go::{BuildError, Program};
-use guest::{Bounds, End, Guest, Heard, Loaded, Running, Template};
+use guest::{Bounds, Container, End, Guest, Heard, Loaded, Running, Template};
 use schema::KubernetesVersion;
 use sim::{Instant, TraceLevel};
 use std::cell::RefCell;
@@ -45,8 +45,14 @@ static PROGRAM: LazyLock<Option<Guest>> = LazyLock::new(|| {
     }
 });
 
+fn load(guest: &Guest, container: Container) -> Loaded {
+    let template = Template::new(guest, BOUNDS).expect("a guest");
+    Loaded::new(Arc::new(template), container, None).expect("it loads")
+}
+
 fn start(template: &Template, what: &str, seed: u64) -> Running {
-    let booted = template.copy(&mut template.boot().expect("it gets as far as its start"));
+    let booted =
+        template.copy(&mut template.boot(&Container::named(what)).expect("it gets as far as its start"));
     let mut running = template.resume(&booted);
     running.seed(seed);
     running.tell(&Heard::Start { draws: seed as u32 * 7, args: &[what.to_owned()], environment: &[] });
@@ -147,8 +153,7 @@ fn in_cluster(
 #[test]
 fn a_program_in_the_cluster_asks_and_watches_and_meets_faults() {
     let Some(program) = &*PROGRAM else { return };
-    let program: Arc<dyn controlplane::Program> =
-        Arc::new(Loaded::new(program, "client", None, BOUNDS).expect("it loads"));
+    let program: Arc<dyn controlplane::Program> = Arc::new(load(program, Container::named("client")));
     let (lines, hash) = in_cluster(&program, None, SEED);
     assert_eq!(lines[..2], ["201 true <nil>", "true <nil>"]);
     assert_eq!(in_cluster(&program, None, SEED), (lines, hash), "the same seed, the same run");
@@ -161,9 +166,9 @@ fn a_program_in_the_cluster_asks_and_watches_and_meets_faults() {
 #[test]
 fn runs_that_share_their_past_go_on_as_if_each_had_run_it() {
     let Some(program) = &*PROGRAM else { return };
-    let program = Loaded::new(program, "beat", None, BOUNDS).expect("it loads");
-    let who = vec![("WHO".to_owned(), "me".to_owned())];
-    let plain = program.with_args(["--beat"]).with_environment(who);
+    let environment = [("WHO".to_owned(), "me".to_owned())].into();
+    let plain =
+        load(program, Container { args: vec!["--beat".to_owned()], environment, ..Container::named("beat") });
     let sharing = plain.remembering(FORK).expect("guests can");
     let plain: Arc<dyn controlplane::Program> = Arc::new(plain);
     let runs = |program| [SEED, 2, 3].map(|branch| in_cluster(program, None, branch));
@@ -193,7 +198,7 @@ fn nobody_can_tell_how_a_program_was_translated() {
             let files = std::fs::read_dir(&kept).into_iter().flatten().flatten();
             let mut files =
                 files.flat_map(|entry| std::fs::read_dir(entry.path()).into_iter().flatten().flatten());
-            files.any(|file| file.path().extension().is_some_and(|end| end == "parts"))
+            files.any(|file| file.path().extension().is_some_and(|end| end == "groups"))
         };
         while !is_grouped() {
             std::thread::sleep(std::time::Duration::from_millis(50));
@@ -204,12 +209,42 @@ fn nobody_can_tell_how_a_program_was_translated() {
     assert_eq!(times(), quickly);
 }
 
+#[test]
+fn a_changed_program_finds_the_code_of_its_unchanged_functions() {
+    let Some(_) = &*PROGRAM else { return };
+    let folder = &Path::new(env!("CARGO_TARGET_TMPDIR")).join("rebuilt");
+    let _ = std::fs::remove_dir_all(folder);
+    std::fs::create_dir_all(folder).expect("a writable folder");
+    std::fs::write(folder.join("go.mod"), include_str!("program/go.mod")).expect("written");
+    let (output, scratch) = (&folder.join("program.wasm"), &folder.join("scratch"));
+    let run = |source: &str| {
+        std::fs::write(folder.join("main.go"), source).expect("written");
+        Program { folder, package: ".", tests: false, linker_flags: "-s -w", output, scratch }
+            .build()
+            .expect("built");
+        let guest = Guest::load(output, Some(&folder.join("cache"))).expect("it was built");
+        let (_, lines, _) =
+            play(&mut start(&Template::new(&guest, BOUNDS).expect("a guest"), "order", SEED), 1);
+        (guest.translated(), lines.last().cloned().unwrap_or_default())
+    };
+    let source = include_str!("program/main.go");
+    let (first, _) = run(source);
+    // A new text and new functions of the library move the addresses of most others.
+    let (second, line) = run(&source.replace("\"hour\"", "strings.ToTitle(\"another hour\")"));
+    assert!(line.starts_with("ANOTHER HOUR 2"), "{line}");
+    assert!(second > 0 && second * 5 < first, "{second} parts were translated after {first}");
+}
+
 /// Runs a program as a process for so many virtual seconds; gives what is left of the cluster.
 fn hosted(command: &str, hosting: Hosting, seconds: u64) -> Option<(Cluster, Vec<String>)> {
     let guest = PROGRAM.as_ref()?;
-    let program = Loaded::new(guest, command, None, BOUNDS).expect("a guest");
-    let files = vec![("/etc/greeting".to_owned(), b"ahoy".to_vec())];
-    let program = program.with_files(files, vec!["/certificates".to_owned()]);
+    let container = Container {
+        files: [("/etc/greeting".to_owned(), "ahoy".to_owned())].into(),
+        environment: [("HOSTNAME".to_owned(), "pod-1".to_owned())].into(),
+        certificates: vec!["/certificates".to_owned()],
+        ..Container::named(command)
+    };
+    let program = load(guest, container);
     let mut programs = Programs::default();
     programs.set("hosted", Some(Arc::new(program)));
     programs.host("hosted", hosting);
@@ -227,7 +262,7 @@ fn hosted(command: &str, hosting: Hosting, seconds: u64) -> Option<(Cluster, Vec
 #[test]
 fn a_program_serves_webhooks_with_the_files_that_it_was_given() {
     let Some((mut cluster, logged)) = hosted("serve", Hosting::default(), 1) else { return };
-    assert_eq!(logged, ["ahoy"]);
+    assert_eq!(logged, ["ahoy pod-1 Europe/Berlin"]);
     let heard = Rc::new(RefCell::new(None));
     let told = heard.clone();
     cluster.user("asker", move |ctx, _| {
@@ -257,4 +292,21 @@ fn a_program_that_ends_is_started_again_as_in_a_deployment() {
     assert_eq!(cluster.sim.control().incarnation(process), 4);
     let failures = cluster.world.failures.borrow();
     assert!(failures.iter().all(|failure| failure.is_crash) && failures.len() == 4, "{failures:?}");
+}
+
+#[test]
+fn a_panic_is_told_however_long_its_stack_and_though_the_program_goes_on() {
+    for (command, reason) in [("deep", "panic: at the bottom"), ("recovered", "ERROR Observed a panic")] {
+        let Some((cluster, logged)) =
+            hosted(command, Hosting { is_restarted: true, ..Hosting::default() }, 1)
+        else {
+            return;
+        };
+        let failure = cluster.world.failures.borrow()[0].clone();
+        assert_eq!((failure.is_crash, &*failure.log[0]), (true, reason));
+        assert!(
+            !logged.is_empty() && logged.iter().all(|line| !line.starts_with('\t')),
+            "frames are left out: {logged:?}"
+        );
+    }
 }

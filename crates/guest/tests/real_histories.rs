@@ -35,7 +35,8 @@ fn real_controllers_end_in_the_simulation_where_they_ended_on_a_real_cluster() {
     let home = home.or_else(|| Some(PathBuf::from(std::env::var_os("HOME")?).join(".cache")));
     let mut library = Library::open(&home.expect("a home").join("seaworthy/guests"));
     let manager = Component::ControllerManager.name();
-    let program = library.program(manager, &format!("kubernetes@{RELEASE}"), Path::new(""));
+    let program =
+        library.program(guest::Container::named(manager), &format!("kubernetes@{RELEASE}"), Path::new(""));
     let mut programs = Programs::default();
     programs.set(manager, Some(Arc::new(program.unwrap_or_else(|error| panic!("{error}")))));
     let wanted = std::env::var("SEAWORTHY_HISTORIES").ok();

@@ -95,31 +95,43 @@ fn positive(node: &Node<'_>) -> Read<Duration> {
 
 type ReadAction = fn(&Node<'_>, &Surroundings<'_>) -> Read<Action>;
 
-/// The actions by the field that holds their details.
-const ACTIONS: &[(&str, ReadAction)] = &[
-    ("create", |node, around| Ok(Action::Create(placed(node, around)?))),
-    ("apply", |node, around| Ok(Action::Apply(placed(node, around)?))),
-    ("patch", |node, around| {
-        let mut fields = node.fields()?;
-        let subresource = fields.text("subresource")?;
-        let merge = fields.require("merge")?;
-        merge.fields()?;
-        let action = Action::Patch {
-            target: read_target(&mut fields, around)?,
-            subresource,
-            merge: merge.value.clone(),
-        };
-        fields.finish()?;
-        Ok(action)
+/// The actions by the field that holds their details, with the form and the meaning that the manual gives.
+const ACTIONS: &[(&str, &str, &str, ReadAction)] = &[
+    (
+        "create",
+        ": OBJECTS",
+        "creates an object, a list of them, or those of `{file: PATH}`",
+        |node, around| Ok(Action::Create(placed(node, around)?)),
+    ),
+    ("apply", ": OBJECTS", "applies them on the server's side", |node, around| {
+        Ok(Action::Apply(placed(node, around)?))
     }),
-    ("scale", |node, around| {
+    (
+        "patch",
+        " {kind, namespace, name, merge, subresource}",
+        "changes an object by a merge patch",
+        |node, around| {
+            let mut fields = node.fields()?;
+            let subresource = fields.text("subresource")?;
+            let merge = fields.require("merge")?;
+            merge.fields()?;
+            let action = Action::Patch {
+                target: read_target(&mut fields, around)?,
+                subresource,
+                merge: merge.value.clone(),
+            };
+            fields.finish()?;
+            Ok(action)
+        },
+    ),
+    ("scale", " {kind, namespace, name, replicas}", "sets its `spec.replicas`", |node, around| {
         let mut fields = node.fields()?;
         let replicas = fields.require("replicas")?.int(0, REPLICAS_MAX)?;
         let action = Action::Scale { target: read_target(&mut fields, around)?, replicas };
         fields.finish()?;
         Ok(action)
     }),
-    ("delete", |node, around| {
+    ("delete", " {kind, namespace, name, propagation, gracePeriodSeconds}", "deletes it", |node, around| {
         let mut fields = node.fields()?;
         let words = [("Orphan", "Orphan"), ("Background", "Background"), ("Foreground", "Foreground")];
         let propagation = fields.maybe("propagation", |node| node.word(&words))?;
@@ -128,7 +140,7 @@ const ACTIONS: &[(&str, ReadAction)] = &[
         fields.finish()?;
         Ok(Action::Delete { target, propagation, grace_s })
     }),
-    ("deleteAll", |node, around| {
+    ("deleteAll", " {kind, namespace, selector}", "deletes all that match", |node, around| {
         let mut fields = node.fields()?;
         let selector = fields.text("selector")?;
         if let Err(error) = Selector::parse(&selector) {
@@ -139,7 +151,7 @@ const ACTIONS: &[(&str, ReadAction)] = &[
         let target = Target { resource: resource.group_version_resource(), namespace, name: String::new() };
         Ok(Action::DeleteAll { target, selector })
     }),
-    ("evict", |node, _| {
+    ("evict", " {namespace, name}", "has a pod leave as soon as its budgets allow it", |node, _| {
         let mut fields = node.fields()?;
         let namespace =
             fields.or("namespace", "default".to_owned(), |node| node.text().map(str::to_owned))?;
@@ -147,48 +159,79 @@ const ACTIONS: &[(&str, ReadAction)] = &[
         fields.finish()?;
         Ok(Action::Evict(Target { resource: GroupVersionResource::new("", "v1", "pods"), namespace, name }))
     }),
-    ("waitFor", |node, around| {
-        let mut fields = node.fields()?;
-        let target = read_target(&mut fields, around)?;
-        let timeout = fields.or("timeout", WAIT, Node::duration)?;
-        let condition = read_condition(&mut fields)?;
-        fields.finish()?;
-        Ok(Action::WaitFor { target, condition, timeout })
-    }),
-    ("admits", |node, around| read_ask(node, around, None)),
-    ("refuses", |node, around| {
+    (
+        "waitFor",
+        " {kind, namespace, name, timeout}",
+        "waits until an object is there, is `gone: true`, has a `condition`, or has a `field` that `equals` a value or \
+         `changes: true`; a dot within a name is written `\\.`",
+        |node, around| {
+            let mut fields = node.fields()?;
+            let target = read_target(&mut fields, around)?;
+            let timeout = fields.or("timeout", WAIT, Node::duration)?;
+            let condition = read_condition(&mut fields)?;
+            fields.finish()?;
+            Ok(Action::WaitFor { target, condition, timeout })
+        },
+    ),
+    (
+        "admits",
+        ": OBJECT",
+        "asks the server whether it would take an object, which is not stored",
+        |node, around| read_ask(node, around, None),
+    ),
+    ("refuses", " {object, says}", "asks the same, and wants a refusal with these words", |node, around| {
         let mut fields = node.fields()?;
         let object = fields.require("object")?;
         let says = fields.require("says")?.text()?.to_owned();
         fields.finish()?;
         read_ask(&object, around, Some(says))
     }),
-    ("sleep", |node, _| Ok(Action::Sleep(node.duration()?))),
-    ("cordon", |node, _| Ok(Action::cordon(node.text()?, true))),
-    ("uncordon", |node, _| Ok(Action::cordon(node.text()?, false))),
-    ("drain", |node, _| {
-        let mut fields = node.fields()?;
-        let name = fields.require("node")?.text()?.to_owned();
-        let timeout = fields.or("timeout", WAIT, Node::duration)?;
-        fields.finish()?;
-        Ok(Action::Drain { node: name, timeout })
-    }),
-    ("check", |node, _| {
-        let mut fields = node.fields()?;
-        let rules = fields.require("rules")?;
-        let timeout = fields.or("timeout", WAIT, Node::duration)?;
-        fields.finish()?;
-        let rules = rules.items()?.iter().map(read_rule).collect::<Read<Vec<String>>>()?;
-        if rules.is_empty() { Err(node.error("which rules?")) } else { Ok(Action::Check { rules, timeout }) }
-    }),
-    ("run", |node, around| match node.text()?.trim() {
-        "" => Err(node.error("which command?")),
-        _ if !around.has_machine => {
-            Err(node.error("commands run beside real clusters, not beside simulated ones"))
-        }
-        command => Ok(Action::Run(command.to_owned())),
-    }),
-    ("fault", |node, around| {
+    ("sleep", ": 30s", "waits", |node, _| Ok(Action::Sleep(node.duration()?))),
+    ("cordon", ": NODE", "closes a node", |node, _| Ok(Action::cordon(node.text()?, true))),
+    ("uncordon", ": NODE", "opens it", |node, _| Ok(Action::cordon(node.text()?, false))),
+    (
+        "drain",
+        " {node, timeout}",
+        "empties a node as kubectl does; one that is not empty in time is a finding with the reason",
+        |node, _| {
+            let mut fields = node.fields()?;
+            let name = fields.require("node")?.text()?.to_owned();
+            let timeout = fields.or("timeout", WAIT, Node::duration)?;
+            fields.finish()?;
+            Ok(Action::Drain { node: name, timeout })
+        },
+    ),
+    (
+        "check",
+        " {rules, timeout}",
+        "waits until rules or checks of the [catalogue](../docs/CHECKS.md) have nothing against the cluster",
+        |node, _| {
+            let mut fields = node.fields()?;
+            let rules = fields.require("rules")?;
+            let timeout = fields.or("timeout", WAIT, Node::duration)?;
+            fields.finish()?;
+            let rules = rules.items()?.iter().map(read_rule).collect::<Read<Vec<String>>>()?;
+            if rules.is_empty() {
+                Err(node.error("which rules?"))
+            } else {
+                Ok(Action::Check { rules, timeout })
+            }
+        },
+    ),
+    (
+        "run",
+        ": COMMAND",
+        "runs a command; only in [plans of upgrades](../docs/cli.md#seaworthy-rehearse) and for \
+         [`seaworthy steps`](../docs/cli.md#seaworthy-steps), beside a real cluster",
+        |node, around| match node.text()?.trim() {
+            "" => Err(node.error("which command?")),
+            _ if !around.has_machine => {
+                Err(node.error("commands run beside real clusters, not beside simulated ones"))
+            }
+            command => Ok(Action::Run(command.to_owned())),
+        },
+    ),
+    ("fault", ": NAME", "has a fault begin that waits for it", |node, around| {
         let name = node.text()?;
         if around.faults.contains(&name) {
             return Ok(Action::Fault(name.to_owned()));
@@ -200,9 +243,9 @@ const ACTIONS: &[(&str, ReadAction)] = &[
     }),
 ];
 
-/// Names what steps can do.
-pub fn actions() -> impl Iterator<Item = &'static str> {
-    ACTIONS.iter().map(|(name, _)| *name)
+/// Says what steps can do: the name of each, how it goes on, and what it does.
+pub fn actions() -> impl Iterator<Item = (&'static str, &'static str, &'static str)> {
+    ACTIONS.iter().map(|(name, form, meaning, _)| (*name, *form, *meaning))
 }
 
 fn read_ask(node: &Node<'_>, around: &Surroundings<'_>, refusal: Option<String>) -> Read<Action> {
@@ -234,14 +277,14 @@ fn placed(node: &Node<'_>, around: &Surroundings<'_>) -> Read<Vec<(GroupVersionR
 
 fn read_action(fields: &mut Fields<'_>, around: &Surroundings<'_>) -> Read<(&'static str, Action)> {
     let mut found: Option<(&'static str, Action)> = None;
-    for (name, read) in ACTIONS {
+    for (name, _, _, read) in ACTIONS {
         let Some(node) = fields.get(name) else { continue };
         if let Some((first, _)) = &found {
             return Err(node.error(format!("one step either does {first} or {name}, not both")));
         }
         found = Some((name, read(&node, around)?));
     }
-    let known: Vec<&str> = ACTIONS.iter().map(|(name, _)| *name).collect();
+    let known: Vec<&str> = ACTIONS.iter().map(|(name, ..)| *name).collect();
     found.ok_or_else(|| match fields.others().find(|name| *name != "name") {
         Some(other) => fields.node().error(document::unknown("action", other, &known)),
         None => fields.node().error(format!("what is to be done is missing: one of {}", known.join(", "))),

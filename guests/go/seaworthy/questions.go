@@ -72,11 +72,13 @@ func (r *recorder) WriteHeader(code int)            { r.code = code }
 
 // ask looks for what the program has at a path: where Go's library has handlers, then at each server of the program.
 func ask(path string) {
-	found := recorder{header: http.Header{}, code: http.StatusOK}
-	http.DefaultServeMux.ServeHTTP(&found, &http.Request{Method: "GET", URL: &url.URL{Path: path}, Header: http.Header{}})
-	if found.code == http.StatusOK {
-		answer(found.body.String())
-		return
+	for _, path := range []string{path, "/seaworthy" + path} {
+		found := recorder{header: http.Header{}, code: http.StatusOK}
+		http.DefaultServeMux.ServeHTTP(&found, &http.Request{Method: "GET", URL: &url.URL{Path: path}, Header: http.Header{}})
+		if found.code == http.StatusOK {
+			answer(found.body.String())
+			return
+		}
 	}
 	addresses := net.Listening()
 	slices.Sort(addresses)

@@ -200,7 +200,7 @@ pub(crate) const UNSAFE_MODULES: &[(&str, &str)] = &[
         "an accelerator is asked through its driver's own library, which is in C",
     ),
     (
-        "crates/guest/src/code.rs",
+        "crates/guest/src/cache.rs",
         "machine code that was kept from an earlier time is trusted to be what the compiler made",
     ),
     (

@@ -18,6 +18,7 @@ mod replay;
 mod scenario;
 mod simulate;
 mod steps;
+mod time_limit;
 mod trial;
 mod up;
 mod workflow;

@@ -28,7 +28,7 @@ pub(crate) fn load(file: &ScenarioFile, settings: &mut Settings, console: &Conso
             return Err(Failure::usage(message).hint("seaworthy guest build makes it of a Go package"));
         }
     }
-    if !scenario.topology.components.is_empty() {
+    if !scenario.topology.components.is_empty() || !settings.programs.is_empty() {
         explore::check(file, settings).map_err(|error| Failure::usage(error.to_string()))?;
     }
     let mut programs = Programs::default();
@@ -96,7 +96,9 @@ pub(crate) fn built_manager(release: Release) -> Option<trial::RealManager> {
     let built = library.releases().into_iter().filter_map(|built| Release::parse(&built).ok());
     let release = built.filter(is_meant).max()?.to_string();
     let name = Component::ControllerManager.name();
-    let program = library.program(name, &format!("{KUBERNETES}{release}"), Path::new("")).ok()?;
+    let program = library
+        .program(guest::Container::named(name), &format!("{KUBERNETES}{release}"), Path::new(""))
+        .ok()?;
     Some(trial::RealManager { release, program: std::sync::Arc::new(program) })
 }
 
@@ -176,7 +178,20 @@ impl Programs {
             none => none.insert(guest::Library::open(&folder()?)),
         };
         let bar = console.progress(&format!("loading {what}"));
-        let loaded = library.program(process, what, base).map_err(|error| {
+        let ProgramPlace { args, mut environment, files, certificates, folders, account, .. } = place.clone();
+        environment
+            .extend(command.environment.iter().map(|(name, value)| (name.to_string(), value.to_string())));
+        let args = command.args.iter().map(ToString::to_string).chain(args).collect();
+        let container = guest::Container {
+            name: process.to_owned(),
+            args,
+            environment,
+            files,
+            certificates,
+            folders,
+            account,
+        };
+        let loaded = library.program(container, what, base).map_err(|error| {
             let failure = Failure::usage(format!("{process}: {error}"));
             match error {
                 guest::LibraryError::NotBuilt { .. } => {
@@ -186,15 +201,7 @@ impl Programs {
             }
         });
         bar.finish_and_clear();
-        let own = |(name, value): &(&str, &str)| ((*name).to_owned(), (*value).to_owned());
-        let environment = place.environment.clone().into_iter().chain(command.environment.iter().map(own));
-        let files = place.files.iter().map(|(path, text)| (path.clone(), text.clone().into_bytes()));
-        let loaded = loaded?
-            .with_args(command.args.iter().copied())
-            .with_environment(environment.collect())
-            .with_files(files.collect(), place.certificates.clone())
-            .with_account(place.account.clone());
-        Ok(std::sync::Arc::new(loaded))
+        Ok(std::sync::Arc::new(loaded?))
     }
 }
 

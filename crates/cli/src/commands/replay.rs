@@ -9,7 +9,7 @@ use crate::console::Console;
 use crate::failure::Failure;
 use crate::output::{Format, OutputArgs};
 use clap::Args;
-use explore::{CampaignResult, Key, ReplayError, TraceFilter, replay};
+use explore::{CampaignResult, FindingKind, Key, ReplayError, TraceFilter, replay};
 use sim::TraceLevel;
 use std::fmt::Write as _;
 
@@ -42,6 +42,9 @@ pub(crate) struct ReplayArgs {
     kind: Option<String>,
 
     #[command(flatten)]
+    limit: super::time_limit::TimeLimit,
+
+    #[command(flatten)]
     pub output: OutputArgs,
 }
 
@@ -54,12 +57,16 @@ pub(super) fn run(args: &ReplayArgs, console: &Console) -> Result<Answer, Failur
     programs::load(&file, &mut key.settings, console)?;
     let level = if args.trace { TraceLevel::Events } else { TraceLevel::Off };
     sim::quiet_panics();
-    let again = replay(&file, &key, level).map_err(|error| match error {
+    let bar = console.progress(file.name());
+    args.limit.watch(&mut key.settings, &bar);
+    let again = replay(&file, &key, level);
+    bar.finish_and_clear();
+    let again = again.map_err(|error| match error {
         // The same key must give the same run: if it does not, that is our fault and nobody else's.
         ReplayError::Diverged(_) => Failure::internal(error.to_string()),
         _ => Failure::usage(error.to_string()),
     })?;
-    let code = u8::from(again.result.is_violated());
+    let code = u8::from(again.result.is_violated() || again.result.is_timed_out());
     if format == Format::Json {
         let json =
             serde_json::to_string_pretty(&again.result).map_err(|e| Failure::internal(e.to_string()))?;
@@ -67,7 +74,8 @@ pub(super) fn run(args: &ReplayArgs, console: &Console) -> Result<Answer, Failur
     }
     if format != Format::Text {
         let scenario = file.name().to_owned();
-        let one = CampaignResult { scenario, runs: vec![again.result], findings: Vec::new() };
+        let findings = if again.result.is_timed_out() { again.result.findings.clone() } else { Vec::new() };
+        let one = CampaignResult { scenario, runs: vec![again.result], findings };
         let report = simulate::report("replay", &file, args.file.as_deref(), &key.settings, &one)?;
         return Ok(Answer::Report(Box::new(report)));
     }
@@ -82,6 +90,17 @@ pub(super) fn run(args: &ReplayArgs, console: &Console) -> Result<Answer, Failur
             // Writing to a string cannot fail.
             let _ = writeln!(text, "{entry}");
         }
+    }
+    for finding in again
+        .result
+        .findings
+        .iter()
+        .filter(|it| matches!(it.kind, FindingKind::BrokenOff | FindingKind::ProgramFailed))
+    {
+        let _ = writeln!(text, "{}: {}\n", finding.subject, finding.message);
+    }
+    if again.result.is_timed_out() {
+        return Ok(Answer::Rendered { text, code });
     }
     let proof = if key.trace_hash.is_some() { "as the key says" } else { "twice" };
     let _ = writeln!(

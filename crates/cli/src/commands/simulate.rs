@@ -15,16 +15,13 @@ use crate::output::{Format, OutputArgs};
 use crate::sources::parse_duration;
 use chapter::{Told, replay};
 use clap::Args;
-use explore::{Campaign, CampaignResult, Keep, Past, RunResult, ScenarioFile, Settings, Watch};
-use indicatif::ProgressBar;
+use explore::{Campaign, CampaignResult, Keep, Past, RunResult, ScenarioFile, Settings};
 use report::{Draft, Report, Source};
 use rules::property::Outcome;
-use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::num::NonZeroUsize;
 use std::ops::Range;
 use std::path::Path;
-use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 /// Run a scenario over many seeds and say what held and what did not.
@@ -61,26 +58,11 @@ pub(crate) struct SimulateArgs {
     #[arg(long)]
     stop_at_violation: bool,
 
-    /// Break off a run that takes longer than this on this machine, and say what kept it
-    #[arg(long, value_name = "DURATION", default_value = "5m", value_parser = parse_duration)]
-    pub time_limit: Duration,
+    #[command(flatten)]
+    limit: super::time_limit::TimeLimit,
 
     #[command(flatten)]
     pub output: OutputArgs,
-}
-
-/// Has runs end that take longer than a limit, and shows how far they are.
-pub(super) fn watch(limit: Duration, bar: &ProgressBar) -> Watch {
-    let (began, bar) = (Mutex::new(BTreeMap::new()), bar.clone());
-    Watch::new(move |seed, at, of| {
-        let mut began = began.lock().unwrap_or_else(PoisonError::into_inner);
-        let since = *began.entry(seed).or_insert_with(Instant::now);
-        bar.set_message(format!("seed {seed}: {} of {}", words::minutes(at), words::minutes(of)));
-        if since.elapsed() < limit {
-            return Ok(());
-        }
-        Err(format!("the run took longer than {} on this machine (--time-limit)", words::minutes(limit)))
-    })
 }
 
 /// Reads how many seeds, or which.
@@ -108,7 +90,7 @@ pub(super) fn run(args: &SimulateArgs, console: &Console) -> Result<Answer, Fail
         None => std::thread::available_parallelism().unwrap_or(NonZeroUsize::MIN),
     };
     let bar = console.progress(file.name());
-    settings.watch = watch(args.time_limit, &bar);
+    args.limit.watch(&mut settings, &bar);
     let campaign = Campaign {
         file: &file,
         settings,
@@ -157,7 +139,7 @@ pub(super) fn report(
     let refused = |error: explore::RunError| Failure::usage(error.to_string());
     let scenario = file.resolve(settings).map_err(|error| Failure::usage(error.to_string()))?;
     let mut chapter = Told { scenario: &scenario, settings, file: own, result }.chapter();
-    let telling = result.violated().next().or(result.runs.first());
+    let telling = result.violated().next().or(result.runs.first()).filter(|run| !run.is_timed_out());
     if let Some(telling) = telling {
         let run =
             explore::run(file, &telling.key.settings, telling.seed, &Keep::default()).map_err(refused)?;
@@ -208,7 +190,9 @@ fn describe(title: &str, own: Option<&str>, result: &CampaignResult, wall_s: f64
             count(Outcome::NeverReached),
         );
     }
-    let _ = writeln!(out, "\nfigures");
+    if !first.figures.is_empty() {
+        let _ = writeln!(out, "\nfigures");
+    }
     for figure in &first.figures {
         if let Some((least, most)) = result.range(&figure.name) {
             let range = if least == most { format!("{least}") } else { format!("{least} to {most}") };
@@ -237,7 +221,7 @@ fn describe(title: &str, own: Option<&str>, result: &CampaignResult, wall_s: f64
         let _ = writeln!(out, "\n{}: {}", finding.subject, finding.message);
     }
     if result.violated().next().is_none()
-        && let Some(run) = first_found(result)
+        && let Some(run) = first_found(result).or(Some(first))
     {
         let _ = writeln!(out, "\nreplay seed {}: {}", run.seed, replay(run, own));
     }

@@ -30,12 +30,16 @@ enum Failure {
 impl RequestDriver {
     /// Asks a webhook, wherever it is.
     pub(super) async fn ask_webhook(&self, call: WebhookCall) -> Result<Value, String> {
-        let Some(service) = &call.service else { return self.ask_outside(call).await };
+        let Some(service) = &call.service else {
+            return match self.on_loopback(&call) {
+                Some((process, port)) => self.ask_process(&process, port, &call).await,
+                None => self.ask_outside(call).await,
+            };
+        };
         let backend = self.drawn(service).await;
         if let Some(process) = self.serving(service, backend.is_none()) {
-            let port = self.target_port(service).await;
-            let asked = self.server.ctx.timeout(call.timeout, self.ask_process(&process, port, &call)).await;
-            return asked.unwrap_or_else(|_| Err(call.failed("context deadline exceeded")));
+            let port = self.target_port(service, backend.as_ref()).await;
+            return self.ask_process(&process, port, &call).await;
         }
         let Some(backend) = backend else { return Err(call.refused()) };
         if backend.pod.name.is_empty() {
@@ -49,6 +53,16 @@ impl RequestDriver {
             Ok(Err(Failure::Ended)) => Err(call.failed("EOF")),
             Err(_) => Err(call.failed("context deadline exceeded")),
         }
+    }
+
+    /// Gives the lone program and its port, if a URL leads to the server's own machine, as those do that envtest writes.
+    fn on_loopback(&self, call: &WebhookCall) -> Option<(String, u16)> {
+        let (world, (host, port)) = (&self.server.world, call.address.rsplit_once(':')?);
+        let programs = world.serving.borrow();
+        let is_meant = matches!(host, "127.0.0.1" | "localhost")
+            && programs.len() == 1
+            && world.outside.borrow().is_none();
+        Some((programs.keys().next().filter(|_| is_meant)?.clone(), port.parse().ok()?))
     }
 
     /// Gives the process that is behind a service: one that runs of those of which that was said, or the lone program if no pod
@@ -76,19 +90,27 @@ impl RequestDriver {
         named.first().copied().or(lone.map(|(process, _)| process)).cloned()
     }
 
-    /// Gives the port on which the program behind a service listens; that of controller-runtime where only a name stands.
-    async fn target_port(&self, service: &WebhookService) -> u16 {
+    /// Gives the port on which the program behind a service listens. A name is looked up at an endpoint, and without one it
+    /// stands for the port of controller-runtime.
+    async fn target_port(&self, service: &WebhookService, backend: Option<&Backend>) -> u16 {
         let services = GroupResource::new("", "services");
         let found = self.get(&services, &service.namespace, &service.name, ReadAt::Any).await;
         let found = found.ok().flatten().unwrap_or_default();
         let ports = found["spec"]["ports"].items().iter();
         let target =
             ports.filter(|port| port["port"] == service.port).find_map(|port| port["targetPort"].as_i64());
-        target.and_then(|port| u16::try_from(port).ok()).unwrap_or(WEBHOOK_PORT)
+        let named = backend.and_then(|backend| backend.address.rsplit_once(':')?.1.parse().ok());
+        target.and_then(|port| u16::try_from(port).ok()).or(named).unwrap_or(WEBHOOK_PORT)
     }
 
-    /// Asks a program that is a process; never ends if nothing comes back.
+    /// Asks a program that is a process.
     async fn ask_process(&self, process: &str, port: u16, call: &WebhookCall) -> Result<Value, String> {
+        let asked = self.server.ctx.timeout(call.timeout, self.post(process, port, call)).await;
+        asked.unwrap_or_else(|_| Err(call.failed("context deadline exceeded")))
+    }
+
+    /// Sends a question to a process; never ends if nothing comes back.
+    async fn post(&self, process: &str, port: u16, call: &WebhookCall) -> Result<Value, String> {
         let connection = loop {
             match self.server.ctx.connect(process, SERVING).await {
                 Ok(connection) => break connection,

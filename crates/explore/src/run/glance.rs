@@ -1,6 +1,6 @@
 //! A look at a run now and then: whether whoever watches lets it go on, and whether it gets anywhere.
 
-use crate::scenario::Watch;
+use crate::scenario::{Timekeeper, Watch};
 use controlplane::World;
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -21,8 +21,7 @@ struct Mark {
 
 /// Looks at one run.
 pub(crate) struct Glance {
-    pub(crate) watch: Watch,
-    pub(crate) seed: u64,
+    timekeeper: Option<Timekeeper>,
     /// Whether whoever watches broke the run off: when that was, no seed says.
     pub(crate) is_given_up: bool,
     marks: BTreeMap<String, Mark>,
@@ -30,14 +29,14 @@ pub(crate) struct Glance {
 
 impl Glance {
     pub(crate) fn new(watch: &Watch, seed: u64) -> Self {
-        Self { watch: watch.clone(), seed, is_given_up: false, marks: BTreeMap::new() }
+        Self { timekeeper: watch.begin(seed), is_given_up: false, marks: BTreeMap::new() }
     }
 
     /// Gives the reason why a run is not to go on, if there is one.
     pub(crate) fn look(&mut self, world: &World, at: Duration, length: Duration) -> Option<String> {
         let why = self.idle(world, at);
         let why = why.or_else(|| {
-            let why = self.watch.look(self.seed, at, length).err()?;
+            let why = self.timekeeper.as_mut()?(at, length)?;
             self.is_given_up = true;
             Some(format!("{why}, {:.1} s into it", at.as_secs_f64()))
         })?;

@@ -33,9 +33,9 @@ pub fn set_up(
     let control = cluster.sim.control().clone();
     let choose = |site: &'static str, entity: &str, n: u64| control.choose(site, entity, n);
     let faults = plan::draw(&scenario.faults, &settings.without, scenario.deadlines.faults_stop, &choose);
-    let below_the_api: Vec<_> =
-        faults.iter().filter(|fault| !matches!(fault.kind, FaultKind::Api(_))).cloned().collect();
-    check_names(file, &scenario, settings, &below_the_api, &control)?;
+    let below_the_api = faults.iter().filter(|fault| !matches!(fault.kind, FaultKind::Api(_)));
+    let below_the_api = below_the_api.map(|fault| (&fault.name, fault.kind.clone()));
+    check_names(file, &scenario, settings, below_the_api, &control)?;
     let injector = Injector::schedule(&control, &cluster.world, faults, Rc::new(|_| {}));
     let _ = waiting.set((injector, control));
     Ok(cluster)

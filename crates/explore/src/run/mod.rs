@@ -1,6 +1,7 @@
 //! One run: a scenario and a seed become a cluster, what is done to it, and what is said of it.
 
 mod answers;
+mod check;
 mod figures;
 mod glance;
 mod inject;
@@ -17,9 +18,11 @@ use crate::ground::Ground;
 use crate::key::Key;
 use crate::plan::{self, PlannedFault};
 use crate::scenario::{
-    BehaviourRule, Deadlines, PropertySpec, Scenario, ScenarioError, ScenarioFile, Settings, unknown,
+    BehaviourRule, Deadlines, PropertySpec, Scenario, ScenarioError, ScenarioFile, Settings,
 };
 pub use answers::Answers;
+pub use check::check;
+use check::check_names;
 use controlplane::{Cluster, ClusterConfig, ClusterError, Gates, HotLoop, HotLoops};
 use figures::Figures;
 use glance::Glance;
@@ -30,7 +33,6 @@ use sim::{Control, Instant, TraceLevel};
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
-use std::sync::Arc;
 use std::time::Duration;
 use steps::{Action, Step};
 use view::View;
@@ -140,19 +142,6 @@ pub fn run(file: &ScenarioFile, settings: &Settings, seed: u64, keep: &Keep) -> 
     play(file, file.resolve(settings)?, None, settings, seed, keep)
 }
 
-/// Finds out whether a run can be made, before its programs are loaded: that may take a while.
-///
-/// # Errors
-/// As [`run()`].
-pub fn check(file: &ScenarioFile, settings: &Settings) -> Result<(), RunError> {
-    let scenario = file.resolve(settings)?;
-    let mut settings = settings.clone();
-    for process in scenario.topology.components.iter().filter(|(_, what)| *what != crate::scenario::MODEL) {
-        settings.programs.set(process.0, Some(Arc::new(controlplane::Placeholder)));
-    }
-    Stage::set(file, &scenario, None, &settings, 1, &Keep::default()).map(drop)
-}
-
 /// Runs a scenario file once on a cluster that is there: its objects stand before those of the scenario, its clock and
 /// its Kubernetes version hold. The key of such a run names the scenario only, and does not give it again.
 ///
@@ -253,7 +242,13 @@ impl<'a> Stage<'a> {
 
         let choose = |site: &'static str, entity: &str, n: u64| control.choose(site, entity, n);
         let faults = plan::draw(&scenario.faults, &settings.without, scenario.deadlines.faults_stop, &choose);
-        check_names(file, scenario, settings, &faults, &control)?;
+        check_names(
+            file,
+            scenario,
+            settings,
+            faults.iter().map(|fault| (&fault.name, fault.kind.clone())),
+            &control,
+        )?;
         let (judge, measure, world) = (monitor.clone(), figures.clone(), cluster.world.clone());
         let heard = answers.clone();
         let on_restore = Rc::new(move |control: &Control| {
@@ -342,7 +337,9 @@ impl<'a> Stage<'a> {
             other => {
                 let seed = self.seed;
                 let hot_loop = self.hot_loop.borrow();
-                Some(hot_loop.as_ref().map_or(other.to_string(), |found| format!("{found} (seed {seed})")))
+                let why =
+                    hot_loop.as_ref().map_or(other.to_string(), |found| format!("{found} (seed {seed})"));
+                Some(why + &self.cluster.world.describe_programs())
             }
         }
     }
@@ -375,6 +372,16 @@ impl<'a> Stage<'a> {
         };
         result.findings = findings(self.scenario, &result, &self.log.borrow());
         result.findings.extend(self.cluster.world.failures.borrow().iter().map(failure));
+        let unfinished =
+            self.cluster.world.unfinished.take().into_iter().filter(|_| result.broken_off.is_none());
+        result.findings.extend(unfinished.map(|process| {
+            let busy = self.cluster.world.describe_programs();
+            let message = format!(
+                "{process} had not ended when the run did, after {} s (deadlines.runLength){busy}",
+                at.as_secs()
+            );
+            Finding { kind: FindingKind::ProgramFailed, subject: process, message }
+        }));
         let state = self.cluster.world.snapshot();
         let log = self.log.borrow();
         let steps = self.scenario.steps.iter().zip(log.iter()).map(|(step, progress)| StepEnd {
@@ -415,7 +422,7 @@ fn cluster_config(scenario: &Scenario, settings: &Settings, seed: u64, keep: &Ke
     }
     config.programs = settings.programs.clone();
     // Operators apply on the server's side, which goes by who manages which fields.
-    config.api.tracks_managed_fields = !topology.places.is_empty();
+    config.api.tracks_managed_fields = config.programs.others().next().is_some();
     config
 }
 
@@ -490,37 +497,6 @@ fn watch_for_loops(cluster: &Cluster, steps: &[Step]) -> Rc<RefCell<Option<HotLo
         }
     }));
     found
-}
-
-/// Checks that what faults and settings name exists.
-fn check_names(
-    file: &ScenarioFile,
-    scenario: &Scenario,
-    settings: &Settings,
-    faults: &[PlannedFault],
-    control: &Control,
-) -> Result<(), RunError> {
-    let names: Vec<Rc<str>> = control.processes().into_iter().map(|process| control.name(process)).collect();
-    let known: Vec<&str> = names.iter().map(|name| &**name).collect();
-    for fault in faults {
-        if let Some(wrong) = fault.kind.processes().into_iter().find(|name| !known.contains(name)) {
-            let message = unknown("process", wrong, &known);
-            return Err(RunError::Process {
-                file: file.file().to_owned(),
-                fault: fault.name.clone(),
-                message,
-            });
-        }
-    }
-    let plans: Vec<&str> = scenario.faults.iter().map(|plan| plan.name.as_str()).collect();
-    let is_known =
-        |name: &str| plans.contains(&name.split('/').next().unwrap_or_default()) || plans.contains(&name);
-    match settings.without.iter().find(|name| !is_known(name)) {
-        Some(name) => {
-            Err(RunError::Without { file: file.file().to_owned(), message: unknown("fault", name, &plans) })
-        }
-        None => Ok(()),
-    }
 }
 
 fn report_fault((fault, fired): (PlannedFault, u64)) -> FaultReport {

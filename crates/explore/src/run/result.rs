@@ -123,6 +123,11 @@ impl RunResult {
         self.verdicts.iter().any(|verdict| verdict.outcome == Outcome::Violated)
     }
 
+    /// Tells whether it took too long on this machine. No seed says when that was, so its key has no hash.
+    pub fn is_timed_out(&self) -> bool {
+        self.key.trace_hash.is_none()
+    }
+
     /// Gives the verdict on a property.
     pub fn verdict(&self, property: &str) -> Option<&Verdict> {
         self.verdicts.iter().find(|verdict| verdict.property == property)

@@ -29,7 +29,7 @@ impl<'a> GuestCommand<'a> {
         let mut words = what.split_whitespace().peekable();
         let mut environment = Vec::new();
         while let Some(pair) = words.next_if(|word| !word.starts_with(GUEST)) {
-            environment.push(pair.split_once('=')?);
+            environment.push(pair.split_once('=').filter(|(name, _)| !name.is_empty())?);
         }
         let program = words.next()?.strip_prefix(GUEST).filter(|program| !program.is_empty())?;
         Some(Self { environment, program, args: words.collect() })
@@ -37,7 +37,7 @@ impl<'a> GuestCommand<'a> {
 }
 
 /// The most processes that one program is.
-const REPLICAS_MAX: u32 = 20;
+pub const REPLICAS_MAX: u32 = 20;
 
 /// What processes are, and what those find that are programs of users' own.
 type Components = (BTreeMap<String, String>, BTreeMap<String, ProgramPlace>);
@@ -68,10 +68,40 @@ pub(super) fn read(node: &Node<'_>, load: Loader<'_>) -> Read<Components> {
         for number in 0..replicas {
             let name = if replicas == 1 { name.clone() } else { format!("{name}-{number}") };
             components.insert(name.clone(), text.clone());
-            places.insert(name, place.clone());
+            places.insert(name.clone(), expanded(&place, &name));
         }
     }
     Ok((components, places))
+}
+
+/// Puts the values of variables where the environment and the arguments say `$(NAME)`, as the kubelet does. `HOSTNAME` is the
+/// name of the process.
+fn expanded(place: &ProgramPlace, process: &str) -> ProgramPlace {
+    let mut known = BTreeMap::from([("HOSTNAME".to_owned(), process.to_owned())]);
+    known.extend(
+        place.environment.iter().map(|(name, text)| (name.clone(), text.replace("$(HOSTNAME)", process))),
+    );
+    let environment: BTreeMap<_, _> =
+        place.environment.iter().map(|(name, text)| (name.clone(), expand(text, &known))).collect();
+    known.extend(environment.clone());
+    ProgramPlace {
+        args: place.args.iter().map(|text| expand(text, &known)).collect(),
+        environment,
+        ..place.clone()
+    }
+}
+
+/// `$$` is one dollar, and what names no variable stays.
+fn expand(mut text: &str, known: &BTreeMap<String, String>) -> String {
+    let mut out = String::new();
+    while let Some((before, after)) = text.split_once('$') {
+        let named = after.strip_prefix('(').and_then(|rest| rest.split_once(')'));
+        let found = named.and_then(|(name, rest)| Some((known.get(name)?.as_str(), rest)));
+        let (value, rest) = found.unwrap_or(("$", after.strip_prefix('$').unwrap_or(after)));
+        out.extend([before, value]);
+        text = rest;
+    }
+    out + text
 }
 
 /// Gives what a program finds of which nothing is said but its name.
@@ -89,7 +119,12 @@ fn read_place(fields: &mut Fields<'_>, load: Loader<'_>) -> Read<ProgramPlace> {
             .ok_or_else(|| node.error("it is named by NAMESPACE/NAME"))
     };
     let (service, account) = (fields.maybe("service", named)?, fields.maybe("account", named)?);
-    let text = |(name, node): (&str, Node<'_>)| Ok((name.to_owned(), plain(&node)?));
+    let text = |(name, node): (&str, Node<'_>)| {
+        if name.is_empty() || name.contains(['=', '\0']) {
+            return Err(node.document.key_error(&node.pointer, format!("{name:?} is no name of a variable")));
+        }
+        Ok((name.to_owned(), plain(&node)?))
+    };
     let environment = fields.get("env").map_or(Ok(Vec::new()), |node| node.entries())?;
     let file = |(path, node): (&str, Node<'_>)| {
         if !path.starts_with('/') {
@@ -101,22 +136,22 @@ fn read_place(fields: &mut Fields<'_>, load: Loader<'_>) -> Read<ProgramPlace> {
         Ok((path.to_owned(), load(from).map_err(|why| node.error(why))?))
     };
     let files = fields.get("files").map_or(Ok(Vec::new()), |node| node.entries())?;
-    let certificates = fields.or("certificates", Vec::new(), |node| {
-        node.items()?.iter().map(|item| item.text().map(str::to_owned)).collect()
-    })?;
+    let mut texts = |name| fields.or(name, Vec::new(), |node| node.items()?.iter().map(plain).collect());
     Ok(ProgramPlace {
-        hosting: controlplane::Hosting { start_at, service, is_restarted: true },
+        hosting: controlplane::Hosting { start_at, service, ..deployed().hosting },
         environment: environment.into_iter().map(text).collect::<Read<_>>()?,
         files: files.into_iter().map(file).collect::<Read<_>>()?,
-        certificates,
+        args: texts("args")?,
+        folders: texts("folders")?,
+        certificates: texts("certificates")?,
         account,
     })
 }
 
 /// Gives a value as text, as an environment and a file hold it.
 fn plain(node: &Node<'_>) -> Read<String> {
-    if node.value.as_map().is_some() || node.value.as_list().is_some() {
-        return Err(node.error("this is one text"));
+    if node.value.is_null() || node.value.as_map().is_some() || node.value.as_list().is_some() {
+        return Err(node.error("one text belongs here; an empty one is \"\""));
     }
     Ok(node.value.as_str().map_or_else(|| node.value.to_string(), str::to_owned))
 }

@@ -19,23 +19,35 @@ pub(super) fn read_figures(node: &Node<'_>, properties: &[PropertySpec]) -> Read
     Ok(specs)
 }
 
-/// What figures can measure.
-pub const FIGURES: [&str; 8] = [
-    "maxLivePods",
-    "livePods",
-    "writes",
-    "amplification",
-    "timeToRecover",
-    "counter",
-    "reactionTime",
-    "value",
+/// What figures can measure: the name of each, how it goes on, and what it is.
+pub const FIGURES: [(&str, &str, &str); 8] = [
+    ("maxLivePods", ": OWNER", "how many live pods the owner and its workloads have at the peak"),
+    ("livePods", ": OWNER", "how many they have in the end"),
+    (
+        "writes",
+        " {resource, writer, verb}",
+        "committed writes: `create`, `update` or `delete`, by user agents that begin with `writer`",
+    ),
+    ("amplification", ": OWNER", "writes of controllers per change and replica"),
+    ("timeToRecover", ": PROPERTY", "seconds from the end of the faults until the property held for good"),
+    ("counter", ": NAME", "the sum of the metrics whose names end like this, of models and of programs"),
+    (
+        "reactionTime",
+        ": OWNER",
+        "the longest time in seconds from a change of `spec` until `status.observedGeneration` follows",
+    ),
+    (
+        "value",
+        " {kind, namespace, name, expression}",
+        "what an expression, as above, comes to in the end for the first object that matches",
+    ),
 ];
 
 fn read_figure(fields: &mut Fields<'_>, properties: &[PropertySpec]) -> Read<FigureKind> {
-    let nodes = FIGURES.map(|name| fields.get(name));
+    let nodes = FIGURES.map(|(name, ..)| fields.get(name));
     let [max_pods, pods, writes, amplification, recover, counter, reaction, value] = &nodes;
     if nodes.iter().filter(|node| node.is_some()).count() != 1 {
-        let known = FIGURES.join(", ");
+        let known = FIGURES.map(|(name, ..)| name).join(", ");
         return Err(fields.node().error(format!("a figure measures exactly one of {known}")));
     }
     if let Some(node) = max_pods {

@@ -36,24 +36,21 @@ pub struct Past {
     pub seed: u64,
 }
 
-/// What is told of a run while it goes on: its seed, how far it is, and how long it lasts.
-type Glance = dyn Fn(u64, Duration, Duration) -> Result<(), String> + Send + Sync;
+/// Is told how far one run is and how long it lasts; gives a reason if the run is to be broken off.
+pub type Timekeeper = Box<dyn FnMut(Duration, Duration) -> Option<String>>;
 
-/// Whoever watches runs from outside, with a clock of their own, and may break one off with a reason.
+/// Whoever watches runs from outside, with a clock of their own.
 #[derive(Clone, Default)]
-pub struct Watch(Option<Arc<Glance>>);
+pub struct Watch(Option<Arc<dyn Fn(u64) -> Timekeeper + Send + Sync>>);
 
 impl Watch {
-    /// Has runs watched.
-    pub fn new(
-        watch: impl Fn(u64, Duration, Duration) -> Result<(), String> + Send + Sync + 'static,
-    ) -> Self {
-        Self(Some(Arc::new(watch)))
+    /// Has runs watched: `begin` is called with the seed of each when it begins.
+    pub fn new(begin: impl Fn(u64) -> Timekeeper + Send + Sync + 'static) -> Self {
+        Self(Some(Arc::new(begin)))
     }
 
-    /// Tells of a run, and hears whether it may go on.
-    pub(crate) fn look(&self, seed: u64, at: Duration, of: Duration) -> Result<(), String> {
-        self.0.as_ref().map_or(Ok(()), |watch| watch(seed, at, of))
+    pub(crate) fn begin(&self, seed: u64) -> Option<Timekeeper> {
+        self.0.as_ref().map(|begin| begin(seed))
     }
 }
 
@@ -186,6 +183,15 @@ impl ScenarioFile {
         scenario.topology.mutants = settings.mutants;
         for (name, what) in &settings.components {
             let (name, what) = components::check(name, what).map_err(|why| self.refuse(why))?;
+            if scenario.steps.iter().any(|step| step.actor == name) {
+                return Err(
+                    self.refuse(format!("{name} does the steps of this file; give the program another name"))
+                );
+            }
+            let replica = format!("{name}-0");
+            if scenario.topology.places.contains_key(&replica) {
+                return Err(self.refuse(format!("{name} has replicas; name each of them, such as {replica}")));
+            }
             if Component::of(&name).is_none() {
                 scenario.topology.places.entry(name.clone()).or_insert_with(components::deployed);
             }

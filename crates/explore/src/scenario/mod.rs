@@ -11,16 +11,18 @@ mod figure;
 mod file;
 mod model;
 mod read;
+mod references;
 mod setup;
 mod substitute;
 
+pub use components::REPLICAS_MAX;
 pub use components::{GuestCommand, MODEL};
 pub use document::DocumentError as ScenarioError;
 pub(crate) use document::unknown;
 pub use expression::Scalar;
 pub use fault::{Alternative, Backup, Draw, FaultKind, FaultPlan, Plan, check_faults};
 pub use figure::FIGURES;
-pub use file::{Parameter, Past, ScenarioFile, Settings, Watch};
+pub use file::{Parameter, Past, ScenarioFile, Settings, Timekeeper, Watch};
 pub use model::{
     BehaviourRule, Deadlines, Expectation, FigureKind, FigureSpec, Owner, ProgramPlace, PropertySpec,
     Scenario, Topology,

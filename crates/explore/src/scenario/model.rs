@@ -89,6 +89,10 @@ pub struct Topology {
 pub struct ProgramPlace {
     /// How it is kept running.
     pub hosting: controlplane::Hosting,
+    /// Its arguments, after those that stand behind the program.
+    pub args: Vec<String>,
+    /// Folders that are there, and empty.
+    pub folders: Vec<String>,
     /// Variables of its environment, beside those that stand before the program.
     pub environment: BTreeMap<String, String>,
     /// Files by their paths, with what stands in them.

@@ -6,7 +6,7 @@ use super::expression::Scalar;
 use super::fault::{FaultKind, FaultPlan, Plan, read_faults};
 use super::figure::read_figures;
 use super::model::{Deadlines, Expectation, FigureSpec, PropertySpec, Scenario, Topology};
-use super::{Loader, setup};
+use super::{Loader, references, setup};
 use controlplane::NodeConfig;
 use document::{Document, Fields, Node, Read};
 use object::{ObjectExt, Value};
@@ -48,7 +48,6 @@ pub(crate) fn read_scenario(
     let topology = fields.or("topology", default_topology(), |node| read_topology(node, version, load))?;
     let faults = fields.or("faults", Vec::new(), read_faults)?;
     let (deadlines, liveness) = read_deadlines(&mut fields, &faults)?;
-    check_faults(document, &faults, deadlines.faults_stop, Schema::for_version(version))?;
     let waiting: Vec<&str> = faults.iter().filter(|fault| fault.waits()).map(|fault| &*fault.name).collect();
     let crds = fields.or("crds", Vec::new(), |node| read_definitions(node, load))?;
     let customs = steps::definitions(value, load).into_iter().chain(crds.iter().cloned());
@@ -61,10 +60,12 @@ pub(crate) fn read_scenario(
         faults: &waiting,
         has_machine: false,
     };
+    check_faults(document, &faults, &around)?;
     let given = fields.get("objects");
     let objects = given.as_ref().map_or(Ok(Vec::new()), |node| read_objects(node, &around))?;
     let mut objects: Vec<Value> = objects.into_iter().map(|(_, object)| object).collect();
-    if !crds.is_empty() {
+    let has_kinds = objects.iter().any(|object| object.kind() == "CustomResourceDefinition");
+    if !crds.is_empty() || topology.places.values().any(|place| has_kinds || place.account.is_some()) {
         let accounts = topology.places.values().filter_map(|place| place.account.as_ref());
         let added = setup::surroundings(&objects, accounts.map(|(namespace, _)| namespace.as_str()));
         objects.splice(0..0, added);
@@ -92,6 +93,8 @@ pub(crate) fn read_scenario(
     let expectations =
         fields.or("expect", Vec::new(), |node| read_expectations(node, &figures, &properties))?;
     fields.finish()?;
+    references::check_kinds(&root, &around)?;
+    references::check_accounts(&root, &topology, &objects, &steps)?;
     Ok(Scenario {
         name,
         title,
@@ -344,12 +347,8 @@ fn last_end(document: &Document, faults: &[FaultPlan]) -> Read<Duration> {
 }
 
 /// Refuses faults that begin when all faults have stopped, and those of resources that do not exist.
-fn check_faults(
-    document: &Document,
-    faults: &[FaultPlan],
-    faults_stop: Duration,
-    schema: &Schema,
-) -> Read<()> {
+fn check_faults(document: &Document, faults: &[FaultPlan], around: &Surroundings<'_>) -> Read<()> {
+    let faults_stop = around.faults_stop;
     for (index, fault) in faults.iter().enumerate() {
         let pointer = format!("/faults/{index}");
         let begins = match &fault.plan {
@@ -365,7 +364,7 @@ fn check_faults(
             return Err(document.error(&pointer, message));
         }
         for kind in fault.kinds() {
-            if let Some(message) = unknown_resource(&kind, schema) {
+            if let Some(message) = unknown_resource(&kind, around) {
                 return Err(document.error(&pointer, message));
             }
         }
@@ -374,16 +373,22 @@ fn check_faults(
 }
 
 /// Says what is wrong with the resource that a fault at the API names; one of a group of its own may be a custom one.
-fn unknown_resource(kind: &FaultKind, schema: &Schema) -> Option<String> {
+fn unknown_resource(kind: &FaultKind, around: &Surroundings<'_>) -> Option<String> {
+    let Surroundings { schema, customs, .. } = *around;
     let FaultKind::Api(fault) = kind else { return None };
     let name = &*fault.target().resource;
-    let known: Vec<String> =
-        schema.resources().iter().map(|resource| resource.group_resource().to_string()).collect();
+    let known: Vec<String> = schema
+        .resources()
+        .iter()
+        .chain(customs)
+        .map(|resource| resource.group_resource().to_string())
+        .collect();
     if name == "*" || known.iter().any(|known| known == name) {
         return None;
     }
     let known: Vec<&str> = known.iter().map(String::as_str).collect();
-    let meant = schema.find(name).map(|resource| resource.group_resource().to_string());
+    let meant = schema.find(name).or_else(|| customs.iter().find(|custom| custom.is_called(name)));
+    let meant = meant.map(|resource| resource.group_resource().to_string());
     let meant = meant.or_else(|| document::nearest(name, &known).map(str::to_owned));
     match meant {
         Some(meant) => Some(format!("unknown resource {name:?}; did you mean {meant:?}?")),

@@ -1,6 +1,6 @@
 //! Objects that are there from the beginning: completed as the API server would have done when they were created.
 
-use apiserver::{Body, Driver, MemoryDriver, NotRestored, Request, Server, ServerOptions};
+use apiserver::{AdmissionPlugin, Body, Driver, MemoryDriver, NotRestored, Request, Server, ServerOptions};
 use object::{GroupVersionResource, ObjectExt, Time, Value, value};
 use schema::{KubernetesVersion, Verb};
 use std::collections::BTreeSet;
@@ -52,6 +52,11 @@ pub(crate) fn surroundings<'a>(objects: &'a [Value], used: impl Iterator<Item = 
 pub(crate) fn complete(version: KubernetesVersion, mut objects: Vec<Value>) -> Result<Vec<Value>, String> {
     objects.sort_by_key(|object| object.kind() != DEFINITION);
     let mut maker = Maker::new(version, Time::from_unix_seconds(CREATED));
+    // Nothing runs yet that could answer a webhook.
+    let without_plugins =
+        [AdmissionPlugin::MutatingAdmissionWebhook, AdmissionPlugin::ValidatingAdmissionWebhook].into();
+    maker.server =
+        maker.server.with_options(ServerOptions { without_plugins, ..ServerOptions::for_models() });
     let made = objects.into_iter().map(|object| maker.complete(object)).collect::<Result<Vec<_>, _>>()?;
     Ok(made.into_iter().map(|object| maker.established(object)).collect())
 }

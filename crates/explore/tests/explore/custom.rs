@@ -40,7 +40,7 @@ properties:
 - {name: masts, rule: holds, parameters: {kind: Ship, expression: object.spec.masts >= 1}}
 - {name: at-sea, rule: holds, kind: eventually, parameters: {kind: Ship, expression: object.status.phase == 'AtSea'}}
 - {name: small, rule: holds, parameters: {kind: Ship, name: old, expression: object.spec.masts < 3}}
-- {name: boats, rule: holds, parameters: {kind: Boat, expression: 'true'}}
+- {name: boats, rule: holds, parameters: {kind: Ship, name: boat, expression: 'true'}}
 figures:
 - {name: masts, value: {kind: Ship, name: new, expression: object.spec.masts}}
 - {name: ships, writes: {resource: ships.sea.example, verb: create}}
@@ -82,6 +82,15 @@ fn what_is_wrong_about_custom_kinds_is_told_with_what_to_do() {
     check("crds: crds", "crds takes definitions of custom resources, and here is ConfigMap");
     check("crds: [nowhere]", "nowhere could not be read");
     let holds = |parameters: &str| format!("properties: [{{rule: holds, parameters: {parameters}}}]");
+    check(&holds("{kind: Pot, expression: 'true'}"), "there is no kind \"Pot\"; did you mean \"Pod\"?");
+    check(
+        "figures: [{name: a, value: {kind: Frigate, expression: '1'}}]",
+        "a custom one needs its definition",
+    );
+    let program =
+        |more: &str| format!("topology: {{components: {{a: {{program: 'guest:a.wasm', {more}}}}}}}");
+    check(&program("account: a/b"), "a runs as a/b, and there is no such ServiceAccount");
+    check(&program("env: {A=B: c}"), "\"A=B\" is no name of a variable");
     check(&holds("{kind: Ship}"), "holds needs the parameter expression");
     check(&holds("{kind: Ship, expression: object.spec.}"), "Syntax error");
     check(&holds("{kind: Ship, expression: 1 + 1}"), "it is neither true nor false");
@@ -98,6 +107,40 @@ fn programs_are_named_so_that_nobody_takes_them_for_others() {
     let taken = scenario("topology: {components: {etcd: 'guest:a.wasm'}}");
     let error = explore::check(&taken, &explore::Settings::default()).expect_err("etcd is there already");
     assert!(error.to_string().contains("give the program another name"), "{error}");
+}
+
+#[test]
+fn a_program_of_the_command_line_is_not_called_like_who_does_the_steps() {
+    let components = [("user".to_owned(), "guest:a.wasm".to_owned())].into();
+    let refused =
+        scenario("steps: [{sleep: 1s}]").resolve(&explore::Settings { components, ..Default::default() });
+    assert!(refused.expect_err("both are called user").to_string().contains("give the program another name"));
+}
+
+#[test]
+fn each_replica_has_its_variables_put_in() {
+    let file = scenario(
+        "topology: {components: {a: {program: 'guest:a.wasm', replicas: 2, env: {POD: $(HOSTNAME)}, \
+         args: ['--id=$(POD) x', $$(POD), $(NONE)]}}}",
+    );
+    let places = file.resolve(&explore::Settings::default()).expect("it is right").topology.places;
+    assert_eq!(places["a-1"].args, ["--id=a-1 x", "$(POD)", "$(NONE)"]);
+}
+
+#[test]
+fn an_owner_in_no_namespace_is_judged_when_what_it_owns_changes() {
+    let body = r"
+topology: {controllers: []}
+objects: [{apiVersion: v1, kind: Namespace, metadata: {name: dock, uid: u}}]
+steps:
+- create:
+    apiVersion: v1
+    kind: ConfigMap
+    metadata: {name: a, ownerReferences: [{apiVersion: v1, kind: Namespace, name: dock, uid: u}]}
+- delete: {kind: ConfigMap, name: a}
+properties: [{rule: holds, parameters: {kind: Namespace, expression: owned.size() == 0}}]
+";
+    assert!(run(body, 1).result.is_violated());
 }
 
 /// A program that allows whatever it is asked.
@@ -143,6 +186,7 @@ objects:
     sideEffects: None
     clientConfig: {service: {namespace: default, name: hooks}}
     rules: [{apiGroups: [''], apiVersions: [v1], operations: [CREATE], resources: [configmaps]}]
+- {apiVersion: v1, kind: ConfigMap, metadata: {name: from-before-the-webhook-runs}}
 faults: [{name: down, at: 5s, until: 5m, crash: {process: hooks-0}}]
 steps: [{at: 20s, create: {apiVersion: v1, kind: ConfigMap, metadata: {name: a}}}]
 properties: [{rule: no-orphans}]

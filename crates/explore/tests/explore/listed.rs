@@ -30,11 +30,21 @@ fn capital(text: &str) -> String {
 }
 
 #[test]
-fn the_manual_names_all_that_a_file_may_say() {
-    let manual = include_str!("../../../../scenarios/README.md");
-    let missing: Vec<&str> = steps::actions()
-        .chain(explore::FIGURES)
-        .filter(|name| !manual.contains(&format!("`{name}")))
-        .collect();
-    assert_eq!(missing, [""; 0], "scenarios/README.md does not name them");
+fn the_tables_of_the_manual_are_those_of_the_reader() {
+    let row = |(name, form, meaning): (&str, &str, &str)| format!("| `{name}{form}` | {meaning} |\n");
+    let rules = LIBRARY
+        .iter()
+        .map(|it| format!("| [`{0}`](RULES.md#{0}) | {1}, {2} |\n", it.name, it.summary, it.kind));
+    let tables: [(&str, String); 3] = [
+        ("| Step | Does |", steps::actions().map(row).collect()),
+        ("| Figure | Is |", explore::FIGURES.map(row).concat()),
+        ("| Rule | Says |", rules.collect()),
+    ];
+    let mut manual = include_str!("../../../../scenarios/README.md").to_owned();
+    for (head, rows) in tables {
+        let (before, table) = manual.split_once(head).expect("the manual has this table");
+        let (_, after) = table.split_once("\n\n").expect("something follows it");
+        manual = format!("{before}{head}\n|---|---|\n{rows}\n{after}");
+    }
+    testkit::expect_file(env!("CARGO_MANIFEST_DIR"), "../../scenarios/README.md", &manual);
 }

@@ -13,6 +13,13 @@ import (
 	"time"
 )
 
+// What a pod gives is there before main.
+var (
+	greeting, _ = os.ReadFile("/etc/greeting")
+	host, _     = os.Hostname()
+	zone, _     = time.LoadLocation("Europe/Berlin")
+)
+
 func main() {
 	switch os.Args[0] {
 	case "order":
@@ -23,6 +30,11 @@ func main() {
 	case "panic":
 		var none map[string]int
 		none["x"] = 1
+	case "deep":
+		deep(30)
+	case "recovered":
+		fmt.Println("ERROR Observed a panic\nmain.main\n\tmain.go:1")
+		select {}
 	case "deadlock":
 		select {}
 	case "client":
@@ -34,11 +46,17 @@ func main() {
 	}
 }
 
+// deep panics under a long stack.
+func deep(calls int) {
+	if calls == 0 {
+		panic("at the bottom")
+	}
+	deep(calls - 1)
+}
+
 // serve answers over HTTPS, with the certificate that it finds where a scenario puts it.
 func serve() {
-	if text, err := os.ReadFile("/etc/greeting"); err == nil {
-		fmt.Println(string(text))
-	}
+	fmt.Println(string(greeting), host, zone)
 	http.HandleFunc("/greet", func(answer http.ResponseWriter, request *http.Request) {
 		body, _ := io.ReadAll(request.Body)
 		time.Sleep(time.Second)

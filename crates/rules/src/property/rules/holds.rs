@@ -13,8 +13,8 @@ pub(crate) struct Holds {
     kind: String,
     text: String,
     formula: Formula,
-    /// The resource of each subject, by its uid.
-    known: BTreeMap<Text, GroupResource>,
+    /// Each subject with its resource, by its uid.
+    known: BTreeMap<Text, (Subject, GroupResource)>,
 }
 
 impl Holds {
@@ -30,7 +30,7 @@ impl Holds {
     }
 
     fn find<'a>(&self, subject: &Subject, moment: &Moment<'a>) -> Option<&'a Value> {
-        let object = moment.view.get(self.known.get(&subject.uid)?, &subject.namespace, &subject.name)?;
+        let object = moment.view.get(&self.known.get(&subject.uid)?.1, &subject.namespace, &subject.name)?;
         subject.is(object).then_some(object)
     }
 }
@@ -48,19 +48,14 @@ impl Judge for Holds {
         let object = change.object;
         if object.kind() == self.kind && self.scope.covers(object.namespace(), object.name()) {
             let subject = Subject::of(object);
-            self.known.insert(subject.uid.clone(), change.resource.clone());
+            self.known.insert(subject.uid.clone(), (subject.clone(), change.resource.clone()));
             touched.add(subject);
         }
         // What it owns may be part of the expression.
-        let owners = object.owners().filter(|owner| owner.kind == self.kind);
-        for owner in owners.filter(|owner| self.known.contains_key(owner.uid)) {
-            touched.add(Subject {
-                kind: owner.kind.into(),
-                namespace: object.namespace().into(),
-                name: owner.name.into(),
-                uid: owner.uid.into(),
-                part: Text::default(),
-            });
+        for owner in change.previous.into_iter().chain([object]).flat_map(ObjectExt::owners) {
+            if let Some((subject, _)) = self.known.get(owner.uid) {
+                touched.add(subject.clone());
+            }
         }
     }
 

@@ -1,0 +1,255 @@
+//! An operator as its manifests deploy it, in the terms of a scenario.
+
+use crate::failure::Failure;
+use base64ct::{Base64, Encoding};
+use controlplane::Component;
+use object::{ObjectExt, Value, value};
+use std::collections::BTreeMap;
+
+pub(super) const DEFINITION: &str = "CustomResourceDefinition";
+/// The kinds that the cluster needs beside the operator: those in a namespace, and the others.
+const NAMESPACED: [&str; 6] = ["ServiceAccount", "Role", "RoleBinding", "ConfigMap", "Secret", "Service"];
+const GLOBAL: [&str; 8] = [
+    "Namespace",
+    DEFINITION,
+    "ClusterRole",
+    "ClusterRoleBinding",
+    "PriorityClass",
+    "StorageClass",
+    "MutatingWebhookConfiguration",
+    "ValidatingWebhookConfiguration",
+];
+/// The longest name of a process, less the number of a replica.
+const NAME_BYTES_MAX: usize = 60;
+
+pub(super) struct Operator<'a> {
+    manifests: &'a [Value],
+    deployment: &'a Value,
+    template: &'a Value,
+    container: &'a Value,
+    namespace: &'a str,
+    /// What the scenario calls it.
+    pub(super) name: String,
+}
+
+/// Gives the container that is meant where none is named; patches have none with an image.
+fn main_container(deployment: &Value) -> Option<&Value> {
+    let template = &deployment["spec"]["template"];
+    let default = template.annotation("kubectl.kubernetes.io/default-container").unwrap_or("manager");
+    let containers = template["spec"]["containers"].items().iter().filter(|it| !it["image"].is_null());
+    containers.min_by_key(|it| (it["name"] != *default, it["name"] == "kube-rbac-proxy"))
+}
+
+/// Gives the Services that the webhooks of a configuration or a definition name; null for one with a URL.
+fn webhook_services(object: &Value) -> impl Iterator<Item = &Value> {
+    let hooks = object["webhooks"].items().iter().chain(object["spec"]["conversion"].get("webhook"));
+    hooks.map(|hook| &hook["clientConfig"]["service"])
+}
+
+impl<'a> Operator<'a> {
+    /// Finds the one Deployment of the manifests at a path, or the one of a name.
+    pub(super) fn find(manifests: &'a [Value], path: &str, wanted: Option<&str>) -> Result<Self, Failure> {
+        let workloads = manifests.iter().filter(|it| matches!(it.kind(), "Deployment" | "StatefulSet"));
+        let mut found: Vec<_> = workloads.filter_map(|it| Some((it, main_container(it)?))).collect();
+        let names: Vec<&str> = found.iter().map(|(it, _)| it.name()).collect();
+        if names.is_empty() {
+            return Err(Failure::usage(format!("{path} holds no Deployment with an image"))
+                .hint("name the folder or the file by which the operator is deployed"));
+        }
+        found.retain(|(it, _)| wanted.is_none_or(|name| it.name() == name));
+        let Some(&(deployment, container)) = found.first().filter(|_| wanted.is_some() || names.len() == 1)
+        else {
+            return Err(Failure::usage(format!("{path} deploys {}", names.join(", ")))
+                .hint("--deployment names the one of these that is the operator"));
+        };
+        // Kubebuilder calls every operator controller-manager, which in a scenario is Kubernetes's own.
+        let own = deployment.name().trim_end_matches("-controller-manager");
+        let is_taken = own == "user"
+            || own == "etcd"
+            || Component::of(&format!("kube-{own}")).or(Component::of(own)).is_some();
+        let name = if is_taken || own.len() > NAME_BYTES_MAX { "operator" } else { own }.to_owned();
+        let namespace = if deployment.namespace().is_empty() { "default" } else { deployment.namespace() };
+        Ok(Self {
+            manifests,
+            deployment,
+            template: &deployment["spec"]["template"],
+            container,
+            namespace,
+            name,
+        })
+    }
+
+    /// Names its processes.
+    pub(super) fn processes(&self) -> Vec<String> {
+        match self.deployment["spec"]["replicas"].int().min(explore::REPLICAS_MAX.into()) {
+            ..=1 => vec![self.name.clone()],
+            replicas => (0..replicas).map(|number| format!("{}-{number}", self.name)).collect(),
+        }
+    }
+
+    /// Gives what the scenario says of it under `components`.
+    pub(super) fn component(&self, program: &str, notes: &mut Vec<String>) -> Value {
+        let mut component = value!({"program": format!("guest:{program}")});
+        let words = self.container["command"].items().iter().skip(1).chain(self.container["args"].items());
+        component.set_or_omit(&["args"], words.cloned().collect::<Value>());
+        if let replicas @ 2.. = self.processes().len() {
+            component.set(&["replicas"], replicas as i64);
+        }
+        match self.named("ServiceAccount", &self.template["spec"]["serviceAccountName"]) {
+            Some(account) => component.set(&["account"], format!("{}/{}", self.namespace, account.name())),
+            None => {
+                notes.push("its service account is not among the manifests, so it may do anything".to_owned())
+            }
+        }
+        if let Some(service) = self.service() {
+            component.set(&["service"], format!("{}/{}", service["namespace"].str(), service["name"].str()));
+        }
+        for (name, text) in self.environment(notes) {
+            component.set(&["env", &name], text);
+        }
+        for mount in self.container["volumeMounts"].items() {
+            self.mount(mount, &mut component, notes);
+        }
+        component
+    }
+
+    /// Gives what the cluster needs beside it. Operators look for their own pod and Deployment, so these are there, too.
+    pub(super) fn objects(&self, notes: &mut Vec<String>) -> Vec<Value> {
+        let mut objects = Vec::new();
+        let own = self.service().map(|service| &service["name"]);
+        for kind in GLOBAL.into_iter().chain(NAMESPACED) {
+            for mut object in self.manifests.iter().filter(|object| object.kind() == kind).cloned() {
+                if NAMESPACED.contains(&kind) && object.namespace().is_empty() {
+                    object.set(&["metadata", "namespace"], self.namespace);
+                }
+                if webhook_services(&object).any(|service| Some(&service["name"]) != own) {
+                    notes.push(format!(
+                        "the webhooks of {kind} {} are not asked: another program serves them",
+                        object.name()
+                    ));
+                    object.set(&["metadata", "annotations", apiserver::ANSWER_ANNOTATION], "allow");
+                }
+                if kind == "Secret" && !self.data(kind, &object["metadata"]["name"]).is_empty() {
+                    notes.push(format!(
+                        "the values of Secret {} are in the files that were written",
+                        object.name()
+                    ));
+                }
+                objects.push(object);
+            }
+        }
+        let placed = |object: Value| object.with(&["metadata", "namespace"], self.namespace);
+        objects.push(placed(self.deployment.clone().with(&["spec", "replicas"], 0)));
+        let mut container = value!({"name": &self.container["name"], "image": &self.container["image"]});
+        container.set_or_omit(&["ports"], &self.container["ports"]);
+        container.set_or_omit(&["securityContext"], &self.container["securityContext"]);
+        let mut spec = value!({"containers": [container]});
+        spec.set_or_omit(&["securityContext"], &self.template["spec"]["securityContext"]);
+        objects.extend(self.processes().into_iter().map(|name| {
+            let metadata = value!({"name": name, "labels": self.template.labels()});
+            placed(value!({"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": &spec}))
+        }));
+        objects
+    }
+
+    fn named(&self, kind: &str, name: &Value) -> Option<&'a Value> {
+        self.manifests.iter().find(|object| object.kind() == kind && object["metadata"]["name"] == *name)
+    }
+
+    /// Gives the Service by which webhooks reach it, as they name it.
+    fn service(&self) -> Option<&'a Value> {
+        let selects = |service: &Value| {
+            service["spec"]["selector"]
+                .entries()
+                .all(|(key, value)| self.template.labels()[key.as_str()] == *value)
+        };
+        self.manifests
+            .iter()
+            .flat_map(webhook_services)
+            .find(|it| self.named("Service", &it["name"]).is_some_and(selects))
+    }
+
+    /// Gives the texts of a ConfigMap or a Secret of the manifests.
+    fn data(&self, kind: &str, name: &Value) -> BTreeMap<String, String> {
+        let object = self.named(kind, name).unwrap_or(&Value::Null);
+        let (encoded, plain) = if kind == "Secret" { ("data", "stringData") } else { ("binaryData", "data") };
+        let decoded = |text: &Value| String::from_utf8(Base64::decode_vec(text.str()).ok()?).ok();
+        let encoded = object[encoded].entries().filter_map(|(key, text)| Some((key, decoded(text)?)));
+        let plain = object[plain].entries().map(|(key, text)| (key, text.str().to_owned()));
+        encoded.chain(plain).map(|(key, text)| (key.as_str().to_owned(), text)).collect()
+    }
+
+    fn environment(&self, notes: &mut Vec<String>) -> BTreeMap<String, String> {
+        let mut environment = BTreeMap::new();
+        for from in self.container["envFrom"].items() {
+            let all = self.data("ConfigMap", &from["configMapRef"]["name"]).into_iter();
+            let all = all.chain(self.data("Secret", &from["secretRef"]["name"]));
+            environment.extend(all.map(|(name, text)| (format!("{}{name}", from["prefix"].str()), text)));
+        }
+        for variable in self.container["env"].items() {
+            let (name, from) = (variable["name"].str(), &variable["valueFrom"]);
+            let keyed =
+                |kind, field: &str| self.data(kind, &from[field]["name"]).remove(from[field]["key"].str());
+            let text = match from["fieldRef"]["fieldPath"].str() {
+                _ if from.is_null() => Some(variable["value"].str().to_owned()),
+                "" => keyed("ConfigMap", "configMapKeyRef").or_else(|| keyed("Secret", "secretKeyRef")),
+                path => self.field(path).map(str::to_owned),
+            };
+            match text {
+                Some(text) => drop(environment.insert(name.to_owned(), text)),
+                None => notes.push(format!(
+                    "the manifests do not say what {name} is; give it under env if it is needed"
+                )),
+            }
+        }
+        environment
+    }
+
+    /// Gives a field of its pod, as the downward API does.
+    fn field(&self, path: &str) -> Option<&str> {
+        match path {
+            "metadata.namespace" => Some(self.namespace),
+            "metadata.name" => Some("$(HOSTNAME)"),
+            "spec.serviceAccountName" => self.template["spec"]["serviceAccountName"].as_str(),
+            "status.podIP" => Some("127.0.0.1"),
+            _ => {
+                let (map, key) = path.strip_prefix("metadata.")?.strip_suffix("']")?.split_once("['")?;
+                Some(self.template["metadata"][map][key].str())
+            }
+        }
+    }
+
+    /// Adds the files of a volume. A Secret without values is taken for a certificate that somebody issues later.
+    fn mount(&self, mount: &Value, component: &mut Value, notes: &mut Vec<String>) {
+        let path = mount["mountPath"].str().trim_end_matches('/');
+        let volume =
+            self.template["spec"]["volumes"].items().iter().find(|volume| volume["name"] == mount["name"]);
+        let volume = volume.unwrap_or(&Value::Null);
+        let (source, mut files) = match volume.get("secret") {
+            Some(secret) => (secret, self.data("Secret", &secret["secretName"])),
+            None => (&volume["configMap"], self.data("ConfigMap", &volume["configMap"]["name"])),
+        };
+        if files.values().all(String::is_empty) {
+            match (volume.get("secret"), volume.get("emptyDir")) {
+                (Some(_), _) => component.push(&["certificates"], path),
+                (_, Some(_)) => component.push(&["folders"], path),
+                _ => notes.push(format!(
+                    "the manifests do not say what lies in {path}; give it under files if it is needed"
+                )),
+            }
+            return;
+        }
+        if !source["items"].is_empty() {
+            let moved =
+                |item: &Value| Some((item["path"].str().to_owned(), files.get(item["key"].str())?.clone()));
+            files = source["items"].items().iter().filter_map(moved).collect();
+        }
+        for (name, text) in files {
+            match mount["subPath"].str() {
+                "" => component.set(&["files", &format!("{path}/{name}")], text),
+                only if only == name => component.set(&["files", path], text),
+                _ => {}
+            }
+        }
+    }
+}

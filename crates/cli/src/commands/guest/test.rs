@@ -1,0 +1,150 @@
+//! `seaworthy guest test`: the tests of a Go package, inside the simulation.
+
+use crate::commands::scenario::{manifests, read};
+use crate::commands::simulate::seeds;
+use crate::commands::time_limit::TimeLimit;
+use crate::commands::{Answer, programs};
+use crate::console::Console;
+use crate::failure::Failure;
+use clap::Args;
+use controlplane::{Hosting, Placeholder};
+use explore::{Campaign, FindingKind, RunResult, ScenarioFile, Settings};
+use guest::go::Program;
+use guest::{Container, Library, Loaded};
+use std::num::NonZeroUsize;
+use std::ops::Range;
+use std::path::Path;
+use std::sync::Arc;
+
+/// Run the tests of a Go package inside the simulation, once for each seed
+///
+/// They are ordinary tests. `ctrl.GetConfigOrDie()`, envtest and `rest.InClusterConfig()` find a cluster of three nodes with all
+/// of Kubernetes's controllers and the definitions of config/crd/bases, and `time.Sleep` costs nothing.
+#[derive(Args, Debug)]
+pub(super) struct TestArgs {
+    /// The package, such as ./internal/controller
+    #[arg(value_name = "PACKAGE", default_value = ".")]
+    package: String,
+
+    /// Only tests whose names match, as with go test
+    #[arg(long, value_name = "PATTERN", default_value = "")]
+    run: String,
+
+    /// How many seeds, or which: 200 is 1..201, and A..B is from A up to but without B
+    #[arg(long, value_name = "N|A..B", default_value = "20", value_parser = seeds)]
+    seeds: Range<u64>,
+
+    /// A scenario whose cluster, faults and steps the tests meet
+    #[arg(long, value_name = "FILE")]
+    scenario: Option<String>,
+
+    #[command(flatten)]
+    limit: TimeLimit,
+}
+
+/// The cluster that tests find if nobody names another.
+const TEST_SCENARIO: &str = "
+apiVersion: seaworthy.dev/v1alpha1
+kind: Scenario
+metadata: {name: go-test, title: The tests of a Go package}
+topology: {nodes: 3}
+deadlines: {liveness: 11m}
+properties: [{rule: no-orphans}]
+";
+/// The process that the tests are; faults name it.
+const TEST_PROCESS: &str = "go-test";
+/// Where kubebuilder puts definitions and webhooks, and where tests have envtest look for them.
+const DEFINITIONS: &str = "config/crd/bases";
+const WEBHOOKS: &str = "config/webhook";
+
+/// Runs the command.
+pub(super) fn run(args: &TestArgs, library: &mut Library, console: &Console) -> Result<Answer, Failure> {
+    let here = std::env::current_dir().map_err(|error| Failure::usage(format!("this folder: {error}")))?;
+    let root = here.ancestors().find(|folder| folder.join("go.mod").is_file()).unwrap_or(&here);
+    let file = match &args.scenario {
+        Some(name) => read(name)?,
+        None => {
+            let crds =
+                if root.join(DEFINITIONS).is_dir() { format!("crds: {DEFINITIONS}") } else { String::new() };
+            ScenarioFile::parse("go-test", &format!("{TEST_SCENARIO}{crds}"), &|path| {
+                manifests(&root.join(path))
+            })
+            .map_err(|error| Failure::usage(error.to_string()))?
+        }
+    };
+    // What is wrong with the scenario is told before anything is built.
+    let mut settings = Settings::default();
+    settings.programs.set(TEST_PROCESS, Some(Arc::new(Placeholder)));
+    settings.programs.host(TEST_PROCESS, Hosting { must_end: true, ..Hosting::default() });
+    programs::load(&file, &mut settings, console)?;
+    let bar = console.progress(&format!("building the tests of {}", args.package));
+    let loaded = build(args, &here, root, library).inspect_err(|_| bar.finish_and_clear())?;
+    settings.programs.set(TEST_PROCESS, Some(Arc::new(loaded)));
+    args.limit.watch(&mut settings, &bar);
+    bar.set_prefix(args.package.clone());
+    bar.set_length(args.seeds.end - args.seeds.start);
+    sim::quiet_panics();
+    let jobs = std::thread::available_parallelism().unwrap_or(NonZeroUsize::MIN);
+    let campaign =
+        Campaign { file: &file, settings, seeds: args.seeds.clone(), jobs, stop_at_violation: false };
+    let result = campaign.run(&|_| bar.inc(1)).map_err(|error| Failure::usage(error.to_string()));
+    bar.finish_and_clear();
+    Ok(answer(args, &result?.runs))
+}
+
+fn build(args: &TestArgs, here: &Path, root: &Path, library: &mut Library) -> Result<Loaded, Failure> {
+    let mut container = Container::named(TEST_PROCESS);
+    container.args =
+        ["-test.v", "-test.timeout=10m", &format!("-test.run={}", args.run)].map(str::to_owned).into();
+    container.environment =
+        ["USE_EXISTING_CLUSTER", "GINKGO_NO_COLOR"].map(|name| (name.to_owned(), "true".to_owned())).into();
+    // The tests run in the root, so however many folders they go up, they find these.
+    for folder in [DEFINITIONS, WEBHOOKS] {
+        container
+            .files
+            .extend(manifests(&root.join(folder)).map(|text| (format!("/{folder}/manifests.yaml"), text)));
+    }
+    let scratch = library.scratch(&std::process::id().to_string());
+    let output = &scratch.join("tests.wasm");
+    let program = Program {
+        folder: here,
+        package: &args.package,
+        tests: true,
+        linker_flags: "-s -w",
+        output,
+        scratch: &scratch,
+    };
+    let loaded = program.build().map_err(|error| super::told(&error)).and_then(|()| {
+        library.program(container, "tests.wasm", &scratch).map_err(|error| Failure::usage(error.to_string()))
+    });
+    let _ = std::fs::remove_dir_all(&scratch);
+    loaded
+}
+
+/// Says what went wrong in a run. One that did not come to its end has not passed.
+fn failures(run: &RunResult) -> Vec<String> {
+    let kinds = [FindingKind::BrokenOff, FindingKind::ProgramFailed, FindingKind::StepFailed];
+    let findings = run.findings.iter().filter(|it| kinds.contains(&it.kind)).map(|it| it.message.clone());
+    let violations = run.verdicts.iter().filter_map(|verdict| {
+        let found = verdict.violation.as_ref()?;
+        Some(format!("{}: {}: {}, allowed {}", verdict.property, found.object, found.observed, found.allowed))
+    });
+    findings.chain(violations).collect()
+}
+
+fn answer(args: &TestArgs, runs: &[RunResult]) -> Answer {
+    let failed: Vec<&RunResult> = runs.iter().filter(|run| !failures(run).is_empty()).collect();
+    let (package, runs) = (&args.package, runs.len());
+    let Some(first) = failed.first() else {
+        return Answer::Text(format!("ok: the tests of {package} pass with {runs} seeds\n"));
+    };
+    let seed = first.seed;
+    let mut text = format!("FAIL: the tests of {package} fail with {} of {runs} seeds\n", failed.len());
+    text.extend(failures(first).iter().map(|failure| format!("\nseed {seed}: {failure}\n")));
+    let given =
+        [("--run", Some(&args.run).filter(|run| !run.is_empty())), ("--scenario", args.scenario.as_ref())];
+    let given: String =
+        given.iter().filter_map(|(name, value)| Some(format!(" {name} '{}'", value.as_ref()?))).collect();
+    text += &format!("\nagain: seaworthy guest test {package}{given} --seeds {seed}..{}\n", seed + 1);
+    Answer::Rendered { text, code: 1 }
+}

@@ -1,0 +1,48 @@
+//! How long a run may take on this machine.
+
+use crate::sources::parse_duration;
+use clap::Args;
+use explore::{Settings, Watch};
+use indicatif::ProgressBar;
+use std::time::{Duration, Instant};
+
+/// The limit of runs with a program of the user's own. Kubernetes's controllers and their models take long only where the
+/// cluster is large.
+const DEFAULT: Duration = Duration::from_secs(300);
+/// How often it is shown how far a run is.
+const SHOWN_EVERY: Duration = Duration::from_millis(250);
+
+#[derive(Args, Debug)]
+pub(crate) struct TimeLimit {
+    /// Break off a run that takes longer than this on this machine, and say what kept it [default: 5m with a program of
+    /// your own]
+    #[arg(long, value_name = "DURATION", value_parser = parse_duration)]
+    time_limit: Option<Duration>,
+}
+
+impl TimeLimit {
+    /// Has runs end that take too long, and shows how far they are.
+    pub(crate) fn watch(&self, settings: &mut Settings, bar: &ProgressBar) {
+        let limit = self.time_limit.or(settings.programs.others().next().map(|_| DEFAULT));
+        let bar = bar.clone();
+        settings.watch = Watch::new(move |seed| {
+            let (began, bar, mut shown) = (Instant::now(), bar.clone(), Duration::ZERO);
+            Box::new(move |at, length| {
+                let taken = began.elapsed();
+                if taken > shown + SHOWN_EVERY {
+                    shown = taken;
+                    bar.set_message(format!(
+                        "seed {seed}: {} of {} virtual seconds",
+                        at.as_secs(),
+                        length.as_secs()
+                    ));
+                }
+                let limit = limit.filter(|limit| taken > *limit)?;
+                Some(format!(
+                    "the run took longer than {} s on this machine (--time-limit)",
+                    limit.as_secs_f64()
+                ))
+            })
+        });
+    }
+}

@@ -1,0 +1,243 @@
+//! Parts as modules of their own.
+//!
+//! Go's linker writes addresses of data and of functions into nearly every function, and one changed line moves most of them. A
+//! part can import these numbers instead. It is then the same bytes in each build that has the same functions, and so is its
+//! machine code.
+
+use super::{Own, Parts, Read, by_place, wrong};
+use std::collections::BTreeMap;
+use std::ops::Range;
+use wasm_encoder::{
+    CodeSection, ConstExpr, ElementSection, Elements, Encode, EntityType, ExportKind, ExportSection,
+    FuncType, FunctionSection, GlobalType, ImportSection, Instruction, MemoryType, Module, TableType,
+    TypeSection, ValType,
+};
+use wasmparser::{BinaryReader, FunctionBody, Operator};
+
+/// What a call by place costs more than one of a neighbour, in instructions, beside one for each parameter: see `by_place`.
+const CALL_INSTRUCTIONS: usize = 8;
+/// An instruction that does nothing, and is counted here.
+const NOP: u8 = 0x01;
+/// Go puts no data and no function below this (`wasmMinDataAddr` and `funcValueOffset` of `cmd/link`).
+const ADDRESS_MIN: u64 = 4096;
+/// The most numbers that a module imports; any more stay in its code.
+const NUMBERS_MAX: usize = 50_000;
+
+/// Where a module has the numbers that may be addresses. Either way one costs one instruction.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Addresses {
+    /// In its code, which is faster.
+    Inline,
+    /// Among its imports, so that its machine code fits other builds, too.
+    Imported,
+}
+
+/// What a module is given when it is instantiated.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Import {
+    /// An export of the core, by its number.
+    Link(u32),
+    I32(i32),
+    I64(i64),
+}
+
+/// Some parts as a module.
+pub(crate) struct PartModule {
+    pub(crate) bytes: Vec<u8>,
+    pub(crate) imports: Vec<Import>,
+    /// The places of the functions outside of it that it calls by name.
+    pub(crate) callees: Vec<u32>,
+}
+
+/// An instruction that depends on the rest of the program.
+enum Site {
+    /// A call of the host.
+    Host(u32),
+    /// A call of one of the program's own functions.
+    Call(usize),
+    /// A call by the table, with its type.
+    Indirect(u32),
+    Number(Import),
+}
+
+/// Numbers things in the order in which they are first met.
+struct Index<T>(Vec<T>, BTreeMap<T, u32>);
+
+impl<T: Ord + Copy> Index<T> {
+    fn new() -> Self {
+        Self(Vec::new(), BTreeMap::new())
+    }
+
+    fn of(&mut self, thing: T) -> u32 {
+        *self.1.entry(thing).or_insert_with(|| {
+            self.0.push(thing);
+            self.0.len() as u32 - 1
+        })
+    }
+}
+
+/// Writes one module. Its functions are: the one that loads, those of the host, its own, and those that call by place.
+struct Writer<'a> {
+    parts: &'a Parts,
+    addresses: Addresses,
+    /// Its own functions, in ascending order.
+    own: Vec<usize>,
+    hosts: Index<u32>,
+    /// The types that are called by place.
+    callers: Index<u32>,
+    numbers: Index<Import>,
+    types: Vec<FuncType>,
+    callees: Index<u32>,
+}
+
+impl Parts {
+    /// Writes a module of some parts, by their numbers in ascending order.
+    ///
+    /// # Errors
+    /// If the code of a function is damaged.
+    pub(crate) fn module(&self, parts: &[usize], addresses: Addresses) -> Read<PartModule> {
+        let own: Vec<usize> = parts.iter().flat_map(|part| self.parts[*part].clone()).collect();
+        let sites = own.iter().map(|function| self.sites(&self.own[*function])).collect::<Read<Vec<_>>>()?;
+        let mut hosts = Index::new();
+        hosts.of(self.load());
+        for (_, site) in sites.iter().flatten() {
+            if let Site::Host(host) = site {
+                hosts.of(*host);
+            }
+        }
+        let (callers, numbers, callees, types) = (Index::new(), Index::new(), Index::new(), Vec::new());
+        Ok(Writer { parts: self, addresses, own, hosts, callers, numbers, types, callees }.write(&sites))
+    }
+
+    /// Finds the instructions of a function that have to be written anew, each with its bytes in the program.
+    fn sites(&self, function: &Own) -> Read<Vec<(Range<usize>, Site)>> {
+        let body =
+            FunctionBody::new(BinaryReader::new(&self.bytes[function.body.clone()], function.body.start));
+        let (mut operators, mut sites) = (body.get_operators_reader().map_err(wrong)?, Vec::new());
+        let is_large = |number: i64| number.unsigned_abs() >= ADDRESS_MIN;
+        while !operators.eof() {
+            let at = operators.original_position();
+            let site = match operators.read().map_err(wrong)? {
+                Operator::Call { function_index } => match function_index.checked_sub(self.load()) {
+                    None => Site::Host(function_index),
+                    Some(own) if (own as usize) < self.own.len() => Site::Call(own as usize),
+                    Some(_) => return Err(wrong("it calls a function that it does not have")),
+                },
+                Operator::CallIndirect { type_index, .. } if (type_index as usize) < self.types.len() => {
+                    Site::Indirect(type_index)
+                }
+                Operator::I32Const { value } if is_large(value.into()) => Site::Number(Import::I32(value)),
+                Operator::I64Const { value } if is_large(value) => Site::Number(Import::I64(value)),
+                _ => continue,
+            };
+            sites.push((at..operators.original_position(), site));
+        }
+        Ok(sites)
+    }
+}
+
+impl Writer<'_> {
+    fn write(mut self, sites: &[Vec<(Range<usize>, Site)>]) -> PartModule {
+        let parts = self.parts;
+        let (mut functions, mut code, mut elements) =
+            (FunctionSection::new(), CodeSection::new(), ElementSection::new());
+        let own: Vec<&Own> = self.own.iter().map(|function| &parts.own[*function]).collect();
+        for (function, sites) in own.iter().zip(sites) {
+            functions.function(self.ty(&parts.types[function.ty as usize]));
+            code.raw(&self.body(function, sites));
+        }
+        for ty in self.callers.0.clone() {
+            let ty = &parts.types[ty as usize];
+            let given = ty.params().iter().copied().chain([ValType::I32]);
+            functions.function(self.ty(&FuncType::new(given, ty.results().iter().copied())));
+            code.function(&by_place(self.ty(ty), ty.params().len(), 0));
+        }
+        let mut numbers = self.hosts.0.len() as u32..;
+        for run in own.chunk_by(|one, next| one.slot + 1 == next.slot) {
+            let place = ConstExpr::extended([self.number(Import::I32(run[0].slot as i32))]);
+            elements.active(None, &place, Elements::Functions(numbers.by_ref().take(run.len()).collect()));
+        }
+        let (section, imports) = self.imports();
+        let (mut types, mut exports, mut module) = (TypeSection::new(), ExportSection::new(), Module::new());
+        self.types.iter().for_each(|ty| types.ty().func_type(ty));
+        exports.export("memory", ExportKind::Memory, 0);
+        module.section(&types).section(&section).section(&functions).section(&exports);
+        module.section(&elements).section(&code);
+        PartModule { bytes: module.finish(), imports, callees: self.callees.0 }
+    }
+
+    /// Writes the imports, and says what each is to be. The sizes of table and memory differ by build, and are left open.
+    fn imports(&mut self) -> (ImportSection, Vec<Import>) {
+        let (parts, load) = (self.parts, FuncType::new([ValType::I32], []));
+        let mut imports: Vec<(EntityType, Import)> = Vec::new();
+        for host in self.hosts.0.clone() {
+            let ty = parts.hosts.get(host as usize).map_or(&load, |(_, _, ty)| &parts.types[*ty as usize]);
+            imports.push((EntityType::Function(self.ty(ty)), Import::Link(host)));
+        }
+        let table = EntityType::Table(TableType { minimum: 0, maximum: None, ..parts.table });
+        let memory = EntityType::Memory(MemoryType { minimum: 0, maximum: None, ..parts.memory });
+        let shared = [table, memory].into_iter().chain(parts.globals.iter().copied().map(EntityType::Global));
+        imports.extend(shared.zip((parts.load() + 1..).map(Import::Link)));
+        imports.extend(self.numbers.0.iter().map(|number| {
+            let val_type = if matches!(number, Import::I32(_)) { ValType::I32 } else { ValType::I64 };
+            (EntityType::Global(GlobalType { val_type, mutable: false, shared: false }), *number)
+        }));
+        let mut section = ImportSection::new();
+        for (ty, _) in &imports {
+            section.import("", "", *ty);
+        }
+        (section, imports.into_iter().map(|(_, import)| import).collect())
+    }
+
+    /// Gives the code of a function with its sites written anew.
+    fn body(&mut self, function: &Own, sites: &[(Range<usize>, Site)]) -> Vec<u8> {
+        let (mut code, mut copied) = (Vec::with_capacity(function.body.len()), function.body.start);
+        for (bytes, site) in sites {
+            code.extend_from_slice(&self.parts.bytes[copied..bytes.start]);
+            copied = bytes.end;
+            let instruction = match site {
+                Site::Number(number) => self.number(*number),
+                Site::Host(host) => Instruction::Call(self.hosts.of(*host)),
+                Site::Indirect(ty) => self.call_by_place(*ty),
+                Site::Call(callee) => self.call(*callee, &mut code),
+            };
+            instruction.encode(&mut code);
+        }
+        code.extend_from_slice(&self.parts.bytes[copied..function.body.end]);
+        code
+    }
+
+    /// Writes what comes before a call, and gives the call.
+    fn call(&mut self, callee: usize, code: &mut Vec<u8>) -> Instruction<'static> {
+        let Own { ty, slot, .. } = self.parts.own[callee];
+        let Ok(neighbour) = self.own.binary_search(&callee) else {
+            self.callees.of(slot);
+            self.number(Import::I32(slot as i32)).encode(code);
+            return self.call_by_place(ty);
+        };
+        // What a call by place costs more, so that time does not depend on who lies where.
+        code.resize(code.len() + CALL_INSTRUCTIONS + self.parts.types[ty as usize].params().len(), NOP);
+        Instruction::Call((self.hosts.0.len() + neighbour) as u32)
+    }
+
+    fn call_by_place(&mut self, ty: u32) -> Instruction<'static> {
+        Instruction::Call((self.hosts.0.len() + self.own.len()) as u32 + self.callers.of(ty))
+    }
+
+    fn number(&mut self, number: Import) -> Instruction<'static> {
+        let is_inline = self.addresses == Addresses::Inline || self.numbers.0.len() == NUMBERS_MAX;
+        match number {
+            Import::I32(value) if is_inline => Instruction::I32Const(value),
+            Import::I64(value) if is_inline => Instruction::I64Const(value),
+            _ => Instruction::GlobalGet(self.parts.globals.len() as u32 + self.numbers.of(number)),
+        }
+    }
+
+    fn ty(&mut self, ty: &FuncType) -> u32 {
+        let known = self.types.iter().position(|known| known == ty);
+        known.unwrap_or_else(|| {
+            self.types.push(ty.clone());
+            self.types.len() - 1
+        }) as u32
+    }
+}
