@@ -65,6 +65,12 @@ pub struct ClusterConfig {
     pub gates: BTreeMap<String, bool>,
     /// API servers.
     pub apiservers: usize,
+    /// Whether there is one more, which only those clients use who are sent there.
+    pub spare_apiserver: bool,
+    /// What work costs; nothing if it takes no time.
+    pub costs: Option<crate::Costs>,
+    /// The bugs that the models have, see [`crate::BUGS`].
+    pub bugs: BTreeSet<String>,
     /// The versions of the first API servers, where they are others than that of all components: in the middle of an
     /// upgrade.
     pub api_versions: Vec<KubernetesVersion>,
@@ -125,6 +131,9 @@ impl ClusterConfig {
             min_request_timeout: MIN_REQUEST_TIMEOUT,
             gates: BTreeMap::new(),
             apiservers: 1,
+            spare_apiserver: false,
+            costs: None,
+            bugs: BTreeSet::new(),
             api_versions: Vec::new(),
             controller_managers: 1,
             schedulers: 1,
@@ -213,6 +222,8 @@ impl Cluster {
         }
         let world = World::new();
         world.faults.borrow_mut().one_lag_for_all = config.mutants.one_lag_for_all_informers;
+        world.work.costs.set(config.costs);
+        world.bugs.replace(config.bugs.clone());
         world.records_events.set(config.records_events);
         let sim = Sim::new(config.sim.clone());
         sim.set_world(world.clone());
@@ -246,8 +257,12 @@ impl Cluster {
         let (disk, times) = (world.clone(), config.etcd);
         sim.spawn_process(etcd::NAME, move |ctx| etcd::run(ctx, disk.clone(), times));
         let servers: Rc<[String]> = (0..count).map(|i| format!("kube-apiserver-{i}")).collect();
-        for (i, name) in servers.iter().enumerate() {
+        *world.servers.borrow_mut() = servers.to_vec();
+        let gates = Rc::new(gates);
+        let spare = config.spare_apiserver.then_some((0, crate::SPARE_SERVER));
+        for (i, name) in servers.iter().map(String::as_str).enumerate().chain(spare) {
             let served = ServerConfig {
+                gates: gates.clone(),
                 api: apis[&version_of(i)].clone(),
                 in_flight_max: 600,
                 keeps_past: config.keeps_past,
@@ -256,7 +271,6 @@ impl Cluster {
             let world = world.clone();
             sim.spawn_process(name, move |ctx| server::run(ctx, world.clone(), served.clone()));
         }
-        let gates = Rc::new(gates);
         let given = config.objects.iter().filter(|o| o.kind() == "Node");
         let is_to_be_made = |node: &Value| config.nodes.iter().any(|made| *made.name == *node.name());
         let given = known_nodes.iter().chain(given).filter(|node| !is_to_be_made(node));
@@ -415,6 +429,19 @@ impl Cluster {
                 script(ctx, client).await;
             }
         });
+    }
+
+    /// Has a cluster without latencies hold a recorded state, with a clock that stands still; it takes no more writes.
+    pub fn show(&mut self, state: Snapshot, now: Time) {
+        let control = self.sim.control().clone();
+        self.world.is_recording.set(true);
+        for server in self.servers.iter().filter_map(|name| control.find(name)) {
+            control.set_drift_ppm(server, -1_000_000);
+            control.jump_wall(server, now.as_nanos() - control.wall(server));
+        }
+        etcd::show(&control, state);
+        // What ends the simulation is met again by whoever drives it.
+        let _ = self.sim.run_until(control.now());
     }
 
     /// Makes a way in for clients outside of the simulation.

@@ -1,14 +1,15 @@
 //! The etcd process: it owns the disk, answers reads and writes, and streams events.
 
 use crate::constants::PROGRESS_NOTIFY_PERIOD;
+use crate::costs::{Backlog, Queue};
 use crate::wire::{EtcdCall, EtcdFrame, EtcdReply, EtcdRequest};
 use crate::world::{Commit, World};
-use object::{Text, Time};
-use sim::{Connection, Ctx};
+use object::{ObjectExt, Text, Time, Value};
+use sim::{Connection, Control, Ctx};
 use std::cell::RefCell;
 use std::rc::Rc;
 use std::time::Duration;
-use store::{Event, Transaction};
+use store::{Event, EventKind, ObjectKey, Snapshot, Transaction};
 
 /// How long etcd takes over what it is asked.
 #[derive(Clone, Copy, Debug)]
@@ -44,11 +45,42 @@ struct Etcd {
     world: Rc<World>,
     times: EtcdTimes,
     watchers: RefCell<Vec<Watcher>>,
+    backlog: RefCell<Backlog>,
+}
+
+/// Writes to etcd past the API servers, as a process that is there for this alone.
+pub fn write(control: &Control, process: &str, transaction: Transaction) {
+    ask(control, process, EtcdRequest::Commit { transaction, user_agent: process.into() });
+}
+
+/// Has etcd hold a recorded state; its objects keep their revisions.
+pub(crate) fn show(control: &Control, state: Snapshot) {
+    ask(control, &format!("recording-{}", control.processes().len()), EtcdRequest::Show(state));
+}
+
+fn ask(control: &Control, process: &str, request: EtcdRequest) {
+    let request = RefCell::new(Some(request));
+    control.spawn_process(process, move |ctx| {
+        let request = request.take();
+        async move {
+            if let (Some(request), Ok(connection)) = (request, ctx.connect(NAME, PORT).await) {
+                // Whether it was done shows in what etcd holds.
+                let _ = connection.send(EtcdCall { id: 0, request }, "etcd-call");
+                let _ = connection.recv().await;
+            }
+        }
+    });
 }
 
 /// Runs the process.
 pub async fn run(ctx: Ctx, world: Rc<World>, times: EtcdTimes) {
-    let etcd = Rc::new(Etcd { ctx: ctx.clone(), world, times, watchers: RefCell::default() });
+    let etcd = Rc::new(Etcd {
+        ctx: ctx.clone(),
+        world,
+        times,
+        watchers: RefCell::default(),
+        backlog: RefCell::default(),
+    });
     ctx.spawn("progress", etcd.clone().notify_progress());
     let listener = ctx.listen(PORT);
     loop {
@@ -71,6 +103,7 @@ impl Etcd {
         self.wait_while_stalled().await;
         let reply = match request {
             EtcdRequest::Watch { after } => self.watch(&connection, after),
+            EtcdRequest::Show(state) => self.show(state),
             EtcdRequest::Progress => {
                 // Progress stands behind every event sent so far, because one connection keeps its order.
                 self.pump();
@@ -78,6 +111,15 @@ impl Etcd {
                 EtcdReply::Done
             }
             EtcdRequest::Commit { transaction, user_agent } => {
+                if let Some(costs) = self.world.work.costs.get() {
+                    let wait = self.world.work.enter(
+                        Queue::Etcd,
+                        &mut self.backlog.borrow_mut(),
+                        self.ctx.now(),
+                        costs.commit,
+                    );
+                    self.ctx.sleep(wait).await;
+                }
                 let EtcdTimes { write_min, write_max } = self.times;
                 self.ctx.sleep(self.ctx.choose_duration("etcd-write", "disk", write_min, write_max)).await;
                 if let Some((least, most)) = self.world.etcd.slowness.get() {
@@ -106,6 +148,37 @@ impl Etcd {
         };
         // A connection that closed meanwhile has nobody to tell.
         let _ = connection.send(EtcdFrame::Reply { id, reply }, "reply");
+    }
+
+    fn show(&self, state: Snapshot) -> EtcdReply {
+        let before = self.world.snapshot();
+        let revision = before.revision().max(state.revision()) + 1;
+        self.world.disk.borrow_mut().restore_as(state, revision);
+        let after = self.world.snapshot();
+        let mut events = Vec::new();
+        for (from, other, is_new) in [(&before, &after, false), (&after, &before, true)] {
+            for (resource, object) in from.iter() {
+                let key = ObjectKey::new(object.namespace(), object.name());
+                let twin =
+                    other.get(resource, key.namespace(), key.name()).filter(|it| it.uid() == object.uid());
+                let (kind, previous): (_, Option<&Value>) = match (twin, is_new) {
+                    (None, false) => (EventKind::Deleted, Some(object)),
+                    (None, true) => (EventKind::Created, None),
+                    (Some(old), true) if old != object => (EventKind::Updated, twin),
+                    (Some(_), _) => continue,
+                };
+                let (resource, object, previous) = (resource.clone(), object.clone(), previous.cloned());
+                events.push(Event { revision, kind, resource, key, object, previous });
+            }
+        }
+        let events: Rc<[Event]> = events.into();
+        for watcher in self.watchers.borrow_mut().iter_mut() {
+            watcher.sent = revision;
+            let _ = watcher
+                .connection
+                .send(EtcdFrame::Events { events: events.clone(), after: after.clone() }, "events");
+        }
+        EtcdReply::Done
     }
 
     fn held_up(&self) {

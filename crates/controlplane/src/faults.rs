@@ -22,7 +22,7 @@ impl Target {
         Self { client: client.into(), resource: resource.into() }
     }
 
-    fn covers(&self, client: &str, resource: &str) -> bool {
+    pub(crate) fn covers(&self, client: &str, resource: &str) -> bool {
         (&*self.client == "*" || *self.client == *client)
             && (&*self.resource == "*" || *self.resource == *resource)
     }

@@ -24,6 +24,8 @@ const GATES: &[Gate] = &[
     Gate { name: "AtomicFIFO", since: 36, default_since: Some(36) },
     // 1.34.0 and 1.34.1 lack it, and restart what an older release made; before, there was nothing to tell apart.
     Gate { name: "StatefulSetSemanticRevisionComparison", since: 34, default_since: Some(0) },
+    Gate { name: "ConcurrentWatchObjectDecode", since: 31, default_since: Some(37) },
+    Gate { name: "WatchCacheStallResume", since: 38, default_since: None },
     Gate { name: "WatchListClient", since: 30, default_since: Some(35) },
 ];
 

@@ -3,8 +3,8 @@
 //!
 //! This module must never know what the requests are about, nor what becomes of the answers.
 
-use crate::constants::{DIAL_TIMEOUT, HTTP2_PING_TIMEOUT, HTTP2_READ_IDLE};
-use crate::machinery::SERVER_PORT;
+use crate::constants::{HTTP2_PING_TIMEOUT, HTTP2_READ_IDLE};
+use crate::machinery::dial;
 use crate::wire::{ClientFrame, ServerFrame};
 use apiserver::{HttpRequest, HttpResponse, WatchEvent};
 use sim::sync::Notify;
@@ -106,10 +106,7 @@ impl HttpClient {
             while self.waiting.borrow().is_empty() {
                 self.wanted.notified().await;
             }
-            let pick = ctx.choose("apiserver", &ctx.process_name(), self.servers.len() as u64) as usize;
-            let dialled =
-                ctx.timeout(DIAL_TIMEOUT, ctx.connect(self.servers[pick].as_str(), SERVER_PORT)).await;
-            if let Ok(Ok(connection)) = dialled {
+            if let Some(connection) = dial(&ctx, &self.servers).await {
                 let connection = Rc::new(connection);
                 *self.connection.borrow_mut() = Some(connection.clone());
                 for frame in self.waiting.take() {
@@ -141,7 +138,7 @@ impl HttpClient {
             ServerFrame::End { id } => (id, Heard::End),
             ServerFrame::Reset { id } => (id, Heard::Lost),
             // Answers in the form that models read are for them alone.
-            ServerFrame::Response { .. } | ServerFrame::Pong => return,
+            ServerFrame::Response { .. } | ServerFrame::Pong | ServerFrame::Followed(_) => return,
         };
         let mut listeners = self.listeners.borrow_mut();
         if heard.is_last() {
@@ -165,5 +162,5 @@ async fn next(ctx: &Ctx, connection: &Connection) -> Option<ServerFrame> {
             ctx.timeout(HTTP2_PING_TIMEOUT, connection.recv()).await.ok()?
         }
     };
-    heard.ok().map(|message| message.take())
+    heard.ok().map(|message| message.take::<ServerFrame>().receive(ctx))
 }

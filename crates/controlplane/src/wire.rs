@@ -34,6 +34,8 @@ pub enum EtcdRequest {
         /// The revision.
         after: u64,
     },
+    /// Hold a recorded state from now on, and tell watchers what is different in it.
+    Show(Snapshot),
     /// A progress message on this connection's watch.
     Progress,
     /// Drop the history up to a revision.
@@ -158,6 +160,8 @@ pub enum ServerFrame {
         /// The stream.
         id: u64,
     },
+    /// A frame whose arrival somebody follows.
+    Followed(Box<(crate::Receipt, ServerFrame)>),
     /// I am here.
     Pong,
 }

@@ -4,10 +4,13 @@
 //! messages told them. Tests, properties and scenarios look here freely.
 
 use crate::behaviour::{Behaviour, Behaviours, Target};
+use crate::costs::Work;
 use crate::dataplane::DataPlane;
 use crate::faults::Faults;
+use crate::holds::Holds;
 use crate::metrics::Metrics;
 use crate::program::Failure;
+use crate::receipt::ReceiptObserver;
 use crate::rest::Rest;
 use crate::webhooks::Outside;
 use object::{GroupResource, GroupVersionResource, Text, Value};
@@ -30,6 +33,17 @@ pub struct Commit {
     pub events: Vec<Event>,
     /// The whole state just after.
     pub after: Snapshot,
+}
+
+impl Commit {
+    /// Gives the process that asked for it.
+    pub fn process(&self) -> std::borrow::Cow<'_, str> {
+        match self.user_agent.split_once('/') {
+            Some(("kubelet", node)) => format!("kubelet-{node}").into(),
+            Some((process, _)) => process.into(),
+            None => (*self.user_agent).into(),
+        }
+    }
 }
 
 /// A program that listens on a port; it ends with its process.
@@ -65,6 +79,17 @@ pub struct World {
     pub disk: RefCell<Store>,
     /// The faults in force at the API.
     pub faults: RefCell<Faults>,
+    /// What faults hold back.
+    pub holds: Holds,
+    /// What work costs.
+    pub work: Work,
+    /// Whether the cluster shows a recorded run, and takes no writes.
+    pub is_recording: Cell<bool>,
+    /// The API servers behind the load balancer.
+    pub(crate) servers: RefCell<Vec<String>>,
+    pub(crate) receipt_observers: RefCell<Vec<ReceiptObserver>>,
+    /// The bugs that the models have, see [`crate::BUGS`].
+    pub bugs: RefCell<BTreeSet<String>>,
     /// What the programs in containers do.
     pub behaviours: RefCell<Behaviours>,
     /// Which nodes rest, and send no heartbeats.
@@ -136,6 +161,11 @@ impl World {
     /// Registers an observer of every later commit.
     pub fn observe(&self, observer: Observer) {
         self.observers.borrow_mut().push(observer);
+    }
+
+    /// Registers an observer of all that is sent to clients from now on, when it arrives.
+    pub fn observe_receipts(&self, observer: ReceiptObserver) {
+        self.receipt_observers.borrow_mut().push(observer);
     }
 
     /// Registers an observer of every later create whose outcome its client never learns: it may have been carried out.

@@ -20,6 +20,7 @@ mod convert;
 pub mod diff;
 mod duration;
 mod edit;
+mod field_path;
 mod fields;
 pub mod fnv;
 mod gvk;
@@ -44,6 +45,7 @@ mod zone;
 
 pub use convert::{ConvertError, from_value, to_value};
 pub use duration::{DurationError, GoDuration};
+pub use field_path::{FieldPath, name_fits};
 pub use fields::{FieldRequirement, FieldSelector};
 pub use gvk::{
     GroupKind, GroupResource, GroupVersion, GroupVersionError, GroupVersionKind, GroupVersionResource,

@@ -291,26 +291,20 @@ fn read_action(fields: &mut Fields<'_>, around: &Surroundings<'_>) -> Read<(&'st
     })
 }
 
-/// Takes a path of fields apart; a dot after a `\\` belongs to the name, as in `data.tls\\.crt`.
-fn field_path(text: &str) -> Vec<String> {
-    let parts = text.replace("\\.", "\0");
-    parts.split('.').filter(|part| !part.is_empty()).map(|part| part.replace('\0', ".")).collect()
-}
-
 fn read_condition(fields: &mut Fields<'_>) -> Read<Condition> {
     let gone = fields.or("gone", false, Node::bool)?;
     let condition = fields.maybe("condition", |node| node.text().map(str::to_owned))?;
     let field = fields.maybe("field", |node| node.text().map(str::to_owned))?;
     let equals = fields.get("equals");
     if let (Some(field), true) = (&field, fields.or("changes", false, Node::bool)?) {
-        return Ok(Condition::Changes(field_path(field), Value::Null));
+        return Ok(Condition::Changes(object::FieldPath::parse(field).0, Value::Null));
     }
     match (gone, condition, field, equals) {
         (false, None, None, None) => Ok(Condition::Exists),
         (true, None, None, None) => Ok(Condition::Gone),
         (false, Some(kind), None, None) => Ok(Condition::True(kind)),
         (false, None, Some(field), Some(equals)) => {
-            Ok(Condition::Field(field_path(&field), equals.value.clone()))
+            Ok(Condition::Field(object::FieldPath::parse(&field).0, equals.value.clone()))
         }
         _ => Err(fields
             .node()

@@ -180,6 +180,11 @@ impl ControllerContext {
         self.mutants
     }
 
+    /// Tells whether this run has one of [`crate::BUGS`].
+    pub(super) fn has_bug(&self, name: &str) -> bool {
+        crate::bugs::has(&self.ctx, name)
+    }
+
     /// Counts what a metric of the real component counts.
     pub fn count(&self, metric: &'static str) {
         self.world.count(&self.ctx.process_name(), metric);

@@ -176,6 +176,11 @@ impl CronJobController {
         }
         // What cannot be read, or is never due, waits for a change.
         let Ok(schedule) = Schedule::parse(&schedule_of(work.cronjob())) else { return Ok(None) };
+        if self.context.has_bug("k8s-42649")
+            && due::has_missed_too_many(work.cronjob(), self.times(), &schedule)
+        {
+            return Ok(None);
+        }
         let Ok(due) = due::due(work.cronjob(), self.times(), &schedule) else { return Ok(None) };
         if let Some(scheduled) = due.filter(|scheduled| self.may_start(work, *scheduled, now)) {
             if spec["concurrencyPolicy"] == "Replace" {
@@ -222,7 +227,7 @@ impl CronJobController {
             }
         }
         for entry in work.active().to_vec() {
-            if jobs.iter().any(|job| entry["uid"] == job.uid()) {
+            if jobs.iter().any(|job| entry["uid"] == job.uid()) || self.context.has_bug("k8s-37957") {
                 continue;
             }
             // A slow watch must not make a Job look gone.
@@ -276,6 +281,7 @@ impl CronJobController {
     async fn start(&self, work: &mut Work, scheduled: Time) -> Result<bool, SyncError> {
         let wanted = job_of(work.cronjob(), scheduled);
         let job = match self.client.create(&JOBS, &wanted).await {
+            Err(error) if self.context.has_bug("k8s-120649") => return Err(error.into()),
             Err(error) if error.is_already_exists() && !error.is_namespace_terminating() => {
                 let job = self.client.get(&JOBS, wanted.namespace(), wanted.name()).await?;
                 let is_ours = job.controller_of().is_some_and(|owner| owner.uid == work.cronjob().uid());

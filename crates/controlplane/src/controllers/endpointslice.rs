@@ -60,12 +60,14 @@ pub(super) async fn run(context: ControllerContext) {
         triggers: TriggerTimes::default(),
         context,
     });
+    let listers = [&controller.services, &controller.pods, &controller.nodes, &controller.slices];
+    let awaited = if controller.context.has_bug("k8s-94086") { 2 } else { listers.len() };
     Start::of(&ctx, &controller)
         .hears(&controller.services, |controller, n| controller.queue.add(ObjectKey::of(n.object())))
         .hears(&controller.pods, EndpointSliceController::pod_changed)
         .hears(&controller.slices, EndpointSliceController::slice_changed)
         .hears(&controller.nodes, EndpointSliceController::node_changed)
-        .once_filled([&controller.services, &controller.pods, &controller.nodes, &controller.slices])
+        .once_filled(listers.into_iter().take(awaited))
         .await;
     for _ in 0..WORKERS {
         ctx.spawn("worker", controller.clone().work());
@@ -167,7 +169,7 @@ impl EndpointSliceController {
             &Selector::from_map(&object::value!({SERVICE_LABEL: &key.name, MANAGER_LABEL: MANAGED_BY})),
         );
         slices.retain(|slice| !slice.is_deleting());
-        if self.tracker.is_stale(key, &slices) {
+        if self.tracker.is_stale(key, &slices) && !self.context.has_bug("k8s-93374") {
             return Err(SyncError::Stale);
         }
         let trigger = self.triggers.note(key, &service, &pods);

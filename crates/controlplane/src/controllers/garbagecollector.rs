@@ -70,6 +70,7 @@ pub(super) async fn run(context: ControllerContext) {
             graph: Graph::default(),
             attempt_to_delete: WorkQueue::new(&ctx, "garbage_collector_attempt_to_delete"),
             attempt_to_orphan: WorkQueue::new(&ctx, "garbage_collector_attempt_to_orphan"),
+            by_uid_alone: context.has_bug("k8s-65200"),
             absent_owners: AbsentOwners::new(GC_ABSENT_OWNERS_MAX),
             changes,
         },

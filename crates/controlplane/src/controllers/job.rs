@@ -109,7 +109,9 @@ impl JobController {
                 self.queue.add(key.clone());
                 self.consistency.clear(&key, job.uid());
                 self.ended.borrow_mut().remove(job.uid());
-                self.enqueue_selected(job);
+                if !self.context.has_bug("k8s-108645") {
+                    self.enqueue_selected(job);
+                }
                 self.backoffs.borrow_mut().remove(&key);
             }
         }

@@ -91,10 +91,11 @@ async fn run_for(context: ControllerContext, kind: Kind) {
         context,
         kind,
     });
+    let pods = (!controller.context.has_bug("k8s-10147")).then_some(&controller.pods);
     Start::of(&ctx, &controller)
         .hears(&controller.replicasets, ReplicaSetController::replicaset_changed)
         .hears(&controller.pods, ReplicaSetController::pod_changed)
-        .once_filled([&controller.replicasets, &controller.pods])
+        .once_filled([&controller.replicasets].into_iter().chain(pods))
         .await
         .works(&controller.queue, WORKERS, ReplicaSetController::sync)
         .for_ever()
@@ -121,7 +122,9 @@ impl ReplicaSetController {
 
     fn replicaset_deleted(&self, old: &Value) {
         let key = ObjectKey::of(old);
-        self.expectations.forget(&key);
+        if !self.context.has_bug("k8s-69376") {
+            self.expectations.forget(&key);
+        }
         self.consistency.clear(&key, old.uid());
         self.queue.add(key);
     }
@@ -258,6 +261,7 @@ impl ReplicaSetController {
             match self.control.create(&pod, rs).await {
                 // Nothing can be created in a namespace that is going away, and nothing is missing.
                 Err(error) if error.is_namespace_terminating() => Ok(()),
+                Err(error) if error.code() == 504 && self.context.has_bug("k8s-67662") => Ok(()),
                 other => other.map(|_| ()),
             }
         })

@@ -127,6 +127,9 @@ pub async fn run(ctx: Ctx, world: Rc<World>, transport: Rc<Transport>, config: N
 
 impl Kubelet {
     fn pod_changed(self: &Rc<Self>, notification: &Notification) {
+        if let Some(gone) = notification.replaced() {
+            self.pod_changed(&gone);
+        }
         let pod = notification.object();
         let uid: Text = pod.uid().into();
         if matches!(notification, Notification::Delete(_)) {

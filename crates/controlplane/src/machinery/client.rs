@@ -109,7 +109,7 @@ impl Client {
             transport: transport.clone(),
             user_agent: user_agent.into(),
             bucket: TokenBucket::new(qps, burst, ctx.now()),
-            timeout: Some(timeout),
+            timeout: (!crate::bugs::has(ctx, "k8s-65094")).then_some(timeout),
             watch_list: Cell::new(true),
             recorded: RefCell::default(),
         })

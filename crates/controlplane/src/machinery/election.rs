@@ -60,7 +60,12 @@ impl LeaderElector {
             loop {
                 let left = deadline.since(self.ctx.now());
                 let ctx = self.ctx.clone();
-                match ctx.timeout(left, self.try_acquire_or_renew()).await {
+                let renewed = if crate::bugs::has(&self.ctx, "k8s-65094") {
+                    Ok(self.try_acquire_or_renew().await)
+                } else {
+                    ctx.timeout(left, self.try_acquire_or_renew()).await
+                };
+                match renewed {
                     Ok(true) => break,
                     Ok(false) if self.ctx.now() + RETRY_PERIOD < deadline => {
                         self.ctx.sleep(RETRY_PERIOD).await;

@@ -27,6 +27,14 @@ pub enum Notification {
 }
 
 impl Notification {
+    /// Gives the deletion that an update hides, when a relist shows another object under the same name.
+    pub(crate) fn replaced(&self) -> Option<Self> {
+        match self {
+            Self::Update(old, new) if old.uid() != new.uid() => Some(Self::Delete(old.clone())),
+            _ => None,
+        }
+    }
+
     /// Gives the newest state of the object.
     pub fn object(&self) -> &Value {
         match self {
@@ -264,6 +272,7 @@ impl Informer {
             Delta::Bookmark(revision) => contents.revision = Some(revision),
             Delta::Replace(objects, revision) => {
                 let mut gone = contents.objects.clone();
+                let told_before = told.len();
                 for object in objects {
                     let key = ObjectKey::of(&object);
                     gone.remove(&key);
@@ -272,6 +281,9 @@ impl Informer {
                         || Notification::Add(object.clone()),
                         |old| Notification::Update(old, object.clone()),
                     ));
+                }
+                if self.synced.get() && crate::bugs::has(&self.ctx, "k8s-86015") {
+                    told.truncate(told_before);
                 }
                 for (key, object) in gone {
                     contents.take(&key);

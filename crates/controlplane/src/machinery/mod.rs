@@ -31,6 +31,7 @@ pub use pods::{
 };
 pub use ratelimit::{ExponentialBackoff, TokenBucket};
 pub use transport::{PORT as SERVER_PORT, Transport};
+pub(crate) use transport::{Purpose, dial};
 pub use workqueue::WorkQueue;
 pub(crate) use workqueue::run_workers;
 

@@ -150,7 +150,10 @@ impl Reflector {
             (last, false) => ReadFrom::NotOlderThan(last),
         };
         let listed = match self.client.reflect(self.informer.resource(), &self.scope, from).await {
-            Err(error) if error.is_expired() || error.is_too_large() => {
+            Err(error)
+                if error.is_expired()
+                    || (error.is_too_large() && !crate::bugs::has(&self.ctx, "k8s-91073")) =>
+            {
                 self.last_unavailable = true;
                 self.client.reflect(self.informer.resource(), &self.scope, ReadFrom::Newest).await?
             }
@@ -185,7 +188,8 @@ impl Reflector {
                 }
                 WatchEventKind::Error => {
                     let error = ApiError::from_status(&event.object);
-                    self.last_unavailable |= error.is_too_large();
+                    self.last_unavailable |=
+                        error.is_too_large() && !crate::bugs::has(&self.ctx, "k8s-91073");
                     return Ended::Relist;
                 }
             }

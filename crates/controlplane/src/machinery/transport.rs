@@ -42,7 +42,7 @@ impl Link {
 
 /// What a request is for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Purpose {
+pub(crate) enum Purpose {
     /// One answer.
     Answer,
     /// One answer, with which a reflector fills its store.
@@ -79,10 +79,7 @@ impl Transport {
         if let Some(link) = present.filter(|link| !link.broken.get()) {
             return Ok(link);
         }
-        let pick = self.ctx.choose("apiserver", &self.ctx.process_name(), self.servers.len() as u64) as usize;
-        let dialled =
-            self.ctx.timeout(DIAL_TIMEOUT, self.ctx.connect(self.servers[pick].as_str(), PORT)).await;
-        let Ok(Ok(connection)) = dialled else { return Err(TransportError::Refused) };
+        let connection = dial(&self.ctx, &self.servers).await.ok_or(TransportError::Refused)?;
         // Another request may have connected meanwhile: one connection is enough.
         let present = self.link.borrow().clone();
         if let Some(link) = present.filter(|link| !link.broken.get()) {
@@ -110,7 +107,7 @@ impl Transport {
     }
 
     /// Sends a request and waits for the answer; of a watch, its events follow on the receiver.
-    pub(super) async fn send(
+    pub(crate) async fn send(
         self: &Rc<Self>,
         request: Request,
         purpose: Purpose,
@@ -139,6 +136,19 @@ impl Transport {
     }
 }
 
+/// Connects to one of the API servers, as a load balancer does, unless a fault has sent the process to a certain one.
+pub(crate) async fn dial(ctx: &Ctx, servers: &[String]) -> Option<Connection> {
+    let (world, process) = (ctx.world::<World>(), ctx.process_name());
+    let pick = ctx.choose("apiserver", &process, servers.len() as u64) as usize;
+    let server = world.holds.routes.borrow().get(&*process).unwrap_or(&servers[pick]).clone();
+    let dialled =
+        ctx.timeout(DIAL_TIMEOUT, ctx.connect(server.as_str(), PORT)).await.ok().and_then(Result::ok);
+    if dialled.is_none() {
+        world.holds.routes.borrow_mut().remove(&*process);
+    }
+    dialled
+}
+
 /// Tells the server that a stream is no longer wanted, when whoever waits for it is dropped.
 struct Cancel {
     link: Rc<Link>,
@@ -154,7 +164,7 @@ impl Drop for Cancel {
 }
 
 /// The events of one watch.
-pub(super) struct Events {
+pub(crate) struct Events {
     receiver: RefCell<Receiver<WatchEvent>>,
     _guard: Cancel,
 }
@@ -169,7 +179,7 @@ impl Events {
 async fn read(ctx: Ctx, link: Rc<Link>) {
     while let Ok(message) = link.connection.recv().await {
         link.heard.set(ctx.now());
-        match message.take::<ServerFrame>() {
+        match message.take::<ServerFrame>().receive(&ctx) {
             ServerFrame::Response { id, response } => {
                 let waiting = link.streams.borrow_mut().remove(&id);
                 if let Some(Stream::Waiting(answer, events)) = waiting {
@@ -191,7 +201,7 @@ async fn read(ctx: Ctx, link: Rc<Link>) {
                 link.streams.borrow_mut().remove(&id);
             }
             // Answers over HTTP are for the gateway alone.
-            ServerFrame::Pong | ServerFrame::Http { .. } => {}
+            ServerFrame::Pong | ServerFrame::Followed(_) | ServerFrame::Http { .. } => {}
         }
     }
     link.fail();

@@ -138,6 +138,9 @@ impl Scheduler {
     }
 
     fn pod_changed(&self, notification: &Notification) {
+        if let Some(gone) = notification.replaced() {
+            self.pod_changed(&gone);
+        }
         let pod = notification.object();
         let is_gone = matches!(notification, Notification::Delete(_)) || is_pod_terminal(pod);
         if is_gone {
@@ -296,7 +299,9 @@ impl Scheduler {
         if let Err(error) = self.try_bind(&pod, &node, &bindings).await {
             self.ctx.trace("bind-failed", &pod.full_name(), || error.clone());
             self.cache.borrow_mut().remove_pod(pod.uid());
-            if self.pods.get(pod.namespace(), pod.name()).is_none_or(|known| known.uid() != pod.uid()) {
+            if self.pods.get(pod.namespace(), pod.name()).is_none_or(|known| known.uid() != pod.uid())
+                || crate::bugs::has(&self.ctx, "k8s-49314")
+            {
                 return self.queue.remove(pod.uid());
             }
             self.queue.put(&pod);

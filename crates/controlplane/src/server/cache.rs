@@ -6,6 +6,7 @@ use crate::constants::{
     DISPATCH_BUDGET_MAX, DISPATCH_BUDGET_REFILL_PER_SECOND, WATCH_CACHE_CAPACITY_MAX,
     WATCH_CACHE_CAPACITY_MIN, WATCH_CACHE_WINDOW,
 };
+use crate::costs::Backlog;
 use object::{GroupResource, Text, Value};
 use sim::Instant;
 use std::cell::Cell;
@@ -20,6 +21,13 @@ pub(super) enum Entry {
     Put(Event, Snapshot),
     /// Nothing happened up to this state.
     Progress(Snapshot),
+}
+
+impl Entry {
+    pub(super) fn revision(&self) -> u64 {
+        let (Self::Put(_, state) | Self::Progress(state)) = self;
+        state.revision()
+    }
 }
 
 struct Slot {
@@ -81,6 +89,8 @@ pub(super) struct Cache {
     watchers: Watchers,
     /// What a fault keeps from the cache, and until when.
     pub(super) lagging: VecDeque<(Instant, Entry)>,
+    /// The events that it has yet to work through.
+    pub(super) backlog: Backlog,
     budget: Duration,
     budget_at: Instant,
 }
@@ -97,6 +107,7 @@ impl Cache {
             oldest: revision,
             watchers: Watchers::default(),
             lagging: VecDeque::new(),
+            backlog: Backlog::default(),
             budget: DISPATCH_BUDGET_MAX,
             budget_at: now,
         }
@@ -181,7 +192,7 @@ impl Cache {
         let nodes = [node_of(&event.object), event.previous.as_ref().map_or("", node_of)];
         self.watchers.forget_ended();
         for watcher in self.watchers.concerned(nodes) {
-            if watcher.is_over() || watcher.offer(event) {
+            if watcher.is_over() || watcher.offer(event, self.oldest) {
                 continue;
             }
             let grace = std::mem::take(&mut self.budget);

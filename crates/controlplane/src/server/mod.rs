@@ -1,6 +1,7 @@
 //! The API server's processes: watch caches over one etcd watch, and the request machine of [`apiserver`] driven by
 //! messages.
 
+mod admit;
 mod cache;
 mod canary;
 #[cfg(test)]

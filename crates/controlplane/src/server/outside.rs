@@ -1,7 +1,8 @@
 //! Requests from outside the simulation: they come as they came over HTTP, and meet the same faults as all others.
 
+use super::admit::injected;
 use super::driver::RequestDriver;
-use super::process::{ApiServer, injected};
+use super::process::ApiServer;
 use super::watcher::Window;
 use crate::wire::ServerFrame;
 use apiserver::{HttpBody, HttpRequest, HttpResponse, Request, Verb};
@@ -23,7 +24,7 @@ impl ApiServer {
             .unwrap_or_else(|_| Request::new(Verb::Get, &GroupVersionResource::new("", "", ""), ""));
         let asked = self.asked(&connection, &about);
         let now = Time::from_nanos(self.ctx.wall());
-        let response: HttpResponse = match self.obstacle(&asked) {
+        let response: HttpResponse = match self.admit(&asked).await {
             Some(refusal) => HttpResponse::of(refusal, &request, now),
             None => {
                 let driver = RequestDriver::for_http(self.clone(), asked.client.clone(), &about);
@@ -34,12 +35,15 @@ impl ApiServer {
                 })
             }
         };
-        if self.loses_response(&asked) {
+        if self.loses_response(&asked).await {
             let _ = connection.send(ServerFrame::Reset { id }, "reset");
             return;
         }
         let follows = response.body.events().map(|_| response.body.clone());
-        let answer = ServerFrame::Http { id, response: Box::new(response) };
+        let watch = if let Some(HttpBody::Watch(start, _)) = &follows { Some(&**start) } else { None };
+        let code = response.code;
+        let answer = ServerFrame::Http { id, response: Box::new(response) }
+            .with_receipt(&self.world, || asked.receipt(code, watch));
         if connection.send(answer, "response").is_err() {
             return;
         }

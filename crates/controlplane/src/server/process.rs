@@ -1,5 +1,6 @@
 //! The process of one API server: its link to etcd, its caches, and its clients' connections.
 
+use super::admit::{Asked, injected};
 use super::cache::{Cache, Entry, Past};
 use super::definitions::{Tending, is_definition};
 use super::driver::RequestDriver;
@@ -8,10 +9,12 @@ use crate::constants::{
     BOOKMARK_TICK, CACHE_RESTART_PAUSE, COMPACTION_PERIOD, PROGRESS_REQUEST_PERIOD, READ_WAIT,
     REQUEST_TIMEOUT, WATCHER_CHANNEL_MAX, WATCHER_CHANNEL_MAX_INDEXED, WATCHER_CHANNEL_MIN,
 };
+use crate::costs::{Backlog, Queue};
+use crate::gates::Gates;
 use crate::machinery::SERVER_PORT;
 use crate::wire::{ClientFrame, EtcdCall, EtcdFrame, EtcdReply, EtcdRequest, ServerFrame};
 use crate::world::World;
-use apiserver::{Body, ReadAt, Refusal, Request, Response, Verb, WatchEvent, WatchFrom, WatchStart};
+use apiserver::{Body, ReadAt, Refusal, Request, WatchEvent, WatchFrom, WatchStart};
 use object::{GroupResource, Text};
 use sim::sync::{Notify, oneshot};
 use sim::{Connection, Ctx, JoinHandle};
@@ -21,26 +24,22 @@ use std::rc::Rc;
 use std::time::Duration;
 use store::Snapshot;
 
+/// How often a cache that stands still looks whether it may go on.
+const STALL_POLL: Duration = Duration::from_millis(250);
+
 /// What an API server process is made with.
 #[derive(Clone)]
 pub struct ServerConfig {
     /// The request machine, which knows the Kubernetes version.
     pub api: Rc<apiserver::Server>,
+    /// The feature gates.
+    pub gates: Rc<Gates>,
     /// The most requests that may be in flight; more are answered 429 (`--max-requests-inflight` and its twin).
     pub in_flight_max: usize,
     /// Whether watches may begin before anybody first asked for their resource, as far back as the server's start.
     pub keeps_past: bool,
     /// How long a watch lasts that names no timeout, at least; at most twice as long.
     pub min_request_timeout: Duration,
-}
-
-/// Who asks for what, as faults name it.
-pub(super) struct Asked {
-    /// The process of the client.
-    pub(super) client: Text,
-    /// The resource with its group.
-    pub(super) resource: Text,
-    pub(super) verb: Verb,
 }
 
 /// One request of a connection while it is being answered.
@@ -78,11 +77,15 @@ pub(super) struct ApiServer {
     next_call: Cell<u64>,
     caches: RefCell<BTreeMap<GroupResource, Cache>>,
     /// The state up to which etcd has told us everything, for caches made later.
-    seen: RefCell<Option<Snapshot>>,
+    pub(super) seen: RefCell<Option<Snapshot>>,
     /// What happened to resources without a cache, if that is kept.
     past: RefCell<Option<Past>>,
     pub(super) advanced: Notify,
-    in_flight: Cell<usize>,
+    pub(super) in_flight: Cell<usize>,
+    /// The work that waits for its cores.
+    pub(super) cores: Rc<RefCell<Backlog>>,
+    /// Whether the cache of a custom resource is being filled, where that takes time.
+    pub(super) converting: RefCell<BTreeMap<Text, bool>>,
     pub(super) tending: Tending,
 }
 
@@ -100,6 +103,8 @@ pub async fn run(ctx: Ctx, world: Rc<World>, config: ServerConfig) {
         past: RefCell::new(None),
         advanced: Notify::named("cache-advanced"),
         in_flight: Cell::new(0),
+        cores: Rc::default(),
+        converting: RefCell::default(),
         tending: Tending::default(),
     });
     ctx.spawn("etcd-link", server.clone().keep_etcd_link());
@@ -202,6 +207,9 @@ impl ApiServer {
 
     /// Brings an entry into a resource's cache, after that cache's lag if a fault gives it one.
     fn feed(self: &Rc<Self>, resource: &GroupResource, entry: Entry) {
+        if self.world.holds.caches_everything.get() {
+            self.with_cache(resource, |_| ());
+        }
         let mut caches = self.caches.borrow_mut();
         let Some(cache) = caches.get_mut(resource) else {
             if let (Some(past), Entry::Put(event, after)) = (&mut *self.past.borrow_mut(), entry) {
@@ -210,14 +218,21 @@ impl ApiServer {
             return;
         };
         let mut faults = self.world.faults.borrow_mut();
-        let lag = if faults.are_over() {
+        let mut lag = if faults.are_over() {
             Duration::ZERO
         } else {
             faults.cache_lag(&self.ctx.process_name(), &resource.to_string()).unwrap_or_default()
         };
         drop(faults);
         let now = self.ctx.now();
-        if lag.is_zero() && cache.lagging.is_empty() {
+        let is_change = matches!(entry, Entry::Put(..));
+        if let Some(costs) = self.world.work.costs.get().filter(|_| is_change) {
+            lag += self.world.work.enter(Queue::Cache, &mut cache.backlog, now, costs.cache_event);
+        }
+        if !self.is_stalled(resource, entry.revision(), is_change)
+            && lag.is_zero()
+            && cache.lagging.is_empty()
+        {
             return cache.take_in(entry, now);
         }
         let is_first = cache.lagging.is_empty();
@@ -227,15 +242,23 @@ impl ApiServer {
         }
     }
 
+    fn is_stalled(&self, resource: &GroupResource, revision: u64, counts: bool) -> bool {
+        let holds = &self.world.holds;
+        !holds.are_unused() && holds.stalls(&self.ctx.process_name(), &resource.to_string(), revision, counts)
+    }
+
     async fn drain(self: Rc<Self>, resource: GroupResource) {
         loop {
             let due = self
                 .caches
                 .borrow()
                 .get(&resource)
-                .and_then(|cache| cache.lagging.front().map(|entry| entry.0));
-            let Some(due) = due else { return };
+                .and_then(|cache| cache.lagging.front().map(|(due, entry)| (*due, entry.revision())));
+            let Some((due, revision)) = due else { return };
             self.ctx.sleep_until(due).await;
+            while self.is_stalled(&resource, revision, false) {
+                self.ctx.sleep(STALL_POLL).await;
+            }
             let mut caches = self.caches.borrow_mut();
             if let Some(cache) = caches.get_mut(&resource)
                 && let Some((_, entry)) = cache.lagging.pop_front()
@@ -378,7 +401,7 @@ impl ApiServer {
         request: Request,
     ) {
         let asked = self.asked(&connection, &request);
-        let handled = match self.obstacle(&asked) {
+        let handled = match self.admit(&asked).await {
             Some(refusal) => refusal,
             None => {
                 let driver = RequestDriver::new(self.clone(), asked.client.clone(), by_reflector, &request);
@@ -387,7 +410,7 @@ impl ApiServer {
                 handled.unwrap_or_else(|| injected(504))
             }
         };
-        if self.loses_response(&asked) {
+        if self.loses_response(&asked).await {
             let _ = connection.send(ServerFrame::Reset { id }, "reset");
             return;
         }
@@ -395,7 +418,9 @@ impl ApiServer {
             Body::Watch(start) => Some((**start).clone()),
             Body::Object(_) | Body::List(_) | Body::Text(_) | Body::Container(_) => None,
         };
-        let answer = ServerFrame::Response { id, response: Box::new(handled) };
+        let code = handled.code;
+        let answer = ServerFrame::Response { id, response: Box::new(handled) }
+            .with_receipt(&self.world, || asked.receipt(code, watch.as_ref()));
         if connection.send_wait(answer, "response").await.is_err() {
             return;
         }
@@ -404,49 +429,10 @@ impl ApiServer {
         }
     }
 
-    /// Says who asks for what.
-    pub(super) fn asked(&self, connection: &Connection, request: &Request) -> Asked {
-        Asked {
-            client: self.ctx.control().name(connection.peer()).to_string().into(),
-            resource: GroupResource::new(&request.group, &request.resource).to_string().into(),
-            verb: request.verb,
-        }
-    }
-
-    /// Gives the answer of what keeps a request from being handled: a fault, too many others, caches that begin anew.
-    pub(super) fn obstacle(&self, asked: &Asked) -> Option<Response> {
-        let Asked { client, resource, verb } = asked;
-        let draw = self.drawing("refuse", asked);
-        let refused = self.world.faults.borrow_mut().refuses(client, resource, verb.as_str(), draw);
-        if let Some(code) = refused {
-            return Some(injected(code));
-        }
-        if self.in_flight.get() >= self.config.in_flight_max && *verb != Verb::Watch {
-            return Some(injected(429));
-        }
-        // Its caches begin anew with the link to etcd; what they held before may no longer be true.
-        let is_blank = self.seen.borrow().is_none() && matches!(verb, Verb::List | Verb::Watch);
-        is_blank.then(|| Response {
-            retry_after_s: Some(1),
-            ..Response::text(429, "storage is (re)initializing")
-        })
-    }
-
     /// Waits for a request to be handled; none if that takes too long.
     pub(super) async fn in_time<T>(&self, handling: impl Future<Output = T>) -> Option<T> {
         let _in_flight = InFlight::begin(&self.in_flight);
         self.ctx.timeout(REQUEST_TIMEOUT, handling).await.ok()
-    }
-
-    /// Tells whether a fault loses the answer to what was carried out.
-    pub(super) fn loses_response(&self, asked: &Asked) -> bool {
-        let is_write = !matches!(asked.verb, Verb::Get | Verb::List | Verb::Watch);
-        let draw = self.drawing("lose-response", asked);
-        is_write && self.world.faults.borrow_mut().loses_response(&asked.client, &asked.resource, draw)
-    }
-
-    fn drawing(&self, site: &'static str, asked: &Asked) -> impl Fn(u64) -> u64 {
-        move |n| self.ctx.choose(site, &format!("{} {}", asked.client, asked.resource), n)
     }
 
     /// Runs one watch to its end.
@@ -476,6 +462,8 @@ impl ApiServer {
             capacity: channel_capacity(&resource),
             deadline: ctx.now() + timeout,
             window,
+            cores: self.cores.clone(),
+            resumes: self.config.gates.enabled("WatchCacheStallResume"),
         };
         let frozen = self.world.faults.borrow_mut().frozen(&client, &resource);
         // A watch that begins with all objects asks for no revision that could be too old.
@@ -534,7 +522,7 @@ impl ApiServer {
                 cache.feed(&watcher);
             } else {
                 // The error waits behind a pause like every other event.
-                watcher.push(WatchEvent::expired(after, cache.oldest()));
+                watcher.expire(after, cache.oldest());
             }
         });
         let converter =
@@ -549,23 +537,4 @@ fn channel_capacity(resource: &str) -> usize {
     let most =
         if matches!(resource, "pods" | "nodes") { WATCHER_CHANNEL_MAX_INDEXED } else { WATCHER_CHANNEL_MAX };
     most.max(WATCHER_CHANNEL_MIN)
-}
-
-/// Makes the answer of an injected error, or of a server at its limits.
-pub(super) fn injected(code: u16) -> Response {
-    match code {
-        429 => Response {
-            retry_after_s: Some(1),
-            ..Response::text(429, "Too many requests, please try again later.")
-        },
-        409 => Refusal::new(
-            409,
-            "Conflict",
-            "the object has been modified; please apply your changes to the latest version and try again",
-        )
-        .into(),
-        503 => Refusal::unavailable("the server is currently unable to handle the request").into(),
-        504 => Refusal::timeout("request did not complete within the allotted timeout", 0).into(),
-        code => Refusal::new(code, "InternalError", "injected failure").into(),
-    }
 }

@@ -2,12 +2,14 @@
 
 use super::driver::RequestDriver;
 use crate::constants::{BOOKMARK_BEFORE_DEADLINE, BOOKMARK_PERIOD};
+use crate::costs::{Backlog, Queue};
 use crate::faults::FaultId;
+use crate::receipt::{Receipt, Received};
 use crate::rest::next_turn;
 use crate::wire::ServerFrame;
 use crate::world::World;
 use apiserver::{WatchEvent, WatchEventKind, WatchFilter};
-use object::Text;
+use object::{ObjectExt, Text};
 use sim::sync::Notify;
 use sim::{Connection, Ctx, Instant};
 use std::cell::{Cell, OnceCell, RefCell};
@@ -39,6 +41,10 @@ pub(super) struct WatcherConfig {
     pub(super) deadline: Instant,
     /// How many more events the client takes.
     pub(super) window: Rc<Window>,
+    /// The work that waits for the server's cores.
+    pub(super) cores: Rc<RefCell<Backlog>>,
+    /// Whether a slow watch goes on for as long as the cache has its events (KEP-6268).
+    pub(super) resumes: bool,
 }
 
 /// How many more events of a watch its client takes, as far as that is limited.
@@ -103,6 +109,8 @@ pub(super) struct Watcher {
     has_ended: OnceCell<Rc<Cell<bool>>>,
     /// Whether a fault ended the watch, with all that was on its way.
     cut: Cell<bool>,
+    /// Whether a fault kept a change from it.
+    has_missed: Cell<bool>,
     /// The newest fault when the watch began.
     born: FaultId,
     next_bookmark: Cell<Instant>,
@@ -131,6 +139,7 @@ impl Watcher {
             over: Cell::new(false),
             has_ended: OnceCell::new(),
             cut: Cell::new(false),
+            has_missed: Cell::new(false),
             born: world.faults.borrow().newest(),
             next_bookmark: Cell::new(first_bookmark),
         })
@@ -144,6 +153,7 @@ impl Watcher {
     /// Ends the watch at once; the client sees the stream end.
     pub(super) fn force_close(&self) {
         self.ctx.trace("watch-closed", &self.config.client, || format!("{}: too slow", self.config.resource));
+        self.world.count("kube-apiserver", "watches_closed");
         self.end();
     }
 
@@ -175,14 +185,53 @@ impl Watcher {
     }
 
     /// Puts an event into the buffer, if it concerns this watch; false when the buffer is full.
-    pub(super) fn offer(&self, event: &Event) -> bool {
-        let Some(event) = self.config.filter.apply(event) else { return true };
+    ///
+    /// The cache has the events after `oldest`.
+    pub(super) fn offer(&self, event: &Event, oldest: u64) -> bool {
+        let Some(event) = self.select(event) else { return true };
         // A pause lies below the buffer: what it holds back has left the server.
         if self.buffer.borrow().len() >= self.config.capacity && !self.is_paused() {
-            return false;
+            if !self.config.resumes {
+                return false;
+            }
+            let next = self.buffer.borrow().front().map_or(u64::MAX, |next| next.object.revision());
+            if next < oldest {
+                self.buffer.borrow_mut().clear();
+                self.expire(next, oldest);
+                self.end();
+                return true;
+            }
         }
         self.push(event);
         true
+    }
+
+    /// Gives what this watch is told of a change.
+    fn select(&self, event: &Event) -> Option<WatchEvent> {
+        let selected = self.config.filter.apply(event)?;
+        if self.world.holds.hides(&self.config.client, &self.config.resource, event) {
+            self.has_missed.set(true);
+            return None;
+        }
+        (!self.expires_after_hold(event.revision)).then_some(selected)
+    }
+
+    /// Has a client list again that missed a change, once nothing is kept from it any more.
+    fn expires_after_hold(&self, revision: u64) -> bool {
+        let (holds, client, resource) = (&self.world.holds, &self.config.client, &self.config.resource);
+        let is_free = !holds.are_unused() && !self.is_over() && !holds.is_hiding(client, resource);
+        let expires = is_free && (holds.take_missed(client, resource) || self.has_missed.get());
+        if expires {
+            self.expire(revision.saturating_sub(1), revision);
+            self.end();
+        }
+        expires
+    }
+
+    /// Tells the client that its revision is too old.
+    pub(super) fn expire(&self, asked: u64, oldest: u64) {
+        self.world.count("kube-apiserver", "watches_expired");
+        self.push(WatchEvent::expired(asked, oldest));
     }
 
     /// Puts an event beyond the buffer's capacity and ends the watch if it is still too full after `grace`.
@@ -210,6 +259,7 @@ impl Watcher {
     pub(super) fn offer_bookmark(&self, revision: u64) {
         let now = self.ctx.now();
         let (client, resource) = (&self.config.client, &self.config.resource);
+        self.expires_after_hold(revision);
         let is_due = self.config.bookmarks && now >= self.next_bookmark.get();
         if (!is_due && self.world.faults.borrow().are_over()) || self.is_over() {
             return;
@@ -218,7 +268,8 @@ impl Watcher {
             self.cut.set(true);
             return self.end();
         }
-        if !is_due {
+        // A bookmark would say that nothing was missed.
+        if !is_due || self.world.holds.is_hiding(client, resource) {
             return;
         }
         let before_deadline = self.deadline.get() - BOOKMARK_BEFORE_DEADLINE;
@@ -232,7 +283,7 @@ impl Watcher {
 
     /// Puts an event of the past, whatever the buffer holds already.
     pub(super) fn replay(&self, event: &Event) {
-        if let Some(event) = self.config.filter.apply(event) {
+        if let Some(event) = self.select(event) {
             self.push(event);
         }
     }
@@ -243,7 +294,10 @@ impl Watcher {
         let mut held: VecDeque<(Instant, WatchEvent)> = VecDeque::new();
         loop {
             // What a slow client has not taken keeps the rest in the buffer, which has a limit.
-            if held.is_empty() || self.config.window.is_open() {
+            let is_behind = self.world.work.costs.get().is_some()
+                && !self.is_paused()
+                && held.front().is_some_and(|(due, _)| *due <= self.ctx.now());
+            if held.is_empty() || (self.config.window.is_open() && !is_behind) {
                 self.take_into(&mut held);
             }
             if self.connection.closed().is_some() {
@@ -279,7 +333,18 @@ impl Watcher {
                         self.cut.set(self.cut.get() || event.kind == WatchEventKind::Error);
                     }
                     let is_error = event.kind == WatchEventKind::Error;
-                    let frame = ServerFrame::Event { id: self.config.stream, event };
+                    if !is_error && event.kind != WatchEventKind::Bookmark {
+                        self.take_time(held.len()).await;
+                    }
+                    let WatcherConfig { client, resource, stream, .. } = &self.config;
+                    let frame = ServerFrame::Event { id: *stream, event: event.clone() }.with_receipt(
+                        &self.world,
+                        || Receipt {
+                            client: client.clone(),
+                            resource: resource.clone(),
+                            what: Received::Event(event),
+                        },
+                    );
                     if self.connection.send_wait(frame, "watch-event").await.is_err() {
                         break;
                     }
@@ -299,6 +364,16 @@ impl Watcher {
                 }
             }
         }
+    }
+
+    /// Waits until it is an event's turn, and until the client has worked through it; `behind` more wait outside of the buffer.
+    async fn take_time(&self, behind: usize) {
+        self.world.holds.turn(&self.ctx, &self.config.client, "sees", &self.config.resource).await;
+        let Some(costs) = self.world.work.costs.get() else { return };
+        let (now, length) = (self.ctx.now(), 1 + behind + self.buffer.borrow().len());
+        self.config.cores.borrow_mut().add(now, costs.object / costs.cores);
+        self.world.work.measure(Queue::Client, now, length, costs.client_event * length as u32);
+        self.ctx.sleep(costs.client_event).await;
     }
 
     /// Moves the buffer's events to where faults hold them back.

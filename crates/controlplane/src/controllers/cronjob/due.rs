@@ -7,6 +7,9 @@ use std::time::Duration;
 /// How many scheduled times in a row are looked at.
 const STEPS_MAX: usize = 100_000;
 
+/// How many missed times the first controller listed before it gave up (kubernetes#42649).
+const MISSED_MAX: usize = 100;
+
 /// A schedule is well formed and makes no sense.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 #[error("time difference between two schedules is less than 1 second")]
@@ -74,6 +77,13 @@ pub(super) fn due(
     schedule: &Schedule,
 ) -> Result<Option<Time>, NeverDue> {
     Ok(most_recent(cronjob, (since, now), schedule, true)?.latest)
+}
+
+/// Tells whether more than [`MISSED_MAX`] scheduled times have passed without a Job.
+pub(super) fn has_missed_too_many(cronjob: &Value, (since, now): (Time, Time), schedule: &Schedule) -> bool {
+    let Ok(recent) = most_recent(cronjob, (since, now), schedule, true) else { return false };
+    let mut times = std::iter::successors(schedule.next(recent.earliest), |at| schedule.next(*at));
+    times.nth(MISSED_MAX).is_some_and(|at| at <= now)
 }
 
 /// Gives how long it is until the next scheduled time, and a moment more, since clocks differ.

@@ -29,7 +29,9 @@ impl DaemonSetController {
         let known: BTreeSet<&str> = sync.nodes.iter().map(ObjectExt::name).collect();
         let elsewhere = by_node.iter().filter(|(name, _)| !known.contains(name.as_str()));
         let waiting = elsewhere.flat_map(|(_, pods)| pods).filter(|pod| pod["spec"]["nodeName"].is_empty());
-        plan.doomed.extend(waiting.cloned());
+        if !self.context.has_bug("k8s-71349") {
+            plan.doomed.extend(waiting.cloned());
+        }
         self.sync_nodes(sync, &plan.doomed, &plan.nodes).await
     }
 
@@ -51,7 +53,8 @@ impl DaemonSetController {
                 let mut running = Vec::new();
                 for pod in pods.iter().filter(staying) {
                     match pod["status"]["phase"].str() {
-                        "Failed" if self.waits_to_delete(sync, node) => {}
+                        "Failed"
+                            if !self.context.has_bug("k8s-65240") && self.waits_to_delete(sync, node) => {}
                         "Failed" | "Succeeded" => plan.doomed.push(pod.clone()),
                         _ => running.push(pod.clone()),
                     }
@@ -104,6 +107,7 @@ impl DaemonSetController {
             match self.control.create(&pod_for(sync.ds, &nodes[i], sync.hash), sync.ds).await {
                 // Nothing can be created in a namespace that is going away, and nothing is missing.
                 Err(error) if error.is_namespace_terminating() => Ok(()),
+                Err(error) if error.code() == 504 && self.context.has_bug("k8s-72155") => Ok(()),
                 other => other.map(|_| ()),
             }
         })

@@ -68,6 +68,8 @@ pub(super) struct GraphBuilder {
     pub(super) attempt_to_delete: Rc<WorkQueue<Node>>,
     pub(super) attempt_to_orphan: Rc<WorkQueue<Node>>,
     pub(super) absent_owners: AbsentOwners,
+    /// Whether all references with one uid count as the same owner: the bug `k8s-65200`.
+    pub(super) by_uid_alone: bool,
     pub(super) changes: UnboundedSender<GraphEvent>,
 }
 
@@ -104,7 +106,7 @@ impl GraphBuilder {
 
     /// Takes note of what an object that was known by reference alone really is.
     fn observe(&self, node: &Node, observed: Identity) -> Node {
-        if observed == *node.identity() {
+        if observed == *node.identity() || self.by_uid_alone {
             return node.clone();
         }
         // Dependents that mean something else by this uid may have no owner at all.
@@ -208,14 +210,14 @@ impl GraphBuilder {
             let is_wrong_place = is_elsewhere && (!known.namespace.is_empty() || !owner.is_observed());
             is_doubtful |= is_wrong_place || !known.is_meant_by(&reference);
         }
-        if is_doubtful {
+        if is_doubtful && !self.by_uid_alone {
             self.attempt_to_delete.add(node.clone());
         }
     }
 
     fn delete(&self, node: &Node, event: &GraphEvent) {
         let deleted = event.identity();
-        if event.is_virtual && !self.believes(node, &deleted) {
+        if event.is_virtual && !self.by_uid_alone && !self.believes(node, &deleted) {
             return;
         }
         self.graph.remove(node);

@@ -126,6 +126,7 @@ impl GarbageCollector {
         let absent = &self.builder.absent_owners;
         if absent.has(&Identity::of_owner(reference, ""))
             || absent.has(&Identity::of_owner(reference, namespace))
+            || (self.builder.by_uid_alone && absent.has_uid(reference.uid))
         {
             return Ok(None);
         }

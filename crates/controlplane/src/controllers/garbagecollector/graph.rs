@@ -297,6 +297,11 @@ impl AbsentOwners {
         Self { most, clock: Cell::new(0), last_use: RefCell::default(), by_use: RefCell::default() }
     }
 
+    /// Tells whether an owner of this uid was found absent, under any name and in any namespace.
+    pub(super) fn has_uid(&self, uid: &str) -> bool {
+        self.last_use.borrow().keys().any(|owner| *owner.uid == *uid)
+    }
+
     fn touch(&self, owner: Identity) {
         let now = self.clock.get() + 1;
         self.clock.set(now);

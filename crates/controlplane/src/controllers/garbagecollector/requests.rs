@@ -56,6 +56,9 @@ impl GarbageCollector {
             propagation: Some(propagation),
             ..DeleteOptions::default()
         };
+        if self.context.has_bug("k8s-114603") {
+            options.resource_version = None;
+        }
         let refused = match self.client.delete(&resource, namespace, &identity.name, &options).await {
             Err(error) if error.is_conflict() && options.resource_version.is_some() => error,
             other => return Ok(other.map(|_| ())?),

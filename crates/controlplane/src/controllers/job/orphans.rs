@@ -65,7 +65,8 @@ impl JobController {
             return Ok(());
         }
         let job = self.job_of(pod).unwrap_or_default();
-        if !job.is_null() && (super::is_managed_elsewhere(&job) || !is_finished(&job)) {
+        let is_left_to_job = !is_finished(&job) || self.context.has_bug("k8s-109485");
+        if !job.is_null() && (super::is_managed_elsewhere(&job) || is_left_to_job) {
             return Ok(());
         }
         match self.control.remove_finalizer(pod, &job, FINALIZER).await {

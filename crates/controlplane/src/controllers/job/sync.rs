@@ -30,7 +30,7 @@ impl JobController {
             self.ended.borrow_mut().remove(job.uid());
             return Ok(());
         }
-        if self.ended.borrow().contains(&Text::from(job.uid())) {
+        if self.ended.borrow().contains(&Text::from(job.uid())) && !self.context.has_bug("k8s-130103") {
             return Ok(());
         }
         if job["status"]["uncountedTerminatedPods"].is_null() {
@@ -114,7 +114,7 @@ impl JobController {
         let mut changed = false;
         if state.finished.is_some() {
             let (deleted, result) = self.delete_active(state).await;
-            if deleted != active || !satisfied {
+            if deleted != active || (!satisfied && !self.context.has_bug("k8s-109485")) {
                 // There may be pods left that we have not seen.
                 state.finished = None;
             }

@@ -79,15 +79,17 @@ impl Collector {
         for name in used.iter().filter(|name| self.nodes.get("", name).is_none()) {
             self.missing.entry((*name).to_owned()).or_insert(now);
         }
+        let trusts_cache = self.context.has_bug("k8s-37365");
         let due: Vec<String> = self
             .missing
             .iter()
-            .filter(|(_, since)| now.since(**since) >= POD_GC_QUARANTINE)
+            .filter(|(_, since)| trusts_cache || now.since(**since) >= POD_GC_QUARANTINE)
             .map(|(name, _)| name.clone())
             .collect();
         for name in due {
-            let live = self.client.get(&NODES, "", &name).await;
-            if live.is_err_and(|error| error.is_not_found()) {
+            if trusts_cache
+                || self.client.get(&NODES, "", &name).await.is_err_and(|error| error.is_not_found())
+            {
                 for pod in pods.iter().filter(|pod| pod["spec"]["nodeName"] == name.as_str()) {
                     self.remove(pod, Some("PodGC: node no longer exists")).await;
                 }

@@ -232,7 +232,8 @@ impl Lifecycle {
             }
         }
         let states = states(observed.iter().map(|(zone, ready)| (&**zone, *ready)));
-        let all_full = states.values().all(|(state, _)| *state == Zone::Full);
+        let all_full =
+            states.values().all(|(state, _)| *state == Zone::Full) && !self.context.has_bug("k8s-24200");
         let mut zones = self.zones.borrow_mut();
         for (zone, (state, size)) in states {
             zones.entry(zone).or_default().rate = rate(state, size, all_full);

@@ -140,6 +140,10 @@ impl StatefulSetController {
             return Ok(Next::Stop);
         }
         if !is_created(pod) {
+            let blocks = |other: &Value| is_created(other) && !is_running_and_ready(other);
+            if self.context.has_bug("k8s-38418") && step.replicas.iter().any(blocks) {
+                return Ok(Next::Stop);
+            }
             if self.has_stale_claim(step.set, pod) {
                 return Ok(Next::Stop);
             }
@@ -218,7 +222,12 @@ impl StatefulSetController {
         let may_go = usize::try_from(most).unwrap_or(0).saturating_sub(missing);
         let kept = usize::try_from(rolling["partition"].int()).unwrap_or(0);
         let is_outdated = |pod: &&Value| revision_of(pod) != step.update.revision && !pod.is_deleting();
-        for pod in step.replicas.iter().skip(kept).rev().filter(is_outdated).take(may_go) {
+        // Since 1.37, old pods of a parallel set that are unavailable anyway go first, beyond the budget (kubernetes#137666).
+        let goes_first = !step.in_order && self.context.schema.version().minor() >= 37;
+        let outdated = step.replicas.iter().skip(kept).rev().filter(is_outdated);
+        let (first, others): (Vec<_>, Vec<_>) =
+            outdated.partition(|pod| goes_first && is_unavailable(step.set, pod, step.now));
+        for pod in first.into_iter().chain(others.into_iter().take(may_go)) {
             self.delete_pod(pod).await?;
             status.current -= 1;
         }

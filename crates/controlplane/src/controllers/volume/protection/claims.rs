@@ -94,7 +94,7 @@ impl Protection {
             Notification::Delete(pod) => self.enqueue_claims(pod, true),
             Notification::Update(old, new) => {
                 // A deletion and a creation may be shown as one change (kubernetes#80475).
-                if old.uid() != new.uid() {
+                if old.uid() != new.uid() && !self.context.has_bug("k8s-80475") {
                     self.enqueue_claims(old, true);
                 }
                 self.enqueue_claims(new, false);
@@ -158,7 +158,7 @@ impl Protection {
         if self.pods.list_in(claim.namespace()).iter().any(|pod| uses(pod, claim)) {
             return Ok(true);
         }
-        if live.is_none() {
+        if live.is_none() && !self.context.has_bug("k8s-76703") {
             let scope = ListScope { namespace: claim.namespace().into(), ..ListScope::default() };
             *live = Some(self.client.list_newest(&PODS, &scope).await?.items);
         }

@@ -1,0 +1,44 @@
+//! Bugs that Kubernetes once had, as switches of the models. A scenario turns one on by its name; all are off otherwise.
+
+use crate::world::World;
+use sim::Ctx;
+
+const MANAGER: &str = "kube-controller-manager";
+const SCHEDULER: &str = "kube-scheduler";
+/// The machinery that all models share.
+const CLIENT: &str = "client-go";
+
+/// The bugs: the name, the process whose model has it, and what that does wrong.
+pub const BUGS: &[(&str, &str, &str)] = &[
+    ("k8s-10147", MANAGER, "ReplicaSets are synced before the pods are listed."),
+    ("k8s-24200", MANAGER, "Pods are evicted even when no node at all is ready."),
+    ("k8s-37365", MANAGER, "Pods are deleted when their node is missing from the cache."),
+    ("k8s-37957", MANAGER, "A deleted Job stays in its CronJob's active list."),
+    ("k8s-38418", MANAGER, "A StatefulSet creates no pod while any other is not ready."),
+    ("k8s-42649", MANAGER, "A CronJob that missed more than 100 times never runs again."),
+    ("k8s-49314", SCHEDULER, "A pod whose binding failed is not queued again."),
+    ("k8s-65094", CLIENT, "The renewal of a leader's lease has no timeout."),
+    ("k8s-65200", MANAGER, "The garbage collector knows owners by their uid alone."),
+    ("k8s-65240", MANAGER, "A DaemonSet replaces failed pods without a back-off."),
+    ("k8s-67662", MANAGER, "A ReplicaSet counts a create that timed out as done."),
+    ("k8s-69376", MANAGER, "A ReplicaSet inherits the expectations of one with its name."),
+    ("k8s-71349", MANAGER, "A DaemonSet keeps unscheduled pods of deleted nodes."),
+    ("k8s-72155", MANAGER, "A DaemonSet counts a create that timed out as done."),
+    ("k8s-76703", MANAGER, "Only the cache is asked whether a pod uses a claim."),
+    ("k8s-80475", MANAGER, "The claims of a pod that an update replaces are not looked at."),
+    ("k8s-86015", CLIENT, "Handlers are not told what a relist adds or changes."),
+    ("k8s-91073", CLIENT, "A resourceVersion that is too large is asked for again."),
+    ("k8s-93374", MANAGER, "EndpointSlices are synced from a cache without the last write."),
+    ("k8s-94086", MANAGER, "Services are synced before the EndpointSlices are listed."),
+    ("k8s-108645", MANAGER, "The pods of a deleted Job are not checked for its finalizer."),
+    ("k8s-109485", MANAGER, "A Job ends before its pods are seen, and they keep its finalizer."),
+    ("k8s-114603", MANAGER, "The garbage collector deletes without a resourceVersion."),
+    ("k8s-120649", MANAGER, "A CronJob does not list a Job that exists already as active."),
+    ("k8s-130103", MANAGER, "A Job that has ended is synced again from an older state."),
+];
+
+/// Tells whether the models of a run have a bug.
+pub(crate) fn has(ctx: &Ctx, name: &str) -> bool {
+    debug_assert!(BUGS.iter().any(|bug| bug.0 == name), "there is no bug {name}");
+    ctx.world::<World>().bugs.borrow().contains(name)
+}

@@ -1,0 +1,177 @@
+//! What a request meets before it is handled and before its answer leaves: faults, limits and queues.
+
+use super::process::ApiServer;
+use crate::costs::Queue;
+use crate::receipt::{Receipt, Received};
+use crate::wire::{EtcdReply, EtcdRequest};
+use apiserver::{Refusal, Request, Response, Verb, WatchFrom, WatchStart};
+use object::{GroupResource, Text};
+use sim::Connection;
+use std::rc::Rc;
+use std::time::Duration;
+
+/// How many objects are converted at once with the gate `ConcurrentWatchObjectDecode` (KEP-6178).
+const DECODERS: u32 = 10;
+
+/// Who asks for what, as faults name it.
+pub(super) struct Asked {
+    /// The process of the client.
+    pub(super) client: Text,
+    /// The resource with its group.
+    pub(super) resource: Text,
+    pub(super) verb: Verb,
+    name: Text,
+    /// The namespace of a list that has to look at every object in it; empty for all.
+    scans: Option<Text>,
+}
+
+impl Asked {
+    fn is_write(&self) -> bool {
+        !matches!(self.verb, Verb::Get | Verb::List | Verb::Watch)
+    }
+
+    /// Says what the answer is to its client.
+    pub(super) fn receipt(&self, code: u16, watch: Option<&WatchStart>) -> Receipt {
+        let what = match watch {
+            Some(start) => Received::Watch {
+                filter: Box::new(start.filter.clone()),
+                after: if let WatchFrom::After(revision) = start.from { Some(revision) } else { None },
+            },
+            None => Received::Answer { verb: self.verb, name: self.name.clone(), code },
+        };
+        Receipt { client: self.client.clone(), resource: self.resource.clone(), what }
+    }
+}
+
+impl ApiServer {
+    /// Says who asks for what.
+    pub(super) fn asked(&self, connection: &Connection, request: &Request) -> Asked {
+        let scans = request.verb == Verb::List && request.options.field_selector.is_empty();
+        Asked {
+            client: self.ctx.control().name(connection.peer()).to_string().into(),
+            resource: GroupResource::new(&request.group, &request.resource).to_string().into(),
+            verb: request.verb,
+            name: request.name.clone(),
+            scans: scans.then(|| request.namespace.clone()),
+        }
+    }
+
+    /// Waits until it is a request's turn; gives the answer of what keeps it from being handled.
+    pub(super) async fn admit(self: &Rc<Self>, asked: &Asked) -> Option<Response> {
+        self.hold(asked, false).await;
+        if asked.is_write() {
+            self.world.holds.turn(&self.ctx, &asked.client, "writes", &asked.resource).await;
+        }
+        let obstacle = self.obstacle(asked);
+        if let (None, Some(costs)) = (&obstacle, self.world.work.costs.get()) {
+            let objects = asked.scans.as_ref().map_or(0, |namespace| self.count(&asked.resource, namespace));
+            let cost = (costs.request + costs.object * objects) / costs.cores;
+            let wait =
+                self.world.work.enter(Queue::Server, &mut self.cores.borrow_mut(), self.ctx.now(), cost);
+            self.ctx.sleep(wait).await;
+        }
+        obstacle
+    }
+
+    fn count(&self, resource: &str, namespace: &str) -> u32 {
+        let count = |state: &store::Snapshot| match namespace {
+            "" => state.count(resource),
+            one => state.list(resource, Some(one)).count(),
+        };
+        self.seen.borrow().as_ref().map_or(0, count) as u32
+    }
+
+    async fn hold(&self, asked: &Asked, is_answer: bool) {
+        if let Some(delay) =
+            self.world.holds.delay(&asked.client, &asked.resource, asked.verb.as_str(), is_answer)
+        {
+            self.ctx.sleep(delay).await;
+        }
+    }
+
+    /// Gives the answer of a fault, of too many other requests, or of caches that begin anew.
+    fn obstacle(self: &Rc<Self>, asked: &Asked) -> Option<Response> {
+        let Asked { client, resource, verb, .. } = asked;
+        let draw = self.drawing("refuse", asked);
+        let refused = self.world.faults.borrow_mut().refuses(client, resource, verb.as_str(), draw);
+        if let Some(code) = refused {
+            return Some(injected(code));
+        }
+        // Reviews are questions, and store nothing.
+        if self.world.is_recording.get() && asked.is_write() && !resource.contains("reviews.auth") {
+            return Some(
+                Refusal::new(403, "Forbidden", "this is a recorded run: it can only be read").into(),
+            );
+        }
+        let in_flight = self.in_flight.get() + self.cores.borrow_mut().length(self.ctx.now());
+        if in_flight >= self.config.in_flight_max && *verb != Verb::Watch {
+            self.world.count("kube-apiserver", "requests_refused");
+            self.world.work.refuse(self.ctx.now());
+            return Some(injected(429));
+        }
+        // Its caches begin anew with the link to etcd; what they held before may no longer be true.
+        let is_blank = matches!(verb, Verb::List | Verb::Watch)
+            && (self.seen.borrow().is_none() || self.is_converting(resource));
+        is_blank.then(|| Response {
+            retry_after_s: Some(1),
+            ..Response::text(429, "storage is (re)initializing")
+        })
+    }
+
+    /// Tells whether the cache of a custom resource is still being filled.
+    fn is_converting(self: &Rc<Self>, resource: &Text) -> bool {
+        let each = self.world.work.costs.get().map_or(Duration::ZERO, |costs| costs.conversion);
+        if each.is_zero() || self.config.api.schema().find(resource).is_some() {
+            return false;
+        }
+        *self.converting.borrow_mut().entry(resource.clone()).or_insert_with(|| {
+            self.ctx.spawn("conversion", self.clone().convert(resource.clone(), each));
+            true
+        })
+    }
+
+    /// Converts what etcd holds at one revision, and begins again if that was compacted meanwhile (kubernetes#136950).
+    async fn convert(self: Rc<Self>, resource: Text, each: Duration) {
+        let at_once = if self.config.gates.enabled("ConcurrentWatchObjectDecode") { DECODERS } else { 1 };
+        loop {
+            let revision = self.seen.borrow().as_ref().map(store::Snapshot::revision);
+            self.ctx.sleep(each * self.count(&resource, "").div_ceil(at_once).max(1)).await;
+            if let Some(EtcdReply::Range(_)) = self.call(EtcdRequest::Range { revision }).await {
+                break;
+            }
+            self.world.count("kube-apiserver", "cache_restarts");
+        }
+        self.converting.borrow_mut().insert(resource, false);
+    }
+
+    /// Waits until an answer may leave; tells whether a fault loses it.
+    pub(super) async fn loses_response(&self, asked: &Asked) -> bool {
+        self.hold(asked, true).await;
+        let draw = self.drawing("lose-response", asked);
+        asked.is_write()
+            && self.world.faults.borrow_mut().loses_response(&asked.client, &asked.resource, draw)
+    }
+
+    fn drawing(&self, site: &'static str, asked: &Asked) -> impl Fn(u64) -> u64 {
+        move |n| self.ctx.choose(site, &format!("{} {}", asked.client, asked.resource), n)
+    }
+}
+
+/// Makes the answer of an injected error, or of a server at its limits.
+pub(super) fn injected(code: u16) -> Response {
+    match code {
+        429 => Response {
+            retry_after_s: Some(1),
+            ..Response::text(429, "Too many requests, please try again later.")
+        },
+        409 => Refusal::new(
+            409,
+            "Conflict",
+            "the object has been modified; please apply your changes to the latest version and try again",
+        )
+        .into(),
+        503 => Refusal::unavailable("the server is currently unable to handle the request").into(),
+        504 => Refusal::timeout("request did not complete within the allotted timeout", 0).into(),
+        code => Refusal::new(code, "InternalError", "injected failure").into(),
+    }
+}

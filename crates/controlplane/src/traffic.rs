@@ -1,0 +1,100 @@
+//! Load: a client that sends requests at a fixed rate, however slow the answers are.
+
+use crate::machinery::{Purpose, Transport};
+use crate::world::World;
+use apiserver::{PatchType, Request, Verb};
+use object::{GroupVersionResource, ObjectExt, Value, value};
+use sim::{Control, Ctx};
+use std::cell::Cell;
+use std::rc::Rc;
+use std::time::Duration;
+
+/// The user agent of load.
+pub const LOAD_AGENT: &str = "(load)";
+/// What an update changes.
+const ANNOTATION: &str = "seaworthy.dev/load";
+/// The pause before a request is tried again, which is what a server at its limit asks for.
+const RETRY_AFTER: Duration = Duration::from_secs(1);
+
+/// Requests at a fixed rate.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Traffic {
+    /// Get, list or update.
+    pub verb: Verb,
+    /// The resource with its group.
+    pub resource: String,
+    /// How many a second.
+    pub per_second: u32,
+    /// When the client gives up a request.
+    pub timeout: Duration,
+    /// How often it tries again.
+    pub retries: u32,
+}
+
+/// Load that has begun.
+#[derive(Default)]
+pub struct Sending {
+    /// How many requests it wanted to make.
+    pub wanted: Cell<u64>,
+    /// Whether it makes no new ones; those that it made are still tried again.
+    pub is_over: Cell<bool>,
+}
+
+impl Traffic {
+    /// Starts the client as a process.
+    pub fn start(&self, control: &Control, process: &str) -> Rc<Sending> {
+        let sending = Rc::<Sending>::default();
+        let (traffic, shared) = (self.clone(), sending.clone());
+        control.spawn_process(process, move |ctx| traffic.clone().run(ctx, shared.clone()));
+        sending
+    }
+
+    async fn run(self, ctx: Ctx, sending: Rc<Sending>) {
+        let Some(pause) = Duration::from_secs(1).checked_div(self.per_second) else { return };
+        let world = ctx.world::<World>();
+        // Many clients are meant, and a load balancer spreads them evenly.
+        let transports: Vec<_> =
+            world.servers.borrow().chunks(1).map(|one| Transport::new(&ctx, one)).collect();
+        let mut round: Vec<Value> = Vec::new();
+        for transport in transports.iter().cycle() {
+            ctx.sleep(pause).await;
+            if sending.is_over.get() {
+                return std::future::pending().await;
+            }
+            if round.is_empty() {
+                round.extend(world.snapshot().list(&*self.resource, None).cloned());
+            }
+            let Some(object) = round.pop() else { continue };
+            sending.wanted.update(|wanted| wanted + 1);
+            let request = self.request(&object, ctx.now().elapsed()).by(&LOAD_AGENT.into());
+            ctx.spawn("request", self.clone().send(ctx.clone(), transport.clone(), request));
+        }
+    }
+
+    fn request(&self, object: &Value, now: Duration) -> Request {
+        let (group, version) = schema::split_api_version(object.api_version());
+        let resource =
+            GroupVersionResource::new(group, version, self.resource.split('.').next().unwrap_or_default());
+        match self.verb {
+            Verb::Get => Request::get(&resource, object.namespace(), object.name()),
+            Verb::List => Request::list(&resource, ""),
+            _ => {
+                let patch = value!({"metadata": {"annotations": {ANNOTATION: now.as_micros().to_string()}}});
+                Request::patch(&resource, object.namespace(), object.name(), PatchType::Merge, patch)
+            }
+        }
+    }
+
+    async fn send(self, ctx: Ctx, transport: Rc<Transport>, request: Request) {
+        let world = ctx.world::<World>();
+        world.count(LOAD_AGENT, "load_wanted");
+        for _ in 0..=self.retries {
+            world.count(LOAD_AGENT, "load_sent");
+            let answer = ctx.timeout(self.timeout, transport.send(request.clone(), Purpose::Answer)).await;
+            if matches!(answer, Ok(Ok((response, _))) if response.code != 429 && response.code < 500) {
+                return;
+            }
+            ctx.sleep(RETRY_AFTER).await;
+        }
+    }
+}

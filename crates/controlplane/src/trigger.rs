@@ -1,0 +1,153 @@
+//! Events that something waits for: a change of an object as it is committed, answered, or seen by a client.
+
+use crate::receipt::{Receipt, Received};
+use crate::world::{Commit, World};
+use apiserver::Verb;
+use object::{FieldPath, ObjectExt, Value, name_fits};
+use sim::Control;
+use std::cell::RefCell;
+use std::collections::VecDeque;
+use std::rc::Rc;
+use store::{Event, EventKind};
+
+/// The most changes that are remembered until they reach the client; older ones it has missed.
+const ON_THEIR_WAY_MAX: usize = 100_000;
+
+/// Describes an event. What is left empty matches all.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Trigger {
+    /// The object's kind.
+    pub kind: String,
+    /// Its namespace.
+    pub namespace: String,
+    /// Its name, which may end in `*`.
+    pub name: String,
+    /// What happens to it.
+    pub event: Option<EventKind>,
+    /// A field that changes.
+    pub field: Option<FieldPath>,
+    /// Its value before.
+    pub from: Option<Value>,
+    /// Its value afterwards.
+    pub to: Option<Value>,
+    /// The process that writes.
+    pub by: String,
+    /// Whether the event is the arrival of the writer's answer, and not the commit.
+    pub answered: bool,
+    /// The process at whose watch the change arrives, if that is the event.
+    pub seen_by: String,
+    /// Which of these events, from 1.
+    pub nth: u64,
+}
+
+/// A trigger that waits, until this is dropped.
+#[must_use]
+pub struct Armed(Rc<RefCell<Waiting>>);
+
+type Action = Box<dyn FnOnce(&Control)>;
+
+struct Waiting {
+    trigger: Trigger,
+    count: u64,
+    on_their_way: VecDeque<Event>,
+    control: Control,
+    then: Option<Action>,
+}
+
+impl Trigger {
+    /// Describes the first change of an object.
+    pub fn new(kind: &str, name: &str) -> Self {
+        Self { kind: kind.to_owned(), name: name.to_owned(), ..Self::default() }
+    }
+
+    /// Tells whether a change by a process is one of those described.
+    pub fn matches(&self, event: &Event, writer: &str) -> bool {
+        let changes = |field: &FieldPath| {
+            let before = field.get(event.previous.as_ref().unwrap_or(&Value::Null));
+            let after = field.get(&event.object);
+            before != after
+                && self.from.as_ref().is_none_or(|from| from == before)
+                && self.to.as_ref().is_none_or(|to| to == after)
+        };
+        name_fits(&self.kind, event.object.kind())
+            && name_fits(&self.namespace, event.namespace())
+            && name_fits(&self.name, event.name())
+            && name_fits(&self.by, writer)
+            && self.event.is_none_or(|kind| kind == event.kind)
+            && self.field.as_ref().is_none_or(changes)
+    }
+
+    /// Calls a function in the instant of the event, before anybody can act on it.
+    pub fn arm(&self, world: &World, control: &Control, then: Action) -> Armed {
+        let (trigger, control) = (self.clone(), control.clone());
+        let waiting = Waiting { trigger, count: 0, on_their_way: VecDeque::new(), control, then: Some(then) };
+        let armed = Armed(Rc::new(RefCell::new(waiting)));
+        let waiting = Rc::downgrade(&armed.0);
+        world.observe(Box::new(move |commit| {
+            if let Some(waiting) = waiting.upgrade() {
+                waiting.borrow_mut().commit(commit);
+            }
+        }));
+        if self.is_at_client() {
+            let waiting = Rc::downgrade(&armed.0);
+            world.observe_receipts(Box::new(move |_, receipt| {
+                if let Some(waiting) = waiting.upgrade() {
+                    waiting.borrow_mut().receive(receipt);
+                }
+            }));
+        }
+        armed
+    }
+
+    fn is_at_client(&self) -> bool {
+        self.answered || !self.seen_by.is_empty()
+    }
+}
+
+impl Waiting {
+    fn commit(&mut self, commit: &Commit) {
+        for event in &commit.events {
+            if self.then.is_none() || !self.trigger.matches(event, &commit.process()) {
+                continue;
+            }
+            if self.trigger.is_at_client() {
+                if self.on_their_way.len() == ON_THEIR_WAY_MAX {
+                    self.on_their_way.pop_front();
+                }
+                self.on_their_way.push_back(event.clone());
+            } else {
+                self.happen();
+            }
+        }
+    }
+
+    fn receive(&mut self, receipt: &Receipt) {
+        let Trigger { by, seen_by, answered, .. } = &self.trigger;
+        if *receipt.client != **(if *answered { by } else { seen_by }) {
+            return;
+        }
+        let is_it = |event: &Event| match &receipt.what {
+            Received::Event(seen) if !answered => {
+                seen.object.revision() == event.revision && seen.object.uid() == event.object.uid()
+            }
+            Received::Answer { verb, name, code } if *answered => {
+                !matches!(verb, Verb::Get | Verb::List)
+                    && *code < 300
+                    && name_fits(name, event.name())
+                    && *receipt.resource == event.resource.to_string()
+            }
+            _ => false,
+        };
+        if let Some(at) = self.on_their_way.iter().position(is_it) {
+            self.on_their_way.remove(at);
+            self.happen();
+        }
+    }
+
+    fn happen(&mut self) {
+        self.count += 1;
+        if let Some(then) = self.then.take_if(|_| self.count >= self.trigger.nth) {
+            self.control.at(self.control.now(), then);
+        }
+    }
+}
