@@ -6,7 +6,7 @@ use crate::test::cargo_here;
 use crate::{Failure, steps};
 
 /// The last release before KEP-5647's gates, and the one of the recordings.
-const RELEASES: [&str; 2] = ["1.35.4", "1.36.3"];
+const RELEASES: [&str; 4] = ["1.35.4", "1.36.3", "1.37.1", "1.37.2"];
 
 /// The features that turn the tests of real controllers on.
 pub(crate) const FEATURES: &str = "seaworthy/real-controllers,seaworthy-guest/real-controllers";

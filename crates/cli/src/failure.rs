@@ -38,6 +38,12 @@ impl Failure {
     }
 }
 
+impl From<explore::RunError> for Failure {
+    fn from(error: explore::RunError) -> Self {
+        Self::usage(error.to_string())
+    }
+}
+
 impl From<SourceError> for Failure {
     fn from(error: SourceError) -> Self {
         let (kind, hints) = judge(&error);

@@ -21,3 +21,20 @@ pub(crate) fn write(path: &Path, text: &str) -> Result<(), Failure> {
     std::fs::write(path, text)
         .map_err(|error| Failure::usage(format!("{} could not be written: {error}", path.display())))
 }
+
+/// Gives the way to a path from a folder.
+pub(crate) fn relative(path: &Path, folder: &Path) -> String {
+    let whole = |path: &Path| path.canonicalize().or_else(|_| std::path::absolute(path)).unwrap_or_default();
+    let (path, folder) = (whole(path), whole(folder));
+    let mut ways = folder.ancestors().enumerate();
+    let way = ways
+        .find_map(|(up, shared)| Some(Path::new(&"../".repeat(up)).join(path.strip_prefix(shared).ok()?)));
+    way.unwrap_or(path).display().to_string()
+}
+
+/// Writes a path as one word of a shell.
+pub(crate) fn quoted(path: &Path) -> String {
+    let text = path.display().to_string();
+    let is_plain = text.chars().all(|c| c.is_ascii_alphanumeric() || "-_./".contains(c));
+    if is_plain { text } else { format!("'{}'", text.replace('\'', r"'\''")) }
+}

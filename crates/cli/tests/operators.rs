@@ -209,3 +209,24 @@ fn a_vendored_module_has_its_gap_closed_and_a_program_that_keeps_failing_is_told
     assert!(said.contains("(in 3 of 3 runs") && said.matches("terminal: false").count() == 1, "{said}");
     assert!(cli.run(["guest", "test"]).transcript().contains("the package . has no tests"));
 }
+
+#[test]
+fn four_operators_fail_broken_and_hold_correct_without_a_property_of_their_own() {
+    if !cfg!(feature = "real-controllers") {
+        return println!("skipped: cargo xtask guests builds the examples");
+    }
+    let Some(cli) = cli_with_go() else { return };
+    let copied = Command::new("cp")
+        .args(["-R", &format!("{CONFIG}/../../four-operators/.")])
+        .arg(cli.folder())
+        .status();
+    assert!(copied.unwrap().success());
+    cli.run(["guest", "build", ".", "-o", "operators.wasm"]).exits(0);
+    for name in ["claims", "claims-missed", "proxy", "resize", "tls"] {
+        let line = format!("simulate {name}.yaml --seeds 3");
+        assert!(cli.run(line.split(' ')).exits(1).contains("3 with a violation"));
+        cli.run(format!("{line} --param correct=true").split(' ')).exits(0);
+    }
+    cli.run("explore tls.yaml --blind --faults crash --runs 32 -o found".split(' ')).exits(1);
+    assert!(cli.run(["replay", "found/1-secret-missing-at-the-end"]).exits(1).contains("as the key says"));
+}

@@ -46,7 +46,10 @@ const DIFFER: &[&str] = &[
 #[test]
 fn models_and_real_controllers_end_alike_in_every_scenario() {
     let mut differ = Vec::new();
-    for name in explore::library::names() {
+    // Those in the corpus's folder are about one release or one switch of a model.
+    let is_general =
+        |name: &&str| explore::library::scenario(name).is_some_and(|it| !it.file().contains("corpus/"));
+    for name in explore::library::names().filter(is_general) {
         let ran = with_programs().run(["simulate", name, "--twin", "--component", MANAGER, "--seeds", "3"]);
         println!("{}", ran.stdout);
         if ran.code != Some(0) {
@@ -62,4 +65,9 @@ fn releases_can_be_mixed() {
     let newer = "controller-manager-1=guest:kubernetes@1.36.3";
     let ask = ["simulate", "k8s-125761", "--component", older, "--component", newer, "--seeds", "5"];
     with_programs().run(ask).exits(0);
+}
+
+#[test]
+fn the_whole_corpus_fails_broken_and_holds_fixed() {
+    with_programs().run(["corpus", "--seeds", "2"]).exits(0);
 }

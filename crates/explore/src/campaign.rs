@@ -120,6 +120,15 @@ impl Campaign<'_> {
 /// Does something for each of several things on all cores, each with runs of its own, and gives what came of them in their
 /// order.
 pub fn for_each<I: Sync, T: Send>(items: &[I], work: impl Fn(&I) -> T + Sync) -> Vec<T> {
+    for_each_on(None, items, work)
+}
+
+/// Does the same on so many threads.
+pub fn for_each_on<I: Sync, T: Send>(
+    jobs: Option<NonZeroUsize>,
+    items: &[I],
+    work: impl Fn(&I) -> T + Sync,
+) -> Vec<T> {
     let next = AtomicUsize::new(0);
     let done = Mutex::new(BTreeMap::new());
     let take_turns = || {
@@ -132,7 +141,7 @@ pub fn for_each<I: Sync, T: Send>(items: &[I], work: impl Fn(&I) -> T + Sync) ->
     };
     #[expect(clippy::disallowed_methods, reason = "each run is one thread, as in a campaign")]
     std::thread::scope(|scope| {
-        let threads = std::thread::available_parallelism().map_or(1, NonZeroUsize::get);
+        let threads = jobs.or_else(|| std::thread::available_parallelism().ok()).map_or(1, NonZeroUsize::get);
         for _ in 1..threads.min(items.len()) {
             scope.spawn(take_turns);
         }
@@ -258,7 +267,14 @@ fn unfired_faults(runs: &[RunResult]) -> Vec<Finding> {
     }
     let unfired = fired.into_iter().filter(|(_, fired)| *fired == 0);
     let finding = |(plan, _): (&str, u64)| {
-        let message = format!("fault {plan} never mattered in any of {} runs: it proves nothing", runs.len());
+        let mut own = runs.iter().flat_map(|run| &run.faults).filter(|fault| fault.plan == plan);
+        let why = if own.all(|fault| fault.is_waiting) {
+            ", since what begins it did not come before faultsStop"
+        } else {
+            ""
+        };
+        let message =
+            format!("fault {plan} never mattered in any of {} runs{why}: it proves nothing", runs.len());
         Finding { kind: FindingKind::NeverFired, subject: plan.to_owned(), message }
     };
     unfired.map(finding).collect()

@@ -120,12 +120,22 @@ fn read_part(part: &str, settings: &mut Settings) -> Result<(), String> {
         "component" => {
             settings.components.insert(name, unescape(value)?);
         }
+        "with" => match name.as_str() {
+            "faultless" => settings.faultless = true,
+            "fix" => settings.fixed = true,
+            "load" => settings.load = Some(value.parse().map_err(|_| format!("{value:?} is no number"))?),
+            _ => return Err(format!("{name:?} is none of faultless, fix, load")),
+        },
         "mutant" => match name.as_str() {
             "expectations-never-expire" => settings.mutants.expectations_never_expire = true,
             "one-lag-for-all-informers" => settings.mutants.one_lag_for_all_informers = true,
             _ => return Err(format!("there is no mutant {name:?}")),
         },
-        _ => return Err(format!("{word:?} is none of gate, set, component, without, choice, mutant, past")),
+        _ => {
+            return Err(format!(
+                "{word:?} is none of gate, set, component, with, without, choice, mutant, past"
+            ));
+        }
     }
     Ok(())
 }
@@ -186,6 +196,9 @@ impl fmt::Display for Key {
             overrides,
             mutants,
             past,
+            faultless,
+            fixed,
+            load,
             watch: _,
         } = &self.settings;
         for (name, on) in gates {
@@ -196,6 +209,12 @@ impl fmt::Display for Key {
         }
         for (name, what) in components {
             write!(out, "+component.{}={}", escape(name), escape(what))?;
+        }
+        for (name, _) in [("faultless", faultless), ("fix", fixed)].iter().filter(|(_, is_on)| **is_on) {
+            write!(out, "+with.{name}")?;
+        }
+        if let Some(load) = load {
+            write!(out, "+with.load={load}")?;
         }
         for fault in without {
             write!(out, "+without.{}", escape(fault))?;
@@ -252,7 +271,10 @@ mod tests {
         refuse("a@x", "\"x\" is no seed");
         refuse("a@1:12", "\"12\" is no hexadecimal number of 16 digits");
         refuse("a@1+gate.A=maybe", "gate A is true or false, not \"maybe\"");
-        refuse("a@1+swap.A=1", "\"swap\" is none of gate, set, component, without, choice, mutant, past");
+        refuse(
+            "a@1+swap.A=1",
+            "\"swap\" is none of gate, set, component, with, without, choice, mutant, past",
+        );
         refuse("a@1+choice.site=1", "\"site=1\" is no choice: site/entity/occurrence=value");
         refuse("a@1+set.a=%zz", "\"%zz\" is not escaped properly");
     }

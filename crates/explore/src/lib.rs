@@ -8,20 +8,23 @@
 
 mod campaign;
 mod ground;
+mod history;
 mod key;
 pub mod library;
-mod likeness;
 mod plan;
 mod replay;
 mod run;
 mod scenario;
+pub mod search;
+pub mod story;
 mod twin;
 
-pub use campaign::{Campaign, CampaignResult, SEEDS_MAX, for_each};
+pub use campaign::{Campaign, CampaignResult, SEEDS_MAX, for_each, for_each_on};
 pub use ground::{Ground, LeftOut, LostField};
+pub use history::{Beliefs, Happening, History};
 pub use key::{Key, KeyError};
 pub use plan::PlannedFault;
-pub use replay::{Replay, ReplayError, TraceFilter, prove, replay};
+pub use replay::{ReplayError, TraceFilter, prove, replay, replay_keeping};
 pub use run::{
     Answers, Course, FaultReport, Figure, Finding, FindingKind, Keep, Run, RunError, RunResult, Silence,
     StepEnd, User, Writes, check, run, run_on, set_up,

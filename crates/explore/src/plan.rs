@@ -1,7 +1,8 @@
 //! From fault plans to faults: what is open is drawn by keyed choices, so that leaving one fault out, or fixing one of
 //! its values, leaves all others as they were.
 
-use crate::scenario::{Draw, FaultKind, FaultPlan, Plan, fault};
+use crate::scenario::{Draw, FaultKind, FaultPlan, Plan, Triggers, fault};
+use object::Value;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -18,8 +19,12 @@ pub struct PlannedFault {
     pub until: Duration,
     /// What goes wrong.
     pub kind: FaultKind,
-    /// How long one lasts that waits for its step; until that comes, both times above are when all faults stop.
+    /// How long one lasts that waits for its step or its event; until that comes, both times above are when all faults stop.
     pub waits: Option<Duration>,
+    /// The events with which it begins and ends.
+    pub triggers: Triggers,
+    /// What a file says of its kind, with all values decided.
+    pub details: Value,
 }
 
 /// Chooses a number below its last argument, for a site in the code and an entity.
@@ -58,7 +63,8 @@ pub(crate) fn draw(
 }
 
 fn fault(plan: &FaultPlan, name: String, at: Duration, until: Duration, kind: FaultKind) -> PlannedFault {
-    PlannedFault { name, plan: plan.name.clone(), at, until, kind, waits: None }
+    let (triggers, details) = (plan.triggers.clone(), plan.written[kind.name()].clone());
+    PlannedFault { name, plan: plan.name.clone(), at, until, kind, waits: None, triggers, details }
 }
 
 fn draw_faults(plan: &FaultPlan, draw: &Draw, choose: Choose<'_>) -> Vec<PlannedFault> {
@@ -71,9 +77,9 @@ fn draw_faults(plan: &FaultPlan, draw: &Draw, choose: Choose<'_>) -> Vec<Planned
         let lasting = between("fault-for", &name, draw.lasting, choose);
         let alternative = weighted(draw, choose("fault-kind", &name, total_weight(draw)));
         let mut pick = |path: &str, n: u64| choose("fault-value", &format!("{name} {path}"), n);
-        let kind =
+        let (kind, written) =
             fault::read_drawn(draw, alternative, &mut pick).expect("every value was tried when it was read");
-        fault(plan, name, at, at + lasting, kind)
+        PlannedFault { details: written[kind.name()].clone(), ..fault(plan, name, at, at + lasting, kind) }
     });
     faults.collect()
 }

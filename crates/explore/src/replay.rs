@@ -1,7 +1,7 @@
 //! Running a run again: to prove that it is the same, and to look at it.
 
 use crate::key::Key;
-use crate::run::{Keep, RunError, RunResult, run};
+use crate::run::{Keep, Run, RunError, run};
 use crate::scenario::{ScenarioFile, Settings};
 use sim::{Divergence, Entry, Trace, TraceLevel};
 
@@ -39,29 +39,25 @@ pub enum ReplayError {
     Diverged(Box<Divergence>),
 }
 
-/// A run that was run again.
-pub struct Replay {
-    /// What it gives.
-    pub result: RunResult,
-    /// What happened.
-    pub trace: Trace,
-}
-
 /// Runs a key again, and proves that it is the same: by the hash that the key holds or, if it holds none, by running it
 /// twice.
 ///
 /// # Errors
 /// [`ReplayError`] when it is not the same.
-pub fn replay(file: &ScenarioFile, key: &Key, level: TraceLevel) -> Result<Replay, ReplayError> {
+pub fn replay(file: &ScenarioFile, key: &Key, level: TraceLevel) -> Result<Run, ReplayError> {
+    let trace_entries_max = if level == TraceLevel::Off { 0 } else { ENTRIES_MAX };
+    replay_keeping(file, key, &Keep { trace: level, trace_entries_max, ..Keep::default() })
+}
+
+/// Does the same, and keeps more than the trace.
+///
+/// # Errors
+/// As [`replay`].
+pub fn replay_keeping(file: &ScenarioFile, key: &Key, keep: &Keep) -> Result<Run, ReplayError> {
     if let (false, Some(digest)) = (key.is_of(file), key.digest) {
         return Err(ReplayError::Changed { file: file.file().to_owned(), digest });
     }
-    let keep = Keep {
-        trace: level,
-        trace_entries_max: if level == TraceLevel::Off { 0 } else { ENTRIES_MAX },
-        ..Keep::default()
-    };
-    let again = run(file, &key.settings, key.seed, &keep)?;
+    let again = run(file, &key.settings, key.seed, keep)?;
     let got = again.result.trace_hash;
     match key.trace_hash {
         _ if again.result.is_timed_out() => {}
@@ -72,7 +68,7 @@ pub fn replay(file: &ScenarioFile, key: &Key, level: TraceLevel) -> Result<Repla
             prove(file, &Settings { watch: crate::Watch::default(), ..key.settings.clone() }, key.seed)?;
         }
     }
-    Ok(Replay { result: again.result, trace: again.trace })
+    Ok(again)
 }
 
 /// Runs a seed twice and compares; where the runs part is told with both sides.

@@ -1,9 +1,9 @@
 //! Twins: one scenario, seed and plan of faults, run by models and by programs, and how the two differ.
 
-use crate::likeness;
 use crate::run::{Keep, RunError, RunResult, run};
 use crate::scenario::{MODEL, ScenarioFile, Settings};
 use controlplane::Component;
+use rules::likeness;
 use serde::Serialize;
 use std::collections::BTreeMap;
 

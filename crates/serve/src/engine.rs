@@ -28,6 +28,8 @@ const DRAIN_MAX: Duration = Duration::from_secs(2);
 
 /// What the connections want of the simulation.
 pub(crate) enum Order {
+    /// Does something to the cluster, between two of its events.
+    Change(Box<dyn FnOnce(&mut Cluster) + Send>),
     /// Answer a request.
     Ask {
         /// Names the request.
@@ -313,6 +315,7 @@ impl Engine {
                 // Who asked may have given up, as when its client has gone.
                 let _ = asked.map(|asked| asked.send(answer));
             }
+            Order::Change(change) => change(&mut self.cluster),
             Order::Stop => {}
         }
     }

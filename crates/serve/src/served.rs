@@ -230,6 +230,20 @@ impl Served {
         let _ = told.blocking_recv();
     }
 
+    /// Gives a function that has the cluster show a recorded state at a time of day, and returns once it does.
+    pub fn projector(&self) -> impl Fn(store::Snapshot, object::Time) + Send + use<> {
+        let front = self.front.clone();
+        move |state, now| {
+            let (shown, told) = oneshot::channel();
+            front.order(Order::Change(Box::new(move |cluster| {
+                cluster.show(state, now);
+                let _ = shown.send(());
+            })));
+            // The simulation may have ended, as above.
+            let _ = told.blocking_recv();
+        }
+    }
+
     /// Gives what stops the server from another thread.
     pub fn stopper(&self) -> Stopper {
         self.stop.clone()

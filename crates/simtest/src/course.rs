@@ -5,10 +5,13 @@ use crate::report::Run;
 use crate::setup::{Scenario, Setup};
 use crate::sim::Sim;
 use crate::stage::Stage;
+use crate::sweep::on_thread;
 use crate::{ambient, panics, runtime};
 use controlplane::Cluster;
 use object::Time;
-use std::cell::OnceCell;
+use rules::faultless::{RULE, Tally};
+use rules::property::Verdict;
+use std::cell::{OnceCell, RefCell};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::rc::Rc;
 use std::time::Duration;
@@ -17,8 +20,30 @@ use tokio::time::{Instant, sleep_until, timeout};
 /// How long the cluster may take to answer.
 const START_TIMEOUT: Duration = Duration::from_secs(60);
 
+/// Plays a seed, and again without faults if that is to judge it; each on a thread of its own.
+pub(crate) fn judged(setup: &Setup, seed: u64, scenario: Scenario<'_>) -> Run {
+    let once =
+        |is_faultless| on_thread(&format!("seed {seed}"), || play(setup, seed, scenario, is_faultless));
+    let (mut run, tally, has_struck) = once(false);
+    let Some((_, masks)) = setup.faultless.as_ref().filter(|_| run.failure.is_none()) else { return run };
+    let mut verdict = Verdict::of_run(RULE, None);
+    if has_struck {
+        let (twin, faultless, _) = once(true);
+        if let Some(why) = &twin.failure {
+            return Run { failure: Some(format!("without faults: {why}")), ..twin };
+        }
+        verdict = tally.verdict(RULE, &tally.differences(&faultless, masks));
+        run.failure = describe(&verdict, Time::from_nanos(setup.config(seed).sim.epoch_unix_ns));
+    }
+    run.verdicts.push(verdict);
+    run
+}
+
 /// Plays a scenario with a seed. The thread must be fresh, and end with the run.
-pub(crate) fn play(setup: &Setup, seed: u64, scenario: Scenario<'_>) -> Run {
+///
+/// Gives its tally, too, and whether a fault struck.
+fn play(setup: &Setup, seed: u64, scenario: Scenario<'_>, is_faultless: bool) -> (Run, Tally, bool) {
+    let tally = Rc::<RefCell<Tally>>::default();
     ambient::enter(seed);
     let config = setup.config(seed);
     let epoch = Time::from_nanos(config.sim.epoch_unix_ns);
@@ -29,7 +54,14 @@ pub(crate) fn play(setup: &Setup, seed: u64, scenario: Scenario<'_>) -> Run {
         ambient::begin(Duration::from_nanos(config.sim.epoch_unix_ns.unsigned_abs()));
         let cluster = Cluster::new(config).map_err(|error| format!("the cluster cannot be made: {error}"))?;
         let judge = Judge::new(setup.properties(), setup.always.iter().cloned());
-        let (made, orders) = Stage::new(cluster, epoch, judge);
+        if setup.faultless.is_some() {
+            tally.replace(Tally::begin(&cluster.world.snapshot()));
+            let tally = tally.clone();
+            cluster.world.observe(Box::new(move |commit| {
+                tally.borrow_mut().observe(commit.at.elapsed(), &commit.events)
+            }));
+        }
+        let (made, orders) = Stage::new(cluster, epoch, judge, is_faultless);
         let stage = stage.get_or_init(|| made);
         stage.judge().borrow_mut().begin(&stage.view());
         let played = async {
@@ -40,7 +72,11 @@ pub(crate) fn play(setup: &Setup, seed: u64, scenario: Scenario<'_>) -> Run {
                 .await
                 .map_err(|_| format!("the scenario has not ended after {limit:?} of virtual time"))?;
             ended.map_or(Ok(()), |why| Err(format!("the scenario ended with {why}")))?;
+            let compared = setup.faultless.as_ref().map(|(after, _)| Instant::now() + *after);
             wind_down(stage).await;
+            if let Some(compared) = compared {
+                sleep_until(compared).await;
+            }
             Ok(())
         };
         tokio::select! {
@@ -64,12 +100,15 @@ pub(crate) fn play(setup: &Setup, seed: u64, scenario: Scenario<'_>) -> Run {
     // A verdict says more than that there was a violation.
     run.failure = verdicts.iter().find_map(|verdict| describe(verdict, epoch)).or(run.failure);
     run.verdicts = verdicts;
-    run
+    let stage = stage.get().filter(|_| setup.faultless.is_some());
+    let tally = stage.map(|stage| tally.take().finish(run.virtual_time, &stage.world().snapshot()));
+    (run, tally.unwrap_or_default(), stage.is_some_and(|stage| stage.has_struck()))
 }
 
 /// Ends the faults at the API and gives what must hold eventually its time.
 async fn wind_down(stage: &Stage) {
     stage.world().faults.borrow_mut().clear();
+    stage.world().holds.clear();
     let ended = stage.now();
     stage.judge().borrow_mut().faults_stopped(ended);
     loop {

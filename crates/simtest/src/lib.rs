@@ -56,9 +56,14 @@ mod words;
 pub use crate::log::{Answer, Log, Request};
 pub use crate::sim::Sim;
 pub use ::sim::{Control, CrashKind, LinkConfig, ProcessId};
-pub use controlplane::{ClusterConfig, Fault, FaultId, NodeConfig, Relist, Target};
+pub use controlplane::{
+    Armed, ClusterConfig, Fault, FaultId, Hold, Holding, NodeConfig, Relist, SPARE_SERVER, Target, Trigger,
+};
+pub use object::FieldPath;
 pub use process::Program;
 pub use report::{Run, Summary};
+pub use rules::faultless::{Hides, Mask};
 pub use schema::KubernetesVersion;
 pub use setup::{Ending, Setup};
+pub use store::EventKind;
 pub use typed::View;

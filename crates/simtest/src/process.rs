@@ -118,16 +118,34 @@ impl Program {
     /// Its `static`s stay as they were, since all its lives are in one process of the machine. Nothing happens to a program
     /// that is down.
     pub fn crash(&self, down: Duration) {
-        if self.lives.borrow().turn(State::Dead(down)) {
+        if self.stage.strikes() && self.lives.borrow().turn(State::Dead(down)) {
             let door = self.stage.door(&self.name);
             let note = format!("{} crashes, and is down for {down:?}", self.name);
             self.stage.act(&note, |control| control.restart(door, down));
         }
     }
 
+    /// Does the same, and has it start again at an API server, such as [`crate::SPARE_SERVER`] of a cluster that has one.
+    ///
+    /// # Panics
+    /// If there is no such server.
+    pub fn crash_to(&self, apiserver: &str, down: Duration) {
+        assert!(
+            self.stage.control().find(apiserver).is_some(),
+            "there is no {apiserver}; see ClusterConfig::spare_apiserver"
+        );
+        if self.stage.strikes() {
+            self.stage.world().holds.routes.borrow_mut().insert(self.name.to_string(), apiserver.to_owned());
+            self.crash(down);
+        }
+    }
+
     /// Stops the program in its tracks, as a machine does that is suspended. It hears nothing and says nothing until
     /// [`Program::resume`], and then goes on with what it believed before.
     pub fn pause(&self) {
+        if !self.stage.strikes() {
+            return;
+        }
         self.lives.borrow().turn(State::Paused);
         let door = self.stage.door(&self.name);
         self.stage.act(&format!("{} is paused", self.name), |control| control.pause(door));
@@ -142,6 +160,9 @@ impl Program {
 
     /// Cuts the program off from the API servers, without a word to either side.
     pub fn isolate(&self) {
+        if !self.stage.strikes() {
+            return;
+        }
         let door = self.stage.door(&self.name);
         self.stage.act(&format!("{} is cut off", self.name), |control| control.isolate(door));
     }

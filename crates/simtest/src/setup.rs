@@ -7,6 +7,7 @@ use crate::sweep;
 use crate::typed::View;
 use controlplane::{ClusterConfig, NodeConfig};
 use object::Value;
+use rules::faultless::Mask;
 use rules::property::{Kind, Property};
 use schema::{KubernetesVersion, Schema};
 use serde::Serialize;
@@ -67,6 +68,8 @@ pub struct Setup {
     pub(crate) seeds: RangeInclusive<u64>,
     pub(crate) time_limit: Duration,
     pub(crate) always: Vec<(Arc<str>, Rule)>,
+    /// How long after the scenario a run is compared with the one without faults, and what may differ.
+    pub(crate) faultless: Option<(Duration, Vec<Mask>)>,
     properties: Vec<Named>,
     version: KubernetesVersion,
     changes: Vec<Change>,
@@ -78,6 +81,7 @@ impl Default for Setup {
             seeds: 1..=1,
             time_limit: TIME_LIMIT,
             always: Vec::new(),
+            faultless: None,
             properties: Vec::new(),
             version: KubernetesVersion::V1_36,
             changes: Vec::new(),
@@ -134,6 +138,16 @@ impl Setup {
     #[must_use]
     pub fn eventually(self, name: &str, parameters: impl Serialize, within: Duration) -> Self {
         self.with(name, &parameters, Some(Kind::Eventually { within }))
+    }
+
+    /// Has the same seed without faults judge each run. Some time after the scenario has ended, both must have the same objects,
+    /// and must have created and deleted each of them equally often, but for what is masked.
+    ///
+    /// The scenario is played twice; the second time, the faults of [`Sim`] and [`crate::Program`] do nothing.
+    #[must_use]
+    pub fn same_as_faultless(mut self, after: Duration, masks: impl IntoIterator<Item = Mask>) -> Self {
+        self.faultless = Some((after, masks.into_iter().collect()));
+        self
     }
 
     fn with(mut self, name: &str, parameters: &impl Serialize, kind: Option<Kind>) -> Self {

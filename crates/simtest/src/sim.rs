@@ -5,7 +5,7 @@ use crate::setup::{Ending, ended};
 use crate::stage::Stage;
 use crate::typed::View;
 use apiserver::User;
-use controlplane::{Fault, FaultId};
+use controlplane::{Armed, Fault, FaultId, Hold, Holding, Target, Trigger};
 use kube::Client;
 use object::value;
 use serde::Serialize;
@@ -128,6 +128,22 @@ impl Sim {
     /// Ends a fault; gives how many times it mattered.
     pub fn end_fault(&self, fault: FaultId) -> u64 {
         self.stage.end_fault(fault)
+    }
+
+    /// Holds an object, requests, answers or a cache back, until that is ended or the scenario is.
+    pub fn hold(&self, target: Target, hold: Hold) -> Rc<Holding> {
+        self.stage.hold(target, hold)
+    }
+
+    /// Calls a function in the instant of an event, before anybody can act on it, unless what is given was dropped before.
+    pub fn when(&self, event: &Trigger, then: impl FnOnce() + 'static) -> Armed {
+        event.arm(self.stage.world(), self.stage.control(), Box::new(|_| then()))
+    }
+
+    /// Tells whether this is the run in which faults do nothing, see [`crate::Setup::same_as_faultless`]. What a test does by
+    /// [`Self::control`] it has to leave out itself.
+    pub fn is_faultless(&self) -> bool {
+        self.stage.is_faultless
     }
 
     /// Draws a number below `n` from the seed. `what` names the choice, so that others stay when one is taken out.

@@ -9,10 +9,12 @@ use crate::log::{Log, Request};
 use crate::process::Life;
 use crate::{panics, words};
 use apiserver::User;
-use controlplane::{Cluster, Fault, FaultId, Gateway, Heard, Question, Replied, World};
+use controlplane::{
+    Cluster, Fault, FaultId, Gateway, Heard, Hold, Holding, Question, Replied, Target, World,
+};
 use object::Time;
 use sim::{Control, ProcessId};
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::pin::Pin;
 use std::rc::Rc;
@@ -55,11 +57,21 @@ pub(crate) struct Stage {
     nudged: Arc<Notify>,
     /// Wakes those who wait for the cluster to be in some state.
     committed: Rc<Notify>,
+    /// Whether faults do nothing.
+    pub(crate) is_faultless: bool,
+    /// Whether a fault has mattered that is over, or that befell a program.
+    struck: Cell<bool>,
+    holds: RefCell<Vec<Rc<Holding>>>,
 }
 
 impl Stage {
     /// Takes a cluster over, at the beginning of its time.
-    pub(crate) fn new(cluster: Cluster, epoch: Time, judge: Judge) -> (Rc<Self>, UnboundedReceiver<Order>) {
+    pub(crate) fn new(
+        cluster: Cluster,
+        epoch: Time,
+        judge: Judge,
+        is_faultless: bool,
+    ) -> (Rc<Self>, UnboundedReceiver<Order>) {
         let (sender, orders) = unbounded_channel();
         let (judge, committed) = (Rc::new(RefCell::new(judge)), Rc::<Notify>::default());
         Judge::follow(&judge, &cluster.world);
@@ -81,6 +93,9 @@ impl Stage {
             start: Instant::now(),
             nudged,
             committed,
+            is_faultless,
+            struck: Cell::new(false),
+            holds: RefCell::default(),
         };
         (Rc::new(stage), orders)
     }
@@ -233,7 +248,11 @@ impl Stage {
     /// Puts a fault in force.
     pub(crate) fn fault(&self, fault: Fault) -> FaultId {
         let told = words::of(&fault);
-        let id = self.cluster.borrow().fault(fault);
+        let id = self.world.faults.borrow_mut().add(fault, self.world.snapshot());
+        if self.is_faultless {
+            self.world.faults.borrow_mut().remove(id);
+            return id;
+        }
         self.act(&format!("from now on {told}"), |_| {});
         self.faults.borrow_mut().insert(id, told);
         id
@@ -247,7 +266,32 @@ impl Stage {
         if let Some(told) = self.faults.borrow_mut().remove(&id) {
             self.act(&format!("no longer, after {fired} times: {told}"), |_| {});
         }
+        self.struck.set(self.struck.get() || fired > 0);
         fired
+    }
+
+    pub(crate) fn hold(&self, target: Target, hold: Hold) -> Rc<Holding> {
+        let note = format!("from now on {} of {} are held: {hold:?}", target.resource, target.client);
+        let holding = self.world.holds.add(target, hold, self.world.snapshot().revision());
+        if self.is_faultless {
+            holding.end()
+        } else {
+            self.act(&note, |_| {})
+        }
+        self.holds.borrow_mut().push(holding.clone());
+        holding
+    }
+
+    /// Tells whether something may befall a program, and takes note that it does.
+    pub(crate) fn strikes(&self) -> bool {
+        self.struck.set(!self.is_faultless);
+        !self.is_faultless
+    }
+
+    pub(crate) fn has_struck(&self) -> bool {
+        self.struck.get()
+            || self.faults.borrow().keys().any(|id| self.world.faults.borrow().fired(*id) > 0)
+            || self.holds.borrow().iter().any(|holding| holding.fired() > 0)
     }
 
     pub(crate) fn note(&self, note: String) {

@@ -24,7 +24,7 @@ pub(crate) fn all(setup: &Setup, stops: bool, scenario: Scenario<'_>) -> Vec<Run
             // They are given out in their order, so whatever fails first, all below it are played to the end.
             let next = if has_failed.load(Ordering::Relaxed) { None } else { lock(&seeds).next() };
             let Some(seed) = next else { return };
-            let mut run = on_thread(&format!("seed {seed}"), || course::play(setup, seed, scenario));
+            let mut run = course::judged(setup, seed, scenario);
             if run.failure.is_none() {
                 run.log.forget();
             } else if stops {

@@ -122,7 +122,8 @@ impl Cli {
     /// Panics if the program cannot be started.
     pub fn begin<A: AsRef<OsStr>>(&self, arguments: impl IntoIterator<Item = A>) -> Running<'_> {
         let mut child = self.start(arguments);
-        drop(child.stdin.take());
+        // Whether the program reads it shows in what it does.
+        drop(child.stdin.take().map(|mut input| input.write_all(&self.input)));
         let (stdout, stderr) = (child.stdout.take(), child.stderr.take());
         Running { cli: self, child: Some(child), pipes: [Pipe::read(stdout), Pipe::read(stderr)] }
     }

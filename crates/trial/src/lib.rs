@@ -37,4 +37,4 @@ pub use rehearse::{
 pub use shakedown::{Asked, Shakedown, ShakedownError, shakedown};
 pub use shop::{Defect, Expected, Lookalike};
 pub use validate::{validate, validate_shakedown};
-pub use withstand::{Managers, RealManager, Whose, withstand};
+pub use withstand::{Managers, RealManager, Whose, ground, withstand};

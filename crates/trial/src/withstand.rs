@@ -136,7 +136,7 @@ pub fn withstand(view: &View, whose: Whose, seed: u64, managers: Managers<'_>) -
 }
 
 /// Gives a copy of a cluster that runs.
-pub(crate) fn ground(view: &View, seed: u64) -> Result<Ground, String> {
+pub fn ground(view: &View, seed: u64) -> Result<Ground, String> {
     let (ground, _) = Ground::of(view, version_of(view).0);
     if is_to_be_brought_up(ground.objects()) { bring_up(&ground, seed) } else { Ok(ground) }
 }

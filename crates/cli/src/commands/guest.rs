@@ -1,7 +1,7 @@
 //! `seaworthy guest`: programs that run inside the simulation.
 
 mod manifests;
-mod new;
+pub(super) mod new;
 mod operator;
 mod test;
 

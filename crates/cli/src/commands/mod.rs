@@ -7,7 +7,9 @@ mod canary;
 mod catalog;
 mod check;
 mod copy;
+mod corpus;
 mod drift;
+mod explore;
 #[cfg(feature = "guest")]
 mod guest;
 mod manual;
@@ -42,6 +44,8 @@ pub(crate) enum Command {
     Rehearse(rehearse::RehearseArgs),
     Copy(copy::CopyArgs),
     Simulate(simulate::SimulateArgs),
+    Explore(explore::ExploreArgs),
+    Corpus(corpus::CorpusArgs),
     Replay(replay::ReplayArgs),
     Up(up::UpArgs),
     Workflow(workflow::WorkflowArgs),
@@ -76,6 +80,8 @@ impl Command {
             Self::Rehearse(_) => "rehearse",
             Self::Copy(_) => "copy",
             Self::Simulate(_) => "simulate",
+            Self::Explore(_) => "explore",
+            Self::Corpus(_) => "corpus",
             Self::Replay(_) => "replay",
             Self::Up(_) => "up",
             Self::Workflow(_) => "workflow",
@@ -102,7 +108,10 @@ impl Command {
             Self::Workflow(args) => args.output(),
             Self::Steps(args) => args.output.output(),
             Self::Catalog(args) => args.output(),
-            Self::Up(_) | Self::Completions(_) | Self::Man(_) | Self::Canary(_) => Output::terminal(),
+            Self::Explore(args) => args.output(),
+            Self::Corpus(_) | Self::Up(_) | Self::Completions(_) | Self::Man(_) | Self::Canary(_) => {
+                Output::terminal()
+            }
             #[cfg(feature = "guest")]
             Self::Guest(_) => Output::terminal(),
         }
@@ -118,6 +127,8 @@ impl Command {
             Self::Copy(args) => copy::run(args, console),
             Self::Simulate(args) => simulate::run(args, console),
             Self::Replay(args) => replay::run(args, console),
+            Self::Explore(args) => explore::run(args, console),
+            Self::Corpus(args) => corpus::run(args, console),
             Self::Up(args) => up::run(args, console),
             Self::Workflow(args) => workflow::run(args, console),
             Self::Steps(args) => steps::run(args, console),

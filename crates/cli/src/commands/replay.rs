@@ -2,14 +2,14 @@
 
 use super::Answer;
 use super::programs;
-use super::scenario::read;
+use super::scenario::find_run;
 use super::simulate;
 use crate::args::EXIT_CODES;
 use crate::console::Console;
 use crate::failure::Failure;
 use crate::output::{Format, OutputArgs};
 use clap::Args;
-use explore::{CampaignResult, FindingKind, Key, ReplayError, TraceFilter, replay};
+use explore::{CampaignResult, FindingKind, ReplayError, TraceFilter, replay};
 use sim::TraceLevel;
 use std::fmt::Write as _;
 
@@ -17,7 +17,7 @@ use std::fmt::Write as _;
 #[derive(Args, Debug)]
 #[command(after_help = EXIT_CODES)]
 pub(crate) struct ReplayArgs {
-    /// The run's key, as simulate prints it
+    /// The run's key, as simulate prints it, or the folder of a bug
     #[arg(value_name = "KEY")]
     key: String,
 
@@ -51,9 +51,7 @@ pub(crate) struct ReplayArgs {
 /// Runs the command.
 pub(super) fn run(args: &ReplayArgs, console: &Console) -> Result<Answer, Failure> {
     let format = args.output.format();
-    let mut key = Key::parse(&args.key)
-        .map_err(|error| Failure::usage(error.to_string()).hint("simulate prints the keys of its runs"))?;
-    let file = read(args.file.as_deref().unwrap_or(&key.scenario))?;
+    let (mut key, file) = find_run(&args.key, args.file.as_deref())?;
     programs::load(&file, &mut key.settings, console)?;
     let level = if args.trace { TraceLevel::Events } else { TraceLevel::Off };
     sim::quiet_panics();
@@ -66,7 +64,15 @@ pub(super) fn run(args: &ReplayArgs, console: &Console) -> Result<Answer, Failur
         ReplayError::Diverged(_) => Failure::internal(error.to_string()),
         _ => Failure::usage(error.to_string()),
     })?;
-    let code = u8::from(again.result.is_violated() || again.result.is_timed_out());
+    // A bug may also be a program that fails, or a step that never ends.
+    let is_bug = std::path::Path::new(&args.key).exists();
+    let fails = |it: &&explore::Finding| {
+        matches!(it.kind, FindingKind::BrokenOff | FindingKind::ProgramFailed)
+            || (is_bug && it.kind == FindingKind::StepFailed)
+    };
+    let has_failed =
+        again.result.is_timed_out() || (is_bug && again.result.findings.iter().any(|it| fails(&it)));
+    let code = u8::from(again.result.is_violated() || has_failed);
     if format == Format::Json {
         let json =
             serde_json::to_string_pretty(&again.result).map_err(|e| Failure::internal(e.to_string()))?;
@@ -74,7 +80,7 @@ pub(super) fn run(args: &ReplayArgs, console: &Console) -> Result<Answer, Failur
     }
     if format != Format::Text {
         let scenario = file.name().to_owned();
-        let findings = if again.result.is_timed_out() { again.result.findings.clone() } else { Vec::new() };
+        let findings = if has_failed { again.result.findings.clone() } else { Vec::new() };
         let one = CampaignResult { scenario, runs: vec![again.result], findings };
         let report = simulate::report("replay", &file, args.file.as_deref(), &key.settings, &one)?;
         return Ok(Answer::Report(Box::new(report)));
@@ -91,12 +97,7 @@ pub(super) fn run(args: &ReplayArgs, console: &Console) -> Result<Answer, Failur
             let _ = writeln!(text, "{entry}");
         }
     }
-    for finding in again
-        .result
-        .findings
-        .iter()
-        .filter(|it| matches!(it.kind, FindingKind::BrokenOff | FindingKind::ProgramFailed))
-    {
+    for finding in again.result.findings.iter().filter(fails) {
         let _ = writeln!(text, "{}: {}\n", finding.subject, finding.message);
     }
     if again.result.is_timed_out() {
@@ -114,6 +115,12 @@ pub(super) fn run(args: &ReplayArgs, console: &Console) -> Result<Answer, Failur
     );
     for verdict in &again.result.verdicts {
         let _ = writeln!(text, "  {:<28} {:?}", verdict.property, verdict.outcome);
+        text.extend(
+            verdict
+                .violation
+                .iter()
+                .map(|it| format!("    {}: {}, allowed {}\n", it.object, it.observed, it.allowed)),
+        );
     }
     for figure in &again.result.figures {
         let value = figure.value.map_or("nothing to measure".to_owned(), |value| value.to_string());

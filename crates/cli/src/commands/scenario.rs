@@ -3,7 +3,7 @@
 use crate::failure::Failure;
 use crate::files;
 use clap::Args;
-use explore::{ScenarioFile, Settings, library};
+use explore::{Key, ScenarioFile, Settings, library};
 use std::path::Path;
 
 /// The largest scenario file that is read.
@@ -29,12 +29,21 @@ pub(crate) struct Changes {
     /// Leave out a fault, by its name; may be given several times
     #[arg(long, value_name = "FAULT")]
     without: Vec<String>,
+
+    /// Run a scenario of the corpus with its fix, and any other without its topology.bugs
+    #[arg(long)]
+    fixed: bool,
+
+    /// Have the same seed without faults judge each run: the rule same-as-faultless
+    #[arg(long)]
+    faultless: bool,
 }
 
 impl Changes {
     /// Gives them as settings of a run.
-    pub(crate) fn settings(&self) -> Result<Settings, Failure> {
-        let mut settings = Settings::default();
+    pub(crate) fn settings(&self, file: &ScenarioFile) -> Result<Settings, Failure> {
+        let mut settings = if self.fixed { library::fix(file) } else { Settings::default() };
+        settings.faultless = self.faultless;
         for gate in &self.gate {
             let (name, value) = pair("--gate", gate, "NAME=BOOL")?;
             let on = value
@@ -65,9 +74,13 @@ pub(crate) fn read(name: &str) -> Result<ScenarioFile, Failure> {
     let path = Path::new(name);
     if !path.exists() {
         return library::scenario(name).ok_or_else(|| {
-            let known: Vec<&str> = library::names().collect();
-            Failure::usage(format!("there is no file and no scenario {name}"))
-                .hint(format!("the scenarios that come with Seaworthy are {}", known.join(", ")))
+            let known: Vec<&str> = library::names()
+                .filter(|name| library::corpus().all(|it| it != *name) || *name == "k8s-129795")
+                .collect();
+            Failure::usage(format!("there is no file and no scenario {name}")).hint(format!(
+                "the scenarios that come with Seaworthy are {}, and those that seaworthy corpus lists",
+                known.join(", ")
+            ))
         });
     }
     let text = files::read(path, BYTES_MAX)?;
@@ -90,4 +103,25 @@ pub(crate) fn manifests(path: &Path) -> Result<String, String> {
     };
     let texts = paths.iter().filter(is_manifest).map(|path| read(path));
     Ok(texts.collect::<Result<Vec<_>, _>>()?.join("\n---\n"))
+}
+
+/// Reads a scenario that stands alone.
+pub(crate) fn parse(name: &str, text: &str) -> Result<ScenarioFile, Failure> {
+    ScenarioFile::parse(name, text, &|path| Err(format!("there is no file {path}")))
+        .map_err(|error| Failure::usage(error.to_string()))
+}
+
+/// The file of a bug's folder that holds its key.
+pub(crate) const KEY_FILE: &str = "replay.key";
+
+/// Finds a run by its key, or by the folder of a bug; `file` names its scenario.
+pub(crate) fn find_run(key: &str, file: Option<&str>) -> Result<(Key, ScenarioFile), Failure> {
+    let path = if Path::new(key).is_dir() { Path::new(key).join(KEY_FILE) } else { key.into() };
+    let is_kept = path.ends_with(KEY_FILE);
+    let text = if is_kept { files::read(&path, BYTES_MAX)? } else { key.to_owned() };
+    let key = Key::parse(text.trim())
+        .map_err(|error| Failure::usage(error.to_string()).hint("simulate prints the keys of its runs"))?;
+    let beside = path.with_file_name("scenario.yaml").display().to_string();
+    let file = read(file.unwrap_or(if is_kept { &beside } else { &key.scenario }))?;
+    Ok((key, file))
 }

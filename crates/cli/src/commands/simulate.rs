@@ -2,8 +2,11 @@
 
 mod chapter;
 mod charts;
+mod curves;
 mod twin;
 mod words;
+
+pub(super) use words::changes;
 
 use super::Answer;
 use super::programs;
@@ -58,6 +61,14 @@ pub(crate) struct SimulateArgs {
     #[arg(long)]
     stop_at_violation: bool,
 
+    /// Have work take time, add so many updates of pods a second, and draw the figures over them
+    #[arg(long, value_name = "N,N,…", value_delimiter = ',', conflicts_with_all = ["twin", "over"], value_parser = clap::value_parser!(u32).range(0..=20_000))]
+    load: Vec<u32>,
+
+    /// Draw the figures over the values of a parameter
+    #[arg(long, value_name = "NAME=A,B,…", conflicts_with = "twin")]
+    over: Option<String>,
+
     #[command(flatten)]
     limit: super::time_limit::TimeLimit,
 
@@ -79,7 +90,7 @@ pub(super) fn seeds(text: &str) -> Result<Range<u64>, String> {
 pub(super) fn run(args: &SimulateArgs, console: &Console) -> Result<Answer, Failure> {
     let format = args.output.format();
     let file = read(&args.file)?;
-    let mut settings = args.changes.settings()?;
+    let mut settings = args.changes.settings(&file)?;
     settings.past = args.fork_at.map(|at| {
         let until = Duration::from_millis(u64::try_from(at.as_millis()).unwrap_or(u64::MAX));
         Past { until, seed: args.seeds.start }
@@ -103,13 +114,16 @@ pub(super) fn run(args: &SimulateArgs, console: &Console) -> Result<Answer, Fail
     if args.twin {
         return twin::run(&campaign, format, &bar);
     }
+    let own = Path::new(&args.file).exists().then_some(args.file.as_str());
+    if !args.load.is_empty() || args.over.is_some() {
+        return curves::run(args, &campaign, own, console, &bar);
+    }
     let started = Instant::now();
     let result = campaign
         .run(&|_: &RunResult| bar.inc(1))
         .map_err(|error| Failure::usage(error.to_string()).hint("seaworthy simulate --help"))?;
     bar.finish_and_clear();
     let code = u8::from(result.violated().next().is_some() || !result.findings.is_empty());
-    let own = Path::new(&args.file).exists().then_some(args.file.as_str());
     match format {
         Format::Json => {
             let json = serde_json::to_string_pretty(&result)
@@ -143,7 +157,7 @@ pub(super) fn report(
     if let Some(telling) = telling {
         let run =
             explore::run(file, &telling.key.settings, telling.seed, &Keep::default()).map_err(refused)?;
-        chapter.charts.extend(charts::over_time(&run));
+        chapter.charts.extend(charts::over_time(&run).into_iter().chain(charts::waits(&run)));
     }
     chapter.charts.extend(charts::by_seed(&scenario, result));
     let source = Source::new("simulation", file.name()).kubernetes_version(format!("v{}", scenario.version));
@@ -213,6 +227,7 @@ fn describe(title: &str, own: Option<&str>, result: &CampaignResult, wall_s: f64
                     violation.observed,
                     violation.allowed
                 );
+                out.extend(violation.evidence.iter().map(|line| format!("    {line}\n")));
             }
         }
         let _ = writeln!(out, "  replay it: {}", replay(run, own));

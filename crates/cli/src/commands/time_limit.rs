@@ -17,7 +17,7 @@ pub(crate) struct TimeLimit {
     /// Break off a run that takes longer than this on this machine, and say what kept it [default: 5m with a program of
     /// your own]
     #[arg(long, value_name = "DURATION", value_parser = parse_duration)]
-    time_limit: Option<Duration>,
+    pub(super) time_limit: Option<Duration>,
 }
 
 impl TimeLimit {

@@ -3,6 +3,7 @@
 mod contents;
 mod kubeconfig;
 mod manifests;
+mod past;
 mod plan;
 
 use super::Answer;
@@ -87,7 +88,7 @@ pub(crate) struct UpArgs {
     seed: u64,
 
     /// Let happen what a scenario says, faults among it: a file, or the name of one that comes with Seaworthy
-    #[arg(long, value_name = "FILE", help_heading = "Simulation")]
+    #[arg(long, alias = "file", value_name = "FILE", help_heading = "Simulation")]
     scenario: Option<String>,
 
     /// Let so much of its time pass before anybody is let in
@@ -97,6 +98,9 @@ pub(crate) struct UpArgs {
     /// How fast its time goes: 1x, 10x, as fast as it can (max), or only while a request waits (step)
     #[arg(long, value_name = "SPEED", default_value = "1x", help_heading = "Simulation")]
     speed: Speed,
+
+    #[command(flatten)]
+    past: past::PastArgs,
 }
 
 /// A part of the cluster that can be left out.
@@ -131,7 +135,16 @@ fn address(text: &str) -> Result<SocketAddr, String> {
 /// Runs the command.
 pub(super) fn run(args: &UpArgs, console: &Console) -> Result<Answer, Failure> {
     let target = args.kubeconfig.as_deref().map(kubeconfig::Target::open).transpose()?;
-    let (plan, state) = Plan::of(args)?;
+    let past = args
+        .past
+        .run
+        .as_ref()
+        .map(|key| past::Past::open(&args.past, key, args.scenario.as_deref(), console))
+        .transpose()?;
+    let (mut plan, state) = Plan::of(args)?;
+    if let Some(past) = &past {
+        plan.serve_only(past.version);
+    }
     if let Some(note) = plan.contents.note().filter(|_| !console.quiet) {
         complain(&format!("note: {note}"));
     }
@@ -152,6 +165,9 @@ pub(super) fn run(args: &UpArgs, console: &Console) -> Result<Answer, Failure> {
     if let Some(time) = args.after {
         served.pass(time);
     }
+    if let Some((state, now)) = past.as_ref().map(past::Past::shown) {
+        served.projector()(state, now);
+    }
     let url = format!("https://{}", served.address());
     let access = kubeconfig::Access { url: &url, authority: &plan.authority.certificate, token: &plan.token };
     if let Some(target) = &target {
@@ -159,6 +175,11 @@ pub(super) fn run(args: &UpArgs, console: &Console) -> Result<Answer, Failure> {
     }
     if !console.quiet {
         print(&welcome(args, &plan, &access))?;
+    }
+    if let Some(past) = past {
+        print(&past.status())?;
+        let (show, stopper) = (served.projector(), served.stopper());
+        std::thread::spawn(move || past.converse(show).then(|| stopper.stop()));
     }
     served.until_stopped().map_err(failure)?;
     Ok(Answer::Text(if console.quiet { String::new() } else { "stopped\n".to_owned() }))
@@ -186,10 +207,11 @@ fn welcome(args: &UpArgs, plan: &Plan, access: &kubeconfig::Access<'_>) -> Strin
         (None, 1) => "1 node".to_owned(),
         (None, nodes) => format!("{nodes} nodes"),
     };
-    let mut text = format!(
-        "Kubernetes {} is up at {}: simulated, {what}, seed {}, speed {}\n",
-        plan.version, access.url, args.seed, args.speed
-    );
+    let what = match args.past.run {
+        Some(_) => "a recorded run, read-only; type step, continue or help".to_owned(),
+        None => format!("simulated, {what}, seed {}, speed {}", args.seed, args.speed),
+    };
+    let mut text = format!("Kubernetes {} is up at {}: {what}\n", plan.version, access.url);
     // Writing to a string cannot fail.
     let _ = match &args.kubeconfig {
         Some(file) => writeln!(text, "  kubectl --kubeconfig {} get nodes", file.display()),

@@ -49,3 +49,17 @@ pub(super) fn check_names<'a>(
         None => Ok(()),
     }
 }
+
+/// Checks that the processes exist that events name.
+pub(super) fn check_triggers(
+    file: &ScenarioFile,
+    scenario: &Scenario,
+    control: &Control,
+) -> Result<(), RunError> {
+    let mut named =
+        scenario.faults.iter().flat_map(|plan| plan.triggers.processes().map(move |name| (plan, name)));
+    let Some((plan, wrong)) = named.find(|(_, name)| control.find(name).is_none()) else { return Ok(()) };
+    let names: Vec<Rc<str>> = control.processes().into_iter().map(|process| control.name(process)).collect();
+    let message = unknown("process", wrong, &names.iter().map(|name| &**name).collect::<Vec<_>>());
+    Err(RunError::Process { file: file.file().to_owned(), fault: plan.name.clone(), message })
+}

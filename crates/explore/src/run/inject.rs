@@ -1,9 +1,11 @@
 //! Putting the faults of a run in force, and ending them.
 
+use super::FaultReport;
 use crate::plan::PlannedFault;
-use crate::scenario::{Backup, FaultKind};
+use crate::scenario::{Backup, FaultKind, Owner};
 use controlplane::kinds::LEASES;
-use controlplane::{Fault, FaultId, Target, World, etcd};
+use controlplane::{Fault, FaultId, Holding, Target, Trigger, World, etcd};
+use object::{FieldPath, ObjectExt, Value, name_fits};
 use sim::{Control, CrashKind, Instant, LinkConfig, ProcessId};
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -19,6 +21,8 @@ struct State {
     is_active: bool,
     /// The fault at the API.
     id: Option<FaultId>,
+    holding: Option<Rc<Holding>>,
+    sent: Option<Rc<controlplane::Sending>>,
     /// What [`Injector::affected`] counted when a fault below the API began, if it counts anything of its kind.
     before: u64,
     /// Whether it has begun.
@@ -46,6 +50,9 @@ impl Injector {
         on_restore: OnRestore,
     ) -> Self {
         let backups = Rc::new(RefCell::new(BTreeMap::new()));
+        if faults.iter().any(|fault| matches!(fault.kind, FaultKind::Crash { apiserver: Some(_), .. })) {
+            world.holds.caches_everything.set(true);
+        }
         for fault in &faults {
             let FaultKind::RestoreEtcd { backup: Backup::TakenAt(at), .. } = fault.kind else { continue };
             let (world, backups) = (world.clone(), backups.clone());
@@ -56,6 +63,8 @@ impl Injector {
             fault,
             is_active: false,
             id: None,
+            holding: None,
+            sent: None,
             before: 0,
             is_struck: false,
             fired: 0,
@@ -67,7 +76,32 @@ impl Injector {
                 injector.put_on_clock(index, control);
             }
         }
+        injector.arm_after(None, control);
         injector
+    }
+
+    /// Has the faults wait for their events that count them from the beginning of a plan's fault, or of the run.
+    fn arm_after(&self, plan: Option<&str>, control: &Control) {
+        for fault in self.states.borrow().iter().map(|state| &state.fault) {
+            if let Some(when) =
+                fault.triggers.when.as_ref().filter(|_| fault.triggers.after.as_deref() == plan)
+            {
+                let (here, name) = (self.clone(), fault.name.clone());
+                // An event that comes too late begins nothing, and the fault is reported as one that never mattered.
+                self.arm(when, fault.until, control, move |control| drop(here.begin_waiting(&name, control)));
+            }
+        }
+    }
+
+    fn arm(
+        &self,
+        trigger: &Trigger,
+        until: Duration,
+        control: &Control,
+        then: impl FnOnce(&Control) + 'static,
+    ) {
+        let armed = trigger.arm(&self.world, control, Box::new(then));
+        control.at(Instant::START + until, move |_| drop(armed));
     }
 
     fn put_on_clock(&self, index: usize, control: &Control) {
@@ -109,7 +143,7 @@ impl Injector {
     }
 
     /// Gives each fault with how often it mattered.
-    pub(crate) fn fired(&self, control: &Control) -> Vec<(PlannedFault, u64)> {
+    pub(crate) fn fired(&self, control: &Control) -> Vec<FaultReport> {
         let faults = self.world.faults.borrow();
         let states = self.states.borrow();
         let fired = |state: &State| match state.id {
@@ -118,9 +152,29 @@ impl Injector {
             None if matches!(state.fault.kind, FaultKind::JumpClock { .. }) && state.is_struck => {
                 self.affected(&state.fault.kind, control) - state.before
             }
-            None => state.fired,
+            None => {
+                state.fired
+                    + state.holding.as_ref().map_or(0, |it| it.fired())
+                    + state.sent.as_ref().map_or(0, |it| it.wanted.get())
+            }
         };
-        states.iter().map(|state| (state.fault.clone(), fired(state))).collect()
+        let report = |state: &State| {
+            let PlannedFault { name, plan, at, until, kind, waits, mut details, .. } = state.fault.clone();
+            if let Some(holding) = &state.holding {
+                details.set_or_omit(&["only"], holding.waited());
+            }
+            FaultReport {
+                name,
+                plan,
+                kind: kind.name(),
+                at,
+                until,
+                fired: fired(state),
+                is_waiting: waits.is_some(),
+                details,
+            }
+        };
+        states.iter().map(report).collect()
     }
 
     /// Counts what faults of a kind, on its place, have affected since the run began: messages that were kept back or
@@ -143,6 +197,9 @@ impl Injector {
                 control.wall_reads(process(name))
             }
             FaultKind::Api(_)
+            | FaultKind::Hold(..)
+            | FaultKind::ChangeField { .. }
+            | FaultKind::Load(_)
             | FaultKind::LoseLeadership { .. }
             | FaultKind::RestoreEtcd { .. }
             | FaultKind::Crash { .. }
@@ -155,11 +212,17 @@ impl Injector {
     }
 
     fn begin(&self, index: usize, control: &Control) {
-        let (name, is_momentary) = {
-            let fault = &self.states.borrow()[index].fault;
-            (fault.name.clone(), fault.until <= fault.at)
-        };
-        let kind = self.kind(index);
+        let PlannedFault { name, plan, at, until, kind, triggers, .. } =
+            self.states.borrow()[index].fault.clone();
+        let is_momentary = until <= at;
+        self.arm_after(Some(&plan), control);
+        if let Some(end) = &triggers.until {
+            let here = self.clone();
+            self.arm(end, until, control, move |control| here.end(index, control));
+        }
+        if is_momentary && matches!(kind, FaultKind::Hold(..) | FaultKind::Load(_)) {
+            return;
+        }
         control.note("fault-begins", || format!("{name}: {}", kind.name()));
         self.world.rest.begin_fault(control.now(), kind.meets_nodes());
         if is_momentary {
@@ -173,7 +236,7 @@ impl Injector {
             return;
         }
         let before = self.affected(&kind, control);
-        let struck = self.strike(&kind, control);
+        let struck = self.strike(index, &kind, control);
         let mut states = self.states.borrow_mut();
         let state = &mut states[index];
         (state.before, state.is_struck) = (before, true);
@@ -182,18 +245,43 @@ impl Injector {
     }
 
     /// Does a fault below the API; gives how often it mattered at once.
-    fn strike(&self, kind: &FaultKind, control: &Control) -> u64 {
+    fn strike(&self, index: usize, kind: &FaultKind, control: &Control) -> u64 {
         let process = |name: &str| find(control, name);
         match kind {
             FaultKind::Api(_) | FaultKind::LoseLeadership { .. } => {
                 unreachable!("faults at the API are put in force elsewhere")
+            }
+            FaultKind::Hold(target, hold) => {
+                let holding =
+                    self.world.holds.add(target.clone(), hold.clone(), self.world.snapshot().revision());
+                self.states.borrow_mut()[index].holding = Some(holding);
+            }
+            FaultKind::Load(traffic) => {
+                let sent = traffic.start(control, &self.process_of(index));
+                self.states.borrow_mut()[index].sent = Some(sent);
+            }
+            FaultKind::ChangeField { object, field, to } => {
+                let Some(change) = change(&self.world.snapshot(), object, field, to) else { return 0 };
+                let (process, states) = (self.process_of(index), Rc::downgrade(&self.states));
+                etcd::write(control, &process, change);
+                // It has mattered only if no other write came first.
+                self.world.observe(Box::new(move |commit| {
+                    if let Some(states) = states.upgrade().filter(|_| *commit.user_agent == *process) {
+                        states.borrow_mut()[index].fired += 1;
+                    }
+                }));
             }
             FaultKind::StallEtcd => self.world.etcd.stalled.set(true),
             FaultKind::SlowEtcd { write } => self.world.etcd.slowness.set(Some(*write)),
             FaultKind::RestoreEtcd { backup, bump, down } => {
                 return u64::from(self.restore(control, *backup, *bump, *down));
             }
-            FaultKind::Crash { process: name, machine } => {
+            FaultKind::Crash { process: name, machine, apiserver } => {
+                self.world
+                    .holds
+                    .routes
+                    .borrow_mut()
+                    .extend(apiserver.clone().map(|server| (name.clone(), server)));
                 let ran = control.is_running(process(name));
                 control.crash(process(name), if *machine { CrashKind::Machine } else { CrashKind::Process });
                 return u64::from(ran);
@@ -217,6 +305,11 @@ impl Injector {
             FaultKind::DriftClock { process: name, ppm } => control.set_drift_ppm(process(name), *ppm),
         }
         0
+    }
+
+    /// Names the process of a fault that needs one.
+    fn process_of(&self, index: usize) -> String {
+        format!("(fault {})", self.states.borrow()[index].fault.name)
     }
 
     /// Puts etcd back to an older state while it is down; false if that state is no longer kept.
@@ -249,12 +342,19 @@ impl Injector {
         let (fault, id) = {
             let mut states = self.states.borrow_mut();
             let state = &mut states[index];
-            state.is_active = false;
+            // Its event may have ended it before its time.
+            if !std::mem::take(&mut state.is_active) {
+                return;
+            }
+            state.fault.until = control.now().elapsed();
+            state.holding.iter().for_each(|holding| holding.end());
+            state.sent.iter().for_each(|load| load.is_over.set(true));
             state.fired += affected.saturating_sub(state.before);
             (state.fault.clone(), state.id)
         };
         control.note("fault-ends", || format!("{}: {}", fault.name, fault.kind.name()));
         self.world.rest.end_fault(control.now(), fault.kind.meets_nodes());
+
         if let Some(id) = id {
             self.world.faults.borrow_mut().remove(id);
             if let FaultKind::LoseLeadership { process } = &fault.kind {
@@ -293,6 +393,9 @@ impl Injector {
             }
             FaultKind::DriftClock { process: name, .. } => control.set_drift_ppm(process(name), 0),
             FaultKind::Api(_)
+            | FaultKind::Hold(..)
+            | FaultKind::ChangeField { .. }
+            | FaultKind::Load(_)
             | FaultKind::LoseLeadership { .. }
             | FaultKind::RestoreEtcd { .. }
             | FaultKind::BreakConnections { .. }
@@ -321,6 +424,16 @@ impl Injector {
             }
         }
     }
+}
+
+/// Gives the write that changes a field; nothing if there is no such object, or the field has that value.
+fn change(state: &Snapshot, of: &Owner, field: &FieldPath, to: &Value) -> Option<store::Transaction> {
+    let is_it = |it: &Value| {
+        it.kind() == of.kind && name_fits(&of.namespace, it.namespace()) && name_fits(&of.name, it.name())
+    };
+    let (resource, object) = state.iter().find(|(_, object)| is_it(object))?;
+    let changed = Some(field.replace(object, to)).filter(|changed| changed != object)?;
+    Some(store::Transaction::put(resource, changed).when(store::Precondition::revision(object.revision())))
 }
 
 /// Gives the fault at the API that a kind stands for.

@@ -3,7 +3,7 @@
 
 use super::inject::Injector;
 use super::workload::Faults;
-use super::{Keep, RunError, check_names, cluster_config, set_behaviours, start_users};
+use super::{Keep, RunError, check_names, cluster_config, set_behaviours, start_load, start_users};
 use crate::plan;
 use crate::scenario::{FaultKind, ScenarioFile, Settings};
 use controlplane::{Cluster, ClusterConfig};
@@ -31,9 +31,11 @@ pub fn set_up(
     start_users(&mut cluster, &scenario.steps, &waiting);
     set_behaviours(&cluster, &scenario.behaviours);
     let control = cluster.sim.control().clone();
+    start_load(&scenario, &control);
     let choose = |site: &'static str, entity: &str, n: u64| control.choose(site, entity, n);
     let faults = plan::draw(&scenario.faults, &settings.without, scenario.deadlines.faults_stop, &choose);
-    let below_the_api = faults.iter().filter(|fault| !matches!(fault.kind, FaultKind::Api(_)));
+    let below_the_api =
+        faults.iter().filter(|fault| !matches!(fault.kind, FaultKind::Api(_) | FaultKind::Hold(..)));
     let below_the_api = below_the_api.map(|fault| (&fault.name, fault.kind.clone()));
     check_names(file, &scenario, settings, below_the_api, &control)?;
     let injector = Injector::schedule(&control, &cluster.world, faults, Rc::new(|_| {}));

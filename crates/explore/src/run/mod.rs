@@ -2,11 +2,14 @@
 
 mod answers;
 mod check;
+mod config;
 mod figures;
+mod findings;
 mod glance;
 mod inject;
 mod live;
 mod result;
+mod whole;
 mod workload;
 
 pub use answers::Silence;
@@ -15,26 +18,29 @@ pub use live::set_up;
 pub use result::{FaultReport, Figure, Finding, FindingKind, RunResult, Writes};
 
 use crate::ground::Ground;
+use crate::history::History;
 use crate::key::Key;
-use crate::plan::{self, PlannedFault};
-use crate::scenario::{
-    BehaviourRule, Deadlines, PropertySpec, Scenario, ScenarioError, ScenarioFile, Settings,
-};
+use crate::plan;
+use crate::scenario::{Deadlines, PropertySpec, RunRule, Scenario, ScenarioError, ScenarioFile, Settings};
 pub use answers::Answers;
 pub use check::check;
 use check::check_names;
-use controlplane::{Cluster, ClusterConfig, ClusterError, Gates, HotLoop, HotLoops};
+use config::{cluster_config, set_behaviours, start_at, start_load};
+use controlplane::{Cluster, ClusterError, HotLoop, HotLoops};
 use figures::Figures;
+use findings::{failure, findings};
 use glance::Glance;
 use inject::Injector;
-use object::{ObjectExt, Time};
-use rules::property::{Commit, Fact, Monitor, Outcome};
+use object::Time;
+use rules::faultless::{Difference, Tally};
+use rules::property::{Commit, Fact, Monitor, Verdict};
 use sim::{Control, Instant, TraceLevel};
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
+use std::sync::Arc;
 use std::time::Duration;
-use steps::{Action, Step};
+use steps::Step;
 use view::View;
 pub use workload::User;
 use workload::{Faults, Log, Progress, Script};
@@ -53,11 +59,22 @@ pub struct Keep {
     pub silences: bool,
     /// How long the run goes on after its last step, where it need not last as long as the scenario says.
     pub after_steps: Option<Duration>,
+    /// Whether its history is, and its tally.
+    pub history: bool,
+    /// The tally of the run without faults, if that was made before.
+    pub faultless: Option<Arc<Tally>>,
 }
 
 impl Default for Keep {
     fn default() -> Self {
-        Self { trace: TraceLevel::Off, trace_entries_max: 0, silences: false, after_steps: None }
+        Self {
+            trace: TraceLevel::Off,
+            trace_entries_max: 0,
+            silences: false,
+            after_steps: None,
+            history: false,
+            faultless: None,
+        }
     }
 }
 
@@ -77,6 +94,14 @@ pub struct Run {
     pub steps: Vec<StepEnd>,
     /// Which Services had nobody to answer for a while, if that was to be kept.
     pub silences: Vec<Silence>,
+    /// How long work waited in each kind of queue.
+    pub waits: Vec<Course>,
+    /// Every commit and what clients saw, if that was to be kept.
+    pub history: Option<History>,
+    /// What it created, deleted and left, if its history was kept or a property needs it.
+    pub tally: Option<Arc<Tally>>,
+    /// How it differs from the run without faults, if a property asks.
+    pub differences: Vec<Difference>,
 }
 
 /// How a step ended.
@@ -170,7 +195,20 @@ fn play(
 ) -> Result<Run, RunError> {
     let mut stage = Stage::set(file, &scenario, ground, settings, seed, keep)?;
     let broken_off = stage.play();
-    Ok(stage.finish(Key::new(file, seed, settings), broken_off))
+    let mut faultless = keep.faultless.clone();
+    if faultless.is_none() && is_compared(&scenario) && broken_off.is_none() && stage.has_struck() {
+        let without = scenario.faults.iter().map(|plan| plan.name.clone()).collect();
+        let keep = Keep { after_steps: keep.after_steps, ..Keep::default() };
+        let twin =
+            play(file, scenario.clone(), ground, &Settings { without, ..settings.clone() }, seed, &keep)?;
+        faultless = twin.tally.filter(|_| twin.result.broken_off.is_none());
+    }
+    Ok(stage.finish(Key::new(file, seed, settings), broken_off, faultless.as_deref()))
+}
+
+/// Tells whether the run without faults is a judge.
+fn is_compared(scenario: &Scenario) -> bool {
+    scenario.properties.iter().any(|property| matches!(property.of_run, Some(RunRule::Faultless(_))))
 }
 
 /// A run with everything in place.
@@ -181,6 +219,8 @@ struct Stage<'a> {
     monitor: Rc<RefCell<Monitor>>,
     figures: Rc<RefCell<Figures>>,
     answers: Option<Rc<RefCell<Answers>>>,
+    tally: Option<Rc<RefCell<Tally>>>,
+    history: Option<Rc<RefCell<History>>>,
     commits: Rc<Cell<u64>>,
     injector: Injector,
     log: Log,
@@ -210,9 +250,7 @@ impl<'a> Stage<'a> {
             }
         }
         if let Some(ground) = ground {
-            config.sim.epoch_unix_ns = ground.now().as_nanos();
-            // Uids follow from the seed: a cluster that came of a run must not go on with the same ones.
-            config.sim.seed = seed.wrapping_add((ground.now().as_nanos() as u64) << 8);
+            start_at(&mut config.sim, ground.now());
             config.nodes_rest = config.programs.is_empty();
             config.api_versions = ground.apiservers().to_vec();
             config.without_controllers.extend(ground.without_controllers().iter().map(ToString::to_string));
@@ -226,7 +264,8 @@ impl<'a> Stage<'a> {
         let control = cluster.sim.control().clone();
 
         let state = cluster.world.snapshot();
-        let monitor = Rc::new(RefCell::new(Monitor::new(scenario.properties.iter().map(PropertySpec::make))));
+        let monitor =
+            Rc::new(RefCell::new(Monitor::new(scenario.properties.iter().filter_map(PropertySpec::make))));
         monitor.borrow_mut().begin(&View::new(state.clone(), epoch));
         let measured = Figures::begin(&scenario.figures, &state, ground.is_none());
         let figures = Rc::new(RefCell::new(measured));
@@ -238,6 +277,17 @@ impl<'a> Stage<'a> {
             cluster.world.observe(Box::new(move |commit| observer.borrow_mut().observe(commit)));
             answers
         });
+        let history = keep.history.then(|| History::follow(&cluster.world, epoch));
+        let tally = (keep.history || is_compared(scenario)).then(|| {
+            let tally = Rc::new(RefCell::new(Tally::begin(&state)));
+            let observer = tally.clone();
+            cluster.world.observe(Box::new(move |commit| {
+                observer.borrow_mut().observe(commit.at.elapsed(), &commit.events)
+            }));
+            tally
+        });
+        start_load(scenario, &control);
+        check::check_triggers(file, scenario, &control)?;
         let hot_loop = watch_for_loops(&cluster, &scenario.steps);
 
         let choose = |site: &'static str, entity: &str, n: u64| control.choose(site, entity, n);
@@ -250,11 +300,14 @@ impl<'a> Stage<'a> {
             &control,
         )?;
         let (judge, measure, world) = (monitor.clone(), figures.clone(), cluster.world.clone());
-        let heard = answers.clone();
+        let (heard, kept) = (answers.clone(), history.clone());
         let on_restore = Rc::new(move |control: &Control| {
             let (state, at) = (world.snapshot(), control.now().elapsed());
             judge.borrow_mut().begin_anew(at, &View::new(state.clone(), epoch + at));
             measure.borrow_mut().begin_anew(at, &state);
+            if let Some(history) = &kept {
+                history.borrow_mut().push(at, crate::Happening::Restore(state.clone()));
+            }
             if let Some(answers) = &heard {
                 *answers.borrow_mut() = Answers::begin(&state);
             }
@@ -269,6 +322,8 @@ impl<'a> Stage<'a> {
             monitor,
             figures,
             answers,
+            tally,
+            history,
             commits,
             injector,
             log,
@@ -349,10 +404,44 @@ impl<'a> Stage<'a> {
         (at, View::new(self.cluster.world.snapshot(), self.epoch + at))
     }
 
-    fn finish(self, mut key: Key, broken_off: Option<String>) -> Run {
+    fn has_struck(&self) -> bool {
+        self.injector.fired(self.cluster.sim.control()).iter().any(|fault| fault.fired > 0)
+    }
+
+    fn finish(self, mut key: Key, broken_off: Option<String>, faultless: Option<&Tally>) -> Run {
         let (at, view) = self.now();
-        let verdicts = self.monitor.replace(Monitor::new([])).finish(at, &view);
-        let figures = self.figures.borrow().finish(&self.cluster.world, &view, &verdicts);
+        let mut verdicts = self.monitor.replace(Monitor::new([])).finish(at, &view);
+        let (world, Scenario { properties, deadlines, .. }) = (&self.cluster.world, self.scenario);
+        let tally = self.tally.as_ref().map(|tally| Arc::new(tally.take().finish(at, view.snapshot())));
+        let mut differences = Vec::new();
+        for property in properties {
+            verdicts.push(match (&property.of_run, tally.as_ref().zip(faultless)) {
+                (None, _) => continue,
+                _ if broken_off.is_some() => whole::undecided(property),
+                (Some(RunRule::FigureAtMost(..)), _) => continue,
+                (Some(RunRule::LeavesOverload), _) => {
+                    whole::leaves_overload(property, world, deadlines.faults_stop)
+                }
+                (Some(RunRule::Faultless(_)), _) if !self.has_struck() => {
+                    Verdict::of_run(&property.name, None)
+                }
+                (Some(RunRule::Faultless(_)), None) => whole::undecided(property),
+                (Some(RunRule::Faultless(masks)), Some((tally, faultless))) => {
+                    differences = tally.differences(faultless, masks);
+                    tally.verdict(&property.name, &differences)
+                }
+            });
+        }
+        let figures = self.figures.borrow().finish(
+            world,
+            &view,
+            &verdicts,
+            crate::Deadlines { run_length: at, ..*deadlines },
+        );
+        let bounds = properties.iter().filter(|_| broken_off.is_none());
+        verdicts.extend(bounds.filter_map(|property| whole::bound(property, world, at, &figures)));
+        verdicts
+            .sort_by_key(|verdict| properties.iter().position(|property| property.name == verdict.property));
         let courses = self.figures.borrow().courses();
         let control = self.cluster.sim.control();
         key.trace_hash = (!self.glance.is_given_up).then(|| control.trace_hash());
@@ -366,7 +455,7 @@ impl<'a> Stage<'a> {
             commits: self.commits.get(),
             verdicts,
             figures,
-            faults: self.injector.fired(control).into_iter().map(report_fault).collect(),
+            faults: self.injector.fired(control),
             writes: writes(&self.cluster),
             findings: Vec::new(),
         };
@@ -391,56 +480,20 @@ impl<'a> Stage<'a> {
         });
         let steps = steps.collect();
         let silences = self.answers.map_or(Vec::new(), |answers| answers.take().finish(at));
-        Run { result, trace: control.trace(), choices: control.choices(), courses, state, steps, silences }
-    }
-}
-
-fn cluster_config(scenario: &Scenario, settings: &Settings, seed: u64, keep: &Keep) -> ClusterConfig {
-    let topology = &scenario.topology;
-    let mut sim = sim::Config::with_seed(settings.past.map_or(seed, |past| past.seed));
-    sim.overrides = settings.overrides.clone();
-    sim.strategy = topology.strategy;
-    sim.keep_trace = keep.trace;
-    sim.limits.trace_entries_max = keep.trace_entries_max;
-    let mut config = ClusterConfig::new(scenario.version, sim);
-    config.gates = scenario.gates.clone();
-    config.apiservers = topology.apiservers;
-    config.controller_managers = topology.controller_managers;
-    config.leader_elect = topology.leader_elect;
-    config.schedulers = topology.schedulers;
-    config.kubelets = topology.kubelets;
-    config.nodes = topology.nodes.clone();
-    config.provisioner = topology.provisioner;
-    config.attacher = topology.attacher;
-    config.force_detach = topology.force_detach;
-    (config.etcd.write_min, config.etcd.write_max) = topology.etcd_write;
-    config.objects = scenario.objects.clone();
-    config.mutants = controlplane::Mutants { stale_syncs_wait: topology.stale_retry, ..topology.mutants };
-    config.controllers = topology.controllers.clone();
-    if !has_kind(scenario, "ReplicationController") {
-        config.without_controllers.push(controlplane::controllers::REPLICATION.to_owned());
-    }
-    config.programs = settings.programs.clone();
-    // Operators apply on the server's side, which goes by who manages which fields.
-    config.api.tracks_managed_fields = config.programs.others().next().is_some();
-    config
-}
-
-/// Tells whether objects of a kind are there from the beginning, or are created by a step.
-fn has_kind(scenario: &Scenario, kind: &str) -> bool {
-    let created = scenario.steps.iter().flat_map(|step| match &step.action {
-        Action::Create(objects) | Action::Apply(objects) => objects.as_slice(),
-        _ => &[],
-    });
-    scenario.objects.iter().chain(created.map(|(_, object)| object)).any(|object| object.kind() == kind)
-}
-
-/// Says what the programs in containers do, from the beginning or from a later time on.
-fn set_behaviours(cluster: &Cluster, rules: &[BehaviourRule]) {
-    for rule in rules {
-        let (world, target, behaviour) = (cluster.world.clone(), rule.target.clone(), rule.behaviour.clone());
-        let begin = move || world.behave(target.clone(), behaviour.clone());
-        if rule.at.is_zero() { begin() } else { cluster.sim.at(Instant::START + rule.at, move |_| begin()) }
+        let (waits, history) = (whole::waits(world), self.history.map(|history| history.borrow_mut().take()));
+        Run {
+            result,
+            trace: control.trace(),
+            choices: control.choices(),
+            courses,
+            state,
+            steps,
+            silences,
+            waits,
+            history,
+            tally,
+            differences,
+        }
     }
 }
 
@@ -487,7 +540,8 @@ fn observe(
 
 /// Ends the run once a component answers its own writes for ever. What the steps of a scenario write is meant.
 fn watch_for_loops(cluster: &Cluster, steps: &[Step]) -> Rc<RefCell<Option<HotLoop>>> {
-    let actors: BTreeSet<String> = steps.iter().map(|step| step.actor.clone()).collect();
+    let actors: BTreeSet<String> =
+        steps.iter().map(|step| step.actor.clone()).chain([controlplane::LOAD_AGENT.to_owned()]).collect();
     let (found, control) = (Rc::new(RefCell::new(None)), cluster.sim.control().clone());
     let (telling, mut loops) = (found.clone(), HotLoops::default());
     cluster.world.observe(Box::new(move |commit| {
@@ -499,11 +553,6 @@ fn watch_for_loops(cluster: &Cluster, steps: &[Step]) -> Rc<RefCell<Option<HotLo
     found
 }
 
-fn report_fault((fault, fired): (PlannedFault, u64)) -> FaultReport {
-    let kind = fault.kind.name();
-    FaultReport { name: fault.name, plan: fault.plan, kind, at: fault.at, until: fault.until, fired }
-}
-
 fn writes(cluster: &Cluster) -> Vec<Writes> {
     let counted = cluster.world.writes().into_iter();
     counted
@@ -513,57 +562,4 @@ fn writes(cluster: &Cluster) -> Vec<Writes> {
             count,
         })
         .collect()
-}
-
-/// Tells of a program that ended as none should, with the end of its log.
-fn failure(failure: &controlplane::Failure) -> Finding {
-    let controlplane::Failure { process, at, why, log, .. } = failure;
-    let log: String = log.iter().map(|line| format!("\n  | {line}")).collect();
-    let message = format!("{process}, {:.1} s into the run: {why}{log}", at.elapsed().as_secs_f64());
-    Finding { kind: FindingKind::ProgramFailed, subject: process.clone(), message }
-}
-
-/// Gives everything that is not as it should be, beside violations.
-fn findings(scenario: &Scenario, result: &RunResult, log: &[Progress]) -> Vec<Finding> {
-    let mut findings = Vec::new();
-    let mut add = |kind: FindingKind, subject: &str, message: String| {
-        findings.push(Finding { kind, subject: subject.to_owned(), message });
-    };
-    if let Some(why) = &result.broken_off {
-        add(FindingKind::BrokenOff, &scenario.name, format!("the run was broken off: {why}"));
-    }
-    for verdict in &result.verdicts {
-        let name = &verdict.property;
-        match verdict.outcome {
-            Outcome::NeverReached => {
-                let times = verdict.evaluations;
-                let message =
-                    format!("property {name} was judged {times} times and never applied: it proves nothing");
-                add(FindingKind::NeverReached, name, message);
-            }
-            Outcome::Undecided => {
-                let message = format!("the run ended before property {name} was decided");
-                add(FindingKind::Undecided, name, message);
-            }
-            Outcome::Held | Outcome::Violated | Outcome::DidNotHappen => {}
-        }
-    }
-    for fault in result.faults.iter().filter(|fault| fault.fired == 0) {
-        let message = format!("fault {} ({}) never mattered: it proves nothing", fault.name, fault.kind);
-        add(FindingKind::NeverFired, &fault.name, message);
-    }
-    for (step, progress) in scenario.steps.iter().zip(log) {
-        if let Some(failure) = &progress.failure {
-            add(FindingKind::StepFailed, &step.name, format!("{}: {failure}", step.name));
-        } else if progress.over_at.is_none() {
-            let message = format!("{} was not finished when the run ended", step.name);
-            add(FindingKind::StepFailed, &step.name, message);
-        }
-    }
-    let mut gates = Gates::of(scenario.version);
-    for (name, on) in &scenario.gates {
-        gates.set(name, *on).expect("the cluster was made with these gates");
-    }
-    findings.extend(figures::compare(&scenario.expectations, &gates, result));
-    findings
 }

@@ -65,6 +65,12 @@ pub struct FaultReport {
     pub until: Duration,
     /// How often it mattered.
     pub fired: u64,
+    /// Whether the step or the event with which it begins never came.
+    #[serde(skip)]
+    pub is_waiting: bool,
+    /// What a file says of its kind, with all values decided; of an order, with the messages that waited.
+    #[serde(skip)]
+    pub details: object::Value,
 }
 
 /// The writes of one client to one resource.

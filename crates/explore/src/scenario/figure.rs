@@ -1,6 +1,7 @@
 //! What is measured, as files say it.
 
 use super::model::{FigureKind, FigureSpec, Owner, PropertySpec};
+use controlplane::Queue;
 use document::{Fields, Node, Read};
 
 /// Reads what is measured.
@@ -20,7 +21,7 @@ pub(super) fn read_figures(node: &Node<'_>, properties: &[PropertySpec]) -> Read
 }
 
 /// What figures can measure: the name of each, how it goes on, and what it is.
-pub const FIGURES: [(&str, &str, &str); 8] = [
+pub const FIGURES: [(&str, &str, &str); 9] = [
     ("maxLivePods", ": OWNER", "how many live pods the owner and its workloads have at the peak"),
     ("livePods", ": OWNER", "how many they have in the end"),
     (
@@ -41,14 +42,46 @@ pub const FIGURES: [(&str, &str, &str); 8] = [
         " {kind, namespace, name, expression}",
         "what an expression, as above, comes to in the end for the first object that matches",
     ),
+    (
+        "load",
+        ": WHAT",
+        "with costs: `serverQueue`, `etcdQueue`, `cacheQueue` and `clientQueue` at their longest; the longest `wait` in one, and the \
+         `recovery` of all after the faults, in seconds; `requestAmplification`, what load sent for each request that it wanted",
+    ),
+];
+
+/// What is measured of overload.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum LoadFigure {
+    /// The most that waited in a queue.
+    Length(Queue),
+    /// The longest wait in any queue, in seconds.
+    Wait,
+    /// Seconds from the end of the faults until no queue was overloaded; nothing if one still was at the end.
+    Recovery,
+    /// The requests that load sent, for each that it wanted to make.
+    Amplification,
+}
+
+pub(super) const LOAD_FIGURES: [(&str, LoadFigure); 7] = [
+    ("serverQueue", LoadFigure::Length(Queue::Server)),
+    ("etcdQueue", LoadFigure::Length(Queue::Etcd)),
+    ("cacheQueue", LoadFigure::Length(Queue::Cache)),
+    ("clientQueue", LoadFigure::Length(Queue::Client)),
+    ("wait", LoadFigure::Wait),
+    ("recovery", LoadFigure::Recovery),
+    ("requestAmplification", LoadFigure::Amplification),
 ];
 
 fn read_figure(fields: &mut Fields<'_>, properties: &[PropertySpec]) -> Read<FigureKind> {
     let nodes = FIGURES.map(|(name, ..)| fields.get(name));
-    let [max_pods, pods, writes, amplification, recover, counter, reaction, value] = &nodes;
+    let [max_pods, pods, writes, amplification, recover, counter, reaction, value, load] = &nodes;
     if nodes.iter().filter(|node| node.is_some()).count() != 1 {
         let known = FIGURES.map(|(name, ..)| name).join(", ");
         return Err(fields.node().error(format!("a figure measures exactly one of {known}")));
+    }
+    if let Some(node) = load {
+        return node.word(&LOAD_FIGURES).map(FigureKind::Load);
     }
     if let Some(node) = max_pods {
         return read_owner(node).map(FigureKind::MaxLivePods);

@@ -1,11 +1,11 @@
 //! A scenario file: its text, its parameters, and the scenarios it stands for.
 
-use super::components;
 use super::expression::Scalar;
 use super::model::Scenario;
 use super::read::{read_metadata, read_scenario};
 use super::substitute::Substitution;
 use super::{API_VERSION, Loader};
+use super::{components, rewrite};
 use controlplane::Component;
 use document::{Document, DocumentError as ScenarioError, Node, Read, unknown};
 use object::Value;
@@ -86,6 +86,12 @@ pub struct Settings {
     pub mutants: controlplane::Mutants,
     /// What the run has in common with others; nothing if it has a past of its own.
     pub past: Option<Past>,
+    /// Whether the run without faults judges, whatever the scenario's properties.
+    pub faultless: bool,
+    /// Whether the models are without the scenario's bugs.
+    pub fixed: bool,
+    /// So many requests a second are added, and work takes time.
+    pub load: Option<u32>,
     /// Who watches the run.
     pub watch: Watch,
 }
@@ -102,6 +108,8 @@ pub struct ScenarioFile {
     matrix: Vec<Settings>,
     /// The texts of the files it names, so that it can be read again without them.
     included: BTreeMap<String, String>,
+    /// Whether `${…}` in it was replaced before, and is text now.
+    is_flat: bool,
 }
 
 impl ScenarioFile {
@@ -122,6 +130,7 @@ impl ScenarioFile {
             title,
             parameters,
             included: BTreeMap::new(),
+            is_flat: false,
         };
         let included = std::cell::RefCell::new(BTreeMap::new());
         let remember = |path: &str| {
@@ -129,7 +138,7 @@ impl ScenarioFile {
             included.borrow_mut().insert(path.to_owned(), text.clone());
             Ok(text)
         };
-        let (_, used) = read.read(&Settings::default(), &remember)?;
+        let (_, _, used) = read.read(&Settings::default(), &remember)?;
         read.refuse_unused(&used)?;
         read.included = included.into_inner();
         read.matrix = read.read_matrix()?;
@@ -171,10 +180,40 @@ impl ScenarioFile {
     /// # Errors
     /// [`ScenarioError`] when a setting does not exist, or the scenario makes no sense with it.
     pub fn resolve(&self, settings: &Settings) -> Result<Scenario, ScenarioError> {
+        self.resolve_written(settings).map(|(scenario, _)| scenario)
+    }
+
+    /// Gives the scenario under some settings as it is written when it stands alone: without parameters and other files.
+    ///
+    /// # Errors
+    /// As [`Self::resolve`].
+    pub fn flatten(&self, settings: &Settings) -> Result<Value, ScenarioError> {
+        let (scenario, mut written) = self.resolve_written(settings)?;
+        rewrite::stop_faults_at(&mut written, scenario.deadlines.faults_stop, &scenario);
+        Ok(rewrite::flatten(written, &scenario, settings, &self.included))
+    }
+
+    /// Gives a file like this one that says what a scenario that stands alone says. It is read when it is resolved.
+    pub(crate) fn saying(&self, value: Value) -> Self {
+        let (parameters, matrix, included) = Default::default();
+        let (document, name, title) = (self.document.clone(), self.name.clone(), self.title.clone());
+        Self { document, value, name, title, digest: 0, parameters, matrix, included, is_flat: true }
+    }
+
+    fn resolve_written(&self, settings: &Settings) -> Read<(Scenario, Value)> {
         let load = |path: &str| {
             self.included.get(path).cloned().ok_or_else(|| format!("{path} was not read before"))
         };
-        let (mut scenario, _) = self.read(settings, &load)?;
+        let (mut scenario, mut written, _) = self.read(settings, &load)?;
+        if settings.faultless || settings.load.is_some() {
+            rewrite::extend(&mut written, &scenario, settings);
+            scenario = read_scenario(&self.document, &written, scenario.parameters, &load)?;
+        }
+        if settings.fixed && std::mem::take(&mut scenario.topology.bugs).is_empty() {
+            return Err(
+                self.refuse("no fix is known: it is not of the corpus, and has no topology.bugs".to_owned())
+            );
+        }
         let mut known = controlplane::Gates::of(scenario.version);
         for (name, on) in &settings.gates {
             known.set(name, *on).map_err(|error| self.refuse(unknown("feature gate", name, &error.known)))?;
@@ -202,7 +241,30 @@ impl ScenarioFile {
             let [until, end] = [past.until, end].map(|time| time.as_secs_f64());
             return Err(self.refuse(format!("a run of {end} s cannot be forked at {until} s")));
         }
-        Ok(scenario)
+        let programs = || {
+            scenario
+                .topology
+                .components
+                .iter()
+                .filter(|(_, what)| *what != super::MODEL)
+                .map(|(name, _)| name)
+        };
+        let mut bugs =
+            controlplane::BUGS.iter().filter(|bug| scenario.topology.bugs.iter().any(|name| name == bug.0));
+        if let Some((bug, process, _)) = bugs.find(|bug| programs().any(|name| name.starts_with(bug.1))) {
+            return Err(self.refuse(format!(
+                "bug {bug} is a switch of the model of {process}, which is a program here; add --fixed"
+            )));
+        }
+        if settings.past.is_some()
+            && programs().next().is_some()
+            && scenario.properties.iter().any(|it| it.rule == rules::faultless::RULE)
+        {
+            return Err(self.refuse(
+                "programs cannot share their past with a run without faults; leave out --fork-at".to_owned(),
+            ));
+        }
+        Ok((scenario, written))
     }
 
     fn refuse(&self, message: String) -> ScenarioError {
@@ -228,18 +290,20 @@ impl ScenarioFile {
         Ok(values)
     }
 
-    fn read(&self, settings: &Settings, load: Loader<'_>) -> Read<(Scenario, BTreeSet<String>)> {
+    fn read(&self, settings: &Settings, load: Loader<'_>) -> Read<(Scenario, Value, BTreeSet<String>)> {
         let values = self.values(settings)?;
         let mut substitution =
             Substitution { document: &self.document, parameters: &values, used: BTreeSet::new() };
         let mut value = self.value.clone();
-        for (key, section) in self.value.entries().filter(|(key, _)| !FIXED.contains(&key.as_str())) {
+        for (key, section) in
+            self.value.entries().filter(|(key, _)| !self.is_flat && !FIXED.contains(&key.as_str()))
+        {
             let replaced = substitution.apply(section, &format!("/{key}"))?;
             value.set(&[key.as_str()], replaced);
         }
         let used = substitution.used;
         let scenario = read_scenario(&self.document, &value, values, load)?;
-        Ok((scenario, used))
+        Ok((scenario, value, used))
     }
 
     fn refuse_unused(&self, used: &BTreeSet<String>) -> Read<()> {

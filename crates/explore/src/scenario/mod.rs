@@ -5,29 +5,39 @@
 
 mod behaviour;
 mod components;
+mod costs;
 mod expression;
 pub(crate) mod fault;
+mod fault_kind;
 mod figure;
 mod file;
 mod model;
 mod read;
 mod references;
+pub(crate) mod rewrite;
+pub(crate) mod run_rule;
 mod setup;
 mod substitute;
+mod topology;
+pub(crate) mod trigger;
 
 pub use components::REPLICAS_MAX;
 pub use components::{GuestCommand, MODEL};
 pub use document::DocumentError as ScenarioError;
 pub(crate) use document::unknown;
 pub use expression::Scalar;
-pub use fault::{Alternative, Backup, Draw, FaultKind, FaultPlan, Plan, check_faults};
-pub use figure::FIGURES;
+pub use fault::{Alternative, Draw, FaultPlan, Plan, check_faults};
+pub use fault_kind::{Backup, FaultKind};
+pub use figure::{FIGURES, LoadFigure};
 pub use file::{Parameter, Past, ScenarioFile, Settings, Timekeeper, Watch};
 pub use model::{
     BehaviourRule, Deadlines, Expectation, FigureKind, FigureSpec, Owner, ProgramPlace, PropertySpec,
     Scenario, Topology,
 };
+pub use rewrite::scenario_text;
+pub use run_rule::{RUN_RULES, RunRule};
 pub(crate) use setup::Maker;
+pub use trigger::Triggers;
 
 /// The version of the format.
 pub const API_VERSION: &str = document::API_VERSION;

@@ -27,6 +27,8 @@ pub struct Scenario {
     pub version: KubernetesVersion,
     /// Feature gates that differ from the version's defaults.
     pub gates: BTreeMap<String, bool>,
+    /// The time of day at which it begins, where its objects come from a cluster.
+    pub start_time: Option<object::Time>,
     /// Which processes there are.
     pub topology: Topology,
     /// Objects that are there from the beginning.
@@ -62,6 +64,16 @@ pub struct Topology {
     pub places: BTreeMap<String, ProgramPlace>,
     /// The controllers that run; nothing means all.
     pub controllers: Option<Vec<String>>,
+    /// The controllers that do not run.
+    pub without_controllers: Vec<String>,
+    /// Whether nodes that nothing disturbs send no heartbeats.
+    pub nodes_rest: bool,
+    /// The bugs that the models have.
+    pub bugs: Vec<String>,
+    /// What work costs; nothing if it takes no time.
+    pub costs: Option<controlplane::Costs>,
+    /// The requests that come all the time.
+    pub load: Option<controlplane::Traffic>,
     /// Schedulers.
     pub schedulers: usize,
     /// Nodes that kubelets register.
@@ -134,16 +146,21 @@ pub struct PropertySpec {
     pub parameters: Value,
     /// When it must hold.
     pub kind: rules::property::Kind,
+    /// The rule, if it is about the run as a whole.
+    pub of_run: Option<super::RunRule>,
 }
 
 impl PropertySpec {
-    /// Makes the property.
+    /// Makes the property, unless it is about the run as a whole.
     ///
     /// # Panics
     /// When the rule or its parameters are wrong, which reading the file has checked.
-    pub fn make(&self) -> Property {
+    pub fn make(&self) -> Option<Property> {
+        if self.of_run.is_some() {
+            return None;
+        }
         let property = Property::new(&self.rule, &self.parameters).expect("checked when the file was read");
-        property.named(&self.name).must_hold(self.kind)
+        Some(property.named(&self.name).must_hold(self.kind))
     }
 }
 
@@ -182,6 +199,8 @@ pub enum FigureKind {
     Value(Owner, String),
     /// The longest time in seconds from a change of an owner's `spec` until its status says that the controller saw it.
     ReactionTime(Owner),
+    /// Something about overload.
+    Load(super::LoadFigure),
 }
 
 /// Which controllers' pods count; empty texts match all.

@@ -1,13 +1,14 @@
 //! Reading the sections of a scenario whose parameters have their values.
 
+use super::FaultKind;
 use super::behaviour::read_behaviours;
-use super::components;
 use super::expression::Scalar;
-use super::fault::{FaultKind, FaultPlan, Plan, read_faults};
+use super::fault::{FaultPlan, Plan, read_faults};
 use super::figure::read_figures;
-use super::model::{Deadlines, Expectation, FigureSpec, PropertySpec, Scenario, Topology};
+use super::model::{Deadlines, Expectation, FigureSpec, PropertySpec, Scenario};
+use super::run_rule::{RUN_RULES, read_run_rule};
+use super::topology::{default_topology, read_topology};
 use super::{Loader, references, setup};
-use controlplane::NodeConfig;
 use document::{Document, Fields, Node, Read};
 use object::{ObjectExt, Value};
 use rules::property::{Kind, KindName, Outcome, Property, PropertyError};
@@ -20,10 +21,6 @@ use steps::{Action, Step, Surroundings, read_objects, read_steps};
 const LIVENESS: Duration = Duration::from_secs(600);
 /// The longest run.
 const RUN_MAX: Duration = Duration::from_secs(30 * 24 * 3600);
-/// The most processes of one kind.
-const PROCESSES_MAX: u32 = 100;
-/// The most nodes.
-const NODES_MAX: u32 = 10_000;
 
 /// Reads the whole file.
 pub(crate) fn read_scenario(
@@ -92,7 +89,16 @@ pub(crate) fn read_scenario(
     let figures = fields.or("figures", Vec::new(), |node| read_figures(node, &properties))?;
     let expectations =
         fields.or("expect", Vec::new(), |node| read_expectations(node, &figures, &properties))?;
+    let start_time = fields.maybe("startTime", |node| {
+        object::Time::parse(node.text()?).map_err(|error| node.error(error.to_string()))
+    })?;
     fields.finish()?;
+    if let Some(message) =
+        topology.load.clone().and_then(|load| unknown_resource(&FaultKind::Load(load), &around))
+    {
+        return Err(document.error("/topology/load", message));
+    }
+    references::check_measures(&root, &topology, &properties, &figures)?;
     references::check_kinds(&root, &around)?;
     references::check_accounts(&root, &topology, &objects, &steps)?;
     Ok(Scenario {
@@ -103,6 +109,7 @@ pub(crate) fn read_scenario(
         parameters,
         version,
         gates,
+        start_time,
         topology,
         objects,
         behaviours,
@@ -120,8 +127,11 @@ fn read_definitions(node: &Node<'_>, load: Loader<'_>) -> Read<Vec<Value>> {
     let paths = if node.value.as_list().is_some() { node.items()? } else { vec![node.clone()] };
     let mut definitions = Vec::new();
     for path in paths {
-        let documents =
-            load(path.text()?).and_then(|text| object::yaml::parse_all(&text).map_err(|why| why.to_string()));
+        let documents = match path.value.kind() {
+            "" => load(path.text()?)
+                .and_then(|text| object::yaml::parse_all(&text).map_err(|why| why.to_string())),
+            _ => Ok(vec![path.value.clone()]),
+        };
         let documents = documents.map_err(|why| path.error(why))?;
         let (crds, others): (Vec<Value>, Vec<Value>) =
             documents.into_iter().partition(|document| document.kind() == "CustomResourceDefinition");
@@ -182,134 +192,6 @@ fn read_gates(node: &Node<'_>, version: KubernetesVersion) -> Read<BTreeMap<Stri
     Ok(gates)
 }
 
-/// `priority` when no numbers are given: a few tasks starved in a run of some hundred thousand events.
-const PRIORITY: sim::Strategy = sim::Strategy::Priority { change_points: 10, horizon_events: 200_000 };
-/// The most times that a priority may drop.
-const CHANGE_POINTS_MAX: i64 = 10_000;
-/// The longest run that change points may be drawn in, in events.
-const HORIZON_MAX: i64 = 1_000_000_000;
-
-fn default_topology() -> Topology {
-    let etcd = controlplane::etcd::EtcdTimes::default();
-    Topology {
-        apiservers: 1,
-        controller_managers: 1,
-        leader_elect: false,
-        components: BTreeMap::new(),
-        places: BTreeMap::new(),
-        controllers: None,
-        schedulers: 1,
-        nodes: Vec::new(),
-        kubelets: true,
-        provisioner: true,
-        attacher: true,
-        force_detach: true,
-        etcd_write: (etcd.write_min, etcd.write_max),
-        strategy: sim::Strategy::default(),
-        stale_retry: None,
-        mutants: controlplane::Mutants::default(),
-    }
-}
-
-/// Reads which processes there are.
-fn read_topology(node: &Node<'_>, version: KubernetesVersion, load: Loader<'_>) -> Read<Topology> {
-    let mut fields = node.fields()?;
-    let default = default_topology();
-    let known: Vec<&str> = controlplane::controllers::CONTROLLERS.iter().map(|c| c.name).collect();
-    let controllers = fields.maybe("controllers", |node| {
-        let name = |item: &Node<'_>| match item.text()? {
-            name if known.contains(&name) => Ok(name.to_owned()),
-            other => Err(item.error(document::unknown("controller", other, &known))),
-        };
-        node.items()?.iter().map(name).collect::<Read<Vec<_>>>()
-    })?;
-    let etcd_write = fields.or("etcd", default.etcd_write, |node| {
-        let mut fields = node.fields()?;
-        let (min, max) = default.etcd_write;
-        let write =
-            (fields.or("writeMin", min, Node::duration)?, fields.or("writeMax", max, Node::duration)?);
-        fields.finish()?;
-        if write.1 < write.0 { Err(node.error("writeMax is less than writeMin")) } else { Ok(write) }
-    })?;
-    let provisioner = fields.or("provisioner", default.provisioner, Node::bool)?;
-    let (components, places) =
-        fields.or("components", Default::default(), |node| components::read(node, load))?;
-    let topology = Topology {
-        apiservers: fields.or("apiservers", default.apiservers, |node| {
-            node.int(1, PROCESSES_MAX.into()).map(|n| usize::try_from(n).unwrap_or(1))
-        })?,
-        controller_managers: fields.or("controllerManagers", 1, |node| node.count(PROCESSES_MAX))?,
-        leader_elect: fields.or("leaderElect", false, Node::bool)?,
-        components,
-        places,
-        controllers,
-        schedulers: fields.or("schedulers", default.schedulers, |node| node.count(PROCESSES_MAX))?,
-        nodes: fields.or("nodes", Vec::new(), |node| read_nodes(node, version))?,
-        kubelets: fields.or("kubelets", default.kubelets, Node::bool)?,
-        provisioner,
-        // Where nobody makes volumes, nobody attaches them, unless the file says so.
-        attacher: fields.or("attacher", provisioner, Node::bool)?,
-        force_detach: fields.or("forceDetach", default.force_detach, Node::bool)?,
-        etcd_write,
-        strategy: fields.or("strategy", default.strategy, read_strategy)?,
-        stale_retry: fields.maybe("staleRetry", Node::duration)?.filter(|wait| !wait.is_zero()),
-        mutants: default.mutants,
-    };
-    fields.finish()?;
-    Ok(topology)
-}
-
-/// Reads how events of the same instant are ordered: a word, or `priority` with its numbers.
-fn read_strategy(node: &Node<'_>) -> Read<sim::Strategy> {
-    let words = [("random", sim::Strategy::Random), ("fifo", sim::Strategy::Fifo), ("priority", PRIORITY)];
-    if node.value.as_map().is_none() {
-        return node.word_for("strategy", &words);
-    }
-    let mut fields = node.fields()?;
-    let priority = fields.require("priority")?;
-    fields.finish()?;
-    let mut fields = priority.fields()?;
-    let sim::Strategy::Priority { change_points, horizon_events } = PRIORITY else {
-        unreachable!("it is that")
-    };
-    let change_points = fields.or("changePoints", change_points, |node| {
-        node.int(0, CHANGE_POINTS_MAX).map(|n| u32::try_from(n).expect("checked"))
-    })?;
-    let horizon_events =
-        fields.or("horizonEvents", horizon_events, |node| node.int(1, HORIZON_MAX).map(i64::unsigned_abs))?;
-    fields.finish()?;
-    Ok(sim::Strategy::Priority { change_points, horizon_events })
-}
-
-/// Reads the nodes that kubelets register: a number of them, or a number with a capacity and labels.
-fn read_nodes(node: &Node<'_>, version: KubernetesVersion) -> Read<Vec<NodeConfig>> {
-    let kubelet = format!("v{version}.0");
-    let named = |number: usize| NodeConfig::new(&format!("node-{number}"), &kubelet);
-    if node.value.as_map().is_none() {
-        return Ok((1..=node.count(NODES_MAX)?).map(named).collect());
-    }
-    let mut fields = node.fields()?;
-    let count = fields.require("count")?.count(NODES_MAX)?;
-    let capacity = fields.get("capacity").map_or(Ok(Vec::new()), |node| node.entries())?;
-    let labels = fields.get("labels").map_or(Ok(Vec::new()), |node| node.entries())?;
-    fields.finish()?;
-    let mut nodes: Vec<NodeConfig> = (1..=count).map(named).collect();
-    for (resource, quantity) in capacity {
-        let text = quantity.value.as_i64().map_or_else(|| quantity.value.str().to_owned(), |n| n.to_string());
-        object::Quantity::parse(&text).map_err(|error| quantity.error(error.to_string()))?;
-        for node in &mut nodes {
-            node.capacity.set(&[resource], text.as_str());
-        }
-    }
-    for (key, value) in labels {
-        let text = value.text()?;
-        for node in &mut nodes {
-            node.labels.set(&[key], text);
-        }
-    }
-    Ok(nodes)
-}
-
 /// Reads when the faults stop and how long what must come eventually may take; the run's length follows later.
 fn read_deadlines(fields: &mut Fields<'_>, faults: &[FaultPlan]) -> Read<(Deadlines, Duration)> {
     let Some(node) = fields.get("deadlines") else {
@@ -332,10 +214,19 @@ fn last_end(document: &Document, faults: &[FaultPlan]) -> Read<Duration> {
     let mut last = Duration::ZERO;
     for (index, fault) in faults.iter().enumerate() {
         let end = match &fault.plan {
+            Plan::Fixed { at: Some(at), kind: FaultKind::ChangeField { .. }, .. } => {
+                *at + Duration::from_secs(1)
+            }
             Plan::Fixed { at: Some(at), kind, .. } if kind.is_momentary() => *at,
             Plan::Fixed { at: Some(at), lasting: Some(lasting), .. } => *at + *lasting,
             Plan::Fixed { at, .. } => {
-                let why = if at.is_some() { "has no end" } else { "waits for its step" };
+                let why = if fault.triggers != super::Triggers::default() {
+                    "waits for an event"
+                } else if at.is_some() {
+                    "has no end"
+                } else {
+                    "waits for its step"
+                };
                 let message = format!("fault {:?} {why}, and no deadlines.faultsStop ends it", fault.name);
                 return Err(document.error(&format!("/faults/{index}"), message));
             }
@@ -375,8 +266,7 @@ fn check_faults(document: &Document, faults: &[FaultPlan], around: &Surroundings
 /// Says what is wrong with the resource that a fault at the API names; one of a group of its own may be a custom one.
 fn unknown_resource(kind: &FaultKind, around: &Surroundings<'_>) -> Option<String> {
     let Surroundings { schema, customs, .. } = *around;
-    let FaultKind::Api(fault) = kind else { return None };
-    let name = &*fault.target().resource;
+    let name = kind.resource()?;
     let known: Vec<String> = schema
         .resources()
         .iter()
@@ -448,10 +338,20 @@ fn read_property(node: &Node<'_>, liveness: Duration) -> Read<PropertySpec> {
     let mut fields = node.fields()?;
     let rule = fields.require("rule")?;
     let rule_name = rule.text()?.to_owned();
+    if let of_run @ Some(_) = read_run_rule(&rule_name, &mut fields)? {
+        let kind = Kind::Eventually { within: fields.or("within", liveness, Node::duration)? };
+        let name = fields.or("name", &*rule_name, Node::text)?.to_owned();
+        fields.finish()?;
+        return Ok(PropertySpec { name, rule: rule_name, parameters: Value::Null, kind, of_run });
+    }
     let parameters = fields.get("parameters");
     let given = parameters.as_ref().map_or(Value::Null, |node| node.value.clone());
     let property = Property::new(&rule_name, &given).map_err(|error| match &error {
-        PropertyError::UnknownRule { known, .. } => rule.error(document::unknown("rule", &rule_name, known)),
+        PropertyError::UnknownRule { known, .. } => rule.error(document::unknown(
+            "rule",
+            &rule_name,
+            &[&known[..], &RUN_RULES.map(|it| it.0)].concat(),
+        )),
         PropertyError::Parameter(wrong) => match (&parameters, wrong.parameter()) {
             (Some(node), Some(name)) => {
                 node.document.key_error(&format!("{}/{name}", node.pointer), error.to_string())
@@ -469,7 +369,7 @@ fn read_property(node: &Node<'_>, liveness: Duration) -> Read<PropertySpec> {
     let within = within.map_or(Ok(liveness), |node| node.duration())?;
     let name = fields.or("name", rule_name.clone(), |node| node.text().map(str::to_owned))?;
     fields.finish()?;
-    Ok(PropertySpec { name, rule: rule_name, parameters: given, kind: kind.with(within) })
+    Ok(PropertySpec { name, rule: rule_name, parameters: given, kind: kind.with(within), of_run: None })
 }
 
 fn read_expectations(

@@ -1,28 +1,69 @@
 //! Names in a scenario that must stand for something. A run would tell of them late, and in other words.
 
-use super::model::Topology;
+use super::{FigureKind, FigureSpec, PropertySpec, RunRule, Topology};
 use document::{Node, Read};
 use object::{ObjectExt, Value};
 use steps::{Action, Step, Surroundings};
 
-/// Refuses expressions about a kind that there is not.
+/// Refuses expressions, events and masks about a kind that there is not.
 pub(super) fn check_kinds(root: &Node<'_>, around: &Surroundings<'_>) -> Read<()> {
     let kinds: Vec<&str> =
         around.schema.resources().iter().chain(around.customs).map(|it| &*it.kind).collect();
-    for (section, field) in [("properties", "parameters"), ("figures", "value")] {
+    let mut pointers = Vec::new();
+    for (section, field) in [
+        ("properties", "parameters"),
+        ("figures", "value"),
+        ("faults", "when"),
+        ("faults", "until"),
+        ("faults", "changeField"),
+    ] {
         for (index, item) in root.value[section].items().iter().enumerate() {
-            let kind = item[field]["kind"].str();
-            if !item[field]["expression"].is_null() && !kinds.contains(&kind) {
-                let hint = match document::nearest(kind, &kinds) {
-                    Some(meant) => format!("did you mean {meant:?}?"),
-                    None => "a custom one needs its definition, under crds or objects".to_owned(),
-                };
-                let pointer = format!("/{section}/{index}/{field}/kind");
-                return Err(root.document.error(&pointer, format!("there is no kind {kind:?}; {hint}")));
-            }
+            let is_named = section == "faults" || !item[field]["expression"].is_null();
+            pointers.extend(is_named.then(|| format!("/{section}/{index}/{field}/kind")));
+            let masks = 0..item[field]["masks"].items().len();
+            pointers.extend(masks.map(|mask| format!("/{section}/{index}/{field}/masks/{mask}/kind")));
         }
     }
+    for pointer in pointers {
+        let Some(kind) = root.value.pointer(&pointer).map(Value::str).filter(|kind| !kinds.contains(kind))
+        else {
+            continue;
+        };
+        let hint = match document::nearest(kind, &kinds) {
+            Some(meant) => format!("did you mean {meant:?}?"),
+            None => "a custom one needs its definition, under crds or objects".to_owned(),
+        };
+        return Err(root.document.error(&pointer, format!("there is no kind {kind:?}; {hint}")));
+    }
     Ok(())
+}
+
+/// Refuses properties and figures that would have nothing to measure.
+pub(super) fn check_measures(
+    root: &Node<'_>,
+    topology: &Topology,
+    properties: &[PropertySpec],
+    figures: &[FigureSpec],
+) -> Read<()> {
+    const NO_COSTS: &str = "without costs nothing waits in a queue; add topology.costs: {}";
+    let names: Vec<&str> = figures.iter().map(|figure| &*figure.name).collect();
+    for (index, property) in properties.iter().enumerate() {
+        let message = match &property.of_run {
+            Some(RunRule::LeavesOverload) if topology.costs.is_none() => NO_COSTS.to_owned(),
+            Some(RunRule::FigureAtMost(name, _)) if !names.contains(&&**name) => {
+                document::unknown("figure", name, &names)
+            }
+            _ => continue,
+        };
+        return Err(root.document.error(&format!("/properties/{index}"), message));
+    }
+    match figures
+        .iter()
+        .position(|figure| matches!(figure.of, FigureKind::Load(_)) && topology.costs.is_none())
+    {
+        Some(index) => Err(root.document.error(&format!("/figures/{index}"), NO_COSTS)),
+        None => Ok(()),
+    }
 }
 
 /// Refuses programs whose service account nobody makes: a Deployment would get no pod.

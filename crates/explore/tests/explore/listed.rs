@@ -38,7 +38,10 @@ fn the_tables_of_the_manual_are_those_of_the_reader() {
     let tables: [(&str, String); 3] = [
         ("| Step | Does |", steps::actions().map(row).collect()),
         ("| Figure | Is |", explore::FIGURES.map(row).concat()),
-        ("| Rule | Says |", rules.collect()),
+        (
+            "| Rule | Says |",
+            rules.chain(explore::RUN_RULES.map(|(name, says)| row((name, "", says)))).collect(),
+        ),
     ];
     let mut manual = include_str!("../../../../scenarios/README.md").to_owned();
     for (head, rows) in tables {

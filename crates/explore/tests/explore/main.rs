@@ -3,7 +3,9 @@
 mod campaigns;
 mod codes;
 mod custom;
+mod events;
 mod expected;
+mod faultless;
 mod faults;
 mod k8s_107457;
 mod k8s_120328;
@@ -12,7 +14,9 @@ mod k8s_129795;
 mod k8s_134937;
 mod listed;
 mod missed_add;
+mod overload;
 mod reading;
+mod replaced;
 mod runs;
 mod storm;
 

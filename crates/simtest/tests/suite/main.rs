@@ -2,6 +2,7 @@
 
 mod cluster;
 mod determinism;
+mod faultless;
 mod programs;
 mod reports;
 mod sites;

@@ -50,14 +50,7 @@ pub(super) fn run(args: &NewArgs) -> Result<Answer, Failure> {
     let all = manifests::read(&args.manifests, &mut notes)?;
     let operator = Operator::find(&all, &args.manifests.to_string_lossy(), args.deployment.as_deref())?;
     let component = operator.component(&from_scenario(Path::new(&args.program), args), &mut notes);
-    let mut objects = operator.objects(&mut notes);
-    let mut samples = match &args.sample {
-        Some(path) => manifests::read(path, &mut notes)?,
-        None => vec![sample(args, &all, &mut notes)?],
-    };
-    // An operator that is told which namespace to watch sees no other.
-    let watched = component["env"]["WATCH_NAMESPACE"].str().split(',').next().unwrap_or_default();
-    place(&mut samples, watched, &mut objects);
+    let (mut objects, samples) = contents(args, &operator, &all, &component, &mut notes)?;
     let name = beside.file_name().unwrap_or_default().to_string_lossy();
     let mut sources = value!({"objects": [{"file": &*name}]});
     // Definitions that nothing patches are read from where they are generated, and so stay up to date.
@@ -83,12 +76,7 @@ pub(super) fn run(args: &NewArgs) -> Result<Answer, Failure> {
 
 /// Gives a path that begins here as one that begins beside the scenario.
 fn from_scenario(path: &Path, args: &NewArgs) -> String {
-    let whole = |path: &Path| path.canonicalize().or_else(|_| std::path::absolute(path)).unwrap_or_default();
-    let (path, folder) = (whole(path), whole(&args.out.with_file_name(".")));
-    let mut ways = folder.ancestors().enumerate();
-    let way = ways
-        .find_map(|(up, shared)| Some(Path::new(&"../".repeat(up)).join(path.strip_prefix(shared).ok()?)));
-    way.unwrap_or(path).display().to_string()
+    files::relative(path, &args.out.with_file_name("."))
 }
 
 /// Puts samples without a namespace into one, and adds the namespaces that they need.
@@ -216,4 +204,43 @@ properties:
 #   parameters: {{kind: {kind}, expression: object.status.phase == 'Ready'}}
 "
     )
+}
+
+/// Gives what is there from the beginning, and what the operator is to work on.
+fn contents(
+    args: &NewArgs,
+    operator: &Operator<'_>,
+    all: &[Value],
+    component: &Value,
+    notes: &mut Vec<String>,
+) -> Result<(Vec<Value>, Vec<Value>), Failure> {
+    let mut objects = operator.objects(notes);
+    let mut samples = match &args.sample {
+        Some(path) => manifests::read(path, notes)?,
+        None => vec![sample(args, all, notes)?],
+    };
+    // An operator that is told which namespace to watch sees no other.
+    let watched = component["env"]["WATCH_NAMESPACE"].str().split(',').next().unwrap_or_default();
+    place(&mut samples, watched, &mut objects);
+    Ok((objects, samples))
+}
+
+/// Gives a scenario without steps and faults for an operator that is started by a command, and its samples.
+pub(crate) fn for_search(
+    manifests: PathBuf,
+    sample: Option<PathBuf>,
+    command: &str,
+    notes: &mut Vec<String>,
+) -> Result<(Value, Vec<Value>), Failure> {
+    let args = NewArgs { manifests, sample, deployment: None, program: String::new(), out: PathBuf::new() };
+    let all = manifests::read(&args.manifests, notes)?;
+    let operator = Operator::find(&all, &args.manifests.to_string_lossy(), None)?;
+    let component = operator.component("", notes).with(&["program"], command);
+    let (objects, samples) = contents(&args, &operator, &all, &component, notes)?;
+    let scenario = value!({
+        "apiVersion": explore::API_VERSION, "kind": "Scenario", "metadata": {"name": &operator.name}, "objects": objects,
+        "topology": {"nodes": 3}, "deadlines": {"liveness": "3m"},
+        "properties": [{"rule": "no-orphans"}, {"rule": "replicas-converge"}],
+    });
+    Ok((scenario.with(&["topology", "components", &operator.name], component), samples))
 }

@@ -54,3 +54,19 @@ pub(super) fn by_seed(scenario: &Scenario, result: &CampaignResult) -> Vec<Chart
     };
     figures.take(BY_SEED_MAX).map(chart).collect()
 }
+
+/// Draws how long work waited in one run; nothing if it has no costs.
+pub(super) fn waits(run: &Run) -> Option<Chart> {
+    let chart = Chart::new(
+        format!("Waits in the queues of seed {}", run.result.seed),
+        ChartKind::Line,
+        "seconds",
+        "wait (s)",
+    );
+    let chart = run.waits.iter().fold(chart, |chart, course| {
+        chart.series(&course.figure, course.points.iter().map(|(at, wait)| (at.as_secs_f64(), *wait)))
+    });
+    let ends = run.result.faults.iter().map(|fault| fault.until).max();
+    let chart = ends.into_iter().fold(chart, |chart, end| chart.mark(end.as_secs_f64(), "faults stop"));
+    (!run.waits.is_empty()).then_some(chart)
+}

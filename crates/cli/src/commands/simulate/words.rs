@@ -6,7 +6,9 @@ use std::time::Duration;
 
 /// Says what a property demands, and when.
 pub(super) fn demand(property: &PropertySpec) -> String {
-    let summary = rules::property::definition(&property.rule).map_or("", |definition| definition.summary);
+    let of_run =
+        explore::RUN_RULES.iter().find(|(name, _)| *name == property.rule).map_or("", |(_, summary)| summary);
+    let summary = rules::property::definition(&property.rule).map_or(of_run, |definition| definition.summary);
     let when = match property.kind {
         Kind::Always => "after every commit".to_owned(),
         Kind::Eventually { within } => format!("within {} after the faults stop", minutes(within)),
@@ -17,13 +19,15 @@ pub(super) fn demand(property: &PropertySpec) -> String {
 }
 
 /// Says what was changed about the scenario, a word each.
-pub(super) fn changes(settings: &Settings) -> Vec<String> {
+pub(crate) fn changes(settings: &Settings) -> Vec<String> {
     let gates = settings.gates.iter().map(|(name, on)| format!("gate {name}={on}"));
     let parameters = settings.parameters.iter().map(|(name, value)| format!("{name}={value}"));
     let components = settings.components.iter().map(|(name, what)| format!("{name} is {what}"));
     let without = settings.without.iter().map(|name| format!("without fault {name}"));
     let past = settings.past.map(|past| format!("as seed {} up to {}", past.seed, minutes(past.until)));
-    gates.chain(parameters).chain(components).chain(without).chain(past).collect()
+    let fixed = settings.fixed.then(|| "the fix".to_owned());
+    let load = settings.load.map(|load| format!("{load} more requests a second"));
+    gates.chain(parameters).chain(components).chain(without).chain(past).chain(fixed).chain(load).collect()
 }
 
 /// Says how long: `4.2 s`, `12 min 5 s`.

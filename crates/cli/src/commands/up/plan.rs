@@ -112,6 +112,13 @@ impl Plan {
         Ok((plan, folder))
     }
 
+    /// Leaves etcd and an API server, to show a recorded run.
+    pub(super) fn serve_only(&mut self, version: KubernetesVersion) {
+        self.without =
+            vec![Component::Kubelets, Component::Provisioner, Component::Scheduler, Component::Controllers];
+        (self.version, self.scenario, self.nodes) = (version, None, Some(0));
+    }
+
     /// Gives the moment that the objects tell which are there from the beginning.
     fn moment(&self) -> Option<Time> {
         match &self.state {

@@ -33,8 +33,8 @@ const CHANCE: &[&str] = &[
     "zone",
     "containerID",
 ];
-/// Objects that only say that somebody lives.
-const SIGNS_OF_LIFE: &[&str] = &["events", "events.events.k8s.io", "leases.coordination.k8s.io"];
+/// The longest name of an object.
+const NAME_BYTES_MAX: usize = 253;
 /// The most differences that are told.
 pub const DIFFERENCES_MAX: usize = 20;
 
@@ -85,11 +85,10 @@ fn first_difference(left: &Value, right: &Value, path: String) -> (String, Strin
 }
 
 fn groups(state: &Snapshot) -> Groups {
-    let names = invented(state);
+    let names = Invented::of(state);
     let mut groups = Groups::new();
     for (resource, object) in state.iter() {
-        let resource = resource.to_string();
-        if SIGNS_OF_LIFE.contains(&resource.as_str()) {
+        if is_sign_of_life(object) {
             continue;
         }
         let name = names.text(&object.full_name());
@@ -101,38 +100,16 @@ fn groups(state: &Snapshot) -> Groups {
     groups
 }
 
-/// Names that somebody invented, and what they stand for, the longest first.
-struct Invented(Vec<(String, String)>);
+/// Names that controllers and the API server invented, and what they stand for: the owner's name and a `#`.
+#[derive(Clone, Debug, Default)]
+pub struct Invented(BTreeMap<String, String>);
 
-/// Finds the names that controllers and the API server invented.
-fn invented(state: &Snapshot) -> Invented {
-    let mut found: BTreeMap<String, String> = BTreeMap::new();
-    // An owner's name is known before those of what it owns after as many rounds as owners stand on each other.
-    for _ in 0..3 {
-        for (resource, object) in state.iter() {
-            if let Some(stands_for) = storage(&resource.resource, object) {
-                found.insert(object.name().to_owned(), stands_for);
-                continue;
-            }
-            let (owner, base) = (object.controller_of(), object["metadata"]["generateName"].str());
-            let is_numbered =
-                owner.is_some_and(|owner| owner.kind == "StatefulSet") && &*resource.resource == "pods";
-            let is_made = owner.is_some()
-                && matches!(&*resource.resource, "replicasets" | "jobs" | "controllerrevisions");
-            if !is_made && (base.is_empty() || is_numbered) {
-                continue;
-            }
-            let base = match owner {
-                Some(owner) => found.get(owner.name).map_or(owner.name, String::as_str),
-                None => base.trim_end_matches('-'),
-            };
-            let stands_for = format!("{base}#");
-            found.insert(object.name().to_owned(), stands_for);
-        }
-    }
-    let mut found: Vec<(String, String)> = found.into_iter().collect();
-    found.sort_by_key(|(name, _)| std::cmp::Reverse(name.len()));
-    Invented(found)
+/// Tells whether a kind only says that somebody lives.
+pub fn is_sign_of_life(object: &Value) -> bool {
+    matches!(
+        (object.kind(), object.api_version()),
+        ("Event", "v1" | "events.k8s.io/v1") | ("Lease", "coordination.k8s.io/v1")
+    )
 }
 
 /// Says what the name of a volume that was made for a claim stands for, or that of its attachment: both hold a uid.
@@ -148,22 +125,59 @@ fn storage(resource: &str, object: &Value) -> Option<String> {
 }
 
 impl Invented {
-    fn text(&self, text: &str) -> String {
-        // Most texts hold no name at all, and a cluster has thousands.
-        let exact = self.0.iter().find(|(name, _)| text == name);
-        if let Some((_, stands_for)) = exact {
-            return stands_for.clone();
+    /// Finds those of a state.
+    pub fn of(state: &Snapshot) -> Self {
+        let mut names = Self::default();
+        // An owner's name is known before those of what it owns after as many rounds as owners stand on each other.
+        for _ in 0..3 {
+            state.iter().for_each(|(resource, object)| names.learn(&resource.resource, object));
         }
-        let mut text = text.to_owned();
-        for (name, stands_for) in &self.0 {
-            if text.len() > name.len() && text.contains(name.as_str()) {
-                text = text.replace(name.as_str(), stands_for);
-            }
-        }
-        text
+        names
     }
 
-    fn reduce(&self, value: &Value, key: &str) -> Value {
+    /// Takes in an object whose owner is known.
+    pub fn learn(&mut self, resource: &str, object: &Value) {
+        let (owner, base) = (object.controller_of(), object["metadata"]["generateName"].str());
+        let is_numbered = owner.is_some_and(|owner| owner.kind == "StatefulSet") && resource == "pods";
+        let is_made = owner.is_some() && matches!(resource, "replicasets" | "jobs" | "controllerrevisions");
+        let stands_for = storage(resource, object).or_else(|| {
+            let stem = owner.map_or(base.trim_end_matches('-'), |owner| owner.name);
+            (is_made || !(base.is_empty() || is_numbered)).then(|| format!("{}#", self.text(stem)))
+        });
+        self.0.extend(stands_for.map(|stands_for| (object.name().to_owned(), stands_for)));
+    }
+
+    /// Gives a name as it is in every run: `web-*` for what was made for `web`.
+    pub fn stable(&self, name: &str) -> String {
+        let name = self.text(name);
+        if name.ends_with('#') { format!("{}-*", name.trim_end_matches('#')) } else { name }
+    }
+
+    fn text(&self, text: &str) -> String {
+        if let Some(stands_for) = self.0.get(text) {
+            return stands_for.clone();
+        }
+        let (mut out, mut rest) = (String::new(), text);
+        while let Some(first) = rest.chars().next() {
+            // A name ends where a word does, and the longest counts.
+            let word = &rest[..rest
+                .bytes()
+                .take(NAME_BYTES_MAX)
+                .take_while(|c| c.is_ascii_alphanumeric() || b"-.".contains(c))
+                .count()];
+            let mut ends = [word.len()].into_iter().chain(word.rmatch_indices(['-', '.']).map(|(at, _)| at));
+            let known = ends.find_map(|end| Some((end, self.0.get(&word[..end])?.as_str())));
+            let plain = word.find(['-', '.']).unwrap_or(word.len()).max(first.len_utf8());
+            let (end, piece) =
+                known.or(begins_with_uid(word).then_some((36, "<uid>"))).unwrap_or((plain, &rest[..plain]));
+            out += piece;
+            rest = &rest[end..];
+        }
+        out
+    }
+
+    /// Gives a value without what is chance in it.
+    pub(crate) fn reduce(&self, value: &Value, key: &str) -> Value {
         match value {
             _ if CHANCE.contains(&key) && !value.is_null() && value.str() != "None" => "<chance>".into(),
             Value::Map(map) => {
@@ -172,7 +186,7 @@ impl Invented {
             }
             Value::List(list) => {
                 let mut items: Vec<Value> = list.iter().map(|item| self.reduce(item, key)).collect();
-                if matches!(key, "endpoints" | "clusterIPs" | "addresses") {
+                if matches!(key, "endpoints" | "clusterIPs" | "addresses" | "notReadyAddresses") {
                     items.sort_by_cached_key(json::to_string);
                 }
                 items.into()
@@ -184,6 +198,13 @@ impl Invented {
             other => other.clone(),
         }
     }
+}
+
+fn begins_with_uid(word: &str) -> bool {
+    let fits = |(at, byte): (usize, u8)| {
+        if [8, 13, 18, 23].contains(&at) { byte == b'-' } else { byte.is_ascii_hexdigit() }
+    };
+    word.len() >= 36 && word.bytes().take(36).enumerate().all(fits)
 }
 
 /// Tells whether a text is a moment as Kubernetes writes it.

@@ -1,0 +1,110 @@
+//! A search on many machines, as an Indexed Job.
+
+use super::ExploreArgs;
+use super::folder::{Folder, SCENARIO};
+use crate::failure::Failure;
+use crate::files::quoted;
+use clap::Args;
+use object::{ObjectExt, Value, value, yaml};
+use std::path::{Path, PathBuf};
+
+/// What a ConfigMap holds at most.
+const BYTES_MAX: usize = 1 << 20;
+/// Where the image has a user's programs, and the cache with those of Kubernetes.
+const PROGRAMS: &str = "/programs";
+
+#[derive(Args, Debug)]
+#[command(next_help_heading = "Many machines")]
+pub(super) struct JobArgs {
+    /// Print the search as an Indexed Job; budget and runs are those of each pod
+    #[arg(long, conflicts_with_all = ["shard", "merge"])]
+    pub(super) job: bool,
+
+    /// How many pods
+    #[arg(long, value_name = "N", default_value_t = 4, requires = "job", value_parser = clap::value_parser!(u32).range(1..=10_000))]
+    pods: u32,
+
+    /// Their image
+    #[arg(long, value_name = "IMAGE", requires = "job", default_value = concat!("seaworthy:", env!("CARGO_PKG_VERSION")))]
+    image: String,
+
+    /// Search the N-th range of seeds, print the result for --merge, and exit with 0
+    #[arg(long, value_name = "N", conflicts_with = "merge", value_parser = clap::value_parser!(u32).range(0..10_000))]
+    pub(super) shard: Option<u32>,
+
+    /// Take in the folders of shards, or files with the logs of their pods, and search no further
+    #[arg(long, value_name = "PATH", num_args = 1..)]
+    pub(super) merge: Vec<PathBuf>,
+}
+
+/// Gives the manifests.
+pub(super) fn write(args: &ExploreArgs, folder: &Folder, written: &Value) -> Result<String, Failure> {
+    let in_image =
+        |module: &Path| format!("{PROGRAMS}/{}", module.file_name().unwrap_or_default().to_string_lossy());
+    let text = folder.text(written, &in_image);
+    if text.len() > BYTES_MAX {
+        return Err(Failure::usage(format!(
+            "the scenario has {} bytes, and a ConfigMap holds {BYTES_MAX}",
+            text.len()
+        ))
+        .hint("search one --namespace, or bring it to each machine yourself and run it with --shard N"));
+    }
+    let stem = format!("{:.36}", written.name().replace('.', "-"));
+    let name = format!("explore-{stem}-{:06x}", object::fnv::digest(text.as_bytes()) >> 40);
+    let jobs = args.jobs.map_or(1, usize::from);
+    let fixed = format!(
+        "explore /scenario/{SCENARIO} --output=/tmp/search --shard=$(JOB_COMPLETION_INDEX) --quiet --jobs={jobs}"
+    );
+    let mut words: Vec<String> = fixed.split(' ').map(str::to_owned).collect();
+    for (option, time) in [("budget", args.budget()), ("time-limit", args.limit.time_limit)] {
+        words.extend(time.map(|time| format!("--{option}={}", explore::story::clock(time))));
+    }
+    words.extend(args.runs.map(|runs| format!("--runs={runs}")));
+    for (option, values) in
+        [("strategy", &args.strategy), ("faults", &args.faults), ("process", &args.process)]
+    {
+        words.extend(values.iter().map(|value| format!("--{option}={value}")));
+    }
+    for (option, is_on) in [("--blind", args.blind), ("--stop-at-violation", args.stop_at_violation)] {
+        words.extend(is_on.then(|| option.to_owned()));
+    }
+    let memory_mi = jobs * if folder.settings.programs.is_empty() { 256 } else { 2048 };
+    let container = value!({
+        "name": "explore", "image": &args.job.image, "args": words,
+        "env": [{"name": "XDG_CACHE_HOME", "value": PROGRAMS}],
+        "resources": {"requests": {"cpu": jobs.to_string(), "memory": format!("{memory_mi}Mi")}},
+        "securityContext": {"allowPrivilegeEscalation": false, "readOnlyRootFilesystem": true, "capabilities": {"drop": ["ALL"]}},
+        "volumeMounts": [
+            {"name": "scenario", "mountPath": "/scenario"},
+            {"name": "search", "mountPath": "/tmp"},
+            {"name": "compiled", "mountPath": format!("{PROGRAMS}/seaworthy/guests/compiled")},
+        ],
+    });
+    let pod = value!({
+        "restartPolicy": "Never", "automountServiceAccountToken": false, "containers": [container],
+        "securityContext": {"runAsNonRoot": true, "runAsUser": 65532, "seccompProfile": {"type": "RuntimeDefault"}},
+        "volumes": [{"name": "scenario", "configMap": {"name": &name}}, {"name": "search", "emptyDir": {}}, {"name": "compiled", "emptyDir": {}}],
+    });
+    let pods = args.job.pods;
+    let spec = value!({"completionMode": "Indexed", "completions": pods, "parallelism": pods, "backoffLimitPerIndex": 1, "template": {"spec": pod}});
+    let manifests = [
+        value!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": &name}, "data": {SCENARIO: text}}),
+        value!({"apiVersion": "batch/v1", "kind": "Job", "metadata": {"name": &name}, "spec": spec}),
+    ];
+    let mut head = format!(
+        "kubectl create -f THIS-FILE\nkubectl wait --for=condition=complete --timeout=-1s job/{name}\nkubectl logs --tail=-1 -l \
+         batch.kubernetes.io/job-name={name} > pods.log\nseaworthy explore {} -o {} --merge pods.log\n",
+        quoted(&folder.path.join(SCENARIO)),
+        quoted(&folder.path)
+    );
+    head.extend(folder.modules.iter().map(|(.., path)| format!("The image must hold {}.\n", in_image(path))));
+    for release in written["topology"]["components"]
+        .entries()
+        .filter_map(|(_, what)| what.str().strip_prefix("guest:kubernetes@"))
+    {
+        head += &format!(
+            "The image must hold {PROGRAMS}/seaworthy/guests/kubernetes-{release}, as guest build made it.\n"
+        );
+    }
+    Ok(head.lines().map(|line| format!("# {line}\n")).chain([yaml::to_string_all(&manifests)]).collect())
+}

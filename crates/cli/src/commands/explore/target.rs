@@ -1,0 +1,68 @@
+//! What is searched, as a scenario: a file, an operator or a cluster.
+
+use super::ExploreArgs;
+use crate::commands::scenario;
+use crate::console::Console;
+use crate::failure::Failure;
+use explore::search::workload;
+use explore::{GuestCommand, ScenarioFile, scenario_text};
+use object::Value;
+use report::{Draft, Source};
+
+/// Gives the scenario, and whether its steps are made up.
+pub(super) fn read(
+    args: &ExploreArgs,
+    draft: &mut Draft,
+    console: &Console,
+) -> Result<(ScenarioFile, bool), Failure> {
+    let is_operator = args.target.as_deref().and_then(GuestCommand::parse).is_some();
+    if !is_operator && (args.config.is_some() || args.sample.is_some()) {
+        return Err(Failure::usage("--config and --sample are about an operator")
+            .hint("name it, as in guest:operator.wasm"));
+    }
+    draft.source = Source::new("simulation", args.target.clone().unwrap_or_default());
+    let written = match (&args.target, args.source.is_given() || args.source.narrows().is_some()) {
+        (Some(target), false) if is_operator => of_operator(args, target, &mut draft.notes)?,
+        (Some(target), false) => return Ok((scenario::read(target)?, false)),
+        (None, true) if args.source.is_given() => of_cluster(args, draft, console)?,
+        _ => {
+            return Err(Failure::usage("name one thing to search").hint(
+                "a scenario, guest:operator.wasm, or a cluster by --context, --kubeconfig or --manifests",
+            ));
+        }
+    };
+    Ok((scenario::parse("the scenario that was made", &scenario_text(&written))?, true))
+}
+
+#[cfg(feature = "guest")]
+fn of_operator(args: &ExploreArgs, command: &str, notes: &mut Vec<String>) -> Result<Value, Failure> {
+    let config = args.config.clone().unwrap_or_else(|| "config".into());
+    let made = crate::commands::guest::new::for_search(config, args.sample.clone(), command, notes);
+    let (written, samples) =
+        made.map_err(|failure| failure.hint("--config names the operator's manifests"))?;
+    Ok(written.with(&["steps"], workload::of_samples(&samples)))
+}
+
+#[cfg(not(feature = "guest"))]
+fn of_operator(_: &ExploreArgs, command: &str, _: &mut Vec<String>) -> Result<Value, Failure> {
+    Err(Failure::usage(format!("{command}: this seaworthy was built without guests")))
+}
+
+fn of_cluster(args: &ExploreArgs, draft: &mut Draft, console: &Console) -> Result<Value, Failure> {
+    let loaded = args.source.load(console, None)?;
+    let reads =
+        ["nodes", "pods", "deployments.apps", "replicasets.apps", "statefulsets.apps", "daemonsets.apps"];
+    *draft = crate::sources::draft("explore", &loaded, &args.source, &reads);
+    let written = workload::of_cluster(&trial::ground(&loaded.view, 1).map_err(Failure::usage)?);
+    if written["steps"].is_empty() {
+        let message =
+            "no Deployment, StatefulSet or DaemonSet wants any pod, so there is nothing to search".to_owned();
+        let hints = loaded.troubles.iter().take(3).map(ToString::to_string).collect();
+        return Err(Failure { kind: report::ProblemKind::CouldNotLook, message, hints });
+    }
+    draft.notes.push(
+        "the cluster's own operators do not run in this search, and the folder holds a copy of its objects"
+            .to_owned(),
+    );
+    Ok(written)
+}

@@ -1,0 +1,170 @@
+//! From a search to a bug's folder, and back into its past.
+
+#[expect(dead_code, reason = "other tests of the binary use the rest")]
+mod common;
+
+use common::json;
+use object::yaml;
+use std::time::Duration;
+use testkit::Cli;
+
+fn cli() -> Cli {
+    common::cli().with_timeout(Duration::from_secs(600))
+}
+
+#[track_caller]
+fn run(cli: &Cli, line: &str, code: i32) -> String {
+    let ran = cli.run(line.split(' '));
+    ran.exits(code);
+    ran.stdout + &ran.stderr
+}
+
+/// Gives what a search has done, without how long it took.
+fn progress(cli: &Cli, folder: &str) -> serde_json::Value {
+    let mut progress = json(&cli.read(&format!("{folder}/search.json")));
+    progress["seconds"].take();
+    progress["bugs"].as_array_mut().unwrap().iter_mut().for_each(|bug| drop(bug["seconds"].take()));
+    progress
+}
+
+#[test]
+fn a_blind_search_finds_a_bug_shrinks_it_and_tells_it() {
+    let cli = cli();
+    let search =
+        "explore k8s-129795 --blind --param replicas=8 --faults pauseWatch --runs 200 --stop-at-violation -o";
+    let bug = "out/1-replicaset-pods-bounded-violated";
+    assert!(run(&cli, &format!("{search} out"), 1).contains(&format!("{bug}/bug.md")));
+    let read = |name: &str| cli.read(&format!("{bug}/{name}"));
+    let story = read("bug.md");
+    assert!(story.lines().count() <= 10, "{story}");
+    for words in
+        ["user creates ReplicaSet web", "watch of pods stands still", "its cache did not have Pod web-"]
+    {
+        assert!(story.contains(words), "{words}: {story}");
+    }
+    let scenario = yaml::parse(&read("scenario.yaml")).unwrap();
+    assert_eq!(scenario["faults"].items().len(), 1);
+    assert!(scenario["faults"][0]["for"].str().starts_with("5m"), "{scenario}");
+    assert_eq!(scenario["steps"][0]["create"][0]["spec"]["replicas"], 1);
+    assert!(read("diff.txt").contains("2 created, 1 deleted, 1 left; without faults: 1 created"));
+    assert!(read("report.html").contains("id=\"parting\"") && read("test.rs").contains("#[test]"));
+    assert!(read("trace.jsonl").lines().any(|line| json(line)["type"] == "fault"));
+    assert!(run(&cli, &format!("replay {bug}"), 1).contains("as the key says"));
+    run(&cli, &format!("simulate {bug}/scenario.yaml --seeds 3 --fixed"), 0);
+    run(&cli, &format!("{search} fixed --fixed"), 0);
+}
+
+#[test]
+fn a_search_is_the_same_on_any_number_of_cores_and_after_a_break() {
+    let cli = cli();
+    run(&cli, "explore k8s-134937 --runs 48 --jobs 3 -o whole", 1);
+    run(&cli, "explore k8s-134937 --runs 16 --jobs 1 -o parts", 1);
+    run(&cli, "explore parts/scenario.yaml --runs 32 --jobs 1 -o parts", 1);
+    assert_eq!(progress(&cli, "whole"), progress(&cli, "parts"));
+}
+
+#[test]
+fn a_search_whose_faults_never_strike_is_unknown() {
+    let cli = cli();
+    cli.write("idle.yaml", "{apiVersion: seaworthy.dev/v1alpha1, kind: Scenario, metadata: {name: idle}, topology: {controllers: []}}");
+    assert!(run(&cli, "explore idle.yaml --runs 4", 3).contains("unknown: 0 bugs"));
+}
+
+#[test]
+fn the_pods_of_a_job_search_other_seeds_and_their_logs_are_merged_once() {
+    let cli = cli();
+    let manifests =
+        yaml::parse_all(&run(&cli, "explore k8s-134937 --runs 8 --job --pods 2 -q -o all", 0)).unwrap();
+    cli.write("scenario.yaml", manifests[0]["data"]["scenario.yaml"].str());
+    let args = manifests[1]["spec"]["template"]["spec"]["containers"][0]["args"].items();
+    let line = args.iter().map(object::Value::str).collect::<Vec<_>>().join(" ").replace("/scenario/", "");
+    let pod =
+        |index| run(&cli, &line.replace("/tmp/search", index).replace("$(JOB_COMPLETION_INDEX)", index), 0);
+    let logs = ["0", "1"].map(pod).concat();
+    assert_ne!(progress(&cli, "0")["coverage"], progress(&cli, "1")["coverage"]);
+    cli.write("pods.log", &logs);
+    cli.write("cut.log", &logs[..logs.len() - 9]);
+    assert!(run(&cli, "explore all/scenario.yaml -o all --merge cut.log", 2).contains("cut.log, line 2"));
+    assert!(run(&cli, "explore all/scenario.yaml -o all --merge pods.log 0 1", 1).contains("in 16 runs"));
+    run(&cli, "replay all/1-one-daemon-pod-per-node-violated", 1);
+    assert!(run(&cli, "explore k8s-134937 --fixed -o other --merge 0", 2).contains("another scenario"));
+}
+
+#[test]
+fn a_cluster_is_searched_and_the_damage_of_a_field_is_replayed() {
+    let cli = cli();
+    let template =
+        "{metadata: {labels: {app: web}}, spec: {containers: [{name: web, image: web, args: ['${HOME}']}]}}";
+    let spec = format!("{{replicas: 2, selector: {{matchLabels: {{app: web}}}}, template: {template}}}");
+    cli.write("web.yaml", format!("{{apiVersion: apps/v1, kind: Deployment, metadata: {{name: web, namespace: shop}}, spec: {spec}}}"));
+    run(&cli, "explore -f web.yaml --faults pause --runs 8 -o calm", 0);
+    let said =
+        run(&cli, "explore -f web.yaml --faults changeField --runs 16 --stop-at-violation -o fields", 1);
+    assert!(progress(&cli, "fields")["bugs"][0]["damage"].as_u64() > Some(0));
+    let next = said.lines().find_map(|line| line.split_once("seaworthy replay ")).unwrap().1;
+    assert!(run(&cli, &format!("replay {next}"), 1).contains("as the key says"));
+}
+
+#[test]
+fn what_cannot_be_done_is_refused_and_nothing_is_written_over() {
+    let cli = cli();
+    cli.write("mine/scenario.yaml", "mine");
+    run(&cli, "explore k8s-134937 --fixed --runs 1 -o taken", 0);
+    for (line, says) in [
+        ("explore", "name one thing"),
+        ("explore k8s-134937 -o mine", "other files"),
+        ("explore k8s-134937 -o taken", "another scenario"),
+        ("explore k8s-134937 --process operator", "operator"),
+        ("explore guest:operator.wasm", "--config"),
+        ("simulate rolling-update --fixed", "no fix is known"),
+        ("simulate retry-storm --over burst=1,many", "no number"),
+        ("up --run k8s-134937@1 --at 2h", "after the end"),
+        ("up --run k8s-134937@1 --as-seen-by nobody", "kube-controller-manager-0"),
+        ("up --run k8s-134937@1 --stop-at quiescent", "not violated"),
+        ("up --run mine", "replay.key"),
+    ] {
+        let said = run(&cli, line, 2);
+        assert!(said.contains(says), "{line}: {said}");
+    }
+    assert_eq!(cli.read("mine/scenario.yaml"), "mine");
+}
+
+#[test]
+fn clients_look_at_the_past_and_at_what_a_process_believed() {
+    for (input, then, pods) in [
+        ("", "at 1m0s of", 3),
+        ("stop one-daemon-pod-per-node\ncontinue\n", "is violated", 4),
+        ("stop pod/agent-*\nc\nstep 2\nback\nhelp\n", "quit", 5),
+        ("as kube-controller-manager-0\n", "behind on 3 objects", 0),
+    ] {
+        let cli = cli().with_input(input);
+        let mut up =
+            cli.begin("up --run k8s-134937@1 --at 1m --listen 127.0.0.1:0 --kubeconfig past.yaml".split(' '));
+        up.says(then);
+        let checked = cli.run("check --kubeconfig past.yaml --only pod-health --format json".split(' '));
+        let report = json(&checked.stdout);
+        let looked = report["chapters"][0]["checks"][0]["looked_at"].as_array().cloned().unwrap_or_default();
+        let count = looked.iter().find(|it| it["resource"] == "pods").and_then(|it| it["count"].as_u64());
+        assert_eq!(count.unwrap_or_default(), pods, "{input}: {report}");
+        up.end().exits(0);
+    }
+}
+
+#[test]
+fn any_scenario_has_curves_over_load() {
+    let cli = cli();
+    run(&cli, "simulate k8s-129795 --fixed --param lag=1m --load 0,100 --seeds 1 -o load.html", 0);
+    let page = cli.read("load.html");
+    assert!(page.contains("clientQueue over requests a second") && page.contains("Waits in the queues"));
+}
+
+#[test]
+fn the_corpus_fails_broken_holds_fixed_and_is_listed() {
+    let cli = cli();
+    assert!(run(&cli, "corpus --models --seeds 2", 0).matches("| 2 of 2 | 2 of 2 |").count() >= 39);
+    assert!(run(&cli, "corpus k8s-142142 --seeds 1", 3).contains("guest build kubernetes@1.37.1"));
+    assert!(
+        include_str!("../../../scenarios/CORPUS.md").contains(&run(&cli, "corpus", 0)),
+        "paste what it prints"
+    );
+}

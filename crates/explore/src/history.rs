@@ -1,0 +1,205 @@
+//! The history of a run: every state of etcd, and what each process had seen of it.
+
+use apiserver::{Verb, WatchEventKind, WatchFilter};
+use controlplane::{Commit, Receipt, Received, World};
+use object::{ObjectExt, Text, Time, Value};
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::rc::Rc;
+use std::time::Duration;
+use store::{Indexes, ObjectKey, Snapshot};
+
+/// The most entries that are kept; what comes later is not.
+const ENTRIES_MAX: usize = 500_000;
+
+/// One entry of a history.
+#[derive(Clone, Debug)]
+pub enum Happening {
+    /// A write.
+    Commit(Commit),
+    /// Something reaches a client: a watch, its events, or the refusal of a write.
+    Receipt(Receipt),
+    /// Etcd was put back to a state.
+    Restore(Snapshot),
+}
+
+impl Happening {
+    fn state(&self) -> Option<&Snapshot> {
+        match self {
+            Self::Commit(Commit { after: state, .. }) | Self::Restore(state) => Some(state),
+            Self::Receipt(_) => None,
+        }
+    }
+}
+
+/// What happened in a run. A place in it is the number of entries that lie before.
+#[derive(Clone, Debug)]
+pub struct History {
+    /// The time of day at which the run began.
+    pub epoch: Time,
+    start: Snapshot,
+    /// What happened, and when.
+    pub entries: Vec<(Duration, Happening)>,
+}
+
+/// What a process has been told of one resource.
+#[derive(Clone, Debug, Default)]
+struct Watched {
+    filters: Vec<WatchFilter>,
+    revision: u64,
+    objects: BTreeMap<ObjectKey, Value>,
+}
+
+/// What the watches of a process have told it, by resource.
+#[derive(Clone, Debug, Default)]
+pub struct Beliefs(BTreeMap<Text, Watched>);
+
+fn key(object: &Value) -> ObjectKey {
+    ObjectKey::new(object.namespace(), object.name())
+}
+
+impl History {
+    pub(crate) fn follow(world: &World, epoch: Time) -> Rc<RefCell<Self>> {
+        let history = Rc::new(RefCell::new(Self { epoch, start: world.snapshot(), entries: Vec::new() }));
+        let (commits, receipts) = (history.clone(), history.clone());
+        world.observe(Box::new(move |commit| {
+            commits.borrow_mut().push(commit.at.elapsed(), Happening::Commit(commit.clone()))
+        }));
+        world.observe_receipts(Box::new(move |at, receipt| {
+            if !matches!(
+                receipt.what,
+                Received::Answer { code: ..400, .. } | Received::Answer { verb: Verb::Get, code: 404, .. }
+            ) {
+                receipts.borrow_mut().push(at.elapsed(), Happening::Receipt(receipt.clone()));
+            }
+        }));
+        history
+    }
+
+    pub(crate) fn push(&mut self, at: Duration, happening: Happening) {
+        if self.is_whole() {
+            self.entries.push((at, happening));
+        }
+    }
+
+    pub(crate) fn take(&mut self) -> Self {
+        Self { entries: std::mem::take(&mut self.entries), ..self.clone() }
+    }
+
+    /// Tells whether it reaches to the end of the run.
+    pub fn is_whole(&self) -> bool {
+        self.entries.len() < ENTRIES_MAX
+    }
+
+    /// Gives the place after all that has happened up to a time.
+    pub fn place(&self, time: Duration) -> usize {
+        self.entries.partition_point(|(at, _)| *at <= time)
+    }
+
+    /// Gives the commits, each with the place before it.
+    pub fn commits(&self) -> impl DoubleEndedIterator<Item = (usize, &Commit)> {
+        self.entries.iter().enumerate().filter_map(|(place, (_, happening))| match happening {
+            Happening::Commit(commit) => Some((place, commit)),
+            _ => None,
+        })
+    }
+
+    /// Gives what has reached clients, each with the place before it.
+    pub fn receipts(&self) -> impl Iterator<Item = (usize, &Receipt)> {
+        self.entries.iter().enumerate().filter_map(|(place, (_, happening))| match happening {
+            Happening::Receipt(receipt) => Some((place, receipt)),
+            _ => None,
+        })
+    }
+
+    /// Gives what etcd holds at a place.
+    pub fn state(&self, place: usize) -> &Snapshot {
+        self.state_of(place, u64::MAX)
+    }
+
+    /// Gives the state of a revision, as it is known at a place.
+    fn state_of(&self, place: usize, revision: u64) -> &Snapshot {
+        let mut states = self.entries[..place].iter().rev().filter_map(|(_, happening)| happening.state());
+        states.find(|state| state.revision() <= revision).unwrap_or(&self.start)
+    }
+
+    /// Gives what a process has been told up to a place.
+    pub fn beliefs(&self, process: &str, end: usize) -> Beliefs {
+        let mut beliefs = Beliefs::default();
+        let own =
+            self.receipts().take_while(|(place, _)| *place < end).filter(|(_, it)| *it.client == *process);
+        for (place, receipt) in own.filter(|(_, it)| !matches!(it.what, Received::Answer { .. })) {
+            let watched = beliefs.0.entry(receipt.resource.clone()).or_default();
+            match &receipt.what {
+                Received::Watch { filter, after } => {
+                    let is_new = !watched.filters.contains(filter);
+                    watched.filters.extend(is_new.then(|| (**filter).clone()));
+                    // A watch that does not go on where the last one ended follows a list, or begins with one.
+                    if is_new || *after != Some(watched.revision) {
+                        watched.objects.retain(|_, it| {
+                            !(filter.matches(it) && object::name_fits(filter.namespace(), it.namespace()))
+                        });
+                        let listed =
+                            after.iter().flat_map(|revision| filter.initial(self.state_of(place, *revision)));
+                        watched.objects.extend(listed.map(|event| (key(&event.object), event.object)));
+                        watched.revision = after.unwrap_or_default();
+                    }
+                }
+                Received::Event(event) if event.kind != WatchEventKind::Error => {
+                    watched.revision = event.object.revision();
+                    match event.kind {
+                        WatchEventKind::Bookmark => {}
+                        WatchEventKind::Deleted => drop(watched.objects.remove(&key(&event.object))),
+                        _ => drop(watched.objects.insert(key(&event.object), event.object.clone())),
+                    }
+                }
+                _ => {}
+            }
+        }
+        beliefs
+    }
+}
+
+impl Beliefs {
+    /// Gives the resources that the process watches.
+    pub fn resources(&self) -> impl Iterator<Item = &str> {
+        self.0.keys().map(|resource| &**resource)
+    }
+
+    /// Gives them as a state, with the namespaces and definitions of the true one unless the process watches those.
+    pub fn state(&self, truth: &Snapshot) -> Snapshot {
+        let needed = ["namespaces", "customresourcedefinitions.apiextensions.k8s.io"];
+        let needed = needed.into_iter().filter(|resource| !self.0.contains_key(*resource));
+        let needed =
+            needed.flat_map(|resource| truth.list(resource, None).map(move |object| (resource, object)));
+        let seen = self
+            .0
+            .iter()
+            .flat_map(|(resource, watched)| watched.objects.values().map(|object| (&**resource, object)));
+        let (mut state, indexes) = (Snapshot::empty_at(truth.revision()), Indexes::kubernetes());
+        for (resource, object) in needed.chain(seen) {
+            let (resource, group) = resource.split_once('.').unwrap_or((resource, ""));
+            state
+                .insert(&object::GroupResource::new(group, resource), object.clone(), &indexes)
+                .expect("it was stored");
+        }
+        state
+    }
+
+    /// Gives the objects of which the process is wrong: as it sees each, and as it is; null where there is none.
+    pub fn errors(&self, truth: &Snapshot) -> Vec<[Value; 2]> {
+        let mut errors = Vec::new();
+        for watched in self.0.values() {
+            let mut both: BTreeMap<ObjectKey, [Value; 2]> = watched
+                .objects
+                .iter()
+                .map(|(key, seen)| (key.clone(), [seen.clone(), Value::Null]))
+                .collect();
+            for event in watched.filters.iter().flat_map(|filter| filter.initial(truth)) {
+                both.entry(key(&event.object)).or_default()[1] = event.object.clone();
+            }
+            errors.extend(both.into_values().filter(|[seen, is]| seen.revision() != is.revision()));
+        }
+        errors
+    }
+}

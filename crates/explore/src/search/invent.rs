@@ -1,0 +1,305 @@
+//! Inventing faults at the events of a run. Each is something that a real cluster may do to a client.
+
+use super::coverage::phase;
+use crate::history::History;
+use crate::scenario::rewrite::span;
+use crate::scenario::trigger::write_trigger;
+use controlplane::{Received, SPARE_SERVER, Trigger};
+use object::{FieldPath, ObjectExt, Text, Value, value};
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+use std::time::Duration;
+use store::{Event, EventKind};
+
+/// How long faults last, in seconds; the longest ends when all faults stop.
+const LENGTHS: [u64; 6] = [1, 5, 20, 20, 90, 3_600];
+/// How long a fault lasts that is meant for the one write with which it begins.
+const ONE_WRITE: &str = "10ms";
+
+/// The chance of one attempt.
+pub(super) struct Dice(u64);
+
+impl Dice {
+    pub(super) fn new(number: u64) -> Self {
+        Self(number << 20)
+    }
+
+    pub(super) fn below(&mut self, n: u64) -> u64 {
+        self.0 += 1;
+        let digest = object::sha256::sha256(&self.0.to_le_bytes());
+        digest.iter().take(8).fold(0, |sum, byte| sum << 8 | u64::from(*byte)) % n.max(1)
+    }
+
+    fn pick<T>(&mut self, items: impl IntoIterator<Item = T>) -> Option<T> {
+        let items: Vec<T> = items.into_iter().collect();
+        let at = self.below(items.len() as u64) as usize;
+        items.into_iter().nth(at)
+    }
+}
+
+struct Moment {
+    at: Duration,
+    event: Event,
+    writer: String,
+    /// The processes under test that saw it.
+    watchers: BTreeSet<Text>,
+}
+
+/// The changes of a run.
+pub(super) struct Moments {
+    all: Vec<Moment>,
+    /// Those at which a fault may begin, by what they are: a thousand pods get no more faults than one Job.
+    classes: BTreeMap<String, Vec<usize>>,
+    processes: Vec<String>,
+    window: Range<Duration>,
+}
+
+/// What a fault is made of.
+struct Place<'a> {
+    moments: &'a Moments,
+    at: usize,
+    name: &'a str,
+    resource: String,
+    length: Duration,
+    dice: &'a mut Dice,
+}
+
+/// Gives a fault; what it leaves out of `name`, `when` and `for` is filled in. Several are a list.
+type Template = fn(&mut Place<'_>) -> Option<Value>;
+
+const TEMPLATES: &[(&str, Template)] = &[
+    ("crash", |it| Some(value!({"for": "1s", "crash": {"process": it.writer()?}}))),
+    ("crash", |it| Some(value!({"crash": {"process": it.watcher()?}}))),
+    ("pause", |it| Some(value!({"pause": {"process": it.writer()?}}))),
+    ("isolate", |it| Some(value!({"isolate": {"process": it.watcher()?}}))),
+    ("loseResponse", |it| {
+        Some(value!({"for": ONE_WRITE, "loseResponse": {"client": it.writer()?, "resource": &it.resource}}))
+    }),
+    ("delayResponse", |it| {
+        Some(
+            value!({"for": ONE_WRITE, "delayResponse": {"client": it.writer()?, "resource": &it.resource, "delay": it.delay()}}),
+        )
+    }),
+    ("delayRequest", |it| {
+        let delay = it.delay();
+        it.before_write("delayRequest", value!({"delay": delay}))
+    }),
+    ("refuse", |it| {
+        let code = it.dice.pick([500, 504])?;
+        it.before_write("refuse", value!({"code": code}))
+    }),
+    ("pauseWatch", |it| {
+        Some(value!({"pauseWatch": {"client": it.watcher()?, "resource": &it.resource, "relist": "fresh"}}))
+    }),
+    ("delayWatch", |it| {
+        Some(value!({"delayWatch": {"client": it.watcher()?, "resource": &it.resource, "delay": it.delay()}}))
+    }),
+    ("holdObject", |it| Some(value!({"holdObject": {"client": it.watcher()?, "resource": &it.resource}}))),
+    ("stallCache", restart_in_the_past),
+    ("changeField", change_field),
+];
+
+/// Gives the kinds of faults that a search can invent.
+pub fn fault_names() -> impl Iterator<Item = &'static str> {
+    TEMPLATES.iter().map(|(name, _)| *name).chain(["reorder"]).collect::<BTreeSet<_>>().into_iter()
+}
+
+/// An API server stands still just before or just after a change; when it is behind, the client starts anew at that server.
+fn restart_in_the_past(it: &mut Place<'_>) -> Option<Value> {
+    let (process, Moments { all, window, .. }) = (it.watcher()?, it.moments);
+    let (event, stall) = (&all[it.at].event, it.at.checked_sub(usize::from(it.dice.below(3) == 0))?);
+    let behind = (stall + 1..all.len())
+        .find(|at| all[*at].event.key == event.key && all[*at].event.resource == event.resource)?;
+    let is_fit = |at: &usize| {
+        *all[*at].writer == *process
+            && window.contains(&all[*at].at)
+            && all[*at].event.object.kind() != "Lease"
+    };
+    let restart = it.dice.pick((behind..all.len()).filter(is_fit))?;
+    let lasts = span(Duration::from_secs(all[restart].at.saturating_sub(all[stall].at).as_secs() + 40));
+    Some(value!([
+        {"when": it.moments.trigger(stall), "for": lasts, "stallCache": {"apiserver": SPARE_SERVER, "resource": &it.resource}},
+        {
+            "name": format!("{}-restart", it.name), "when": it.moments.trigger(restart), "for": "1s",
+            "crash": {"process": process, "apiserver": SPARE_SERVER},
+        },
+    ]))
+}
+
+/// One value of the spec, the labels or the owners is off by a little (Barletta and others, "Mutiny!", DSN 2024).
+fn change_field(it: &mut Place<'_>) -> Option<Value> {
+    let event = Some(&it.moments.all[it.at].event)
+        .filter(|event| event.kind != EventKind::Deleted && event.object.kind() != "Lease")?;
+    let object = &event.object;
+    let mut field = FieldPath::parse(it.dice.pick([
+        "spec",
+        "spec",
+        "data",
+        "metadata.labels",
+        "metadata.ownerReferences",
+    ])?);
+    let to = loop {
+        field = match field.get(object) {
+            Value::Map(map) => field.child(it.dice.pick(map.iter())?.0.as_str()),
+            Value::List(list) => field.child(&it.dice.pick(0..list.len())?.to_string()),
+            Value::Bool(is) => break Value::from(!is),
+            // Quantities, times and encoded data would no longer be read at all.
+            Value::Str(text)
+                if object.kind() == "Secret" || text.starts_with(|c: char| c.is_ascii_digit()) =>
+            {
+                return None;
+            }
+            Value::Str(text) => break Value::from(format!("{text}x")),
+            number => break Value::from(number.as_i64()? ^ it.dice.pick([1, 16])?),
+        };
+    };
+    let change = value!({"kind": object.kind(), "namespace": object.namespace(), "name": object.name(), "field": field.to_string(), "to": to});
+    Some(value!({"changeField": change}))
+}
+
+impl Place<'_> {
+    fn writer(&self) -> Option<&str> {
+        Some(&self.moments.all[self.at].writer)
+            .filter(|writer| self.moments.processes.contains(writer))
+            .map(String::as_str)
+    }
+
+    fn watcher(&mut self) -> Option<Text> {
+        self.dice.pick(&self.moments.all[self.at].watchers).cloned()
+    }
+
+    /// Gives a delay that is shorter than clients and servers wait.
+    fn delay(&self) -> Value {
+        span(self.length.min(Duration::from_secs(20)))
+    }
+
+    /// Gives a fault for the write of this moment, which has to begin with a change before it.
+    fn before_write(&mut self, kind: &str, details: Value) -> Option<Value> {
+        let (all, write) = (&self.moments.all, &self.moments.all[self.at]);
+        let before = self.at.checked_sub(1)?;
+        let mut details = details.with(&["client"], self.writer()?).with(&["resource"], &self.resource);
+        let Event { kind: what, object, previous, .. } = &write.event;
+        let is_deletion = (*what == EventKind::Deleted || object.is_deleting())
+            && !previous.iter().any(ObjectExt::is_deleting);
+        // A commit does not say whether it was an update or a patch.
+        let verb = match what {
+            _ if is_deletion => "delete",
+            EventKind::Created if object["metadata"]["managedFields"][0]["operation"] == "Apply" => "patch",
+            EventKind::Created => "create",
+            _ => self.dice.pick(["", "", "update", "patch"])?,
+        };
+        details.set_or_omit(&["verb"], verb);
+        let lasts = self.length.min(Duration::from_secs(20))
+            + Duration::from_secs(write.at.saturating_sub(all[before].at).as_secs());
+        Some(value!({"when": self.moments.trigger(before), "for": span(lasts)}).with(&[kind], details))
+    }
+}
+
+impl Moments {
+    pub(super) fn of(history: &History, processes: &[String], window: Range<Duration>) -> Self {
+        let mut seen: BTreeMap<u64, BTreeSet<Text>> = BTreeMap::new();
+        for (_, receipt) in
+            history.receipts().filter(|(_, it)| processes.iter().any(|name| **name == *it.client))
+        {
+            if let Received::Event(event) = &receipt.what
+                && !event.object.name().is_empty()
+            {
+                seen.entry(event.object.revision()).or_default().insert(receipt.client.clone());
+            }
+        }
+        let mut moments =
+            Self { all: Vec::new(), classes: BTreeMap::new(), processes: processes.to_vec(), window };
+        // What faults and load write has its user agent in parentheses.
+        for (_, commit) in history.commits().filter(|(_, it)| !it.user_agent.starts_with('(')) {
+            for event in commit.events.iter().filter(|event| event.object.kind() != "Event") {
+                let (at, writer) = (commit.at.elapsed(), commit.process().into_owned());
+                let watchers = seen.get(&event.revision).cloned().unwrap_or_default();
+                let is_routine = event.object.kind() == "ServiceAccount" && event.name() == "default";
+                if moments.window.contains(&at)
+                    && !is_routine
+                    && (processes.contains(&writer) || !watchers.is_empty())
+                {
+                    let who = if writer.starts_with("kubelet-") { "kubelet" } else { &commit.user_agent };
+                    moments
+                        .classes
+                        .entry(format!("{} by {who}", phase(event)))
+                        .or_default()
+                        .push(moments.all.len());
+                }
+                moments.all.push(Moment { at, event: event.clone(), writer, watchers });
+            }
+        }
+        moments
+    }
+
+    /// Describes a change so that it is found again in a run that goes a little differently.
+    fn trigger(&self, at: usize) -> Value {
+        let Moment { event, writer, .. } = &self.all[at];
+        let (object, stem) = (&event.object, event.object["metadata"]["generateName"].str());
+        let name = match object.kind() {
+            "PersistentVolume" | "VolumeAttachment" => String::new(),
+            _ if stem.is_empty() || object.controller_of().is_some_and(|it| it.kind == "StatefulSet") => {
+                object.name().to_owned()
+            }
+            _ => format!("{stem}*"),
+        };
+        let mut trigger = Trigger {
+            namespace: event.namespace().to_owned(),
+            event: Some(event.kind),
+            ..Trigger::new(object.kind(), &name)
+        };
+        trigger.field = event
+            .previous
+            .as_ref()
+            .filter(|_| event.kind == EventKind::Updated)
+            .and_then(|_| crate::story::changed_fields(event).into_iter().next());
+        // Which kubelet it is, is chance, and API servers write under another name than that of their process.
+        trigger.by = if self.processes.contains(writer) { writer.clone() } else { String::new() };
+        trigger.nth =
+            self.all[..=at].iter().filter(|it| trigger.matches(&it.event, &it.writer)).count() as u64;
+        write_trigger(&trigger)
+    }
+
+    /// Invents one fault of some kinds, or two that belong together; says what it aims at.
+    pub(super) fn invent(
+        &self,
+        kinds: &[String],
+        name: &str,
+        dice: &mut Dice,
+    ) -> Option<(String, Vec<Value>)> {
+        let (kind, template) =
+            dice.pick(TEMPLATES.iter().filter(|(kind, _)| kinds.iter().any(|it| it == kind)))?;
+        let (class, members) = dice.pick(&self.classes)?;
+        // The first of its class is where a controller has seen nothing of it yet.
+        let at = if dice.below(3) == 0 { members[0] } else { *dice.pick(members)? };
+        let left = self.window.end.saturating_sub(self.all[at].at).as_secs() + 1;
+        let length = Duration::from_secs(dice.pick(LENGTHS)?.min(left));
+        let made = template(&mut Place {
+            moments: self,
+            at,
+            name,
+            resource: self.all[at].event.resource.to_string(),
+            length,
+            dice,
+        })?;
+        let mut faults = if made.as_list().is_some() { made.items().to_vec() } else { vec![made] };
+        let lasts = Value::from((*kind != "changeField").then(|| span(length)));
+        for (key, default) in [("name", name.into()), ("when", self.trigger(at)), ("for", lasts)] {
+            if faults[0][key].is_null() {
+                faults[0].set_or_omit(&[key], default);
+            }
+        }
+        Some((format!("{kind} at {class}"), faults))
+    }
+
+    /// Has a strategy order the messages of a process under test, from some change on.
+    pub(super) fn order(&self, strategy: &str, name: &str, dice: &mut Dice) -> Option<Value> {
+        let at = *dice.pick(self.classes.values())?.first()?;
+        let Moment { writer, watchers, .. } = &self.all[at];
+        let client = dice.pick(watchers).map_or(writer.as_str(), |watcher| watcher);
+        let strategy = if strategy == "fork" { "random" } else { strategy };
+        let mut order = value!({"client": client, "strategy": strategy, "within": dice.pick(["2s", "2s", "5s"])?, "seed": dice.below(1 << 20)});
+        order.set_or_omit(&["changePoints"], (strategy == "priority").then(|| dice.below(4)));
+        Some(value!({"name": name, "when": self.trigger(at), "reorder": order}))
+    }
+}

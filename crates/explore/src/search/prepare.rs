@@ -1,0 +1,161 @@
+//! Making a scenario fit for a search: room for faults, steps that outlast them, and a judge.
+
+use super::{Options, STRATEGIES, Search, fault_names, shrink};
+use crate::campaign::for_each_on;
+use crate::run::{Run, RunError};
+use crate::scenario::rewrite::{span, stop_faults_at};
+use crate::scenario::run_rule::write_mask;
+use crate::scenario::{Scenario, ScenarioError, ScenarioFile, Settings, unknown};
+use controlplane::Component;
+use object::{Value, value};
+use rules::faultless::{Hides, Mask, RULE};
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+/// How long faults may last after the last step, and how long a run gets after them: controllers wait five minutes for what they
+/// expect.
+const ROOM: Duration = Duration::from_secs(6 * 60);
+
+/// The same for programs of users, which cost time even while they only renew their leases.
+const ROOM_OF_PROGRAMS: Duration = Duration::from_secs(90);
+
+impl Search {
+    /// Gets a scenario ready, which takes a few runs without faults. One that is ready stays as it is.
+    ///
+    /// # Errors
+    /// [`RunError`] when it cannot be run, or the options name a process that it does not have.
+    pub fn new(file: &ScenarioFile, settings: &Settings, mut options: Options) -> Result<Self, RunError> {
+        crate::check(file, settings)?;
+        if options.strategies.is_empty() {
+            options.strategies = STRATEGIES.map(str::to_owned).into();
+        }
+        if options.faults.is_empty() {
+            options.faults = fault_names().filter(|name| *name != "changeField").map(str::to_owned).collect();
+        }
+        let written = file.flatten(settings)?;
+        let settings = Settings {
+            programs: settings.programs.clone(),
+            watch: settings.watch.clone(),
+            ..Settings::default()
+        };
+        let mut search = Self {
+            file: file.clone(),
+            settings,
+            options,
+            written,
+            faults_stop: Duration::ZERO,
+            notes: Vec::new(),
+        };
+        let pilot = search.pilot()?;
+        let scenario = search.scenario()?;
+        search.choose_processes(&pilot, &scenario)?;
+        let room = if scenario.topology.places.is_empty() { ROOM } else { ROOM_OF_PROGRAMS };
+        if scenario.deadlines.faults_stop.is_zero() {
+            let last = pilot.steps.iter().filter_map(|step| step.at).max().unwrap_or_default();
+            stop_faults_at(&mut search.written, Duration::from_secs(last.as_secs()) + room, &scenario);
+        }
+        let needs_judge =
+            !search.options.only_properties && scenario.properties.iter().all(|it| it.rule != RULE);
+        let deadlines = search.scenario()?.deadlines;
+        let length =
+            deadlines.run_length.max(deadlines.faults_stop + if needs_judge { room } else { Duration::ZERO });
+        search.faults_stop = deadlines.faults_stop;
+        search.written.set(&["deadlines", "runLength"], span(length));
+        let steps = search.written["steps"].items().iter().map(|step| {
+            match ["waitFor", "drain", "check"].into_iter().find(|wait| step[*wait].as_map().is_some()) {
+                Some(wait) => step.clone().with(&[wait, "timeout"], span(length)),
+                None if step["sleep"].is_null() => step.clone().with(&["patience"], span(length)),
+                None => step.clone(),
+            }
+        });
+        search.written.set_or_omit(&["steps"], steps.collect::<Value>());
+        if needs_judge {
+            let masks = search.learn_masks()?;
+            search.written.push(
+                &["properties"],
+                value!({"rule": RULE, "within": span(room), "parameters": {"masks": masks}}),
+            );
+        }
+        Ok(search)
+    }
+
+    fn scenario(&self) -> Result<Scenario, ScenarioError> {
+        self.file.saying(self.written.clone()).resolve(&self.settings)
+    }
+
+    /// Runs the scenario without faults; of steps that were made up, those go that fail.
+    fn pilot(&mut self) -> Result<Run, RunError> {
+        loop {
+            let mut written = self.written.clone();
+            if self.options.has_made_up_steps {
+                written.set(&["deadlines", "runLength"], span(ROOM + ROOM_OF_PROGRAMS));
+            }
+            let (run, _) = self.baseline(&written, 1)?;
+            let failed = run
+                .steps
+                .iter()
+                .find(|step| step.failure.is_some())
+                .filter(|_| self.options.has_made_up_steps);
+            let Some(failed) = failed else { return Ok(run) };
+            let why = failed.failure.as_deref().unwrap_or_default();
+            let mut units = shrink::units(&self.written["steps"]);
+            units.retain(|unit| unit.iter().all(|step| step["name"] != *failed.name));
+            if units.is_empty() || failed.name == super::workload::CREATE {
+                return Err(self.refuse(format!(
+                    "step {:?} fails without any fault, so there is nothing to search: {why}",
+                    failed.name
+                )));
+            }
+            self.notes.push(format!("step {:?} fails without any fault and is left out: {why}", failed.name));
+            self.written.set(&["steps"], units.concat());
+        }
+    }
+
+    fn refuse(&self, message: String) -> RunError {
+        ScenarioError::of_file(self.file.file(), message).into()
+    }
+
+    fn choose_processes(&mut self, pilot: &Run, scenario: &Scenario) -> Result<(), RunError> {
+        let clients =
+            pilot.history.iter().flat_map(|history| history.receipts()).map(|(_, receipt)| &*receipt.client);
+        let clients: BTreeSet<&str> =
+            clients.chain(scenario.topology.places.keys().map(String::as_str)).collect();
+        let clients: Vec<&str> = clients.into_iter().collect();
+        if let Some(wrong) = self.options.processes.iter().find(|name| !clients.contains(&name.as_str())) {
+            return Err(self.refuse(unknown("process", wrong, &clients)));
+        }
+        let components = clients.iter().filter(|name| Component::of(name).is_some()).map(ToString::to_string);
+        for fallback in [scenario.topology.places.keys().cloned().collect(), components.collect()] {
+            if self.options.processes.is_empty() {
+                self.options.processes = fallback;
+            }
+        }
+        Ok(())
+    }
+
+    /// Gives masks for what differs between seeds without any fault, such as passwords.
+    fn learn_masks(&mut self) -> Result<Value, RunError> {
+        let tallies = for_each_on(self.options.jobs, &[1, 2, 3, 4], |seed| {
+            self.baseline(&self.written, *seed).map(|(_, it)| it.tally)
+        });
+        let tallies: Vec<_> = tallies.into_iter().filter_map(Result::transpose).collect::<Result<_, _>>()?;
+        // A cluster that people use never stands still, so only what exists is compared, unless fields are what is asked.
+        let is_restless =
+            !self.written["startTime"].is_null() && self.options.faults.iter().all(|it| it != "changeField");
+        let mut given = Vec::from_iter(is_restless.then(|| Mask::field("", "*")));
+        let pairs = tallies.windows(2).flat_map(|pair| pair[0].differences(&pair[1], &given));
+        let masks = pairs.map(|it| {
+            if it.mask.hides == Hides::Fewer { Mask { hides: Hides::Counts, ..it.mask } } else { it.mask }
+        });
+        let masks: BTreeSet<Mask> = masks.collect();
+        if !masks.is_empty() {
+            self.notes.push(format!(
+                "what differs between seeds without any fault is not compared; masks in scenario.yaml: {}",
+                masks.len()
+            ));
+        }
+        // A controller that is late may skip what the user has taken back meanwhile.
+        given.push(Mask { hides: Hides::Fewer, ..Mask::default() });
+        Ok(given.iter().chain(&masks).map(write_mask).collect())
+    }
+}

@@ -1,0 +1,218 @@
+//! What a search has done so far: enough to go on from, and to merge with other shards.
+
+use super::{Attempt, Tried};
+use object::Value;
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The most states that are kept to fork from.
+const FORKS_MAX: usize = 256;
+/// A run with so many faults gets no more.
+const FAULTS_MAX: usize = 4;
+
+/// What a search has done.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Progress {
+    /// The version of this format.
+    pub seaworthy_search: u32,
+    /// A digest of the scenario and its programs.
+    pub target: String,
+    /// How long it has run, on all machines together.
+    pub seconds: f64,
+    /// How many runs were made in each range of seeds.
+    pub shards: BTreeMap<u32, u64>,
+    /// How the runs of each strategy ended.
+    pub strategies: BTreeMap<String, Score>,
+    /// How many runs are unknown for each reason.
+    pub doubts: BTreeMap<String, u64>,
+    /// How many runs reached each state.
+    pub coverage: BTreeMap<String, u64>,
+    /// How often a kind of fault at a kind of event reached no new state.
+    pub(super) barren: BTreeMap<String, u64>,
+    forks: Vec<Fork>,
+    /// What was found.
+    pub bugs: Vec<Bug>,
+}
+
+/// How many runs had each verdict.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Score {
+    /// All faults struck, and nothing is wrong.
+    pub valid: u64,
+    /// Something is wrong.
+    pub invalid: u64,
+    /// A fault never struck, or the run cannot be judged.
+    pub unknown: u64,
+}
+
+/// A run that was the first to reach a state.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct Fork {
+    pub(super) state: String,
+    pub(super) seed: u64,
+    pub(super) faults: Vec<Value>,
+    pub(super) at_ms: u64,
+}
+
+/// A failure, shrunk.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Bug {
+    /// The key of its symptom.
+    pub symptom: String,
+    /// The strategy that found it.
+    pub strategy: String,
+    /// After how many runs.
+    pub runs: u64,
+    /// After how many seconds.
+    pub seconds: f64,
+    /// How many runs had it.
+    pub hits: u64,
+    /// How many objects differ from the run without faults.
+    pub damage: usize,
+    /// Whether shrinking came to its end.
+    pub is_minimal: bool,
+    /// The seed.
+    pub seed: u64,
+    /// The scenario.
+    pub scenario: Value,
+}
+
+/// Gives the classes of faults. Failures with one symptom and the same classes count as one bug.
+fn classes(faults: &[Value]) -> BTreeSet<String> {
+    let late = [
+        "pauseWatch",
+        "delayWatch",
+        "holdObject",
+        "stallCache",
+        "lagCache",
+        "reorder",
+        "delayRequest",
+        "delayResponse",
+        "pause",
+    ];
+    let class = |fault: &Value| match &fault["changeField"] {
+        Value::Null if late.iter().any(|kind| !fault[*kind].is_null()) => "late".to_owned(),
+        Value::Null => "interrupted".to_owned(),
+        change => format!("{} {}", change["kind"], change["field"]),
+    };
+    faults.iter().map(class).collect()
+}
+
+impl Progress {
+    /// The version of the format that this release writes.
+    pub const FORMAT: u32 = 1;
+
+    /// Begins the search of a target.
+    pub fn new(target: String) -> Self {
+        Self { seaworthy_search: Self::FORMAT, target, ..Self::default() }
+    }
+
+    /// Gives how many runs were made.
+    pub fn runs(&self) -> u64 {
+        self.shards.values().sum()
+    }
+
+    /// Takes in a run; gives how many its shard has made.
+    pub(super) fn count(&mut self, shard: u32, attempt: &Attempt, tried: &Tried) -> u64 {
+        let score = self.strategies.entry(attempt.strategy.clone()).or_default();
+        *match (&tried.symptom, tried.doubt) {
+            (Some(_), _) => &mut score.invalid,
+            (None, None) => &mut score.valid,
+            (None, Some(why)) => {
+                *self.doubts.entry(why.to_owned()).or_default() += 1;
+                &mut score.unknown
+            }
+        } += 1;
+        let new = tried
+            .cells
+            .iter()
+            .filter(|(state, _)| !self.coverage.contains_key(*state))
+            .min_by_key(|(_, at)| **at);
+        if let Some((state, at)) = new {
+            for aim in &attempt.aims {
+                self.barren.entry(aim.clone()).and_modify(|count| *count = count.saturating_sub(1));
+            }
+            let goes_on = tried.symptom.is_none()
+                && tried.doubt.is_none()
+                && attempt.faults.iter().all(|it| it["changeField"].is_null());
+            if goes_on && attempt.faults.len() < FAULTS_MAX && self.forks.len() < FORKS_MAX {
+                self.forks.push(Fork {
+                    state: state.clone(),
+                    seed: attempt.seed,
+                    faults: attempt.faults.clone(),
+                    at_ms: at.as_millis() as u64,
+                });
+            }
+        }
+        for state in tried.cells.keys() {
+            *self.coverage.entry(state.clone()).or_default() += 1;
+        }
+        *self.shards.entry(shard).and_modify(|runs| *runs += 1).or_insert(1)
+    }
+
+    /// Takes the run whose state the fewest others have reached, of those with the fewest faults.
+    pub(super) fn take_fork(&mut self) -> Option<Fork> {
+        let rarity = |at: &usize| (self.coverage.get(&self.forks[*at].state), self.forks[*at].faults.len());
+        (0..self.forks.len()).min_by_key(rarity).map(|at| self.forks.remove(at))
+    }
+
+    /// Counts failures under the bug that explains them, and tells whether there is one.
+    pub(super) fn count_known(&mut self, symptom: &str, faults: &[Value], hits: u64) -> bool {
+        let explains = |bug: &&mut Bug| {
+            bug.symptom == symptom && classes(bug.scenario["faults"].items()).is_subset(&classes(faults))
+        };
+        self.bugs.iter_mut().find(explains).map(|bug| bug.hits += hits).is_some()
+    }
+
+    pub(super) fn add(&mut self, bug: Bug) {
+        if !self.count_known(&bug.symptom, bug.scenario["faults"].items(), bug.hits) {
+            self.bugs.push(bug);
+        }
+    }
+
+    /// Takes in what other shards did. What is here already counts once.
+    ///
+    /// # Errors
+    /// When it is of another target, or has a part of its runs in common with this one.
+    pub fn merge(&mut self, other: Self) -> Result<(), String> {
+        if other.target != self.target {
+            return Err("it is a search of another scenario, or of another build of its programs".to_owned());
+        }
+        let is_here = |bug: &Bug| self.bugs.iter().any(|own| own.symptom == bug.symptom);
+        if other.shards.iter().all(|(shard, runs)| self.shards.get(shard) >= Some(runs))
+            && other.bugs.iter().all(is_here)
+        {
+            return Ok(());
+        }
+        if other.shards.keys().any(|shard| self.shards.contains_key(shard)) {
+            return Err(
+                "its seeds were searched here, too; give each machine a --shard of its own".to_owned()
+            );
+        }
+        self.seconds += other.seconds;
+        self.shards.extend(other.shards);
+        self.forks.extend(other.forks.into_iter().take(FORKS_MAX.saturating_sub(self.forks.len())));
+        for (name, Score { valid, invalid, unknown }) in other.strategies {
+            let own = self.strategies.entry(name).or_default();
+            *own = Score {
+                valid: own.valid + valid,
+                invalid: own.invalid + invalid,
+                unknown: own.unknown + unknown,
+            };
+        }
+        for (own, counts) in [
+            (&mut self.coverage, other.coverage),
+            (&mut self.barren, other.barren),
+            (&mut self.doubts, other.doubts),
+        ] {
+            for (key, count) in counts {
+                *own.entry(key).or_default() += count;
+            }
+        }
+        other.bugs.into_iter().for_each(|bug| self.add(bug));
+        Ok(())
+    }
+}

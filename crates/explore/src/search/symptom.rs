@@ -1,0 +1,130 @@
+//! What makes a run invalid, and what leaves it unknown.
+
+use crate::run::{FindingKind, Run};
+use object::Value;
+use rules::property::{KindName, Outcome, Subject};
+use std::time::Duration;
+
+/// What the keys of steps begin with.
+pub(super) const STEP: &str = "step ";
+
+/// Something that is wrong in a run.
+#[derive(Clone, Debug)]
+pub struct Symptom {
+    /// What it is, in words that stay the same while the run is shrunk.
+    pub key: String,
+    /// One sentence.
+    pub text: String,
+    /// The property, if it is a violation.
+    pub property: Option<String>,
+    /// The object, if it is about one.
+    pub object: Option<Subject>,
+    /// When it shows.
+    pub at: Duration,
+    /// The commit that is wrong, if one is.
+    pub revision: Option<u64>,
+}
+
+impl Symptom {
+    /// Gives all of a run of a scenario that stands alone, the most telling first.
+    pub fn all(run: &Run, written: &Value) -> Vec<Self> {
+        let (result, end) = (&run.result, run.result.virtual_time);
+        let plain = |key: String, text: &str| Self {
+            key,
+            text: text.to_owned(),
+            property: None,
+            object: None,
+            at: end,
+            revision: None,
+        };
+        let failed = result.findings_of(FindingKind::ProgramFailed);
+        let mut found: Vec<(u8, Self)> =
+            failed.map(|it| (0, plain(format!("{} fails", it.subject), &it.message))).collect();
+        let broken_off = result.broken_off.as_ref().filter(|_| !result.is_timed_out());
+        found.extend(broken_off.map(|why| (0, plain("the run gets nowhere".to_owned(), why))));
+        let stuck = stuck_step(run, written).filter(|_| result.broken_off.is_none());
+        // After a step that failed, the user has done something else than without faults.
+        let is_comparable =
+            run.steps.iter().all(|step| step.failure.is_none()) && (stuck.is_some() || are_steps_done(run));
+        for verdict in result.verdicts.iter().filter(|verdict| verdict.outcome == Outcome::Violated) {
+            let Some(violation) = &verdict.violation else { continue };
+            let (name, object) = (&verdict.property, &violation.object);
+            let is_judge = |it: &Value| {
+                it["rule"] == rules::faultless::RULE && *it.get("name").unwrap_or(&it["rule"]) == **name
+            };
+            let difference =
+                run.differences.first().filter(|_| written["properties"].items().iter().any(is_judge));
+            let is_commit =
+                verdict.kind != KindName::Eventually || (difference.is_some() && violation.at < end);
+            if verdict.kind == KindName::Eventually && !is_comparable {
+                continue;
+            }
+            let symptom = match difference {
+                Some(difference) => {
+                    plain(format!("{} {}", object.kind, difference.how), &difference.to_string())
+                }
+                None if violation.observed == "false" => plain(
+                    format!("{name} violated"),
+                    &format!("this is false of {object}: {}", violation.allowed),
+                ),
+                None => plain(
+                    format!("{name} violated"),
+                    &format!("{object}: {}; allowed: {}", violation.observed, violation.allowed),
+                ),
+            };
+            let (property, revision) = (Some(name.clone()), is_commit.then_some(violation.revision));
+            let rank = match (is_commit, difference) {
+                (true, None) => 1,
+                (false, None) => 2,
+                (true, Some(_)) => 3,
+                (false, Some(_)) => 5,
+            };
+            found.push((
+                rank,
+                Self { property, revision, object: Some(object.clone()), at: violation.at, ..symptom },
+            ));
+        }
+        found.extend(stuck.map(|step| {
+            let (name, wait) = (step["name"].str(), &step["waitFor"]);
+            let mut asked = wait.clone();
+            asked.remove(&["timeout"]);
+            let text = if wait.is_null() {
+                format!("step {name:?} never ends")
+            } else {
+                format!("the user waits in vain for {asked}")
+            };
+            let object = Subject::of(&object::value!({"kind": &wait["kind"], "metadata": wait}));
+            (4, Self { object: Some(object), ..plain(format!("{STEP}{name:?} never ends"), &text) })
+        }));
+        found.sort_by_key(|(rank, symptom)| (*rank, symptom.at));
+        found.into_iter().map(|(_, symptom)| symptom).collect()
+    }
+}
+
+/// Gives a wait that has lasted for at least half of the time after the faults. One that began later may only be late.
+fn stuck_step<'a>(run: &Run, written: &'a Value) -> Option<&'a Value> {
+    let at = run.steps.iter().position(|step| step.at.is_none() || step.failure.is_some())?;
+    let step = &written["steps"][at];
+    let began = run.steps[..at].iter().filter_map(|step| step.at).max().unwrap_or_default();
+    let calm = run.result.faults.iter().map(|fault| fault.until).max().unwrap_or_default();
+    let waits = ["waitFor", "drain", "check"].into_iter().any(|wait| !step[wait].is_null());
+    (waits && run.steps[at].failure.is_none() && began * 2 <= calm + run.result.virtual_time).then_some(step)
+}
+
+pub(super) fn are_steps_done(run: &Run) -> bool {
+    run.result.findings_of(FindingKind::StepFailed).next().is_none()
+}
+
+/// Says why a run without symptoms proves nothing, if it does not.
+pub(super) fn doubt(run: &Run) -> Option<&'static str> {
+    let has = |kind| run.result.findings_of(kind).next().is_some();
+    let doubts = [
+        (has(FindingKind::BrokenOff), "the run was broken off"),
+        (run.result.faults.is_empty(), "no event was there to put such a fault at"),
+        (has(FindingKind::NeverFired), "a fault never struck"),
+        (has(FindingKind::StepFailed), "a step failed or came too late"),
+        (has(FindingKind::Undecided), "a property was not decided"),
+        (run.result.verdicts.iter().all(|verdict| verdict.outcome != Outcome::Held), "no property applied"),
+    ];
+    doubts.into_iter().find_map(|(holds, why)| holds.then_some(why))
+}

@@ -1,0 +1,115 @@
+//! Steps for targets that come without any: an operator, or a cluster.
+
+use crate::ground::Ground;
+use crate::scenario::API_VERSION;
+use object::{FieldPath, ObjectExt, Value, value};
+use std::collections::BTreeSet;
+
+/// The name of the step without which an operator has nothing to do.
+pub(super) const CREATE: &str = "create";
+/// How long a change is given to take effect.
+const SETTLE: &str = "30s";
+/// The most fields of a sample that are changed.
+const FIELDS_MAX: usize = 4;
+/// The most workloads of each kind that are changed.
+const WORKLOADS_MAX: usize = 3;
+
+fn target(object: &Value) -> Value {
+    let mut target =
+        value!({"apiVersion": object.api_version(), "kind": object.kind(), "name": object.name()});
+    target.set_or_omit(&["namespace"], object.namespace());
+    target
+}
+
+fn set(object: &Value, field: &FieldPath, to: &Value) -> [Value; 2] {
+    let name = format!("set {field} of {} {} to {to}", object.kind(), object.full_name());
+    let patch = target(object).with(&["merge"], field.replace(&Value::map(), to));
+    [value!({"name": name, "patch": patch}), value!({"sleep": SETTLE})]
+}
+
+/// Gives the life of an operator's last sample: it is created, its numbers and switches change and change back, and it is deleted
+/// and created again.
+pub fn of_samples(samples: &[Value]) -> Value {
+    let mut steps =
+        vec![value!({"name": CREATE, "at": "20s", "create": samples.to_vec()}), value!({"sleep": SETTLE})];
+    let Some(sample) = samples.last() else { return steps.into() };
+    let mut fields = FieldPath::parse("spec").differences(&sample["spec"], &Value::Null);
+    fields.sort_by_key(|field| field.0.len());
+    let changes = fields.iter().filter_map(|field| {
+        let is = field.get(sample);
+        // An odd number of members stays odd.
+        let other =
+            is.as_bool().map(|is| Value::from(!is)).or_else(|| Some(is.as_i64()?.checked_add(2)?.into()))?;
+        Some([set(sample, field, &other), set(sample, field, is)].concat())
+    });
+    steps.extend(changes.take(FIELDS_MAX).flatten());
+    steps.extend([
+        value!({"name": "delete", "delete": target(sample)}),
+        value!({"name": "wait until it is gone", "waitFor": target(sample).with(&["gone"], true)}),
+        value!({"sleep": SETTLE}),
+        value!({"name": "create again", "create": sample}),
+    ]);
+    steps.into()
+}
+
+/// Gives a scenario of a cluster in which the largest workloads are rolled out, and scaled up and down.
+pub fn of_cluster(ground: &Ground) -> Value {
+    let mut steps = Vec::new();
+    for kind in ["Deployment", "StatefulSet", "DaemonSet"] {
+        let size =
+            |it: &Value| it["spec"]["replicas"].as_i64().unwrap_or(it["status"]["numberReady"].int().max(1));
+        let mut workloads: Vec<&Value> =
+            ground.objects().iter().filter(|it| it.kind() == kind && size(it) > 0).collect();
+        workloads.sort_by_key(|it| -size(it));
+        for workload in workloads.into_iter().take(WORKLOADS_MAX) {
+            let restart =
+                FieldPath::parse(r"spec.template.metadata.annotations.kubectl\.kubernetes\.io/restartedAt");
+            // A StatefulSet keeps the claims of a pod that a late controller never makes.
+            let replicas = workload["spec"]["replicas"]
+                .as_i64()
+                .filter(|_| kind == "Deployment")
+                .into_iter()
+                .flat_map(|count| [count + 1, count]);
+            let own =
+                replicas.flat_map(|count| set(workload, &FieldPath::parse("spec.replicas"), &count.into()));
+            let own = [value!({"sleep": SETTLE})].into_iter().chain(own).chain(set(
+                workload,
+                &restart,
+                &ground.now().into(),
+            ));
+            let user = format!("user-of-{}-{}", workload.namespace(), workload.name());
+            steps.extend(own.map(|step| step.with(&["as"], &user)));
+        }
+    }
+    // A scenario knows a custom kind by its definition.
+    let schema = schema::Schema::for_version(ground.version());
+    let customs: Vec<_> = ground
+        .objects()
+        .iter()
+        .filter(|it| it.kind() == "CustomResourceDefinition")
+        .flat_map(steps::defined)
+        .collect();
+    let known: BTreeSet<_> =
+        schema.resources().iter().chain(&customs).map(|it| (it.api_version(), &*it.kind)).collect();
+    let is_known =
+        |it: &&Value| it.kind() != "Event" && known.contains(&(it.api_version().to_owned(), it.kind()));
+    let mut without = ground.without_controllers().to_vec();
+    if ground.objects().iter().any(|it| it.kind() != "Event" && !is_known(&it)) {
+        without.push("garbage-collector-controller");
+    }
+    let rules = [
+        "replicaset-pods-bounded",
+        "one-daemon-pod-per-node",
+        "one-pod-per-statefulset-identity",
+        "one-node-per-volume",
+    ];
+    value!({
+        "apiVersion": API_VERSION, "kind": "Scenario",
+        "metadata": {"name": "cluster", "title": "The largest workloads of a cluster are scaled and rolled out"},
+        "kubernetesVersion": ground.version().to_string(), "startTime": ground.now(),
+        "topology": {"nodesRest": true, "withoutControllers": without},
+        "objects": ground.objects().iter().filter(is_known).cloned().collect::<Value>(),
+        "steps": steps,
+        "properties": rules.map(|rule| value!({"rule": rule})).to_vec(),
+    })
+}

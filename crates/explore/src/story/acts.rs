@@ -1,0 +1,234 @@
+//! What processes did in a run, in words, and which of it another run lacks.
+
+use crate::history::{Happening, History};
+use controlplane::{LOAD_AGENT, Received};
+use object::{FieldPath, ObjectExt, Value};
+use rules::faultless::shown;
+use rules::likeness::{Invented, is_sign_of_life};
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+use store::{Event, EventKind};
+
+/// A write, or the refusal of a request.
+#[derive(Clone, Debug)]
+pub struct Act {
+    /// The place in the history before it.
+    pub place: usize,
+    /// When.
+    pub at: Duration,
+    /// The process.
+    pub process: String,
+    /// Who, as people say it: a controller where that is known.
+    pub who: String,
+    /// What, as in `creates Pod web-0`.
+    pub text: String,
+    /// The change; nothing for a refusal.
+    pub event: Option<Event>,
+    /// What it has in common with the same act in another run.
+    pub(super) signature: String,
+    /// Whether it is more than a status or a refusal.
+    pub is_major: bool,
+    /// Whether a user does it.
+    pub(super) is_step: bool,
+    /// Whether the other run lacks it.
+    pub is_extra: bool,
+}
+
+/// Gives the fields that an update changes, the most telling first.
+pub(crate) fn changed_fields(event: &Event) -> Vec<FieldPath> {
+    differing(event.previous.as_ref().unwrap_or(&Value::Null), &event.object)
+}
+
+pub(super) fn differing(before: &Value, after: &Value) -> Vec<FieldPath> {
+    let routine = ["resourceVersion", "generation", "managedFields", "deletionGracePeriodSeconds"];
+    let mut fields = FieldPath::default().differences(before, after);
+    fields.retain(|field| !matches!(&field.0[..], [top, key, ..] if top == "metadata" && routine.contains(&key.as_str())));
+    fields.sort_by_key(|field| {
+        let has = |key: &str| field.0.iter().any(|it| it == key);
+        let is_dull = has("observedGeneration")
+            || has("message")
+            || field.get(after).as_time().is_some()
+            || field.get(after).as_list().is_some();
+        (
+            !has("deletionTimestamp"),
+            field.0.first().is_some_and(|it| it == "status"),
+            has("metadata"),
+            is_dull,
+            !has("phase"),
+            field.0.len(),
+        )
+    });
+    fields
+}
+
+/// Writes the value of a field; of conditions, their types and states.
+pub(super) fn value_of(field: &FieldPath, object: &Value) -> String {
+    let value = field.get(object);
+    if !value[0]["kind"].is_null() {
+        let each = value.items().iter().map(|it| format!("{} {}", it["kind"].str(), it["name"].str()));
+        return format!("[{}]", each.collect::<Vec<_>>().join(", "));
+    }
+    if value[0]["type"].is_null() || value[0]["status"].is_null() {
+        return shown(value);
+    }
+    value
+        .items()
+        .iter()
+        .map(|it| format!("{}={}", it["type"].str(), it["status"].str()))
+        .collect::<Vec<_>>()
+        .join(" ")
+}
+
+/// Names a field; a condition by its type.
+pub(super) fn name_of(field: &FieldPath, object: &Value) -> String {
+    match &field.0[..] {
+        [_, list, _, key] if list == "conditions" => {
+            format!("{key} of condition {}", FieldPath(field.0[..3].to_vec()).get(object)["type"].str())
+        }
+        _ => field.0.join("."),
+    }
+}
+
+/// Names an object; the namespace `default` goes without saying.
+pub(super) fn named(object: &Value) -> String {
+    format!("{} {}", object.kind(), object.full_name().trim_start_matches("default/"))
+}
+
+/// Says what a change does, as in `creates Pod web-0`.
+pub fn describe(event: &Event) -> String {
+    let (verb, fields) = verb(event);
+    let object = &event.object;
+    let values = fields
+        .iter()
+        .take(2)
+        .map(|field| format!("{} = {}", name_of(field, object), value_of(field, object)));
+    let values = values.collect::<Vec<_>>().join(", ");
+    format!("{verb} {}{}{values}", named(object), if values.is_empty() { "" } else { ": " })
+}
+
+fn verb(event: &Event) -> (&'static str, Vec<FieldPath>) {
+    let was_marked = event.previous.as_ref().is_some_and(ObjectExt::is_deleting);
+    match event.kind {
+        EventKind::Created => ("creates", Vec::new()),
+        EventKind::Deleted if was_marked => ("finishes deleting", Vec::new()),
+        EventKind::Deleted => ("deletes", Vec::new()),
+        EventKind::Updated if event.object.is_deleting() && !was_marked => ("deletes", Vec::new()),
+        EventKind::Updated => ("updates", changed_fields(event)),
+    }
+}
+
+/// Gives the acts of a run.
+pub(super) fn acts(history: &History, users: &BTreeSet<&str>) -> Vec<Act> {
+    let (mut acts, mut names) = (Vec::new(), Invented::of(history.state(0)));
+    let mut lives: BTreeMap<String, usize> =
+        history.state(0).iter().map(|(_, object)| (named(object), 1)).collect();
+    // Which of the objects of its name each one is, by uid.
+    let mut numbers: BTreeMap<&str, (String, usize)> =
+        history.state(0).iter().map(|(_, it)| (it.uid(), (named(it), 1))).collect();
+    for (place, (at, happening)) in history.entries.iter().enumerate() {
+        let act = |process: &str, text: String| {
+            let (who, signature, is_step) = (process.to_owned(), text.clone(), users.contains(process));
+            Act {
+                place,
+                at: *at,
+                process: who.clone(),
+                who,
+                text,
+                event: None,
+                signature,
+                is_major: false,
+                is_step,
+                is_extra: false,
+            }
+        };
+        match happening {
+            Happening::Commit(commit) if &*commit.user_agent != LOAD_AGENT => {
+                for event in commit.events.iter().filter(|event| !is_sign_of_life(&event.object)) {
+                    let (object, (verb, fields)) = (&event.object, verb(event));
+                    let mut act = act(&commit.process(), describe(event));
+                    let owner = object.controller_of().and_then(|it| numbers.get(it.uid)).cloned();
+                    let which = match &owner {
+                        Some((name, number)) if *number < lives[name] => "the old ",
+                        Some((_, 2..)) => "the new ",
+                        _ => "",
+                    };
+                    let life = lives.entry(named(object)).or_default();
+                    if event.kind == EventKind::Created {
+                        names.learn(&event.resource.resource, object);
+                        *life += 1;
+                        numbers.insert(object.uid(), (named(object), *life));
+                        act.text += &object
+                            .controller_of()
+                            .map_or(String::new(), |it| format!(" for {which}{} {}", it.kind, it.name));
+                    }
+                    if *life > 1 && fields.is_empty() {
+                        act.text += if event.kind == EventKind::Created {
+                            " again (same name, new uid)"
+                        } else {
+                            " (the new one)"
+                        };
+                    }
+                    if let Some((_, controller)) =
+                        commit.user_agent.split_once('/').filter(|(_, it)| it.contains("-co"))
+                    {
+                        act.who = controller.to_owned();
+                    }
+                    let part = fields
+                        .first()
+                        .map_or(String::new(), |field| field.0[..field.0.len().min(2)].join("."));
+                    act.is_major = !part.starts_with("status")
+                        && !part.ends_with("deletionTimestamp")
+                        && (verb != "updates" || !fields.is_empty());
+                    let owner =
+                        owner.filter(|_| event.kind == EventKind::Created).map_or(0, |(_, number)| number);
+                    act.signature = format!(
+                        "{verb} {} {}/{} {part} {owner}",
+                        object.kind(),
+                        object.namespace(),
+                        names.stable(object.name())
+                    );
+                    acts.push(Act { event: Some(event.clone()), ..act });
+                }
+            }
+            Happening::Receipt(receipt)
+                if !receipt.client.starts_with('(') && !users.contains(&*receipt.client) =>
+            {
+                if let Received::Answer { verb, name, code } = &receipt.what
+                    && !receipt.resource.starts_with("events")
+                {
+                    let text = format!(
+                        "is answered {code} to {} {} {}",
+                        verb.as_str(),
+                        receipt.resource,
+                        names.stable(name)
+                    );
+                    acts.push(act(&receipt.client, text.trim_end().to_owned()));
+                }
+            }
+            _ => {}
+        }
+    }
+    acts
+}
+
+/// Marks the acts that one run has more often than another. Of several alike, those are marked that are too many by the time of
+/// the user's next step.
+pub(super) fn mark_extra(own: &mut [Act], other: &[Act]) {
+    let index = |acts: &[Act]| {
+        let (mut by_signature, mut steps) = (BTreeMap::<String, Vec<(usize, usize)>>::new(), 0);
+        for (at, act) in acts.iter().enumerate() {
+            steps += usize::from(act.is_step);
+            by_signature.entry(act.signature.clone()).or_default().push((steps, at));
+        }
+        by_signature
+    };
+    let other = index(other);
+    for (signature, alike) in index(own) {
+        let others = other.get(&signature).map_or(&[][..], Vec::as_slice);
+        let (mut surplus, mut matched) = (alike.len().saturating_sub(others.len()), 0);
+        for (steps, at) in alike {
+            own[at].is_extra = surplus > 0 && others.get(matched).is_none_or(|(theirs, _)| *theirs > steps);
+            if own[at].is_extra { surplus -= 1 } else { matched += 1 }
+        }
+    }
+}

@@ -1,0 +1,350 @@
+//! A failure as people tell it: who did what, and who acted on which old state.
+
+mod acts;
+
+pub(crate) use acts::changed_fields;
+pub use acts::{Act, describe};
+
+use crate::history::History;
+use crate::run::{FaultReport, Run};
+use crate::scenario::Scenario;
+use crate::search::Symptom;
+use acts::{acts, differing, mark_extra, name_of, named, value_of};
+use object::{ObjectExt, Value};
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+/// The most lines between title and result, unless there are more faults.
+const LINES_MAX: usize = 7;
+/// How long before a write is stored its writer may have decided on it.
+const DECIDED_WITHIN: Duration = Duration::from_millis(50);
+/// How long an event takes to a client that nothing hinders.
+const IN_FLIGHT: Duration = Duration::from_millis(2);
+
+/// What faults do, with the fields of their kind in braces. `{for}` is how long they lasted, `{until}` their end.
+const FAULTS: &[(&str, &str)] = &[
+    ("pauseWatch", "{client}'s watch of {resource} stands still until {until}, then catches up"),
+    ("delayWatch", "changes of {resource} made until {until} reach {client} {delay} late"),
+    ("holdObject", "{client} misses the changes of {resource} {name} until {until}, then lists again"),
+    (
+        "stallCache",
+        "API server {apiserver} stops updating its cache of {resource}; at {until} it replays what it missed",
+    ),
+    ("lagCache", "until {until}, {apiserver}'s cache of {resource} is {lag} behind"),
+    ("loseResponse", "until {until}, {client}'s writes of {resource} are stored but the answers are lost"),
+    ("refuse", "until {until}, {client}'s {verb} requests for {resource} fail with {code}"),
+    (
+        "delayRequest",
+        "{verb} requests for {resource} that {client} sends before {until} take {delay} to reach the server",
+    ),
+    ("delayResponse", "until {until}, the answers to {client}'s {verb} requests for {resource} take {delay}"),
+    ("reorder", "{client} is slow with some messages: {only}"),
+    ("changeField", "in etcd, {field} of {kind} {name} becomes {to}"),
+    ("crash", "{process} crashes, and starts again {for} later"),
+    ("pause", "{process} is frozen until {until}"),
+    ("isolate", "{process} is cut off from the network until {until}"),
+];
+
+/// A run beside the one without faults.
+pub struct Story {
+    /// What matters, in order: when, and what.
+    pub lines: Vec<(Duration, String)>,
+    /// The faults that struck, in words.
+    pub faults: Vec<(Duration, String)>,
+    /// What was done in the run.
+    pub acts: Vec<Act>,
+    /// What only the run without faults did.
+    pub missing: Vec<Act>,
+    /// The first moment at which one run does what the other does not.
+    pub parting: Option<Duration>,
+}
+
+/// Says how long, or when: `20s`, `5m10.2s`.
+pub fn clock(time: Duration) -> String {
+    object::GoDuration::from_nanos(time.as_millis() as i64 * 1_000_000).to_string()
+}
+
+fn fault_words(fault: &FaultReport) -> String {
+    let (details, lasted) = (&fault.details, clock(fault.until.saturating_sub(fault.at)));
+    let Some((_, words)) = FAULTS.iter().find(|(kind, _)| *kind == fault.kind) else {
+        return format!(
+            "{} {details}{}",
+            fault.kind,
+            if fault.until > fault.at { format!(" for {lasted}") } else { String::new() }
+        );
+    };
+    let filled = words.split(['{', '}']).enumerate().map(|(at, part)| match (part, &details[part]) {
+        _ if at % 2 == 0 => part.to_owned(),
+        ("until", _) => clock(fault.until),
+        ("for", _) => lasted.clone(),
+        ("resource", it) if it.is_null() || *it == "*" => "all resources".to_owned(),
+        ("only", keys) if keys.items().len() > 3 => format!("{} of them wait", keys.items().len()),
+        ("only", keys) => {
+            let parts = keys.items().iter().filter_map(|key| key.str().rsplit_once(' '));
+            let parts = parts.filter_map(|(stream, nth)| Some((stream.rsplit_once(' ')?, nth)));
+            parts
+                .map(|((who, resource), nth)| {
+                    format!(
+                        "{} no. {nth} of {resource} from now",
+                        if who.ends_with("sees") { "watch event" } else { "write" }
+                    )
+                })
+                .collect::<Vec<_>>()
+                .join("; ")
+        }
+        ("to", it) => rules::faultless::shown(it),
+        (_, Value::Null | Value::Str(_)) => details[part].str().to_owned(),
+        (_, other) => other.to_string(),
+    });
+    let server = details["apiserver"].as_str().filter(|_| fault.kind == "crash");
+    let share = details["probability"].as_f64().filter(|share| *share < 1.0);
+    let more = server
+        .map(|server| format!(", connected to {server}"))
+        .or(share.map(|share| format!(" (each with probability {share})")));
+    filled.chain(more).collect::<String>().trim().replace("  ", " ")
+}
+
+/// Tells whether a fault is about the resource of an object.
+fn is_of(fault: &FaultReport, object: &Value) -> bool {
+    let (kind, plural) = (object.kind().to_lowercase(), fault.details["resource"].str().split('.').next());
+    plural.and_then(|it| it.strip_prefix(kind.trim_end_matches('y'))).is_some_and(|end| end.len() <= 3)
+}
+
+/// Says what a process was wrong about when it acted, or shortly before, when it may have decided to.
+fn old_state(history: &History, act: &Act, faults: &[&FaultReport]) -> Option<String> {
+    let object = &act.event.as_ref()?.object;
+    let lately = history.place(act.at.saturating_sub(DECIDED_WITHIN * u32::from(act.is_major)))..act.place;
+    let told: Vec<usize> = history
+        .receipts()
+        .filter(|(at, it)| lately.contains(at) && *it.client == *act.process)
+        .map(|it| it.0)
+        .collect();
+    let places =
+        [act.place].into_iter().chain(told.iter().rev().take(16).copied()).chain(told.first().copied());
+    let either = |[seen, is]: &[Value; 2]| if is.is_null() { seen.clone() } else { is.clone() };
+    let is_near = |it: &Value| {
+        it.name() == object.name()
+            || object.owners().any(|of| of.name == it.name() || it.owners().any(|own| own.name == of.name))
+    };
+    let candidates = places.filter_map(|place| {
+        // What is on its way in every run is no old state.
+        let settled = history.state(history.place(history.entries[place].0.saturating_sub(IN_FLIGHT)));
+        let beliefs = history.beliefs(&act.process, place);
+        let (mut errors, old) = (beliefs.errors(history.state(place)), beliefs.errors(settled));
+        errors.retain(|error| {
+            old.iter().any(|it| it[0] == error[0] && named(&either(it)) == named(&either(error)))
+        });
+        let ranked = errors.iter().filter_map(|error @ [seen, is]| {
+            let (it, field) = (either(error), differing(seen, is).into_iter().next()?);
+            let rank = (!faults.iter().any(|fault| is_of(fault, &it)), !is_near(&it), field.0[0] == "status");
+            let more = errors.iter().filter(|other| either(other).kind() == it.kind()).count() - 1;
+            (!(rank.0 && rank.1)).then(|| (rank, error.clone(), field, more, place))
+        });
+        ranked.min_by_key(|it| it.0)
+    });
+    let (_, error, field, more, place) = candidates.min_by_key(|it| it.0)?;
+    let (name, [seen, is]) = (named(&either(&error)), &error);
+    let when = if place < act.place { "a moment before, " } else { "" };
+    let wrong = if seen.is_null() {
+        format!("did not have {name} yet")
+    } else if is.is_null() {
+        format!("still had {name}, which was gone")
+    } else if seen.uid() != is.uid() {
+        format!(
+            "still had the old {name}{}, not the new one",
+            if seen.is_deleting() { ", marked for deletion" } else { "" }
+        )
+    } else {
+        format!(
+            "had {name} with {} = {}; in etcd it was {}",
+            name_of(&field, is),
+            value_of(&field, seen),
+            value_of(&field, is)
+        )
+    };
+    Some(format!(
+        " <- {when}its cache {wrong}{}",
+        if more > 0 { format!(" (and was behind on {more} more)") } else { String::new() }
+    ))
+}
+
+impl Story {
+    /// Tells how a run came to a symptom. Both runs have kept their history.
+    pub fn of(scenario: &Scenario, run: &Run, faultless: &Run, symptom: &Symptom) -> Self {
+        let users: BTreeSet<&str> = scenario.steps.iter().map(|step| &*step.actor).collect();
+        let [history, plain] = [run, faultless].map(|run| run.history.as_ref().expect("it was kept"));
+        let (mut own, mut missing) = (acts(history, &users), acts(plain, &users));
+        mark_extra(&mut own, &missing);
+        mark_extra(&mut missing, &own);
+        let struck: Vec<&FaultReport> = run.result.faults.iter().filter(|fault| fault.fired > 0).collect();
+        let first = struck.iter().map(|fault| fault.at).min().unwrap_or_default();
+        missing.retain(|act| act.is_extra && act.at >= first);
+        let apart = own.iter().chain(&missing).filter(|act| act.is_extra && act.at >= first);
+        let parting = apart.min_by_key(|act| (!act.is_major, act.at)).map(|act| act.at);
+        let faults = struck.iter().map(|fault| (fault.at, fault_words(fault))).collect();
+        let mut story = Self { lines: Vec::new(), faults, acts: own, missing, parting };
+        story.lines = story.choose(history, &struck, symptom);
+        story
+    }
+
+    /// Picks the lines, those that matter most first, and gives them in the order of time.
+    fn choose(
+        &self,
+        history: &History,
+        struck: &[&FaultReport],
+        symptom: &Symptom,
+    ) -> Vec<(Duration, String)> {
+        let is_wrong =
+            |act: &&Act| act.event.as_ref().is_some_and(|event| Some(event.revision) == symptom.revision);
+        let mut wrong = self.acts.iter().find(is_wrong);
+        // Where the user asked for a deletion, what is wrong is that somebody let it happen.
+        if let Some(asked) = wrong.filter(|act| act.is_step).and_then(|act| act.event.as_ref()) {
+            let is_done = |act: &&Act| {
+                act.event
+                    .iter()
+                    .any(|it| it.kind == store::EventKind::Deleted && it.object.uid() == asked.object.uid())
+            };
+            wrong = self.acts.iter().filter(|act| act.is_extra).find(is_done).or(wrong);
+        }
+        let acts =
+            &self.acts[..self.acts.partition_point(|act| act.at <= wrong.map_or(symptom.at, |it| it.at))];
+        let is_about = |act: &Act| {
+            let both = act.event.as_ref().zip(symptom.object.as_ref());
+            both.is_some_and(|(event, it)| {
+                *it.kind == *event.object.kind() && object::name_fits(&it.name, event.name())
+            })
+        };
+        let is_struck = |act: &Act| {
+            struck
+                .iter()
+                .any(|it| it.details["client"] == *act.process || it.details["process"] == *act.process)
+        };
+        let first = struck.iter().map(|fault| fault.at).min().unwrap_or_default();
+        let is_own = |act: &&Act| !act.is_step && !act.process.starts_with('(');
+
+        let extra = acts
+            .iter()
+            .filter(is_own)
+            .filter(|act| act.is_extra && act.is_major)
+            .min_by_key(|act| !is_struck(act));
+        let last = acts
+            .iter()
+            .filter(is_own)
+            .rfind(|act| is_about(act) && act.at >= first)
+            .filter(|_| wrong.is_none());
+        let mut lines: Vec<(Duration, String)> = Vec::new();
+        let mut told = BTreeSet::new();
+        let line = |act: &Act, is_culprit: bool| {
+            let is_alike = |it: &&Act| {
+                it.signature == act.signature && it.is_extra == act.is_extra && it.place > act.place
+            };
+            let is_repeated = act.event.is_none() || act.signature.contains('*');
+            let more = self
+                .acts
+                .iter()
+                .filter(is_alike)
+                .filter(|it| is_repeated && (it.is_extra || it.at <= act.at + Duration::from_secs(1)))
+                .count();
+            let more = if more > 0 { format!(" (and {more} more like it)") } else { String::new() };
+            let old = is_culprit.then(|| old_state(history, act, struck)).flatten();
+            let old = old.or((is_culprit && act.is_extra && act.is_major)
+                .then(|| " <- not done without faults".to_owned()));
+            format!("{} {}{more}{}", act.who, act.text, old.unwrap_or_default())
+        };
+        for (at, words) in &self.faults {
+            // A kubelet's status is only a moment in time.
+            let is_telling = |act: &Act| act.is_major || !act.process.starts_with("kubelet-");
+            let cause =
+                self.acts.iter().find(|act| act.at == *at && is_telling(act) && told.insert(act.place));
+            lines.push((
+                *at,
+                cause.map_or(format!("FAULT: {words}"), |act| {
+                    format!("{}. Then FAULT: {words}", line(act, false))
+                }),
+            ));
+        }
+        let lacking = self.missing.iter().filter(is_own).filter(|act| act.is_major || is_about(act));
+        let lacking = lacking
+            .min_by_key(|act| (!is_struck(act), !act.is_major, !is_about(act)))
+            .filter(|_| wrong.is_none());
+        let never = lacking.map(|act| {
+            (
+                symptom.at,
+                format!(
+                    "NEVER HAPPENS: {} {} (without faults it does, at {})",
+                    act.who,
+                    act.text,
+                    clock(act.at)
+                ),
+            )
+        });
+        lines.extend(never);
+        let extra = extra.filter(|act| wrong.is_none_or(|wrong| wrong.signature != act.signature));
+        let refused = acts.iter().rfind(|act| {
+            act.event.is_none()
+                && wrong.is_none()
+                && acts.iter().rev().take(5).all(|it| it.signature == act.signature)
+        });
+        let refused = refused.and_then(|last| acts.iter().find(|act| act.signature == last.signature));
+        let refused =
+            refused.or(acts.iter().find(|act| act.is_extra && act.text.starts_with("is answered 5")));
+        let culprits = [wrong, extra, refused, last].into_iter().flatten().map(|act| (act, true));
+        // Of a step that is repeated, the first two are enough.
+        let steps: Vec<&Act> = acts.iter().filter(|act| act.is_step).collect();
+        let is_repeat =
+            |at: usize| steps[..at].iter().filter(|it| it.signature == steps[at].signature).nth(1).is_some();
+        let mut steps: Vec<&Act> =
+            (0..steps.len()).filter(|at| !is_repeat(*at)).map(|at| steps[at]).collect();
+        steps.sort_by_key(|act| act.at.abs_diff(first).min(act.at.abs_diff(symptom.at)));
+        let steps = steps.into_iter();
+        // What is left of the lines goes to what the struck process did, and was to see, around the first fault.
+        let is_hidden = |act: &Act| {
+            act.at >= first && act.event.iter().any(|event| struck.iter().any(|it| is_of(it, &event.object)))
+        };
+        let mut around: Vec<&Act> = acts
+            .iter()
+            .filter(is_own)
+            .filter(|act| act.is_major && (is_struck(act) || is_hidden(act)))
+            .collect();
+        around.retain(|act| act.event.iter().all(|event| event.object.kind() != "ServiceAccount"));
+        around.sort_by_key(|act| (!is_hidden(act), act.at.abs_diff(lacking.map_or(first, |it| it.at))));
+        around.dedup_by_key(|act| &act.signature);
+        around.truncate(if wrong.is_some() { 0 } else { 3 });
+        let key =
+            wrong.or(extra).and_then(|act| act.event.as_ref()).map(|event| (&event.resource, &event.key));
+        let is_same = |act: &Act| {
+            act.event.as_ref().is_some_and(|it| {
+                Some((&it.resource, &it.key)) == key && it.kind == store::EventKind::Created
+            })
+        };
+        let earlier = acts.iter().rfind(|act| {
+            wrong
+                .or(extra)
+                .is_some_and(|it| act.place < it.place && (is_same(act) || act.signature == it.signature))
+        });
+        let context = acts
+            .iter()
+            .rev()
+            .filter(is_own)
+            .filter(|act| struck.is_empty() && (act.is_major || is_about(act)))
+            .take(3);
+        for (act, is_culprit) in culprits.chain(
+            steps
+                .clone()
+                .take(2)
+                .chain(earlier)
+                .chain(steps)
+                .chain(context)
+                .chain(around)
+                .map(|act| (act, false)),
+        ) {
+            if (lines.len() < LINES_MAX || wrong.is_some_and(|it| it.place == act.place))
+                && told.insert(act.place)
+            {
+                lines.push((act.at, line(act, is_culprit)));
+            }
+        }
+        lines.sort_by_key(|(at, _)| *at);
+        lines
+    }
+}
