@@ -52,4 +52,5 @@ while [ "$1" != -- ]; do
 done
 shift
 mkdir -p "$new$folder"
-exec chroot ${user:+--userspec="$user"} "$new" /bin/sh -c 'cd "$0" && exec "$@"' "$folder" "$@"
+# On Debian it lies where the PATH of users does not lead.
+exec "$(command -v chroot || echo /usr/sbin/chroot)" ${user:+--userspec="$user"} "$new" /bin/sh -c 'cd "$0" && exec "$@"' "$folder" "$@"
