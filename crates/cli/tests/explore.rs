@@ -146,6 +146,13 @@ fn clients_look_at_the_past_and_at_what_a_process_believed() {
         let looked = report["chapters"][0]["checks"][0]["looked_at"].as_array().cloned().unwrap_or_default();
         let count = looked.iter().find(|it| it["resource"] == "pods").and_then(|it| it["count"].as_u64());
         assert_eq!(count.unwrap_or_default(), pods, "{input}: {report}");
+        let steps = "[{create: {apiVersion: v1, kind: ConfigMap, metadata: {name: a}}}]";
+        cli.write(
+            "write.yaml",
+            format!("{{apiVersion: seaworthy.dev/v1alpha1, kind: Steps, steps: {steps}}}"),
+        );
+        let refused = cli.run("steps write.yaml --kubeconfig past.yaml".split(' '));
+        assert!(refused.stdout.contains("can only be read"), "{}", refused.transcript());
         up.end().exits(0);
     }
 }
