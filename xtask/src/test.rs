@@ -23,6 +23,10 @@ const SERVERS: &[(&str, &str)] = &[
     ("/usr/bin/podman", "podman"),
     ("/usr/sbin/runc", "runc"),
     ("/bin/busybox", "busybox-static"),
+    ("/usr/bin/curl", "curl"),
+    ("/usr/bin/prometheus", "prometheus"),
+    ("/usr/bin/prometheus-pushgateway", "prometheus-pushgateway"),
+    ("/usr/bin/chromedriver", "chromium-driver"),
 ];
 
 /// The tests that are run once more with full optimisation, which must not change what happens in a run.

@@ -17,6 +17,20 @@ pub(crate) fn read(path: &Path, bytes_max: u64) -> Result<String, Failure> {
     source::read_text(bytes).map_err(refuse)
 }
 
+/// Gives what is kept at `env:NAME` or `file:PATH`. What is neither may be the secret itself, and is not repeated.
+pub(crate) fn kept_at(place: &str, folder: &Path) -> Result<String, Failure> {
+    const BYTES_MAX: u64 = 4 << 20;
+    match place.split_once(':') {
+        Some(("env", name)) => {
+            std::env::var(name).map_err(|_| Failure::usage(format!("the variable {name} is not set")))
+        }
+        Some(("file", path)) => Ok(read(&folder.join(path), BYTES_MAX)?.trim_end().to_owned()),
+        _ => Err(Failure::usage(
+            "a secret is given by the place where it is kept: write env:NAME or file:PATH",
+        )),
+    }
+}
+
 pub(crate) fn write(path: &Path, text: &str) -> Result<(), Failure> {
     std::fs::write(path, text)
         .map_err(|error| Failure::usage(format!("{} could not be written: {error}", path.display())))

@@ -22,6 +22,10 @@ pub(crate) struct SourceArgs {
     #[arg(long, value_name = "FILE", conflicts_with = "manifests")]
     kubeconfig: Option<PathBuf>,
 
+    /// The cluster that kubectl would talk to, or in a pod its own: for commands that take none unless it is named
+    #[arg(long, conflicts_with_all = ["manifests", "context"])]
+    current_cluster: bool,
+
     /// A file, folder or archive, or - for the standard input, with manifests or what kubectl get -o json|yaml wrote; may
     /// be given several times
     #[arg(long, short = 'f', value_name = "PATH")]
@@ -67,18 +71,37 @@ impl SourceArgs {
     /// Names a live cluster, if need be the current one.
     pub(crate) fn cluster(name: Option<&str>, kubeconfig: Option<&Path>, request_timeout: Duration) -> Self {
         let (context, kubeconfig) = (name.map(str::to_owned), kubeconfig.map(Path::to_owned));
-        Self { context, kubeconfig, manifests: Vec::new(), at: None, namespace: None, request_timeout }
+        Self {
+            context,
+            kubeconfig,
+            manifests: Vec::new(),
+            current_cluster: false,
+            at: None,
+            namespace: None,
+            request_timeout,
+        }
     }
 
     /// Names files.
     pub(crate) fn files(path: &Path) -> Self {
         let (manifests, request_timeout) = (vec![path.to_owned()], Duration::ZERO);
-        Self { context: None, kubeconfig: None, manifests, at: None, namespace: None, request_timeout }
+        Self {
+            context: None,
+            kubeconfig: None,
+            manifests,
+            current_cluster: false,
+            at: None,
+            namespace: None,
+            request_timeout,
+        }
     }
 
     /// Tells whether a source was named.
     pub(crate) fn is_given(&self) -> bool {
-        self.context.is_some() || self.kubeconfig.is_some() || !self.manifests.is_empty()
+        self.current_cluster
+            || self.context.is_some()
+            || self.kubeconfig.is_some()
+            || !self.manifests.is_empty()
     }
 
     /// Gives an option that says how to look at a source, if there is one.

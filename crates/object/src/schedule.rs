@@ -4,6 +4,7 @@
 //! Times of day are those of the clocks of the schedule's zone: one over which they are put forward is skipped, one over
 //! which they are put back comes twice.
 
+use crate::zone::SECONDS_PER_DAY;
 use crate::{GoDuration, Time, Zone};
 use std::time::Duration;
 
@@ -86,6 +87,16 @@ impl Schedule {
 
     /// Gives the first time after `time` at which the schedule is due; none within five years if it never is.
     pub fn next(&self, time: Time) -> Option<Time> {
+        self.find(time, false)
+    }
+
+    /// Does the same as cron(8) would: a schedule that names its hours is due once where clocks are put back, and later where
+    /// they are put forward.
+    pub fn next_once(&self, time: Time) -> Option<Time> {
+        self.find(time, true)
+    }
+
+    fn find(&self, time: Time, is_once: bool) -> Option<Time> {
         let whole = time.truncated_to_second();
         let ([minute, hour, dom, month, dow], zone) = match &self.0 {
             Rule::Every(interval) => return Some(whole + *interval),
@@ -105,9 +116,25 @@ impl Schedule {
             let clock = (0..24)
                 .filter(|h| hour >> h & 1 == 1)
                 .flat_map(|h| (0..60).filter(|m| minute >> m & 1 == 1).map(move |m| (h, m)));
-            let moments = clock.flat_map(|(h, m)| zone.moments_of(day, h, m));
-            // Where clocks are put back, what comes first by the clock need not come first.
-            if let Some(due) = moments.filter(|due| *due >= from).min() {
+            let midnight = day * SECONDS_PER_DAY;
+            let [before, after] = [-1, 2]
+                .map(|days| zone.offset_seconds(Time::from_unix_seconds(midnight + days * SECONDS_PER_DAY)));
+            let by_old_clocks = |(h, m): (i8, i8)| {
+                Time::from_unix_seconds(midnight + i64::from(h) * 3_600 + i64::from(m) * 60 - before)
+            };
+            let is_ahead = |due: &Time| *due >= from;
+            // Where clocks are changed, what comes first by the clock need not come first.
+            let due = if before == after {
+                clock.map(by_old_clocks).find(is_ahead)
+            } else if is_once && hour & STAR == 0 {
+                clock
+                    .map(|(h, m)| zone.moments_of(day, h, m).next().unwrap_or(by_old_clocks((h, m))))
+                    .filter(is_ahead)
+                    .min()
+            } else {
+                clock.flat_map(|(h, m)| zone.moments_of(day, h, m)).filter(is_ahead).min()
+            };
+            if let Some(due) = due {
                 return Some(due);
             }
         }

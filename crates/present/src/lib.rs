@@ -37,6 +37,7 @@ mod served;
 pub mod table;
 
 pub use age::human_duration;
+pub use jsonpath::JsonPath;
 pub use library::prepare;
 pub use openapi::RETURN_DELETED;
 pub use presenter::{Form, MetaVersion, NotAcceptable, Presenter};

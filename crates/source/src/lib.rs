@@ -50,8 +50,8 @@ pub mod redact;
 pub mod tls;
 
 pub use cluster::{
-    Access, BYTES_PER_ANSWER_MAX, Connection, Container, Log, OBJECTS_MAX, PAGE_OBJECTS, Refusal, Url,
-    apply_dry, data_of, escape, path_of, read_cluster, read_data, read_secret, reason, unescape,
+    Access, BYTES_PER_ANSWER_MAX, Connection, Container, Log, OBJECTS_MAX, Outgoing, PAGE_OBJECTS, Refusal,
+    Url, apply_dry, data_of, escape, path_of, read_cluster, read_data, read_secret, reason, unescape,
 };
 pub use error::SourceError;
 pub use files::{

@@ -19,6 +19,8 @@ pub struct HttpRequest {
     pub target: String,
     /// The headers, names in lower case.
     pub headers: Vec<(String, String)>,
+    /// The body.
+    pub body: String,
 }
 
 impl HttpRequest {
@@ -162,7 +164,9 @@ fn serve(
         let Some((name, value)) = line.split_once(':') else { break };
         headers.push((name.to_lowercase(), value.trim().to_owned()));
     }
-    let request = HttpRequest { method, target, headers };
+    let mut request = HttpRequest { method, target, headers, body: String::new() };
+    let length = request.header("content-length").and_then(|length| length.parse().ok());
+    reader.by_ref().take(length.unwrap_or(0)).read_to_string(&mut request.body)?;
     if let Ok(mut seen) = seen.lock() {
         seen.push(request.clone());
     }

@@ -142,8 +142,8 @@ pub(crate) const ROOMS: &[Room] = &[
     ),
     edge(
         "operator",
-        &[DATA, SIMULATION, JUDGEMENT, &["trial"], WORK],
-        "the operator is the in-cluster mode of the same crates",
+        &[&["object", "document", "present", "report", "source", "simtest"]],
+        "the operator starts commands and keeps their reports; it judges no cluster itself",
     ),
     edge(
         "bench",

@@ -3,6 +3,7 @@
 mod active;
 mod baseline;
 mod catalogue;
+mod publish;
 mod waivers;
 mod watch;
 
@@ -23,7 +24,7 @@ use rules::{Check, Layer, Parameters, Rule, Stage};
 use source::{Loaded, Options, Trouble};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 /// Look at a cluster, or at files from one, and say what is wrong.
 ///
@@ -112,6 +113,10 @@ pub(crate) struct CheckArgs {
     )]
     watch: Option<Duration>,
 
+    /// Read no Secrets: certificates and references to Secrets are not judged, and the report says so
+    #[arg(long, conflicts_with = "manifests", help_heading = "Checks")]
+    without_secrets: bool,
+
     /// Warnings count as findings
     #[arg(long, help_heading = "Checks")]
     strict: bool,
@@ -128,7 +133,20 @@ pub(crate) struct CheckArgs {
     active: active::ActiveArgs,
 
     #[command(flatten)]
+    pub(super) publish: publish::PublishArgs,
+
+    #[command(flatten)]
     pub output: OutputArgs,
+}
+
+impl CheckArgs {
+    /// Says whether checks, codes and parameters of these names exist.
+    pub(super) fn check(&self) -> Result<(), Failure> {
+        wanted(&self.only, &self.layer, |_| true)?;
+        parameters(&self.param)?;
+        Changes::read(self)?;
+        self.active.wanted().map(drop)
+    }
 }
 
 /// Takes the names of these, and no others.
@@ -175,15 +193,17 @@ pub(super) fn run(args: &CheckArgs, console: &Console) -> Result<Answer, Failure
     let parameters = parameters(&args.param)?;
     let changes = Changes::read(args)?;
     let active = args.active.wanted()?;
+    let mut reads: BTreeSet<&str> = wanted.iter().flat_map(|check| check.reads.iter().copied()).collect();
+    reads.retain(|resource| *resource != "secrets" || !args.without_secrets);
     if args.rbac {
-        return Ok(Answer::Text(
-            role(wanted.iter().flat_map(|check| check.reads.iter().copied())) + &active::rights(&active),
-        ));
+        return Ok(Answer::Text(role(reads.into_iter()) + &active::rights(&active) + &args.publish.rights()));
     }
     if args.list {
         return Ok(Answer::Text(catalogue::list(&wanted, args.output.format())?));
     }
-    let reads: BTreeSet<&str> = wanted.iter().flat_map(|check| check.reads.iter().copied()).collect();
+    if args.publish.withdraw {
+        return args.publish.take_back(&args.source).map(Answer::Text);
+    }
     let waivers = args.waivers.as_deref().map(Waivers::read).transpose()?;
     let plan = Plan { active, names, reads: reads.into_iter().collect(), parameters, changes, waivers };
     let baseline = args.baseline.as_deref().map(Baseline::read).transpose()?;
@@ -215,6 +235,7 @@ fn look(
     console: &Console,
 ) -> Result<Report, Failure> {
     let Plan { active, names, reads, parameters, changes, waivers } = plan;
+    let began = Instant::now();
     let needs_releases = names.iter().any(|name| rules::needs_releases(name));
     let loaded = if needs_releases {
         args.source.load_with_releases(console, Some(reads))?
@@ -231,7 +252,7 @@ fn look(
     if loaded.objects == 0 && !loaded.troubles.is_empty() {
         // Nothing of what was given could be used: that is all there is to say.
         draft.unread.clear();
-        return Ok(draft.conclude());
+        return Ok(args.publish.conclude(draft, &args.source, began.elapsed()));
     }
     let earlier = previous.as_ref().map(|loaded| &loaded.view);
     let mut results = rules::run_all(&loaded.view, earlier, parameters, names);
@@ -251,7 +272,7 @@ fn look(
         // The process ends: taking a large cluster apart, object by object, would only keep people waiting.
         std::mem::forget((loaded, previous));
     }
-    Ok(draft.conclude())
+    Ok(args.publish.conclude(draft, &args.source, began.elapsed()))
 }
 
 /// Gives the names of the checks that are run whole, and the codes that are looked for of others.

@@ -41,7 +41,7 @@ const GRACE: Duration = Duration::from_secs(120);
 pub(crate) struct ExploreArgs {
     /// A scenario's file or name, or guest:OPERATOR.wasm; for a cluster give a source instead
     #[arg(value_name = "TARGET")]
-    target: Option<String>,
+    pub target: Option<String>,
 
     /// How long to search [default: 1m, unless --runs is given]
     #[arg(long, value_name = "DURATION", value_parser = parse_duration)]
@@ -87,7 +87,7 @@ pub(crate) struct ExploreArgs {
     sample: Option<PathBuf>,
 
     #[command(flatten)]
-    source: SourceArgs,
+    pub source: SourceArgs,
 
     #[command(flatten)]
     changes: Changes,

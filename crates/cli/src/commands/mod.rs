@@ -18,6 +18,7 @@ mod programs;
 mod rehearse;
 mod replay;
 mod scenario;
+mod serve;
 mod simulate;
 mod steps;
 mod time_limit;
@@ -51,6 +52,7 @@ pub(crate) enum Command {
     Workflow(workflow::WorkflowArgs),
     Steps(steps::StepsArgs),
     Catalog(catalog::CatalogArgs),
+    Serve(serve::ServeArgs),
     #[cfg(feature = "guest")]
     Guest(guest::GuestArgs),
     Completions(manual::CompletionsArgs),
@@ -87,6 +89,7 @@ impl Command {
             Self::Workflow(_) => "workflow",
             Self::Steps(_) => "steps",
             Self::Catalog(_) => "catalog",
+            Self::Serve(_) => "serve",
             #[cfg(feature = "guest")]
             Self::Guest(_) => "guest",
             Self::Completions(_) => "completions",
@@ -109,11 +112,21 @@ impl Command {
             Self::Steps(args) => args.output.output(),
             Self::Catalog(args) => args.output(),
             Self::Explore(args) => args.output(),
-            Self::Corpus(_) | Self::Up(_) | Self::Completions(_) | Self::Man(_) | Self::Canary(_) => {
-                Output::terminal()
-            }
+            Self::Corpus(_)
+            | Self::Up(_)
+            | Self::Serve(_)
+            | Self::Completions(_)
+            | Self::Man(_)
+            | Self::Canary(_) => Output::terminal(),
             #[cfg(feature = "guest")]
             Self::Guest(_) => Output::terminal(),
+        }
+    }
+
+    fn exit_code(&self, report: &Report) -> u8 {
+        match self {
+            Self::Check(args) => args.publish.exit_code(report),
+            _ => report.verdict.exit_code,
         }
     }
 
@@ -133,6 +146,7 @@ impl Command {
             Self::Workflow(args) => workflow::run(args, console),
             Self::Steps(args) => steps::run(args, console),
             Self::Catalog(args) => catalog::run(args, console),
+            Self::Serve(args) => serve::run(args),
             #[cfg(feature = "guest")]
             Self::Guest(args) => guest::run(args, console),
             Self::Completions(args) => manual::completions(args),
@@ -161,7 +175,7 @@ pub(crate) fn run(cli: &Cli) -> ExitCode {
         Answer::Report(report) if said && output.is_for_people() => {
             (guard(|| output.keep(report, &console)), report.verdict.exit_code)
         }
-        Answer::Report(report) => (guard(|| output.write(report, &console)), report.verdict.exit_code),
+        Answer::Report(report) => (guard(|| output.write(report, &console)), command.exit_code(report)),
     };
     let Err(failure) = written else { return ExitCode::from(code) };
     tell(&failure, &console);

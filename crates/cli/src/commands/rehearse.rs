@@ -87,7 +87,7 @@ pub(crate) struct RehearseArgs {
     controllers: Controllers,
 
     #[command(flatten)]
-    source: SourceArgs,
+    pub source: SourceArgs,
 
     #[command(flatten)]
     pub output: OutputArgs,

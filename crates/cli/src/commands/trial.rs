@@ -24,7 +24,7 @@ use trial::{ShakedownError, Whose};
 #[command(after_help = EXIT_CODES, verbatim_doc_comment)]
 pub(crate) struct TrialArgs {
     #[command(flatten)]
-    source: SourceArgs,
+    pub source: SourceArgs,
 
     /// The seed: the same seed, the same cluster, the same report
     #[arg(long, value_name = "N", default_value = "1", help_heading = "Trial")]

@@ -5,93 +5,15 @@
 
 mod certificates;
 mod kinds;
+mod process;
 
 pub use certificates::{Certificate, issue};
 pub use kinds::*;
+pub use process::{Server, free_port};
 
-use std::net::{TcpListener, TcpStream};
-use std::os::unix::process::CommandExt;
-use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
-use std::time::{Duration, Instant};
+use process::{program, wait_for};
+use std::process::{Command, Stdio};
 use testkit::Scratch;
-
-/// A server may take this long until it accepts connections; those in Java and Erlang take some seconds on a busy machine.
-const START_MAX: Duration = Duration::from_secs(120);
-
-/// Gives a port that nobody listens on.
-pub fn free_port() -> u16 {
-    let listener = TcpListener::bind("127.0.0.1:0").expect("loopback has a free port");
-    listener.local_addr().expect("it is bound").port()
-}
-
-/// Waits until a port accepts connections; `look` may give up before.
-fn wait_for(port: u16, mut look: impl FnMut()) {
-    let began = Instant::now();
-    while TcpStream::connect(("127.0.0.1", port)).is_err() {
-        look();
-        assert!(began.elapsed() < START_MAX, "nothing listens on port {port}");
-        std::thread::sleep(Duration::from_millis(20));
-    }
-}
-
-/// A server that runs until this is dropped.
-pub struct Server {
-    pub port: u16,
-    child: Child,
-    /// What must be run after its end.
-    last: Option<Command>,
-}
-
-impl Server {
-    /// Starts a program, and waits until it accepts connections.
-    pub fn start(command: &mut Command, folder: &Path, port: u16) -> Self {
-        let log = folder.join(format!("{port}.log"));
-        let file = std::fs::File::create(&log).expect("the folder can be written");
-        command
-            .current_dir(folder)
-            .stdin(Stdio::null())
-            .stderr(file.try_clone().expect("a file"))
-            .stdout(file);
-        // All that it starts itself ends with it.
-        let mut child =
-            command.process_group(0).spawn().unwrap_or_else(|error| panic!("{command:?}: {error}"));
-        let said = || std::fs::read_to_string(&log).unwrap_or_default();
-        wait_for(port, || {
-            let ended = child.try_wait().expect("a child can be waited for");
-            assert!(ended.is_none(), "{command:?} ended:\n{}", said());
-        });
-        Self { port, child, last: None }
-    }
-
-    /// Ends it at once, as a machine does that loses its power.
-    pub fn kill(mut self) {
-        self.end();
-    }
-
-    fn end(&mut self) {
-        let group = format!("-{}", self.child.id());
-        drop(Command::new("kill").args(["-KILL", "--", &group]).stderr(Stdio::null()).status());
-        drop(self.child.wait());
-        if let Some(mut last) = self.last.take() {
-            drop(last.stdout(Stdio::null()).stderr(Stdio::null()).status());
-        }
-    }
-}
-
-impl Drop for Server {
-    fn drop(&mut self) {
-        self.end();
-    }
-}
-
-/// Finds a program of a package.
-fn program(names: &[&str]) -> Result<PathBuf, String> {
-    let path = std::env::var_os("PATH").unwrap_or_default();
-    let folders = || std::env::split_paths(&path).chain(["/usr/sbin".into(), "/usr/local/sbin".into()]);
-    let mut found = names.iter().flat_map(|name| folders().map(move |folder| folder.join(name)));
-    found.find(|path| path.is_file()).ok_or_else(|| format!("{} is not installed", names[0]))
-}
 
 /// Runs a program to its end.
 fn run(command: &mut Command) {

@@ -16,7 +16,7 @@ const VISITED_MAX: usize = 100_000;
 
 /// A path that was read.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) struct JsonPath(Vec<Step>);
+pub struct JsonPath(Vec<Step>);
 
 /// One step from values to values.
 #[derive(Clone, Debug, PartialEq)]
@@ -66,13 +66,18 @@ type Found = Result<Vec<Value>, NoResult>;
 
 impl JsonPath {
     /// Reads a path; none if it cannot be read.
-    pub(crate) fn parse(text: &str) -> Option<Self> {
+    pub fn parse(text: &str) -> Option<Self> {
         parse::parse(text, DEPTH_MAX)
     }
 
     /// Gives the first value that the path leads to.
     pub(crate) fn first(&self, object: &Value) -> Option<Value> {
-        self.find(vec![object.clone()]).ok()?.into_iter().next()
+        self.all(object).into_iter().next()
+    }
+
+    /// Gives the values that the path leads to.
+    pub fn all(&self, object: &Value) -> Vec<Value> {
+        self.find(vec![object.clone()]).unwrap_or_default()
     }
 
     fn find(&self, from: Vec<Value>) -> Found {

@@ -4,22 +4,26 @@ use crate::chapter::plural;
 use crate::{CheckResult, Finding, Outcome};
 
 /// The stages of a cluster's life, in their order.
-pub(super) const STAGES: [&str; 4] = ["provisioning", "drift", "dependency", "post-upgrade"];
+pub const STAGES: [&str; 4] = ["provisioning", "drift", "dependency", "post-upgrade"];
 
 /// What is known of one layer.
-pub(super) struct Row<'a> {
-    pub(super) layer: &'a str,
-    pub(super) cells: Vec<Cell>,
+pub struct Row<'a> {
+    /// Its name.
+    pub layer: &'a str,
+    /// One for each of [`STAGES`].
+    pub cells: Vec<Cell>,
 }
 
 /// What is known of a layer at one stage.
-pub(super) struct Cell {
-    pub(super) class: &'static str,
-    pub(super) text: String,
+pub struct Cell {
+    /// The worst outcome, or `none`.
+    pub class: &'static str,
+    /// The same in words.
+    pub text: String,
 }
 
 /// Sums up the checks that say at which stages they look; nothing if none does.
-pub(super) fn matrix(checks: &[CheckResult]) -> Vec<Row<'_>> {
+pub fn matrix(checks: &[CheckResult]) -> Vec<Row<'_>> {
     let mut layers: Vec<&str> = Vec::new();
     for check in checks.iter().filter(|check| !check.stages.is_empty()) {
         if !layers.contains(&check.layer.as_str()) {

@@ -21,9 +21,13 @@ pub use json::{from_json, json};
 pub use junit::junit;
 pub use lanes::{BugPage, LaneRow};
 pub use markdown::markdown;
-pub use prometheus::prometheus;
+pub use matrix::{Cell, Row, STAGES, matrix};
+pub use prometheus::{Metrics, prometheus};
 pub use sarif::sarif;
 pub use text::{TextOptions, text};
+
+/// The style sheet of the pages.
+pub const STYLE: &str = include_str!("../../templates/style.css");
 
 /// Tells whether a step of what to do is a command, which stays in one piece so that it can be copied.
 fn is_command(step: &str) -> bool {

@@ -3,7 +3,6 @@
 //! Names of objects and texts are no labels, so that a sick cluster does not make endless series.
 
 use std::collections::BTreeMap;
-use std::fmt::Write as _;
 
 use crate::Report;
 
@@ -12,27 +11,24 @@ const SERIES_MAX: usize = 5_000;
 
 /// Writes a report as metrics.
 pub fn prometheus(report: &Report) -> String {
-    let mut text = String::new();
-    family(&mut text, "seaworthy_build_info", "The version that wrote these metrics.");
-    series(&mut text, "seaworthy_build_info", &[("version", &report.tool.version)], 1);
+    let mut metrics = Metrics::of_version(&report.tool.version);
 
     let command = ("command", report.command.as_str());
-    family(
-        &mut text,
+    metrics.family(
         "seaworthy_exit_code",
         "What the command ended with: 0 is well, 1 is sick, 3 could not look.",
     );
-    series(&mut text, "seaworthy_exit_code", &[command], usize::from(report.verdict.exit_code));
+    metrics.series(&[command], f64::from(report.verdict.exit_code));
 
-    family(&mut text, "seaworthy_check_result", "The present result of each check.");
+    metrics.family("seaworthy_check_result", "The present result of each check.");
     for check in report.checks() {
         let labels = [("check", check.name.as_str()), ("result", check.outcome.as_str())];
-        series(&mut text, "seaworthy_check_result", &labels, 1);
+        metrics.series(&labels, 1.0);
     }
 
-    family(&mut text, "seaworthy_check_errors", "What each check could not look at.");
+    metrics.family("seaworthy_check_errors", "What each check could not look at.");
     for check in report.checks() {
-        series(&mut text, "seaworthy_check_errors", &[("check", &check.name)], check.errors.len());
+        metrics.series(&[("check", &check.name)], check.errors.len() as f64);
     }
 
     let mut counts: BTreeMap<[&str; 4], usize> = BTreeMap::new();
@@ -50,24 +46,52 @@ pub fn prometheus(report: &Report) -> String {
         }
         counts = fewer;
     }
-    family(&mut text, "seaworthy_findings", "Findings by check, severity, standing and namespace.");
+    metrics.family("seaworthy_findings", "Findings by check, severity, standing and namespace.");
     for ([check, severity, standing, namespace], count) in counts {
         let labels =
             [("check", check), ("severity", severity), ("standing", standing), ("namespace", namespace)];
-        series(&mut text, "seaworthy_findings", &labels, count);
+        metrics.series(&labels, count as f64);
     }
-    text
+    metrics.into_text()
 }
 
-/// Begins a family of gauges.
-fn family(text: &mut String, name: &str, help: &str) {
-    // Writing to a string cannot fail.
-    let _ = writeln!(text, "# HELP {name} {help}\n# TYPE {name} gauge");
+/// Metrics in the making.
+#[derive(Debug, Default)]
+pub struct Metrics {
+    text: String,
+    family: &'static str,
 }
 
-fn series(text: &mut String, name: &str, labels: &[(&str, &str)], value: usize) {
-    let escaped = |value: &str| value.replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n");
-    let labels: Vec<String> =
-        labels.iter().map(|(label, value)| format!("{label}=\"{}\"", escaped(value))).collect();
-    let _ = writeln!(text, "{name}{{{}}} {value}", labels.join(","));
+impl Metrics {
+    /// The media type of the text.
+    pub const MEDIA_TYPE: &str = "text/plain; version=0.0.4; charset=utf-8";
+
+    /// Begins with the version that writes them.
+    pub fn of_version(version: &str) -> Self {
+        let mut metrics = Self::default();
+        metrics.family("seaworthy_build_info", "The version that wrote these metrics.");
+        metrics.series(&[("version", version)], 1.0);
+        metrics
+    }
+
+    /// Begins a family: of counters if its name says so, or else of gauges.
+    pub fn family(&mut self, name: &'static str, help: &str) {
+        let kind = if name.ends_with("_total") { "counter" } else { "gauge" };
+        self.text.push_str(&format!("# HELP {name} {help}\n# TYPE {name} {kind}\n"));
+        self.family = name;
+    }
+
+    /// Adds a series to the last family.
+    pub fn series(&mut self, labels: &[(&str, &str)], value: f64) {
+        let escaped = |value: &str| value.replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n");
+        let labels: Vec<String> =
+            labels.iter().map(|(label, value)| format!("{label}=\"{}\"", escaped(value))).collect();
+        let labels = if labels.is_empty() { String::new() } else { format!("{{{}}}", labels.join(",")) };
+        self.text.push_str(&format!("{}{labels} {value}\n", self.family));
+    }
+
+    /// Gives the text.
+    pub fn into_text(self) -> String {
+        self.text
+    }
 }

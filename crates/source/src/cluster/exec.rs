@@ -41,7 +41,7 @@ impl Container<'_> {
     }
 }
 
-/// What a container writes, as long as somebody reads it.
+/// What a container writes or a watch tells, as long as somebody reads it.
 pub struct Log {
     /// It ends with its sender.
     _sender: Sender,
@@ -61,6 +61,14 @@ impl Log {
 }
 
 impl Connection {
+    /// Begins a watch.
+    ///
+    /// # Errors
+    /// [`Refusal`] when the server refuses, or no answer arrives.
+    pub async fn watch(&self, path: &str) -> Result<Log, Refusal> {
+        self.0.open_or_refuse(path).await.map(|(sender, answer)| Log { _sender: sender, answer })
+    }
+
     /// Begins to read what a container writes, each line with its time, from a time on; gives nothing where it has not started.
     ///
     /// # Errors

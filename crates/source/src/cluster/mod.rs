@@ -12,6 +12,7 @@ mod exec;
 mod kubeconfig;
 mod list;
 mod login;
+mod outgoing;
 mod plugin;
 mod proxy;
 mod server;
@@ -21,6 +22,7 @@ mod url;
 pub use dial::reason;
 pub use exec::{Container, Log};
 pub use list::{OBJECTS_MAX, PAGE_OBJECTS, escape, path_of};
+pub use outgoing::Outgoing;
 pub use server::{BYTES_PER_ANSWER_MAX, Refusal};
 pub use url::{Url, unescape};
 
@@ -79,6 +81,11 @@ impl Connection {
     /// When the kubeconfig is unusable.
     pub async fn open(access: &Access) -> Result<Self, SourceError> {
         Ok(Self(Server::connect(kubeconfig::target(access)?, access.request_timeout).await?))
+    }
+
+    /// Gives the name of the kubeconfig's context.
+    pub fn context(&self) -> &str {
+        &self.0.context
     }
 
     /// Reads the objects as [`read_cluster`] does.

@@ -203,16 +203,39 @@ impl Server {
 
     /// Begins to read an answer that goes on; gives nothing where it is refused. It lasts as long as its sender.
     pub(super) async fn open(&self, path: &str) -> Result<Option<(Sender, Response<Incoming>)>, Refusal> {
+        let opened = self.head(path, &Call::GET).await?;
+        let is_plain = !opened.1.headers().contains_key(header::CONTENT_ENCODING);
+        Ok((opened.1.status().is_success() && is_plain).then_some(opened))
+    }
+
+    /// Does the same, and says why it is refused.
+    pub(super) async fn open_or_refuse(&self, path: &str) -> Result<(Sender, Response<Incoming>), Refusal> {
+        let (sender, answer) = self.head(path, &Call::GET).await?;
+        let status = answer.status();
+        if status.is_success() {
+            return Ok((sender, answer));
+        }
+        let body = read(answer).await?;
+        Err(refusal(status, &json::parse(&body).unwrap_or_default(), &body, None, None))
+    }
+
+    /// Makes one request, once, and gives the status of its answer.
+    pub(super) async fn status(&self, path: &str, request: super::Outgoing) -> Result<u16, Refusal> {
+        let super::Outgoing { method, media_type, body, .. } = request;
+        let call = Call { method, media_type, body: body.into(), is_repeatable: false };
+        Ok(self.head(path, &call).await?.1.status().as_u16())
+    }
+
+    async fn head(&self, path: &str, call: &Call) -> Result<(Sender, Response<Incoming>), Refusal> {
         self.pace().await;
         let head = async {
             let identity = self.login.identity().await.map_err(Refusal::silence)?;
             let path = format!("{}{path}", self.url.path);
-            self.exchange(&self.url, &path, "application/json", &Call::GET, &identity).await
+            self.exchange(&self.url, &path, "application/json", call, &identity).await
         };
         let opened = timeout(self.request_timeout, head).await.unwrap_or_else(|_| Err(self.late()))?;
         self.read_date(opened.1.headers());
-        let is_plain = !opened.1.headers().contains_key(header::CONTENT_ENCODING);
-        Ok((opened.1.status().is_success() && is_plain).then_some(opened))
+        Ok(opened)
     }
 
     pub(super) fn late(&self) -> Refusal {

@@ -17,9 +17,6 @@ use std::time::Duration;
 use workflow::Library;
 use workflow::run::{Cluster, Containers, Event, Kept, Processes, RIGHTS, Run, Runner, Stop, Why, break_off};
 
-/// The largest file that holds a parameter.
-const FILE_BYTES_MAX: u64 = 4 << 20;
-
 /// How long one request to the cluster may take.
 const REQUEST_MAX: Duration = Duration::from_secs(30);
 
@@ -123,7 +120,7 @@ pub(in crate::commands) fn run_workflows(
     let from: Vec<(String, Value)> = args
         .config_from
         .iter()
-        .map(|(name, place)| Ok((name.clone(), kept_at(place)?)))
+        .map(|(name, place)| Ok((name.clone(), Value::from(files::kept_at(place, Path::new(""))?))))
         .collect::<Result<_, Failure>>()?;
     let chosen = args.choice.choose(&library)?;
     let scratch = Scratch::new()?;
@@ -153,18 +150,6 @@ pub(in crate::commands) fn run_workflows(
         draft.chapters.push(run.workflow(workflow, &given).chapter());
     }
     Ok(Answer::Report(Box::new(draft.conclude())))
-}
-
-fn kept_at(place: &str) -> Result<Value, Failure> {
-    match place.split_once(':') {
-        Some(("env", name)) => std::env::var(name)
-            .map(Value::from)
-            .map_err(|_| Failure::usage(format!("the variable {name} is not set"))),
-        Some(("file", path)) => {
-            files::read(Path::new(path), FILE_BYTES_MAX).map(|text| Value::from(text.trim_end()))
-        }
-        _ => Err(Failure::usage(format!("{place}: write env:NAME or file:PATH"))),
-    }
 }
 
 /// Tells people what happens. What several steps write at once is told apart by their names.

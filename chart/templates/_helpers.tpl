@@ -1,0 +1,119 @@
+{{/* The name of objects in the namespace. That of a CronJob has at most 52 characters. */}}
+{{- define "seaworthy.name" -}}
+{{ ternary .Release.Name (print .Release.Name "-seaworthy") (contains "seaworthy" .Release.Name) | replace "." "-" | trunc 52 | trimSuffix "-" }}
+{{- end }}
+
+{{/* The name of what lies outside it, which no release of another namespace has. */}}
+{{- define "seaworthy.globalName" -}}
+{{ include "seaworthy.name" . }}{{ if ne .Release.Namespace "seaworthy" }}.{{ .Release.Namespace }}{{ end }}
+{{- end }}
+
+{{- define "seaworthy.account" -}}
+{{- if .Values.serviceAccount.create }}{{ .Values.serviceAccount.name | default (include "seaworthy.name" .) | quote }}
+{{- else }}{{ required "without serviceAccount.create, set serviceAccount.name" .Values.serviceAccount.name | quote }}{{ end }}
+{{- end }}
+
+{{- define "seaworthy.selector" -}}
+app.kubernetes.io/name: seaworthy
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
+{{- end }}
+
+{{- define "seaworthy.labels" -}}
+{{ include "seaworthy.selector" . }}
+app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
+app.kubernetes.io/managed-by: {{ .Release.Service }}
+helm.sh/chart: {{ print .Chart.Name "-" .Chart.Version | replace "+" "_" }}
+{{- end }}
+
+{{/* Ends with the labels, so that more can follow. */}}
+{{- define "seaworthy.metadata" -}}
+metadata:
+  name: {{ include "seaworthy.name" . }}
+  namespace: {{ .Release.Namespace | quote }}
+  labels: {{- include "seaworthy.labels" . | nindent 4 }}
+{{- end }}
+
+{{- define "seaworthy.image" -}}
+{{- with .Values.image -}}
+{{ with .registry }}{{ . }}/{{ end }}{{ .repository }}{{ with .digest }}@{{ . }}{{ else }}:{{ .tag | default $.Chart.AppVersion }}{{ end }}
+{{- end }}
+{{- end }}
+
+{{/* The words of the check, as a JSON list. */}}
+{{- define "seaworthy.check" -}}
+{{- $words := list "check" }}
+{{- $name := include "seaworthy.globalName" . }}
+{{- if not .Values.check.readSecrets }}{{ $words = append $words "--without-secrets" }}{{ end }}
+{{- if .Values.check.reports }}
+{{- $words = append $words (print "--reports=" $name) }}
+{{- if .Values.rbac.create }}{{ $words = append $words (print "--reports-owner=" $name ":reports") }}{{ end }}
+{{- end }}
+{{- concat $words .Values.check.args | toJson }}
+{{- end }}
+
+{{/* The option that names the group of metrics. In base64, a cluster's name may hold a slash. */}}
+{{- define "seaworthy.push" -}}
+--push={{ trimSuffix "/" .Values.cronjob.pushgateway }}/metrics/job/{{ include "seaworthy.globalName" . }}/task/check
+{{- with .Values.clusterName }}/cluster@base64/{{ b64enc . | replace "+" "-" | replace "/" "_" }}{{ end }}
+{{- end }}
+
+{{/* A pod template, of (dict "root" . "component" check|serve|withdraw "args" LIST). */}}
+{{- define "seaworthy.pod" -}}
+{{- $root := .root }}{{ $values := .root.Values }}{{ $name := include "seaworthy.name" .root }}
+{{- $serves := eq .component "serve" }}{{ $isHook := eq .component "withdraw" -}}
+metadata:
+  labels:
+    {{- include "seaworthy.selector" $root | nindent 4 }}
+    app.kubernetes.io/component: {{ .component }}
+    {{- with $values.podLabels }}{{ toYaml . | nindent 4 }}{{ end }}
+  annotations:
+    checksum/files: {{ include (print $root.Template.BasePath "/files.yaml") $root | sha256sum | quote }}
+    {{- with $values.podAnnotations }}{{ toYaml . | nindent 4 }}{{ end }}
+spec:
+  restartPolicy: {{ ternary "Always" "Never" $serves }}
+  enableServiceLinks: false
+  {{- if $isHook }}
+  automountServiceAccountToken: false
+  {{- else }}
+  serviceAccountName: {{ include "seaworthy.account" $root }}
+  {{- end }}
+  securityContext: {{ toJson $values.podSecurityContext }}
+  {{- range $field := list "imagePullSecrets" "nodeSelector" "tolerations" "affinity" "priorityClassName" }}
+  {{- with get $values $field }}
+  {{ $field }}: {{ toJson . }}
+  {{- end }}
+  {{- end }}
+  containers:
+  - name: seaworthy
+    image: {{ include "seaworthy.image" $root | quote }}
+    imagePullPolicy: {{ $values.image.pullPolicy }}
+    args: {{ toJson .args }}
+    {{- with concat (.env | default list) $values.extraEnv }}
+    env: {{ toJson . }}
+    {{- end }}
+    resources: {{ toJson $values.resources }}
+    securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
+    terminationMessagePolicy: FallbackToLogsOnError
+    {{- if $serves }}
+    ports: [{name: http, containerPort: 8080, protocol: TCP}]
+    readinessProbe: {httpGet: {path: /healthz, port: http}, timeoutSeconds: 5}
+    livenessProbe: {httpGet: {path: /healthz, port: http}, timeoutSeconds: 10, failureThreshold: 12}
+    {{- end }}
+    workingDir: {{ ternary "/data" "/etc/seaworthy" $serves }}
+    volumeMounts:
+    - {name: tmp, mountPath: /tmp}
+    - {name: files, mountPath: /etc/seaworthy, readOnly: true}
+    {{- if $serves }}
+    - {name: data, mountPath: /data}
+    {{- end }}
+    {{- with $values.extraVolumeMounts }}{{ toYaml . | nindent 4 }}{{ end }}
+  volumes:
+  - {name: tmp, emptyDir: {}}
+  - {name: files, configMap: {name: {{ $name }}, optional: {{ $isHook }}}}
+  {{- if and $serves $values.serve.persistence.enabled }}
+  - {name: data, persistentVolumeClaim: {claimName: {{ $values.serve.persistence.existingClaim | default $name | quote }}}}
+  {{- else if $serves }}
+  - {name: data, emptyDir: {}}
+  {{- end }}
+  {{- with $values.extraVolumes }}{{ toYaml . | nindent 2 }}{{ end }}
+{{- end }}

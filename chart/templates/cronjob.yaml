@@ -1,0 +1,35 @@
+{{- if eq .Values.mode "cronjob" }}
+{{- $args := append (include "seaworthy.check" . | fromJsonArray) "--exit-zero" }}
+{{- if .Values.cronjob.pushgateway }}{{ $args = append $args (include "seaworthy.push" .) }}{{ end }}
+{{- $minute := mod (print .Values.clusterName "/" .Release.Namespace "/" .Release.Name | adler32sum | atoi) 60 }}
+apiVersion: batch/v1
+kind: CronJob
+{{ include "seaworthy.metadata" . }}
+spec:
+  schedule: {{ .Values.cronjob.schedule | default (print $minute " * * * *") | quote }}
+  timeZone: {{ .Values.cronjob.timeZone | quote }}
+  concurrencyPolicy: Forbid
+  startingDeadlineSeconds: {{ int .Values.cronjob.startingDeadlineSeconds }}
+  successfulJobsHistoryLimit: 1
+  failedJobsHistoryLimit: 1
+  jobTemplate:
+    spec:
+      backoffLimit: 0
+      activeDeadlineSeconds: {{ int .Values.cronjob.activeDeadlineSeconds }}
+      ttlSecondsAfterFinished: 86400
+      template: {{- include "seaworthy.pod" (dict "root" . "component" "check" "args" $args) | nindent 8 }}
+{{- end }}
+{{- if .Values.cronjob.pushgateway }}
+---
+# A Pushgateway forgets nothing by itself. One that is gone already does not make Helm fail.
+apiVersion: batch/v1
+kind: Job
+{{ include "seaworthy.metadata" . }}
+  annotations:
+    helm.sh/hook: {{ ternary "post-delete" "post-upgrade" (eq .Values.mode "cronjob") }}
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded,hook-failed
+spec:
+  backoffLimit: 1
+  activeDeadlineSeconds: 120
+  template: {{- include "seaworthy.pod" (dict "root" . "component" "withdraw" "args" (list "check" "--withdraw" "--exit-zero" (include "seaworthy.push" .))) | nindent 4 }}
+{{- end }}

@@ -1,0 +1,15 @@
+{{- $files := deepCopy .Values.files }}
+{{- if eq .Values.mode "serve" }}
+{{- if hasKey $files "tasks.yaml" }}{{ fail "the chart writes tasks.yaml itself; put tasks under serve.tasks" }}{{ end }}
+{{- $check := merge (dict "name" "check" "run" (include "seaworthy.check" . | fromJsonArray)) (.Values.serve.check | default dict) }}
+{{- $head := dict "apiVersion" "seaworthy.dev/v1alpha1" "kind" "Tasks" "cluster" .Values.clusterName "tasks" (prepend .Values.serve.tasks $check) }}
+{{- $_ := set $files "tasks.yaml" (merge $head (pick .Values.serve "notifications" "url" "parallel" "keep") | toYaml) }}
+{{- else if or .Values.serve.tasks .Values.serve.notifications .Values.serve.testkubeNamespaces }}
+{{- fail "tasks, notifications and Testkube's triggers need mode=serve" }}
+{{- end }}
+apiVersion: v1
+kind: ConfigMap
+{{ include "seaworthy.metadata" . }}
+{{- with $files }}
+data: {{- toYaml . | nindent 2 }}
+{{- end }}

@@ -1,0 +1,50 @@
+{{- if eq .Values.mode "serve" }}
+{{- $args := list "serve" "/etc/seaworthy/tasks.yaml" (print "--listen=" (ternary "[::]" "0.0.0.0" .Values.serve.ipv6) ":8080") }}
+{{- $args = append $args (print "--files-mib=" (int .Values.serve.filesMiB)) }}
+{{- $env := list }}
+{{- range $option, $secret := dict "token" .Values.serve.tokenSecret "admin-token" .Values.serve.adminTokenSecret }}
+{{- if $secret }}
+{{- $variable := print "SEAWORTHY_" ($option | upper | replace "-" "_") }}
+{{- $args = append $args (print "--" $option "=env:" $variable) }}
+{{- $env = append $env (dict "name" $variable "valueFrom" (dict "secretKeyRef" (dict "name" $secret "key" "token"))) }}
+{{- end }}
+{{- end }}
+{{- with .Values.serve.testkubeNamespaces }}
+{{- $args = concat $args (list (print "--testkube=" (join "," .)) (print "--image=" (include "seaworthy.image" $))) }}
+{{- end }}
+apiVersion: apps/v1
+kind: Deployment
+{{ include "seaworthy.metadata" . }}
+spec:
+  # One process has the database.
+  replicas: 1
+  strategy: {type: Recreate}
+  selector:
+    matchLabels:
+      {{- include "seaworthy.selector" . | nindent 6 }}
+      app.kubernetes.io/component: serve
+  template: {{- include "seaworthy.pod" (dict "root" . "component" "serve" "args" $args "env" $env) | nindent 4 }}
+---
+apiVersion: v1
+kind: Service
+{{ include "seaworthy.metadata" . }}
+spec:
+  selector:
+    {{- include "seaworthy.selector" . | nindent 4 }}
+    app.kubernetes.io/component: serve
+  ports: [{name: http, port: 8080, targetPort: http, protocol: TCP}]
+{{- with .Values.serve.persistence }}
+{{- if and .enabled (not .existingClaim) }}
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+{{ include "seaworthy.metadata" $ }}
+spec:
+  accessModes: [ReadWriteOnce]
+  resources: {requests: {storage: {{ .size | quote }}}}
+  {{- with .storageClass }}
+  storageClassName: {{ . | quote }}
+  {{- end }}
+{{- end }}
+{{- end }}
+{{- end }}

@@ -1,0 +1,98 @@
+//! `seaworthy check` where nobody reads its output: the result goes to the cluster and to a Pushgateway.
+
+use crate::commands::serve::parse_name;
+use crate::failure::Failure;
+use crate::sources::SourceArgs;
+use clap::{ArgGroup, Args};
+use operator::publish;
+use report::{Draft, ProblemKind, Report};
+use std::time::Duration;
+
+#[derive(Args, Debug)]
+#[command(next_help_heading = "In a CronJob", group(ArgGroup::new("places").multiple(true).conflicts_with("watch")))]
+pub(in crate::commands) struct PublishArgs {
+    /// Keep the findings in the cluster as OpenReports of this name, one for each namespace
+    #[arg(long, value_name = "NAME", value_parser = parse_name, group = "places", conflicts_with = "manifests")]
+    reports: Option<String>,
+
+    /// Let them be deleted with this ClusterRole
+    #[arg(long, value_name = "NAME", requires = "reports")]
+    reports_owner: Option<String>,
+
+    /// Send metrics to this Pushgateway; the address may go on with /metrics/job/NAME and labels
+    #[arg(long, value_name = "URL", value_parser = parse_url, group = "places")]
+    push: Option<String>,
+
+    /// Delete what --reports and --push have left, and look at nothing
+    #[arg(long, requires = "places")]
+    pub withdraw: bool,
+
+    /// Exit with 0 although something is wrong in the cluster, so that a Job fails only if the run does; with --withdraw, always
+    #[arg(long)]
+    exit_zero: bool,
+}
+
+fn parse_url(text: &str) -> Result<String, String> {
+    let url = source::Url::parse(text).filter(|url| matches!(url.scheme.as_str(), "http" | "https"));
+    url.map(|_| text.to_owned()).ok_or_else(|| "write it as in http://pushgateway.monitoring:9091".to_owned())
+}
+
+impl PublishArgs {
+    pub(super) fn rights(&self) -> String {
+        self.reports.as_deref().map(publish::rights).unwrap_or_default()
+    }
+
+    /// Gives the code with which the process ends.
+    pub(in crate::commands) fn exit_code(&self, report: &Report) -> u8 {
+        match report.verdict.exit_code {
+            1 if self.exit_zero && report.problems.is_empty() && report.verdict.counts.errors == 0 => 0,
+            1 if self.exit_zero => report::Verdict::CouldNotLook.exit_code(),
+            code => code,
+        }
+    }
+
+    /// Publishes a run or takes the last one back; gives for each place what was done.
+    fn send(&self, source: &SourceArgs, run: Option<(&Report, Duration)>) -> Vec<Result<String, Failure>> {
+        let failed = |message: String, hint| Failure {
+            kind: ProblemKind::CouldNotLook,
+            ..Failure::usage(message).hint(hint)
+        };
+        let reports = self.reports.iter().map(|name| {
+            let written = publish::write_reports(
+                &source.access(),
+                name,
+                self.reports_owner.as_deref(),
+                run.map(|(report, _)| report),
+            );
+            written.map_err(|why| {
+                failed(format!("Reports: {why}"), "with --rbac, this command writes the role that it needs")
+            })
+        });
+        let metrics = self.push.iter().map(|url| match publish::push(url, run) {
+            Ok(()) => Ok(format!("metrics were {}", if run.is_some() { "pushed" } else { "deleted" })),
+            Err(why) => Err(failed(format!("the Pushgateway: {why}"), "is the address of --push right?")),
+        });
+        reports.chain(metrics).collect()
+    }
+
+    /// Concludes a report that says where it was published.
+    pub(super) fn conclude(&self, mut draft: Draft, source: &SourceArgs, took: Duration) -> Report {
+        if self.reports.is_some() || self.push.is_some() {
+            for done in self.send(source, Some((&draft.clone().conclude(), took))) {
+                match done {
+                    Ok(note) => draft.notes.push(note),
+                    Err(failure) => draft.problems.push(failure.problem()),
+                }
+            }
+        }
+        draft.notes.extend(
+            self.exit_zero.then(|| "with --exit-zero, findings do not count for the exit code".to_owned()),
+        );
+        draft.conclude()
+    }
+
+    pub(super) fn take_back(&self, source: &SourceArgs) -> Result<String, Failure> {
+        let bear = |failure: Failure| if self.exit_zero { Ok(failure.message) } else { Err(failure) };
+        self.send(source, None).into_iter().map(|done| Ok(done.or_else(bear)? + "\n")).collect()
+    }
+}

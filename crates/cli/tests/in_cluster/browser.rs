@@ -1,0 +1,138 @@
+//! The page in Chromium, by WebDriver. The page forbids scripts; those here only read what is shown.
+
+use crate::process::{Server, free_port, program};
+use crate::{ADMIN, BROKEN, Cluster, INGRESS, READER, Served, cli, curl, eventually, parsed, with_tools};
+use object::{Value, json, value};
+use std::os::unix::fs::MetadataExt;
+use std::process::Command;
+use testkit::Cli;
+
+const TAB: &str = "\u{e004}";
+const ENTER: &str = "\u{e007}";
+
+struct Browser {
+    session: String,
+    _driver: Server,
+}
+
+impl Browser {
+    fn start(cli: &Cli) -> Result<Self, String> {
+        let (port, mut command) = (free_port(), Command::new(program(&["chromedriver"])?));
+        let driver = Server::start(command.arg(format!("--port={port}")), &cli.folder(), port);
+        let profile = format!("--user-data-dir={}", cli.folder().join("profile").display());
+        let options = "--headless --disable-gpu --disable-quic --disable-dev-shm-usage --disable-background-networking \
+                       --disable-component-update --disable-sync --no-proxy-server";
+        let options = options
+            .split_whitespace()
+            .chain([&profile, "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"]);
+        let is_root = cli.folder().metadata().unwrap().uid() == 0;
+        let options: Value = options.chain(is_root.then_some("--no-sandbox")).map(Value::from).collect();
+        let mut browser = Self { session: format!("http://127.0.0.1:{port}/session"), _driver: driver };
+        let begun = browser
+            .send("", value!({"capabilities": {"alwaysMatch": {"goog:chromeOptions": {"args": options}}}}));
+        browser.session += &format!("/{}", begun["sessionId"].as_str().unwrap_or_else(|| panic!("{begun}")));
+        Ok(browser)
+    }
+
+    fn send(&self, path: &str, body: Value) -> Value {
+        parsed(&curl(&format!("{}{path}", self.session), &["--data-binary", &json::to_string(&body)]).1)["value"].clone()
+    }
+
+    fn open(&self, served: &Served<'_>, path: &str) {
+        self.send("/url", value!({"url": format!("{}{path}", served.url)}));
+    }
+
+    fn read(&self, expression: &str) -> Value {
+        self.send("/execute/sync", value!({"script": format!("return {expression}"), "args": []}))
+    }
+
+    #[track_caller]
+    fn shows(&self, words: &str) -> String {
+        eventually(|| self.read("document.body.innerText").str().to_owned(), |text| text.contains(words))
+    }
+
+    fn press(&self, keys: &str) {
+        let press =
+            |key: char| ["keyDown", "keyUp"].map(|kind| value!({"type": kind, "value": key.to_string()}));
+        let actions: Value = keys.chars().flat_map(press).collect();
+        self.send("/actions", value!({"actions": [{"type": "key", "id": "keys", "actions": actions}]}));
+    }
+
+    /// Presses Tab until something with these words has the focus, and then Enter.
+    #[track_caller]
+    fn choose(&self, words: &str) {
+        let next = || {
+            self.press(TAB);
+            self.read("(it => it.ariaLabel ?? it.innerText)(document.activeElement)")
+        };
+        eventually(next, |focus| focus.str().starts_with(words));
+        self.press(ENTER);
+    }
+
+    fn log_in(&self, token: &str) {
+        eventually(|| self.read("document.activeElement.name"), |name| name.str() == "token");
+        self.press(&format!("{token}{ENTER}"));
+    }
+
+    fn emulate(&self, what: &str, parameters: Value) {
+        self.send("/goog/cdp/execute", value!({"cmd": format!("Emulation.{what}"), "params": parameters}));
+    }
+}
+
+#[test]
+fn the_page_works_by_keyboard_on_a_phone_and_in_the_dark() {
+    with_tools(|| {
+        let cli = cli();
+        let (browser, cluster) = (Browser::start(&cli)?, Cluster::start(&cli));
+        cluster.apply(INGRESS, BROKEN);
+        let steps = "[{shell: 'sleep 3; echo \"<b>first</b>\"; sleep 600'}]";
+        cli.write("slow.yaml", format!("{{apiVersion: testworkflows.testkube.io/v1, kind: TestWorkflow, metadata: {{name: slow}}, spec: {{steps: {steps}}}}}"));
+        let tasks = "tasks: [{name: check, run: [check], schedule: '@every 1h'}, {name: slow, run: [workflow, run, slow.yaml]}]";
+        let served = Served::start(&cli, tasks);
+        served.shows("/", "1 failure");
+
+        browser.open(&served, "/tasks");
+        browser.log_in("something else");
+        browser.shows("That is not the token.");
+        browser.log_in(READER);
+        assert!(!browser.shows("@every 1h").contains("Run now"));
+        for (link, words) in [
+            ("Overview", "Layers and stages"),
+            ("1 failure", "Findings: networking"),
+            ("Ingress default/shop", "What to do"),
+            ("Rehearsals", "Bugs and reports"),
+            ("1-pod-left-over", "A bug"),
+        ] {
+            browser.choose(link);
+            browser.shows(words);
+        }
+
+        browser.open(&served, "/");
+        browser.choose("Log out");
+        browser.log_in(ADMIN);
+        browser.shows("Layers and stages");
+        browser.open(&served, "/tasks");
+        browser.choose("Run now: slow");
+        assert!(browser.shows("  <b>first</b>").contains("running"), "output comes by itself, as text");
+        browser.open(&served, "/runs/2?paused=1");
+        browser.choose("Stop");
+        served.shows("/runs/2", "badge stopped");
+
+        browser.emulate(
+            "setDeviceMetricsOverride",
+            value!({"width": 360, "height": 700, "deviceScaleFactor": 2, "mobile": true}),
+        );
+        for (scheme, ground) in [("light", "rgb(246, 248, 250)"), ("dark", "rgb(16, 21, 27)")] {
+            browser.emulate(
+                "setEmulatedMedia",
+                value!({"features": [{"name": "prefers-color-scheme", "value": scheme}]}),
+            );
+            for path in ["/", "/findings", "/findings/1", "/runs", "/runs/2", "/rehearsals", "/tasks"] {
+                browser.open(&served, path);
+                let seen = browser.read("[getComputedStyle(document.body).backgroundColor, document.documentElement.scrollWidth, document.scripts.length]");
+                assert_eq!(seen, value!([ground, 360, 0]), "{path}");
+            }
+        }
+        Ok(())
+    });
+}

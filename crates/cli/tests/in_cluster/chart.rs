@@ -1,0 +1,179 @@
+//! The chart, as Helm renders and installs it.
+
+use crate::process::program;
+use crate::{BROKEN, Cluster, INGRESS, cli, eventually, packages, with_tools};
+use object::{ObjectExt, Value, yaml};
+use std::process::Command;
+use std::sync::atomic::{AtomicBool, Ordering};
+use testkit::{Cli, HttpReply, HttpServer};
+
+const CHART: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../chart");
+
+/// Runs Helm, which comes from conda-forge where it is not installed; gives what it wrote, or what it complained of.
+fn helm(cli: &Cli, words: &[&str]) -> Result<Result<String, String>, String> {
+    let install =
+        ["micromamba", "create", "--yes", "--prefix", "./own", "--channel", "conda-forge", "kubernetes-helm"];
+    let installed = |_| {
+        packages::installed("helm", |folder| packages::tool(folder, &install))
+            .map(|at| at.join("own/bin/helm"))
+    };
+    let mut command = Command::new(program(&["helm"]).or_else(installed)?);
+    command
+        .args(words)
+        .args(["--namespace=seaworthy", "--kubeconfig=ship.yaml"])
+        .current_dir(cli.folder())
+        .env("HOME", cli.folder());
+    let ran = command.output().unwrap();
+    let text = |bytes| String::from_utf8(bytes).unwrap();
+    Ok(if ran.status.success() { Ok(text(ran.stdout)) } else { Err(text(ran.stderr)) })
+}
+
+pub fn render(cli: &Cli, values: &str) -> Result<Vec<Value>, String> {
+    let once = || {
+        helm(cli, &["template", "seaworthy", CHART, "--kube-version=1.36.0", "--set", values])
+            .map(Result::unwrap)
+    };
+    let text = once()?;
+    assert_eq!(text, once()?, "rendered twice, it is the same text");
+    Ok(yaml::parse_all(&text).unwrap())
+}
+
+pub fn of_kind<'a>(objects: &'a [Value], kind: &str) -> &'a Value {
+    objects.iter().find(|object| object.kind() == kind).unwrap()
+}
+
+/// Gives the arguments of the container of a Job or a CronJob.
+pub fn arguments(workload: &Value) -> Vec<&str> {
+    let job = workload["spec"].get("jobTemplate").unwrap_or(workload);
+    job["spec"]["template"]["spec"]["containers"][0]["args"].items().iter().map(Value::str).collect()
+}
+
+#[test]
+fn the_roles_are_those_that_the_commands_ask_for() {
+    with_tools(|| {
+        let cli = cli();
+        let asked = |words: &[&str]| {
+            yaml::parse(cli.run(words.iter().chain(&["--rbac"])).exits(0)).unwrap()["rules"].items().to_vec()
+        };
+        let objects = render(&cli, "")?;
+        let rules: Vec<Value> = objects.iter().flat_map(|object| object["rules"].items().to_vec()).collect();
+        let hint = "seaworthy check --without-secrets --rbac > chart/files/check-role.yaml";
+        assert_eq!(rules, asked(&arguments(of_kind(&objects, "CronJob"))), "{hint}");
+        assert!(rules.iter().all(|rule| !rule["resources"].items().contains(&Value::from("secrets"))));
+
+        let objects = render(&cli, "mode=serve,serve.testkubeNamespaces={tests}")?;
+        assert!(of_kind(&objects, "Role")["rules"].items().starts_with(&asked(&["workflow", "run", "."])));
+        assert_eq!(objects[0].label("app.kubernetes.io/version"), Some(env!("CARGO_PKG_VERSION")));
+        cli.write("tasks.yaml", of_kind(&objects, "ConfigMap")["data"]["tasks.yaml"].str());
+        cli.run(["serve", "tasks.yaml", "--dry-run"]).exits(0);
+        Ok(())
+    });
+}
+
+#[test]
+fn values_that_would_do_nothing_are_refused() {
+    with_tools(|| {
+        for (values, said) in [
+            ("cronjob.shedule=x", "shedule"),
+            ("mode=server", "serve"),
+            ("prometheusRule.enabled=true", "cannot be scraped"),
+        ] {
+            let refusal =
+                helm(&cli(), &["template", CHART, "--kube-version=1.36.0", "--set", values])?.unwrap_err();
+            assert!(refusal.contains(said), "{refusal}");
+        }
+        Ok(())
+    });
+}
+
+fn define(cluster: &Cluster<'_>, (group, version, kind): (&str, &str, &str)) {
+    for (kind, scope) in [(kind.to_owned(), "Namespaced"), (format!("Cluster{kind}"), "Cluster")] {
+        let plural = kind.to_lowercase() + "s";
+        let definition = format!(
+            "{{apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition, metadata: {{name: {plural}.{group}}},
+              spec: {{group: {group}, scope: {scope}, names: {{plural: {plural}, kind: {kind}}}, versions: [{{name: {version}, served: true,
+              storage: true, schema: {{openAPIV3Schema: {{type: object, x-kubernetes-preserve-unknown-fields: true}}}}}}]}}}}"
+        );
+        cluster.apply(
+            &format!("/apis/apiextensions.k8s.io/v1/customresourcedefinitions/{plural}.{group}"),
+            &definition,
+        );
+    }
+    eventually(
+        || cluster.ask("GET", &format!("/apis/{group}/{version}")),
+        |served| served["resources"].items().len() == 2,
+    );
+}
+
+#[test]
+fn reports_follow_the_findings_and_nothing_is_left_after_upgrade_and_uninstall() {
+    with_tools(|| {
+        let cli = cli();
+        let cluster = Cluster::start(&cli);
+        let objects = render(&cli, "")?;
+        helm(
+            &cli,
+            &["install", "seaworthy", CHART, "--create-namespace", "--set=cronjob.schedule=0 0 29 2 *"],
+        )?
+        .unwrap();
+        let check = || {
+            cli.run(
+                [arguments(of_kind(&objects, "CronJob")), vec!["--kubeconfig=chart.yaml", "--format=json"]]
+                    .concat(),
+            )
+            .exits(0)
+            .to_owned()
+        };
+        let (older, newer) =
+            ("/apis/wgpolicyk8s.io/v1alpha2/policyreports", "/apis/openreports.io/v1alpha1/reports");
+        cluster.apply(INGRESS, BROKEN);
+        assert!(check().contains("no Reports were written"));
+        define(&cluster, ("wgpolicyk8s.io", "v1alpha2", "PolicyReport"));
+        check();
+        assert_eq!(cluster.names(older), ["default/seaworthy"]);
+        define(&cluster, ("openreports.io", "v1alpha1", "Report"));
+        check();
+        assert_eq!(
+            cluster.ask("GET", newer)["items"][0]["results"][0]["rule"].str(),
+            "ROUTE_SERVICE_MISSING"
+        );
+        assert!(cluster.names(older).is_empty() && check().contains("0 written, 0 deleted"));
+        cluster.ask("DELETE", INGRESS);
+        check();
+        assert!(cluster.names(newer).is_empty());
+        cluster.apply(INGRESS, BROKEN);
+        check();
+
+        helm(&cli, &["upgrade", "seaworthy", CHART, "--set=mode=serve"])?.unwrap();
+        assert!(cluster.names("/apis/batch/v1/cronjobs").is_empty());
+        helm(&cli, &["uninstall", "seaworthy"])?.unwrap();
+        let core = ["configmaps", "serviceaccounts", "services", "persistentvolumeclaims", "pods"]
+            .map(|of| format!("/api/v1/{of}"));
+        let roles = ["clusterroles", "clusterrolebindings"]
+            .map(|of| format!("/apis/rbac.authorization.k8s.io/v1/{of}"));
+        for path in
+            core.iter().chain(&roles).chain(&[newer.to_owned(), newer.replace("/reports", "/clusterreports")])
+        {
+            eventually(
+                || cluster.names(path),
+                |names| !names.iter().any(|name| name.rsplit('/').next().unwrap().contains("seaworthy")),
+            );
+        }
+        Ok(())
+    });
+}
+
+/// A real API server answers the first list of a custom kind with 429.
+#[test]
+fn reports_wait_for_a_busy_server() {
+    let (cli, is_ready) = (cli(), AtomicBool::new(false));
+    let server = HttpServer::start(move |_| {
+        HttpReply::json(if is_ready.swap(true, Ordering::SeqCst) { 200 } else { 429 }, "{}")
+    });
+    let clusters = format!("clusters: [{{name: a, cluster: {{server: '{}'}}}}]", server.url());
+    cli.write(
+        "ship.yaml",
+        format!("{{current-context: a, contexts: [{{name: a, context: {{cluster: a}}}}], {clusters}}}"),
+    );
+    assert!(cli.run(["check", "--withdraw", "--reports=a"]).exits(0).contains("0 deleted"));
+}

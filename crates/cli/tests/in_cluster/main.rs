@@ -1,0 +1,164 @@
+//! `seaworthy serve` and the chart, with the real Helm, Prometheus, Pushgateway and Chromium.
+
+mod browser;
+mod chart;
+mod monitoring;
+#[path = "../common/packages.rs"]
+mod packages;
+#[path = "../servers/process.rs"]
+mod process;
+mod serve;
+
+use object::{ObjectExt, Value, json, yaml};
+use process::free_port;
+use std::process::Command;
+use std::time::{Duration, Instant};
+use testkit::{Cli, Running};
+
+const READER: &str = "the-token-of-a-reader";
+const ADMIN: &str = "the-token-of-an-admin";
+
+/// An Ingress whose Service does not exist: wrong from its first moment.
+const BROKEN: &str =
+    "{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {name: shop, namespace: default},
+                       spec: {defaultBackend: {service: {name: missing, port: {number: 80}}}}}";
+const INGRESS: &str = "/apis/networking.k8s.io/v1/namespaces/default/ingresses/shop";
+
+fn cli() -> Cli {
+    let cli = Cli::new(env!("CARGO_BIN_EXE_seaworthy")).with_timeout(Duration::from_secs(180));
+    cli.with_env("READER", READER)
+        .with_env("ADMIN", ADMIN)
+        .with_env("PATH", "/usr/bin:/bin")
+        .with_env("KUBECONFIG", "ship.yaml")
+}
+
+/// Runs a test, or says what it lacks.
+fn with_tools(test: impl FnOnce() -> Result<(), String>) {
+    if let Err(why) = test() {
+        packages::skipped(std::thread::current().name().unwrap_or_default(), &why);
+    }
+}
+
+/// Gives the status and the body of an answer.
+fn curl(url: &str, options: &[&str]) -> (u16, String) {
+    let always = [
+        "--silent",
+        "--insecure",
+        "--globoff",
+        "--path-as-is",
+        "--noproxy",
+        "*",
+        "--max-time",
+        "120",
+        "-w",
+        "%{http_code}",
+    ];
+    let ran = Command::new("curl").args(always).args(options).arg(url).output().expect("curl is installed");
+    let mut body = String::from_utf8_lossy(&ran.stdout).into_owned();
+    (body.split_off(body.len() - 3).parse().unwrap(), body)
+}
+
+fn parsed(text: &str) -> Value {
+    json::parse(text.as_bytes()).unwrap_or_default()
+}
+
+/// Waits until what is seen is as wanted, and gives it.
+#[track_caller]
+fn eventually<T: std::fmt::Debug>(look: impl Fn() -> T, is_wanted: impl Fn(&T) -> bool) -> T {
+    let began = Instant::now();
+    loop {
+        let seen = look();
+        if is_wanted(&seen) {
+            return seen;
+        }
+        assert!(began.elapsed() < Duration::from_secs(120), "it stays {seen:?}");
+        std::thread::sleep(Duration::from_millis(200));
+    }
+}
+
+/// A simulated cluster. `ship.yaml` leads to it as an admin, `chart.yaml` as the chart's service account.
+struct Cluster<'a> {
+    url: String,
+    _running: Running<'a>,
+}
+
+impl<'a> Cluster<'a> {
+    fn start(cli: &'a Cli) -> Self {
+        cli.write(
+            "tokens",
+            "of-admin,admin,1,system:masters\nof-chart,system:serviceaccount:seaworthy:seaworthy,2\n",
+        );
+        let mut running = cli.begin([
+            "up",
+            "--nodes=1",
+            "--listen=127.0.0.1:0",
+            "--kubeconfig=ship.yaml",
+            "--token-auth-file=tokens",
+        ]);
+        let kubeconfig = running.writes("ship.yaml");
+        cli.write("chart.yaml", kubeconfig.replace("of-admin", "of-chart"));
+        Self {
+            url: yaml::parse(&kubeconfig).unwrap()["clusters"][0]["cluster"]["server"].str().to_owned(),
+            _running: running,
+        }
+    }
+
+    fn ask(&self, method: &str, path: &str) -> Value {
+        parsed(&curl(&format!("{}{path}", self.url), &["-X", method, "--oauth2-bearer", "of-admin"]).1)
+    }
+
+    fn apply(&self, path: &str, manifest: &str) {
+        let options = [
+            "-XPATCH",
+            "--oauth2-bearer",
+            "of-admin",
+            "-Hcontent-type: application/apply-patch+yaml",
+            "--data-binary",
+            manifest,
+        ];
+        let (status, body) = curl(&format!("{}{path}?fieldManager=test&force=true", self.url), &options);
+        assert!(status < 300, "{body}");
+    }
+
+    /// Gives the names of the objects of a list.
+    fn names(&self, path: &str) -> Vec<String> {
+        self.ask("GET", path)["items"].items().iter().map(Value::full_name).collect()
+    }
+}
+
+struct Served<'a> {
+    url: String,
+    running: Running<'a>,
+}
+
+fn write_tasks(cli: &Cli, fields: &str) {
+    cli.write("tasks.yaml", format!("apiVersion: seaworthy.dev/v1alpha1\nkind: Tasks\n{fields}\n"));
+}
+
+impl<'a> Served<'a> {
+    fn start(cli: &'a Cli, fields: &str) -> Self {
+        write_tasks(cli, fields);
+        cli.write("bugs/1-pod-left-over/report.html", "<h1>A bug</h1>");
+        let address = format!("127.0.0.1:{}", free_port());
+        let mut running = cli.begin([
+            "serve",
+            "tasks.yaml",
+            "--listen",
+            &address,
+            "--token=env:READER",
+            "--admin-token=env:ADMIN",
+            "--pages=bugs",
+        ]);
+        running.says("the page is at");
+        Self { url: format!("http://{address}"), running }
+    }
+
+    fn get(&self, path: &str) -> (u16, String) {
+        curl(&format!("{}{path}", self.url), &["--oauth2-bearer", READER])
+    }
+
+    #[track_caller]
+    fn shows(&self, path: &str, words: &str) -> String {
+        eventually(|| self.get(path).1, |text| text.contains(words))
+    }
+}

@@ -1,0 +1,181 @@
+//! Every query of the dashboard and of the alerts, asked of a Prometheus that scrapes the real metrics.
+
+use crate::chart::{arguments, of_kind, render};
+use crate::process::{Server, free_port, program};
+use crate::{BROKEN, Cluster, INGRESS, Served, cli, curl, eventually, packages, parsed, with_tools};
+use object::{Value, yaml};
+use std::process::Command;
+use testkit::Cli;
+
+const VALUES: &str =
+    "clusterName=eu/1,prometheusRule.enabled=true,grafanaDashboard.enabled=true,check.reports=false";
+
+struct Prometheus {
+    server: Server,
+    objects: Vec<Value>,
+}
+
+impl Prometheus {
+    /// Starts one with the chart's rules, which it refuses if they are wrong.
+    fn start(cli: &Cli, objects: Vec<Value>, target: &str, labels: &str) -> Result<Self, String> {
+        cli.write("rules.yaml", yaml::to_string(&of_kind(&objects, "PrometheusRule")["spec"]));
+        let target =
+            format!("{{targets: ['{}'], labels: {{{labels}}}}}", target.trim_start_matches("http://"));
+        let scrape = format!(
+            "{{job_name: other, honor_labels: true, scrape_interval: 1s, static_configs: [{target}]}}"
+        );
+        cli.write("prometheus.yml", format!("{{rule_files: [rules.yaml], scrape_configs: [{scrape}]}}"));
+        let (port, mut command) = (free_port(), Command::new(program(&["prometheus"])?));
+        command.args([
+            "--config.file=prometheus.yml",
+            "--storage.tsdb.path=series",
+            &format!("--web.listen-address=127.0.0.1:{port}"),
+        ]);
+        Ok(Self { server: Server::start(&mut command, &cli.folder(), port), objects })
+    }
+
+    /// Waits until a query has series or none, as of some seconds from now.
+    #[track_caller]
+    fn expect(&self, query: &str, has_series: bool, ahead_seconds: i64) {
+        let ask = || {
+            let url = format!(
+                "http://127.0.0.1:{}/api/v1/query?time={}",
+                self.server.port,
+                source::clock().unix_seconds() + ahead_seconds
+            );
+            (query, parsed(&curl(&url, &["--data-urlencode", &format!("query={query}")]).1))
+        };
+        eventually(ask, |(_, answer)| {
+            answer["status"].str() == "success" && answer["data"]["result"].is_empty() != has_series
+        });
+    }
+
+    fn alerts(&self) -> impl Iterator<Item = (&str, &str)> {
+        let rules = of_kind(&self.objects, "PrometheusRule")["spec"]["groups"][0]["rules"].items();
+        rules.iter().map(|rule| (rule["alert"].str().trim_start_matches("Seaworthy"), rule["expr"].str()))
+    }
+
+    /// Waits until the conditions of these alerts hold, and those of no others.
+    #[track_caller]
+    fn expect_alerts(&self, names: &[&str], ahead_seconds: i64) {
+        assert_eq!(self.alerts().filter(|(name, _)| names.contains(name)).count(), names.len());
+        for holds in [true, false] {
+            for (_, query) in self.alerts().filter(|(name, _)| names.contains(name) == holds) {
+                self.expect(query, holds, ahead_seconds);
+            }
+        }
+    }
+
+    /// Waits until every panel and every variable has something to show.
+    fn expect_dashboard(&self, serves: bool) {
+        let dashboard =
+            parsed(self.objects.iter().find_map(|object| object["data"]["seaworthy.json"].as_str()).unwrap());
+        let panels = dashboard["panels"]
+            .items()
+            .iter()
+            .filter(|panel| serves || !panel["title"].str().contains("(serve)"));
+        let mut queries: Vec<String> =
+            panels.flat_map(|panel| panel["targets"].items()).map(|of| of["expr"].str().to_owned()).collect();
+        assert!(queries.len() >= 7);
+        for variable in &dashboard["templating"]["list"].items()[1..] {
+            for query in &mut queries {
+                *query = query.replace(&format!("${}", variable["name"].str()), variable["allValue"].str());
+            }
+            queries.push(
+                variable["query"].str().replace("label_values(", "").replace(", ", "{").replace(')', "!=''}"),
+            );
+        }
+        for query in queries {
+            self.expect(&query, true, 0);
+        }
+    }
+}
+
+fn lint(cli: &Cli, url: &str) {
+    cli.write("metrics.txt", curl(&format!("{url}/metrics"), &[]).1);
+    packages::tool(&cli.folder(), &["sh", "-c", "grep seaworthy_ metrics.txt | promtool check metrics"])
+        .unwrap();
+}
+
+#[test]
+fn what_the_cronjob_pushes_answers_every_query() {
+    with_tools(|| {
+        let (cli, port) = (cli(), free_port());
+        let mut command = Command::new(program(&["prometheus-pushgateway", "pushgateway"])?);
+        let gateway = Server::start(
+            command.args(["--persistence.file=", &format!("--web.listen-address=127.0.0.1:{port}")]),
+            &cli.folder(),
+            port,
+        );
+        let url = format!("http://127.0.0.1:{port}");
+        let objects = render(&cli, &format!("{VALUES},cronjob.pushgateway={url},cronjob.intervalMinutes=2"))?;
+        let (prometheus, cluster) =
+            (Prometheus::start(&cli, objects.clone(), &url, "")?, Cluster::start(&cli));
+        let check = arguments(of_kind(&objects, "CronJob"));
+        cluster.apply(INGRESS, BROKEN);
+        cli.run(&check).exits(0);
+        lint(&cli, &url);
+        prometheus.expect_dashboard(false);
+        prometheus.expect_alerts(&["CheckFailing"], 0);
+        cli.run(check.iter().chain(&["--kubeconfig=chart.yaml"])).exits(3);
+        prometheus.expect_alerts(&["Blind", "CheckFailing"], 0);
+        cluster.ask("DELETE", INGRESS);
+        cli.run(&check).exits(0);
+        prometheus.expect_alerts(&[], 0);
+        prometheus.expect_alerts(&["NotRunning"], 250);
+
+        cli.run(arguments(of_kind(&objects, "Job"))).exits(0);
+        assert!(!curl(&format!("{url}/metrics"), &[]).1.contains("seaworthy"));
+        prometheus.expect_alerts(&["Absent"], 0);
+        gateway.kill();
+        cli.run(arguments(of_kind(&objects, "Job"))).exits(0);
+        Ok(())
+    });
+}
+
+#[test]
+fn what_the_server_shows_answers_every_query() {
+    with_tools(|| {
+        let cli = cli();
+        let objects = render(&cli, &format!("{VALUES},mode=serve,serviceMonitor.enabled=true"))?;
+        let labels =
+            of_kind(&objects, "ServiceMonitor")["spec"]["endpoints"][0]["relabelings"].items().iter();
+        let labels: String =
+            labels.map(|of| format!("{}: {},", of["targetLabel"].str(), of["replacement"].str())).collect();
+        let cluster = Cluster::start(&cli);
+        let node = |version| {
+            format!(
+                "{{apiVersion: v1, kind: Node, metadata: {{name: own}}, status: {{nodeInfo: {{kubeletVersion: {version}}}}}}}"
+            )
+        };
+        cluster.apply("/api/v1/nodes/own", &node("v1.34.1"));
+        cli.write("declared.yaml", BROKEN.replace("missing", "another"));
+        let tasks = format!(
+            "tasks:
+- {{name: check, run: [check, --layer=networking], schedule: '@every 2s', triggers: [{{event: upgraded, timeout: 2s}}]}}
+- {{name: probe, run: [probe, 'tcp://127.0.0.1:{}'], schedule: '@every 2s'}}
+- {{name: drift, run: [drift, declared.yaml], schedule: '@every 1h', triggers: [{{event: certificate-renewed}}]}}
+- {{name: blind, run: [check, -f, nothing.yaml], schedule: '@every 2s'}}",
+            free_port()
+        );
+        let served = Served::start(&cli, &tasks);
+        served.shows("/metrics", "seaworthy_runs_total{task=\"check\",result=\"pass\"}");
+        served.running.end();
+        cluster.apply("/api/v1/nodes/own/status", &node("v1.35.1"));
+        // Some times of the schedules are missed.
+        std::thread::sleep(std::time::Duration::from_secs(5));
+        cluster.apply(INGRESS, BROKEN);
+        let served = Served::start(&cli, &tasks);
+        let prometheus = Prometheus::start(&cli, objects, &served.url, &labels)?;
+        prometheus.expect_dashboard(true);
+        lint(&cli, &served.url);
+        let lasting = ["DependencyDown", "Drift", "NotRunning", "Degraded", "Blind"];
+        prometheus.expect_alerts(&[&lasting[..], &["CheckFailing", "Regression"]].concat(), 0);
+        cluster.ask("DELETE", INGRESS);
+        prometheus.expect_alerts(&lasting, 0);
+        served.running.end();
+        prometheus.expect_alerts(&["Absent"], 0);
+
+        Ok(())
+    });
+}

@@ -1,0 +1,191 @@
+//! The server as a process.
+
+use crate::{ADMIN, BROKEN, Cluster, INGRESS, READER, Served, cli, curl, eventually, parsed, write_tasks};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+use testkit::{HttpReply, HttpServer};
+
+#[test]
+fn a_break_and_its_repair_reach_the_page_the_metrics_and_the_webhook() {
+    let (cli, receiver) = (cli(), HttpServer::start(|_| HttpReply::json(200, "ok")));
+    let cluster = Cluster::start(&cli);
+    let ingresses = "apiVersion: networking.k8s.io/v1, kind: Ingress";
+    let tasks = format!(
+        "notifications: [{{webhook: '{}/hook/?key=secret'}}]\ntasks: [{{name: routes, run: [check, --layer=networking], \
+         schedule: '@every 1h', triggers: [{{event: created, {ingresses}}}, {{event: deleted, {ingresses}}}]}}]",
+        receiver.url()
+    );
+    let served = Served::start(&cli, &tasks);
+    served.shows("/", "Nothing is wrong");
+    cluster.apply(INGRESS, BROKEN);
+    served.shows("/findings?state=new", "Ingress default/shop");
+    served.shows("/metrics", "severity=\"fail\",standing=\"counted\",namespace=\"default\"}");
+    served.shows("/runs/2/report.html", "ROUTE_SERVICE_MISSING");
+    served.shows("/metrics", "result=\"sent\"} 1");
+    assert!(!served.running.end().exits(0).contains("secret"));
+
+    cluster.ask("DELETE", INGRESS);
+    let served = Served::start(&cli, &tasks);
+    served.shows("/findings?state=gone", "Ingress default/shop");
+    assert!(!served.get("/metrics").1.contains("seaworthy_findings{"));
+    let requests = eventually(|| receiver.requests(), |requests| requests.len() == 2);
+    for (request, (event, change)) in requests.iter().zip([("created", "new"), ("deleted", "gone")]) {
+        let message = parsed(&request.body);
+        assert_eq!(request.target, "/hook/?key=secret");
+        assert_eq!(message["cause"].str(), format!("Ingress default/shop was {event}"));
+        assert_eq!(
+            ["change", "code"].map(|field| message["changes"][0][field].str()),
+            [change, "ROUTE_SERVICE_MISSING"]
+        );
+    }
+}
+
+#[test]
+fn a_run_that_outlives_a_killed_server_is_not_made_twice_and_one_that_was_ended_is_made_again() {
+    for (is_killed, requests) in [(true, 1), (false, 2)] {
+        let (cli, answers) = (cli(), Arc::new(AtomicBool::new(false)));
+        let may_answer = answers.clone();
+        let target = HttpServer::start(move |_| {
+            while !may_answer.load(Ordering::SeqCst) {
+                std::thread::sleep(Duration::from_millis(10));
+            }
+            HttpReply::json(200, "{}")
+        });
+        let tasks = format!(
+            "tasks: [{{name: t, run: [probe, '{}', --timeout=2m], schedule: '@every 1h'}}]",
+            target.url()
+        );
+        let served = Served::start(&cli, &tasks);
+        eventually(|| target.requests().len(), |count| *count == 1);
+        if is_killed {
+            drop(served)
+        } else {
+            drop(served.running.end())
+        }
+        let served = Served::start(&cli, &tasks);
+        served.shows("/runs/1", "running");
+        answers.store(true, Ordering::SeqCst);
+        served.shows("/metrics", "seaworthy_exit_code{task=\"t\",command=\"probe\"} 0");
+        assert_eq!((target.requests().len(), served.get("/runs/2").0), (requests, 404));
+    }
+}
+
+#[test]
+fn only_a_token_reads_and_only_the_admins_starts_runs() {
+    let cli = cli();
+    let served = Served::start(&cli, "tasks: [{name: t, run: [check, -f, tasks.yaml]}]");
+    let ask = |path: &str, options: &[&str]| curl(&format!("{}{path}", served.url), options);
+    for path in ["/", "/findings", "/runs/1/output.txt", "/tasks", "/pages/0/1-pod-left-over/report.html"] {
+        assert_eq!(
+            ask(path, &["--oauth2-bearer", "another", "-b", "seaworthy=99999999999.00"]).0,
+            401,
+            "{path}"
+        );
+    }
+    assert_eq!(
+        [READER, ADMIN].map(|token| ask("/runs", &["--oauth2-bearer", token, "-dtask=t"]).0),
+        [403, 303]
+    );
+    let (_, head) = ask("/login", &["-i", &format!("-dtoken={ADMIN}&next=//elsewhere.test")]);
+    assert!(head.contains("location: /\r"), "{head}");
+    let cookie = head.lines().find_map(|line| line.strip_prefix("set-cookie: ")?.split(';').next()).unwrap();
+    assert_eq!((ask("/", &["-b", cookie]).0, ask("/runs", &["-b", cookie, "-dtask=t"]).0), (200, 403));
+    cli.write("private.html", "not below --pages");
+    for path in ["/pages/0/../private.html", "/runs/1/../../state.db", "/runs/x", "/findings/99"] {
+        assert_eq!(served.get(path).0, 404, "{path}");
+    }
+    let second = cli.run(["serve", "tasks.yaml", "--listen=127.0.0.1:0"]);
+    assert!(second.stderr.contains("another seaworthy serve has it"), "{}", second.transcript());
+}
+
+#[test]
+fn a_rehearsal_is_of_the_servers_cluster() {
+    let cli = cli();
+    let _cluster = Cluster::start(&cli);
+    let served = Served::start(
+        &cli,
+        "tasks: [{name: t, run: [rehearse, --to=1.37, --controllers=model], schedule: '@every 1h'}]",
+    );
+    served.shows("/metrics", "seaworthy_exit_code{");
+    assert_eq!(parsed(&served.get("/runs/1/report.json").1)["source"]["kind"].str(), "context");
+    served.shows("/rehearsals", "t #1");
+}
+
+#[test]
+fn the_oldest_files_go_when_runs_take_too_much_and_no_old_report_passes_for_new() {
+    let cli = cli();
+    let tasks = "tasks: [{name: t, run: [check, -f, tasks.yaml], schedule: '@every 1s'}]";
+    cli.write("seaworthy-state/runs/1/files/of-a-deleted-database", "");
+    let served = Served::start(&cli, tasks);
+    assert!(!served.shows("/runs/1", "The whole report").contains("of-a-deleted-database"));
+    served.shows("/runs/2", "The whole report");
+    served.running.end();
+    std::fs::File::create(cli.folder().join("seaworthy-state/runs/1/large"))
+        .unwrap()
+        .set_len(1 << 30)
+        .unwrap();
+    let served = Served::start(&cli, tasks);
+    assert_eq!(
+        ["/runs/1", "/runs/1/report.json", "/runs/2/report.json"].map(|path| served.get(path).0),
+        [200, 404, 200]
+    );
+}
+
+#[test]
+fn a_state_that_cannot_be_read_is_left_as_it_is() {
+    let (cli, text) = (cli(), "These are somebody's notes. ".repeat(50));
+    write_tasks(&cli, "tasks: []");
+    cli.write("seaworthy-state/state.db", &text);
+    let ran = cli.run(["serve", "tasks.yaml", "--listen=127.0.0.1:0"]);
+    assert!(ran.code == Some(2) && ran.stderr.contains("state.db cannot be used"), "{}", ran.transcript());
+    assert_eq!(cli.read("seaworthy-state/state.db"), text);
+}
+
+#[test]
+fn mistakes_in_the_file_are_told_with_their_place() {
+    let cli = cli();
+    for (task, said) in [
+        ("run: [check], schedul: '@daily'", "did you mean \"schedule\""),
+        ("run: [check], schedule: '61 * * * *'", "above maximum (59)"),
+        ("run: [check], schedule: '0 0 30 2 *'", "is never due"),
+        ("run: [check], schedule: '@daily', timeZone: Berlin", "there is no time zone"),
+        ("run: [check, --onli=x]", "--only"),
+        ("run: [check, --only=pods-health]", "there is no check pods-health"),
+        ("run: [check, --format=html]", "leave out --format"),
+        ("run: [rehearse, --live, --to=1.37, --run=true]", "--context <NAME>"),
+        ("run: [up]", "it begins with one of"),
+        ("run: [rehearse, --to, 1.40]", "put this in quotes"),
+        ("run: [check, -n, $(NAMESPACE)], schedule: '@daily'", "has no object"),
+        ("run: [check], triggers: [{event: upgrade}]", "did you mean \"upgraded\""),
+        ("run: [check], triggers: [{event: created, kind: Pod}]", "apiVersion is missing"),
+        ("run: [check]}, {name: t, run: [check]", "another one is called t"),
+    ] {
+        write_tasks(&cli, &format!("tasks: [{{name: t, {task}}}]"));
+        let ran = cli.run(["serve", "tasks.yaml", "--dry-run"]);
+        assert!(
+            ran.code == Some(2) && ran.stderr.contains("tasks.yaml:3:") && ran.stderr.contains(said),
+            "{task}: {}",
+            ran.stderr
+        );
+    }
+}
+
+#[test]
+fn the_file_of_the_manual_can_be_used() {
+    let cli = cli().with_env("SLACK_URL", "https://receiver.test");
+    let manual = include_str!("../../../../docs/IN-CLUSTER.md");
+    cli.write(
+        "tasks.yaml",
+        manual
+            .split("```")
+            .filter_map(|part| part.strip_prefix("yaml"))
+            .find(|part| part.contains("kind: Tasks"))
+            .unwrap(),
+    );
+    assert!(
+        cli.run(["serve", "tasks.yaml", "--dry-run"])
+            .exits(0)
+            .contains("nightly: 30 2 * * * (Europe/Berlin); cluster upgraded")
+    );
+}

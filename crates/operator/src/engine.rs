@@ -1,0 +1,275 @@
+//! The engine: each turn moves on what is due in the store, and then keeps those workers going that the store asks for.
+//!
+//! It is one future that spawns nothing. Nothing in its memory is needed after a restart, which is a turn like any other.
+
+use crate::host::Host;
+use crate::queue::Skip;
+use crate::store::{Store, Stored};
+use crate::task::{Config, Task};
+use crate::testkube::Objects;
+use crate::trigger::{Target, Trigger};
+use futures::StreamExt;
+use futures::future::{AbortHandle, LocalBoxFuture, abortable};
+use futures::stream::FuturesUnordered;
+use object::Time;
+use std::cell::{Cell, RefCell};
+use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
+use std::time::Duration;
+use tokio::sync::Notify;
+use tokio::time::{Instant, sleep};
+
+/// The wall clock is read at least this often: it jumps, and laptops sleep.
+const TURN_MAX: Duration = Duration::from_secs(10);
+const WRITE_AGAIN: Duration = Duration::from_secs(2);
+/// The runs of a task that is gone are kept so long.
+const REMOVED_SECONDS_MAX: i64 = 30 * 86_400;
+const DATABASE: &str = "the database";
+
+/// Runs tasks when they are due.
+pub struct Engine {
+    pub(crate) host: Rc<dyn Host>,
+    pub(crate) store: Store,
+    pub(crate) config: Config,
+    /// Those of the file, and those of Testkube's objects.
+    pub(crate) tasks: RefCell<BTreeMap<String, Rc<Task>>>,
+    triggers: RefCell<BTreeMap<String, Rc<Trigger>>>,
+    /// Whether the tasks have to be gathered anew.
+    pub(crate) is_outdated: Cell<bool>,
+    pub(crate) testkube: RefCell<Objects>,
+    /// The versions of kubelets, by the uids of their nodes.
+    pub(crate) kubelets: RefCell<BTreeMap<String, String>>,
+    /// When versions were last compared, or else the start. An upgrade that is seen now may have begun then.
+    pub(crate) versions_seen: Cell<i64>,
+    /// What has been listed and is watched now, and since when.
+    pub(crate) listed: RefCell<BTreeMap<Target, Instant>>,
+    /// What does not work now, and why.
+    pub(crate) problems: RefCell<BTreeMap<String, String>>,
+    pub(crate) wake: Notify,
+}
+
+/// Something that goes on between turns.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Worker {
+    /// With the keys of its triggers: a new one needs a list.
+    Watch(Target, Vec<String>),
+    Versions(Vec<String>),
+    Probes(i64, String),
+    Run(i64),
+    Delivery(usize),
+}
+
+impl Engine {
+    /// Makes one; nothing happens before [`Engine::run`].
+    pub fn new(host: Rc<dyn Host>, store: Store, config: Config) -> Rc<Self> {
+        Rc::new(Self {
+            versions_seen: Cell::new(host.now().unix_seconds()),
+            host,
+            store,
+            testkube: RefCell::new(Objects::of(&config.testkube)),
+            config,
+            tasks: RefCell::default(),
+            triggers: RefCell::default(),
+            is_outdated: Cell::new(true),
+            kubelets: RefCell::default(),
+            listed: RefCell::default(),
+            problems: RefCell::default(),
+            wake: Notify::new(),
+        })
+    }
+
+    /// Goes on until it is dropped.
+    pub async fn run(self: Rc<Self>) {
+        let mut handles: BTreeMap<Worker, AbortHandle> = BTreeMap::new();
+        let mut workers = FuturesUnordered::new();
+        let mut clocks = (self.now(), Instant::now());
+        loop {
+            let mut pause = WRITE_AGAIN;
+            if self.is_outdated.get() {
+                self.is_outdated.set(!self.write(&mut || self.gather()));
+            }
+            let jump = self.now() - clocks.0 - clocks.1.elapsed().as_secs() as i64;
+            if self.write(&mut || self.turn(jump).map(|next| pause = next)) {
+                clocks = (self.now(), Instant::now());
+            }
+            if let Ok(wanted) = self.wanted() {
+                // A run stops by itself, and cleans up first.
+                let is_over = |worker: &Worker| !wanted.contains(worker) && !matches!(worker, Worker::Run(_));
+                for (worker, handle) in handles.extract_if(.., |worker, _| is_over(worker)) {
+                    handle.abort();
+                    if let Worker::Watch(target, _) = worker {
+                        self.problems.borrow_mut().remove(&target.part());
+                    }
+                }
+                for worker in wanted {
+                    if !handles.contains_key(&worker)
+                        && let Some((work, handle)) = self.work(&worker).map(abortable)
+                    {
+                        handles.insert(worker.clone(), handle);
+                        workers.push(async move { work.await.map(|()| worker) });
+                    }
+                }
+            }
+            tokio::select! {
+                biased;
+                Some(ended) = workers.next() => drop(ended.map(|worker| handles.remove(&worker))),
+                () = self.wake.notified() => {}
+                () = sleep(pause) => {}
+            }
+        }
+    }
+
+    /// Moves on what is due, and gives how long nothing else is.
+    fn turn(&self, jump_seconds: i64) -> Stored<Duration> {
+        if jump_seconds.abs() > 2 {
+            // A jump of the clock is no time that an event has waited.
+            self.store
+                .execute("UPDATE events SET since = min(since + ?, ?)", &[&jump_seconds, &self.now()])?;
+        }
+        let began = self.now();
+        self.queue_due()?;
+        self.queue_events()?;
+        if self.note("the disk", self.host.has_room()).is_some() {
+            self.start_queued()?;
+        }
+        let due = self.store.value("SELECT min(due) FROM tasks WHERE due > ?", &[&began])?;
+        let until_due = due.map_or(TURN_MAX, |due| Time::from_unix_seconds(due).since(self.host.now()));
+        let has_events = self.store.number("SELECT count(*) FROM events", &[])? > 0;
+        Ok(until_due.min(if has_events { Duration::from_secs(1) } else { TURN_MAX }))
+    }
+
+    fn wanted(&self) -> Stored<BTreeSet<Worker>> {
+        let mut watches: BTreeMap<Target, Vec<String>> =
+            self.testkube.borrow().targets().map(|target| (target.clone(), Vec::new())).collect();
+        let mut upgrades = Vec::new();
+        for trigger in self.triggers.borrow().values() {
+            watches.entry(trigger.target.clone()).or_default().push(trigger.key.clone());
+            if trigger.is_upgrade() && self.listed.borrow().contains_key(&trigger.target) {
+                upgrades.push(trigger.key.clone());
+            }
+        }
+        let mut wanted: BTreeSet<Worker> =
+            watches.into_iter().map(|(target, keys)| Worker::Watch(target, keys)).collect();
+        wanted.extend((!upgrades.is_empty()).then_some(Worker::Versions(upgrades)));
+        let probed = self
+            .store
+            .rows::<(i64, String)>("SELECT id, trigger FROM events WHERE waits_for = 'probes'", &[])?;
+        wanted.extend(probed.into_iter().map(|(id, trigger)| Worker::Probes(id, trigger)));
+        wanted.extend(self.running()?.iter().map(|run| Worker::Run(run.id)));
+        wanted.extend((0..self.config.receivers.len()).map(Worker::Delivery));
+        Ok(wanted)
+    }
+
+    fn work(self: &Rc<Self>, worker: &Worker) -> Option<LocalBoxFuture<'static, ()>> {
+        let triggers = |keys: &[String]| keys.iter().filter_map(|key| Some(self.trigger(key)?.1)).collect();
+        let engine = self.clone();
+        Some(match worker {
+            Worker::Watch(target, keys) => Box::pin(engine.follow(target.clone(), keys.clone())),
+            Worker::Versions(keys) => Box::pin(engine.follow_versions(triggers(keys))),
+            Worker::Probes(id, key) => Box::pin(engine.probe(*id, self.trigger(key)?.1)),
+            Worker::Run(id) => {
+                let run = self.running().ok()?.into_iter().find(|run| run.id == *id)?;
+                let task = self.task(&run.task)?;
+                Box::pin(engine.make(run, task))
+            }
+            Worker::Delivery(at) => Box::pin(engine.deliver(*at)),
+        })
+    }
+
+    /// Takes the tasks that there are now.
+    fn gather(&self) -> Stored<()> {
+        let theirs = self.testkube_tasks();
+        let tasks = self.config.tasks.iter().chain(&theirs);
+        let triggers = tasks.clone().flat_map(|task| &task.triggers);
+        self.triggers.replace(triggers.map(|trigger| (trigger.key.clone(), trigger.clone())).collect());
+        self.tasks.replace(tasks.clone().map(|task| (task.name.clone(), task.clone())).collect());
+        tasks.into_iter().try_for_each(|task| self.plan(task))?;
+        self.drop_undeliverable()?;
+        self.remove_others()
+    }
+
+    /// Tells whether a task is only away for now: its object is not listed yet, or lacks its workflow.
+    fn is_away(&self, task: &str) -> bool {
+        self.testkube.borrow().may_hide(task) || self.problems.borrow().contains_key(task)
+    }
+
+    /// Ends what belongs to tasks and triggers that are gone. Their history stays for a while: the wrong file may have been given.
+    fn remove_others(&self) -> Stored<()> {
+        let (store, now) = (&self.store, self.now());
+        let is_gone = |key: &str| {
+            self.trigger(key).is_none() && !self.is_away(key.split(' ').next().unwrap_or_default())
+        };
+        let sql = "SELECT trigger FROM triggers UNION SELECT DISTINCT trigger FROM records UNION SELECT trigger FROM events";
+        for (key,) in store.rows::<(String,)>(sql, &[])?.iter().filter(|(key,)| is_gone(key)) {
+            for (task,) in
+                store.rows::<(String,)>("DELETE FROM events WHERE trigger = ? RETURNING task", &[key])?
+            {
+                self.skip(&task, Skip::Removed, 1)?;
+            }
+            store.execute("DELETE FROM records WHERE trigger = ?", &[key])?;
+            store.execute("DELETE FROM triggers WHERE trigger = ?", &[key])?;
+        }
+        for (name,) in store.rows::<(String,)>("SELECT task FROM tasks WHERE removed IS NULL", &[])? {
+            if self.task(&name).is_none() && !self.is_away(&name) {
+                let sql = "UPDATE runs SET state = 'stopped', summary = 'its task was removed', ended = ? WHERE task = ? AND ended IS NULL";
+                self.skip(&name, Skip::Removed, store.execute(sql, &[&now, &name])?)?;
+                store.execute("UPDATE tasks SET removed = ?, due = NULL WHERE task = ?", &[&now, &name])?;
+            }
+        }
+        let sql = "DELETE FROM tasks WHERE removed < ? RETURNING task";
+        for (name,) in store.rows::<(String,)>(sql, &[&(now - REMOVED_SECONDS_MAX)])? {
+            for (id,) in store.rows::<(i64,)>("DELETE FROM runs WHERE task = ? RETURNING id", &[&name])? {
+                self.host.forget(id);
+            }
+            store.execute("DELETE FROM checks WHERE task = ?", &[&name])?;
+            store.execute("DELETE FROM findings WHERE task = ?", &[&name])?;
+            store.execute("DELETE FROM counters WHERE owner = ? AND name != 'notifications'", &[&name])?;
+        }
+        Ok(())
+    }
+
+    pub(crate) fn now(&self) -> i64 {
+        self.host.now().unix_seconds()
+    }
+
+    pub(crate) fn task(&self, name: &str) -> Option<Rc<Task>> {
+        self.tasks.borrow().get(name).cloned()
+    }
+
+    pub(crate) fn trigger(&self, key: &str) -> Option<(Rc<Task>, Rc<Trigger>)> {
+        let trigger = self.triggers.borrow().get(key)?.clone();
+        Some((self.task(&trigger.task)?, trigger))
+    }
+
+    /// Keeps whether a part works, for the page and the metrics, and logs when that changes.
+    pub(crate) fn note<T>(&self, part: &str, result: Result<T, String>) -> Option<T> {
+        let mut problems = self.problems.borrow_mut();
+        match &result {
+            Ok(_) if problems.remove(part).is_some() => self.host.say(&format!("{part} works again")),
+            Err(why) if problems.insert(part.to_owned(), why.clone()).as_ref() != Some(why) => {
+                self.host.say(&format!("{part}: {why}"));
+            }
+            _ => {}
+        }
+        result.ok()
+    }
+
+    /// Makes one transaction; tells whether it was committed.
+    pub(crate) fn write(&self, write: &mut dyn FnMut() -> Stored<()>) -> bool {
+        match self.store.transaction(write) {
+            // Writing nothing works on a full disk, too.
+            Ok(false) => true,
+            written => {
+                let words = |error| format!("{error}; runs wait until it can be written");
+                self.note(DATABASE, written.map_err(words)).is_some()
+            }
+        }
+    }
+
+    /// Tries a transaction until it is committed.
+    pub(crate) async fn insist(&self, write: &mut dyn FnMut() -> Stored<()>) {
+        while !self.write(write) {
+            sleep(WRITE_AGAIN).await;
+        }
+    }
+}

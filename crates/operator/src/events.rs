@@ -1,0 +1,220 @@
+//! From what a trigger sees to a queued run. A record changes in the transaction that stores the event; an event waits in the
+//! store, never in a watch, so it holds up no other.
+
+use crate::engine::Engine;
+use crate::queue::{Request, Skip};
+use crate::store::{Stored, row};
+use crate::trigger::Trigger;
+use object::{ObjectExt, Value};
+use report::ObjectRef;
+use source::Outgoing;
+use std::collections::BTreeSet;
+use std::rc::Rc;
+use std::time::Duration;
+
+/// So many events of one trigger may wait.
+const WAITING_MAX: i64 = 1_000;
+/// How long a watch may take to tell what happened while it was away.
+const CATCH_UP: Duration = Duration::from_secs(10);
+
+row! {
+    /// An event that no run has taken yet.
+    Waiting {
+        id: i64,
+        trigger: String,
+        cause: String,
+        variables: String,
+        waits_for: String,
+        since: i64,
+        upgrade_began: Option<i64>,
+    }
+}
+
+impl Engine {
+    pub(crate) fn record(&self, trigger: &Trigger, uid: &str) -> Stored<Option<String>> {
+        self.store
+            .value("SELECT generation FROM records WHERE trigger = ? AND uid = ?", &[&trigger.key, &uid])
+    }
+
+    pub(crate) fn set_record(&self, trigger: &Trigger, uid: &str, generation: &str) -> Stored<()> {
+        self.store
+            .execute("REPLACE INTO records VALUES (?, ?, ?)", &[&trigger.key, &uid, &generation])
+            .map(drop)
+    }
+
+    /// Takes an object from a list or a watch.
+    pub(crate) fn observe(&self, trigger: &Trigger, object: &Value) -> Stored<()> {
+        let Some(task) = self.task(&trigger.task).filter(|_| trigger.covers(object)) else { return Ok(()) };
+        let (uid, before) = (object.uid(), self.record(trigger, object.uid())?);
+        let has_begun = self.has_begun(trigger)?;
+        let cause = || format!("{} {}", ObjectRef::of(object), trigger.event.words);
+        let generation = match trigger.is_deletion() {
+            // A list only shows that the object is gone, so its record holds the event.
+            true if trigger.selects(object, "") => {
+                Some(format!("{}\n{}", task.variables_of(object), cause()))
+            }
+            true => Some(String::new()),
+            false => trigger.generation(object, has_begun),
+        };
+        if let Some(generation) = generation.filter(|generation| before.as_ref() != Some(generation)) {
+            self.set_record(trigger, uid, &generation)?;
+            if !trigger.is_deletion()
+                && (before.is_some() || trigger.event.counts_first)
+                && has_begun
+                && trigger.selects(object, &before.unwrap_or_default())
+            {
+                self.add_event(trigger, uid, &cause(), &task.variables_of(object))?;
+            }
+        }
+        if !trigger.conditions.is_empty() && trigger.is_met(object, self.host.now()) {
+            let sql = "UPDATE events SET waits_for = ?, since = ? WHERE trigger = ? AND uid = ? AND waits_for = 'conditions'";
+            self.store.execute(sql, &[&after_conditions(trigger), &self.now(), &trigger.key, &uid])?;
+        }
+        if !trigger.probes.is_null() {
+            let sql = "UPDATE events SET address = ?1 WHERE trigger = ? AND uid = ? AND address != ?1";
+            self.store.execute(sql, &[&address(object), &trigger.key, &uid])?;
+        }
+        Ok(())
+    }
+
+    /// Takes note that an object is gone.
+    pub(crate) fn observe_gone(&self, trigger: &Trigger, uid: &str) -> Stored<()> {
+        let Some(record) = self.record(trigger, uid)? else { return Ok(()) };
+        self.store.execute("DELETE FROM records WHERE trigger = ? AND uid = ?", &[&trigger.key, &uid])?;
+        match record.split_once('\n') {
+            Some((variables, cause)) => self.add_event(trigger, uid, cause, variables),
+            None => Ok(()),
+        }
+    }
+
+    /// Ends a list that had these objects.
+    pub(crate) fn observe_all(&self, trigger: &Trigger, uids: &BTreeSet<String>) -> Stored<()> {
+        for (uid,) in
+            self.store.rows::<(String,)>("SELECT uid FROM records WHERE trigger = ?", &[&trigger.key])?
+        {
+            if !uids.contains(&uid) {
+                self.observe_gone(trigger, &uid)?;
+            }
+        }
+        self.begin(trigger)
+    }
+
+    /// Lets what a trigger sees from now on count. What its first list shows was there before it.
+    pub(crate) fn begin(&self, trigger: &Trigger) -> Stored<()> {
+        self.store.execute("INSERT OR IGNORE INTO triggers VALUES (?)", &[&trigger.key]).map(drop)
+    }
+
+    fn has_begun(&self, trigger: &Trigger) -> Stored<bool> {
+        Ok(self.store.number("SELECT count(*) FROM triggers WHERE trigger = ?", &[&trigger.key])? > 0)
+    }
+
+    fn add_event(&self, trigger: &Trigger, uid: &str, cause: &str, variables: &str) -> Stored<()> {
+        let older =
+            self.store.execute("DELETE FROM events WHERE trigger = ? AND uid = ?", &[&trigger.key, &uid])?;
+        self.skip(&trigger.task, Skip::Merged, older)?;
+        if self.store.number("SELECT count(*) FROM events WHERE trigger = ?", &[&trigger.key])? >= WAITING_MAX
+        {
+            return self.skip(&trigger.task, Skip::Overflow, 1);
+        }
+        let waits_for = if trigger.conditions.is_empty() { after_conditions(trigger) } else { "conditions" };
+        let sql = "INSERT INTO events (task, trigger, uid, cause, variables, waits_for, since) VALUES (?, ?, ?, ?, ?, ?, ?)";
+        self.store.execute(
+            sql,
+            &[&trigger.task, &trigger.key, &uid, &cause, &variables, &waits_for, &self.now()],
+        )?;
+        self.wake.notify_one();
+        Ok(())
+    }
+
+    /// Queues the runs of events that have waited enough, and gives up those that have waited too long.
+    pub(crate) fn queue_events(&self) -> Stored<()> {
+        for event in self.store.rows::<Waiting>("SELECT * FROM events ORDER BY id", &[])? {
+            let Some((task, trigger)) = self.trigger(&event.trigger) else { continue };
+            // A clock that went back between two starts must not make it wait for that long.
+            let waited = Duration::from_secs(self.now().abs_diff(event.since));
+            // Who does not see the object does not know that it is late.
+            let is_seen =
+                self.listed.borrow().get(&trigger.target).is_some_and(|since| since.elapsed() >= CATCH_UP);
+            let is_late = waited > trigger.timeout && is_seen;
+            let request = Request {
+                cause: &event.cause,
+                variables: &event.variables,
+                upgrade_began: event.upgrade_began,
+            };
+            let is_over = match event.waits_for.as_str() {
+                "conditions" if is_late => self.skip(&task.name, Skip::Timeout, 1).map(|()| true)?,
+                "kubelets" if is_late => self.queue(&task, &request)?,
+                "delay" if waited >= trigger.delay => self.queue(&task, &request)?,
+                _ => false,
+            };
+            if is_over {
+                self.store.execute("DELETE FROM events WHERE id = ?", &[&event.id])?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Asks the probes of an event until all pass, or their time is up. The defaults are Testkube's.
+    pub(crate) async fn probe(self: Rc<Self>, id: i64, trigger: Rc<Trigger>) {
+        let seconds = |field: &str, usual| {
+            Duration::from_secs(
+                trigger.probes[field].as_i64().filter(|given| *given > 0).unwrap_or(usual) as u64
+            )
+        };
+        let asking = async {
+            while !self.probes_pass(id, &trigger).await {
+                tokio::time::sleep(seconds("delay", 1)).await;
+            }
+        };
+        let passed = tokio::time::timeout(seconds("timeout", 60), asking).await.is_ok();
+        self.insist(&mut || {
+            if passed {
+                let sql = "UPDATE events SET waits_for = 'delay', since = ? WHERE id = ?";
+                return self.store.execute(sql, &[&self.now(), &id]).map(drop);
+            }
+            self.skip(
+                &trigger.task,
+                Skip::Timeout,
+                self.store.execute("DELETE FROM events WHERE id = ?", &[&id])?,
+            )
+        })
+        .await;
+    }
+
+    async fn probes_pass(&self, id: i64, trigger: &Trigger) -> bool {
+        let Ok(Some(address)) = self.store.value::<String>("SELECT address FROM events WHERE id = ?", &[&id])
+        else {
+            return false;
+        };
+        for probe in trigger.probes["probes"].items() {
+            let or = |field: &str, usual| {
+                Some(probe[field].str()).filter(|given| !given.is_empty()).unwrap_or(usual)
+            };
+            let host = or("host", &address);
+            let host = if host.parse::<std::net::Ipv6Addr>().is_ok() { &format!("[{host}]") } else { host };
+            let port = probe["port"].as_i64().map(|port| format!(":{port}")).unwrap_or_default();
+            let url =
+                format!("{}://{host}{port}/{}", or("scheme", "http"), or("path", "").trim_start_matches('/'));
+            let headers = probe["headers"]
+                .entries()
+                .map(|(name, text)| (name.as_str().to_owned(), text.str().to_owned()));
+            let request = Outgoing { url, headers: headers.collect(), ..Outgoing::default() };
+            if host.is_empty() || !self.host.send(request).await.is_ok_and(|status| status < 400) {
+                return false;
+            }
+        }
+        true
+    }
+}
+
+fn after_conditions(trigger: &Trigger) -> &'static str {
+    if trigger.probes.is_null() { "delay" } else { "probes" }
+}
+
+/// Gives where a probe goes that names no host.
+fn address(object: &Value) -> String {
+    match object.kind() {
+        "Service" => format!("{}.{}.svc", object.name(), object.namespace()),
+        _ => object["status"]["podIP"].str().to_owned(),
+    }
+}

@@ -1,0 +1,264 @@
+//! Findings over time: what a run changes of them. A finding is gone only when a run has looked for it.
+
+use crate::queue::Run;
+use crate::store::{Store, Stored, row};
+use crate::trigger::digest;
+use report::{CheckResult, Finding, ObjectRef, Outcome, Report};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The check under which the problems of a whole run stand.
+const RUN: &str = "run";
+/// So many findings that are gone are kept.
+const GONE_MAX: i64 = 20_000;
+/// What was found for one object is forgotten if it triggers no run for so long: it may not exist any more.
+const SCOPE_SECONDS_MAX: i64 = 7 * 86_400;
+const TEXT_LETTERS_MAX: usize = 1_000;
+
+row! {
+    /// A finding from its first run to its end.
+    Entry {
+        id: i64,
+        task: String,
+        identity: String,
+        check_name: String,
+        code: String,
+        outcome: String,
+        standing: String,
+        subject: String,
+        title: String,
+        why: String,
+        remedy: String,
+        errors: String,
+        first_seen: i64,
+        last_seen: i64,
+        first_run: i64,
+        last_run: i64,
+        gone: Option<i64>,
+        is_regression: bool,
+    }
+}
+
+/// What a run has changed of one finding.
+#[derive(Debug)]
+pub(crate) struct Change {
+    /// `regression`, `new`, `worse`, `better` or `gone`.
+    pub what: &'static str,
+    /// The finding's row.
+    pub id: i64,
+}
+
+pub(crate) fn shortened(text: &str, letters_max: usize) -> String {
+    text.char_indices()
+        .nth(letters_max)
+        .map_or_else(|| text.to_owned(), |(at, _)| format!("{}…", &text[..at]))
+}
+
+/// Gives all that a report says as checks of different names. What a check could not look at is a finding, too, so that it is
+/// told when it begins and when it ends.
+pub(crate) fn checks_of(report: &Report) -> BTreeMap<String, CheckResult> {
+    let mut problems: Vec<String> = report.problems.iter().map(|problem| problem.message.clone()).collect();
+    problems.extend(report.chapters.iter().flat_map(|chapter| chapter.errors.clone()));
+    if report.verdict.exit_code > 1 && report.verdict.counts.errors == 0 {
+        problems.clone_from(&report.verdict.reasons);
+    }
+    let of_run = (!problems.is_empty()).then(|| CheckResult::new(RUN, "", "").with_errors(problems));
+    let chapters = report
+        .chapters
+        .iter()
+        .filter(|of| !of.findings.is_empty() || of.checks.is_empty() && of.outcome == Outcome::Pass);
+    let of_chapters = chapters.map(|of| CheckResult::new(&of.id, "", "").with_findings(of.findings.clone()));
+    let mut checks: BTreeMap<String, CheckResult> = BTreeMap::new();
+    let mut own = Vec::new();
+    for chapter in &report.chapters {
+        for mut check in chapter.checks.iter().cloned() {
+            if check.layer == "workflow" {
+                check.name = format!("{}: {}", chapter.id, check.name);
+            }
+            own.push(check);
+        }
+    }
+    for check in own.into_iter().chain(of_chapters).chain(of_run) {
+        let whole = match checks.remove(&check.name) {
+            Some(namesake) => namesake.with_findings(check.findings).with_errors(check.errors),
+            None => check,
+        };
+        checks.insert(whole.name.clone(), whole);
+    }
+    for check in checks.values_mut().filter(|check| !check.errors.is_empty()) {
+        let finding =
+            Finding::new("COULD_NOT_LOOK", Outcome::Error, ObjectRef::default(), check.errors.join("; "));
+        let hints = report.problems.iter().filter_map(|problem| problem.hint.clone());
+        check.findings.push(hints.fold(finding.about([check.name.as_str()]), Finding::remedy));
+    }
+    checks
+}
+
+/// Gives the stages under which a result stands in the matrix. What was found on a copy stands under none.
+fn stages(command: &str, own: &[String]) -> String {
+    match command {
+        "check" => own.join(" "),
+        "probe" => "dependency".to_owned(),
+        "drift" => "drift".to_owned(),
+        _ => String::new(),
+    }
+}
+
+/// Stores what a run has found, and gives what that changes, the worst first.
+pub(crate) fn update(
+    store: &Store,
+    run: &Run,
+    scope: &str,
+    report: &Report,
+    now: i64,
+) -> Stored<Vec<Change>> {
+    let history = History { store, run, scope, now, checks: checks_of(report) };
+    let sql = "SELECT * FROM findings WHERE task = ? AND scope = ? AND gone IS NULL";
+    let open = store.rows::<Entry>(sql, &[&run.task, &scope])?;
+    let mut open: BTreeMap<&str, &Entry> =
+        open.iter().map(|entry| (entry.identity.as_str(), entry)).collect();
+    let mut found: Vec<(&CheckResult, &Finding)> = history
+        .checks
+        .values()
+        .flat_map(|check| check.findings.iter().map(move |finding| (check, finding)))
+        .collect();
+    found.sort_by_key(|(_, finding)| std::cmp::Reverse(finding.outcome));
+    let (mut changes, mut seen) = (Vec::new(), BTreeSet::new());
+    for (check, finding) in found.into_iter().filter(|(_, finding)| seen.insert(&finding.identity)) {
+        let id = history.set_finding(check, finding)?;
+        let what = match open.remove(finding.identity.as_str()).filter(|before| before.standing == "counted")
+        {
+            _ if !finding.counts() => continue,
+            None => "new",
+            Some(before) if before.outcome == finding.outcome.as_str() => continue,
+            Some(_) if finding.outcome == Outcome::Fail => "worse",
+            Some(_) => "better",
+        };
+        changes.push(Change { what, id });
+    }
+    for entry in open.into_values().filter(|entry| history.has_looked_for(entry, report)) {
+        store.execute(
+            "UPDATE findings SET gone = ?, last_run = ? WHERE id = ?",
+            &[&now, &run.id, &entry.id],
+        )?;
+        changes.extend((entry.standing == "counted").then_some(Change { what: "gone", id: entry.id }));
+    }
+    if let Some(began) = run.upgrade_began {
+        // Without a run before the upgrade, nobody knows what is older.
+        let sql = "UPDATE findings SET is_regression = 1 WHERE task = ?1 AND gone IS NULL AND outcome = 'fail' AND first_seen >= ?2
+                   AND (SELECT first_succeeded FROM tasks WHERE task = ?1) < ?2
+                   AND NOT is_regression AND standing = 'counted' RETURNING id";
+        let marked = BTreeSet::from_iter(store.rows::<(i64,)>(sql, &[&run.task, &began])?);
+        changes.retain(|change| !marked.contains(&(change.id,)));
+        changes.splice(..0, marked.into_iter().map(|(id,)| Change { what: "regression", id }));
+    }
+    history.set_checks()?;
+    history.prune(!changes.is_empty())?;
+    Ok(changes)
+}
+
+struct History<'a> {
+    store: &'a Store,
+    run: &'a Run,
+    scope: &'a str,
+    now: i64,
+    checks: BTreeMap<String, CheckResult>,
+}
+
+fn errors_of(check: &CheckResult) -> String {
+    if check.errors.is_empty() { String::new() } else { digest(&check.errors.join("\n")) }
+}
+
+impl History<'_> {
+    fn is_whole(&self) -> bool {
+        self.checks.get(RUN).is_none_or(|check| check.errors.is_empty())
+    }
+
+    fn has_looked_for(&self, entry: &Entry, report: &Report) -> bool {
+        let Some(check) = self.checks.get(&entry.check_name) else { return self.is_whole() };
+        let is_left_out = match self.run.command.as_str() {
+            // A check is skipped when there is nothing of its kind.
+            "check" => false,
+            // A probe ends with the phase that fails.
+            "probe" => check.outcome == Outcome::Fail && entry.outcome != "error",
+            // A step is skipped when one before it fails.
+            _ => check.skipped.is_some() && report.verdict.exit_code != 0,
+        };
+        // What did not hide it then does not hide it now.
+        !is_left_out && (check.errors.is_empty() || errors_of(check) == entry.errors)
+    }
+
+    fn set_finding(&self, check: &CheckResult, finding: &Finding) -> Stored<i64> {
+        let sql = "INSERT INTO findings (task, scope, identity, check_name, code, namespace, subject, stages, why,
+                                         outcome, standing, title, remedy, errors, first_seen, last_seen, first_run, last_run)
+                   VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?10, ?11, ?12, ?13, ?14, ?15, ?15, ?16, ?16)
+                   ON CONFLICT DO UPDATE SET subject = ?7, outcome = ?10, standing = ?11, title = ?12, remedy = ?13, errors = ?14,
+                                             last_seen = ?15, last_run = ?16
+                   RETURNING id";
+        let object = finding.owner.as_ref().unwrap_or(&finding.object);
+        let subject =
+            if object.name.is_empty() { format!("task {}", self.run.task) } else { object.to_string() };
+        let short = |text: &str| shortened(text, TEXT_LETTERS_MAX);
+        let values = rusqlite::params![
+            self.run.task,
+            self.scope,
+            finding.identity,
+            check.name,
+            finding.code,
+            finding.object.namespace,
+            short(&subject),
+            stages(&self.run.command, &finding.stages),
+            short(&finding.why),
+            finding.outcome.as_str(),
+            finding.standing.as_str(),
+            short(&finding.title),
+            short(&finding.remedy.join("\n")),
+            errors_of(check),
+            self.now,
+            self.run.id,
+        ];
+        self.store.number(sql, values)
+    }
+
+    fn set_checks(&self) -> Stored<()> {
+        let Self { store, run, scope, now, checks } = self;
+        for (name,) in store
+            .rows::<(String,)>("SELECT name FROM checks WHERE task = ? AND scope = ?", &[&run.task, scope])?
+        {
+            let sql = match (checks.contains_key(&name), self.is_whole()) {
+                (true, _) => continue,
+                (false, true) => "DELETE FROM checks WHERE task = ? AND scope = ? AND name = ?",
+                (false, false) => {
+                    "UPDATE checks SET outcome = 'error', errors = 1 WHERE task = ? AND scope = ? AND name = ?"
+                }
+            };
+            store.execute(sql, &[&run.task, scope, &name])?;
+        }
+        let sql = "INSERT INTO checks VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?7 = 'fail', ?9)
+                   ON CONFLICT DO UPDATE SET command = ?4, stages = ?6, outcome = ?7, errors = ?8, last_seen = ?9,
+                   failures = CASE ?7 WHEN 'fail' THEN failures + 1 WHEN 'error' THEN failures ELSE 0 END";
+        for check in checks.values() {
+            let (stages, outcome, errors) =
+                (stages(&run.command, &check.stages), check.outcome.as_str(), check.errors.len() as i64);
+            store.execute(
+                sql,
+                &[&run.task, scope, &check.name, &run.command, &check.layer, &stages, &outcome, &errors, now],
+            )?;
+        }
+        Ok(())
+    }
+
+    fn prune(&self, has_changes: bool) -> Stored<()> {
+        for sql in [
+            "DELETE FROM checks WHERE task = ? AND scope != ? AND last_seen < ?",
+            "DELETE FROM findings WHERE task = ? AND scope != ? AND last_seen < ? AND gone IS NULL",
+        ] {
+            self.store.execute(sql, &[&self.run.task, &self.scope, &(self.now - SCOPE_SECONDS_MAX)])?;
+        }
+        if has_changes {
+            let sql = "DELETE FROM findings WHERE last_run != ?
+                       AND id IN (SELECT id FROM findings WHERE gone NOT NULL ORDER BY last_run DESC LIMIT -1 OFFSET ?)";
+            self.store.execute(sql, &[&self.run.id, &GONE_MAX])?;
+        }
+        Ok(())
+    }
+}

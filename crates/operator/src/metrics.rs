@@ -1,0 +1,145 @@
+//! Metrics. They are read from the store at each scrape, so a series ends with its finding.
+
+use crate::engine::Engine;
+use crate::store::Stored;
+use report::write::Metrics;
+use rusqlite::Row;
+
+/// A name, what it means, and a query: its last column is the value, the others are labels.
+type Family = (&'static str, &'static str, &'static str);
+
+const FAMILIES: [Family; 14] = [
+    (
+        "seaworthy_check_result",
+        "The present result of each check.",
+        "SELECT DISTINCT task, name AS 'check', outcome AS result, 1 FROM shown_checks",
+    ),
+    (
+        "seaworthy_check_errors",
+        "What each check could not look at.",
+        "SELECT task, name AS 'check', sum(errors) FROM shown_checks GROUP BY 1, 2",
+    ),
+    (
+        "seaworthy_check_consecutive_failures",
+        "In how many runs in a row a check has failed.",
+        "SELECT task, name AS 'check', command, max(failures) FROM shown_checks WHERE failures GROUP BY 1, 2",
+    ),
+    (
+        "seaworthy_findings",
+        "Findings by check, severity, standing and namespace.",
+        "WITH counts AS (SELECT task, check_name, outcome, standing, namespace, count(*) AS count FROM shown_findings
+                         WHERE gone IS NULL AND outcome != 'error' GROUP BY 1, 2, 3, 4, 5)
+         SELECT task, check_name AS 'check', outcome AS severity, standing,
+                iif((SELECT count(*) FROM counts) > 5000, '', namespace) AS namespace, sum(count)
+         FROM counts GROUP BY 1, 2, 3, 4, 5",
+    ),
+    (
+        "seaworthy_regressions",
+        "Failures that came with an upgrade of the cluster.",
+        "SELECT task, check_name AS 'check', count(*) FROM shown_findings
+         WHERE gone IS NULL AND is_regression AND outcome = 'fail' AND standing = 'counted' GROUP BY 1, 2",
+    ),
+    (
+        "seaworthy_probe_success",
+        "Whether a dependency answered as it should.",
+        "SELECT task, name AS target, min(outcome IN ('pass', 'warn')) FROM shown_checks
+         WHERE command = 'probe' AND layer != '' AND outcome != 'skip' GROUP BY 1, 2",
+    ),
+    (
+        "seaworthy_drift_objects",
+        "Objects that are not as they were declared.",
+        "SELECT task, namespace, count(DISTINCT subject) FROM shown_findings
+         WHERE gone IS NULL AND outcome != 'error' AND standing = 'counted'
+         AND task IN (SELECT task FROM checks WHERE command = 'drift') GROUP BY 1, 2",
+    ),
+    (
+        "seaworthy_exit_code",
+        "What the command ended with: 0 is well, 1 is sick, 3 could not look.",
+        "SELECT task, command, exit_code FROM last_runs",
+    ),
+    (DURATION.0, DURATION.1, "SELECT task, max(ended - started, 0) FROM last_runs"),
+    (
+        TIMESTAMP.0,
+        TIMESTAMP.1,
+        "SELECT task, 'finished' AS outcome, ended FROM last_runs
+         UNION ALL SELECT task, 'succeeded', succeeded FROM tasks WHERE succeeded AND removed IS NULL",
+    ),
+    (
+        "seaworthy_runs_total",
+        "Runs that have ended.",
+        "SELECT owner AS task, label AS result, count FROM counters WHERE name = 'runs'",
+    ),
+    (
+        "seaworthy_skips_total",
+        "Times and events that got no run of their own.",
+        "SELECT owner AS task, label AS reason, count FROM counters WHERE name = 'skips'",
+    ),
+    (
+        "seaworthy_notifications_total",
+        "Notifications that were sent or dropped.",
+        "SELECT owner AS receiver, label AS result, count FROM counters WHERE name = 'notifications'",
+    ),
+    (
+        "seaworthy_waiting",
+        "Events, runs and notifications that wait.",
+        "SELECT 'events' AS queue, count(*) FROM events UNION ALL SELECT 'runs', count(*) FROM runs WHERE state = 'queued'
+         UNION ALL SELECT 'notifications', count(*) FROM outbox",
+    ),
+];
+
+pub(crate) const DURATION: (&str, &str) = ("seaworthy_run_duration_seconds", "How long the last run took.");
+pub(crate) const TIMESTAMP: (&str, &str) =
+    ("seaworthy_run_timestamp_seconds", "When a run last finished, and when one last came to a verdict.");
+
+/// A family has no more series than this.
+const SERIES_MAX: usize = 20_000;
+
+struct Series(Vec<(String, String)>, f64);
+
+impl TryFrom<&Row<'_>> for Series {
+    type Error = rusqlite::Error;
+
+    fn try_from(row: &Row<'_>) -> Stored<Self> {
+        let last = row.as_ref().column_count() - 1;
+        let labels = (0..last).map(|at| Ok((row.as_ref().column_name(at)?.to_owned(), row.get(at)?)));
+        Ok(Self(labels.collect::<Stored<_>>()?, row.get(last)?))
+    }
+}
+
+impl Engine {
+    /// Writes the metrics in Prometheus's text format.
+    pub fn metrics(&self) -> rusqlite::Result<String> {
+        let mut metrics = Metrics::of_version(env!("CARGO_PKG_VERSION"));
+        for (name, help, sql) in FAMILIES {
+            let all = self.store.rows::<Series>(&format!("{sql} LIMIT {}", SERIES_MAX + 1), &[])?;
+            let cut = || {
+                format!("only {SERIES_MAX} of its series are shown; split the tasks among several servers")
+            };
+            self.note(name, (all.len() <= SERIES_MAX).then_some(()).ok_or_else(cut));
+            metrics.family(name, help);
+            for Series(labels, value) in all.iter().take(SERIES_MAX) {
+                let labels: Vec<(&str, &str)> =
+                    labels.iter().map(|(name, text)| (name.as_str(), text.as_str())).collect();
+                metrics.series(&labels, *value);
+            }
+        }
+        metrics.family(
+            "seaworthy_run_deadline_timestamp_seconds",
+            "The second time of a schedule after its last verdict.",
+        );
+        let sql = "SELECT task, max(added, ifnull(succeeded, 0)) FROM tasks WHERE due";
+        for (name, since) in self.store.rows::<(String, i64)>(sql, &[])? {
+            if let Some(task) = self.task(&name)
+                && let Some(deadline) = task.cron.as_ref().and_then(|cron| cron.after(cron.after(since)?))
+            {
+                metrics.series(&[("task", &name)], deadline as f64);
+            }
+        }
+        metrics.family(
+            "seaworthy_problems",
+            "Parts of the server that do not work; its page and its log say why.",
+        );
+        metrics.series(&[], self.problems.borrow().len() as f64);
+        Ok(metrics.into_text())
+    }
+}

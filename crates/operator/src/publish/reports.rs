@@ -1,0 +1,154 @@
+//! A report as the contents of OpenReports (<https://openreports.io>), within a budget: reports have filled etcd elsewhere
+//! (aquasecurity/trivy-operator#2335). Summaries count all results, also those that are left out.
+
+use crate::history::{checks_of, shortened};
+use object::{Key, ObjectExt, Time, Value, json, value};
+use report::{CheckResult, Finding, Outcome, Report};
+use std::collections::{BTreeMap, BTreeSet};
+
+const BYTES_MAX: usize = 5 << 20;
+const REPORT_BYTES_MAX: usize = 256 << 10;
+const RESULTS_MAX: usize = 200;
+/// Findings of further namespaces go to the ClusterReport.
+const REPORTS_MAX: usize = 500;
+/// What a stored Report takes beside its results, managed fields included.
+const HEAD_BYTES: usize = 2 << 10;
+const LETTERS_MAX: usize = 500;
+
+/// Gives the contents of Reports by their namespaces; that of the ClusterReport has none. Results of the Reports `before` stay
+/// as long as their check cannot look.
+pub(super) fn of(report: &Report, before: &[&Value]) -> BTreeMap<String, Value> {
+    let checks = checks_of(report);
+    let found = checks.values().flat_map(|check| check.findings.iter().map(move |finding| (check, finding)));
+    let identities: BTreeSet<&str> = found.clone().map(|(_, finding)| finding.identity.as_str()).collect();
+    let is_unknown = |result: &&Value| {
+        checks
+            .get(result["policy"].str())
+            .map_or(!report.problems.is_empty(), |check| !check.errors.is_empty())
+            && !identities.contains(result["properties"]["identity"].str())
+    };
+    let counted = found.filter(|(_, finding)| finding.counts());
+    let mut all: Vec<(&str, Value)> =
+        counted.map(|(check, of)| (of.object.namespace.as_str(), result(check, of))).collect();
+    for stored in before {
+        all.extend(
+            stored["results"]
+                .items()
+                .iter()
+                .filter(is_unknown)
+                .map(|result| (stored.namespace(), result.clone())),
+        );
+    }
+    // What could not be looked at is never left out.
+    all.sort_by_cached_key(|(_, result)| {
+        ["error", "fail", "warn"].iter().position(|of| *of == result["result"].str())
+    });
+    let mut places: BTreeMap<&str, Vec<Value>> = BTreeMap::from([("", Vec::new())]);
+    for (namespace, result) in all {
+        let has_room = places.len() < REPORTS_MAX || places.contains_key(namespace);
+        places.entry(if has_room { namespace } else { "" }).or_default().push(result);
+    }
+    // The small ones first: what they do not need of their share is left to the others.
+    let mut places = Vec::from_iter(places);
+    places.sort_by_key(|(_, found)| found.len());
+    let (mut left, mut contents) = (BYTES_MAX, BTreeMap::new());
+    for (at, (namespace, found)) in places.iter().enumerate() {
+        let (share, mut bytes, mut results) =
+            ((left / (places.len() - at)).min(REPORT_BYTES_MAX), HEAD_BYTES, Vec::new());
+        for result in found.iter().take(RESULTS_MAX).cloned() {
+            let size = stored_size(&result);
+            if bytes + size > share {
+                break;
+            }
+            bytes += size;
+            results.push(result);
+        }
+        left -= bytes;
+        let count = |outcome| match outcome {
+            Outcome::Pass | Outcome::Skip if namespace.is_empty() => {
+                checks.values().filter(|of| of.outcome == outcome).count()
+            }
+            _ => found.iter().filter(|result| result["result"].str() == outcome.as_str()).count(),
+        };
+        let summary: Value = Outcome::WORST_FIRST
+            .into_iter()
+            .map(|of| (Key::new(of.as_str()), Value::from(count(of) as i64)))
+            .collect();
+        let limit = if results.len() < found.len() { results.len() } else { RESULTS_MAX } as i64;
+        let content = value!({
+            "source": "seaworthy", "summary": summary, "results": results.into_iter().collect::<Value>(),
+            "configuration": {"limits": {"maxResults": limit, "statusFilter": ["fail", "warn", "error"]}},
+        });
+        contents.insert((*namespace).to_owned(), content);
+    }
+    contents
+}
+
+/// Gives the bytes that a result takes in a list. Go writes `<`, `>` and `&` with six each.
+fn stored_size(result: &Value) -> usize {
+    let text = json::to_string(result);
+    text.len() + 5 * text.matches(['<', '>', '&']).count() + 1
+}
+
+fn result(check: &CheckResult, finding: &Finding) -> Value {
+    let severity = if finding.outcome == Outcome::Fail { "high" } else { "medium" };
+    let mut result = value!({
+        "source": "seaworthy", "category": check.layer.as_str(), "policy": check.name.as_str(), "rule": finding.code.as_str(),
+        "result": finding.outcome.as_str(), "severity": severity, "message": shortened(&finding.title, LETTERS_MAX),
+        "properties": {"identity": finding.identity.as_str(), "remedy": shortened(&finding.remedy.join("\n"), LETTERS_MAX)},
+    });
+    let object = finding.owner.as_ref().unwrap_or(&finding.object);
+    if !object.name.is_empty() {
+        result.set(&["resources"], object::to_value(object).into_iter().collect::<Value>());
+    }
+    if let Some(since) = finding.since.as_deref().and_then(|since| Time::parse(since).ok()) {
+        result.set(&["timestamp"], value!({"seconds": since.unix_seconds(), "nanos": 0}));
+    }
+    result
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use report::{Chapter, Draft, ObjectRef, Source};
+
+    #[test]
+    fn a_result_stays_until_its_check_has_looked_again() {
+        let stored = value!({"metadata": {"namespace": "shop"}, "results": [{"policy": "pod-health", "result": "fail"}]});
+        for error in [Some("pods could not be listed".to_owned()), None] {
+            let mut draft = Draft::new("check", Source::default());
+            draft.chapters.push(Chapter::of_checks(
+                "check",
+                "",
+                [CheckResult::new("pod-health", "", "").with_errors(error.clone())],
+            ));
+            assert_eq!(of(&draft.conclude(), &[&stored]).contains_key("shop"), error.is_some());
+        }
+    }
+
+    #[test]
+    fn ten_thousand_sick_pods_keep_to_the_budget_and_are_all_counted() {
+        for namespaces in [1, 50, 10_000] {
+            let finding = |at: usize| {
+                let pod =
+                    ObjectRef::new("v1", "Pod", &format!("team-{}", at % namespaces), &format!("pod-{at}"));
+                Finding::new("POD_CRASH_LOOP", Outcome::Fail, pod, "ü".repeat(900))
+                    .remedy("look ".repeat(200))
+            };
+            let check = CheckResult::new("pod-health", "compute", "").with_findings((0..10_000).map(finding));
+            let mut draft = Draft::new("check", Source::default());
+            draft.chapters.push(Chapter::of_checks(
+                "check",
+                "",
+                [check.with_errors(["no events".to_owned()])],
+            ));
+            let contents = of(&draft.conclude(), &[]);
+            let sizes: Vec<usize> =
+                contents.values().map(|content| json::to_string(content).len() + 1_500).collect();
+            assert!(sizes.iter().sum::<usize>() <= 5 << 20 && sizes.iter().all(|size| *size <= 256 << 10));
+            assert_eq!(contents.values().map(|of| of["summary"]["fail"].int()).sum::<i64>(), 10_000);
+            assert!(contents.values().all(|of| !of["results"].is_empty()));
+            assert_eq!(contents[""]["results"][0]["result"].str(), "error");
+        }
+    }
+}

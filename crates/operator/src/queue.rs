@@ -1,0 +1,208 @@
+//! Runs, from the queue to their end. A task has one run at a time, and at most one more that is queued.
+
+use crate::engine::Engine;
+use crate::history;
+use crate::host::Launch;
+use crate::store::{Stored, row};
+use crate::task::{Concurrency, Task};
+use object::GoDuration;
+use report::{Draft, Problem, ProblemKind, Report, Source};
+use std::rc::Rc;
+use std::time::Duration;
+use tokio::time::{Instant, sleep};
+
+/// Why a time or an event got no run of its own.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Skip {
+    Missed,
+    Merged,
+    Busy,
+    Timeout,
+    Overflow,
+    Removed,
+}
+
+/// What a run is asked for with.
+pub(crate) struct Request<'a> {
+    pub cause: &'a str,
+    pub variables: &'a str,
+    pub upgrade_began: Option<i64>,
+}
+
+row! {
+    Run {
+        id: i64,
+        task: String,
+        command: String,
+        cause: String,
+        variables: String,
+        upgrade_began: Option<i64>,
+        state: String,
+        queued: i64,
+        started: Option<i64>,
+        ended: Option<i64>,
+        summary: String,
+        changes: i64,
+    }
+}
+
+impl Engine {
+    pub(crate) fn skip(&self, task: &str, reason: Skip, count: usize) -> Stored<()> {
+        self.store.count("skips", task, &format!("{reason:?}").to_lowercase(), count)
+    }
+
+    /// Queues a run or counts why not. Gives false if the request has to wait: the queued run is for another object, or it is
+    /// an upgrade, which is never dropped.
+    pub(crate) fn queue(&self, task: &Task, request: &Request<'_>) -> Stored<bool> {
+        let (store, name) = (&self.store, &task.name);
+        let Request { mut cause, variables, mut upgrade_began } = *request;
+        let open = store.rows::<Run>("SELECT * FROM runs WHERE task = ? AND ended IS NULL", &[name])?;
+        let replaces = task.concurrency == Concurrency::Replace;
+        if task.concurrency == Concurrency::Forbid && !open.is_empty() {
+            return if upgrade_began.is_some() {
+                Ok(false)
+            } else {
+                self.skip(name, Skip::Busy, 1).map(|()| true)
+            };
+        }
+        if let Some(running) = open.iter().find(|run| replaces && run.state == "running") {
+            self.stop(running.id, "a newer run replaced it")?;
+            if running.upgrade_began.is_some() {
+                (cause, upgrade_began) = (&running.cause, running.upgrade_began);
+            }
+        }
+        match open.iter().find(|run| run.state == "queued") {
+            None => {
+                let sql = "INSERT INTO runs (task, command, cause, variables, upgrade_began, state, queued)
+                           VALUES (?, ?, ?, ?, ?, 'queued', ?)";
+                store.execute(
+                    sql,
+                    &[name, &task.command[0], &cause, &variables, &upgrade_began, &self.now()],
+                )?;
+            }
+            Some(queued) if queued.variables != variables && !replaces => return Ok(false),
+            Some(queued) => {
+                // An upgrade stays the cause, whatever comes after it.
+                let sql = "UPDATE runs SET cause = ?, variables = ?, upgrade_began = ? WHERE id = ? AND upgrade_began IS NULL";
+                store.execute(sql, &[&cause, &variables, &upgrade_began, &queued.id])?;
+                self.skip(name, Skip::Merged, 1)?;
+            }
+        }
+        Ok(true)
+    }
+
+    pub(crate) fn stop(&self, id: i64, why: &str) -> Stored<()> {
+        let sql = "UPDATE runs SET state = 'stopping', summary = ? WHERE id = ? AND state = 'running'";
+        self.store.execute(sql, &[&why, &id]).map(drop)
+    }
+
+    /// Gives the runs that have begun and not ended.
+    pub(crate) fn running(&self) -> Stored<Vec<Run>> {
+        self.store.rows("SELECT * FROM runs WHERE state IN ('running', 'stopping') ORDER BY id", &[])
+    }
+
+    /// Lets the oldest queued runs begin, as far as there is room.
+    pub(crate) fn start_queued(&self) -> Stored<()> {
+        let running = self.running()?;
+        let room = self
+            .config
+            .parallel
+            .saturating_sub(running.iter().filter(|run| self.task(&run.task).is_some()).count());
+        if room == 0 {
+            return Ok(());
+        }
+        let queued = self
+            .store
+            .rows::<(i64, String)>("SELECT id, task FROM runs WHERE state = 'queued' ORDER BY id", &[])?;
+        let is_free = |task: &str| self.task(task).is_some() && running.iter().all(|run| run.task != task);
+        for (id, _) in queued.iter().filter(|(_, task)| is_free(task)).take(room) {
+            self.store
+                .execute("UPDATE runs SET state = 'running', started = ? WHERE id = ?", &[&self.now(), id])?;
+        }
+        Ok(())
+    }
+
+    /// Makes a run and stores what came of it.
+    pub(crate) async fn make(self: Rc<Self>, run: Run, task: Rc<Task>) {
+        self.host.say(&format!("run {} of {} begins: {}", run.id, run.task, run.cause));
+        let stop = Box::pin(self.clone().must_stop(run.id, task.timeout));
+        let made = match task.command_with(&run.variables) {
+            Ok(command) => {
+                self.host.run(Launch { id: run.id, command, workflows: task.workflows.clone(), stop }).await
+            }
+            Err(why) => Err(why),
+        };
+        let has_report = made.is_ok();
+        let report = made.unwrap_or_else(|why| {
+            let mut draft = Draft::new(&run.command, Source::default());
+            draft.problems.push(Problem::new(ProblemKind::CouldNotLook, why));
+            draft.conclude()
+        });
+        let mut state = "";
+        self.insist(&mut || self.end(&run, &task, &report, has_report).map(|ended| state = ended)).await;
+        self.host.say(&format!("run {} of {}: {state}: {}", run.id, run.task, summary(&report)));
+    }
+
+    async fn must_stop(self: Rc<Self>, id: i64, timeout: Duration) -> String {
+        let began = Instant::now();
+        while began.elapsed() < timeout {
+            if let Ok(Some(why)) =
+                self.store.value("SELECT summary FROM runs WHERE id = ? AND state != 'running'", &[&id])
+            {
+                return why;
+            }
+            sleep(Duration::from_secs(1)).await;
+        }
+        format!("it took longer than {}, the task's timeout", GoDuration::from(timeout))
+    }
+
+    /// Ends a run, and gives its state.
+    fn end(&self, run: &Run, task: &Task, report: &Report, has_report: bool) -> Stored<&'static str> {
+        let (store, now, code) = (&self.store, self.now(), report.verdict.exit_code);
+        let before = store.value::<String>("SELECT state FROM runs WHERE id = ?", &[&run.id])?;
+        let state = match (before.as_deref(), code) {
+            // Its task is gone.
+            (None | Some("stopped"), _) => return Ok("stopped"),
+            (Some("stopping"), _) if !has_report => "stopped",
+            (_, 0) if report.verdict.counts.warnings > 0 => "warn",
+            (_, 0) => "pass",
+            (_, 1) => "fail",
+            _ => "error",
+        };
+        let code = (state != "stopped").then_some(code);
+        let scope = &task.scope(&run.variables);
+        let changes =
+            if code.is_some() { history::update(store, run, scope, report, now)? } else { Vec::new() };
+        self.notify(run, state, &changes)?;
+        let sql =
+            "UPDATE runs SET state = ?, ended = ?, exit_code = ?, summary = ?, changes = ? WHERE id = ?";
+        store.execute(sql, &[&state, &now, &code, &summary(report), &(changes.len() as i64), &run.id])?;
+        let sql = "UPDATE tasks SET succeeded = ?1, first_succeeded = ifnull(first_succeeded, ?1) WHERE task = ? AND ? <= 1";
+        store.execute(sql, &[&now, &run.task, &code])?;
+        store.count("runs", &run.task, state, 1)?;
+        self.prune(&run.task)?;
+        Ok(state)
+    }
+
+    /// Keeps the last runs of a task, and as many of those that changed something or followed an upgrade.
+    fn prune(&self, task: &str) -> Stored<()> {
+        let sql = "DELETE FROM runs WHERE task = ?1 AND ended NOT NULL
+                   AND id NOT IN (SELECT id FROM runs WHERE task = ?1 AND ended NOT NULL ORDER BY id DESC LIMIT ?2)
+                   AND id NOT IN (SELECT id FROM runs WHERE task = ?1 AND (changes OR upgrade_began) ORDER BY id DESC LIMIT ?2)
+                   RETURNING id";
+        // Files go before the commit, which makes room for it on a full disk.
+        for (id,) in self.store.rows::<(i64,)>(sql, &[&task, &self.config.keep])? {
+            self.host.forget(id);
+        }
+        Ok(())
+    }
+}
+
+fn summary(report: &Report) -> String {
+    let verdict = &report.verdict;
+    if verdict.exit_code == 0 {
+        verdict.words.clone()
+    } else {
+        history::shortened(&verdict.reasons.join("; "), 300)
+    }
+}

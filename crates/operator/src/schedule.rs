@@ -1,0 +1,157 @@
+//! Schedules. The next time of each is stored, and moves on in the transaction that queues its run.
+
+use crate::engine::Engine;
+use crate::queue::{Request, Skip};
+use crate::store::Stored;
+use crate::task::Task;
+use document::{Fields, Read};
+use object::{Schedule, Time, Value, Zone};
+
+/// A time that is longer ago than this was missed.
+const LATE_SECONDS_MAX: i64 = 300;
+
+/// A clock that goes back by more was wrong before, and the new time counts; by less, nothing runs twice. So does cron(8).
+/// An interval always begins anew.
+const BACK_SECONDS_MAX: i64 = 3 * 3_600;
+
+/// So many missed times are counted one by one; the rest is worked out from their distance.
+const COUNTED_MAX: i64 = 1_000;
+
+/// A task's schedule.
+#[derive(Debug)]
+pub(crate) struct Cron {
+    /// The schedule with its zone, for people.
+    pub text: String,
+    pub zone: Zone,
+    /// Whether one run makes up for the times that were missed.
+    pub runs_missed: bool,
+    times: Schedule,
+}
+
+impl Cron {
+    pub(crate) fn new(schedule: &str, zone_name: &str, runs_missed: bool) -> Result<Self, String> {
+        let zone = Zone::named(zone_name).filter(|_| zone_name != "Local");
+        let zone =
+            zone.ok_or_else(|| format!("there is no time zone {zone_name:?}; write it as in Europe/Berlin"))?;
+        if schedule.contains("TZ=") {
+            return Err("the time zone has a field of its own".to_owned());
+        }
+        let schedule = schedule.trim();
+        let times = Schedule::parse(&format!("TZ={zone_name} {schedule}"))
+            .map_err(|why| format!("{why}; write it as in \"30 2 * * *\" or \"@every 10m\""))?;
+        times.next_once(Time::UNIX_EPOCH).ok_or_else(|| format!("{schedule:?} is never due"))?;
+        let text = if schedule.starts_with("@every") {
+            schedule.to_owned()
+        } else {
+            format!("{schedule} ({zone_name})")
+        };
+        Ok(Self { text, zone, runs_missed, times })
+    }
+
+    /// Reads the fields of a task that say when it is due.
+    pub(crate) fn read(fields: &mut Fields<'_>) -> Read<Option<Self>> {
+        let (zone, missed) = (fields.get("timeZone"), fields.get("missed"));
+        let Some(schedule) = fields.get("schedule") else {
+            return zone.or(missed).map_or(Ok(None), |node| Err(node.error("schedule is missing beside it")));
+        };
+        let runs_missed = missed.map_or(Ok(true), |node| node.word(&[("run", true), ("skip", false)]))?;
+        let zone_name = zone.as_ref().map_or(Ok("UTC"), |node| node.text())?;
+        let wrong = zone.as_ref().filter(|_| Zone::named(zone_name).is_none()).unwrap_or(&schedule);
+        Self::new(schedule.text()?, zone_name, runs_missed).map(Some).map_err(|why| wrong.error(why))
+    }
+
+    pub(crate) fn after(&self, time: i64) -> Option<i64> {
+        self.times.next_once(Time::from_unix_seconds(time)).map(Time::unix_seconds)
+    }
+
+    /// Gives the first time of a new schedule: an interval begins at once.
+    pub(crate) fn first(&self, now: i64) -> Option<i64> {
+        if self.text.starts_with("@every") { Some(now) } else { self.after(now) }
+    }
+
+    /// Gives the last time from `due` up to `now`, and how many came before it.
+    fn last(&self, due: i64, now: i64) -> (i64, i64) {
+        let (mut last, mut before) = (due, 0);
+        while let Some(next) = self.after(last).filter(|next| *next <= now) {
+            (last, before) = (next, before + 1);
+            let span = last - due;
+            if before == COUNTED_MAX
+                && let Some(near) = self.after(now - span).filter(|near| (last..=now).contains(near))
+            {
+                (last, before) = (near, before + (near - last) * COUNTED_MAX / span);
+            }
+        }
+        (last, before)
+    }
+}
+
+impl Engine {
+    /// Stores a task that is new, or has another schedule.
+    pub(crate) fn plan(&self, task: &Task) -> Stored<()> {
+        let (now, cron) = (self.now(), task.cron.as_ref());
+        let sql = "INSERT INTO tasks (task, schedule, due, planned, added) VALUES (?1, ?2, ?3, ?4, ?4)
+                   ON CONFLICT DO UPDATE SET schedule = ?2, due = ?3, planned = ?4, added = ?4, removed = NULL
+                   WHERE schedule != ?2 OR removed";
+        let (text, first) = (cron.map_or("", |cron| &cron.text), cron.and_then(|cron| cron.first(now)));
+        self.store.execute(sql, &[&task.name, &text, &first, &now]).map(drop)
+    }
+
+    /// Queues the runs that are due.
+    pub(crate) fn queue_due(&self) -> Stored<()> {
+        let now = self.now();
+        let sql = "SELECT task, due FROM tasks WHERE due <= ?1 OR due NOT NULL AND planned > ?1 + iif(schedule LIKE '@every%', 0, ?2)
+                   ORDER BY due, task";
+        for (name, due) in self.store.rows::<(String, i64)>(sql, &[&now, &BACK_SECONDS_MAX])? {
+            let Some(task) = self.task(&name) else { continue };
+            let Some(cron) = &task.cron else { continue };
+            let next = if due <= now { self.queue_last(&task, cron, due, now)? } else { cron.after(now) };
+            let sql = "UPDATE tasks SET due = ?, planned = ?2, added = min(added, ?2), succeeded = min(succeeded, ?2) WHERE task = ?";
+            self.store.execute(sql, &[&next, &now, &name])?;
+        }
+        Ok(())
+    }
+
+    /// Queues the last of the times that have come, counts the others, and gives the next.
+    fn queue_last(&self, task: &Task, cron: &Cron, due: i64, now: i64) -> Stored<Option<i64>> {
+        let (last, before) = cron.last(due, now);
+        let is_run = cron.runs_missed || now - last <= LATE_SECONDS_MAX;
+        self.skip(&task.name, Skip::Missed, before as usize + usize::from(!is_run))?;
+        let cause = format!("due at {}", cron.zone.rfc3339(Time::from_unix_seconds(last)));
+        let request =
+            Request { cause: &cause, variables: &task.variables_of(&Value::Null), upgrade_began: None };
+        if is_run && !self.queue(task, &request)? {
+            self.skip(&task.name, Skip::Busy, 1)?;
+        }
+        Ok(cron.after(last))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_nightly_run_is_made_once_when_the_clocks_change() {
+        let cron = Cron::new("30 2 * * *", "Europe/Berlin", true).unwrap();
+        for (from, expected) in [
+            ("2026-03-28T12:00:00Z", ["2026-03-29T03:30:00+02:00", "2026-03-30T02:30:00+02:00"]),
+            ("2026-10-24T12:00:00Z", ["2026-10-25T02:30:00+02:00", "2026-10-26T02:30:00+01:00"]),
+        ] {
+            let first = cron.after(Time::parse(from).unwrap().unix_seconds()).unwrap();
+            let times = [first, cron.after(first).unwrap()];
+            assert_eq!(times.map(|time| cron.zone.rfc3339(Time::from_unix_seconds(time))), expected);
+        }
+        let hourly = Cron::new("0 * * * *", "Europe/Berlin", true).unwrap();
+        let midnight = Time::parse("2026-10-25T00:00:00+02:00").unwrap().unix_seconds();
+        assert_eq!(hourly.last(midnight, midnight + 25 * 3_600).1, 25);
+    }
+
+    #[test]
+    fn ten_years_of_missed_minutes_are_counted() {
+        let minutes = 10 * 365 * 1_440;
+        assert_eq!(
+            Cron::new("* * * * *", "UTC", true).unwrap().last(0, minutes * 60 + 7),
+            (minutes * 60, minutes)
+        );
+    }
+}

@@ -1,0 +1,117 @@
+//! The database. `schema.sql` has its tables; each module writes its own statements.
+
+use rusqlite::types::FromSql;
+use rusqlite::{Connection, OptionalExtension, Row, ToSql};
+use std::path::Path;
+use std::rc::Rc;
+
+/// The `user_version` of `schema.sql`.
+const FORMAT: i64 = 1;
+
+pub(crate) type Stored<T> = rusqlite::Result<T>;
+
+/// All that outlasts the process.
+#[derive(Clone, Debug)]
+pub struct Store(Rc<Connection>);
+
+/// Declares a struct whose fields are read from the columns of their names.
+macro_rules! row {
+    ($(#[$about:meta])* $name:ident { $($field:ident: $type:ty,)* }) => {
+        $(#[$about])*
+        #[derive(Clone, Debug)]
+        pub(crate) struct $name { $(pub $field: $type,)* }
+
+        impl TryFrom<&rusqlite::Row<'_>> for $name {
+            type Error = rusqlite::Error;
+
+            fn try_from(row: &rusqlite::Row<'_>) -> rusqlite::Result<Self> {
+                Ok(Self { $($field: row.get(stringify!($field))?,)* })
+            }
+        }
+    };
+}
+pub(crate) use row;
+
+impl Store {
+    /// Opens a file, or makes it. A commit is on the disk when it returns.
+    pub fn open(path: &Path) -> Result<Self, String> {
+        let store = Self::new(Rc::new(Connection::open(path).map_err(|error| error.to_string())?))?;
+        let settings = "PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; PRAGMA temp_store = MEMORY;";
+        store.0.execute_batch(settings).map_err(|error| error.to_string())?;
+        Ok(store)
+    }
+
+    /// Takes a database, and makes the tables if it is empty. Any other than ours is left as it is.
+    pub fn new(connection: Rc<Connection>) -> Result<Self, String> {
+        connection.set_prepared_statement_cache_capacity(128);
+        let store = Self(connection);
+        let number = |sql| store.number(sql, &[]).map_err(|error| error.to_string());
+        match (number("PRAGMA user_version")?, number("SELECT count(*) FROM sqlite_schema")?) {
+            (FORMAT, _) => {}
+            (0, 0) => {
+                let made = store.transaction(&mut || store.0.execute_batch(include_str!("schema.sql")));
+                made.map_err(|error| error.to_string())?;
+            }
+            (0, _) => return Err("it is the database of another program".to_owned()),
+            (other, _) => {
+                return Err(format!("it has format {other}, and this release reads format {FORMAT}"));
+            }
+        }
+        Ok(store)
+    }
+
+    /// Writes all or nothing; tells whether a row changed.
+    pub(crate) fn transaction(&self, write: &mut dyn FnMut() -> Stored<()>) -> Stored<bool> {
+        let (before, transaction) = (self.0.total_changes(), self.0.unchecked_transaction()?);
+        write()?;
+        transaction.commit()?;
+        Ok(self.0.total_changes() != before)
+    }
+
+    /// Gives how many rows a statement changed.
+    pub(crate) fn execute(&self, sql: &str, values: &[&dyn ToSql]) -> Stored<usize> {
+        self.0.prepare_cached(sql)?.execute(values)
+    }
+
+    pub(crate) fn rows<T>(&self, sql: &str, values: &[&dyn ToSql]) -> Stored<Vec<T>>
+    where
+        T: for<'a> TryFrom<&'a Row<'a>, Error = rusqlite::Error>,
+    {
+        self.0.prepare_cached(sql)?.query_map(values, |row| T::try_from(row))?.collect()
+    }
+
+    /// Gives the first column of the first row, unless there is none or it is null.
+    pub(crate) fn value<T: FromSql>(&self, sql: &str, values: &[&dyn ToSql]) -> Stored<Option<T>> {
+        Ok(self.0.prepare_cached(sql)?.query_row(values, |row| row.get(0)).optional()?.flatten())
+    }
+
+    pub(crate) fn number(&self, sql: &str, values: &[&dyn ToSql]) -> Stored<i64> {
+        Ok(self.value(sql, values)?.unwrap_or_default())
+    }
+
+    /// Adds to a counter.
+    pub(crate) fn count(&self, name: &str, owner: &str, label: &str, more: usize) -> Stored<()> {
+        if more > 0 {
+            let sql =
+                "INSERT INTO counters VALUES (?, ?, ?, ?4) ON CONFLICT DO UPDATE SET count = count + ?4";
+            self.execute(sql, &[&name, &owner, &label, &(more as i64)])?;
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_database_of_another_format_or_program_is_refused() {
+        for (sql, said) in
+            [("PRAGMA user_version = 2", "it has format 2"), ("CREATE TABLE notes (text)", "another program")]
+        {
+            let connection = Connection::open_in_memory().unwrap();
+            connection.execute_batch(sql).unwrap();
+            assert!(Store::new(Rc::new(connection)).unwrap_err().contains(said));
+        }
+    }
+}

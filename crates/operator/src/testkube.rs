@@ -1,0 +1,281 @@
+//! Testkube's `TestTrigger` and the schedules of its workflows, as tasks: <https://docs.testkube.io/articles/test-triggers>.
+//!
+//! What could never fire here is refused with its reason, not taken in silence.
+
+mod parameters;
+mod trigger;
+
+use crate::engine::Engine;
+use crate::schedule::Cron;
+use crate::task::{Concurrency, Piece, TASKS_MAX, TIMEOUT, Task};
+use crate::trigger::{Target, digest};
+use object::{GoDuration, ObjectExt, Selector, Value, json, value};
+use std::collections::BTreeMap;
+use std::rc::Rc;
+use std::time::Duration;
+
+const TRIGGER: (&str, &str) = ("tests.testkube.io/v1", "TestTrigger");
+const WORKFLOW: (&str, &str) = ("testworkflows.testkube.io/v1", "TestWorkflow");
+const TEMPLATE: (&str, &str) = ("testworkflows.testkube.io/v1", "TestWorkflowTemplate");
+
+/// What the names of these tasks begin with. No task of a file has a slash in its name.
+const PREFIXES: [&str; 2] = ["testtrigger/", "testworkflow/"];
+
+/// Which of Testkube's objects are taken.
+#[derive(Debug, Default)]
+pub struct Testkube {
+    /// Their namespaces. Whoever may write a workflow there has it run with the rights of this program.
+    pub namespaces: Vec<String>,
+    /// Options of `workflow run`.
+    pub options: Vec<String>,
+}
+
+type ByName = BTreeMap<String, Value>;
+
+/// Testkube's objects as they were last seen.
+#[derive(Debug)]
+pub(crate) struct Objects {
+    kept: BTreeMap<Target, ByName>,
+    /// What has been asked for, with whether the kind is served.
+    listed: BTreeMap<Target, bool>,
+}
+
+impl Objects {
+    pub(crate) fn of(testkube: &Testkube) -> Self {
+        let targets = testkube
+            .namespaces
+            .iter()
+            .flat_map(|name| [TRIGGER, WORKFLOW, TEMPLATE].map(|kind| Target::new(kind, name)));
+        Self { kept: targets.map(|target| (target, ByName::new())).collect(), listed: BTreeMap::new() }
+    }
+
+    pub(crate) fn targets(&self) -> impl Iterator<Item = &Target> {
+        self.kept.keys()
+    }
+
+    /// Tells whether the object of a task may be there without being seen.
+    pub(crate) fn may_hide(&self, task: &str) -> bool {
+        let Some(namespace) = task.split('/').nth(1) else { return false };
+        let kind = if task.starts_with(PREFIXES[0]) { TRIGGER } else { WORKFLOW };
+        !self.has(namespace) || self.listed.get(&Target::new(kind, namespace)) == Some(&false)
+    }
+
+    /// Tells whether all of a namespace is listed. One that may not be read holds up no other.
+    fn has(&self, namespace: &str) -> bool {
+        self.targets().all(|target| target.namespace != namespace || self.listed.contains_key(target))
+    }
+
+    fn all(&self, kind: (&str, &str), namespace: &str) -> impl Iterator<Item = &Value> {
+        self.kept.get(&Target::new(kind, namespace)).into_iter().flat_map(ByName::values)
+    }
+
+    /// Adds the templates and workflows that a part of a workflow names. Others stay out, for a mistake in one would stop the run.
+    fn add_used(&self, part: &Value, namespace: &str, all: &mut Vec<Value>) {
+        let templates = part["use"].items().iter().chain([&part["template"]]).map(|named| (TEMPLATE, named));
+        let workflows = part["execute"]["workflows"].items().iter().map(|named| (WORKFLOW, named));
+        for (kind, named) in templates.chain(workflows).filter(|(_, named)| !named.is_null()) {
+            let name = named["name"].str().replace('/', "--");
+            let selector =
+                named.get("selector").and_then(|selector| Selector::from_label_selector(selector).ok());
+            for object in self.all(kind, namespace) {
+                let is_selected = selector.as_ref().is_some_and(|selector| selector.matches(object.labels()));
+                if (object.name() == name || name.contains("{{") || is_selected)
+                    && all.iter().all(|of| of.uid() != object.uid())
+                {
+                    all.push(object.clone());
+                }
+            }
+        }
+        for below in part.items().iter().chain(part.entries().map(|(_, below)| below)) {
+            self.add_used(below, namespace, all);
+        }
+    }
+}
+
+impl Engine {
+    /// Says that there are kinds of Testkube which nobody has asked for.
+    pub(crate) async fn offer_testkube(self: Rc<Self>) {
+        if self.config.testkube.namespaces.is_empty()
+            && self.config.watches()
+            && self.get(&format!("/apis/{}", TRIGGER.0)).await.is_ok()
+        {
+            self.host.say(
+                "the cluster has Testkube's kinds; --testkube NAMESPACE takes its triggers and schedules",
+            );
+        }
+    }
+
+    /// Changes what is kept of a kind, if that is one of Testkube's. The end of a list tells whether it is served.
+    pub(crate) fn keep_testkube(
+        &self,
+        target: &Target,
+        change: impl FnOnce(&mut ByName),
+        is_served: Option<bool>,
+    ) {
+        let mut objects = self.testkube.borrow_mut();
+        if objects.kept.get_mut(target).map(change).is_some() {
+            objects.listed.extend(is_served.map(|is_served| (target.clone(), is_served)));
+            self.is_outdated.set(true);
+            self.wake.notify_one();
+        }
+    }
+
+    pub(crate) fn take_testkube(&self, target: &Target, object: &Value, is_gone: bool) {
+        let change = |objects: &mut ByName| {
+            let mut kept = object.clone();
+            kept.remove(&["status"]);
+            kept.remove(&["metadata", "managedFields"]);
+            kept.remove(&["metadata", "annotations", "kubectl.kubernetes.io/last-applied-configuration"]);
+            drop(if is_gone {
+                objects.remove(object.name())
+            } else {
+                objects.insert(object.name().to_owned(), kept)
+            });
+        };
+        self.keep_testkube(target, change, None);
+    }
+
+    pub(crate) fn testkube_tasks(&self) -> Vec<Rc<Task>> {
+        let objects = self.testkube.borrow();
+        let mut made = BTreeMap::new();
+        for namespace in self.config.testkube.namespaces.iter().filter(|namespace| objects.has(namespace)) {
+            for trigger in
+                objects.all(TRIGGER, namespace).filter(|trigger| !trigger["spec"]["disabled"].bool())
+            {
+                let name = format!("{}{}", PREFIXES[0], trigger.full_name());
+                made.insert(name.clone(), self.triggered(name, trigger, &objects));
+            }
+            for workflow in objects.all(WORKFLOW, namespace) {
+                let used = |template: &&Value| {
+                    workflow["spec"]["use"]
+                        .items()
+                        .iter()
+                        .any(|named| named["name"].str().replace('/', "--") == template.name())
+                };
+                let events = objects
+                    .all(TEMPLATE, namespace)
+                    .filter(used)
+                    .chain([workflow])
+                    .flat_map(|of| of["spec"]["events"].items());
+                for cronjob in events.filter_map(|event| event.get("cronjob")) {
+                    // The same schedule may stand twice, with other parameters.
+                    let name = format!(
+                        "{}{}/{}",
+                        PREFIXES[1],
+                        workflow.full_name(),
+                        &digest(&json::to_string(cronjob))[..6]
+                    );
+                    made.insert(name.clone(), self.scheduled(name, workflow, cronjob, &objects));
+                }
+            }
+        }
+        let is_theirs = |part: &str| PREFIXES.iter().any(|prefix| part.starts_with(prefix));
+        self.problems.borrow_mut().retain(|part, _| !is_theirs(part) || made.contains_key(part));
+        let too_many = || format!("only {TASKS_MAX} of its triggers and schedules are taken");
+        self.note("Testkube", (made.len() <= TASKS_MAX).then_some(()).ok_or_else(too_many));
+        made.into_iter()
+            .take(TASKS_MAX)
+            .filter_map(|(name, task)| self.note(&name, task).map(Rc::new))
+            .collect()
+    }
+
+    fn triggered(&self, name: String, object: &Value, objects: &Objects) -> Result<Task, String> {
+        let spec = &object["spec"];
+        let triggers = trigger::read(&name, object)?;
+        let wanted = &spec["testSelector"];
+        let namespace =
+            wanted["namespace"].as_str().filter(|name| !name.is_empty()).unwrap_or(object.namespace());
+        if !self.config.testkube.namespaces.iter().any(|taken| taken == namespace) {
+            return Err(format!(
+                "its workflows are in the namespace {namespace}; add --testkube {namespace}"
+            ));
+        }
+        let (pattern, selector) =
+            (trigger::pattern(wanted, "name")?, trigger::selector(&wanted["labelSelector"])?);
+        let is_wanted = |workflow: &&Value| {
+            pattern.as_ref().is_some_and(|pattern| pattern.is_match(workflow.name()))
+                || !selector.is_everything() && selector.matches(workflow.labels())
+        };
+        let workflows: Vec<Value> = objects.all(WORKFLOW, namespace).filter(is_wanted).cloned().collect();
+        if workflows.is_empty() {
+            return Err(format!("testSelector finds no TestWorkflow in the namespace {namespace}"));
+        }
+        let concurrency = match spec["concurrencyPolicy"].str() {
+            "" | "allow" => Concurrency::Queue,
+            "forbid" => Concurrency::Forbid,
+            "replace" => Concurrency::Replace,
+            other => {
+                return Err(document::unknown("concurrencyPolicy", other, &["allow", "forbid", "replace"]));
+            }
+        };
+        Ok(Task { triggers, concurrency, ..self.task_of(name, workflows, parameters::read(spec)?, objects) })
+    }
+
+    fn scheduled(
+        &self,
+        name: String,
+        workflow: &Value,
+        cronjob: &Value,
+        objects: &Objects,
+    ) -> Result<Task, String> {
+        let cron = Cron::new(cronjob["cron"].str(), cronjob["timezone"].as_str().unwrap_or("UTC"), true)?;
+        let given = cronjob["config"]
+            .entries()
+            .map(|(name, value)| (name.as_str().to_owned(), vec![Piece::Text(crate::trigger::plain(value))]));
+        Ok(Task { cron: Some(cron), ..self.task_of(name, vec![workflow.clone()], given.collect(), objects) })
+    }
+
+    /// Makes a task that runs workflows of one namespace, one after the other.
+    fn task_of(
+        &self,
+        name: String,
+        mut workflows: Vec<Value>,
+        variables: Vec<(String, Vec<Piece>)>,
+        objects: &Objects,
+    ) -> Task {
+        let namespace = workflows[0].namespace().to_owned();
+        let mut command = vec!["workflow".to_owned(), "run".to_owned(), format!("--namespace={namespace}")];
+        command.extend(self.config.testkube.options.iter().cloned());
+        command.extend(workflows.iter().map(|workflow| format!("--only={}", workflow.name())));
+        command.extend(variables.iter().map(|(name, _)| format!("--config={name}=$({name})")));
+        let timeout = workflows.iter().map(|workflow| TIMEOUT + longest(&workflow["spec"])).sum();
+        // Testkube hands over parameters that a workflow does not declare, and the event in the environment, too.
+        for workflow in &mut workflows {
+            let names = variables
+                .iter()
+                .map(|(name, _)| name.as_str())
+                .filter(|name| name.starts_with("WATCHER_EVENT_"));
+            let added = names.map(|name| value!({"name": name, "value": format!("{{{{ config.{name} }}}}")}));
+            let all: Value =
+                added.chain(workflow["spec"]["container"]["env"].items().iter().cloned()).collect();
+            workflow.set(&["spec", "container", "env"], all);
+            for (name, _) in &variables {
+                if workflow["spec"]["config"][name.as_str()].is_null() {
+                    workflow.set(&["spec", "config", name], value!({"type": "string", "default": ""}));
+                }
+            }
+        }
+        let mut done = 0;
+        while let Some(next) = workflows.get(done).cloned() {
+            objects.add_used(&next["spec"], &namespace, &mut workflows);
+            done += 1;
+        }
+        Task {
+            name,
+            command,
+            variables,
+            workflows,
+            cron: None,
+            triggers: Vec::new(),
+            concurrency: Concurrency::Queue,
+            timeout,
+        }
+    }
+}
+
+/// Gives how long a workflow says that it may take.
+fn longest(spec: &Value) -> Duration {
+    let steps = spec["steps"].items().iter().filter_map(|step| GoDuration::parse(step["timeout"].str()).ok());
+    let deadline = spec["job"]["activeDeadlineSeconds"].int().clamp(0, i32::MAX.into());
+    steps.map(GoDuration::to_std).sum::<Duration>().max(Duration::from_secs(deadline as u64))
+}

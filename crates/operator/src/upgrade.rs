@@ -1,0 +1,87 @@
+//! The event that the cluster was upgraded. An upgrade has many steps and is one event: it waits until all kubelets have the
+//! version of the API server, or until none has followed for the trigger's `timeout`.
+
+use crate::engine::Engine;
+use crate::queue::Skip;
+use crate::store::Stored;
+use crate::trigger::Trigger;
+use std::rc::Rc;
+use std::time::Duration;
+
+/// `/version` cannot be watched.
+const POLL: Duration = Duration::from_secs(30);
+
+/// What stands for the cluster in records and events.
+const UID: &str = "cluster";
+
+/// What stands between the versions of the API server and of the oldest kubelet.
+const BEHIND: &str = " with kubelets of ";
+
+/// Gives the numbers of `v1.36.3-eks-4f2a`: the builds of API server and kubelet may differ.
+fn numbers(version: &str) -> Vec<u32> {
+    version
+        .trim_start_matches('v')
+        .split(['.', '-', '+'])
+        .take(3)
+        .filter_map(|part| part.parse().ok())
+        .collect()
+}
+
+impl Engine {
+    pub(crate) async fn follow_versions(self: Rc<Self>, triggers: Vec<Rc<Trigger>>) {
+        loop {
+            let version = match self.get("/version").await {
+                Ok(answer) => {
+                    answer["gitVersion"].as_str().map(str::to_owned).ok_or("it is not told".to_owned())
+                }
+                Err(refused) => Err(refused.reason),
+            };
+            if let Some(version) = self.note("the cluster's version", version) {
+                self.write(&mut || {
+                    triggers.iter().try_for_each(|trigger| self.observe_versions(trigger, &version))
+                });
+                self.versions_seen.set(self.now());
+            }
+            tokio::time::sleep(POLL).await;
+        }
+    }
+
+    fn observe_versions(&self, trigger: &Trigger, server: &str) -> Stored<()> {
+        let (kubelets, key, now) = (self.kubelets.borrow(), &trigger.key, self.now());
+        let others =
+            kubelets.values().filter(|kubelet| !kubelet.is_empty() && numbers(kubelet) < numbers(server));
+        let behind = others.clone().count() as i64;
+        let generation = match others.map(|kubelet| numbers(kubelet)).min().as_deref() {
+            Some([major, minor, patch]) => format!("{server}{BEHIND}v{major}.{minor}.{patch}"),
+            _ => server.to_owned(),
+        };
+        let Some(before) = self.record(trigger, UID)? else {
+            return self.set_record(trigger, UID, &generation);
+        };
+        let oldest = |generation: &str| numbers(generation.rsplit(BEHIND).next().unwrap_or_default());
+        // An older kubelet that joins, as of a pool that grows from nothing, is no upgrade. Nor is it one when it goes.
+        if before.split(BEHIND).next() == Some(server) && oldest(&generation) <= oldest(&before) {
+            let sql = "UPDATE events SET kubelets_behind = ?1, since = ? WHERE trigger = ? AND kubelets_behind > ?1";
+            return self.store.execute(sql, &[&behind, &now, key]).map(drop);
+        }
+        self.set_record(trigger, UID, &generation)?;
+        let sql = "DELETE FROM events WHERE trigger = ? RETURNING upgrade_from, upgrade_began";
+        let (from, began) = self
+            .store
+            .rows::<(String, i64)>(sql, &[key])?
+            .pop()
+            .unwrap_or((before, self.versions_seen.get().min(now)));
+        if from == generation {
+            // Another API server has answered, which is not upgraded yet.
+            return self.skip(&trigger.task, Skip::Merged, 1);
+        }
+        let cause = format!("the cluster went from {from} to {generation}");
+        let sql = "INSERT INTO events (task, trigger, uid, cause, variables, waits_for, since, upgrade_began, upgrade_from, kubelets_behind)
+                   VALUES (?, ?, ?, ?, '', ?, ?, ?, ?, ?)";
+        let waits_for = if behind == 0 { "delay" } else { "kubelets" };
+        self.wake.notify_one();
+        self.store
+            .execute(sql, &[&trigger.task, key, &UID, &cause, &waits_for, &now, &began, &from, &behind])
+            .map(drop)
+    }
+}

@@ -1,0 +1,147 @@
+//! Files of runs and of `--pages`: reports, the pages of bugs, artifacts. Steps of workflows write some of them, so they are
+//! served in a sandbox, and no link leads out of their folder.
+
+use super::page::{Block, Item, ROWS, text};
+use super::{Answer, HTML, Refusal, TEXT, Visit, body, missing, runs};
+use crate::children::{FILES, OUTPUT, REPORT, read_report};
+use crate::queue::Run;
+use http::header::CONTENT_SECURITY_POLICY;
+use http::{HeaderValue, StatusCode};
+use std::fs::File;
+use std::io::{Read, Seek, SeekFrom};
+use std::path::Path;
+use tokio::sync::Mutex;
+
+const ENTRIES_MAX: usize = 2_000;
+const FILE_BYTES_MAX: u64 = 128 << 20;
+const TAIL_BYTES: u64 = 64 << 10;
+
+const MEDIA_TYPES: [(&str, &str); 6] = [
+    ("html", HTML),
+    ("json", "application/json"),
+    ("png", "image/png"),
+    ("jpg", "image/jpeg"),
+    ("gz", "application/gzip"),
+    ("zip", "application/zip"),
+];
+
+/// Gives the end of a text file.
+pub(super) fn tail(path: &Path) -> std::io::Result<String> {
+    let (mut file, mut bytes) = (File::open(path)?, Vec::new());
+    file.seek(SeekFrom::Start(file.metadata()?.len().saturating_sub(TAIL_BYTES)))?;
+    file.take(TAIL_BYTES).read_to_end(&mut bytes)?;
+    Ok(String::from_utf8_lossy(&bytes).into_owned())
+}
+
+/// Gives the paths of the files in a folder and below it.
+pub(super) fn below(folder: &Path) -> Vec<String> {
+    let (mut folders, mut files, mut left) = (vec![String::new()], Vec::new(), ENTRIES_MAX);
+    while let Some(way) = folders.pop() {
+        for entry in folder.join(&way).read_dir().into_iter().flatten().flatten().take(left) {
+            left -= 1;
+            let path = format!("{way}{}", entry.file_name().to_string_lossy());
+            match entry.file_type() {
+                Ok(kind) if kind.is_dir() => folders.push(path + "/"),
+                Ok(kind) if kind.is_file() => files.push(path),
+                _ => {}
+            }
+        }
+    }
+    files.sort();
+    files
+}
+
+pub(super) fn link(root: &str, path: &str) -> Item {
+    text(path)
+        .link(path.split('/').fold(root.to_owned(), |link, part| format!("{link}/{}", source::escape(part))))
+}
+
+fn is_page(path: &str) -> bool {
+    Path::new(path).extension().is_some_and(|extension| extension == "html")
+}
+
+fn sandboxed(media_type: &'static str, bytes: Vec<u8>) -> Answer {
+    let mut answer = body(media_type, bytes)?;
+    let policy = "sandbox; default-src 'none'; style-src 'unsafe-inline'; img-src data:";
+    answer.headers_mut().insert(CONTENT_SECURITY_POLICY, HeaderValue::from_static(policy));
+    Ok(answer)
+}
+
+fn file(folder: &Path, path: &str) -> Answer {
+    let found = folder.canonicalize().and_then(|folder| Ok((folder.join(path).canonicalize()?, folder)));
+    let (path, _) = found
+        .ok()
+        .filter(|(path, folder)| path.starts_with(folder) && path.is_file())
+        .ok_or_else(|| missing("file"))?;
+    if path.metadata()?.len() > FILE_BYTES_MAX {
+        return Err(Refusal(
+            StatusCode::FORBIDDEN,
+            format!("It has more than {FILE_BYTES_MAX} bytes. Take it from the server's disk."),
+        ));
+    }
+    let known =
+        MEDIA_TYPES.iter().find(|(extension, _)| path.extension().is_some_and(|own| own == *extension));
+    sandboxed(known.map_or(TEXT, |(_, media_type)| media_type), std::fs::read(path)?)
+}
+
+impl Visit<'_> {
+    pub(super) async fn file_of_run(&self, id: &str, path: &[&str]) -> Answer {
+        /// One report at a time is in memory.
+        static WRITING: Mutex<()> = Mutex::const_new(());
+        let folder = self.site.runs.join(self.find_run(id)?.id.to_string());
+        match path {
+            [name @ (REPORT | OUTPUT)] => file(&folder, name),
+            [FILES, path @ ..] => file(&folder.join(FILES), &path.join("/")),
+            ["report.html"] => {
+                let turn = WRITING.lock().await;
+                let write = move || (read_report(&folder).map(|report| report::write::html(&report)), turn).0;
+                sandboxed(
+                    HTML,
+                    tokio::task::spawn_blocking(write).await?.map_err(|_| missing("report"))??.into_bytes(),
+                )
+            }
+            _ => Err(missing("file")),
+        }
+    }
+
+    pub(super) fn file_of_pages(&self, at: &str, path: &[&str]) -> Answer {
+        let (folder, path) = (at.parse().ok().and_then(|at: usize| self.site.pages.get(at)), path.join("/"));
+        file(folder.filter(|_| is_page(&path)).ok_or_else(|| missing("file"))?, &path)
+    }
+
+    pub(super) fn rehearsals(&self) -> Answer {
+        let sql = "SELECT * FROM runs WHERE command IN ('rehearse', 'trial', 'simulate', 'explore') ORDER BY id DESC LIMIT ?";
+        let made = self.site.engine.store.rows::<Run>(sql, &[&ROWS])?;
+        let searches = made.iter().filter(|run| run.command == "explore").map(|Run { id, task, .. }| {
+            let from = text(format!("{task} #{id}")).link(format!("/runs/{id}"));
+            (self.site.runs.join(id.to_string()).join(FILES), format!("/runs/{id}/{FILES}"), from)
+        });
+        let given = self
+            .site
+            .pages
+            .iter()
+            .enumerate()
+            .map(|(at, folder)| (folder.clone(), format!("/pages/{at}"), text(folder.display())));
+        let mut rows = Vec::new();
+        for (folder, root, from) in searches.chain(given) {
+            let pages = below(&folder)
+                .into_iter()
+                .filter(|path| is_page(path) && (path.contains('/') || from.link.is_empty()));
+            rows.extend(pages.map(|path| {
+                vec![Item { text: path.replace("/report.html", ""), ..link(&root, &path) }, from.clone()]
+            }));
+        }
+        let pages = Block::table(
+            &["Page", "From"],
+            rows,
+            "None. They come from tasks that run explore, and from --pages.",
+        );
+        self.page(
+            "Rehearsals and bugs",
+            &[
+                ("Runs on copies and in simulations", vec![runs::table(&made)]),
+                ("Bugs and reports", vec![pages]),
+            ],
+        )
+    }
+}

@@ -1,0 +1,206 @@
+//! The overview with its matrix, and findings with their history.
+
+use super::page::{Block, Item, ROWS, badge, task, text, time};
+use super::{Answer, Visit, missing};
+use crate::history::Entry;
+use crate::store::Stored;
+use report::write::{STAGES, matrix};
+use report::{CheckResult, Finding, ObjectRef, Outcome, plural};
+use source::escape;
+
+/// What `state` may ask for.
+const STATES: [(&str, &str); 4] = [
+    ("open", "gone IS NULL"),
+    ("new", "gone IS NULL AND first_run = last_run"),
+    ("known", "gone IS NULL AND first_run != last_run"),
+    ("gone", "gone NOT NULL"),
+];
+
+const WORST_FIRST: &str = "gone DESC, standing != 'counted', outcome != 'fail', outcome, first_run DESC, id";
+
+impl Entry {
+    fn state(&self) -> Item {
+        let state = if self.gone.is_some() {
+            "gone"
+        } else if self.first_run == self.last_run {
+            "new"
+        } else {
+            "known"
+        };
+        let detail = match self.standing.as_str() {
+            "counted" if self.is_regression => "came with an upgrade",
+            "counted" => "",
+            other => other,
+        };
+        badge(state).detail(detail)
+    }
+}
+
+pub(super) fn table(entries: &[Entry], empty: &str) -> Block {
+    let row = |of: &Entry| {
+        let finding = text(&of.subject).link(format!("/findings/{}", of.id)).detail(&of.title);
+        let check = text(&of.code).class("code").detail(format!("{}, task {}", of.check_name, of.task));
+        vec![finding, badge(&of.outcome), of.state(), check, time(of.gone.or(Some(of.first_seen)))]
+    };
+    Block::table(
+        &["Finding", "Severity", "State", "Check", "Since"],
+        entries.iter().map(row).collect(),
+        empty,
+    )
+}
+
+impl Visit<'_> {
+    pub(super) fn overview(&self) -> Answer {
+        let (engine, store) = (&self.site.engine, &self.site.engine.store);
+        let sql = "SELECT count(DISTINCT identity) FROM shown_findings WHERE gone IS NULL AND standing = 'counted' AND outcome = ?";
+        let count = |outcome: &str| store.number(sql, &[&outcome]).map(|count| count as usize);
+        let problems: Vec<_> = engine
+            .problems
+            .borrow()
+            .iter()
+            .take(ROWS as usize)
+            .map(|(part, why)| vec![text(part), text(why)])
+            .collect();
+        let title = match (count("fail")?, count("error")?, count("warn")?) {
+            _ if store.number("SELECT count(*) FROM last_runs", &[])? == 0 => {
+                "No run has ended yet".to_owned()
+            }
+            (0, 0, _) if !problems.is_empty() => "A part of this server does not work".to_owned(),
+            (0, 0, 0) => "Nothing is wrong".to_owned(),
+            (0, 0, warnings) => plural(warnings, "warning"),
+            (0, ..) => "Not everything could be looked at".to_owned(),
+            (failures, ..) => plural(failures, "failure"),
+        };
+        let mut sections = Vec::new();
+        if !problems.is_empty() {
+            sections
+                .push(("Problems of this server", vec![Block::table(&["Part", "Problem"], problems, "")]));
+        }
+        sections.extend(self.matrix()?.map(|matrix| ("Layers and stages", vec![matrix])));
+        let open = store.rows(
+            &format!("SELECT * FROM shown_findings WHERE gone IS NULL ORDER BY {WORST_FIRST} LIMIT 10"),
+            &[],
+        )?;
+        sections.push((
+            "Open findings",
+            vec![table(&open, "None."), Block::Line(vec![text("All findings").link("/findings")])],
+        ));
+        sections.push((
+            "Last runs",
+            vec![super::runs::table(&store.rows("SELECT * FROM runs ORDER BY id DESC LIMIT 5", &[])?)],
+        ));
+        self.page(&title, &sections)
+    }
+
+    fn matrix(&self) -> Stored<Option<Block>> {
+        let (store, mut checks) = (&self.site.engine.store, Vec::new());
+        let sql = "SELECT name, layer, group_concat(DISTINCT stages), max(errors), min(outcome = 'skip') FROM shown_checks
+                   WHERE stages != '' AND layer != '' GROUP BY layer, name";
+        for (name, layer, stages, has_errors, is_skipped) in
+            store.rows::<(String, String, String, bool, bool)>(sql, &[])?
+        {
+            let mut check = CheckResult::new(&name, &layer, "").with_stages(stages.split([' ', ',']));
+            check.errors.extend(has_errors.then(String::new));
+            check.skipped = is_skipped.then(String::new);
+            checks.push(check);
+        }
+        let sql = "SELECT check_name, stages, max(outcome = 'fail') FROM shown_findings
+                   WHERE gone IS NULL AND standing = 'counted' AND outcome != 'error' AND stages != '' GROUP BY identity";
+        for (name, stages, fails) in store.rows::<(String, String, bool)>(sql, &[])? {
+            let mut finding =
+                Finding::new("", if fails { Outcome::Fail } else { Outcome::Warn }, ObjectRef::default(), "");
+            finding.stages = stages.split(' ').map(str::to_owned).collect();
+            if let Some(check) = checks.iter_mut().find(|check| check.name == name) {
+                check.findings.push(finding);
+            }
+        }
+        let mut rows = Vec::new();
+        for row in matrix(&checks) {
+            let cells = row.cells.iter().zip(STAGES).map(|(cell, stage)| match cell.class {
+                "fail" | "warn" => text(&cell.text)
+                    .link(format!("/findings?layer={}&stage={stage}", escape(row.layer)))
+                    .class(cell.class),
+                _ => text(&cell.text).class(cell.class),
+            });
+            rows.push(std::iter::once(text(row.layer)).chain(cells).collect());
+        }
+        Ok((!rows.is_empty()).then(|| Block::Table {
+            class: "matrix rows",
+            head: [&["Layer"][..], &STAGES].concat(),
+            rows,
+        }))
+    }
+
+    pub(super) fn findings(&self) -> Answer {
+        let store = &self.site.engine.store;
+        let [state, words, layer, stage] = ["state", "q", "layer", "stage"].map(|name| self.field(name));
+        let (state, chosen) = STATES.into_iter().find(|(name, _)| *name == state).unwrap_or(STATES[0]);
+        let from = "FROM shown_findings WHERE (?1 = '' OR instr(lower(concat_ws(' ', task, check_name, code, namespace, subject, title)), lower(?1)))
+                    AND (?2 = '' OR check_name IN (SELECT name FROM checks WHERE layer = ?2)) AND instr(stages, ?3)";
+        let count =
+            |of: &str| store.number(&format!("SELECT count(*) {from} AND {of}"), &[&words, &layer, &stage]);
+        let mut tabs = Vec::new();
+        for (name, of) in STATES {
+            let link = format!(
+                "?state={name}&q={}&layer={}&stage={}",
+                escape(&words),
+                escape(&layer),
+                escape(&stage)
+            );
+            let tab = text(format!("{} {name}", count(of)?));
+            tabs.push(if name == state { tab.class("chosen") } else { tab.link(link) });
+        }
+        let sql = format!("SELECT * {from} AND {chosen} ORDER BY {WORST_FIRST} LIMIT {ROWS} OFFSET ?4");
+        let entries = store.rows(&sql, &[&words, &layer, &stage, &self.offset()])?;
+        let blocks = vec![
+            Block::Search(words.clone(), state.to_owned()),
+            Block::Line(tabs),
+            table(&entries, "None."),
+            self.pager(count(chosen)?),
+        ];
+        self.page(
+            &if layer.is_empty() { "Findings".to_owned() } else { format!("Findings: {layer}, {stage}") },
+            &[("", blocks)],
+        )
+    }
+
+    pub(super) fn finding(&self, id: &str) -> Answer {
+        let store = &self.site.engine.store;
+        let entry = store
+            .rows::<Entry>("SELECT * FROM findings WHERE id = ?", &[&id])?
+            .pop()
+            .ok_or_else(|| missing("finding"))?;
+        let facts = vec![
+            ("What", text(&entry.title)),
+            ("Severity", badge(&entry.outcome)),
+            ("State", entry.state()),
+            ("Why it matters", text(&entry.why)),
+            ("What to do", text(&entry.remedy).class("lines")),
+            ("Check", text(&entry.code).class("code").detail(&entry.check_name)),
+            ("Task", task(&entry.task)),
+        ];
+        let of_run = |seconds: Option<i64>, run: i64| match store
+            .value::<String>("SELECT cause FROM runs WHERE id = ?", &[&run])
+        {
+            Ok(Some(cause)) if seconds.is_some() => time(seconds).link(format!("/runs/{run}")).detail(cause),
+            _ => time(seconds),
+        };
+        let row = |of: &Entry| {
+            let last = if of.gone.is_some() {
+                time(Some(of.last_seen))
+            } else {
+                of_run(Some(of.last_seen), of.last_run)
+            };
+            vec![of_run(Some(of.first_seen), of.first_run), last, of_run(of.gone, of.last_run)]
+        };
+        let sql = "SELECT * FROM findings WHERE task = ? AND identity = ? ORDER BY id DESC LIMIT ?";
+        let rows = store.rows(sql, &[&entry.task, &entry.identity, &ROWS])?.iter().map(row).collect();
+        self.page(
+            &entry.subject,
+            &[
+                ("", vec![Block::Facts(facts)]),
+                ("History", vec![Block::table(&["First seen", "Last seen", "Gone"], rows, "")]),
+            ],
+        )
+    }
+}

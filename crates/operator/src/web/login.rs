@@ -1,0 +1,100 @@
+//! Who may look, and who may start and stop runs. A cookie holds the end of its session, signed by the token: it outlasts a
+//! restart, and ends when the token is changed.
+
+use super::{Answer, Refusal, Visit, redirect};
+use http::header::{AUTHORIZATION, COOKIE, SET_COOKIE};
+use http::{HeaderMap, StatusCode};
+use object::sha256::{hex, sha256};
+use ring::hmac;
+
+const SESSION_SECONDS: i64 = 12 * 3_600;
+const TOKEN_LETTERS_MIN: usize = 16;
+
+/// Each token, with whether it may change anything.
+pub(crate) struct Tokens(Vec<(String, bool)>);
+
+pub(super) struct User {
+    pub is_admin: bool,
+    /// What forms must send along, since other sites can make a browser send its cookie. Empty for a bearer token.
+    pub proof: String,
+}
+
+/// Compares digests, so that the time it takes tells nothing of a secret.
+fn is_same(one: &str, other: &str) -> bool {
+    sha256(one.as_bytes()) == sha256(other.as_bytes())
+}
+
+fn signed(token: &str, text: &str) -> String {
+    hex(hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, token.as_bytes()), text.as_bytes()).as_ref())
+}
+
+impl Tokens {
+    pub(crate) fn new(reader: String, admin: Option<String>) -> Result<Self, String> {
+        let tokens: Vec<_> = admin.map(|token| (token, true)).into_iter().chain([(reader, false)]).collect();
+        if tokens.iter().any(|(token, _)| token.len() < TOKEN_LETTERS_MIN) {
+            return Err(format!(
+                "a token needs {TOKEN_LETTERS_MIN} characters or more; openssl rand -hex 32 makes one"
+            ));
+        }
+        Ok(Self(tokens))
+    }
+
+    fn find(&self, given: &str) -> Option<&(String, bool)> {
+        self.0.iter().find(|(token, _)| is_same(token, given.trim()))
+    }
+
+    pub(super) fn user(&self, headers: &HeaderMap, now: i64) -> Option<User> {
+        let texts = |name| headers.get_all(name).into_iter().filter_map(|value| value.to_str().ok());
+        if let Some((_, is_admin)) =
+            texts(AUTHORIZATION).find_map(|text| self.find(text.strip_prefix("Bearer ")?))
+        {
+            return Some(User { is_admin: *is_admin, proof: String::new() });
+        }
+        let cookie = texts(COOKIE)
+            .flat_map(|text| text.split(';'))
+            .find_map(|pair| pair.trim().strip_prefix("seaworthy="))?;
+        let (end, signature) = cookie.split_once('.')?;
+        let (token, is_admin) = self.0.iter().find(|(token, _)| is_same(&signed(token, end), signature))?;
+        (now < end.parse().ok()?).then(|| User { is_admin: *is_admin, proof: signed(token, cookie) })
+    }
+}
+
+impl Visit<'_> {
+    pub(super) fn log_in(&self) -> Answer {
+        let wrong = || Refusal(StatusCode::UNAUTHORIZED, "That is not the token.".to_owned());
+        let (token, _) = self.site.tokens.find(&self.field("token")).ok_or_else(wrong)?;
+        let (end, next) = ((self.site.engine.now() + SESSION_SECONDS).to_string(), self.field("next"));
+        let is_here = next.starts_with('/')
+            && !next.starts_with("//")
+            && next.chars().all(|c| c.is_ascii_graphic() && c != '\\');
+        self.set_cookie(
+            if is_here { &next } else { "/" },
+            &format!("{end}.{}", signed(token, &end)),
+            SESSION_SECONDS,
+        )
+    }
+
+    pub(super) fn log_out(&self) -> Answer {
+        self.set_cookie("/", "", 0)
+    }
+
+    fn set_cookie(&self, next: &str, value: &str, seconds: i64) -> Answer {
+        let is_secure = self.head.headers.get("x-forwarded-proto").is_some_and(|scheme| scheme == "https");
+        let secure = if is_secure { "; Secure" } else { "" };
+        let mut answer = redirect(next)?;
+        let cookie = format!("seaworthy={value}; Max-Age={seconds}; Path=/; HttpOnly; SameSite=Lax{secure}");
+        answer.headers_mut().insert(SET_COOKIE, cookie.parse()?);
+        Ok(answer)
+    }
+
+    pub(super) fn may_change(&self) -> Result<(), Refusal> {
+        let why = match self.user.as_ref().filter(|user| user.is_admin) {
+            None => "This token only reads. Runs are started and stopped with the one of --admin-token.",
+            Some(user) if !is_same(&user.proof, &self.field("proof")) => {
+                "The form is out of date. Load its page again."
+            }
+            Some(_) => return Ok(()),
+        };
+        Err(Refusal(StatusCode::FORBIDDEN, why.to_owned()))
+    }
+}

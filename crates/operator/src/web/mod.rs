@@ -1,0 +1,188 @@
+//! The page and the metrics over HTTP. No answer holds a script, and browsers are told to run none.
+
+mod files;
+mod findings;
+mod login;
+mod page;
+mod runs;
+mod tasks;
+
+pub(crate) use login::Tokens;
+
+use crate::engine::Engine;
+use bytes::Bytes;
+use http::header::{CONTENT_TYPE, HeaderValue, LOCATION};
+use http::request::Parts;
+use http::{Request, Response, StatusCode};
+use http_body_util::{BodyExt, Full, Limited};
+use hyper::body::Incoming;
+use hyper::server::conn::http1;
+use hyper::service::service_fn;
+use hyper_util::rt::{TokioIo, TokioTimer};
+use report::write::{Metrics, STYLE};
+use std::convert::Infallible;
+use std::path::PathBuf;
+use std::rc::Rc;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::net::TcpListener;
+use tokio::sync::Semaphore;
+use tokio::time::{sleep, timeout};
+
+const CONNECTIONS_MAX: usize = 256;
+const FORM_BYTES_MAX: usize = 16 << 10;
+const REQUEST_MAX: Duration = Duration::from_secs(10);
+const CONNECTION_MAX: Duration = Duration::from_mins(5);
+
+const HTML: &str = "text/html; charset=utf-8";
+const TEXT: &str = "text/plain; charset=utf-8";
+
+/// What every answer has, unless it says otherwise.
+const HEADERS: [(&str, &str); 4] = [
+    (
+        "content-security-policy",
+        "default-src 'none'; style-src 'self'; form-action 'self'; frame-ancestors 'none'; base-uri 'none'",
+    ),
+    ("x-content-type-options", "nosniff"),
+    ("referrer-policy", "same-origin"),
+    ("cache-control", "no-store"),
+];
+
+pub(crate) struct Site {
+    pub engine: Rc<Engine>,
+    pub tokens: Tokens,
+    /// Holds a folder for each run.
+    pub runs: PathBuf,
+    /// Folders with reports and bugs that were made elsewhere.
+    pub pages: Vec<PathBuf>,
+}
+
+/// One request.
+struct Visit<'a> {
+    site: &'a Site,
+    head: &'a Parts,
+    /// The query, or the body of a form.
+    form: &'a str,
+    user: Option<login::User>,
+}
+
+/// Why a request gets no page.
+struct Refusal(StatusCode, String);
+
+impl<E: std::error::Error> From<E> for Refusal {
+    fn from(error: E) -> Self {
+        Self(StatusCode::INTERNAL_SERVER_ERROR, format!("The state could not be read: {error}."))
+    }
+}
+
+type Answer = Result<Response<Full<Bytes>>, Refusal>;
+
+fn missing(what: &str) -> Refusal {
+    Refusal(StatusCode::NOT_FOUND, format!("There is no such {what}, or it is not kept any more."))
+}
+
+fn body(media_type: &'static str, bytes: impl Into<Bytes>) -> Answer {
+    Ok(Response::builder().header(CONTENT_TYPE, media_type).body(Full::new(bytes.into()))?)
+}
+
+fn redirect(to: &str) -> Answer {
+    Ok(Response::builder().status(StatusCode::SEE_OTHER).header(LOCATION, to).body(Full::default())?)
+}
+
+impl Site {
+    pub(crate) async fn serve(self: Rc<Self>, listener: TcpListener) {
+        let room = Arc::new(Semaphore::new(CONNECTIONS_MAX));
+        loop {
+            let place = room.clone().acquire_owned().await;
+            let Ok((stream, _)) = listener.accept().await else {
+                sleep(Duration::from_millis(100)).await;
+                continue;
+            };
+            let site = self.clone();
+            tokio::task::spawn_local(async move {
+                let service = service_fn(|request| async { Ok::<_, Infallible>(site.answer(request).await) });
+                let mut builder = http1::Builder::new();
+                builder.timer(TokioTimer::new()).header_read_timeout(REQUEST_MAX).keep_alive(false);
+                // A browser that goes away is no fault of ours.
+                drop((
+                    timeout(CONNECTION_MAX, builder.serve_connection(TokioIo::new(stream), service)).await,
+                    place,
+                ));
+            });
+        }
+    }
+
+    async fn answer(&self, request: Request<Incoming>) -> Response<Full<Bytes>> {
+        let (head, sent) = request.into_parts();
+        let sent = timeout(REQUEST_MAX, Limited::new(sent, FORM_BYTES_MAX).collect())
+            .await
+            .ok()
+            .and_then(Result::ok);
+        let sent = sent.map(|sent| String::from_utf8_lossy(&sent.to_bytes()).into_owned());
+        let form = if head.method == "POST" { sent.as_deref() } else { head.uri.query() };
+        let user = self.tokens.user(&head.headers, self.engine.now());
+        let visit = Visit { site: self, head: &head, form: form.unwrap_or_default(), user };
+        let answer = match sent {
+            Some(_) => visit.route().await,
+            None => Err(Refusal(
+                StatusCode::PAYLOAD_TOO_LARGE,
+                "The form is too large, or did not arrive.".to_owned(),
+            )),
+        };
+        let mut answer = answer.unwrap_or_else(|refusal| visit.refuse(&refusal));
+        for (name, value) in HEADERS {
+            answer.headers_mut().entry(name).or_insert(HeaderValue::from_static(value));
+        }
+        answer
+    }
+}
+
+impl Visit<'_> {
+    async fn route(&self) -> Answer {
+        let path: Vec<String> = self.head.uri.path().split('/').skip(1).map(source::unescape).collect();
+        let path: Vec<&str> = path.iter().map(String::as_str).collect();
+        let method = if self.head.method == "HEAD" { "GET" } else { self.head.method.as_str() };
+        match (method, &path[..]) {
+            ("GET", ["healthz"]) => body(TEXT, "ok\n"),
+            ("GET", ["metrics"]) => body(Metrics::MEDIA_TYPE, self.site.engine.metrics()?),
+            ("GET", ["style.css"]) => {
+                body("text/css", [STYLE, include_str!("../../templates/site.css")].concat())
+            }
+            ("POST", ["login"]) => self.log_in(),
+            _ if self.user.is_none() => Err(Refusal(StatusCode::UNAUTHORIZED, String::new())),
+            ("GET", ["login"]) => redirect("/"),
+            ("POST", ["logout"]) => self.log_out(),
+            ("GET", [""]) => self.overview(),
+            ("GET", ["findings"]) => self.findings(),
+            ("GET", ["findings", id]) => self.finding(id),
+            ("GET", ["runs"]) => self.runs(),
+            ("POST", ["runs"]) => self.start(),
+            ("GET", ["runs", id]) => self.run(id),
+            ("POST", ["runs", id, "stop"]) => self.stop(id),
+            ("GET", ["runs", id, file @ ..]) => self.file_of_run(id, file).await,
+            ("GET", ["rehearsals"]) => self.rehearsals(),
+            ("GET", ["pages", at, file @ ..]) => self.file_of_pages(at, file),
+            ("GET", ["tasks"]) => self.tasks(),
+            _ => Err(missing("page")),
+        }
+    }
+
+    /// Gives a field of the query or the form; empty if it is not there.
+    fn field(&self, name: &str) -> String {
+        let found = self.form.split('&').find_map(|pair| pair.strip_prefix(name)?.strip_prefix('='));
+        source::unescape(&found.unwrap_or_default().replace('+', " "))
+    }
+
+    /// Changes the state for somebody who may.
+    fn change(&self, write: &mut dyn FnMut() -> crate::store::Stored<()>) -> Result<(), Refusal> {
+        self.may_change()?;
+        self.site.engine.wake.notify_one();
+        let refused = || {
+            Refusal(
+                StatusCode::SERVICE_UNAVAILABLE,
+                "The database cannot be written; nothing was changed.".to_owned(),
+            )
+        };
+        self.site.engine.write(write).then_some(()).ok_or_else(refused)
+    }
+}

@@ -1,0 +1,172 @@
+//! What all pages share: the frame, tables, and how times are written. Only the template writes HTML, and escapes every text.
+
+use super::{Answer, HTML, Refusal, Visit, body};
+use askama::Template;
+use bytes::Bytes;
+use http::{HeaderValue, Response, StatusCode};
+use http_body_util::Full;
+use object::Time;
+use source::escape;
+
+/// How many rows of a long table one page has.
+pub(super) const ROWS: i64 = 100;
+
+const MENU: [(&str, &str); 5] = [
+    ("/", "Overview"),
+    ("/findings", "Findings"),
+    ("/runs", "Runs"),
+    ("/rehearsals", "Rehearsals and bugs"),
+    ("/tasks", "Tasks"),
+];
+
+/// A text, which may be a link or a button.
+#[derive(Clone, Default)]
+pub(super) struct Item {
+    pub text: String,
+    pub class: String,
+    pub link: String,
+    /// A line below it.
+    pub detail: String,
+    /// The task that it sends to `link`, if it is a button.
+    pub posts: Option<String>,
+}
+
+pub(super) fn text(text: impl ToString) -> Item {
+    Item { text: text.to_string(), ..Item::default() }
+}
+
+pub(super) fn badge(word: &str) -> Item {
+    text(word).class(format!("badge {word}"))
+}
+
+pub(super) fn time(seconds: Option<i64>) -> Item {
+    let written = seconds
+        .map(|seconds| Time::from_unix_seconds(seconds).rfc3339().replace('T', " ").replace('Z', " UTC"));
+    text(written.unwrap_or_default()).class("time")
+}
+
+pub(super) fn task(name: &str) -> Item {
+    text(name).link(format!("/runs?task={}", escape(name)))
+}
+
+impl Item {
+    pub(super) fn link(self, link: impl Into<String>) -> Self {
+        Self { link: link.into(), ..self }
+    }
+
+    pub(super) fn class(self, class: impl Into<String>) -> Self {
+        Self { class: class.into(), ..self }
+    }
+
+    pub(super) fn detail(self, detail: impl Into<String>) -> Self {
+        Self { detail: detail.into(), ..self }
+    }
+}
+
+pub(super) enum Block {
+    /// Items side by side.
+    Line(Vec<Item>),
+    Facts(Vec<(&'static str, Item)>),
+    Table {
+        class: &'static str,
+        head: Vec<&'static str>,
+        rows: Vec<Vec<Item>>,
+    },
+    Output(String),
+    /// A field for words, and the state that is kept.
+    Search(String, String),
+    /// With the page that comes next.
+    Login(String),
+}
+
+impl Block {
+    /// Makes a table, or says that it has no rows.
+    pub(super) fn table(head: &[&'static str], rows: Vec<Vec<Item>>, empty: &str) -> Self {
+        if rows.is_empty() {
+            Self::Line(vec![text(empty).class("muted")])
+        } else {
+            Self::Table { class: "rows", head: head.to_vec(), rows }
+        }
+    }
+}
+
+/// A heading, and what stands below it.
+pub(super) type Section = (&'static str, Vec<Block>);
+
+#[derive(Template)]
+#[template(path = "page.html")]
+struct Page<'a> {
+    title: &'a str,
+    cluster: &'a str,
+    /// The entry of the menu that is open.
+    open: &'a str,
+    is_inside: bool,
+    is_admin: bool,
+    proof: &'a str,
+    sections: &'a [Section],
+}
+
+impl Visit<'_> {
+    pub(super) fn page(&self, title: &str, sections: &[Section]) -> Answer {
+        let user = self.user.as_ref();
+        let page = Page {
+            title,
+            cluster: user.map_or("", |_| &self.site.engine.config.cluster),
+            open: MENU
+                .iter()
+                .map(|(path, _)| *path)
+                .rfind(|path| self.head.uri.path().starts_with(path))
+                .unwrap_or_default(),
+            is_inside: user.is_some(),
+            is_admin: user.is_some_and(|user| user.is_admin),
+            proof: user.map_or("", |user| &user.proof),
+            sections,
+        };
+        body(HTML, page.render()?)
+    }
+
+    pub(super) fn refuse(&self, Refusal(status, why): &Refusal) -> Response<Full<Bytes>> {
+        let (mut title, needs_token) =
+            (status.canonical_reason().unwrap_or_default(), *status == StatusCode::UNAUTHORIZED);
+        let mut blocks =
+            Vec::from_iter((!why.is_empty()).then(|| Block::Line(vec![text(why).class("problem")])));
+        if needs_token {
+            title = "Log in";
+            blocks.push(Block::Login(if self.head.method == "POST" {
+                self.field("next")
+            } else {
+                self.head.uri.to_string()
+            }));
+        }
+        let mut answer = self.page(title, &[("", blocks)]).unwrap_or_default();
+        *answer.status_mut() = *status;
+        answer.headers_mut().extend(
+            needs_token.then(|| (http::header::WWW_AUTHENTICATE, HeaderValue::from_static("Bearer"))),
+        );
+        answer
+    }
+
+    /// Gives how many rows come before those of this page.
+    pub(super) fn offset(&self) -> i64 {
+        self.field("from").parse::<u32>().unwrap_or(0).into()
+    }
+
+    /// Says which of so many rows are shown, and leads to the others.
+    pub(super) fn pager(&self, all: i64) -> Block {
+        let kept: String = self
+            .form
+            .split('&')
+            .filter(|pair| !pair.is_empty() && !pair.starts_with("from="))
+            .map(|pair| format!("{pair}&"))
+            .collect();
+        let (from, link) =
+            (self.offset(), |words: &str, from: i64| text(words).link(format!("?{kept}from={from}")));
+        let items = [
+            (all > ROWS && from < all)
+                .then(|| text(format!("{} to {} of {all}", from + 1, all.min(from + ROWS))).class("muted")),
+            (from > 0).then(|| link("Previous", (from.min(all) - ROWS).max(0))),
+            (from + ROWS < all).then(|| link("Next", from + ROWS)),
+        ];
+        Block::Line(items.into_iter().flatten().collect())
+    }
+}

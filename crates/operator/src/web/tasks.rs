@@ -1,0 +1,49 @@
+//! Tasks with their schedules and triggers, and the events that wait.
+
+use super::page::{self, Block, Item, ROWS, badge, text, time};
+use super::{Answer, Visit};
+use crate::queue::Run;
+use crate::store::Stored;
+use crate::task::Task;
+
+impl Visit<'_> {
+    pub(super) fn tasks(&self) -> Answer {
+        let tasks = self.site.engine.tasks.borrow();
+        let shown = tasks.values().skip(self.offset() as usize).take(ROWS as usize);
+        let head = ["Task", "When", "Next", "Last run", "Skipped", "Start"];
+        let head = &head[..head.len() - usize::from(!self.user.as_ref().is_some_and(|user| user.is_admin))];
+        let table = Block::table(head, shown.map(|task| self.task(task)).collect::<Stored<_>>()?, "None.");
+        let sql = "SELECT cause, task, iif(waits_for = 'delay', 'its delay or its turn', waits_for), since FROM events ORDER BY id LIMIT ?";
+        let events = self.site.engine.store.rows::<(String, String, String, i64)>(sql, &[&ROWS])?;
+        let events = events.iter().map(|(cause, task, what, since)| {
+            vec![text(cause), page::task(task), text(what), time(Some(*since))]
+        });
+        let events = Block::table(&["Event", "Task", "Waits for", "Since"], events.collect(), "None.");
+        self.page(
+            "Tasks",
+            &[("", vec![table, self.pager(tasks.len() as i64)]), ("Events that wait", vec![events])],
+        )
+    }
+
+    fn task(&self, task: &Task) -> Stored<Vec<Item>> {
+        let (store, name) = (&self.site.engine.store, &task.name);
+        let last =
+            store.rows::<Run>("SELECT * FROM runs WHERE task = ? ORDER BY id DESC LIMIT 1", &[name])?.pop();
+        let sql = "SELECT group_concat(count || ' ' || label, ', ') FROM counters WHERE name = 'skips' AND owner = ?";
+        Ok(vec![
+            page::task(name).detail(format!("seaworthy {}", task.command[0])),
+            text(task.when().join("\n")).class("lines"),
+            time(store.value("SELECT due FROM tasks WHERE task = ?", &[name])?),
+            last.map(|run| {
+                badge(&run.state).link(format!("/runs/{}", run.id)).detail(time(run.started).text)
+            })
+            .unwrap_or_default(),
+            text(store.value::<String>(sql, &[name])?.unwrap_or_default()),
+            if task.needs_event() {
+                text("")
+            } else {
+                Item { posts: Some(name.clone()), ..text("Run now").link("/runs") }
+            },
+        ])
+    }
+}

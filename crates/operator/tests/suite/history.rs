@@ -1,0 +1,70 @@
+//! People are told of changes, and only of them.
+
+use crate::world::{World, quiet, wait};
+use object::json;
+use simtest::Sim;
+use std::time::Duration;
+
+const TASKS: &str = "keep: 2, tasks: [{name: t, run: [check], schedule: '@every 1m'}], notifications: [{slack: 'http://receiver.test'}]";
+const CRASHES: &str = "[fail] pod-health POD_CRASH_LOOP, Pod shop/&lt;!channel&gt;: it crashes";
+
+/// Waits for some runs, and gives the lines below the heads of the messages.
+async fn told(world: &World) -> Vec<String> {
+    wait(600).await;
+    let texts = world.sent.take().into_iter().map(|of| json::parse(of.body.as_bytes()).unwrap());
+    texts.map(|of| of["text"].str().split_once('\n').unwrap().1.to_owned()).collect()
+}
+
+#[test]
+fn a_finding_is_told_when_it_comes_and_goes_and_is_not_gone_while_nobody_can_look() {
+    quiet().run(async |sim: Sim| {
+        let world = World::new(sim);
+        world.serve(TASKS).await;
+        assert!(told(&world).await.is_empty());
+        world.sick.replace(vec!["<!channel>"]);
+        assert_eq!(told(&world).await, [format!("new {CRASHES}")]);
+        world.is_blind.set(true);
+        assert_eq!(told(&world).await, ["new [error] run COULD_NOT_LOOK, task t: no answer"]);
+        assert_eq!(world.metric("findings").len(), 1);
+        assert!(world.metric("check_result").iter().all(|series| series.contains("result=error")));
+        world.is_blind.set(false);
+        assert_eq!(told(&world).await, ["gone [error] run COULD_NOT_LOOK, task t: no answer"]);
+        world.sick.take();
+        assert_eq!(told(&world).await, [format!("gone {CRASHES}")]);
+        assert!(world.metric("findings").is_empty());
+        assert_eq!(world.causes("t").len(), 4, "the last two runs, and the last two that changed something");
+    });
+}
+
+#[test]
+fn notifications_wait_for_their_receiver_across_a_restart() {
+    quiet().run(async |sim: Sim| {
+        let world = World::new(sim);
+        world.refuses.set(true);
+        world.sick.replace(vec!["<!channel>"]);
+        world.serve(TASKS).await;
+        world.sick.take();
+        assert!(told(&world).await.is_empty());
+        assert_eq!(world.metric("problems"), ["1"]);
+        world.program().crash(Duration::from_secs(5));
+        world.refuses.set(false);
+        assert_eq!(told(&world).await, [format!("new {CRASHES}"), format!("gone {CRASHES}")]);
+    });
+}
+
+#[test]
+fn a_task_that_is_removed_stops_and_has_its_history_when_it_is_back() {
+    quiet().run(async |sim: Sim| {
+        let world = World::new(sim);
+        world.sick.replace(vec!["web"]);
+        world.serve(TASKS).await;
+        assert_eq!(told(&world).await.len(), 1);
+        for (file, is_there) in [("tasks: []", false), (TASKS, true)] {
+            world.file.replace(file.to_owned());
+            world.program().crash(Duration::from_secs(1));
+            world.take_ran();
+            assert!(told(&world).await.is_empty());
+            assert_eq!([world.take_ran(), world.metric("findings")].map(|of| !of.is_empty()), [is_there; 2]);
+        }
+    });
+}

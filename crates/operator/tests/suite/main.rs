@@ -1,0 +1,8 @@
+//! The engine as a program of the simulation, with its real database. Only commands and receivers are played by the test.
+
+mod defects;
+mod events;
+mod history;
+mod schedules;
+mod testkube;
+mod world;
