@@ -3,7 +3,7 @@
 use crate::queue::Run;
 use crate::store::{Store, Stored, row};
 use crate::trigger::digest;
-use report::{CheckResult, Finding, ObjectRef, Outcome, Report};
+use report::{CheckResult, Finding, ObjectRef, Outcome, Report, Standing};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The check under which the problems of a whole run stand.
@@ -41,7 +41,7 @@ row! {
 /// What a run has changed of one finding.
 #[derive(Debug)]
 pub(crate) struct Change {
-    /// `regression`, `new`, `worse`, `better` or `gone`.
+    /// `regression`, `new`, `worse`, `better`, `accepted` or `gone`.
     pub what: &'static str,
     /// The finding's row.
     pub id: i64,
@@ -112,8 +112,7 @@ pub(crate) fn update(
     now: i64,
 ) -> Stored<Vec<Change>> {
     let history = History { store, run, scope, now, checks: checks_of(report) };
-    let sql = "SELECT * FROM findings WHERE task = ? AND scope = ? AND gone IS NULL";
-    let open = store.rows::<Entry>(sql, &[&run.task, &scope])?;
+    let open = history.open()?;
     let mut open: BTreeMap<&str, &Entry> =
         open.iter().map(|entry| (entry.identity.as_str(), entry)).collect();
     let mut found: Vec<(&CheckResult, &Finding)> = history
@@ -121,13 +120,16 @@ pub(crate) fn update(
         .values()
         .flat_map(|check| check.findings.iter().map(move |finding| (check, finding)))
         .collect();
+    // What a trial has planted says nothing of the cluster.
+    found.retain(|(_, finding)| finding.standing != Standing::Expected);
     found.sort_by_key(|(_, finding)| std::cmp::Reverse(finding.outcome));
     let (mut changes, mut seen) = (Vec::new(), BTreeSet::new());
     for (check, finding) in found.into_iter().filter(|(_, finding)| seen.insert(&finding.identity)) {
         let id = history.set_finding(check, finding)?;
         let what = match open.remove(finding.identity.as_str()).filter(|before| before.standing == "counted")
         {
-            _ if !finding.counts() => continue,
+            None if !finding.counts() => continue,
+            Some(_) if !finding.counts() => "accepted",
             None => "new",
             Some(before) if before.outcome == finding.outcome.as_str() => continue,
             Some(_) if finding.outcome == Outcome::Fail => "worse",
@@ -169,6 +171,32 @@ fn errors_of(check: &CheckResult) -> String {
 }
 
 impl History<'_> {
+    /// Gives the open findings. One of several objects is known by the first of them: if another has come before that, it goes on
+    /// under its new identity.
+    fn open(&self) -> Stored<Vec<Entry>> {
+        let sql = "SELECT * FROM findings WHERE task = ? AND scope = ? AND gone IS NULL";
+        let mut open = self.store.rows::<Entry>(sql, &[&self.run.task, &self.scope])?;
+        let findings = self.checks.values().flat_map(|check| &check.findings);
+        let mut new: BTreeMap<&str, &Finding> =
+            findings.map(|finding| (finding.identity.as_str(), finding)).collect();
+        let missing = open.iter_mut().filter(|entry| new.remove(entry.identity.as_str()).is_none());
+        let mut missing: BTreeMap<_, _> =
+            missing.map(|entry| ((entry.code.clone(), entry.subject.clone()), entry)).collect();
+        for finding in new.into_values() {
+            let mut others = finding.affected.iter().filter(|object| **object != finding.object);
+            if let Some(entry) =
+                others.find_map(|object| missing.remove(&(finding.code.clone(), object.to_string())))
+            {
+                entry.identity = finding.identity.clone();
+                self.store.execute(
+                    "UPDATE findings SET identity = ? WHERE id = ?",
+                    &[&entry.identity, &entry.id],
+                )?;
+            }
+        }
+        Ok(open)
+    }
+
     fn is_whole(&self) -> bool {
         self.checks.get(RUN).is_none_or(|check| check.errors.is_empty())
     }
@@ -191,12 +219,15 @@ impl History<'_> {
         let sql = "INSERT INTO findings (task, scope, identity, check_name, code, namespace, subject, stages, why,
                                          outcome, standing, title, remedy, errors, first_seen, last_seen, first_run, last_run)
                    VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?10, ?11, ?12, ?13, ?14, ?15, ?15, ?16, ?16)
-                   ON CONFLICT DO UPDATE SET subject = ?7, outcome = ?10, standing = ?11, title = ?12, remedy = ?13, errors = ?14,
+                   ON CONFLICT DO UPDATE SET namespace = ?6, subject = ?7, outcome = ?10, standing = ?11, title = ?12, remedy = ?13, errors = ?14,
                                              last_seen = ?15, last_run = ?16
                    RETURNING id";
         let object = finding.owner.as_ref().unwrap_or(&finding.object);
-        let subject =
-            if object.name.is_empty() { format!("task {}", self.run.task) } else { object.to_string() };
+        let subject = match finding.outcome {
+            Outcome::Error => format!("task {}", self.run.task),
+            _ if object.name.is_empty() => finding.subject.clone(),
+            _ => object.to_string(),
+        };
         let short = |text: &str| shortened(text, TEXT_LETTERS_MAX);
         let values = rusqlite::params![
             self.run.task,

@@ -74,7 +74,7 @@ impl Engine {
     }
 
     fn message(&self, run: &Run, state: &str, changes: &[Change]) -> Stored<Value> {
-        let counts = ["regression", "new", "worse", "better", "gone"]
+        let counts = ["regression", "new", "worse", "better", "accepted", "gone"]
             .map(|what| (changes.iter().filter(|of| of.what == what).count(), what));
         let counts: Vec<String> = counts
             .iter()

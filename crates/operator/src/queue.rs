@@ -200,7 +200,7 @@ impl Engine {
 
 fn summary(report: &Report) -> String {
     let verdict = &report.verdict;
-    if verdict.exit_code == 0 {
+    if verdict.reasons.is_empty() {
         verdict.words.clone()
     } else {
         history::shortened(&verdict.reasons.join("; "), 300)

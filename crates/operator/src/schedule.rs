@@ -4,8 +4,9 @@ use crate::engine::Engine;
 use crate::queue::{Request, Skip};
 use crate::store::Stored;
 use crate::task::Task;
+use crate::trigger::digest;
 use document::{Fields, Read};
-use object::{Schedule, Time, Value, Zone};
+use object::{GoDuration, Schedule, Time, Value, Zone};
 
 /// A time that is longer ago than this was missed.
 const LATE_SECONDS_MAX: i64 = 300;
@@ -37,6 +38,10 @@ impl Cron {
             return Err("the time zone has a field of its own".to_owned());
         }
         let schedule = schedule.trim();
+        let interval = schedule.strip_prefix("@every ").and_then(|interval| GoDuration::parse(interval).ok());
+        if interval.is_some_and(|interval| interval.to_std().as_secs() == 0) {
+            return Err("an interval is a second or more".to_owned());
+        }
         let times = Schedule::parse(&format!("TZ={zone_name} {schedule}"))
             .map_err(|why| format!("{why}; write it as in \"30 2 * * *\" or \"@every 10m\""))?;
         times.next_once(Time::UNIX_EPOCH).ok_or_else(|| format!("{schedule:?} is never due"))?;
@@ -92,7 +97,12 @@ impl Engine {
         let sql = "INSERT INTO tasks (task, schedule, due, planned, added) VALUES (?1, ?2, ?3, ?4, ?4)
                    ON CONFLICT DO UPDATE SET schedule = ?2, due = ?3, planned = ?4, added = ?4, removed = NULL
                    WHERE schedule != ?2 OR removed";
-        let (text, first) = (cron.map_or("", |cron| &cron.text), cron.and_then(|cron| cron.first(now)));
+        let (mut text, first) =
+            (cron.map_or(String::new(), |cron| cron.text.clone()), cron.and_then(|cron| cron.first(now)));
+        if text.starts_with("@every") {
+            // With another command, an interval begins anew.
+            text += &format!(" {}", digest(&task.command.join("\0")));
+        }
         self.store.execute(sql, &[&task.name, &text, &first, &now]).map(drop)
     }
 

@@ -76,6 +76,8 @@ fn values_that_would_do_nothing_are_refused() {
         for (values, said) in [
             ("cronjob.shedule=x", "shedule"),
             ("mode=server", "serve"),
+            ("mode=serve,serve.check.triggers[0].event=rollout", "rolled-out"),
+            ("mode=serve,serve.tasks[0].name=check,serve.tasks[0].run={drift}", "a name of its own"),
             ("prometheusRule.enabled=true", "cannot be scraped"),
         ] {
             let refusal =
@@ -141,8 +143,14 @@ fn reports_follow_the_findings_and_nothing_is_left_after_upgrade_and_uninstall()
         cluster.ask("DELETE", INGRESS);
         check();
         assert!(cluster.names(newer).is_empty());
-        cluster.apply(INGRESS, BROKEN);
+        cluster.apply(INGRESS, &BROKEN.replace("spec: {", "spec: {tls: [{secretName: unread}], "));
         check();
+        assert!(
+            cluster
+                .ask("GET", &newer.replace("/reports", "/clusterreports"))
+                .to_string()
+                .contains("secrets were not read")
+        );
 
         helm(&cli, &["upgrade", "seaworthy", CHART, "--set=mode=serve"])?.unwrap();
         assert!(cluster.names("/apis/batch/v1/cronjobs").is_empty());

@@ -133,6 +133,24 @@ fn the_oldest_files_go_when_runs_take_too_much_and_no_old_report_passes_for_new(
 }
 
 #[test]
+fn a_finding_is_not_gone_when_it_spreads_or_is_waived() {
+    let (cli, receiver) = (cli(), HttpServer::start(|_| HttpReply::json(200, "ok")));
+    let cluster = Cluster::start(&cli);
+    for (name, option, message) in [("b", "--quiet", 1), ("a", "--waive=ROUTE_NO_CLASS=known", 2)] {
+        cluster.apply(&INGRESS.replace("shop", name), &BROKEN.replace("shop", name));
+        let task =
+            format!("{{name: t, run: [check, --only=ROUTE_NO_CLASS, {option}], schedule: '@every 1h'}}");
+        let served = Served::start(
+            &cli,
+            &format!("notifications: [{{webhook: '{}'}}]\ntasks: [{task}]", receiver.url()),
+        );
+        served.shows("/metrics", &format!("result=\"sent\"}} {message}"));
+    }
+    let message = parsed(&receiver.requests()[1].body);
+    assert!(message["text"].str().starts_with("Seaworthy, task t: 1 accepted ("), "{message}");
+}
+
+#[test]
 fn a_state_that_cannot_be_read_is_left_as_it_is() {
     let (cli, text) = (cli(), "These are somebody's notes. ".repeat(50));
     write_tasks(&cli, "tasks: []");
@@ -154,6 +172,7 @@ fn mistakes_in_the_file_are_told_with_their_place() {
         ("run: [check, --only=pods-health]", "there is no check pods-health"),
         ("run: [check, --format=html]", "leave out --format"),
         ("run: [rehearse, --live, --to=1.37, --run=true]", "--context <NAME>"),
+        ("run: [check], schedule: '@every 0s'", "a second or more"),
         ("run: [up]", "it begins with one of"),
         ("run: [rehearse, --to, 1.40]", "put this in quotes"),
         ("run: [check, -n, $(NAMESPACE)], schedule: '@daily'", "has no object"),

@@ -3,7 +3,7 @@
 
 use crate::history::{checks_of, shortened};
 use object::{Key, ObjectExt, Time, Value, json, value};
-use report::{CheckResult, Finding, Outcome, Report};
+use report::{CheckResult, Finding, ObjectRef, Outcome, Report};
 use std::collections::{BTreeMap, BTreeSet};
 
 const BYTES_MAX: usize = 5 << 20;
@@ -25,11 +25,26 @@ pub(super) fn of(report: &Report, before: &[&Value]) -> BTreeMap<String, Value> 
         checks
             .get(result["policy"].str())
             .map_or(!report.problems.is_empty(), |check| !check.errors.is_empty())
+            && result["result"].str() != "skip"
             && !identities.contains(result["properties"]["identity"].str())
     };
     let counted = found.filter(|(_, finding)| finding.counts());
     let mut all: Vec<(&str, Value)> =
         counted.map(|(check, of)| (of.object.namespace.as_str(), result(check, of))).collect();
+    for check in checks.values() {
+        for lacking in &check.not_given {
+            let message =
+                format!("{} were not read, so what depends on them was not judged", lacking.resource);
+            all.push((
+                "",
+                result(
+                    check,
+                    &Finding::new("NOT_JUDGED", Outcome::Skip, ObjectRef::default(), message)
+                        .about([check.name.as_str(), &lacking.resource]),
+                ),
+            ));
+        }
+    }
     for stored in before {
         all.extend(
             stored["results"]
@@ -41,7 +56,7 @@ pub(super) fn of(report: &Report, before: &[&Value]) -> BTreeMap<String, Value> 
     }
     // What could not be looked at is never left out.
     all.sort_by_cached_key(|(_, result)| {
-        ["error", "fail", "warn"].iter().position(|of| *of == result["result"].str())
+        ["error", "skip", "fail", "warn"].iter().position(|of| *of == result["result"].str())
     });
     let mut places: BTreeMap<&str, Vec<Value>> = BTreeMap::from([("", Vec::new())]);
     for (namespace, result) in all {
@@ -64,11 +79,10 @@ pub(super) fn of(report: &Report, before: &[&Value]) -> BTreeMap<String, Value> 
             results.push(result);
         }
         left -= bytes;
-        let count = |outcome| match outcome {
-            Outcome::Pass | Outcome::Skip if namespace.is_empty() => {
-                checks.values().filter(|of| of.outcome == outcome).count()
-            }
-            _ => found.iter().filter(|result| result["result"].str() == outcome.as_str()).count(),
+        let count = |outcome: Outcome| {
+            let has_no_result = namespace.is_empty() && matches!(outcome, Outcome::Pass | Outcome::Skip);
+            checks.values().filter(|check| has_no_result && check.outcome == outcome).count()
+                + found.iter().filter(|result| result["result"].str() == outcome.as_str()).count()
         };
         let summary: Value = Outcome::WORST_FIRST
             .into_iter()
@@ -77,7 +91,7 @@ pub(super) fn of(report: &Report, before: &[&Value]) -> BTreeMap<String, Value> 
         let limit = if results.len() < found.len() { results.len() } else { RESULTS_MAX } as i64;
         let content = value!({
             "source": "seaworthy", "summary": summary, "results": results.into_iter().collect::<Value>(),
-            "configuration": {"limits": {"maxResults": limit, "statusFilter": ["fail", "warn", "error"]}},
+            "configuration": {"limits": {"maxResults": limit, "statusFilter": ["fail", "warn", "error", "skip"]}},
         });
         contents.insert((*namespace).to_owned(), content);
     }
@@ -110,7 +124,7 @@ fn result(check: &CheckResult, finding: &Finding) -> Value {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use report::{Chapter, Draft, ObjectRef, Source};
+    use report::{Chapter, Draft, Source};
 
     #[test]
     fn a_result_stays_until_its_check_has_looked_again() {

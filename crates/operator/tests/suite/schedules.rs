@@ -151,3 +151,18 @@ fn an_upgrade_gets_its_run_under_any_concurrency_and_an_older_node_is_none() {
         }
     });
 }
+
+#[test]
+fn an_interval_begins_anew_with_another_command_and_not_with_a_restart() {
+    quiet().run(async |sim: Sim| {
+        let world = World::new(sim);
+        let tasks = |word| format!("tasks: [{{name: t, run: [{word}], schedule: '@every 24h'}}]");
+        world.serve(&tasks("a")).await;
+        for word in ["a", "b"] {
+            world.file.replace(tasks(word));
+            world.program().crash(Duration::from_secs(1));
+            wait(60).await;
+        }
+        assert_eq!(world.take_ran(), ["a", "b"]);
+    });
+}
