@@ -272,7 +272,12 @@ fn look(
         // The process ends: taking a large cluster apart, object by object, would only keep people waiting.
         std::mem::forget((loaded, previous));
     }
-    Ok(args.publish.conclude(draft, &args.source, began.elapsed()))
+    let mut report = args.publish.conclude(draft, &args.source, began.elapsed());
+    // Of files the verdict names all that was given. Here it is shorter to name what was not.
+    if let Some((wrong, _)) = report.verdict.words.split_once(" in ").filter(|_| args.without_secrets) {
+        report.verdict.words = format!("{wrong}; Secrets were not read");
+    }
+    Ok(report)
 }
 
 /// Gives the names of the checks that are run whole, and the codes that are looked for of others.
