@@ -10,6 +10,7 @@ metadata:
     The endpointslice controller remembers the generation of each slice that it wrote (k8s.io/endpointslice,
     util/endpointslice_tracker.go). The restored slices have lower ones, so it takes its cache for stale, returns an error
     and tries again, for ever: it never writes these slices again, and their endpoints are pods that are gone.
+    The real controller escapes if it lists pods before slices and all endpoints are new: then it overwrites the slice.
 
     What helps is to restart the controller manager with etcd, for it forgets the generations.
 

@@ -126,6 +126,11 @@ pub trait Driver {
     /// Reads all objects of a resource. The snapshot may hold others, too; its revision is the list's.
     async fn list(&self, resource: &GroupResource, at: ReadAt) -> Result<Snapshot, ReadError>;
 
+    /// Tells whether a resource's cache was read while etcd was away, and has had no event since.
+    fn is_unconfirmed(&self, _resource: &GroupResource) -> bool {
+        false
+    }
+
     /// Writes one object.
     async fn commit(&self, transaction: Transaction) -> Result<Committed, CommitError>;
 

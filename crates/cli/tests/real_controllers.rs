@@ -37,10 +37,21 @@ fn the_real_replicaset_controller_creates_pods_again_and_its_gate_cures_it() {
     }
 }
 
+#[test]
+fn after_a_restore_the_real_endpointslice_controller_stands_still_with_some_seeds() {
+    let ask = ["simulate", "etcd-restored-endpoints", "--seeds", "12"];
+    for (more, violated) in [(&[][..], 12), (&["--component", MANAGER], 4)] {
+        let ran = with_programs().run(ask.iter().chain(more).copied());
+        assert!(ran.exits(1).contains(&format!("12 runs, {violated} with a violation")), "{}", ran.stdout);
+    }
+}
+
 /// Where they differ, by right.
 const DIFFER: &[&str] = &[
     // Which writes are lost when etcd goes back depends on who else wrote, and real controllers write a little more.
     "k8s-107457",
+    // What is written after the restore depends on which cache is listed first; and see slice-reuse-version.
+    "etcd-restored-endpoints",
 ];
 
 #[test]

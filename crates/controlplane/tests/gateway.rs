@@ -180,3 +180,30 @@ fn a_component_is_healthy_while_it_runs() {
     cluster.sim.run_until(Instant::from_secs(15));
     assert_eq!(seen.take(), ["False", "False", "True"]);
 }
+
+/// Makes the ConfigMap `a`, takes etcd down for five seconds, and gives what a cached read hears meanwhile.
+fn read_while_etcd_is_down(outside: &mut Outside) -> Vec<String> {
+    outside.heard("kubectl", "POST", MAPS, Some(&config_map("a")));
+    let etcd = outside.cluster.sim.find("etcd").expect("it exists");
+    outside.cluster.sim.restart(etcd, std::time::Duration::from_secs(5));
+    outside.wait(1);
+    outside.heard("kubectl", "GET", &format!("{MAPS}/a?resourceVersion=0"), None)
+}
+
+#[test]
+fn a_cached_read_finds_its_object_while_etcd_is_down() {
+    assert_eq!(read_while_etcd_is_down(&mut Outside::new()), ["200 a"]);
+}
+
+#[test]
+fn no_watch_goes_on_over_a_restore_with_a_raised_revision() {
+    let mut outside = Outside::new();
+    let backup = outside.cluster.world.snapshot();
+    read_while_etcd_is_down(&mut outside);
+    let revision = outside.cluster.world.snapshot().revision();
+    outside.cluster.world.disk.borrow_mut().restore_as(backup, revision + 1_000);
+    outside.wait(10);
+    let watch = format!("{MAPS}?watch=true&resourceVersion={revision}");
+    assert_eq!(outside.heard("watcher", "GET", &watch, None), ["200", "Error ", "end"]);
+    assert_eq!(outside.heard("kubectl", "GET", &format!("{MAPS}/a?resourceVersion=0"), None), ["404 "]);
+}

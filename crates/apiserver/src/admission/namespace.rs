@@ -30,7 +30,8 @@ impl<D: Driver> Call<'_, D> {
         let namespaces = GroupResource::new("", "namespaces");
         let asked = &*self.request.namespace;
         let held = self.read_other(&namespaces, "", asked, ReadAt::Any).await?;
-        let found = match held {
+        // The second read after an outage of etcd is in the traces of released run keys.
+        let found = match held.filter(|_| !self.driver.is_unconfirmed(&namespaces)) {
             Some(found) => found,
             None => {
                 let read = self.read_other(&namespaces, "", asked, ReadAt::Latest).await?;

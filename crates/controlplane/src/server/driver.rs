@@ -102,6 +102,10 @@ impl Driver for RequestDriver {
         }
     }
 
+    fn is_unconfirmed(&self, resource: &GroupResource) -> bool {
+        self.server.unconfirmed.borrow().contains(resource)
+    }
+
     async fn commit(&self, transaction: Transaction) -> Result<Committed, CommitError> {
         let request = EtcdRequest::Commit { transaction, user_agent: self.user_agent.clone() };
         match self.server.call(request).await {

@@ -19,7 +19,7 @@ use object::{GroupResource, Text};
 use sim::sync::{Notify, oneshot};
 use sim::{Connection, Ctx, JoinHandle};
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use std::time::Duration;
 use store::Snapshot;
@@ -78,6 +78,10 @@ pub(super) struct ApiServer {
     caches: RefCell<BTreeMap<GroupResource, Cache>>,
     /// The state up to which etcd has told us everything, for caches made later.
     pub(super) seen: RefCell<Option<Snapshot>>,
+    /// What was seen when the link to etcd broke. Cached reads, such as those of authorization, go by it until etcd is back.
+    stale: RefCell<Option<Snapshot>>,
+    /// The resources that were read meanwhile, until their next event.
+    pub(super) unconfirmed: RefCell<BTreeSet<GroupResource>>,
     /// What happened to resources without a cache, if that is kept.
     past: RefCell<Option<Past>>,
     pub(super) advanced: Notify,
@@ -100,6 +104,8 @@ pub async fn run(ctx: Ctx, world: Rc<World>, config: ServerConfig) {
         next_call: Cell::new(1),
         caches: RefCell::default(),
         seen: RefCell::new(None),
+        stale: RefCell::new(None),
+        unconfirmed: RefCell::default(),
         past: RefCell::new(None),
         advanced: Notify::named("cache-advanced"),
         in_flight: Cell::new(0),
@@ -136,15 +142,17 @@ impl ApiServer {
                 // Whatever waited on this connection fails, and all watches end: their caches begin anew.
                 *self.etcd.borrow_mut() = None;
                 self.calls.borrow_mut().clear();
-                for cache in self.caches.borrow_mut().values_mut() {
-                    cache.end_all();
-                }
-                self.caches.borrow_mut().clear();
-                *self.seen.borrow_mut() = None;
+                self.drop_caches();
+                self.unconfirmed.take();
+                self.stale.replace(self.seen.take().or_else(|| self.stale.take()));
                 *self.past.borrow_mut() = None;
             }
             self.ctx.sleep(CACHE_RESTART_PAUSE).await;
         }
+    }
+
+    fn drop_caches(&self) {
+        self.caches.take().values_mut().for_each(Cache::end_all);
     }
 
     async fn start_watch(self: Rc<Self>) {
@@ -162,6 +170,9 @@ impl ApiServer {
             _ => snapshot,
         };
         let after = snapshot.revision();
+        // A cache that was made without etcd would let watches go on over all that it has missed.
+        self.drop_caches();
+        self.stale.take();
         *self.past.borrow_mut() = self.config.keeps_past.then(|| Past::new(snapshot.clone()));
         *self.seen.borrow_mut() = Some(snapshot);
         self.call(EtcdRequest::Watch { after }).await;
@@ -180,6 +191,7 @@ impl ApiServer {
             EtcdFrame::Events { events, after } => {
                 for event in events.iter() {
                     let entry = Entry::Put(event.clone(), after.clone());
+                    self.unconfirmed.borrow_mut().remove(&event.resource);
                     self.feed(&event.resource, entry);
                 }
                 *self.seen.borrow_mut() = Some(after);
@@ -188,6 +200,7 @@ impl ApiServer {
                 }
             }
             EtcdFrame::Progress(state) => {
+                self.unconfirmed.take();
                 let resources: Vec<GroupResource> = self.caches.borrow().keys().cloned().collect();
                 for resource in resources {
                     self.feed(&resource, Entry::Progress(state.clone()));
@@ -317,7 +330,10 @@ impl ApiServer {
     fn with_cache<T>(&self, resource: &GroupResource, f: impl FnOnce(&mut Cache) -> T) -> T {
         let mut caches = self.caches.borrow_mut();
         if !caches.contains_key(resource) {
-            let seen = self.seen.borrow().clone().unwrap_or_else(Snapshot::empty);
+            let seen = self.seen.borrow().clone().unwrap_or_else(|| {
+                self.unconfirmed.borrow_mut().insert(resource.clone());
+                self.stale.borrow().clone().unwrap_or_else(Snapshot::empty)
+            });
             let cache = match &*self.past.borrow() {
                 None => Cache::new(seen, self.ctx.now()),
                 Some(past) => {

@@ -243,6 +243,28 @@ fn a_key_gives_the_run_again() {
 }
 
 #[test]
+fn released_keys_give_the_same_trace() {
+    // Printed by commit fbf691c, one for each of its scenarios.
+    for text in [
+        "control-plane-storm~5f6e7028@1:a6d4755354b20227",
+        "k8s-107457~55c2e89a@1:d2bbd84bd685f233",
+        "k8s-120328~57b8fa03@1:535e77d6a41f38f4",
+        "k8s-121793~f9c404ec@1:efadfe8006594bb7",
+        "k8s-125761~27521141@1:2bd98f78748805c7",
+        "k8s-129795-missed-add~38ecb26f@1:a756735aab61a2b7",
+        "k8s-129795~95b6c847@1:921c9c8bc5449312",
+        "k8s-134937~5ba037d4@1:54e44e8c0d101c56",
+        "kep-5647-backoff~80194983@1:6ee1e7f91828107b",
+        "rolling-update~fbe00860@1:520cefad6294fbee",
+    ] {
+        let key = Key::parse(text).unwrap();
+        let file = explore::library::scenario(&key.scenario).expect("the library has it");
+        let again = replay(&file, &key, TraceLevel::Off).unwrap_or_else(|error| panic!("{text}: {error}"));
+        assert_eq!(again.result.key.to_string(), text);
+    }
+}
+
+#[test]
 fn what_does_not_exist_is_refused_by_name() {
     let refuse = |file: &ScenarioFile, settings: Settings, expected: &str| match explore::run(
         file,

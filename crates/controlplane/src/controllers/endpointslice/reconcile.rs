@@ -146,7 +146,7 @@ pub(super) fn plan(
         }
         let endpoints: Vec<Value> = missing.into_values().collect();
         for chunk in endpoints.chunks(ENDPOINTS_MAX) {
-            // A slice that is no longer needed is written anew rather than deleted.
+            // A slice that is no longer needed is written anew rather than deleted (slice-reuse-version).
             let base = spare.pop().unwrap_or_else(|| new_slice(service));
             used.push(base.with(&["ports"], &ports).with(&["endpoints"], chunk.to_vec()));
         }
