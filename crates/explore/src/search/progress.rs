@@ -216,3 +216,21 @@ impl Progress {
         Ok(())
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::time::Duration;
+
+    #[test]
+    fn only_runs_that_reach_a_new_state_are_forked_and_the_rarest_first() {
+        let mut progress = Progress::default();
+        for (seed, state) in [(1, "common"), (2, "rare"), (3, "common")] {
+            let attempt = Attempt { strategy: String::new(), seed, faults: Vec::new(), aims: Vec::new() };
+            let cells = BTreeMap::from([(state.to_owned(), Duration::from_secs(seed))]);
+            progress.count(0, &attempt, &Tried { symptom: None, doubt: None, struck: Vec::new(), cells });
+        }
+        let forks = std::iter::from_fn(|| progress.take_fork()).map(|fork| (fork.seed, fork.at_ms));
+        assert_eq!(forks.collect::<Vec<_>>(), [(2, 2_000), (1, 1_000)]);
+    }
+}
