@@ -29,20 +29,14 @@ pub(super) fn of(report: &Report, before: &[&Value]) -> BTreeMap<String, Value> 
             && !identities.contains(result["properties"]["identity"].str())
     };
     let counted = found.filter(|(_, finding)| finding.counts());
-    let mut all: Vec<(&str, Value)> =
-        counted.map(|(check, of)| (of.object.namespace.as_str(), result(check, of))).collect();
+    let mut all: Vec<(&str, Value)> = counted.flat_map(|(check, of)| results(check, of)).collect();
     for check in checks.values() {
         for lacking in &check.not_given {
             let message =
                 format!("{} were not read, so what depends on them was not judged", lacking.resource);
-            all.push((
-                "",
-                result(
-                    check,
-                    &Finding::new("NOT_JUDGED", Outcome::Skip, ObjectRef::default(), message)
-                        .about([check.name.as_str(), &lacking.resource]),
-                ),
-            ));
+            let finding = Finding::new("NOT_JUDGED", Outcome::Skip, ObjectRef::default(), message)
+                .about([check.name.as_str(), &lacking.resource]);
+            all.push(("", result(check, &finding, &finding.object)));
         }
     }
     for stored in before {
@@ -104,14 +98,23 @@ fn stored_size(result: &Value) -> usize {
     text.len() + 5 * text.matches(['<', '>', '&']).count() + 1
 }
 
-fn result(check: &CheckResult, finding: &Finding) -> Value {
+/// Gives a result for each namespace in which a finding shows on an object of its kind.
+fn results<'a>(check: &'a CheckResult, finding: &'a Finding) -> impl Iterator<Item = (&'a str, Value)> {
+    let first = &finding.object;
+    let mut objects = BTreeMap::from([(first.namespace.as_str(), finding.owner.as_ref().unwrap_or(first))]);
+    for object in finding.affected.iter().filter(|object| object.kind == first.kind) {
+        objects.entry(&object.namespace).or_insert(object);
+    }
+    objects.into_iter().map(|(namespace, object)| (namespace, result(check, finding, object)))
+}
+
+fn result(check: &CheckResult, finding: &Finding, object: &ObjectRef) -> Value {
     let severity = if finding.outcome == Outcome::Fail { "high" } else { "medium" };
     let mut result = value!({
         "source": "seaworthy", "category": check.layer.as_str(), "policy": check.name.as_str(), "rule": finding.code.as_str(),
         "result": finding.outcome.as_str(), "severity": severity, "message": shortened(&finding.title, LETTERS_MAX),
         "properties": {"identity": finding.identity.as_str(), "remedy": shortened(&finding.remedy.join("\n"), LETTERS_MAX)},
     });
-    let object = finding.owner.as_ref().unwrap_or(&finding.object);
     if !object.name.is_empty() {
         result.set(&["resources"], object::to_value(object).into_iter().collect::<Value>());
     }
@@ -138,6 +141,22 @@ mod tests {
             ));
             assert_eq!(of(&draft.conclude(), &[&stored]).contains_key("shop"), error.is_some());
         }
+    }
+
+    #[test]
+    fn a_finding_stands_once_in_each_namespace_that_it_affects() {
+        let claim = |(namespace, name)| ObjectRef::new("v1", "PersistentVolumeClaim", namespace, name);
+        let finding = Finding::new("CLAIM_DRIVER_MISSING", Outcome::Fail, claim(("bank", "a")), "pending")
+            .affecting([("bank", "a"), ("shop", "b"), ("shop", "c")].map(claim))
+            .affecting([ObjectRef::new("storage.k8s.io/v1", "StorageClass", "", "fast")]);
+        let mut draft = Draft::new("check", Source::default());
+        let check = CheckResult::new("volumes", "storage", "").with_findings([finding]);
+        draft.chapters.push(Chapter::of_checks("check", "", [check]));
+        let contents = of(&draft.conclude(), &[]);
+        let told = contents.iter().map(|(namespace, of)| {
+            (namespace.as_str(), of["summary"]["fail"].int(), of["results"][0]["resources"][0]["name"].str())
+        });
+        assert_eq!(told.collect::<Vec<_>>(), [("", 0, ""), ("bank", 1, "a"), ("shop", 1, "b")]);
     }
 
     #[test]
