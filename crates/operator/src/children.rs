@@ -8,7 +8,7 @@ use crate::machine::Options;
 use crate::store::Store;
 use report::Report;
 use rustix::fs::statvfs;
-use rustix::process::{Pid, Signal, kill_process, kill_process_group};
+use rustix::process::{Pid, Signal, kill_process_group};
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::ffi::OsString;
@@ -226,7 +226,8 @@ impl Children {
         self.living.borrow_mut().remove(folder)?.wait().ok()
     }
 
-    /// Ends a run that goes on, be it our child or that of the server before. What it reports then does not count.
+    /// Ends a run and the programs that it started, be it our child or that of the server before. What it reports then does not
+    /// count.
     async fn end(&self, folder: &Path) {
         let own = self.living.borrow().get(folder).map(Pid::from_child);
         let left = || {
@@ -246,7 +247,7 @@ impl Children {
                     sleep(POLL).await;
                 }
             };
-            if kill_process(pid, Signal::TERM).is_ok() && timeout(GRACE, ended).await.is_err() {
+            if kill_process_group(pid, Signal::TERM).is_ok() && timeout(GRACE, ended).await.is_err() {
                 // It may have ended just now.
                 let _ = kill_process_group(pid, Signal::KILL);
             }

@@ -72,6 +72,22 @@ fn a_run_that_outlives_a_killed_server_is_not_made_twice_and_one_that_was_ended_
 }
 
 #[test]
+#[cfg(target_os = "linux")]
+fn a_run_that_is_stopped_takes_its_programs_along() {
+    let cli = cli();
+    let _cluster = Cluster::start(&cli);
+    let steps = "[{run: 'echo $$ > pid; exec sleep 170'}]";
+    cli.write("steps.yaml", format!("{{apiVersion: seaworthy.dev/v1alpha1, kind: Steps, steps: {steps}}}"));
+    let mut served =
+        Served::start(&cli, "tasks: [{name: t, run: [steps, steps.yaml], schedule: '@every 1h'}]");
+    let path = format!("/proc/{}/cmdline", served.running.writes("pid").trim());
+    let command = || std::fs::read_to_string(&path).unwrap_or_default();
+    eventually(command, |command| command.starts_with("sleep"));
+    assert_eq!(curl(&format!("{}/runs/1/stop", served.url), &["-XPOST", "--oauth2-bearer", ADMIN]).0, 303);
+    eventually(command, String::is_empty);
+}
+
+#[test]
 fn only_a_token_reads_and_only_the_admins_starts_runs() {
     let cli = cli();
     let served = Served::start(&cli, "tasks: [{name: t, run: [check, -f, tasks.yaml]}]");
