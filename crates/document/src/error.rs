@@ -20,9 +20,14 @@ impl DocumentError {
         Self { file: file.to_owned(), position: None, message: message.into() }
     }
 
-    pub(crate) fn of_yaml(file: &str, error: YamlError) -> Self {
-        let position = Position { line: error.line, column: error.column };
-        Self { position: Some(position), ..Self::of_file(file, error.message) }
+    pub(crate) fn of_yaml(file: &str, text: &str, error: YamlError) -> Self {
+        let YamlError { mut message, line, column } = error;
+        let place = text.lines().nth(line.saturating_sub(1)).unwrap_or_default();
+        // Schedules and patterns of names begin so.
+        if let Some(first @ ('*' | '@')) = place.chars().nth(column.saturating_sub(1)) {
+            message += &format!("; put a text that begins with {first} in quotes");
+        }
+        Self { position: Some(Position { line, column }), ..Self::of_file(file, message) }
     }
 }
 

@@ -23,7 +23,7 @@ impl Document {
     /// When it is none, holds nothing, or says something twice.
     pub fn parse(file: &str, text: &str) -> Read<(Self, Value)> {
         let parsed =
-            parse_with_positions(text, LIMITS).map_err(|error| DocumentError::of_yaml(file, error))?;
+            parse_with_positions(text, LIMITS).map_err(|error| DocumentError::of_yaml(file, text, error))?;
         if parsed.0.is_null() {
             return Err(DocumentError::of_file(file, "the file is empty"));
         }
@@ -38,8 +38,8 @@ impl Document {
     /// # Errors
     /// When it is none.
     pub fn parse_all(file: &str, text: &str) -> Read<Vec<(Self, Value)>> {
-        let parsed =
-            parse_all_with_positions(text, LIMITS).map_err(|error| DocumentError::of_yaml(file, error))?;
+        let parsed = parse_all_with_positions(text, LIMITS)
+            .map_err(|error| DocumentError::of_yaml(file, text, error))?;
         let documents = parsed.into_iter();
         Ok(documents.map(|(value, positions)| (Self { file: file.to_owned(), positions }, value)).collect())
     }
