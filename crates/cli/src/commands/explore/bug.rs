@@ -148,7 +148,7 @@ pub(super) fn write(folder: &Folder, path: &Path, bug: &Bug) -> Result<(), Failu
     put(
         STORY,
         &format!(
-            "# {title}\n{lines}- Result: {result}\n- The run is invalid. To see it with the simulator Seaworthy, in this folder: `{replay}`, or `{up}` for kubectl.\n"
+            "# {title}\n{lines}- Result: {result}\n- Verdict: invalid, which means that the system misbehaved. To see it with the simulator Seaworthy, in this folder: `{replay}`, or `{up}` for kubectl.\n"
         ),
     )
 }
