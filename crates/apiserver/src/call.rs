@@ -73,7 +73,7 @@ impl<'a, D: Driver> Call<'a, D> {
             custom: None,
             storage,
             api_version,
-            traits: Traits::of(resource),
+            traits: Traits::of(resource, server.version()),
             strategy,
             warnings: RefCell::default(),
         }

@@ -3,13 +3,55 @@
 //! Upstream spreads this over `plugin/pkg/auth/authorizer/rbac/bootstrappolicy`, `pkg/registry/rbac/rest` and the post-start
 //! hooks of `pkg/controlplane`. Here it is one table, recorded on a real server.
 
-use object::{Time, Value, json, value};
+use object::{ObjectExt, Time, Value, json, value};
+use schema::{KubernetesVersion, Schema, split_api_version};
 
 const TABLE: &str = include_str!("../tables/initial.txt");
 
 const RBAC: &str = "rbac.authorization.k8s.io";
 const AUTO_UPDATE: &str = "rbac.authorization.kubernetes.io/autoupdate";
 const BOOTSTRAPPING: &str = "kubernetes.io/bootstrapping";
+
+/// Objects of the table that kube-apiserver 1.29.4, 1.30.3, 1.31.4 or 1.32.3 does not create, by name, each with the last of
+/// these minor versions that lacks it.
+const MISSING_UNTIL: [(&str, u8); 7] = [
+    ("system:controller:device-taint-eviction-controller", 32),
+    ("system:controller:resource-claim-controller", 32),
+    ("system:controller:selinux-warning-controller", 32),
+    ("system:controller:service-cidrs-controller", 32),
+    ("system:controller:validatingadmissionpolicy-status-controller", 29),
+    ("system:controller:volumeattributesclass-protection-controller", 32),
+    ("v1.resource.k8s.io", 32),
+];
+
+const FLOW_CONTROL: &str = "flowcontrol.apiserver.k8s.io";
+
+/// Gives [`initial_objects`] for a version of Kubernetes: without the kinds that it does not serve and the roles of
+/// controllers that it does not run, and with the APIService of `flowcontrol.apiserver.k8s.io/v1beta3` where that is served.
+pub fn initial_objects_of(version: KubernetesVersion, now: Time) -> Vec<Value> {
+    let schema = Schema::for_version(version);
+    let mut objects = initial_objects(now);
+    let stable = objects.iter().find(|object| object.name() == format!("v1.{FLOW_CONTROL}"));
+    if let Some(stable) = stable.filter(|_| schema.served_by_default(FLOW_CONTROL, "v1beta3")) {
+        let beta = stable
+            .clone()
+            .with(&["metadata", "name"], format!("v1beta3.{FLOW_CONTROL}"))
+            .with(&["metadata", "uid"], uid(objects.len()))
+            .with(&["spec", "version"], "v1beta3")
+            .with(&["spec", "versionPriority"], 18);
+        objects.push(beta);
+    }
+    objects.retain(|object| {
+        let (group, api_version) = split_api_version(object.api_version());
+        schema.resource_for_kind(group, api_version, object.kind()).is_some()
+            && !MISSING_UNTIL.iter().any(|(name, last)| object.name() == *name && version.minor() <= *last)
+    });
+    objects
+}
+
+fn uid(position: usize) -> String {
+    format!("{:08x}-0000-4000-8000-000000000000", position + 1)
+}
 
 /// Gives the objects that a real server creates when it starts, complete but for their resourceVersion.
 ///
@@ -32,7 +74,7 @@ pub fn initial_objects(now: Time) -> Vec<Value> {
         });
     }
     for (at, object) in objects.iter_mut().enumerate() {
-        object.set(&["metadata", "uid"], format!("{:08x}-0000-4000-8000-000000000000", at + 1));
+        object.set(&["metadata", "uid"], uid(at));
         object.set(&["metadata", "creationTimestamp"], now);
         if object["apiVersion"].str().starts_with(RBAC) {
             let managed = managed_fields(object, now);
@@ -167,7 +209,6 @@ fn managed_fields(object: &Value, now: Time) -> Value {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use object::ObjectExt;
 
     fn shown(kind: &str, name: &str) -> Value {
         let objects = initial_objects(Time::from_unix_seconds(0));
@@ -194,6 +235,25 @@ mod tests {
             value!([{"kind": "ServiceAccount", "name": "bootstrap-signer", "namespace": "kube-system"}])
         );
         assert_eq!(shown("ClusterRoleBinding", "system:node")["subjects"], Value::Null);
+    }
+
+    #[test]
+    fn older_versions_start_with_what_they_serve() {
+        let now = Time::from_unix_seconds(0);
+        let has = |version, kind: &str, name: &str| {
+            initial_objects_of(version, now)
+                .iter()
+                .any(|object| object.kind() == kind && object.name() == name)
+        };
+        let beta = "v1beta3.flowcontrol.apiserver.k8s.io";
+        assert!(
+            has(KubernetesVersion::V1_31, "APIService", beta)
+                && !has(KubernetesVersion::V1_32, "APIService", beta)
+        );
+        assert!(!has(KubernetesVersion::V1_32, "ServiceCIDR", "kubernetes"));
+        assert!(!has(KubernetesVersion::V1_32, "ClusterRole", "system:controller:service-cidrs-controller"));
+        assert!(has(KubernetesVersion::V1_29, "ClusterRole", "cluster-admin"));
+        assert_eq!(initial_objects_of(KubernetesVersion::V1_33, now), initial_objects(now));
     }
 
     #[test]

@@ -75,7 +75,7 @@ pub use exported::Exports;
 pub use field::{FieldError, FieldPath};
 pub use http::{HttpBody, HttpRequest, HttpResponse};
 pub use http_form::EventForm;
-pub use initial::initial_objects;
+pub use initial::{initial_objects, initial_objects_of};
 pub use memory::MemoryDriver;
 pub use options::{Options, Preconditions};
 pub use request::{PatchType, Request, Verb};

@@ -67,7 +67,7 @@ impl Server {
         let strategy = kinds::strategy(&resource.group_resource());
         strategy.default(&mut object).map_err(unreadable)?;
         strategy.shape_status(&mut object).map_err(unreadable)?;
-        complete_metadata(&mut object, resource, now);
+        complete_metadata(&mut object, resource, self.version(), now);
         complete_workload(&mut object, resource, now)?;
         let (group, version) = split_api_version(object.api_version());
         match self.schema().type_for_kind(group, version, &resource.kind) {
@@ -129,7 +129,7 @@ fn in_form(object: &Value, ty: TypeRef<'_>, mut conform: Conform) -> Result<Valu
     })
 }
 
-fn complete_metadata(object: &mut Value, resource: &Resource, now: Time) {
+fn complete_metadata(object: &mut Value, resource: &Resource, version: KubernetesVersion, now: Time) {
     if !resource.namespaced {
         object.remove(&["metadata", "namespace"]);
     } else if object.namespace().is_empty() {
@@ -141,7 +141,10 @@ fn complete_metadata(object: &mut Value, resource: &Resource, now: Time) {
     }
     default_to(object, &["metadata", "creationTimestamp"], now);
     // Pods had no generation until 1.33.
-    if Traits::of(resource).tracks_generation && &*resource.plural != "pods" && object.generation() == 0 {
+    if Traits::of(resource, version).tracks_generation
+        && &*resource.plural != "pods"
+        && object.generation() == 0
+    {
         let seen = object["status"]["observedGeneration"].int();
         object.set(&["metadata", "generation"], seen.max(1));
     }

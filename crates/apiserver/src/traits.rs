@@ -4,7 +4,7 @@
 //! [`crate::kinds`].
 
 use object::names;
-use schema::Resource;
+use schema::{KubernetesVersion, Resource};
 
 /// What becomes of an object's dependents if its deletion does not say.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -161,8 +161,8 @@ const WHOLE_CHECKED: &[&str] = &[
 ];
 
 impl Traits {
-    /// Gives the facts about a resource.
-    pub fn of(resource: &Resource) -> Self {
+    /// Gives the facts about a resource in a version of Kubernetes.
+    pub fn of(resource: &Resource, version: KubernetesVersion) -> Self {
         let name = if resource.group.is_empty() {
             resource.plural.to_string()
         } else {
@@ -170,8 +170,10 @@ impl Traits {
         };
         let is_in = |list: &[&str]| list.contains(&name.as_str());
         let decides = &*resource.group == "admissionregistration.k8s.io";
+        let since_1_33 = version >= KubernetesVersion::V1_33;
+        let is_beta = &*resource.version == "v1beta3";
         Self {
-            tracks_generation: is_in(WITH_GENERATION) || decides,
+            tracks_generation: (is_in(WITH_GENERATION) || decides) && (name != "pods" || since_1_33),
             splits_status: resource.subresource("status").is_some(),
             unconditional_update: !is_in(CONDITIONAL_UPDATE) && !decides,
             create_on_update: is_in(CREATE_ON_UPDATE),
@@ -199,7 +201,15 @@ impl Traits {
             },
             deprecation: match name.as_str() {
                 "componentstatuses" => Some("v1 ComponentStatus is deprecated in v1.19+"),
-                "endpoints" => {
+                "flowcontrol.apiserver.k8s.io/flowschemas" if is_beta => Some(
+                    "flowcontrol.apiserver.k8s.io/v1beta3 FlowSchema is deprecated in v1.29+, unavailable in v1.32+; \
+                     use flowcontrol.apiserver.k8s.io/v1 FlowSchema",
+                ),
+                "flowcontrol.apiserver.k8s.io/prioritylevelconfigurations" if is_beta => Some(
+                    "flowcontrol.apiserver.k8s.io/v1beta3 PriorityLevelConfiguration is deprecated in v1.29+, unavailable in \
+                     v1.32+; use flowcontrol.apiserver.k8s.io/v1 PriorityLevelConfiguration",
+                ),
+                "endpoints" if since_1_33 => {
                     Some("v1 Endpoints is deprecated in v1.33+; use discovery.k8s.io/v1 EndpointSlice")
                 }
                 _ => None,
@@ -276,7 +286,7 @@ mod tests {
             ("storage.k8s.io", "VolumeAttributesClass", true),
         ] {
             let resource = schema.resource_for_kind(group, "v1", kind).expect("it is served");
-            assert_eq!(Traits::of(resource).returns_deleted, returns, "{kind}");
+            assert_eq!(Traits::of(resource, schema.version()).returns_deleted, returns, "{kind}");
         }
     }
 

@@ -249,6 +249,8 @@ pub const EVICTION_GRACE: Duration = secs(1);
 pub const NODE_MONITOR_PERIOD: Duration = secs(5);
 /// Silence after which a node is Unknown (`--node-monitor-grace-period`; 50 s since kubernetes#126287).
 pub const NODE_MONITOR_GRACE: Duration = secs(50);
+/// Its default before 1.32.
+pub const NODE_MONITOR_GRACE_BEFORE_1_32: Duration = secs(40);
 /// The same for a node that was never heard of (`--node-startup-grace-period`).
 pub const NODE_STARTUP_GRACE: Duration = secs(60);
 /// Nodes evicted per second in a healthy zone (`--node-eviction-rate`).

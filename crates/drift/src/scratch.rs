@@ -5,7 +5,7 @@ use apiserver::{
     AdmissionPlugin, Driver, MemoryDriver, PatchType, Request, Server, ServerOptions, was_stored,
 };
 use object::{GroupVersionResource, ObjectExt, Value, value};
-use schema::{KubernetesVersion, Schema, split_api_version};
+use schema::{ClusterVersion, KubernetesVersion, Schema, split_api_version};
 use std::borrow::Cow;
 use std::cell::RefCell;
 use std::collections::BTreeSet;
@@ -46,10 +46,10 @@ pub(crate) fn kind_of(view: &View, object: &Value) -> Option<Kind> {
     Some(Kind { resource, is_namespaced: spec["scope"] == "Namespaced" })
 }
 
-/// Gives the release whose kinds and defaults hold for a cluster: its own, or the latest one known.
+/// Gives the release whose kinds and defaults hold for a cluster: the nearest to its own, or the latest if that is unknown.
 fn version_of(view: &View) -> KubernetesVersion {
-    let told = view.kubernetes_version().and_then(|version| KubernetesVersion::parse(version).ok());
-    told.unwrap_or(KubernetesVersion::LATEST)
+    let version = ClusterVersion::of(view.kubernetes_version(), view.list("nodes"));
+    version.map_or(KubernetesVersion::LATEST, ClusterVersion::nearest_supported)
 }
 
 impl Scratch {

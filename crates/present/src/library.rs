@@ -27,7 +27,11 @@ struct Shelf {
     third: Vec<(String, OnceLock<Arc<Published>>)>,
 }
 
-static SHELVES: [LazyLock<Shelf>; KubernetesVersion::ALL.len()] = [
+static SHELVES: [LazyLock<Shelf>; KubernetesVersion::SUPPORTED.len()] = [
+    LazyLock::new(|| Shelf::new(KubernetesVersion::V1_29)),
+    LazyLock::new(|| Shelf::new(KubernetesVersion::V1_30)),
+    LazyLock::new(|| Shelf::new(KubernetesVersion::V1_31)),
+    LazyLock::new(|| Shelf::new(KubernetesVersion::V1_32)),
     LazyLock::new(|| Shelf::new(KubernetesVersion::V1_33)),
     LazyLock::new(|| Shelf::new(KubernetesVersion::V1_34)),
     LazyLock::new(|| Shelf::new(KubernetesVersion::V1_35)),
@@ -72,8 +76,7 @@ fn own(schema: &'static Schema) -> Served<'static> {
 }
 
 fn shelf(served: &Served<'_>) -> &'static Shelf {
-    let place = KubernetesVersion::ALL.iter().position(|version| *version == served.schema.version());
-    &SHELVES[place.unwrap_or_default()]
+    &SHELVES[served.schema.version().index()]
 }
 
 /// Gives the document of the second edition.

@@ -161,13 +161,14 @@ fn root<'a>(served: &Served<'a>) -> Node<'a> {
 fn version(served: &Served<'_>) -> Node<'static> {
     let release = served.schema.version();
     let minor = release.minor();
+    let since_1_33 = |number: u8| (minor >= 33).then(|| number.to_string());
     Fields::new()
         .with("major", "1")
         .with("minor", minor.to_string())
-        .with("emulationMajor", "1")
-        .with("emulationMinor", minor.to_string())
-        .with("minCompatibilityMajor", "1")
-        .with("minCompatibilityMinor", (minor - 1).to_string())
+        .with_some("emulationMajor", since_1_33(1))
+        .with_some("emulationMinor", since_1_33(minor))
+        .with_some("minCompatibilityMajor", since_1_33(1))
+        .with_some("minCompatibilityMinor", since_1_33(minor - 1))
         .with("gitVersion", served.schema.patch_version())
         .with("gitCommit", "$Format:%H$")
         .with("gitTreeState", "clean")

@@ -59,5 +59,5 @@ mod workloads;
 
 pub use catalogue::{ALL, Check, Layer, Rule, Stage, find, find_rule, run_all};
 pub use parameters::{Arguments, Parameter, ParameterError, ParameterType, Parameters};
-pub use upgrade::{guards_pods, needs_releases, release_of};
+pub use upgrade::{ClusterVersion, cluster_version, guards_pods, needs_releases, release_of};
 pub use workload::of_pod as workload_of;

@@ -38,4 +38,4 @@ pub use internal::{InternalField, InternalShape, internal_struct};
 pub use resource::{Resource, Subresource, Verb, Verbs, api_version, split_api_version};
 pub use schema::{Lifecycle, Schema, lifecycle};
 pub use types::{Field, Form, ListType, PatchStrategy, Scalar, TypeRef};
-pub use version::{KubernetesVersion, VersionError};
+pub use version::{ClusterVersion, KubernetesVersion, VersionError};

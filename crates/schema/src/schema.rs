@@ -33,7 +33,11 @@ pub struct Schema {
     descriptions: OnceLock<Descriptions>,
 }
 
-static SCHEMAS: [LazyLock<Schema>; KubernetesVersion::ALL.len()] = [
+static SCHEMAS: [LazyLock<Schema>; KubernetesVersion::SUPPORTED.len()] = [
+    LazyLock::new(|| Schema::load(KubernetesVersion::V1_29)),
+    LazyLock::new(|| Schema::load(KubernetesVersion::V1_30)),
+    LazyLock::new(|| Schema::load(KubernetesVersion::V1_31)),
+    LazyLock::new(|| Schema::load(KubernetesVersion::V1_32)),
     LazyLock::new(|| Schema::load(KubernetesVersion::V1_33)),
     LazyLock::new(|| Schema::load(KubernetesVersion::V1_34)),
     LazyLock::new(|| Schema::load(KubernetesVersion::V1_35)),
@@ -44,7 +48,7 @@ static SCHEMAS: [LazyLock<Schema>; KubernetesVersion::ALL.len()] = [
 impl Schema {
     /// Gives a release's schema, read from the tables at its first use.
     pub fn for_version(version: KubernetesVersion) -> &'static Self {
-        &SCHEMAS[usize::from(version.minor() - KubernetesVersion::OLDEST.minor())]
+        &SCHEMAS[version.index()]
     }
 
     fn load(version: KubernetesVersion) -> Self {
@@ -233,7 +237,7 @@ pub fn lifecycle(group: &str, version: &str, kind: &str) -> Option<Lifecycle> {
             schema.resource_for_kind(group, version, kind).is_some()
                 && (!default_only || schema.served_by_default(group, version))
         };
-        KubernetesVersion::ALL.into_iter().filter(has).collect::<Vec<_>>()
+        KubernetesVersion::SUPPORTED.iter().copied().filter(has).collect::<Vec<_>>()
     };
     let known = having(false);
     (!known.is_empty()).then(|| Lifecycle { known, by_default: having(true) })

@@ -216,7 +216,7 @@ impl Setup {
         let start = object::Time::from_nanos(config.sim.epoch_unix_ns);
         config.api = apiserver::ServerOptions { assumes_service_accounts: true, ..Default::default() };
         config.keeps_past = true;
-        config.objects = apiserver::initial_objects(start);
+        config.objects = apiserver::initial_objects_of(self.version, start);
         config.nodes = vec![NodeConfig::new("node-1", Schema::for_version(self.version).patch_version())];
         for change in &self.changes {
             change(&mut config);

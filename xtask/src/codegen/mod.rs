@@ -9,6 +9,7 @@ mod columns;
 mod components;
 mod descriptions;
 mod enums;
+mod gates;
 mod gotext;
 mod internal;
 mod releases;
@@ -24,17 +25,70 @@ use std::path::Path;
 use releases::Release;
 
 /// The generator's version: raised with every change that alters a table, which makes committed tables outdated.
-const GENERATOR: u32 = 2;
+const GENERATOR: u32 = 3;
 
 /// The releases the tables hold, oldest first: the newest patch of each minor that the Go module proxy had.
 ///
 /// Each with the sum by which Go's checksum database knows the module: the digest of all that the tables are made from.
-const MODULES: [Module; 5] = [
+const MODULES: [Module; 9] = [
+    Module {
+        minor: 29,
+        version: "v1.29.15",
+        sum: "h1:hLcyf3XmxtfkubCEmmPX5QVD7lDclXjvEUrJeP283LM=",
+        staging: &[
+            "h1:QxPcAheYujeBwkdiE0vMyKkAtqUq5YNyXVqimT+me44=",
+            "h1:aLc0wghElkdnTO7TMVTxTrifoXah1lqRL8s6szDHGbg=",
+            "h1:XI5axgsWqMlIIgpHbcz5vPjk06i3ibHv5FUdSfdtQLU=",
+            "h1:pDw+YxD7Ck4w3xfiI//F33/DKSucFaoLcRnT7c1OSoc=",
+            "h1:OgRJ1fJggTkpgZkRoz9kNsAONp3IvnvnbztQyI5NyB4=",
+            "h1:CvmXXTDyk43FDaiJ/Rp+yWFjw6hkUI2t7mIJUrK5j00=",
+            "h1:kfX2YVJfF6kKegVKxvUrhmWJz3powLLSFdZGJIzh7ik=",
+        ],
+    },
+    Module {
+        minor: 30,
+        version: "v1.30.14",
+        sum: "h1:MrlKXh9uhLIJpyxOeXhcndzRVSvwiV9iJ8NgH8nqPsg=",
+        staging: &[
+            "h1:iPq9YNOz1vHcSuN9YTmRUt8iPpB1cYPxxjgbY25xfS4=",
+            "h1:2OvEYwWoWeb25+xzFGP/8gChu+MfRNv24BlCQdnfGzQ=",
+            "h1:7hi4CMq9EVT4vjdFpDZ/E1yOqhfU5IDHl2M8bexjA4s=",
+            "h1:pDvSOoCAeUJ8P9W7OO5uTzGYsI+zP+F+qGCgjfsfjYY=",
+            "h1:3iafln8nzOOShuTogncNiIM83FXxfqy3EaZMENjNn2o=",
+            "h1:kDevqj2uEZLJTh8wCsEkpELPUwSRHV64h0zA7N0fe38=",
+            "h1:U4p2+pPefGi4XzhLjugQbYIhjIqKTM7LsUh5g5A1IOw=",
+        ],
+    },
+    Module {
+        minor: 31,
+        version: "v1.31.14",
+        sum: "h1:UtjLfqvXLuSVDdJ4+NpQCIfFkKkLnAAVmxAEMsnkhjk=",
+        staging: &[
+            "h1:xYn/S/WFJsksI7dk/5uBRd3Umm/D8W5g7sRnd4csotA=",
+            "h1:/eMIwjv+GFm6A/sSGlB1NupBU6wTDPhEWsju0Fj69kY=",
+            "h1:1KupD0PyU7CgiT/PiZPSgZhTCL2KGwvXd1ejGcxjEfg=",
+            "h1:n0KI0zLT5WiL/zfk2sT315oGgGXrJ51DTdnUS+XQe4A=",
+            "h1:DORopWIu2qg7gmVyA9UUGGGmO1Rmnq5Oe+GmsKen3yo=",
+            "h1:VNjBuEMmvlwL4twRlMmlaVmsodIRaNivXcZoAx1/x7Q=",
+            "h1:lfF6mCGLS4utmUNDCx9c2i8o6UPfSzL1z36I1OTDdfc=",
+        ],
+    },
+    Module {
+        minor: 32,
+        version: "v1.32.13",
+        sum: "h1:5TGYdZ6YZqdp6h/Rp1vX/4TIoybMPdgv97LCZCtPuNQ=",
+        staging: &[
+            "h1:CAtHUTtSau6UhSGcrypjKXc2365TncaxUtrIfnjUPGE=",
+            "h1:OQ1djPkMwU8F9BQwZUW314DdYsalB8hRvBgLRqimJdo=",
+            "h1:3M8y1UNKgAp/I+T4TDEeqXiR1wj8nrqzTqgMHRKsO8A=",
+            "h1:g77ATtAar5MzM0P4XtBwkR1u7AgccUJzC6lZ4sADOns=",
+        ],
+    },
     Module {
         minor: 33,
         version: "v1.33.5",
         sum: "h1:uf0/5VVQodYf61FudCbwtWjg5ApQcKKA7mwanTLjxyw=",
-        staging: [
+        staging: &[
             "h1:YR+uhYj05jdRpcksv8kjSliW+v9hwXxn6Cv10aR8Juw=",
             "h1:NiT64hln4TQXeYR18/ES39OrNsjGz8NguxsBgp+6QIo=",
             "h1:93NZh6rmrcamX/tfv/dZrTsMiQX69ufANmDcKPEgSeA=",
@@ -45,7 +99,7 @@ const MODULES: [Module; 5] = [
         minor: 34,
         version: "v1.34.4",
         sum: "h1:Yy6R4QB8C9kJPp25GFqEvX5XQwY5qzKeqD0Xx6oAcmk=",
-        staging: [
+        staging: &[
             "h1:Z5hsoQcZ2yBjelb9j5JKzCVo9qv9XLkVm5llnqS4h+0=",
             "h1:C5SiSzLEMyWIk53sSbnk0WlOOyqv/MFnWvuc/d6M+xc=",
             "h1:TAh2mEduc27sR7lfEthOL2oNeQuux9pQCEJCVC9Gxrs=",
@@ -56,7 +110,7 @@ const MODULES: [Module; 5] = [
         minor: 35,
         version: "v1.35.4",
         sum: "h1:o/8dBC/pHVpYoGV4OAIytAlNPZbdYVTXJHoYvXC4qzM=",
-        staging: [
+        staging: &[
             "h1:P7nFYKl5vo9AGUp1Z+Pmd3p2tA7bX2wbFWCvDeRv988=",
             "h1:xtdom9RG7e+yDp71uoXoJDWEE2eOiHgeO4GdBzwWpds=",
             "h1:HeP+Upp7ItdvnyGmub0yoix+2z5+ev4M5cE5TCgtOUU=",
@@ -67,7 +121,7 @@ const MODULES: [Module; 5] = [
         minor: 36,
         version: "v1.36.3",
         sum: "h1:qDQdoMiluAE2Eab6Fa52YV+WjiGz9mZFFoagEA6cI+o=",
-        staging: [
+        staging: &[
             "h1:NxB+05W2UGqXWFXcLO0RB5cnqnUPP5v5sVlaOH0Iz4w=",
             "h1:PkzMRBRG8joFD8EhCuQAtNPvJlxb82FwplP26HIzvAM=",
             "h1:dPmOAPhwTtqb1bTxbFPsy18KHPhktQeO3WUPXunZIB0=",
@@ -78,7 +132,7 @@ const MODULES: [Module; 5] = [
         minor: 37,
         version: "v1.37.0",
         sum: "h1:TDSD+Izz9inqs7SmtJCAu7L5/DuYW9hAZ3GBdF6Ddkw=",
-        staging: [
+        staging: &[
             "h1:Z//Vj9N7RA/yS2sDmxyeo7h+RR4zbUrd2vrd3Z0TbB4=",
             "h1:Np2AbDtf8x6RDHiD8T9LbKJ9gaegeVNa8yNm5FuGKm0=",
             "h1:zRMQ3+/LIE5oZ0tVvXwYHC+dIkSP5cjNWju7AZU1LOI=",
@@ -93,8 +147,8 @@ struct Module {
     minor: u8,
     version: &'static str,
     sum: &'static str,
-    /// The sums of the modules of [`STAGING`] that belong to it.
-    staging: [&'static str; 4],
+    /// The sums of the modules of [`STAGING`] that belong to it, as far as they are read.
+    staging: &'static [&'static str],
 }
 
 /// The tables.
@@ -109,9 +163,17 @@ const TABLES: [&str; 6] = [
 
 /// The release whose columns tables for people have, whichever is served.
 const COLUMNS_MINOR: u8 = 36;
-/// Modules that are released together with `k8s.io/kubernetes`, as v0 where that is v1, and declare API types.
-const STAGING: [&str; 4] =
-    ["k8s.io/api", "k8s.io/apimachinery", "k8s.io/apiextensions-apiserver", "k8s.io/kube-aggregator"];
+/// Modules that are released together with `k8s.io/kubernetes`, as v0 where that is v1, and declare API types. The last
+/// three declare feature gates, and are read only before 1.32.
+const STAGING: [&str; 7] = [
+    "k8s.io/api",
+    "k8s.io/apimachinery",
+    "k8s.io/apiextensions-apiserver",
+    "k8s.io/kube-aggregator",
+    "k8s.io/apiserver",
+    "k8s.io/component-base",
+    "k8s.io/controller-manager",
+];
 
 /// What a step of this command gives, or why it could not.
 type Outcome<T> = Result<T, String>;

@@ -25,12 +25,13 @@ impl Release {
 
     /// Fetches one of the modules of [`STAGING`] that belong to this release.
     pub fn staging(&self, path: &str) -> Outcome<Self> {
-        let at = STAGING
+        let (_, sum) = STAGING
             .iter()
-            .position(|name| *name == path)
+            .zip(self.module.staging)
+            .find(|(name, _)| **name == path)
             .ok_or_else(|| format!("{path}: no sum is known"))?;
         let version = self.module.version.replacen("v1.", "v0.", 1);
-        let dir = fetch(path, &version, self.module.staging[at])?;
+        let dir = fetch(path, &version, sum)?;
         Ok(Self { minor: self.minor, dir, module: self.module })
     }
 
@@ -43,6 +44,11 @@ impl Release {
     /// Reads a file of the module as JSON.
     pub fn json(&self, path: &str) -> Outcome<Value> {
         serde_json::from_str(&self.text(path)?).map_err(|error| format!("1.{} {path}: {error}", self.minor))
+    }
+
+    /// Reads a file of the module as YAML.
+    pub fn yaml(&self, path: &str) -> Outcome<object::Value> {
+        object::yaml::parse(&self.text(path)?).map_err(|error| format!("1.{} {path}: {error}", self.minor))
     }
 
     /// Lists the names of the files of a folder of the module, sorted.

@@ -12,6 +12,10 @@ use super::releases::Release;
 
 const SOURCE: &str = "pkg/controlplane/instance.go";
 
+/// The list of beta resources that were on before KEP-3136. From 1.29 to 1.31 it has both resources of
+/// `flowcontrol.apiserver.k8s.io/v1beta3`, so the whole group-version is on.
+const LEGACY: &str = "legacyBetaEnabledByDefaultResources";
+
 /// Where upstream's API types and their registrations lie.
 const FOLDERS: [&str; 2] = ["k8s.io/api/", "k8s.io/kubernetes/pkg/apis/"];
 
@@ -24,6 +28,7 @@ pub fn by_default(release: &Release, listed: &[(String, String)]) -> Outcome<BTr
     let source = release.text(SOURCE)?;
     let folders = import_folders(&source);
     let mut stated = BTreeMap::new();
+    let mut legacy = BTreeSet::new();
     let mut on = None;
     for line in source.lines().map(str::trim) {
         if line.ends_with("EnabledByDefault = []schema.GroupVersion{") {
@@ -35,13 +40,17 @@ pub fn by_default(release: &Release, listed: &[(String, String)]) -> Outcome<BTr
         } else if let (Some(on), Some(alias)) = (on, line.strip_suffix(".SchemeGroupVersion,")) {
             let folder = folders.get(alias).ok_or_else(|| format!("{SOURCE}: no import named {alias}"))?;
             stated.insert(folder.clone(), on);
-        } else if line.contains(".EnableResources(") {
+        } else if let Some((alias, _)) = line.split_once(".SchemeGroupVersion.WithResource(") {
+            let folder = folders.get(alias).ok_or_else(|| format!("{SOURCE}: no import named {alias}"))?;
+            legacy.insert(folder.clone());
+        } else if line.contains(".EnableResources(") && !line.contains(LEGACY) {
             return Err(format!(
                 "1.{} {SOURCE} turns single resources on, which the tables cannot say",
                 release.minor
             ));
         }
     }
+    stated.extend(legacy.into_iter().map(|folder| (folder, true)));
     let mut served = BTreeSet::new();
     for (group, version) in listed {
         let on = if DELEGATED.contains(&group.as_str()) {

@@ -77,7 +77,8 @@ impl Structs {
 
     fn read_folder(&mut self, module: &Release, folder: &str, name: &str) -> Outcome<()> {
         for file in module.files(folder)? {
-            let declares = file.starts_with("types") || matches!(&*file, "group_version.go" | "watch.go");
+            let declares = file.starts_with("types")
+                || matches!(&*file, "group_version.go" | "namedresources.go" | "watch.go");
             if declares && Path::new(&file).extension().is_some_and(|extension| extension == "go") {
                 self.read_file(&module.text(&format!("{folder}/{file}"))?, name);
             }

@@ -237,7 +237,16 @@ fn is_untyped(schema: &Value) -> bool {
 /// Writes what is said of a property beside its shape.
 fn options(property: &Value) -> Outcome<String> {
     let mut said = atomic(property)?.to_owned();
+    let merges = property["x-kubernetes-patch-strategy"].as_str().is_some_and(|it| it.contains("merge"));
     match property["x-kubernetes-list-type"].as_str() {
+        // Most lists declare no type before 1.30. Server-side apply then follows the patch strategy
+        // (`pkg/schemaconv/smd.go` of `k8s.io/kube-openapi`).
+        None if merges && property["type"] == "array" => {
+            match property["x-kubernetes-patch-merge-key"].as_str() {
+                Some(key) => said.push_str(&format!(" list=map keys={key}")),
+                None => said.push_str(" list=set"),
+            }
+        }
         None | Some("atomic") => {}
         Some(kind @ ("set" | "map")) => said.push_str(&format!(" list={kind}")),
         Some(other) => return Err(format!("list type {other}")),

@@ -65,6 +65,7 @@ impl AdmissionPlugin {
     /// Tells whether a release has the plugin on by default.
     pub fn is_in(self, version: KubernetesVersion) -> bool {
         match self {
+            Self::ValidatingAdmissionPolicy => version >= KubernetesVersion::V1_30,
             Self::PodTopologyLabels => version >= KubernetesVersion::V1_35,
             Self::MutatingAdmissionPolicy => version >= KubernetesVersion::V1_36,
             _ => true,

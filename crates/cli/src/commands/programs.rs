@@ -10,6 +10,10 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use trial::Release;
 
+/// The oldest version whose controllers are built on demand; the Go programs in `guests/go` are not tested with older ones.
+#[cfg(feature = "guest")]
+const BUILT_MIN: KubernetesVersion = KubernetesVersion::V1_33;
+
 /// Loads what the scenario and the settings say, and adds it to the settings.
 pub(crate) fn load(file: &ScenarioFile, settings: &mut Settings, console: &Console) -> Result<(), Failure> {
     let scenario = file.resolve(settings).map_err(|error| Failure::usage(error.to_string()))?;
@@ -77,6 +81,16 @@ fn check(topology: &Topology, gates: &BTreeMap<String, bool>) -> Result<(), Fail
     }
 }
 
+/// Gives the note for a cluster whose version cannot be simulated, which names the version that is used instead.
+pub(crate) fn simulated_as(runs: schema::ClusterVersion) -> Option<String> {
+    let nearest = runs.nearest_supported();
+    runs.supported().is_none().then(|| {
+        format!(
+            "the cluster runs Kubernetes {runs} and is simulated as {nearest}, the nearest supported version"
+        )
+    })
+}
+
 /// Whose controllers run in a rehearsal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Controllers {
@@ -116,6 +130,13 @@ pub(crate) fn manager(
     if let Some(found) = built_manager(release) {
         bar.finish_and_clear();
         return Some(found);
+    }
+    if release.minor < BUILT_MIN {
+        bar.finish_and_clear();
+        notes.push(format!(
+            "simulated controllers were used for Kubernetes {release}: real controllers are built only for {BUILT_MIN} and later"
+        ));
+        return None;
     }
     let newest = schema::Schema::for_version(release.minor).patch_version().trim_start_matches('v');
     let wanted = if release.patch.is_some() { release.to_string() } else { newest.to_owned() };

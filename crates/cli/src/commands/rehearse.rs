@@ -113,7 +113,6 @@ pub(super) fn run(args: &RehearseArgs, console: &Console) -> Result<Answer, Fail
         draft.unread.clear();
         return Ok(Answer::Report(Box::new(draft.conclude())));
     }
-    let refuse = |error: trial::PlanError| Failure::usage(error.to_string());
     let plan = match given {
         Some(plan) => plan,
         None => {
@@ -133,6 +132,18 @@ pub(super) fn run(args: &RehearseArgs, console: &Console) -> Result<Answer, Fail
         draft.chapters = vec![live(args, &plan, &loaded.view, &reads, console, &mut draft.next)?];
         return Ok(Answer::Report(Box::new(draft.conclude())));
     }
+    if let Some(runs) = rules::cluster_version(&loaded.view).filter(|runs| runs.supported().is_none()) {
+        // The plan starts at a version that the user named, and says nothing about the way there.
+        let from = plan.from;
+        draft.notes.push(format!(
+            "the cluster runs Kubernetes {runs} and was simulated as {from}: no upgrade from {runs} was rehearsed"
+        ));
+    }
+    if args.emulate && plan.from.minor < schema::KubernetesVersion::V1_31 {
+        draft
+            .notes
+            .push("--emulate applies from 1.31 on: kube-apiserver cannot emulate older versions".to_owned());
+    }
     let notes = RefCell::new(Vec::new());
     let managers = |release| match args.controllers {
         Controllers::Real => programs::manager(release, console, &mut notes.borrow_mut()),
@@ -147,6 +158,17 @@ pub(super) fn run(args: &RehearseArgs, console: &Console) -> Result<Answer, Fail
     Ok(Answer::Report(Box::new(draft.conclude())))
 }
 
+fn refuse(error: trial::PlanError) -> Failure {
+    let failure = Failure::usage(error.to_string());
+    match error {
+        trial::PlanError::UnknownVersion => failure.hint("name it with --from, or include the Nodes in the input"),
+        trial::PlanError::Unsupported(runs) if runs.minor < schema::KubernetesVersion::LATEST.minor().into() => {
+            failure.hint("seaworthy check --only upgrade-readiness finds removed APIs and kubelet skew for this version")
+        }
+        _ => failure,
+    }
+}
+
 /// Upgrades the cluster itself, and says how to go on.
 fn live(
     args: &RehearseArgs,
@@ -156,7 +178,6 @@ fn live(
     console: &Console,
     next: &mut Vec<String>,
 ) -> Result<Chapter, Failure> {
-    let refuse = |error: trial::PlanError| Failure::usage(error.to_string());
     let first = args.start_at.or(args.back_from).unwrap_or(1);
     if let Some(option) = args.source.narrows() {
         return Err(Failure::usage(format!("{option}: an upgrade is about the whole cluster, as it is now")));

@@ -35,7 +35,7 @@ Examples:
   kubectl --kubeconfig ship.yaml get nodes     (in another terminal)"
 )]
 pub(crate) struct UpArgs {
-    /// The Kubernetes release that is simulated, 1.33 to 1.37; 1.36 unless a scenario says otherwise
+    /// The Kubernetes release that is simulated, 1.29 to 1.37; by default that of the scenario or the dump, else 1.36
     #[arg(long, value_name = "VERSION", value_parser = KubernetesVersion::parse)]
     kubernetes_version: Option<KubernetesVersion>,
 
@@ -145,7 +145,7 @@ pub(super) fn run(args: &UpArgs, console: &Console) -> Result<Answer, Failure> {
     if let Some(past) = &past {
         plan.serve_only(past.version);
     }
-    if let Some(note) = plan.contents.note().filter(|_| !console.quiet) {
+    for note in plan.version_note.iter().chain(&plan.contents.note()).filter(|_| !console.quiet) {
         complain(&format!("note: {note}"));
     }
     let options = Options {

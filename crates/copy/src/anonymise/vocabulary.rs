@@ -38,10 +38,10 @@ impl Vocabulary {
             add(&mut own, word);
             products.insert(word.split_once('.').map_or(word, |(_, group)| group));
         }
-        for releases in KubernetesVersion::ALL.windows(2) {
+        for releases in KubernetesVersion::SUPPORTED.windows(2) {
             schema::metrics_gone(releases[0], releases[1]).for_each(|metric| add(&mut own, metric));
         }
-        for version in KubernetesVersion::ALL {
+        for &version in KubernetesVersion::SUPPORTED {
             let schema = Schema::for_version(version);
             let mut seen = HashSet::new();
             for resource in schema.resources() {

@@ -4,18 +4,29 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use object::{ObjectExt, json};
 use report::{Evidence, ObjectRef};
-use schema::{Schema, split_api_version};
+use schema::{KubernetesVersion, Schema, split_api_version};
 
 use super::Upgrade;
+use super::removed::removed_in;
 use crate::look::Look;
 use crate::words::{listed, plural};
+
+/// Field managers that are upgraded with the control plane. Their entries in `managedFields` keep the API version of the day
+/// on which they were written, and the user has nothing to change.
+const CONTROL_PLANE: [&str; 5] = [
+    "api-priority-and-fairness-config-consumer-v1",
+    "api-priority-and-fairness-config-producer-v1",
+    "kube-apiserver",
+    "kube-controller-manager",
+    "kube-scheduler",
+];
 
 pub(super) fn judge(look: &mut Look<'_>, upgrade: Upgrade) {
     let mut used: BTreeMap<(String, String), BTreeMap<String, ObjectRef>> = BTreeMap::new();
     let mut lost: BTreeMap<(String, String), Vec<ObjectRef>> = BTreeMap::new();
     for (_, object) in look.view().snapshot().iter() {
         let mut note = |api_version: &str, who: &str| {
-            if is_removed(api_version, object.kind(), upgrade) {
+            if is_removed(api_version, object.kind(), upgrade) && !CONTROL_PLANE.contains(&who) {
                 let clients = used.entry((api_version.to_owned(), object.kind().to_owned())).or_default();
                 clients.entry(who.to_owned()).or_insert_with(|| ObjectRef::of(object));
             }
@@ -55,13 +66,20 @@ pub(super) fn judge(look: &mut Look<'_>, upgrade: Upgrade) {
 
 /// Tells whether the old release serves a version of a kind, be it only if it is told to, and the new one cannot.
 fn is_removed(api_version: &str, kind: &str, upgrade: Upgrade) -> bool {
+    if upgrade.from.supported().is_none()
+        && let Some(minor) = removed_in(api_version, kind)
+    {
+        return upgrade.reaches(minor);
+    }
+    let Some((from, to)) = upgrade.tables() else { return false };
     let (group, version) = split_api_version(api_version);
-    let (old, new) = (Schema::for_version(upgrade.from), Schema::for_version(upgrade.to));
+    let (old, new) = (Schema::for_version(from), Schema::for_version(to));
     old.resource_for_kind(group, version, kind).is_some()
         && new.resource_for_kind(group, version, kind).is_none()
 }
 
-/// Tells whether a kind has no version in common between two releases: what the old one stored the new one cannot read.
+/// Tells whether, at some minor version on the way, a kind has no API version in common with the minor version before: what the
+/// old one stored the new one cannot read.
 fn is_unreadable(api_version: &str, kind: &str, upgrade: Upgrade) -> bool {
     let (group, _) = split_api_version(api_version);
     let versions = |release| {
@@ -69,5 +87,11 @@ fn is_unreadable(api_version: &str, kind: &str, upgrade: Upgrade) -> bool {
         let of_kind = resources.filter(|resource| *resource.group == *group && *resource.kind == *kind);
         of_kind.map(|resource| resource.version.clone()).collect::<BTreeSet<_>>()
     };
-    is_removed(api_version, kind, upgrade) && versions(upgrade.from).is_disjoint(&versions(upgrade.to))
+    let Some((from, to)) = upgrade.tables() else { return false };
+    let way = &KubernetesVersion::SUPPORTED[from.index()..=to.index()];
+    let is_cut = |pair: &[KubernetesVersion]| {
+        let old = versions(pair[0]);
+        !old.is_empty() && old.is_disjoint(&versions(pair[1]))
+    };
+    is_removed(api_version, kind, upgrade) && way.windows(2).any(is_cut)
 }

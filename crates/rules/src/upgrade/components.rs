@@ -39,12 +39,12 @@ pub(super) fn judge(look: &mut Look<'_>, upgrade: Upgrade) {
         let gates = text["featureGates"].entries().map(|(name, on)| (name.to_string(), on.bool()));
         refused(look, upgrade, config, component, gates.collect());
     }
+    // The version skew policy allows kubelets older than 1.25 to be only two minor versions behind.
+    let to = u64::from(upgrade.to.minor);
+    let oldest = to.saturating_sub(if to < 28 { 2 } else { BEHIND_MAX });
     for node in view.list("nodes") {
         let version = node["status"]["nodeInfo"]["kubeletVersion"].str();
-        let Some(own) = minor(version).filter(|own| own + BEHIND_MAX < upgrade.to.minor().into()) else {
-            continue;
-        };
-        let oldest = u64::from(upgrade.to.minor()) - BEHIND_MAX;
+        let Some(own) = minor(version).filter(|own| *own < oldest) else { continue };
         let title =
             format!("its kubelet 1.{own} is too old for {}, which takes 1.{oldest} and later", upgrade.to);
         let evidence = Evidence::new("/status/nodeInfo/kubeletVersion", version)
@@ -62,8 +62,9 @@ fn refused(
     component: &str,
     gates: BTreeMap<String, bool>,
 ) {
+    let Some(to) = upgrade.to.supported() else { return };
     for (name, on) in gates.iter().filter(|(name, _)| is_feature_gate(name)) {
-        let title = match feature_gate(name, upgrade.to) {
+        let title = match feature_gate(name, to) {
             None => format!("{component} is told of feature gate {name}, which {} does not have", upgrade.to),
             Some(gate) if gate.locked && gate.on != *on => {
                 format!("{component} sets feature gate {name} to {on}, which {} does not allow", upgrade.to)

@@ -6,9 +6,10 @@ use std::collections::BTreeMap;
 
 use object::ObjectExt;
 use report::{Evidence, ObjectRef};
-use schema::{KubernetesVersion, Schema, split_api_version};
+use schema::{ClusterVersion, Schema, split_api_version};
 
 use super::Upgrade;
+use super::removed::removed_in;
 use crate::look::Look;
 use crate::words::listed;
 
@@ -46,7 +47,10 @@ pub(super) fn judge(look: &mut Look<'_>, upgrade: Upgrade) {
 }
 
 /// Tells whether a release serves a kind, as far as it is one of its own: custom resources are somebody else's.
-fn is_served(api_version: &str, kind: &str, release: KubernetesVersion) -> bool {
+fn is_served(api_version: &str, kind: &str, release: ClusterVersion) -> bool {
+    let Some(release) = release.supported() else {
+        return removed_in(api_version, kind).is_none_or(|minor| release.minor < minor);
+    };
     let (group, version) = split_api_version(api_version);
     let schema = Schema::for_version(release);
     let is_own = group == GONE_GROUP || schema.group_versions().any(|(known, _, _)| known == group);
@@ -59,7 +63,8 @@ mod tests {
 
     #[test]
     fn custom_resources_are_somebody_elses() {
-        let is_served = |api_version, kind| is_served(api_version, kind, KubernetesVersion::V1_36);
+        let is_served =
+            |api_version, kind| is_served(api_version, kind, schema::KubernetesVersion::V1_36.into());
         assert!(is_served("cert-manager.io/v1alpha2", "Issuer"));
         assert!(is_served("policy/v1", "PodDisruptionBudget"));
         assert!(!is_served("policy/v1beta1", "PodSecurityPolicy"));

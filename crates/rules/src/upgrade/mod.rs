@@ -6,11 +6,13 @@ mod apis;
 mod components;
 mod helm;
 mod objects;
+mod removed;
 
 pub use objects::guards_pods;
+pub use schema::ClusterVersion;
 
 use object::{ObjectExt, Value};
-use schema::KubernetesVersion;
+use schema::{KubernetesVersion, VersionError};
 use view::View;
 
 use crate::catalogue::{Check, Layer, Rule, Stage};
@@ -39,9 +41,11 @@ pub(crate) const CHECK: Check = Check {
         // Kinds of which versions go between the releases that are known.
         "clustertrustbundles.certificates.k8s.io",
         "deviceclasses.resource.k8s.io",
+        "flowschemas.flowcontrol.apiserver.k8s.io",
         "ipaddresses.networking.k8s.io",
         "podcertificaterequests.certificates.k8s.io",
         "podgroups.scheduling.k8s.io",
+        "prioritylevelconfigurations.flowcontrol.apiserver.k8s.io",
         "resourceclaims.resource.k8s.io",
         "resourceclaimtemplates.resource.k8s.io",
         "resourceslices.resource.k8s.io",
@@ -131,28 +135,33 @@ const TARGET: Parameter = Parameter {
     meaning: "the release to upgrade to, such as 1.37; by default the one after the cluster's",
 };
 
-/// The two releases between which an upgrade leads.
+/// The two versions between which an upgrade leads; either may be older than those that can be simulated.
 #[derive(Clone, Copy)]
 struct Upgrade {
-    from: KubernetesVersion,
-    to: KubernetesVersion,
+    from: ClusterVersion,
+    to: ClusterVersion,
 }
 
 impl Upgrade {
     /// Tells whether it leads over the border between a release and the one before.
-    fn reaches(self, minor: u8) -> bool {
-        self.from.minor() < minor && minor <= self.to.minor()
+    fn reaches(self, minor: u32) -> bool {
+        self.from.minor < minor && minor <= self.to.minor
+    }
+
+    /// Gives the two versions whose tables are compared, unless the target is older than all tables.
+    fn tables(self) -> Option<(KubernetesVersion, KubernetesVersion)> {
+        Some((self.from.nearest_supported(), self.to.supported()?))
     }
 }
 
-/// Gives the release that a cluster runs: as it says itself, or else as its newest kubelet has it, which is no newer.
+/// Gives the version that a cluster runs: as its API server or a copy's record reports it, or else that of its newest kubelet.
+pub fn cluster_version(view: &View) -> Option<ClusterVersion> {
+    ClusterVersion::of(view.kubernetes_version(), view.list("nodes"))
+}
+
+/// Gives the version that a cluster runs, if it is known and can be simulated.
 pub fn release_of(view: &View) -> Option<KubernetesVersion> {
-    if let Some(text) = view.kubernetes_version() {
-        return KubernetesVersion::parse(text).ok();
-    }
-    let of_node =
-        |node: &Value| KubernetesVersion::parse(node["status"]["nodeInfo"]["kubeletVersion"].str()).ok();
-    view.list("nodes").filter_map(of_node).max()
+    cluster_version(view)?.supported()
 }
 
 /// Tells whether a check or a code needs to know what Helm installed, which whoever reads a cluster has to be asked for.
@@ -161,22 +170,33 @@ pub fn needs_releases(name: &str) -> bool {
 }
 
 fn look(look: &mut Look<'_>) {
-    let Some(from) = release_of(look.view()) else {
-        let known = format!("{} to {}", KubernetesVersion::OLDEST, KubernetesVersion::LATEST);
-        return look.skip(&format!("the cluster's release is not known, or none of {known}"));
+    let Some(from) = cluster_version(look.view()) else {
+        return look.skip("the cluster's version is not known: neither the API server nor a Node reports it");
     };
-    let target = look.text(&TARGET);
-    let to = match target.as_str() {
-        "" => from.next(),
+    let latest = ClusterVersion::from(KubernetesVersion::LATEST);
+    let to = match look.text(&TARGET).as_str() {
+        "" if from.minor == latest.minor => return look.skip(&format!("no release after {from} is known")),
+        "" if from.minor > latest.minor => {
+            return look.skip(&format!("the cluster runs {from}, and no release after {latest} is known"));
+        }
+        "" => ClusterVersion { minor: from.minor + 1, from_kubelets: false },
         target => match KubernetesVersion::parse(target) {
-            Ok(to) => Some(to),
+            Ok(to) => to.into(),
+            Err(VersionError::Unknown(minor)) if minor < latest.minor => {
+                ClusterVersion { minor, from_kubelets: false }
+            }
             Err(error) => return look.error(format!("the target: {error}")),
         },
     };
-    let Some(to) = to else { return look.skip(&format!("no release after {from} is known")) };
-    if to < from {
+    if to.minor < from.minor {
         return look
             .error(format!("the cluster runs {from}, which is newer than {to}: an upgrade leads forward"));
+    }
+    if from.supported().is_none() {
+        let oldest = KubernetesVersion::OLDEST_SUPPORTED;
+        look.note(format!(
+            "upgrade from {from} to {to}: feature gates, metrics and alpha APIs that were removed in {oldest} or earlier were not checked"
+        ));
     }
     let upgrade = Upgrade { from, to };
     look.subjects("pods");

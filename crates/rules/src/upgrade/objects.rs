@@ -88,7 +88,8 @@ fn static_pods(look: &mut Look<'_>) {
 
 /// Finds alerts and dashboards that ask for metrics which are gone.
 fn metrics(look: &mut Look<'_>, upgrade: Upgrade) {
-    let gone: Vec<&str> = metrics_gone(upgrade.from, upgrade.to).collect();
+    let Some((from, to)) = upgrade.tables() else { return };
+    let gone: Vec<&str> = metrics_gone(from, to).collect();
     let view = look.view();
     if gone.is_empty() {
         return;

@@ -13,13 +13,13 @@ static BUILT_IN: LazyLock<BTreeSet<GroupResource>> = LazyLock::new(|| {
         let resources = Schema::for_version(*version).resources_by_default();
         resources.filter(|resource| resource.verbs.contains(Verb::List)).map(schema::Resource::group_resource)
     };
-    KubernetesVersion::ALL.iter().flat_map(listed).collect()
+    KubernetesVersion::SUPPORTED.iter().flat_map(listed).collect()
 });
 
 /// Whether the objects of a built-in kind lie in namespaces, by group and kind.
 static SCOPES: LazyLock<BTreeMap<(Text, Text), bool>> = LazyLock::new(|| {
     let resources =
-        KubernetesVersion::ALL.iter().flat_map(|version| Schema::for_version(*version).resources());
+        KubernetesVersion::SUPPORTED.iter().flat_map(|version| Schema::for_version(*version).resources());
     resources.map(|resource| ((resource.group.clone(), resource.kind.clone()), resource.namespaced)).collect()
 });
 

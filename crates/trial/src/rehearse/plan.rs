@@ -3,10 +3,9 @@
 //! It is made from two releases, printed for people to edit, and read again.
 
 use super::{Release, addons};
-use crate::withstand::version_of;
 use document::{Document, DocumentError, Node, Read};
 use object::{ObjectExt, Value, value, yaml};
-use schema::KubernetesVersion;
+use schema::{ClusterVersion, KubernetesVersion};
 use std::collections::BTreeSet;
 use std::time::Duration;
 use view::View;
@@ -21,6 +20,8 @@ const DRAIN_TIMEOUT: Duration = Duration::from_secs(300);
 const SPAN_MAX: Duration = Duration::from_secs(24 * 3600);
 /// Nodes are emptied in so many waves, after the first one.
 const WAVES: usize = 10;
+/// The oldest value of `--emulated-version` (KEP-4330).
+const EMULATED_MIN: KubernetesVersion = KubernetesVersion::V1_31;
 const ZONE: &str = "topology.kubernetes.io/zone";
 
 /// How a cluster is upgraded.
@@ -91,6 +92,15 @@ pub enum PlanError {
     /// A release is not one that can be simulated.
     #[error(transparent)]
     Version(#[from] schema::VersionError),
+    /// The cluster runs a version that cannot be simulated.
+    #[error(
+        "the cluster runs Kubernetes {0}, and only upgrades between {oldest} and {latest} can be rehearsed",
+        oldest = KubernetesVersion::OLDEST_SUPPORTED, latest = KubernetesVersion::LATEST
+    )]
+    Unsupported(ClusterVersion),
+    /// Nothing says which version the cluster runs.
+    #[error("the cluster's version is not known: neither the API server nor a Node reports it")]
+    UnknownVersion,
     /// It leads back.
     #[error("the cluster runs {from}, which is newer than {to}: an upgrade leads forward")]
     Back {
@@ -136,9 +146,9 @@ impl Plan {
     /// # Errors
     /// [`PlanError`] when there is no way.
     pub fn new(view: &View, from: Option<&str>, to: &str) -> Result<Self, PlanError> {
-        let from = match from.or(view.kubernetes_version()) {
+        let from = match from {
             Some(from) => Release::parse(from)?,
-            None => version_of(view).0.into(),
+            None => running(view)?,
         };
         let to = Release::parse(to)?;
         let is_back =
@@ -146,8 +156,9 @@ impl Plan {
         if is_back {
             return Err(PlanError::Back { from, to });
         }
-        let minors: Vec<KubernetesVersion> = KubernetesVersion::ALL
-            .into_iter()
+        let minors: Vec<KubernetesVersion> = KubernetesVersion::SUPPORTED
+            .iter()
+            .copied()
             .filter(|minor| (from.minor..=to.minor).contains(minor))
             .collect();
         let mut targets: Vec<Release> = minors.into_iter().skip(1).map(Release::from).collect();
@@ -172,17 +183,19 @@ impl Plan {
     }
 
     /// Has new API servers serve the APIs of the release before until all else is upgraded: up to then the way back is open.
+    /// Steps from a version that cannot be emulated stay as they are.
     #[must_use]
     pub fn emulating(mut self) -> Self {
         let mut serve = self.from.minor;
         let chunks = self.steps.chunk_by(|one, next| one.to.minor == next.to.minor);
         let steps = chunks.flat_map(|steps| {
             let (to, served) = (steps[0].to, std::mem::replace(&mut serve, steps[0].to.minor));
+            let emulates = served != to.minor && served >= EMULATED_MIN;
             let emulate = |step: &PlanStep| PlanStep {
-                emulate: (step.part == Part::ApiServers && served != to.minor).then_some(served),
+                emulate: (step.part == Part::ApiServers && emulates).then_some(served),
                 ..step.clone()
             };
-            let last = (served != to.minor).then(|| PlanStep::new(Part::Apis, to));
+            let last = emulates.then(|| PlanStep::new(Part::Apis, to));
             steps.iter().map(emulate).chain(last).collect::<Vec<PlanStep>>()
         });
         self.steps = steps.collect();
@@ -345,6 +358,13 @@ impl Part {
     }
 }
 
+/// Gives the release that a cluster runs, with the patch version if its API server reported it.
+fn running(view: &View) -> Result<Release, PlanError> {
+    let version = rules::cluster_version(view).ok_or(PlanError::UnknownVersion)?;
+    let minor = version.supported().ok_or(PlanError::Unsupported(version))?;
+    Ok(view.kubernetes_version().and_then(|text| Release::parse(text).ok()).unwrap_or(minor.into()))
+}
+
 /// Reads the steps, and checks that no part runs ahead of what it needs (kubernetes.io, Version Skew Policy).
 fn read_steps(node: &Node<'_>, from: Release) -> Read<Vec<PlanStep>> {
     let (mut apis, mut served, mut controllers) = (from.minor, from.minor, from.minor);
@@ -391,6 +411,11 @@ fn read_steps(node: &Node<'_>, from: Release) -> Read<Vec<PlanStep>> {
         }
         let emulate = fields.maybe("emulate", |node| {
             let emulated = release(node)?.minor;
+            if emulated < EMULATED_MIN {
+                return Err(
+                    node.error(format!("kube-apiserver cannot emulate a version older than {EMULATED_MIN}"))
+                );
+            }
             if part == Part::ApiServers && emulated == served {
                 return Ok(emulated);
             }
@@ -444,9 +469,10 @@ fn command(node: &Node<'_>) -> Read<String> {
     }
 }
 
-/// Reads a release; YAML takes `1.36` for a number.
+/// Reads a release; YAML takes `1.30` for the number 1.3.
 fn release(node: &Node<'_>) -> Result<Release, DocumentError> {
     let text = node.value.as_str().map_or_else(|| object::json::to_string(node.value), str::to_owned);
+    let text = if text == "1.3" && node.value.as_str().is_none() { "1.30".to_owned() } else { text };
     Release::parse(&text).map_err(|error| node.error(error.to_string()))
 }
 

@@ -1,6 +1,7 @@
 //! What is searched, as a scenario: a file, an operator or a cluster.
 
 use super::ExploreArgs;
+use crate::commands::programs::simulated_as;
 use crate::commands::scenario;
 use crate::console::Console;
 use crate::failure::Failure;
@@ -60,6 +61,7 @@ fn of_cluster(args: &ExploreArgs, draft: &mut Draft, console: &Console) -> Resul
         let hints = loaded.troubles.iter().take(3).map(ToString::to_string).collect();
         return Err(Failure { kind: report::ProblemKind::CouldNotLook, message, hints });
     }
+    draft.notes.extend(rules::cluster_version(&loaded.view).and_then(simulated_as));
     draft.notes.push(
         "the cluster's own operators do not run in this search, and the folder holds a copy of its objects"
             .to_owned(),

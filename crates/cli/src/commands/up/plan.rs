@@ -2,13 +2,14 @@
 
 use super::contents::{Contents, lacks_nodes, owners_elsewhere};
 use super::{Clock, Component, UpArgs, manifests};
+use crate::commands::programs::simulated_as;
 use crate::commands::scenario::read;
 use crate::failure::Failure;
 use apiserver::{ServerOptions, TokenTable, User};
 use controlplane::{Cluster, ClusterConfig, NodeConfig};
 use explore::{ScenarioFile, Settings};
 use object::{GroupVersionKind, ObjectExt, Time, Value, value};
-use schema::{KubernetesVersion, Schema};
+use schema::{ClusterVersion, KubernetesVersion, Schema};
 use serve::{Authority, Kept, ServeError, StateFolder};
 use sim::{Limits, LinkConfig};
 use std::collections::BTreeSet;
@@ -30,6 +31,8 @@ const TOKEN_FILE_BYTES_MAX: u64 = 16 << 20;
 #[derive(Clone)]
 pub(super) struct Plan {
     pub(super) version: KubernetesVersion,
+    /// Says so if the dump's version cannot be served.
+    pub(super) version_note: Option<String>,
     seed: u64,
     without: Vec<Component>,
     allow_privileged: bool,
@@ -55,8 +58,7 @@ impl Plan {
         let of_scenario = scenario.as_ref().map(|file| file.resolve(&Settings::default())).transpose();
         let of_scenario = of_scenario.map_err(|error| Failure::usage(error.to_string()))?;
         let version = args.kubernetes_version.or(of_scenario.map(|scenario| scenario.version));
-        let version = version.unwrap_or(KubernetesVersion::V1_36);
-        let given = manifests::read(&args.manifests)?.objects;
+        let source::Objects { objects: given, record, .. } = manifests::read(&args.manifests)?;
         let table = args.token_auth_file.as_deref().map(read_tokens).transpose()?;
         if let Some(file) = args.state.as_deref().filter(|path| path.exists() && !path.is_dir()) {
             return Err(Failure::usage(format!(
@@ -81,6 +83,14 @@ impl Plan {
         if let Some(folder) = &folder {
             folder.keep_access(&authority, &token).map_err(|error| Failure::usage(error.to_string()))?;
         }
+        let nodes_given = given.iter().map(|given| &given.object).filter(|object| object.kind() == "Node");
+        let nodes_kept = kept.state.iter().flat_map(|state| state.list("nodes", None));
+        let dumped =
+            ClusterVersion::of(record.as_ref().map(|record| &*record.kubernetes_version), nodes_given);
+        let runs = dumped.or_else(|| ClusterVersion::of(None, nodes_kept)).filter(|_| version.is_none());
+        let version =
+            version.or(runs.map(ClusterVersion::nearest_supported)).unwrap_or(KubernetesVersion::V1_36);
+        let version_note = runs.and_then(simulated_as);
         // A cluster that was up before holds them already, or has deleted them since.
         let given = if kept.state.is_some() { Vec::new() } else { given };
         let contents = Contents::of(version, given);
@@ -91,6 +101,7 @@ impl Plan {
         let nodes = nodes(args, own_nodes)?;
         let plan = Self {
             version,
+            version_note,
             scenario,
             seed: args.seed,
             without: args.without.clone(),
@@ -277,7 +288,7 @@ fn initial_objects(version: KubernetesVersion, now: Time, given: &[Value]) -> Ve
     };
     let given: BTreeSet<_> = given.iter().filter_map(identity).collect();
     let is_missing = |object: &Value| identity(object).is_some_and(|identity| !given.contains(&identity));
-    apiserver::initial_objects(now).into_iter().filter(is_missing).collect()
+    apiserver::initial_objects_of(version, now).into_iter().filter(is_missing).collect()
 }
 
 /// Gives how many nodes are made: those that were asked for, else some if there would be none.

@@ -4,7 +4,9 @@
 //! A node is judged by when this process last *saw* its lease or status change, on its own clock.
 
 use super::zones::{Zone, rate, states, zone_of};
-use crate::constants::{NODE_MONITOR_GRACE, NODE_MONITOR_PERIOD, NODE_STARTUP_GRACE};
+use crate::constants::{
+    NODE_MONITOR_GRACE, NODE_MONITOR_GRACE_BEFORE_1_32, NODE_MONITOR_PERIOD, NODE_STARTUP_GRACE,
+};
 use crate::controllers::ControllerContext;
 use crate::controllers::start::Start;
 use crate::kinds::{LEASES, NODES, PODS};
@@ -253,7 +255,15 @@ impl Lifecycle {
         }
         let zone = zone.clone();
         seen.hear(unsent, now);
-        (now <= seen.probed + NODE_MONITOR_GRACE).then_some(zone)
+        (now <= seen.probed + self.monitor_grace()).then_some(zone)
+    }
+
+    fn monitor_grace(&self) -> std::time::Duration {
+        if self.context.schema.version().minor() < 32 {
+            NODE_MONITOR_GRACE_BEFORE_1_32
+        } else {
+            NODE_MONITOR_GRACE
+        }
     }
 
     /// Looks at one node; gives its readiness as it was reported and as it is now judged.
@@ -262,7 +272,7 @@ impl Lifecycle {
         self.consistency.ensure_ready(&ObjectKey::new("", ""))?;
         let before = ready_status(node).to_owned();
         let is_known = !node.condition("Ready").is_null();
-        let grace = if is_known { NODE_MONITOR_GRACE } else { NODE_STARTUP_GRACE };
+        let grace = if is_known { self.monitor_grace() } else { NODE_STARTUP_GRACE };
         let last = self.probe(node);
         if self.context.sim().now() <= last + grace {
             return Ok((before.clone(), before));
