@@ -173,3 +173,22 @@ fn a_scenario_happens_to_a_cluster_that_is_up() {
     let ended = up(&cli, &["--scenario", "k8s-129795", "--speed", "max"]).end();
     assert!(ended.exits(0).contains("scenario k8s-129795"), "{}", ended.transcript());
 }
+
+#[test]
+fn a_dump_is_served_in_its_own_version() {
+    for (kubelet, flags, served) in [
+        ("v1.30.4+k3s1", &[][..], "Kubernetes v1.30."),
+        ("v1.23.5", &[], "Kubernetes v1.29."),
+        ("v1.30.4+k3s1", &["--kubernetes-version", "1.33"], "Kubernetes v1.33."),
+    ] {
+        let cli = cli();
+        let node = format!(
+            "apiVersion: v1\nkind: Node\nmetadata: {{name: n1, uid: n1}}\nstatus: {{nodeInfo: {{kubeletVersion: {kubelet}}}}}\n"
+        );
+        cli.write("dump.yaml", &node);
+        let running = up(&cli, &[&["--manifests", "dump.yaml"], flags].concat());
+        let checked = cli.run(["check", "--kubeconfig", "ship.yaml", "--only", "pod-health"]);
+        assert!(checked.stdout.contains(served), "{}", checked.transcript());
+        running.end().exits(0);
+    }
+}

@@ -72,7 +72,7 @@ fn every_document_is_that_of_the_real_server() {
 
 #[test]
 fn every_release_has_all_its_documents() {
-    for version in KubernetesVersion::ALL {
+    for &version in KubernetesVersion::SUPPORTED {
         let Answer::Document(index) = ask(version, "/openapi/v3", "", &[]) else {
             panic!("{version}: no index")
         };

@@ -137,27 +137,28 @@ fn kinds_come_and_go_between_releases() {
             (*known.end() < 37).then(|| known.end() + 1)
         );
     };
-    check("apps", "v1", "Deployment", 33..=37, &[33, 34, 35, 36, 37]);
-    check("", "v1", "Endpoints", 33..=37, &[33, 34, 35, 36, 37]);
+    check("apps", "v1", "Deployment", 29..=37, &[29, 30, 31, 32, 33, 34, 35, 36, 37]);
+    check("flowcontrol.apiserver.k8s.io", "v1beta3", "FlowSchema", 29..=31, &[29, 30, 31]);
+    check("", "v1", "Endpoints", 29..=37, &[29, 30, 31, 32, 33, 34, 35, 36, 37]);
     check("resource.k8s.io", "v1", "ResourceClaim", 34..=37, &[34, 35, 36, 37]);
-    check("resource.k8s.io", "v1alpha3", "ResourceClaim", 33..=33, &[]);
+    check("resource.k8s.io", "v1alpha3", "ResourceClaim", 31..=33, &[]);
     check("admissionregistration.k8s.io", "v1", "MutatingAdmissionPolicy", 36..=37, &[36, 37]);
-    check("admissionregistration.k8s.io", "v1beta1", "ValidatingAdmissionPolicy", 33..=33, &[]);
+    check("admissionregistration.k8s.io", "v1beta1", "ValidatingAdmissionPolicy", 29..=33, &[]);
     check("storage.k8s.io", "v1", "VolumeAttributesClass", 34..=37, &[34, 35, 36, 37]);
-    check("storage.k8s.io", "v1alpha1", "VolumeAttributesClass", 33..=34, &[]);
-    check("storage.k8s.io", "v1beta1", "VolumeAttributesClass", 33..=36, &[]);
+    check("storage.k8s.io", "v1alpha1", "VolumeAttributesClass", 29..=34, &[]);
+    check("storage.k8s.io", "v1beta1", "VolumeAttributesClass", 31..=36, &[]);
     check("networking.k8s.io", "v1", "ServiceCIDR", 33..=37, &[33, 34, 35, 36, 37]);
-    check("networking.k8s.io", "v1beta1", "ServiceCIDR", 33..=36, &[]);
-    check("storagemigration.k8s.io", "v1alpha1", "StorageVersionMigration", 33..=34, &[]);
+    check("networking.k8s.io", "v1beta1", "ServiceCIDR", 31..=36, &[]);
+    check("storagemigration.k8s.io", "v1alpha1", "StorageVersionMigration", 30..=34, &[]);
     check("storagemigration.k8s.io", "v1", "StorageVersionMigration", 37..=37, &[37]);
     check("scheduling.k8s.io", "v1alpha1", "Workload", 35..=35, &[]);
     check("certificates.k8s.io", "v1alpha1", "PodCertificateRequest", 34..=34, &[]);
-    check("certificates.k8s.io", "v1alpha1", "ClusterTrustBundle", 33..=36, &[]);
+    check("certificates.k8s.io", "v1alpha1", "ClusterTrustBundle", 29..=36, &[]);
     check("certificates.k8s.io", "v1", "PodCertificateRequest", 37..=37, &[37]);
     assert_eq!(lifecycle("extensions", "v1beta1", "Ingress"), None, "gone long before");
 }
 
-/// Upstream's removals, whole; `k8s.io/api` marks them with `prerelease-lifecycle-gen`. None was on by default.
+/// Upstream's removals since 1.33; `k8s.io/api` marks them with `prerelease-lifecycle-gen`. None was on by default.
 #[test]
 fn these_kinds_went_away_and_no_others() {
     let expected = "\

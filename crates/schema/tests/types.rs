@@ -38,6 +38,9 @@ fn lists_are_told_apart_by_the_right_keys() {
             assert!(field.ty().items().is_some(), "{kind} {path} is a list");
         }
     };
+    // 1.29 declares no list type here, only a merge key.
+    let containers = field(Schema::for_version(KubernetesVersion::V1_29), "v1/Pod", "spec.containers");
+    assert_eq!(containers.map(|field| field.list_type()), Some(ListType::Map));
     let pod = "v1/Pod";
     check(pod, "spec.containers", ListType::Map, "name", Some("name"));
     check(pod, "spec.containers.*.ports", ListType::Map, "containerPort,protocol", Some("containerPort"));

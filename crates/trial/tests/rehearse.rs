@@ -419,3 +419,25 @@ fn a_fault_that_never_mattered_is_said() {
     let errors = &chapters[0].errors;
     assert!(errors.iter().any(|error| error.contains("never mattered")), "{errors:?}");
 }
+
+#[test]
+fn an_old_cluster_is_upgraded_through_each_minor_version() {
+    let view = view(cluster()).with_kubernetes_version("v1.30.14-eks-113cf36");
+    let plan = Plan::new(&view, None, "1.33").unwrap().emulating();
+    let servers = plan.steps.iter().filter(|step| step.part == Part::ApiServers);
+    let steps: Vec<String> = servers.map(|step| format!("{} {}", step.to, step.emulate.is_some())).collect();
+    assert_eq!(plan.from.to_string(), "1.30.14");
+    assert_eq!(steps, ["1.31 false", "1.32 true", "1.33 true"]);
+    let text = format!(
+        "apiVersion: {}\nkind: UpgradePlan\nfrom: 1.29\nsteps: [{{upgrade: apiServers, to: 1.30}}]\n",
+        explore::API_VERSION
+    );
+    assert_eq!(Plan::parse("plan.yaml", &text).unwrap().steps[0].to.to_string(), "1.30");
+}
+
+#[test]
+fn no_upgrade_is_planned_from_an_unsupported_or_unknown_version() {
+    let error = Plan::new(&view(cluster()).with_kubernetes_version("v1.23.5"), None, "1.37").unwrap_err();
+    assert!(error.to_string().starts_with("the cluster runs Kubernetes 1.23,"), "{error}");
+    assert_eq!(Plan::new(&view(Vec::new()), None, "1.37"), Err(PlanError::UnknownVersion));
+}

@@ -14,6 +14,12 @@ use crate::nodes::{BEHIND_MAX, minor};
 const CONFIGURATIONS: [(&str, &str, &str); 2] =
     [("kubelet-config", "kubelet", "kubelet"), ("kube-proxy", "config.conf", "kube-proxy")];
 
+/// Gates that upstream's lists of 1.32 to 1.35 call by their Go constants: the name that users set, and the constant.
+const LISTED_AS: [(&str, &str); 2] = [
+    ("CustomCPUCFSQuotaPeriod", "CPUCFSQuotaPeriod"),
+    ("RuntimeClassInImageCriApi", "RuntimeClassInImageCriAPI"),
+];
+
 pub(super) fn judge(look: &mut Look<'_>, upgrade: Upgrade) {
     let view = look.view();
     // A component has a pod on each node of the control plane: it is one cause.
@@ -64,7 +70,8 @@ fn refused(
 ) {
     let Some(to) = upgrade.to.supported() else { return };
     for (name, on) in gates.iter().filter(|(name, _)| is_feature_gate(name)) {
-        let title = match feature_gate(name, to) {
+        let constant = LISTED_AS.iter().find(|(gate, _)| gate == name);
+        let title = match feature_gate(name, to).or_else(|| feature_gate(constant?.1, to)) {
             None => format!("{component} is told of feature gate {name}, which {} does not have", upgrade.to),
             Some(gate) if gate.locked && gate.on != *on => {
                 format!("{component} sets feature gate {name} to {on}, which {} does not allow", upgrade.to)
