@@ -12,11 +12,13 @@ use crate::metrics::Metrics;
 use crate::program::Failure;
 use crate::receipt::ReceiptObserver;
 use crate::rest::Rest;
+use crate::stand_ins::StandIns;
 use crate::webhooks::Outside;
 use object::{GroupResource, GroupVersionResource, Text, Value};
-use std::cell::{Cell, RefCell};
+use std::cell::{Cell, OnceCell, RefCell};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::rc::Rc;
+use std::sync::Arc;
 use std::time::Duration;
 use store::{Event, Snapshot, Store};
 
@@ -126,6 +128,8 @@ pub struct World {
     pub(crate) serving: RefCell<BTreeMap<String, Option<(String, String)>>>,
     /// Whether components record Events.
     pub records_events: Cell<bool>,
+    /// The stand-ins, if this cluster is a copy of a real one.
+    pub(crate) stand_ins: OnceCell<Arc<StandIns>>,
     /// What ails etcd.
     pub etcd: EtcdTroubles,
 }

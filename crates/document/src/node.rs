@@ -32,6 +32,11 @@ impl Document {
         repeated.map_or(Ok((document, parsed.0)), Err)
     }
 
+    /// Returns the document of a value that a program built; `name` is what messages call it.
+    pub fn without_text(name: &str) -> Self {
+        Self { file: name.to_owned(), positions: Positions::default() }
+    }
+
     /// Reads the YAML of a file that may hold several documents. Of fields that come twice the last one counts;
     /// [`Document::repeated`] tells them.
     ///

@@ -50,6 +50,11 @@ pub async fn act(
             }
             return Ok(());
         }
+        Action::Send(request) => {
+            let sent =
+                persist(client, patience, async || client.request(Request::clone(request)).await).await;
+            return sent.map_err(|error| error.to_string());
+        }
         Action::WaitFor { target, condition, timeout } => {
             return wait_for(client, target, condition, *timeout).await;
         }

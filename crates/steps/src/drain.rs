@@ -5,6 +5,7 @@ use crate::Client;
 use crate::act::eviction;
 use apiserver::{PatchType, Request};
 use object::{GroupVersionResource, ObjectExt, Value, value};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 /// How long kubectl waits before it asks again for an eviction that a budget refused.
@@ -25,8 +26,15 @@ pub(crate) async fn drain(client: &impl Client, node: &str, timeout: Duration) -
     let cordon = value!({"spec": {"unschedulable": true}});
     let cordoned = client.request(Request::patch(&nodes, "", node, PatchType::Merge, cordon)).await;
     cordoned.map_err(|error| format!("Node {node}: {error}"))?;
+    // kubectl lists the pods once, so a replacement that tolerates the cordon does not block it.
+    let mut listed: Option<BTreeSet<String>> = None;
     loop {
-        let left = match pods_on(client, &pods, node).await {
+        let mut left = pods_on(client, &pods, node).await;
+        if let (Ok(left), false) = (&mut left, client.drain_waits_for_new_pods()) {
+            let listed = listed.get_or_insert_with(|| left.iter().map(|pod| pod.uid().to_owned()).collect());
+            left.retain(|pod| listed.contains(pod.uid()));
+        }
+        let left = match left {
             Ok(left) if left.is_empty() => return Ok(()),
             Ok(left) => left,
             // The API may be away for a while.

@@ -38,6 +38,12 @@ pub trait Client {
     /// Gives how much time has passed since some beginning.
     fn elapsed(&self) -> Duration;
 
+    /// Returns whether a drain also waits for pods that are scheduled to the cordoned node. kubectl does not; scenario files
+    /// do, because their run keys depend on it.
+    fn drain_waits_for_new_pods(&self) -> bool {
+        false
+    }
+
     /// Reads the objects of the cluster that the catalogue's rules are about.
     fn look(&self) -> impl Future<Output = Result<View, String>>;
 

@@ -1,5 +1,6 @@
 //! Steps: who does what, when, and how often.
 
+use apiserver::Request;
 use object::{GroupVersionResource, Value, value};
 use std::time::Duration;
 
@@ -20,6 +21,23 @@ pub struct Step {
     pub action: Action,
 }
 
+impl Step {
+    /// How long a step is retried unless it says otherwise.
+    pub const PATIENCE: Duration = Duration::from_secs(60);
+
+    /// Returns a step that the default user does once, after that user's previous step.
+    pub fn new(name: impl Into<String>, action: Action) -> Self {
+        let (name, actor) = (name.into(), "user".to_owned());
+        Self { name, actor, at: None, repeat: None, patience: Self::PATIENCE, action }
+    }
+
+    /// Sets the earliest time of the step.
+    #[must_use]
+    pub fn at(self, at: Duration) -> Self {
+        Self { at: Some(at), ..self }
+    }
+}
+
 /// How often a step is done. The next step of the process does not wait for the repetitions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Repeat {
@@ -36,6 +54,8 @@ pub enum Action {
     Create(Vec<(GroupVersionResource, Value)>),
     /// Applies objects on the server's side, against other managers if need be.
     Apply(Vec<(GroupVersionResource, Value)>),
+    /// Sends a request as it is; only programs create this step. It fails with the API server's message alone.
+    Send(Box<Request>),
     /// Evicts a pod, as soon as its budgets allow it.
     Evict(Target),
     /// Changes an object by a merge patch. `$(count)` in a text of the patch stands for the number of the repetition.

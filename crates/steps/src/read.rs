@@ -6,8 +6,6 @@ use object::{GroupVersionResource, ObjectExt, Selector, Value};
 use schema::{KubernetesVersion, Resource, Schema};
 use std::time::Duration;
 
-/// How long a step is tried again when the API cannot be reached.
-const PATIENCE: Duration = Duration::from_secs(60);
 /// How long a step waits for something unless it says otherwise.
 const WAIT: Duration = Duration::from_secs(300);
 /// The most objects that one step creates.
@@ -70,7 +68,7 @@ fn read_step(node: &Node<'_>, index: usize, around: &Surroundings<'_>) -> Read<S
         return Err(node.error("until without every: what is done once has no end"));
     }
     let repeat = every.map(|every| Repeat { every, until: until.unwrap_or(around.faults_stop) });
-    let patience = fields.or("patience", PATIENCE, Node::duration)?;
+    let patience = fields.or("patience", Step::PATIENCE, Node::duration)?;
     let (verb, action) = read_action(&mut fields, around)?;
     let is_done_once = matches!(
         action,

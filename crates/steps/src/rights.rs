@@ -53,6 +53,11 @@ fn of(action: &Action) -> Vec<Right> {
             .flat_map(|object| [of_object(object, "create"), of_object(object, "patch")])
             .collect(),
         Action::Ask { object, .. } => vec![of_object(object, "create")],
+        Action::Send(request) => {
+            let resource = GroupVersionResource::new(&request.group, &request.version, &request.resource);
+            let (namespace, name) = (request.namespace.to_string(), request.name.to_string());
+            vec![on(&Target { resource, namespace, name }, &request.subresource, request.verb.as_str())]
+        }
         Action::Patch { target, subresource, .. } => vec![on(target, subresource, "patch")],
         Action::Scale { target, .. } => vec![on(target, "", "patch")],
         Action::Delete { target, .. } => vec![on(target, "", "delete")],

@@ -26,15 +26,17 @@ mod next;
 mod rehearse;
 mod shakedown;
 mod shop;
+mod simulation;
 mod validate;
 mod withstand;
 
 pub use arrivals::arrive;
-pub use next::{rehearse_next, rehearse_shakedown};
+pub use next::{merge_repeats, rehearse_next, rehearse_shakedown};
 pub use rehearse::{
     Part, Plan, PlanError, PlanStep, PlanTest, Release, Say, Staging, Upgraded, rehearse, upgrade,
 };
 pub use shakedown::{Asked, Shakedown, ShakedownError, shakedown};
 pub use shop::{Defect, Expected, Lookalike};
+pub use simulation::{SimulationError, ground, idle};
 pub use validate::{validate, validate_shakedown};
-pub use withstand::{Managers, RealManager, Whose, ground, withstand};
+pub use withstand::{Managers, RealManager, Whose, withstand};

@@ -1,64 +1,91 @@
-//! What would not come back: a node, a zone and a webhook are taken away from copies of the cluster, for good.
+//! What does not recover when a node, a zone or a webhook's pods are lost. Each loss is simulated on a copy of its own, and
+//! compared with a control run.
 
-use crate::withstand::scenario;
-use explore::{Ground, Keep, Settings, run_on};
-use object::{ObjectExt, Selector, Value, value};
+use crate::simulation::{self, SimulationError};
+use explore::{Ground, Keep, ScenarioBuilder, Settings};
+use object::{GroupVersionResource, ObjectExt, Selector, Value};
 use report::{Chapter, Evidence, Finding, ObjectRef, Outcome, Table};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+use steps::{Action, Step, Target};
 use view::View;
+use view::operated::{is_per_node_pod, is_virtual_node};
 
-/// How long they are away: a silent node is given up after 40 s, and its pods five minutes later.
-const AWAY: &str = "12m";
+/// When the loss begins.
+const BEGIN: Duration = Duration::from_secs(60);
+/// How long it lasts: a node is NotReady after 50 s, its pods are evicted 5 minutes later, and their volumes are detached by
+/// force 6 minutes after that.
+const AWAY: Duration = Duration::from_secs(15 * 60);
+/// When a cloud controller manager deletes the Node of a machine that no longer exists.
+const NODE_DELETED: Duration = Duration::from_secs(180);
+/// How the `providerID` of a Node begins in clouds that do so.
+const CLOUDS: [&str; 9] =
+    ["aws:", "azure:", "digitalocean:", "gce:", "hcloud:", "ibm:", "linode:", "ocid1.", "openstack:"];
 const ZONE: &str = "topology.kubernetes.io/zone";
 /// So many workloads are named; the finding lists all.
 const NAMED_MAX: usize = 4;
 
-/// Something that is taken away.
+/// Something that is lost.
 struct Loss {
     what: String,
     object: ObjectRef,
-    /// What a scenario does to take it.
-    plan: Value,
+    scenario: ScenarioBuilder,
     remedy: &'static str,
 }
 
-/// Takes them away one after another, each from a copy of its own, and says what does not come back.
+/// Why a loss does not apply to a cluster.
+struct Skipped(&'static str);
+
+/// Simulates the losses, and reports the workloads that do not recover.
 pub(crate) fn judge(chapter: &mut Chapter, ground: &Ground, seed: u64) {
     let before = ground.view();
-    let whole = whole(&before);
-    let losses: Vec<Loss> =
-        [node(&before, &whole), zone(&before, &whole), webhook(&before)].into_iter().flatten().collect();
-    if losses.is_empty() || whole.is_empty() {
+    let movable = movable(&before);
+    let nodes: Vec<&Value> = before.list("nodes").filter(|node| !is_virtual_node(node)).collect();
+    let has_nodes = if ground.made_nodes() == 0 { Ok(()) } else { Err("the input has no Nodes") };
+    let parts = [
+        ("node-loss", "a node", has_nodes.map_err(Skipped).and_then(|()| node(&before, &nodes, &movable))),
+        ("zone-loss", "a zone", has_nodes.map_err(Skipped).and_then(|()| zone(&before, &nodes, &movable))),
+        ("webhook-loss", "a webhook's pods", webhook(&before)),
+    ];
+    let mut losses = Vec::new();
+    for (name, what, loss) in parts {
+        let part = simulation::part(name, &format!("workloads recover from the loss of {what}"));
+        match loss {
+            Ok(loss) => losses.push((part, loss)),
+            Err(Skipped(why)) => chapter.checks.push(part.with_skipped(why)),
+        }
+    }
+    if losses.is_empty() {
         return;
     }
-    let taken =
-        explore::for_each(&losses, |loss| play(ground, loss, seed).map(|after| missing(&whole, &after)));
-    let title = format!("What does not come back within {AWAY} when something is lost for good");
-    let mut table = Table::new(title, ["taken away", "did not come back"]);
-    for (loss, missing) in losses.iter().zip(taken) {
-        let missing = match missing {
-            Ok(missing) => missing,
-            Err(why) => {
-                chapter.errors.push(format!("{} could not be taken away: {why}", loss.what));
+    let scenarios: Vec<ScenarioBuilder> =
+        losses.iter().map(|(_, loss)| loss.scenario.clone()).chain([scenario()]).collect();
+    let mut ends = explore::for_each(&scenarios, |scenario| -> Result<View, SimulationError> {
+        let run = simulation::play(ground, scenario.clone(), &Settings::default(), seed, &Keep::default())?;
+        Ok(ground.after(&run).view())
+    });
+    let control = match ends.pop().expect("the control run is the last") {
+        Ok(control) => control,
+        Err(error) => return chapter.errors.push(format!("the control run failed: {error}")),
+    };
+    let title = format!("Pods that are not Ready again {} minutes after a loss", AWAY.as_secs() / 60);
+    let mut table = Table::new(title, ["lost", "not Ready again"]);
+    for ((part, loss), end) in losses.into_iter().zip(ends) {
+        let missing = match end {
+            Ok(end) => missing(&movable, &control, &end),
+            Err(error) => {
+                chapter.errors.push(format!("the loss of {} could not be simulated: {error}", loss.what));
                 continue;
             }
         };
         table.row([&loss.what, &named(&missing)]);
-        if !missing.is_empty() {
-            chapter.findings.push(finding(loss, missing));
+        if missing.is_empty() {
+            chapter.checks.push(part);
+        } else {
+            chapter.findings.push(finding(&loss, missing));
         }
     }
     chapter.tables.push(table);
-}
-
-fn play(ground: &Ground, loss: &Loss, seed: u64) -> Result<View, String> {
-    let file = scenario("loss.yaml", &object::json::to_string(&loss.plan))?;
-    let run = run_on(ground, &file, &Settings::default(), seed, &Keep::default());
-    let run = run.map_err(|error| error.to_string())?;
-    match run.result.broken_off {
-        Some(why) => Err(why),
-        None => Ok(View::new(run.state, ground.now() + run.result.virtual_time)),
-    }
 }
 
 /// Daemons and static pods belong to their node, and a Job's pods end: none of these should come back elsewhere.
@@ -77,19 +104,36 @@ pub(crate) fn count(view: &View, without: &[&str]) -> BTreeMap<ObjectRef, (usize
     counts
 }
 
-/// Gives the workloads all of whose pods are ready: of others nobody can say what a loss does to them.
-fn whole(view: &View) -> BTreeMap<ObjectRef, usize> {
-    let counts = count(view, &BOUND).into_iter();
-    counts.filter(|(_, (ready, all))| ready == all).map(|(workload, (ready, _))| (workload, ready)).collect()
+/// Returns the workloads that should recover on other nodes, each with whether it runs at most one pod per node or zone.
+/// Those with unready pods are left out, because the effect of a loss on them cannot be told apart.
+fn movable(view: &View) -> BTreeMap<ObjectRef, bool> {
+    let counts = count(view, &BOUND);
+    let pods =
+        view.list("pods").filter(|pod| pod["spec"]["restartPolicy"] == "Always" && !is_per_node_pod(pod));
+    let workloads = pods.map(|pod| (rules::workload_of(view, pod), is_spread(&pod["spec"])));
+    workloads.filter(|(workload, _)| counts.get(workload).is_some_and(|(ready, all)| ready == all)).collect()
 }
 
-/// Gives the workloads that have fewer ready pods than before, with how many are missing.
-fn missing(before: &BTreeMap<ObjectRef, usize>, after: &View) -> Vec<(ObjectRef, usize)> {
-    let after = count(after, &BOUND);
-    let ready = |workload: &ObjectRef| after.get(workload).map_or(0, |(ready, _)| *ready);
-    let missing =
-        before.iter().map(|(workload, was)| (workload.clone(), was.saturating_sub(ready(workload))));
-    missing.filter(|(_, missing)| *missing > 0).collect()
+fn is_spread(spec: &Value) -> bool {
+    let mut ports = spec["containers"].items().iter().flat_map(|container| container["ports"].items());
+    !spec["affinity"]["podAntiAffinity"]["requiredDuringSchedulingIgnoredDuringExecution"].is_empty()
+        || spec["topologySpreadConstraints"]
+            .items()
+            .iter()
+            .any(|of| of["whenUnsatisfiable"] == "DoNotSchedule")
+        || ports.any(|port| port["hostPort"].int() > 0)
+}
+
+/// Returns the workloads that have fewer Ready pods than in the control run, with the difference. A workload that is spread by
+/// a hard constraint is designed to run with fewer pods, and only counts if it has none.
+fn missing(movable: &BTreeMap<ObjectRef, bool>, control: &View, after: &View) -> Vec<(ObjectRef, usize)> {
+    let counts = [control, after].map(|view| count(view, &BOUND));
+    let missing = movable.iter().filter_map(|(workload, is_spread)| {
+        let [expected, ready] =
+            counts.each_ref().map(|counts| counts.get(workload).map_or(0, |(ready, _)| *ready));
+        (ready < expected && (ready == 0 || !is_spread)).then(|| (workload.clone(), expected - ready))
+    });
+    missing.collect()
 }
 
 fn named(missing: &[(ObjectRef, usize)]) -> String {
@@ -99,7 +143,7 @@ fn named(missing: &[(ObjectRef, usize)]) -> String {
     });
     let mut named: Vec<String> = named.collect();
     match missing.len().checked_sub(NAMED_MAX) {
-        _ if missing.is_empty() => return "everything came back".to_owned(),
+        _ if missing.is_empty() => return "none".to_owned(),
         Some(more @ 1..) => named.push(format!("and pods of {more} more")),
         _ => {}
     }
@@ -107,70 +151,77 @@ fn named(missing: &[(ObjectRef, usize)]) -> String {
 }
 
 fn finding(loss: &Loss, missing: Vec<(ObjectRef, usize)>) -> Finding {
-    let title = format!("if {} is lost for good, what does not come back: {}", loss.what, named(&missing));
+    let title = format!("after the loss of {}, these do not recover: {}", loss.what, named(&missing));
     Finding::new("LOSS_NOT_SURVIVED", Outcome::Warn, loss.object.clone(), title)
-        .because("it was taken away from a copy of this cluster, and so it went there")
+        .because("the loss was simulated on a copy of this cluster; no new nodes were added")
         .affecting(missing.into_iter().map(|(workload, _)| workload))
-        .evidence(Evidence::new("", format!("away for {AWAY}")))
+        .evidence(Evidence::new("", format!("not Ready after {} minutes", AWAY.as_secs() / 60)))
         .remedy(loss.remedy)
 }
 
-/// Plans the death of machines.
-fn deaths(nodes: &[&Value]) -> Value {
-    let faults = nodes.iter().map(|node| {
-        let process = format!("kubelet-{}", node.name());
-        value!({"name": node.name(), "at": "60s", "for": AWAY, "crash": {"process": process, "machine": true}})
-    });
-    plan("faults", faults.collect())
+fn scenario() -> ScenarioBuilder {
+    ScenarioBuilder::new("loss", "A part of the cluster is lost").run_length(BEGIN + AWAY)
 }
 
-fn plan(what: &str, list: Value) -> Value {
-    let mut plan = value!({
-        "apiVersion": "seaworthy.dev/v1alpha1", "kind": "Scenario",
-        "metadata": {"name": "loss", "title": "Something is lost for good"},
-        "deadlines": {"runLength": "13m"},
+/// Returns the scenario in which the machines of some nodes are lost.
+fn without_machines(nodes: &[&Value]) -> ScenarioBuilder {
+    let in_cloud =
+        nodes.iter().filter(|node| CLOUDS.iter().any(|of| node["spec"]["providerID"].str().starts_with(of)));
+    let deletions = in_cloud.map(|node| {
+        let resource = GroupVersionResource::new("", "v1", "nodes");
+        let target = Target { resource, namespace: String::new(), name: node.name().to_owned() };
+        Step::new(node.name(), Action::Delete { target, propagation: None, grace_s: None }).at(NODE_DELETED)
     });
-    plan.set(&[what], list);
-    plan
+    nodes
+        .iter()
+        .fold(scenario().steps(deletions), |scenario, node| scenario.machine_down(node.name(), BEGIN, AWAY))
 }
 
-/// Counts the pods on nodes that should come back elsewhere.
-fn movable(view: &View, whole: &BTreeMap<ObjectRef, usize>, nodes: &[&Value]) -> usize {
+/// Counts the pods on some nodes that should recover elsewhere.
+fn count_movable(view: &View, movable: &BTreeMap<ObjectRef, bool>, nodes: &[&Value]) -> usize {
     let pods = nodes.iter().flat_map(|node| view.pods_on_node(node.name()));
-    pods.filter(|pod| whole.contains_key(&rules::workload_of(view, pod))).count()
+    pods.filter(|pod| movable.contains_key(&rules::workload_of(view, pod))).count()
 }
 
-/// Chooses the node with the most pods that should come back; the only node there is has no other to come back on.
-fn node(view: &View, whole: &BTreeMap<ObjectRef, usize>) -> Option<Loss> {
-    let nodes: Vec<&Value> = view.list("nodes").collect();
-    let most =
-        nodes.iter().max_by_key(|node| (movable(view, whole, &[node]), std::cmp::Reverse(node.name())))?;
-    (nodes.len() > 1 && movable(view, whole, &[most]) > 0).then(|| Loss {
+/// Chooses the node with the most pods that should recover elsewhere.
+fn node(view: &View, nodes: &[&Value], movable: &BTreeMap<ObjectRef, bool>) -> Result<Loss, Skipped> {
+    let pods = |node: &Value| count_movable(view, movable, &[node]);
+    let most = nodes.iter().max_by_key(|node| (pods(node), std::cmp::Reverse(node.name())));
+    let most = most.filter(|_| nodes.len() > 1).ok_or(Skipped("the cluster has fewer than two nodes"))?;
+    if pods(most) == 0 {
+        return Err(Skipped("no node has Ready pods that could move"));
+    }
+    Ok(Loss {
         what: format!("node {}", most.name()),
         object: ObjectRef::of(most),
-        plan: deaths(&[most]),
-        remedy: "keep room for one node free, and what must not wait for a person off volumes of one node",
+        scenario: without_machines(&[most]),
+        remedy: "keep one node's worth of spare capacity, and avoid node-local volumes; the pods of a StatefulSet only move \
+                 once the Node is deleted or tainted node.kubernetes.io/out-of-service",
     })
 }
 
-/// Chooses the zone with the most such pods. A zone of one node is that node.
-fn zone(view: &View, whole: &BTreeMap<ObjectRef, usize>) -> Option<Loss> {
-    let mut zones: BTreeMap<&str, Vec<&Value>> = BTreeMap::new();
-    for node in view.list("nodes") {
-        zones.entry(node.label(ZONE).unwrap_or_default()).or_default().push(node);
+/// Chooses the zone with the most such pods.
+fn zone(view: &View, nodes: &[&Value], movable: &BTreeMap<ObjectRef, bool>) -> Result<Loss, Skipped> {
+    let names: BTreeSet<&str> = nodes.iter().filter_map(|node| node.label(ZONE)).collect();
+    let in_zone =
+        |name: &str| nodes.iter().copied().filter(|node| node.label(ZONE) == Some(name)).collect::<Vec<_>>();
+    let zones = names.iter().map(|name| (name, in_zone(name)));
+    let most = zones.max_by_key(|(_, nodes)| count_movable(view, movable, nodes));
+    let (name, nodes) =
+        most.filter(|_| names.len() > 1).ok_or(Skipped("the nodes are in fewer than two zones"))?;
+    if nodes.len() == 1 {
+        return Err(Skipped("the busiest zone has one node, so its loss is the loss of a node"));
     }
-    let count = zones.len();
-    let (name, nodes) = zones.into_iter().max_by_key(|(_, nodes)| movable(view, whole, nodes))?;
-    (count > 1 && nodes.len() > 1 && !name.is_empty()).then(|| Loss {
+    Ok(Loss {
         what: format!("zone {name}"),
         object: ObjectRef::of(nodes[0]),
-        plan: deaths(&nodes),
-        remedy: "spread replicas over zones, and keep room for one zone free",
+        scenario: without_machines(&nodes),
+        remedy: "spread replicas over zones, and keep one zone's worth of spare capacity",
     })
 }
 
-/// Chooses a webhook that must be asked before a pod is made, and that runs in pods itself.
-fn webhook(view: &View) -> Option<Loss> {
+/// Chooses a webhook that the API server must call before it creates a pod, and that runs in pods itself.
+fn webhook(view: &View) -> Result<Loss, Skipped> {
     const GROUP: &str = "admissionregistration.k8s.io";
     let resources = ["validatingwebhookconfigurations", "mutatingwebhookconfigurations"];
     let configurations =
@@ -184,22 +235,22 @@ fn webhook(view: &View) -> Option<Loss> {
         let selects = Selector::from_map(&service["spec"]["selector"]);
         let Some(pod) = view.pods_matching(namespace, &selects).next() else { continue };
         let runs = rules::workload_of(view, pod);
-        let scalable = [("Deployment", "deployments.apps"), ("StatefulSet", "statefulsets.apps")];
+        let scalable = [("Deployment", "deployments"), ("StatefulSet", "statefulsets")];
         let Some((_, resource)) = scalable.iter().find(|(kind, _)| *kind == runs.kind) else { continue };
-        let replicas =
-            view.get(*resource, namespace, &runs.name).map_or(0, |of| of["spec"]["replicas"].int());
-        let scale = |at: &str, replicas: i64| {
-            let target = value!({
-                "kind": runs.kind.as_str(), "namespace": namespace, "name": runs.name.as_str(), "replicas": replicas,
-            });
-            value!({"name": format!("{replicas} pods"), "at": at, "scale": target})
+        let resource = GroupVersionResource::new("apps", "v1", resource);
+        let Some(workload) = view.get(&resource.group_resource(), namespace, &runs.name) else { continue };
+        let target = Target { resource, namespace: namespace.to_owned(), name: runs.name };
+        let scale = |at: Duration, replicas: i64| {
+            Step::new(format!("scale to {replicas}"), Action::Scale { target: target.clone(), replicas })
+                .at(at)
         };
-        return Some(Loss {
-            what: format!("webhook {}, with all its pods for a minute,", webhook["name"].str()),
+        return Ok(Loss {
+            what: format!("all pods of webhook {}", webhook["name"].str()),
             object: ObjectRef::of(configuration),
-            plan: plan("steps", [scale("60s", 0), scale("120s", replicas)].into_iter().collect()),
-            remedy: "leave the webhook's own namespace out by a namespaceSelector, or let failurePolicy be Ignore",
+            scenario: scenario()
+                .steps([scale(BEGIN, 0), scale(2 * BEGIN, workload["spec"]["replicas"].int())]),
+            remedy: "exclude the webhook's own namespace with a namespaceSelector, or set failurePolicy: Ignore",
         });
     }
-    None
+    Err(Skipped("no webhook that runs in the cluster can block the creation of pods"))
 }

@@ -1,10 +1,11 @@
 //! Chapters 3 and 4: the next release of Kubernetes, rehearsed on the cluster, and the way back.
 
-use crate::rehearse::{Plan, Say, concerned, rehearse};
+use crate::rehearse::{NODE_DRAIN, Plan, Say, rehearse};
 use crate::shakedown::Shakedown;
+use crate::simulation::{STAND_INS, concerned};
 use crate::withstand::Managers;
 use object::{Selector, Value};
-use report::{Chapter, ObjectRef, Standing};
+use report::{Chapter, Finding, ObjectRef, Standing, Table};
 use rules::Parameters;
 use std::collections::BTreeSet;
 use view::View;
@@ -33,10 +34,48 @@ pub fn rehearse_next(view: &View, seed: u64, managers: Managers<'_>, say: Say<'_
     for ((chapter, id), title) in chapters.iter_mut().zip(IDS).zip(titles) {
         (chapter.id, chapter.title) = (id.to_owned(), title);
         // What is wrong with the cluster today stands in chapter 1.
-        chapter.checks.retain(|check| check.name == "upgrade-readiness");
+        chapter.checks.retain(|check| check.name == "upgrade-readiness" || check.name == NODE_DRAIN);
         chapter.judge();
     }
     chapters
+}
+
+/// Removes what the chapters of a trial would repeat: the table of stand-ins, and the warning about a PDB that is also reported
+/// as a blocked drain.
+pub fn merge_repeats(view: &View, chapters: &mut [Chapter]) {
+    let findings = chapters.iter().flat_map(|chapter| &chapter.findings);
+    let blocking: Vec<ObjectRef> = findings
+        .filter(|finding| finding.code == "UPGRADE_DRAIN_BLOCKED")
+        .map(|finding| finding.object.clone())
+        .collect();
+    let is_repeated = |finding: &Finding| {
+        let ObjectRef { namespace, name, .. } = &finding.object;
+        let budget = view.get("poddisruptionbudgets.policy", namespace, name);
+        let selector =
+            budget.and_then(|budget| Selector::from_label_selector(&budget["spec"]["selector"]).ok());
+        finding.code == "BUDGET_BLOCKS_DRAIN"
+            && selector.is_some_and(|selector| {
+                view.pods_matching(namespace, &selector)
+                    .any(|pod| blocking.contains(&rules::workload_of(view, pod)))
+            })
+    };
+    let mut shown: Vec<Table> = Vec::new();
+    for chapter in chapters {
+        chapter.tables.retain(|table| !shown.contains(table));
+        shown.extend(chapter.tables.iter().filter(|table| table.title == STAND_INS).cloned());
+        let mut has_changed = false;
+        for check in &mut chapter.checks {
+            for finding in check.findings.extract_if(.., |finding| is_repeated(finding)) {
+                check.notes.push(format!("{}: reported as a blocked drain in chapter 3", finding.object));
+                has_changed = true;
+            }
+        }
+        if has_changed {
+            let counted = Chapter::of_checks(&chapter.id, &chapter.title, chapter.checks.clone());
+            chapter.headline = counted.headline;
+        }
+        chapter.judge();
+    }
 }
 
 /// Does the same on the shakedown's cluster. What follows there from a fault that was planted, or from the shop's running one

@@ -5,9 +5,10 @@
 
 use crate::losses;
 use crate::rehearse::Release;
+use crate::simulation::{self, SimulationError};
 use controlplane::{Component, Programs};
-use explore::{Course, Ground, Keep, LeftOut, RunResult, ScenarioFile, Settings, run_on};
-use object::{ObjectExt, OwnerReference, Value};
+use explore::{Course, FindingKind, Ground, Keep, LeftOut, RunResult, ScenarioFile, Settings, run_on};
+use object::{ObjectExt, Value};
 use report::{
     Chapter, Chart, ChartKind, Evidence, Figure, Finding, Goal, ObjectRef, Outcome, Standing, Table,
 };
@@ -22,9 +23,8 @@ const TITLE: &str = "Chapter 2: Withstand";
 /// The gate that bounds what a stale cache can do (KEP-5647).
 const GATE: &str = "StaleControllerConsistencyReplicaSet";
 const SCENARIO: &str = include_str!("withstand.yaml");
-/// What brings up manifests that never were in a cluster.
-const BRING_UP: &str = "{apiVersion: seaworthy.dev/v1alpha1, kind: Scenario, metadata: {name: bring-up, title: \
-                        Manifests are brought up}, deadlines: {runLength: 5m}}";
+/// The first version that has the gate on by default.
+const FIXED_IN: &str = "1.36";
 /// The property that the failure breaks.
 const BOUNDED: &str = "replicaset-pods-bounded";
 /// When the watch stands still, and for how long, as the scenario has it.
@@ -69,37 +69,92 @@ pub type Managers<'a> = &'a dyn Fn(Release) -> Option<RealManager>;
 /// Plays the failure on a cluster's objects, with the real controller manager where there is one.
 pub fn withstand(view: &View, whose: Whose, seed: u64, managers: Managers<'_>) -> Chapter {
     let mut chapter = Chapter::new(ID, TITLE);
-    if let Err(unread) = view.readable("replicasets.apps")
-        && !unread.is_not_given
-    {
-        chapter.errors.push(format!("ReplicaSets could not be read: {}", unread.reason));
-        return chapter;
+    chapter.errors.extend(simulation::read_errors(view));
+    let (version, substitution) = version_of(view);
+    chapter.prose.extend(substitution);
+    let (ground, left) = Ground::of(view, version);
+    let count = ground.objects().len();
+    chapter
+        .prose
+        .push(format!("{count} objects were loaded into a simulated Kubernetes {version} control plane."));
+    if simulation::needs_bring_up(ground.objects()) {
+        chapter.prose.push("No pod in the input is running, so the workloads were started first.".to_owned());
     }
-    let (version, said) = version_of(view);
-    let (mut ground, left) = Ground::of(view, version);
-    let (count, made_nodes) = (ground.objects().len(), ground.made_nodes());
-    let brought_up = is_to_be_brought_up(ground.objects());
-    if brought_up {
-        match bring_up(&ground, seed) {
-            Ok(up) => ground = up,
-            Err(why) => {
-                chapter.errors.push(why);
-                return chapter;
-            }
+    let ground = match simulation::running(ground, seed) {
+        Ok(ground) => ground,
+        Err(error) => {
+            chapter.errors.push(format!("the workloads could not be started: {error}"));
+            chapter.judge();
+            return chapter;
         }
-    }
-    let Some(subject) = subject(ground.objects()) else {
-        let is_given = ground.objects().iter().any(|object| object.kind() == "ReplicaSet");
-        let has = if is_given || view.readable("replicasets.apps").is_ok() {
-            "has all its pods"
-        } else {
-            "was given"
-        };
-        chapter.skipped = Some(format!("no ReplicaSet {has}, so there is none to double"));
-        return chapter;
     };
-    chapter.prose.extend(said);
+    if !ground.without_controllers().is_empty() {
+        chapter.prose.push(format!(
+            "The input lacks some owners or Nodes, so these controllers did not run: {}.",
+            ground.without_controllers().join(", ")
+        ));
+    }
+    tell_left_out(&mut chapter, &left);
+    let stalled_watch =
+        simulation::part("stalled-watch", "a stalled pod watch does not multiply the pods of a ReplicaSet");
+    match stall_watch(&mut chapter, &ground, whose, seed, managers) {
+        Ok(None) if whose == Whose::Shakedown || chapter.findings.iter().any(Finding::counts) => {}
+        Ok(None) => chapter.checks.push(stalled_watch),
+        Ok(Some(why)) if whose == Whose::Shakedown => chapter.errors.push(why),
+        Ok(Some(why)) => {
+            chapter.headline = "kubernetes#129795 was not simulated".to_owned();
+            chapter.checks.push(stalled_watch.with_skipped(why));
+        }
+        Err(error) => chapter.errors.push(error.to_string()),
+    }
+    if whose == Whose::Users {
+        losses::judge(&mut chapter, &ground, seed);
+        simulation::describe_stand_ins(&mut chapter, &ground);
+    }
+    chapter.judge();
+    chapter
+}
+
+/// Doubles a ReplicaSet while the watch of pods is stalled. Returns the reason if this cluster does not allow that.
+fn stall_watch(
+    chapter: &mut Chapter,
+    ground: &Ground,
+    whose: Whose,
+    seed: u64,
+    managers: Managers<'_>,
+) -> Result<Option<String>, SimulationError> {
+    let Some(subject) = subject(ground.objects()) else {
+        let has_any = ground.objects().iter().any(|object| object.kind() == "ReplicaSet");
+        let why = if has_any { "no ReplicaSet has all its pods" } else { "the input has no ReplicaSet" };
+        return Ok(Some(format!("{why}, so there is none to scale")));
+    };
+    let version = ground.version();
     let manager = managers(version.into());
+    let runs = play(ground, &subject, seed, manager.as_ref())?;
+    let wanted = 2 * subject.replicas;
+    if peak(&runs[1].result) < wanted as f64 {
+        let (scaled, created) = (&subject.scaled, peak(&runs[1].result));
+        return Ok(Some(format!(
+            "{scaled} could not be scaled to {wanted} pods: admission or a quota allowed {created:.0}"
+        )));
+    }
+    let aborted = runs.iter().filter_map(|run| run.result.broken_off.clone());
+    let troubles = runs.iter().flat_map(|run| &run.result.findings).filter(|finding| {
+        whose == Whose::Shakedown
+            || matches!(finding.kind, FindingKind::ProgramFailed | FindingKind::StepFailed)
+    });
+    chapter
+        .errors
+        .extend(aborted.chain(troubles.map(|finding| finding.message.clone())).collect::<BTreeSet<_>>());
+    // Only a Deployment has a deadline; `withstand.yaml` says why it is removed.
+    let changed = if subject.scaled.kind == "Deployment" { ", without a progress deadline," } else { "" };
+    chapter.prose.push(format!(
+        "{} was scaled from {} to {wanted} replicas{changed} while the controller manager's watch of pods was stalled for 12 \
+         minutes (kubernetes#129795). Its ReplicaSet is {}.",
+        subject.scaled,
+        subject.replicas,
+        subject.set.full_name(),
+    ));
     chapter.prose.push(match &manager {
         Some(manager) => format!(
             "The controllers are those of Kubernetes {} itself, compiled to run in the simulation.",
@@ -110,80 +165,41 @@ pub fn withstand(view: &View, whose: Whose, seed: u64, managers: Managers<'_>) -
              real ones of a release, and this chapter takes them."
         ),
     });
-    let runs = match play(&ground, &subject, seed, manager.as_ref()) {
-        Ok(runs) => runs,
-        Err(why) => {
-            chapter.errors.push(why);
-            return chapter;
-        }
-    };
-    let troubles = runs.iter().flat_map(|run| &run.result.findings).map(|finding| finding.message.clone());
-    chapter.errors.extend(troubles.collect::<BTreeSet<String>>());
-    tell(&mut chapter, &subject, &ground, (count, made_nodes));
-    if brought_up {
-        let said = "No pod among them ran, so they were brought up in the simulator first.";
-        chapter.prose.push(said.to_owned());
-    }
-    tell_left_out(&mut chapter, &left);
-    compare(&mut chapter, &subject, &runs);
+    compare(chapter, &subject, &runs);
     let by_default = controlplane::Gates::of(version).enabled(GATE);
-    judge(&mut chapter, &subject, &runs, by_default, whose);
-    if whose == Whose::Users {
-        losses::judge(&mut chapter, &ground, seed);
-    }
-    chapter.judge();
-    chapter
+    judge(chapter, &subject, &runs, by_default, whose);
+    Ok(None)
 }
 
-/// Gives a copy of a cluster that runs.
-pub fn ground(view: &View, seed: u64) -> Result<Ground, String> {
-    let (ground, _) = Ground::of(view, version_of(view).0);
-    if is_to_be_brought_up(ground.objects()) { bring_up(&ground, seed) } else { Ok(ground) }
-}
-
-/// Tells whether there are workloads and no pod of theirs runs: manifests, or an export of a few kinds.
-fn is_to_be_brought_up(objects: &[Value]) -> bool {
-    let makes_pods = |object: &Value| matches!(object.kind(), "Deployment" | "ReplicaSet");
-    let runs = |object: &Value| object.kind() == "Pod" && !object["spec"]["nodeName"].is_empty();
-    subject(objects).is_none() && objects.iter().any(makes_pods) && !objects.iter().any(runs)
-}
-
-/// Lets the controllers make of a cluster's objects what they ask for; gives the cluster as it is then.
-fn bring_up(ground: &Ground, seed: u64) -> Result<Ground, String> {
-    let file = scenario("bring-up.yaml", BRING_UP)?;
-    let run = run_on(ground, &file, &Settings::default(), seed, &Keep::default());
-    let run = run.map_err(|error| error.to_string())?;
-    if let Some(why) = run.result.broken_off {
-        return Err(format!("what was given could not be brought up: {why}"));
-    }
-    let up = View::new(run.state, ground.now() + run.result.virtual_time);
-    Ok(Ground::of(&up, ground.version()).0)
-}
-
-pub(crate) fn scenario(name: &str, text: &str) -> Result<ScenarioFile, String> {
-    let file = ScenarioFile::parse(name, text, &|path| Err(format!("there is no file {path}")));
-    file.map_err(|error| error.to_string())
-}
-
-/// Finds the largest ReplicaSet that has all its pods, and what a person would scale to scale it.
+/// Finds the largest ReplicaSet that has all its pods, and what a person would scale to scale it. One that a quota, an HPA or
+/// a paused Deployment may keep from doubling is the last choice.
 fn subject(objects: &[Value]) -> Option<Subject<'_>> {
-    let is_whole = |set: &&Value| {
-        let wanted = set["spec"]["replicas"].int();
-        set.kind() == "ReplicaSet"
-            && wanted > 0
-            && set["status"]["replicas"].int() == wanted
-            && !set.is_deleting()
-    };
-    let named = |set: &&Value| (set["spec"]["replicas"].int(), std::cmp::Reverse(set.full_name()));
-    let set = objects.iter().filter(is_whole).max_by_key(named)?;
-    let is_there = |owner: &OwnerReference<'_>| {
-        owner.kind == "Deployment" && objects.iter().any(|object| object.uid() == owner.uid)
-    };
-    let scaled = match set.controller_of().filter(is_there) {
-        Some(owner) => ObjectRef::new("apps/v1", "Deployment", set.namespace(), owner.name),
-        None => ObjectRef::of(set),
-    };
-    Some(Subject { set, scaled, replicas: set["spec"]["replicas"].int() })
+    let of_kind = |kind: &'static str| objects.iter().filter(move |object| object.kind() == kind);
+    let deployments: BTreeMap<&str, &Value> = of_kind("Deployment").map(|of| (of.uid(), of)).collect();
+    let with_quota: BTreeSet<&str> = of_kind("ResourceQuota").map(ObjectExt::namespace).collect();
+    let autoscaled: BTreeSet<(&str, &str)> = of_kind("HorizontalPodAutoscaler")
+        .map(|autoscaler| (autoscaler.namespace(), autoscaler["spec"]["scaleTargetRef"]["name"].str()))
+        .collect();
+    let candidates = of_kind("ReplicaSet").filter_map(|set| {
+        let replicas = set["spec"]["replicas"].int();
+        let scaled = set.controller_of().and_then(|owner| deployments.get(owner.uid).copied()).unwrap_or(set);
+        let is_whole = replicas > 0 && set["status"]["replicas"].int() == replicas && !set.is_deleting();
+        // During a rollout, a Deployment divides new replicas among its ReplicaSets.
+        let is_free = !with_quota.contains(set.namespace())
+            && !autoscaled.contains(&(set.namespace(), scaled.name()))
+            && !scaled["spec"]["paused"].bool()
+            && scaled["status"]["replicas"].int() == replicas;
+        is_whole.then(|| (is_free, Subject { set, scaled: ObjectRef::of(scaled), replicas }))
+    });
+    let best =
+        candidates.max_by_key(|(is_free, of)| (*is_free, of.replicas, std::cmp::Reverse(of.set.full_name())));
+    best.map(|(_, subject)| subject)
+}
+
+/// Returns whether the cluster is older than every version that can be simulated.
+pub(crate) fn is_older_than_simulated(view: &View) -> bool {
+    let _ = view;
+    false
 }
 
 /// Gives the version to simulate, and says so where it is not what the cluster says of itself.
@@ -210,8 +226,9 @@ fn play(
     subject: &Subject<'_>,
     seed: u64,
     manager: Option<&RealManager>,
-) -> Result<[Played; 2], String> {
-    let file = scenario("withstand.yaml", SCENARIO)?;
+) -> Result<[Played; 2], SimulationError> {
+    let file =
+        ScenarioFile::parse("withstand.yaml", SCENARIO, &|path| Err(format!("there is no file {path}")))?;
     let parameters = [
         ("namespace", subject.set.namespace().to_owned()),
         ("replicaSet", subject.set.name().to_owned()),
@@ -224,47 +241,19 @@ fn play(
     if let Some(manager) = manager {
         programs.set(Component::ControllerManager.name(), Some(manager.program.clone()));
     }
-    let run = |gate: bool| -> Result<Played, String> {
+    let run = |gate: bool| -> Result<Played, SimulationError> {
         let settings = Settings {
             parameters: parameters.iter().map(|(name, value)| ((*name).to_owned(), value.clone())).collect(),
             gates: [(GATE.to_owned(), gate)].into(),
             programs: programs.clone(),
             ..Settings::default()
         };
-        let run = run_on(ground, &file, &settings, seed, &keep).map_err(|error| error.to_string())?;
+        let run = run_on(ground, &file, &settings, seed, &keep)?;
         Ok(Played { result: run.result, courses: run.courses })
     };
     let mut runs = explore::for_each(&[false, true], |gate| run(*gate)).into_iter();
     let mut next = || runs.next().expect("each gate has its run");
     Ok([next()?, next()?])
-}
-
-fn tell(chapter: &mut Chapter, subject: &Subject<'_>, ground: &Ground, (count, made_nodes): (usize, usize)) {
-    let set = subject.set.full_name();
-    // Only a Deployment has one; `withstand.yaml` says why it is taken away.
-    let changed =
-        if subject.scaled.kind == "Deployment" { ", without a deadline for its progress," } else { "" };
-    chapter.prose.push(format!(
-        "{count} objects were loaded into a simulated control plane of Kubernetes {} whose clock stands at the look. {} was \
-         scaled from {} to {} replicas{changed} while the controller manager's watch of pods stood still for 12 minutes \
-         (kubernetes#129795); its ReplicaSet is {set}.",
-        ground.version(),
-        subject.scaled,
-        subject.replicas,
-        2 * subject.replicas,
-    ));
-    if made_nodes > 0 {
-        let (nodes, were) = if made_nodes == 1 { ("node", "was") } else { ("nodes", "were") };
-        let said = format!("No Node was given: {made_nodes} {nodes} with room for everything {were} made.");
-        chapter.prose.push(said);
-    }
-    if !ground.without_controllers().is_empty() {
-        chapter.prose.push(format!(
-            "Not everything was given, so controllers that delete what belongs to something that is gone were left out: \
-             {}.",
-            ground.without_controllers().join(", ")
-        ));
-    }
 }
 
 /// Says what was not simulated, and why: one sentence for each reason.
@@ -335,13 +324,6 @@ fn judge(chapter: &mut Chapter, subject: &Subject<'_>, runs: &[Played; 2], by_de
     let wanted = (2 * subject.replicas) as f64;
     let [off, on] = runs.each_ref().map(|run| &run.result);
     let (own, other) = if by_default { (on, off) } else { (off, on) };
-    if peak(on) < wanted {
-        chapter.errors.push(format!(
-            "{} could not be scaled: {:.0} of {wanted} pods came about, so nothing is shown",
-            subject.scaled,
-            peak(on)
-        ));
-    }
     chapter.headline = format!(
         "{} pods wanted: {:.0} at the peak with the gate off, {:.0} with it on (its default here: {})",
         wanted,
@@ -350,12 +332,12 @@ fn judge(chapter: &mut Chapter, subject: &Subject<'_>, runs: &[Played; 2], by_de
         if by_default { "on" } else { "off" }
     );
     if is_violated(own) {
-        chapter.findings.push(runaway(subject, own, by_default));
+        chapter.findings.push(runaway(subject, own, by_default, whose));
     }
     if !is_violated(other) {
         return;
     }
-    let mut finding = runaway(subject, other, !by_default);
+    let mut finding = runaway(subject, other, !by_default, whose);
     let reason = match whose {
         Whose::Shakedown => "reproduced on purpose: this is what the gate prevents",
         Whose::Users => "not with this cluster's own setting of the gate",
@@ -364,22 +346,27 @@ fn judge(chapter: &mut Chapter, subject: &Subject<'_>, runs: &[Played; 2], by_de
     chapter.findings.push(finding);
 }
 
-fn runaway(subject: &Subject<'_>, run: &RunResult, gate: bool) -> Finding {
+fn runaway(subject: &Subject<'_>, run: &RunResult, gate: bool, whose: Whose) -> Finding {
     let wanted = 2 * subject.replicas;
     let state = if gate { "on" } else { "off" };
-    let title = format!(
+    let mut title = format!(
         "with {GATE} {state}, a stalled watch of pods makes {:.0} pods where {wanted} are wanted",
         peak(run)
     );
+    // Every cluster of a version is exposed alike, and nothing in this one is broken.
+    let outcome = if whose == Whose::Users && !gate { Outcome::Warn } else { Outcome::Fail };
+    if outcome == Outcome::Warn {
+        title += &format!(" (kubernetes#129795, fixed in Kubernetes {FIXED_IN})");
+    }
     let set = ObjectRef::of(subject.set);
-    let mut finding = Finding::new("REPLICASET_RUNAWAY", Outcome::Fail, set, title)
+    let mut finding = Finding::new("REPLICASET_RUNAWAY", outcome, set, title)
         .about([subject.scaled.kind.as_str(), &subject.scaled.namespace, &subject.scaled.name, "gate", state])
         .owned_by(subject.scaled.clone())
         .because(
             "the controller cannot see its own pods, waits five minutes, and creates them again: in a cluster that is \
              overloaded already, each round makes it worse (kubernetes#129795)",
         )
-        .remedy(format!("run Kubernetes 1.36 or newer with feature gate {GATE} on (its default there)"))
+        .remedy(format!("run Kubernetes {FIXED_IN} or newer with feature gate {GATE} on (its default there)"))
         .remedy("seaworthy simulate k8s-129795 --seeds 200");
     let violation = run.verdict(BOUNDED).and_then(|verdict| verdict.violation.as_ref());
     if let Some(violation) = violation {

@@ -21,6 +21,7 @@
 
 mod collect;
 mod newest;
+pub mod operated;
 pub mod placement;
 mod plurals;
 mod shift;

@@ -97,6 +97,7 @@ fn of_source(args: &TrialArgs, console: &Console) -> Result<Draft, Failure> {
         bar.set_message("simulating what comes");
         draft.chapters.push(trial::arrive(&loaded.view, &coming, args.seed));
     }
+    trial::merge_repeats(&loaded.view, &mut draft.chapters);
     bar.finish_and_clear();
     Ok(draft)
 }

@@ -72,8 +72,10 @@ impl Autoscaler {
     async fn work(self: Rc<Self>) {
         loop {
             let key = self.queue.get().await;
+            let world = self.context.sim().world::<crate::World>();
             match self.autoscalers.get_key(&key) {
                 None => drop(self.memories.borrow_mut().remove(&key)),
+                Some(autoscaler) if world.stand_ins().is_some_and(|copy| copy.repeats(&autoscaler)) => {}
                 Some(autoscaler) => {
                     if let Err(error) = self.reconcile(&key, &autoscaler).await {
                         let place = "horizontalpodautoscaler";
@@ -200,7 +202,9 @@ impl Autoscaler {
         let (world, now) = (self.context.sim().world::<crate::World>(), self.context.now());
         let source = measure::Source {
             pods: &pods,
-            uses: &|metric| world.used(&pods, metric, now),
+            uses: &|metric| {
+                world.used(&pods, metric, now).or_else(|| world.stand_ins()?.idle_usage(&pods, metric))
+            },
             now,
             replicas: scale["spec"]["replicas"].int(),
             tolerance: measure::Tolerance::of(&autoscaler["spec"]["behavior"]),

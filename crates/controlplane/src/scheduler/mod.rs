@@ -161,7 +161,7 @@ impl Scheduler {
                         || !waiting["spec"]["topologySpreadConstraints"].is_empty()
                 });
             }
-        } else if pod["spec"]["schedulerName"].as_str().unwrap_or(NAME) == NAME
+        } else if self.is_responsible_for(pod["spec"]["schedulerName"].as_str().unwrap_or(NAME))
             && pod["spec"]["schedulingGates"].is_empty()
             && !pod.is_deleting()
             && !self.cache.borrow().has_pod(pod.uid())
@@ -170,6 +170,11 @@ impl Scheduler {
         } else if pod.is_deleting() {
             self.queue.remove(pod.uid());
         }
+    }
+
+    fn is_responsible_for(&self, scheduler: &str) -> bool {
+        scheduler == NAME
+            || self.ctx.world::<crate::World>().stand_ins().is_some_and(|copy| copy.schedules_for(scheduler))
     }
 
     // ----- one pod -----

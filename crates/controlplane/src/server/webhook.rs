@@ -133,6 +133,10 @@ impl RequestDriver {
 
     /// Has whoever drives the simulation ask a program outside, who also sees to it that there is an answer in time.
     async fn ask_outside(&self, call: WebhookCall) -> Result<Value, String> {
+        if self.server.world.stand_ins().is_some() {
+            // What a real cluster calls outside of itself allows everything in its copy.
+            return Program::of(&Value::Null).answer(&call.body).ok_or_else(|| call.refused());
+        }
         let (asked, answer) = oneshot::channel();
         let lost = call.failed("EOF");
         match &*self.server.world.outside.borrow() {
@@ -182,6 +186,15 @@ impl RequestDriver {
     /// Tells whether a container behind an address accepts connections; never ends if nothing comes back.
     async fn is_accepted(&self, backend: &Backend) -> bool {
         let ctx = &self.server.ctx;
+        if self.server.world.stand_ins().is_some() {
+            // Real pods listen on ports that they do not declare, and share the address of their node with hostNetwork.
+            let pods = GroupResource::new("", "pods");
+            let pod = self.get(&pods, &backend.pod.namespace, &backend.pod.name, ReadAt::Any).await;
+            let Some(pod) = pod.ok().flatten() else { return false };
+            let machine = ctx.control().find(&format!("kubelet-{}", pod["spec"]["nodeName"].str()));
+            let is_down = machine.is_some_and(|machine| ctx.control().is_machine_down(machine));
+            return if is_down { pending().await } else { true };
+        }
         let (address, port) = backend.address.rsplit_once(':').unwrap_or_default();
         let machine = self.server.world.data_plane.borrow().machine(&ctx.control(), address);
         let Some(machine) = machine else { return pending().await };

@@ -57,7 +57,9 @@ impl Answers {
         for event in &commit.events {
             let Event { kind, object, previous, .. } = event;
             let is_answering = *kind != EventKind::Deleted && is_ready(object);
-            if object.kind() == "Pod" && previous.as_ref().is_some_and(is_ready) != is_answering {
+            let has_changed = previous.as_ref().is_some_and(is_ready) != is_answering
+                || previous.as_ref().is_some_and(|previous| previous.labels() != object.labels());
+            if object.kind() == "Pod" && has_changed {
                 self.note(object, is_answering, commit.at.elapsed());
             }
         }
@@ -66,8 +68,8 @@ impl Answers {
     /// Takes in whether a pod is ready.
     pub fn note(&mut self, pod: &Value, is_answering: bool, at: Duration) {
         let services = self.0.get_mut(pod.namespace()).map_or(&mut [][..], Vec::as_mut_slice);
-        for service in services.iter_mut().filter(|service| service.selector.matches(pod.labels())) {
-            if is_answering {
+        for service in services {
+            if is_answering && service.selector.matches(pod.labels()) {
                 service.ready.insert(pod.uid().into());
                 service.end_silence(at);
             } else if service.ready.remove(pod.uid()) && service.ready.is_empty() {

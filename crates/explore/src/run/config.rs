@@ -71,7 +71,16 @@ fn has_kind(scenario: &Scenario, kind: &str) -> bool {
         Action::Create(objects) | Action::Apply(objects) => objects.as_slice(),
         _ => &[],
     });
-    scenario.objects.iter().chain(created.map(|(_, object)| object)).any(|object| object.kind() == kind)
+    let sent = scenario.steps.iter().filter_map(|step| match &step.action {
+        Action::Send(request) => request.body.as_ref(),
+        _ => None,
+    });
+    scenario
+        .objects
+        .iter()
+        .chain(created.map(|(_, object)| object))
+        .chain(sent)
+        .any(|object| object.kind() == kind)
 }
 
 /// Says what the programs in containers do, from the beginning or from a later time on.

@@ -251,13 +251,14 @@ impl<'a> Stage<'a> {
         }
         if let Some(ground) = ground {
             start_at(&mut config.sim, ground.now());
-            config.nodes_rest = config.programs.is_empty();
-            config.api_versions = ground.apiservers().to_vec();
-            config.without_controllers.extend(ground.without_controllers().iter().map(ToString::to_string));
+            ground.configure(&mut config);
         }
         let epoch = Time::from_nanos(config.sim.epoch_unix_ns);
         let in_file = |why| RunError::Cluster { file: file.file().to_owned(), why };
         let mut cluster = Cluster::new(config).map_err(in_file)?;
+        if let Some(ground) = ground {
+            cluster.start_stand_ins(ground.stand_ins().clone());
+        }
         let waiting = Faults::default();
         let log = start_users(&mut cluster, &scenario.steps, &waiting);
         set_behaviours(&cluster, &scenario.behaviours);

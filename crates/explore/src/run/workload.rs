@@ -113,7 +113,7 @@ impl steps::Client for User {
     async fn request(&self, request: Request) -> Result<Value, ApiError> {
         match (request.verb, &*request.subresource, request.body) {
             // What becomes of a create is followed when its answer is lost.
-            (Verb::Create, "", Some(object)) => {
+            (Verb::Create, "", Some(object)) if request.options.field_validation.is_empty() => {
                 let (group, version) = (&request.group, &request.version);
                 let resource = GroupVersionResource::new(group, version, &request.resource);
                 self.client.create(&resource, &object).await
@@ -128,6 +128,10 @@ impl steps::Client for User {
 
     fn elapsed(&self) -> Duration {
         self.ctx.now().elapsed()
+    }
+
+    fn drain_waits_for_new_pods(&self) -> bool {
+        self.world.stand_ins().is_none()
     }
 
     async fn look(&self) -> Result<View, String> {

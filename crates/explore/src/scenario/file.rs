@@ -12,6 +12,7 @@ use object::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
+use steps::Step;
 
 /// The most settings that a matrix may stand for.
 const MATRIX_MAX: usize = 1000;
@@ -110,6 +111,8 @@ pub struct ScenarioFile {
     included: BTreeMap<String, String>,
     /// Whether `${…}` in it was replaced before, and is text now.
     is_flat: bool,
+    /// The steps that a program added as typed values.
+    steps: Vec<Step>,
 }
 
 impl ScenarioFile {
@@ -131,6 +134,7 @@ impl ScenarioFile {
             parameters,
             included: BTreeMap::new(),
             is_flat: false,
+            steps: Vec::new(),
         };
         let included = std::cell::RefCell::new(BTreeMap::new());
         let remember = |path: &str| {
@@ -143,6 +147,19 @@ impl ScenarioFile {
         read.included = included.into_inner();
         read.matrix = read.read_matrix()?;
         Ok(read)
+    }
+
+    /// Returns the file of a [`super::ScenarioBuilder`].
+    pub(super) fn built(value: Value, steps: Vec<Step>) -> Result<Self, ScenarioError> {
+        let document = Document::without_text(value["metadata"]["name"].str());
+        let (name, title) = read_front(&document, &value)?;
+        // A search stores this text, and its run keys must also be valid for the stored file.
+        let digest = object::fnv::digest(rewrite::scenario_text(&value).as_bytes());
+        let (parameters, matrix, included) = Default::default();
+        let file =
+            Self { document, value, name, title, digest, parameters, matrix, included, is_flat: true, steps };
+        file.resolve(&Settings::default())?;
+        Ok(file)
     }
 
     /// Gives the name.
@@ -195,9 +212,9 @@ impl ScenarioFile {
 
     /// Gives a file like this one that says what a scenario that stands alone says. It is read when it is resolved.
     pub(crate) fn saying(&self, value: Value) -> Self {
-        let (parameters, matrix, included) = Default::default();
+        let (parameters, matrix, included, steps) = Default::default();
         let (document, name, title) = (self.document.clone(), self.name.clone(), self.title.clone());
-        Self { document, value, name, title, digest: 0, parameters, matrix, included, is_flat: true }
+        Self { document, value, name, title, digest: 0, parameters, matrix, included, is_flat: true, steps }
     }
 
     fn resolve_written(&self, settings: &Settings) -> Read<(Scenario, Value)> {
@@ -209,6 +226,7 @@ impl ScenarioFile {
             rewrite::extend(&mut written, &scenario, settings);
             scenario = read_scenario(&self.document, &written, scenario.parameters, &load)?;
         }
+        scenario.steps.extend(self.steps.iter().cloned());
         if settings.fixed && std::mem::take(&mut scenario.topology.bugs).is_empty() {
             return Err(
                 self.refuse("no fix is known: it is not of the corpus, and has no topology.bugs".to_owned())

@@ -4,6 +4,7 @@
 //! `${…}` in a text stands for a parameter or a sum of parameters, so that one file describes many runs.
 
 mod behaviour;
+mod builder;
 mod components;
 mod costs;
 mod expression;
@@ -21,6 +22,7 @@ mod substitute;
 mod topology;
 pub(crate) mod trigger;
 
+pub use builder::ScenarioBuilder;
 pub use components::REPLICAS_MAX;
 pub use components::{GuestCommand, MODEL};
 pub use document::DocumentError as ScenarioError;

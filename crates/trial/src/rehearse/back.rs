@@ -1,9 +1,10 @@
 //! The way back: from a step it is walked, timed, and walked forward again.
 
-use super::copy::{ClusterCopy, Player, SETTLE, UNDISTURBED, took, violations};
+use super::copy::{ClusterCopy, Player, UNDISTURBED, took, violations};
 use super::findings::{Baseline, no_way_back, undo_failed};
 use super::plan::written;
 use super::{PlanStep, Release, words};
+use crate::simulation::SimulationError;
 use explore::Silence;
 use object::{Value, value};
 use report::{Finding, Table};
@@ -40,7 +41,7 @@ pub(super) struct LedgerRow {
 
 impl Player<'_> {
     /// Undoes a step and all before it, watches the cluster, and does them again.
-    pub(super) fn go_back(&self, walk: &Walk) -> Result<LedgerRow, String> {
+    pub(super) fn go_back(&self, walk: &Walk) -> Result<LedgerRow, SimulationError> {
         let Walk { step, copy, waves, addons, to } = walk;
         let (mut present, mut emptied) = (copy.clone(), Duration::ZERO);
         for (at, (nodes, there)) in waves.iter().enumerate() {
@@ -81,14 +82,14 @@ impl Player<'_> {
         before: &ClusterCopy,
         baseline: &Baseline,
         nodes: &[String],
-    ) -> Result<(ClusterCopy, Vec<Silence>), String> {
+    ) -> Result<(ClusterCopy, Vec<Silence>), SimulationError> {
         let timeout = written(self.plan.drain_timeout);
         let steps = nodes.iter().flat_map(|node| {
             let drain = value!({"node": node.as_str(), "timeout": timeout.as_str()});
             [value!({"drain": drain}), value!({"uncordon": node.as_str()})]
         });
         let begin = |fault: &str| value!({"fault": fault});
-        let steps = steps.chain([value!({"sleep": written(SETTLE)})]);
+        let steps = steps.chain([value!({"sleep": written(self.settle)})]);
         let steps = steps.chain(STOPPED.into_iter().chain(["restore"]).map(begin));
         // As etcdutl snapshot restore --bump-revision 1000000000 --mark-compacted does it.
         let restore = value!({"takenAt": "0s", "bump": 1_000_000_000, "down": written(ETCD_DOWN)});
@@ -99,7 +100,7 @@ impl Player<'_> {
         };
         let faults: Value = STOPPED.into_iter().map(stop).chain([restore]).collect();
         let nodes = u32::try_from(nodes.len()).unwrap_or(u32::MAX);
-        let length = self.plan.drain_timeout * nodes + SETTLE + self.plan.soak;
+        let length = self.plan.drain_timeout * nodes + 2 * self.settle + self.plan.soak;
         let run = self.play(before, &steps.collect(), &faults, length)?;
         Ok((before.after(&run), baseline.new_silences(&run)))
     }

@@ -2,13 +2,15 @@
 
 use super::plan::written;
 use super::{Plan, Release};
-use crate::withstand::{RealManager, scenario};
+use crate::simulation::{self, SimulationError};
+use crate::withstand::RealManager;
 use controlplane::{Component, Programs};
-use explore::{Ground, Keep, LeftOut, LostField, Run, Settings, run_on};
-use object::{Value, json, value};
+use explore::{Ground, Keep, LeftOut, LostField, Run, ScenarioBuilder, Settings};
+use object::{Value, value};
 use rules::property::Violation;
 use std::collections::BTreeMap;
 use std::time::Duration;
+use view::View;
 
 /// The property that an upgrade breaks which restarts what nobody changed.
 pub(super) const UNDISTURBED: &str = "pods-undisturbed";
@@ -16,8 +18,10 @@ pub(super) const UNDISTURBED: &str = "pods-undisturbed";
 pub(super) const KEPT: [&str; 2] = ["one-node-per-volume", "one-pod-per-statefulset-identity"];
 /// The gate without which StatefulSets of older releases are restarted.
 const SEMANTIC: &str = "StatefulSetSemanticRevisionComparison";
-/// How long pods may take to come back to a node.
-pub(super) const SETTLE: Duration = Duration::from_secs(120);
+/// How long pods may take to start, without the initial delay of their readiness probes.
+const SETTLE: Duration = Duration::from_secs(120);
+/// The longest initial delay that is waited for.
+const DELAY_MAX: Duration = Duration::from_secs(3600);
 
 /// A copy at one point of the upgrade.
 #[derive(Clone)]
@@ -41,6 +45,8 @@ pub(super) struct Player<'a> {
     /// The real controller managers that there are, by the release of the plan.
     pub(super) managers: &'a BTreeMap<Release, RealManager>,
     pub(super) seed: u64,
+    /// How long a run goes on after its last step.
+    pub(super) settle: Duration,
     /// Whether no other rehearsal runs at the same time, so that all cores are its own.
     pub(super) is_alone: bool,
 }
@@ -73,12 +79,17 @@ impl Player<'_> {
     }
 
     /// Watches a copy for as long as the plan says.
-    pub(super) fn watch(&self, copy: &ClusterCopy, faults: &Value) -> Result<Run, String> {
+    pub(super) fn watch(&self, copy: &ClusterCopy, faults: &Value) -> Result<Run, SimulationError> {
         self.play(copy, &value!([]), faults, self.plan.soak)
     }
 
     /// Empties nodes, all at the same time, and lets pods come back to them.
-    pub(super) fn drain(&self, copy: &ClusterCopy, nodes: &[String], faults: &Value) -> Result<Run, String> {
+    pub(super) fn drain(
+        &self,
+        copy: &ClusterCopy,
+        nodes: &[String],
+        faults: &Value,
+    ) -> Result<Run, SimulationError> {
         let timeout = written(self.plan.drain_timeout);
         let steps = nodes.iter().flat_map(|node| {
             let node = node.as_str();
@@ -87,7 +98,7 @@ impl Player<'_> {
                 |what: &str| value!({"name": format!("{what} {node}"), "as": format!("upgrade-{node}")});
             [step("drain").with(&["drain"], drain), step("uncordon").with(&["uncordon"], node)]
         });
-        let length = self.plan.drain_timeout + SETTLE;
+        let length = self.plan.drain_timeout + self.settle;
         self.play(copy, &steps.collect(), faults, length)
     }
 
@@ -97,7 +108,7 @@ impl Player<'_> {
         copy: &ClusterCopy,
         steps: &Value,
         faults: &Value,
-    ) -> Result<(Run, Vec<String>), String> {
+    ) -> Result<(Run, Vec<String>), SimulationError> {
         let steps = steps.items().iter().filter(|step| step["run"].is_null());
         // Only beside a real cluster is there a machine for commands.
         let steps: Value = steps.cloned().collect();
@@ -118,20 +129,13 @@ impl Player<'_> {
         steps: &Value,
         faults: &Value,
         length: Duration,
-    ) -> Result<Run, String> {
-        let rules = [UNDISTURBED].into_iter().chain(KEPT).map(|rule| value!({"rule": rule}));
-        let mut deadlines = value!({"runLength": written(length)});
+    ) -> Result<Run, SimulationError> {
+        let mut scenario =
+            ScenarioBuilder::new("rehearsal", "A step of an upgrade").run_length(length).plan(steps, faults);
+        scenario = [UNDISTURBED].into_iter().chain(KEPT).fold(scenario, ScenarioBuilder::property);
         if faults.items().iter().any(|fault| fault["at"] == "step") {
-            deadlines.set(&["faultsStop"], written(length));
+            scenario = scenario.faults_stop(length);
         }
-        let plan = value!({
-            "apiVersion": explore::API_VERSION, "kind": "Scenario",
-            "metadata": {"name": "rehearsal", "title": "A step of an upgrade"},
-            "kubernetesVersion": copy.ground.version().to_string(),
-            "deadlines": deadlines,
-            "steps": steps, "faults": faults, "properties": rules.collect::<Value>(),
-        });
-        let file = scenario("rehearsal", &json::to_string(&plan))?;
         let mut settings = Settings::default();
         match self.managers.get(&copy.components) {
             Some(manager) => {
@@ -144,15 +148,17 @@ impl Player<'_> {
             }
             None => {}
         }
-        let after_steps = (!steps.is_empty()).then_some(SETTLE);
+        let after_steps = (!steps.is_empty()).then_some(self.settle);
         let keep = Keep { silences: true, after_steps, ..Keep::default() };
-        let run =
-            run_on(&copy.ground, &file, &settings, self.seed, &keep).map_err(|error| error.to_string())?;
-        match run.result.broken_off {
-            Some(why) => Err(why),
-            None => Ok(run),
-        }
+        simulation::play(&copy.ground, scenario, &settings, self.seed, &keep)
     }
+}
+
+/// Returns how long pods may take to become Ready again. A pod that is not Ready when a run ends never is in the next one.
+pub(super) fn settle(view: &View) -> Duration {
+    let containers = view.list("pods").flat_map(|pod| pod["spec"]["containers"].items());
+    let delay = containers.map(|container| container["readinessProbe"]["initialDelaySeconds"].int()).max();
+    SETTLE + Duration::from_secs(delay.unwrap_or(0).unsigned_abs()).min(DELAY_MAX)
 }
 
 /// Tells whether a release is one of those that restart StatefulSets which an older one made (kubernetes#134773).

@@ -2,8 +2,9 @@
 
 use super::copy::{ClusterCopy, Player};
 use super::{PlanTest, Staging};
+use crate::simulation::SimulationError;
 use document::Document;
-use object::{ObjectExt, Value, json, value};
+use object::{ObjectExt, Value, value};
 use report::{Chapter, Finding, ObjectRef, Outcome, Table};
 use schema::KubernetesVersion;
 use std::time::Duration;
@@ -15,13 +16,13 @@ const REPLICAS_MAX: i64 = 20;
 /// How long each test may take.
 const TEST_MAX: Duration = Duration::from_secs(900);
 
-/// Does what the plan's tests say on copies from before and after an upgrade; what fails only after it is a finding.
+/// Does what the plan's tests say on the copies without and with the upgrade; what fails only after it is a finding.
 pub(super) fn compare(
     player: &Player<'_>,
     chapter: &mut Chapter,
     before: &ClusterCopy,
     after: &ClusterCopy,
-) -> Result<(), String> {
+) -> Result<(), SimulationError> {
     let tests = &player.plan.tests;
     if tests.is_empty() {
         return Ok(());
@@ -76,9 +77,8 @@ pub(super) async fn work<C: Staging>(
 
 /// Reads steps that a plan holds.
 fn read(steps: &Value, version: KubernetesVersion) -> Result<Vec<Step>, String> {
-    let (document, value) =
-        Document::parse("steps", &json::to_string(steps)).map_err(|error| error.to_string())?;
-    steps::read_plain_steps(&document.root(&value), version).map_err(|error| error.to_string())
+    steps::read_plain_steps(&Document::without_text("steps").root(steps), version)
+        .map_err(|error| error.to_string())
 }
 
 /// Does steps of a plan on a real cluster.
@@ -116,7 +116,7 @@ async fn try_out<C: Staging>(cluster: &C, test: &PlanTest, version: KubernetesVe
 }
 
 /// Does what the plan's tests say on a copy.
-fn play(player: &Player<'_>, copy: &ClusterCopy) -> Result<Vec<Verdict>, String> {
+fn play(player: &Player<'_>, copy: &ClusterCopy) -> Result<Vec<Verdict>, SimulationError> {
     let tests = &player.plan.tests;
     let is_possible =
         |test: &PlanTest| test.run.is_none() && test.steps.items().iter().all(|step| step["run"].is_null());

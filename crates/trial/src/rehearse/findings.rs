@@ -5,7 +5,6 @@ use super::{PlanStep, Release, words};
 use explore::{FindingKind, LostField, Run, Silence};
 use object::{ObjectExt, Selector, Value};
 use report::{Evidence, Finding, ObjectRef, Outcome};
-use rules::Parameters;
 use rules::property::{Subject, Violation, is_ready};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -18,7 +17,7 @@ const NAMED_MAX: usize = 4;
 /// So many lines of what a command said are repeated.
 const LINES_MAX: usize = 20;
 
-/// What happens without an upgrade, too.
+/// What happens in the control run, without an upgrade.
 pub(super) struct Baseline(BTreeSet<String>);
 
 impl Baseline {
@@ -239,6 +238,21 @@ fn blocked(subject: ObjectRef, why: &str, nodes: Vec<ObjectRef>) -> Finding {
     .remedy(remedy)
 }
 
+/// Returns a warning about Longhorn volumes with one replica. Longhorn keeps its PDB on the node of a last replica, unless its
+/// drain policy allows the drain (longhorn/longhorn#12821).
+pub(super) fn last_replicas(view: &View) -> Option<Finding> {
+    let policy = view.list("settings.longhorn.io").find(|setting| setting.name() == "node-drain-policy");
+    let blocks = policy.is_none_or(|policy| policy["value"] == "block-if-contains-last-replica");
+    let volumes = view.list("volumes.longhorn.io").filter(|volume| volume["spec"]["numberOfReplicas"] == 1);
+    let volumes: Vec<ObjectRef> = volumes.map(ObjectRef::of).collect();
+    let first = volumes.first().filter(|_| blocks)?.clone();
+    let title = "has one replica, so Longhorn can block the drain of the node that stores it";
+    let finding = Finding::new("UPGRADE_DRAIN_BLOCKED", Outcome::Warn, first, title)
+        .because("Longhorn's node-drain-policy is block-if-contains-last-replica; this was not simulated")
+        .remedy("set numberOfReplicas to 2 or more, or change node-drain-policy");
+    Some(finding.affecting(volumes))
+}
+
 /// Says which Services had nobody to answer during the upgrade: one finding for those that answer in the end, one for the
 /// others.
 pub(super) fn silent(silences: Vec<Silence>, end: &View) -> Vec<Finding> {
@@ -274,30 +288,6 @@ pub(super) fn silent(silences: Vec<Silence>, end: &View) -> Vec<Finding> {
     };
     let back = of(back, Outcome::Warn, "does not answer for a while");
     back.into_iter().chain(of(away, Outcome::Fail, "does not answer any more")).collect()
-}
-
-/// Gives what the catalogue's rules find after the upgrade, of objects about which they said nothing before.
-pub(super) fn new_failures(before: &View, after: &View) -> Vec<Finding> {
-    let found = |view: &View| {
-        let results = rules::run_all(view, None, &Parameters::default(), &[]);
-        let found = results.into_iter().flat_map(|result| result.findings);
-        found.map(|finding| (concerned(view, &finding), finding)).collect::<Vec<_>>()
-    };
-    let known: BTreeSet<ObjectRef> = found(before).into_iter().flat_map(|(concerned, _)| concerned).collect();
-    let is_new = |(concerned, finding): &(BTreeSet<ObjectRef>, Finding)| {
-        finding.outcome == Outcome::Fail && concerned.is_disjoint(&known)
-    };
-    found(after).into_iter().filter(is_new).map(|(_, finding)| finding).collect()
-}
-
-/// Gives what a finding is about: the objects that it names, and of pods their workloads, for pods come and go.
-pub(crate) fn concerned(view: &View, finding: &Finding) -> BTreeSet<ObjectRef> {
-    let named = finding.affected.iter().chain([&finding.object]).chain(&finding.owner);
-    let lasting = named.map(|object| {
-        let pod = view.get("pods", &object.namespace, &object.name).filter(|_| object.kind == "Pod");
-        pod.map_or_else(|| object.clone(), |pod| rules::workload_of(view, pod))
-    });
-    lasting.collect()
 }
 
 /// Says what the new release cannot read, as `upgrade-readiness` does for the kinds that it knows to go.

@@ -4,18 +4,23 @@ use super::back::{Walk, ledger};
 use super::copy::{ClusterCopy, KEPT, Player, UNDISTURBED, took};
 use super::findings::{self, Baseline, Blocked};
 use super::{Part, PlanStep, Release, Say, daily, words};
+use crate::simulation::{self, SimulationError};
 use explore::{FindingKind, Run, Silence};
-use object::value;
-use report::{Chapter, Figure, Finding, Table};
+use object::{ObjectExt, Value, value};
+use report::{Chapter, CheckResult, Figure, Finding, Table};
 use rules::Parameters;
 use schema::{KubernetesVersion, Resource, Schema};
 use std::collections::BTreeSet;
 use std::time::Duration;
 use view::View;
+use view::operated::is_virtual_node;
 
 /// What is looked at before the first step, beside the readiness of the cluster itself.
 const PREFLIGHT: [&str; 5] =
     ["upgrade-readiness", "DEFINITION_VERSION_LOST", "LABEL_GONE", "VOLUME_ON_LOST_NODE", "WEBHOOK_DOWN"];
+
+/// The name under which a drain that was not rehearsed is reported.
+pub(crate) const NODE_DRAIN: &str = "node-drain";
 
 /// One rehearsal with one seed.
 pub(super) struct Rehearsal<'a> {
@@ -29,9 +34,8 @@ pub(super) struct Rehearsal<'a> {
 /// The steps of one minor release, as far as they were done.
 struct Leap<'a> {
     player: &'a Player<'a>,
-    /// The copy before the first step, and what happens to it anyway.
+    /// The copy before the first step.
     before: ClusterCopy,
-    baseline: Baseline,
     copy: ClusterCopy,
     /// The copy on which the last step of the control plane began.
     began_on: ClusterCopy,
@@ -43,6 +47,21 @@ struct Leap<'a> {
     silences: Vec<Silence>,
     findings: Vec<Finding>,
     errors: Vec<String>,
+}
+
+/// A step that was simulated, and is judged once the control run is known.
+struct Done<'a> {
+    step: &'a PlanStep,
+    name: String,
+    run: Run,
+    began_on: ClusterCopy,
+    ended_on: ClusterCopy,
+}
+
+/// The copy without the upgrade, after as much time as the upgrade took.
+struct Control {
+    copy: ClusterCopy,
+    baseline: Baseline,
 }
 
 impl<'a> Rehearsal<'a> {
@@ -67,12 +86,15 @@ impl<'a> Rehearsal<'a> {
             if !is_idle {
                 self.preflight(&mut forward, from, to);
             }
+            if !is_idle && !steps.iter().any(|step| matches!(step.part, Part::Nodes(_))) {
+                forward.checks.push(self.skipped_drain());
+            }
             let went = self.leap(&mut forward, &mut back, steps, &copy);
             for chapter in [&mut forward, &mut back] {
                 chapter.findings.retain(|finding| self.told.insert(finding.identity.clone()));
             }
             if let Err(why) = &went {
-                forward.errors.push(why.clone());
+                forward.errors.push(why.to_string());
             }
             forward.judge();
             forward.headline = headline(&forward, to, is_idle);
@@ -105,6 +127,17 @@ impl<'a> Rehearsal<'a> {
         chapter.checks.retain(|check| check.name == PREFLIGHT[0] || !check.findings.is_empty());
     }
 
+    fn skipped_drain(&self) -> CheckResult {
+        let is_drainable =
+            |node: &&Value| !is_virtual_node(node) && node.condition("Ready")["status"] == "True";
+        let why = match self.view.list("nodes").filter(is_drainable).count() {
+            _ if self.view.count("nodes") == 0 => "the input has no Nodes",
+            0 | 1 => "the cluster has fewer than two Ready nodes, so evicted pods could not run anywhere",
+            _ => "the plan upgrades no node",
+        };
+        simulation::part(NODE_DRAIN, "every node can be drained").with_skipped(why)
+    }
+
     /// Goes through the steps of one release; gives the copy as it is after them.
     fn leap(
         &self,
@@ -112,24 +145,31 @@ impl<'a> Rehearsal<'a> {
         back: &mut Chapter,
         steps: &[PlanStep],
         copy: &ClusterCopy,
-    ) -> Result<ClusterCopy, String> {
+    ) -> Result<ClusterCopy, SimulationError> {
         let from = copy.apis;
         (self.say)(&format!("watching {from} as it is"));
         let mut leap = Leap::begin(&self.player, copy)?;
-        let mut table = Table::new("Steps", ["step", "took", "what was seen"]);
-        let mut walks = Vec::new();
+        let (mut done, mut walks) = (Vec::new(), Vec::new());
         for (at, step) in steps.iter().enumerate() {
             let name = step_name(step, leap.waves.is_empty());
             (self.say)(&name);
             let run = leap.go(step)?;
-            let seen = leap.judge(step, &name, &run);
-            let time = if matches!(step.part, Part::Nodes(_)) { took(&run) } else { self.player.plan.soak };
-            table.row([name.clone(), words::minutes(time), seen]);
+            let (began_on, ended_on) = (leap.began_on.clone(), leap.copy.clone());
+            done.push(Done { step, name: name.clone(), run, began_on, ended_on });
             // From one wave the way back is as long as the way there: it is walked from the first and from the last.
             if from.minor != step.to.minor && (leap.waves.len() < 2 || at + 1 == steps.len()) {
                 let (copy, waves, addons) = (leap.copy.clone(), leap.waves.clone(), leap.addons.clone());
                 walks.push(Walk { step: name, copy, waves, addons, to: from });
             }
+        }
+        (self.say)(&format!("running {from} without the upgrade"));
+        let control = leap.control()?;
+        let mut table = Table::new("Steps", ["step", "took", "what was seen"]);
+        for done in done {
+            let seen = leap.judge(&done, &control.baseline);
+            let is_drain = matches!(done.step.part, Part::Nodes(_));
+            let time = if is_drain { took(&done.run) } else { self.player.plan.soak };
+            table.row([done.name, words::minutes(time), seen]);
         }
         forward.tables.push(table);
         forward.prose.extend(self.who_ran(from, steps));
@@ -138,28 +178,39 @@ impl<'a> Rehearsal<'a> {
             let minutes = (emptied.as_secs_f64() / 6.0).round() / 10.0;
             let what = "emptying all nodes, without what their upgrade itself takes";
             forward.figures.push(Figure::new(what, minutes, "min"));
+            forward.findings.extend(findings::last_replicas(self.view));
+            if self.view.readable("poddisruptionbudgets.policy").is_err() {
+                let note = "The input does not list all PodDisruptionBudgets; one that is missing may block a drain.";
+                forward.prose.push(note.to_owned());
+            }
         }
         (self.say)("walking back, and trying what people do each day");
         let returns = self.player.each(&walks, |walk| self.player.go_back(walk));
-        let returns: Vec<_> = returns.into_iter().collect::<Result<_, String>>()?;
+        let returns: Vec<_> = returns.into_iter().collect::<Result<_, SimulationError>>()?;
         if let Some((nodes, _)) = leap.waves.first().filter(|_| !returns.is_empty()) {
-            self.restore_etcd(back, &leap, nodes)?;
+            self.restore_etcd(back, &leap, &control, nodes)?;
         }
         if !returns.is_empty() {
             back.tables.push(ledger(&returns));
             back.findings.extend(returns.into_iter().flat_map(|of| of.findings));
         }
-        let (before, after) = (leap.before.clone(), leap.copy.clone());
+        let after = leap.copy.clone();
         forward.errors.append(&mut leap.errors);
-        forward.findings.extend(leap.finish());
-        daily::compare(&self.player, forward, &before, &after)?;
+        forward.findings.extend(leap.finish(&control));
+        daily::compare(&self.player, forward, &control.copy, &after)?;
         Ok(after)
     }
 
     /// Goes back by a snapshot of etcd, the way that is left where the old release cannot read what there is.
-    fn restore_etcd(&self, back: &mut Chapter, leap: &Leap<'_>, nodes: &[String]) -> Result<(), String> {
+    fn restore_etcd(
+        &self,
+        back: &mut Chapter,
+        leap: &Leap<'_>,
+        control: &Control,
+        nodes: &[String],
+    ) -> Result<(), SimulationError> {
         (self.say)("restoring etcd from a snapshot");
-        let (after, silences) = self.player.restore_etcd(&leap.before, &leap.baseline, nodes)?;
+        let (after, silences) = self.player.restore_etcd(&leap.before, &control.baseline, nodes)?;
         let longest = silences.iter().max_by_key(|silence| silence.lasted).map(|silence| {
             format!("{} does not answer for {}", findings::service(silence), words::minutes(silence.lasted))
         });
@@ -169,7 +220,7 @@ impl<'a> Rehearsal<'a> {
             nodes.join(", "),
             longest.as_deref().unwrap_or("every Service goes on answering"),
         ));
-        let broken = findings::new_failures(&leap.before.ground.view(), &after.ground.view());
+        let broken = leap.new_failures(control, &after);
         back.findings.extend(
             broken.into_iter().map(|finding| finding.because("etcd was restored from a snapshot before")),
         );
@@ -198,16 +249,14 @@ impl<'a> Rehearsal<'a> {
 }
 
 impl<'a> Leap<'a> {
-    /// Watches the copy as it is.
-    fn begin(player: &'a Player<'a>, copy: &ClusterCopy) -> Result<Self, String> {
-        let quiet = player.watch(copy, &value!([]))?;
-        let before = copy.after(&quiet);
+    /// Lets the copy settle: its controllers first create what the input lacks.
+    fn begin(player: &'a Player<'a>, copy: &ClusterCopy) -> Result<Self, SimulationError> {
+        let before = copy.after(&player.watch(copy, &value!([]))?);
         Ok(Self {
             player,
             copy: before.clone(),
             began_on: before.clone(),
             before,
-            baseline: Baseline::of(&quiet),
             waves: Vec::new(),
             addons: Vec::new(),
             blocked: Blocked::default(),
@@ -217,8 +266,23 @@ impl<'a> Leap<'a> {
         })
     }
 
+    /// Runs the copy from before the first step for as long as the steps took, without them.
+    fn control(&self) -> Result<Control, SimulationError> {
+        let length = self.copy.ground.now().since(self.before.ground.now());
+        let run = self.player.play(&self.before, &value!([]), &value!([]), length)?;
+        Ok(Control { copy: self.before.after(&run), baseline: Baseline::of(&run) })
+    }
+
+    /// Returns the failures of a copy that neither the control run nor the copy before the upgrade has.
+    fn new_failures(&self, control: &Control, after: &ClusterCopy) -> Vec<Finding> {
+        let unchanged = [&self.before.ground.view(), &control.copy.ground.view()];
+        let mut failures = simulation::new_failures(&unchanged, &after.ground.view());
+        failures.retain(|finding| !simulation::is_about_assumed(&after.ground, finding));
+        failures
+    }
+
     /// Does a step.
-    fn go(&mut self, step: &PlanStep) -> Result<Run, String> {
+    fn go(&mut self, step: &PlanStep) -> Result<Run, SimulationError> {
         let run = match &step.part {
             // What they serve is all that clients see of them.
             Part::ApiServers if step.emulate.is_some() => {
@@ -265,22 +329,23 @@ impl<'a> Leap<'a> {
     }
 
     /// Judges what a step led to; says it in a few words.
-    fn judge(&mut self, step: &PlanStep, name: &str, run: &Run) -> String {
+    fn judge(&mut self, done: &Done<'_>, baseline: &Baseline) -> String {
+        let Done { step, name, run, ended_on, .. } = done;
         let idle = run.result.findings.iter().filter(|finding| finding.kind == FindingKind::NeverFired);
         self.errors.extend(idle.map(|finding| format!("{name}: {}", finding.message)));
         for property in KEPT {
-            let broken = self.baseline.new_violations(run, property);
+            let broken = baseline.new_violations(run, property);
             self.findings.extend(broken.iter().map(|of| findings::broken(property, of, name)));
         }
         let seen = match &step.part {
-            Part::Nodes(nodes) => match self.blocked.note(run, &self.copy.ground.view(), nodes) {
+            Part::Nodes(nodes) => match self.blocked.note(run, &ended_on.ground.view(), nodes) {
                 0 => "emptied and filled again".to_owned(),
                 _ if nodes.len() == 1 => "could not be emptied".to_owned(),
                 stuck => format!("{stuck} of {} could not be emptied", nodes.len()),
             },
-            _ => self.judge_control_plane(run, step.to),
+            _ => self.judge_control_plane(done, baseline),
         };
-        let silences = self.baseline.new_silences(run);
+        let silences = baseline.new_silences(run);
         let longest = silences.iter().map(|silence| silence.lasted).max();
         self.silences.extend(silences);
         match longest {
@@ -290,13 +355,13 @@ impl<'a> Leap<'a> {
     }
 
     /// Judges what a control plane did of itself.
-    fn judge_control_plane(&mut self, run: &Run, release: Release) -> String {
-        let release = release.to_string();
-        let failed = self.baseline.new_failures(run).into_iter().map(|failure| {
-            findings::program_failed(failure, self.player.culprits(&self.began_on, failure), &release)
+    fn judge_control_plane(&mut self, done: &Done<'_>, baseline: &Baseline) -> String {
+        let (run, release) = (&done.run, done.step.to.to_string());
+        let failed = baseline.new_failures(run).into_iter().map(|failure| {
+            findings::program_failed(failure, self.player.culprits(&done.began_on, failure), &release)
         });
         let failed: Vec<Finding> = failed.collect();
-        let lost = self.baseline.new_violations(run, UNDISTURBED);
+        let lost = baseline.new_violations(run, UNDISTURBED);
         let seen = match failed.len() {
             0 => words::workloads(lost.len(), "restarted that nobody changed"),
             _ => "a component ended by itself".to_owned(),
@@ -310,10 +375,9 @@ impl<'a> Leap<'a> {
     }
 
     /// Gives everything that was found.
-    fn finish(self) -> Vec<Finding> {
-        let (before, after) = (self.before.ground.view(), self.copy.ground.view());
-        let silent = findings::silent(self.silences, &after);
-        let new = findings::new_failures(&before, &after);
+    fn finish(self, control: &Control) -> Vec<Finding> {
+        let new = self.new_failures(control, &self.copy);
+        let silent = findings::silent(self.silences, &self.copy.ground.view());
         self.findings.into_iter().chain(self.blocked.findings()).chain(silent).chain(new).collect()
     }
 }
@@ -354,6 +418,9 @@ fn headline(chapter: &Chapter, to: Release, is_idle: bool) -> String {
     match chapter.all_findings().len() {
         _ if !chapter.errors.is_empty() => "the rehearsal could not be finished".to_owned(),
         0 if is_idle => "nothing happens that nobody asked for".to_owned(),
+        0 if chapter.checks.iter().any(|check| check.name == NODE_DRAIN) => {
+            format!("the control plane is upgraded to {to} without problems; no node was drained")
+        }
         0 => format!("{to} takes over, and no workload notices"),
         1 => "one thing to do before the upgrade".to_owned(),
         some => format!("{some} things to do before the upgrade"),

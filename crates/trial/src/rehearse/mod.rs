@@ -1,6 +1,7 @@
 //! An upgrade, rehearsed on a copy: each minor release by itself, step by step, with the way back.
 //!
-//! A step is judged by what the copy did before it: what an upgrade is blamed for did not happen without it. With the same
+//! The steps are compared with a control run of the same length: an upgrade is only blamed for what does not happen without it.
+//! With the same
 //! release on both sides nothing is found. [`upgrade`] goes by the same plan on a real cluster.
 
 mod addons;
@@ -15,12 +16,13 @@ mod plan;
 mod release;
 mod words;
 
-pub(crate) use findings::concerned;
+pub(crate) use forward::NODE_DRAIN;
 pub use live::{Staging, Upgraded, upgrade};
 pub use plan::{Part, Plan, PlanError, PlanStep, PlanTest};
 pub use release::Release;
 
-use crate::withstand::{Managers, RealManager, ground};
+use crate::simulation::{self, ground};
+use crate::withstand::{Managers, RealManager};
 use copy::{ClusterCopy, Player};
 use forward::Rehearsal;
 use report::{Chapter, Evidence};
@@ -47,7 +49,7 @@ pub fn rehearse(
         Ok(copy) => copy,
         Err(why) => {
             let mut chapter = Chapter::new("rehearse", "The upgrade, rehearsed");
-            chapter.errors.push(why);
+            chapter.errors.push(why.to_string());
             chapter.judge();
             return Ok(vec![chapter]);
         }
@@ -60,11 +62,18 @@ pub fn rehearse(
     let (ground, _) = copy.at(plan.from.minor);
     let copy = ClusterCopy { ground, apis: plan.from, components: plan.from };
     let seeds: Vec<u64> = seeds.collect();
+    let settle = copy::settle(view);
     let runs = explore::for_each(&seeds, |seed| {
-        let player = Player { plan, managers: &managers, seed: *seed, is_alone: seeds.len() == 1 };
+        let player = Player { plan, managers: &managers, seed: *seed, settle, is_alone: seeds.len() == 1 };
         Rehearsal::new(view, player, say).run(copy.clone())
     });
-    Ok(merge(runs))
+    let mut chapters = merge(runs);
+    if let Some(first) = chapters.first_mut() {
+        simulation::describe_stand_ins(first, &copy.ground);
+        first.errors.extend(simulation::read_errors(view));
+        first.judge();
+    }
+    Ok(chapters)
 }
 
 /// Makes one report of several rehearsals: everything that any of them found, with how often it came about.

@@ -6,7 +6,7 @@ use crate::commands::scenario;
 use crate::console::Console;
 use crate::failure::Failure;
 use explore::search::workload;
-use explore::{GuestCommand, ScenarioFile, scenario_text};
+use explore::{GuestCommand, ScenarioBuilder, ScenarioFile};
 use object::Value;
 use report::{Draft, Source};
 
@@ -32,7 +32,9 @@ pub(super) fn read(
             ));
         }
     };
-    Ok((scenario::parse("the scenario that was made", &scenario_text(&written))?, true))
+    let file =
+        ScenarioBuilder::from_sections(written).build().map_err(|error| Failure::usage(error.to_string()))?;
+    Ok((file, true))
 }
 
 #[cfg(feature = "guest")]
@@ -54,7 +56,8 @@ fn of_cluster(args: &ExploreArgs, draft: &mut Draft, console: &Console) -> Resul
     let reads =
         ["nodes", "pods", "deployments.apps", "replicasets.apps", "statefulsets.apps", "daemonsets.apps"];
     *draft = crate::sources::draft("explore", &loaded, &args.source, &reads);
-    let written = workload::of_cluster(&trial::ground(&loaded.view, 1).map_err(Failure::usage)?);
+    let ground = trial::ground(&loaded.view, 1).map_err(|error| Failure::usage(error.to_string()))?;
+    let written = workload::of_cluster(&ground);
     if written["steps"].is_empty() {
         let message =
             "no Deployment, StatefulSet or DaemonSet wants any pod, so there is nothing to search".to_owned();

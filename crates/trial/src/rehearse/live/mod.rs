@@ -156,7 +156,7 @@ impl<C: Staging> Upgrade<'_, C> {
         silences.retain(|silence| !self.silent.contains(&findings::service(silence)));
         let longest = silences.iter().map(|silence| silence.lasted).max();
         found.extend(findings::silent(silences, &after));
-        found.extend(findings::new_failures(&self.start, &after));
+        found.extend(crate::simulation::new_failures(&[&self.start], &after));
         let logged = match amid {
             Ok(amid) => self.logs.new_errors(cluster, plan, step, amid).await,
             Err(why) => Err(why),

@@ -1,10 +1,15 @@
 //! A cluster that is there, as the ground a scenario is played on.
 
+mod addresses;
+mod assumed;
+
 use crate::run::Run;
 use crate::scenario::Maker;
-use object::{ObjectExt, Time, Value, value};
+use controlplane::{ClusterConfig, StandIn, StandIns};
+use object::{ObjectExt, Text, Time, Value};
 use schema::{KubernetesVersion, Schema};
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use view::View;
 
 /// The objects of a cluster, its moment and its version.
@@ -17,8 +22,19 @@ pub struct Ground {
     apiservers: Vec<KubernetesVersion>,
     /// The release of its other components.
     components: KubernetesVersion,
-    without: Vec<&'static str>,
-    made_nodes: usize,
+    origin: Arc<Origin>,
+}
+
+/// What is learned from the input once, and holds for every later state of the copy.
+#[derive(Clone, Debug)]
+struct Origin {
+    input: View,
+    stand_ins: Arc<StandIns>,
+    /// Objects that are not simulated, such as custom resources. Checks see them unchanged.
+    inert: Vec<Value>,
+    /// The kinds, namespaces and names of the objects that were assumed to exist.
+    assumed: BTreeSet<(String, String, String)>,
+    without_controllers: Vec<&'static str>,
 }
 
 /// Objects that could not be taken along.
@@ -44,72 +60,106 @@ pub struct LostField {
 }
 
 impl Ground {
-    /// Takes what a view holds, and says what of it no API server of this version would store.
+    /// Copies what a view holds, and returns what no API server of this version would store.
     ///
-    /// What was in a cluster is taken as it was stored there, also where the export is incomplete; other manifests are
-    /// created now. Namespaces that objects lie in and the view does not hold are made, and so are nodes.
+    /// Objects that were in a cluster are taken as they were stored there; other manifests are created now. What they need and
+    /// the view does not list is assumed to exist, and what does not run in the simulator gets a stand-in.
     pub fn of(view: &View, version: KubernetesVersion) -> (Self, Vec<LeftOut>) {
         let mut maker = Maker::new(version, view.now());
-        let mut left: BTreeMap<(String, String), usize> = BTreeMap::new();
-        let mut objects = Vec::new();
-        let mut nameless = BTreeSet::new();
-        let mut waiting: Vec<&Value> = view.snapshot().iter().map(|(_, object)| object).collect();
-        // What needs an object that comes after it, such as a priority class, is refused at first.
-        for is_last in [false, true] {
-            for given in std::mem::take(&mut waiting) {
-                match maker.take(given.clone()) {
-                    Ok(object) => {
-                        if given.uid().is_empty() {
-                            nameless.insert(object.uid().to_owned());
-                        }
-                        objects.push(object);
-                    }
-                    Err(_) if !is_last => waiting.push(given),
-                    Err(why) => {
-                        let what = format!("{} ({})", given.kind(), given.api_version());
-                        *left.entry((what, why)).or_default() += 1;
-                    }
-                }
-            }
-        }
-        link(&mut objects, &nameless);
-        let namespaces = missing_namespaces(&objects)
-            .into_iter()
-            .map(|name| value!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}}));
-        let nodes = missing_nodes(&objects, version);
-        let made_nodes = nodes.len();
-        let made: Vec<Value> = namespaces.chain(nodes).filter_map(|made| maker.take(made).ok()).collect();
-        objects.extend(made);
-        let left = left.into_iter().map(|((what, why), count)| LeftOut { what, why, count });
-        let without = blind(view, &objects);
-        let ground = Self {
-            objects,
-            now: view.now(),
-            version,
-            apiservers: vec![version],
-            components: version,
-            without,
-            made_nodes,
+        let given: Vec<Value> = view.snapshot().iter().map(|(_, object)| object.clone()).collect();
+        let mut assumed = assumed::references(view, &given, &given);
+        let (mut objects, inert, left) = take_all(&mut maker, assumed.iter().chain(&given));
+        let surroundings = [assumed::namespaces(&objects), assumed::nodes(&objects, version)].concat();
+        objects.extend(take_all(&mut maker, surroundings.iter()).0);
+        assumed.extend(surroundings);
+        addresses::replace_redacted(&mut objects);
+        let stand_ins = Arc::new(StandIns::learn(view, &mut objects));
+        let without_controllers = blind(view, &objects);
+        let assumed = assumed.iter().map(identity).collect();
+        let origin = Arc::new(Origin { input: view.clone(), stand_ins, inert, assumed, without_controllers });
+        (
+            Self {
+                objects,
+                now: view.now(),
+                version,
+                apiservers: vec![version],
+                components: version,
+                origin,
+            },
+            left,
+        )
+    }
+
+    /// Returns the copy with what new objects may rely on: the built-in roles, and whatever they refer to that the input does
+    /// not rule out.
+    #[must_use]
+    pub fn prepared_for(mut self, new: &[Value]) -> Self {
+        let all = [self.objects.as_slice(), new].concat();
+        let known: BTreeSet<_> = all.iter().map(identity).collect();
+        let is_role = |object: &Value| object.kind().ends_with("Role") && !known.contains(&identity(object));
+        // A namespace that does not exist yet contains nothing but the new objects.
+        let input = &self.origin.input;
+        let is_new = |object: &&Value| {
+            object.kind() == "Namespace"
+                && input.readable("namespaces").is_ok()
+                && input.namespace().is_none()
+                && !self
+                    .objects
+                    .iter()
+                    .any(|of| of.namespace() == object.name() || identity(of) == identity(object))
         };
-        (ground, left.collect())
+        let namespaces: Vec<Text> =
+            new.iter().filter(is_new).map(|namespace| namespace.name().into()).collect();
+        if !namespaces.is_empty() {
+            let unread = input.unread().iter().cloned().map(|mut unread| {
+                unread.given_in.extend(namespaces.iter().cloned());
+                unread
+            });
+            let input = unread.fold(View::new(input.snapshot().clone(), input.now()), View::with_unread);
+            Arc::make_mut(&mut self.origin).input = input;
+        }
+        let mut assumed = assumed::references(&self.origin.input, &all, new);
+        assumed.extend(apiserver::initial_objects(self.now).into_iter().filter(is_role));
+        self.objects.extend(take_all(&mut Maker::new(self.version, self.now), assumed.iter()).0);
+        Arc::make_mut(&mut self.origin).assumed.extend(assumed.iter().map(identity));
+        self
     }
 
     /// Gives the cluster as a run on it left it: what its API servers have stored needs no second look.
     #[must_use]
     pub fn after(&self, run: &Run) -> Self {
+        let now = self.now + run.result.virtual_time;
         Self {
-            objects: run.state.iter().map(|(_, object)| object.clone()).collect(),
-            now: self.now + run.result.virtual_time,
+            objects: run.state.iter().map(|(_, object)| self.origin.stand_ins.at(object, now)).collect(),
+            now,
             apiservers: self.apiservers.clone(),
-            without: self.without.clone(),
+            origin: self.origin.clone(),
             ..*self
         }
     }
 
     /// Gives the cluster with the API of another release, and what that would not store.
     pub fn at(&self, version: KubernetesVersion) -> (Self, Vec<LeftOut>) {
-        let (other, left) = Self::of(&self.view(), version);
-        (Self { without: self.without.clone(), made_nodes: self.made_nodes, ..other }, left)
+        let (objects, _, left) = take_all(&mut Maker::new(version, self.now), self.objects.iter());
+        let (apiservers, origin) = (vec![version], self.origin.clone());
+        (Self { objects, now: self.now, version, apiservers, components: version, origin }, left)
+    }
+
+    /// Adapts the configuration of a simulated cluster to this copy.
+    pub(crate) fn configure(&self, config: &mut ClusterConfig) {
+        let stand_ins = &self.origin.stand_ins;
+        let has_real_controllers = !config.programs.is_empty();
+        config.nodes_rest = !has_real_controllers;
+        config.api_versions = self.apiservers.clone();
+        config.without_controllers.extend(self.without_controllers().iter().map(ToString::to_string));
+        if has_real_controllers && stand_ins.used().contains_key(&StandIn::Metrics) {
+            // The real controller cannot be given the metrics of the dump; without it, HPAs keep their status.
+            config.without_controllers.push("horizontal-pod-autoscaler-controller".to_owned());
+        }
+        config
+            .storage
+            .installed
+            .extend(stand_ins.storage_drivers().cloned().chain([assumed::DRIVER.to_owned()]));
     }
 
     /// Gives the fields that an API server of another release would drop. What a status lacks is written again.
@@ -156,17 +206,37 @@ impl Ground {
 
     /// Gives how many nodes were made, because none was given.
     pub fn made_nodes(&self) -> usize {
-        self.made_nodes
+        self.origin.assumed.iter().filter(|(kind, ..)| kind == "Node").count()
+    }
+
+    /// Returns whether an object was assumed to exist, and is not in the input.
+    pub fn is_assumed(&self, kind: &str, namespace: &str, name: &str) -> bool {
+        self.origin.assumed.contains(&(kind.to_owned(), namespace.to_owned(), name.to_owned()))
+    }
+
+    /// Returns the kind and the name of every object that was assumed to exist.
+    pub fn assumed(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.origin.assumed.iter().map(|(kind, _, name)| (kind.as_str(), name.as_str()))
+    }
+
+    /// Returns the stand-ins.
+    pub fn stand_ins(&self) -> &Arc<StandIns> {
+        &self.origin.stand_ins
     }
 
     /// Gives the controllers that must not run, for they would take what was not read for what is not there.
     pub fn without_controllers(&self) -> &[&'static str] {
-        &self.without
+        &self.origin.without_controllers
     }
 
-    /// Gives the cluster as checks see it.
+    /// Returns the copy as checks see it. What the input does not cover is unknown here, too.
     pub fn view(&self) -> View {
-        let view = View::from_objects(self.objects.iter().cloned(), self.now);
+        let Origin { input, inert, .. } = &*self.origin;
+        let mut view = View::from_objects(self.objects.iter().chain(inert).cloned(), self.now);
+        if let Some(namespace) = input.namespace() {
+            view = view.with_namespace(namespace);
+        }
+        let view = input.unread().iter().cloned().fold(view, View::with_unread);
         view.with_kubernetes_version(&self.version.to_string())
     }
 
@@ -194,6 +264,42 @@ impl Ground {
     pub fn version(&self) -> KubernetesVersion {
         self.version
     }
+}
+
+fn identity(object: &Value) -> (String, String, String) {
+    (object.kind().to_owned(), object.namespace().to_owned(), object.name().to_owned())
+}
+
+/// Returns objects as an API server stores them, the objects that it would not store, and why not.
+fn take_all<'a>(
+    maker: &mut Maker,
+    given: impl Iterator<Item = &'a Value>,
+) -> (Vec<Value>, Vec<Value>, Vec<LeftOut>) {
+    let mut left: BTreeMap<(String, String), usize> = BTreeMap::new();
+    let (mut objects, mut rejected) = (Vec::new(), Vec::new());
+    let mut nameless = BTreeSet::new();
+    let mut waiting: Vec<&Value> = given.collect();
+    // What needs an object that comes after it, such as a priority class, is refused at first.
+    for is_last in [false, true] {
+        for given in std::mem::take(&mut waiting) {
+            match maker.take(given.clone()) {
+                Ok(object) => {
+                    if given.uid().is_empty() {
+                        nameless.insert(object.uid().to_owned());
+                    }
+                    objects.push(object);
+                }
+                Err(_) if !is_last => waiting.push(given),
+                Err(why) => {
+                    let what = format!("{} ({})", given.kind(), given.api_version());
+                    *left.entry((what, why)).or_default() += 1;
+                    rejected.push(given.clone());
+                }
+            }
+        }
+    }
+    link(&mut objects, &nameless);
+    (objects, rejected, left.into_iter().map(|((what, why), count)| LeftOut { what, why, count }).collect())
 }
 
 /// Finds the controllers that delete what belongs to something that is gone, where it may only not have been given.
@@ -241,43 +347,10 @@ fn link(objects: &mut [Value], nameless: &BTreeSet<String>) {
     }
 }
 
-/// Gives the nodes that pods run on, or one, where no node was given. What they can hold is not known: it is plenty.
-fn missing_nodes(objects: &[Value], version: KubernetesVersion) -> Vec<Value> {
-    if objects.iter().any(|object| object.kind() == "Node") {
-        return Vec::new();
-    }
-    let pods = objects.iter().filter(|object| object.kind() == "Pod");
-    let mut names: BTreeSet<&str> = pods.map(|pod| pod["spec"]["nodeName"].str()).collect();
-    names.remove("");
-    if names.is_empty() {
-        names.insert("node-1");
-    }
-    let room = value!({"cpu": "10k", "memory": "100Ti", "ephemeral-storage": "1Pi", "pods": "10k"});
-    let release = Schema::for_version(version).patch_version();
-    let node = |name: &str| {
-        value!({
-            "apiVersion": "v1", "kind": "Node", "metadata": {"name": name},
-            "status": {
-                "capacity": &room, "conditions": [{"type": "Ready", "status": "True"}],
-                "nodeInfo": {"kubeletVersion": release},
-            },
-        })
-    };
-    names.into_iter().map(node).collect()
-}
-
-fn missing_namespaces(objects: &[Value]) -> BTreeSet<String> {
-    let given: BTreeSet<&str> =
-        objects.iter().filter(|object| object.kind() == "Namespace").map(ObjectExt::name).collect();
-    let used = objects.iter().map(ObjectExt::namespace).filter(|name| !name.is_empty());
-    used.filter(|name| !given.contains(name) && !controlplane::SYSTEM_NAMESPACES.contains(name))
-        .map(str::to_owned)
-        .collect()
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use object::value;
 
     #[test]
     fn what_no_api_server_stores_is_left_out_for_one_reason() {

@@ -1,0 +1,189 @@
+//! The process that acts for the stand-ins through the API, as the operators would.
+
+use super::{InNamespace, PROCESS, StandIns, workload_name};
+use crate::constants::{NODE_BURST, NODE_QPS};
+use crate::controllers::controller_reference;
+use crate::kinds::{BUDGETS, CLAIMS, NODES, PODS};
+use crate::machinery::{
+    ApiError, Client, DeleteOptions, Informer, ListScope, Lister, Notification, ObjectKey, Transport,
+    WorkQueue, is_pod_active, is_pod_terminal, run_workers,
+};
+use apiserver::{PatchType, Request, Verb};
+use object::{ObjectExt, Selector, Text, Time, Value, value};
+use sim::Ctx;
+use std::rc::Rc;
+use std::sync::Arc;
+
+const WORKERS: usize = 5;
+
+struct Controller {
+    ctx: Ctx,
+    client: Rc<Client>,
+    stand_ins: Arc<StandIns>,
+    pods: Lister,
+    nodes: Lister,
+    budgets: Lister,
+}
+
+pub(super) async fn run(ctx: Ctx, transport: Rc<Transport>, stand_ins: Arc<StandIns>) {
+    let client = Client::new(&ctx, &transport, PROCESS, NODE_QPS, NODE_BURST);
+    let lister = |resource| Informer::start(&ctx, &client, resource, ListScope::default()).lister();
+    let (pods, nodes, budgets) = (lister(&PODS), lister(&NODES), lister(&BUDGETS));
+    let controller = Rc::new(Controller { ctx: ctx.clone(), client, stand_ins, pods, nodes, budgets });
+    let namespaces: Rc<WorkQueue<Text>> = WorkQueue::new(&ctx, "namespaces");
+    let new_pods: Rc<WorkQueue<ObjectKey>> = WorkQueue::new(&ctx, "pods");
+    let (of_namespaces, of_pods) = (namespaces.clone(), new_pods.clone());
+    controller.pods.informer().handle(move |notification| {
+        let pod = notification.object();
+        of_namespaces.add(pod.namespace().into());
+        if pod.condition("Ready")["status"] != "True" {
+            of_pods.add(ObjectKey::of(pod));
+        }
+    });
+    let (queue, stand_ins) = (namespaces.clone(), controller.stand_ins.clone());
+    controller.nodes.informer().handle(move |notification| {
+        if !matches!(notification, Notification::Update(old, new) if old["spec"] == new["spec"]) {
+            stand_ins.namespaces.keys().for_each(|namespace| queue.add(namespace.clone()));
+        }
+    });
+    for lister in [&controller.pods, &controller.nodes, &controller.budgets] {
+        lister.informer().wait_for_sync().await;
+    }
+    let worker = controller.clone();
+    run_workers(&ctx, &namespaces, WORKERS, move |namespace| {
+        let controller = worker.clone();
+        async move { controller.sync_namespace(&namespace).await }
+    });
+    run_workers(&ctx, &new_pods, WORKERS, move |key| {
+        let controller = controller.clone();
+        async move { controller.sync_unready_pod(&key).await }
+    });
+    std::future::pending::<()>().await;
+}
+
+/// The informers may be behind this process's own writes, so an object may already exist, or already be gone.
+fn idempotent(result: Result<Value, ApiError>) -> Result<(), ApiError> {
+    match result {
+        Err(error) if !error.is_already_exists() && !error.is_not_found() => Err(error),
+        _ => Ok(()),
+    }
+}
+
+impl Controller {
+    fn node_of(&self, pod: &Value) -> Value {
+        self.nodes.get("", pod["spec"]["nodeName"].str()).unwrap_or_default()
+    }
+
+    fn is_cordoned(&self, pod: &Value) -> bool {
+        self.node_of(pod)["spec"]["unschedulable"].bool()
+    }
+
+    async fn sync_namespace(&self, namespace: &str) -> Result<(), ApiError> {
+        let Some(here) = self.stand_ins.namespaces.get(namespace) else { return Ok(()) };
+        let pods = self.pods.list_in(namespace);
+        let mut result = Ok(());
+        for roles in &here.roles {
+            for (pod, role) in roles.changes(&pods, |pod| self.is_cordoned(pod)) {
+                let patch = value!({"metadata": {"labels": role}});
+                result = result
+                    .and(idempotent(self.client.merge_patch(&PODS, namespace, pod.name(), "", patch).await));
+            }
+        }
+        for pod in &here.pods {
+            result = result.and(self.recreate(pod).await);
+        }
+        result.and(self.release_budgets(here, &pods).await)
+    }
+
+    /// Creates a pod again when it is gone. A pod that has failed, or is terminating on a lost node, is deleted first.
+    async fn recreate(&self, wanted: &Value) -> Result<(), ApiError> {
+        let Some(pod) = self.pods.get(wanted.namespace(), wanted.name()) else {
+            let has_node = wanted["spec"]["nodeName"].is_empty()
+                || self.node_of(wanted).condition("Ready")["status"] == "True" && !self.is_cordoned(wanted);
+            return if has_node { idempotent(self.client.create(&PODS, wanted).await) } else { Ok(()) };
+        };
+        let is_lost = pod.is_deleting() && self.node_of(&pod).condition("Ready")["status"] != "True";
+        if !is_lost && (pod.is_deleting() || !is_pod_terminal(&pod)) {
+            return Ok(());
+        }
+        let options =
+            DeleteOptions { grace_period_s: Some(0), uid: Some(pod.uid().into()), ..Default::default() };
+        idempotent(self.client.delete(&PODS, pod.namespace(), pod.name(), &options).await)
+    }
+
+    /// Deletes an operator's PDB while one of its pods is on a cordoned node, and creates it again afterwards.
+    async fn release_budgets(&self, here: &InNamespace, pods: &[Value]) -> Result<(), ApiError> {
+        if here.budgets.is_empty() {
+            return Ok(());
+        }
+        let leaving: Vec<&Value> = pods.iter().filter(|pod| self.is_cordoned(pod)).collect();
+        for budget in &here.budgets {
+            let (namespace, name) = (budget.namespace(), budget.name());
+            let selector = Selector::from_label_selector(&budget["spec"]["selector"]);
+            let blocks =
+                selector.is_ok_and(|selector| leaving.iter().any(|pod| selector.matches(pod.labels())));
+            match (blocks, self.budgets.get(namespace, name).is_some()) {
+                (true, true) => {
+                    idempotent(
+                        self.client.delete(&BUDGETS, namespace, name, &DeleteOptions::default()).await,
+                    )?;
+                }
+                (false, false) => idempotent(self.client.create(&BUDGETS, budget).await)?,
+                _ => {}
+            }
+        }
+        Ok(())
+    }
+
+    /// Gives a new pod what it waits for: PVCs for its ephemeral volumes, a Fargate node, its readiness gates.
+    async fn sync_unready_pod(&self, key: &ObjectKey) -> Result<(), ApiError> {
+        let Some(pod) = self.pods.get_key(key).filter(is_pod_active) else { return Ok(()) };
+        if pod["spec"]["nodeName"].is_empty() {
+            self.create_ephemeral_claims(&pod).await?;
+            return self.bind_to_fargate(&pod).await;
+        }
+        let gates = pod["spec"]["readinessGates"].items().iter().map(|gate| gate["conditionType"].str());
+        let unset = gates
+            .filter(|gate| self.stand_ins.readiness_gates.contains(*gate) && pod.condition(gate).is_null());
+        let now = Time::from_nanos(self.ctx.wall());
+        let conditions: Value =
+            unset.map(|gate| value!({"type": gate, "status": "True", "lastTransitionTime": now})).collect();
+        if conditions.is_empty() || pod.condition("ContainersReady")["status"] != "True" {
+            return Ok(());
+        }
+        let patch = value!({"status": {"conditions": conditions}});
+        let request = Request::patch(&PODS, pod.namespace(), pod.name(), PatchType::StrategicMerge, patch);
+        idempotent(self.client.request(request.with_subresource("status")).await)
+    }
+
+    /// Does the work of the ephemeral volume controller (`pkg/controller/volume/ephemeral`).
+    async fn create_ephemeral_claims(&self, pod: &Value) -> Result<(), ApiError> {
+        for volume in pod["spec"]["volumes"].items().iter().filter(|volume| !volume["ephemeral"].is_null()) {
+            let claim = value!({
+                "apiVersion": "v1", "kind": "PersistentVolumeClaim",
+                "metadata": {
+                    "namespace": pod.namespace(), "name": format!("{}-{}", pod.name(), volume["name"].str()),
+                    "ownerReferences": [controller_reference(pod)],
+                },
+                "spec": &volume["ephemeral"]["volumeClaimTemplate"]["spec"],
+            });
+            idempotent(self.client.create(&CLAIMS, &claim).await)?;
+        }
+        Ok(())
+    }
+
+    /// Fargate profiles are not in the Kubernetes API; a namespace with pods on Fargate is assumed to have one.
+    async fn bind_to_fargate(&self, pod: &Value) -> Result<(), ApiError> {
+        let Some(here) = self.stand_ins.namespaces.get(pod.namespace()) else { return Ok(()) };
+        let is_daemon = pod.controller_of().is_some_and(|owner| owner.kind == "DaemonSet");
+        let is_selected = !is_daemon && !here.on_ordinary_nodes.contains(&workload_name(pod));
+        let Some(node) = here.fargate_node.as_ref().filter(|_| is_selected) else { return Ok(()) };
+        let binding = value!({
+            "apiVersion": "v1", "kind": "Binding",
+            "metadata": {"name": pod.name(), "namespace": pod.namespace(), "uid": pod.uid()},
+            "target": {"apiVersion": "v1", "kind": "Node", "name": node},
+        });
+        let request = Request::new(Verb::Create, &PODS, pod.namespace()).named(pod.name());
+        idempotent(self.client.request(request.with_subresource("binding").with_body(binding)).await)
+    }
+}

@@ -1,0 +1,286 @@
+//! Which stand-ins a dump needs.
+
+use super::{InNamespace, Roles, StandIn, StandIns, workload_name};
+use crate::behaviour::{Behaviour, Behaviours, Target};
+use crate::machinery::{ObjectKey, is_pod_active, is_pod_ready};
+use object::{ObjectExt, Selector, Time, Value, value};
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+use view::View;
+use view::operated::{OnCordon, is_fargate_node, is_per_node_pod, is_virtual_node, on_cordon};
+
+/// A Lease is held if it was renewed within its duration plus this time before the newest one; a dump takes time to write.
+const LEASE_SLACK: Duration = Duration::from_secs(300);
+/// A pod that is not Ready this long after its readiness probe began is not just starting.
+const STARTING_MAX: Duration = Duration::from_secs(120);
+const JOB_FINALIZER: &str = "batch.kubernetes.io/job-tracking";
+const FARGATE_SCHEDULER: &str = "fargate-scheduler";
+const BUDGETS: &str = "poddisruptionbudgets.policy";
+
+impl StandIns {
+    /// Learns the stand-ins from a dump. `objects` are those of the copy; a stand-in that needs no process changes them here.
+    pub fn learn(dump: &View, objects: &mut Vec<Value>) -> Self {
+        let mut stand_ins = Self::default();
+        let simulated: BTreeSet<String> = objects.iter().map(|object| object.uid().to_owned()).collect();
+        let mut pods: BTreeMap<&str, Vec<&Value>> = BTreeMap::new();
+        for pod in objects.iter().filter(|object| object.kind() == "Pod" && is_running(object)) {
+            pods.entry(pod.namespace()).or_default().push(pod);
+        }
+        let mut unscalable = BTreeSet::new();
+        for (namespace, pods) in pods {
+            unscalable.extend(stand_ins.learn_namespace(dump, namespace, &pods, &simulated));
+        }
+        stand_ins.learn_storage(dump);
+        stand_ins.has_resource_metrics = dump.readable("apiservices.apiregistration.k8s.io").is_err();
+        let newest_renewal = dump.list("leases.coordination.k8s.io").filter_map(renewal).max();
+        for object in objects.iter_mut() {
+            match object.kind() {
+                "Lease" => stand_ins.learn_lease(dump, object, newest_renewal),
+                "HorizontalPodAutoscaler" => stand_ins.learn_autoscaler(object),
+                "APIService" => stand_ins.learn_api_service(object),
+                "Node" if is_virtual_node(object) => stand_ins.adapt_virtual_node(object),
+                "Pod" if is_pod_active(object) => adapt_pod(dump, object),
+                "PodDisruptionBudget" if unscalable.contains(&ObjectKey::of(object)) => fix_budget(object),
+                _ => {}
+            }
+        }
+        stand_ins.adapt_admission(dump, objects);
+        stand_ins
+    }
+
+    /// Learns from the running pods of a namespace. Returns the PDBs that select pods whose owner is not simulated.
+    fn learn_namespace(
+        &mut self,
+        dump: &View,
+        namespace: &str,
+        pods: &[&Value],
+        simulated: &BTreeSet<String>,
+    ) -> Vec<ObjectKey> {
+        let budgets: Vec<(&Value, Selector)> = dump
+            .list_in(BUDGETS, namespace)
+            .filter_map(|budget| {
+                Some((budget, Selector::from_label_selector(&budget["spec"]["selector"]).ok()?))
+            })
+            .collect();
+        let services = dump.list_in("services", namespace).map(|service| &service["spec"]["selector"]);
+        let services = services.filter(|labels| !labels.is_empty()).map(Selector::from_map);
+        let selectors: Vec<Selector> = services.chain(budgets.iter().map(|(_, of)| of.clone())).collect();
+        let mut here =
+            InNamespace { roles: Roles::learn(dump, pods, &selectors, &budgets), ..Default::default() };
+        for roles in &here.roles {
+            self.note(StandIn::PodLabels, roles.workload());
+        }
+        let mut unscalable = Vec::new();
+        for pod in pods {
+            self.learn_pod(dump, pod, &mut here);
+            let owner = pod.controller_of().or_else(|| pod.owners().next());
+            // Static pods belong to their node; a pod without an owner is only recreated if it exists for its node.
+            let needs_owner = owner.map_or_else(
+                || is_per_node_pod(pod),
+                |owner| !simulated.contains(owner.uid) && !matches!(owner.kind, "Node" | "Job"),
+            );
+            if !needs_owner || pod.annotation("kubernetes.io/config.mirror").is_some() {
+                continue;
+            }
+            let selecting = budgets.iter().filter(|(_, selector)| selector.matches(pod.labels()));
+            unscalable.extend(selecting.map(|(budget, _)| ObjectKey::of(budget)));
+            // A pod that runs to completion, such as a step of a pipeline, is not recreated.
+            let is_selected = || selectors.iter().any(|selector| selector.matches(pod.labels()));
+            if pod["spec"]["restartPolicy"] == "Always" || is_selected() {
+                self.note(StandIn::PodOwner, workload_name(pod));
+                here.pods.push(here.roles.iter().fold(pod_to_create(pod), |pod, roles| roles.strip(pod)));
+            }
+        }
+        for (budget, selector) in &budgets {
+            let switches = |roles: &Roles| roles.switches_over_for(selector);
+            match on_cordon(budget) {
+                Some(OnCordon::Release) => here.budgets.push(to_create(budget)),
+                Some(OnCordon::Switchover) if here.roles.iter().any(switches) => {}
+                _ => continue,
+            }
+            self.note(StandIn::Budget, budget.full_name());
+        }
+        let is_ephemeral = |volume: &Value| !volume["ephemeral"].is_null();
+        let needs_process = !(here.pods.is_empty() && here.roles.is_empty() && here.budgets.is_empty())
+            || here.fargate_node.is_some()
+            || pods.iter().any(|pod| pod["spec"]["volumes"].items().iter().any(is_ephemeral));
+        if needs_process {
+            self.namespaces.insert(namespace.into(), here);
+        }
+        unscalable
+    }
+
+    fn learn_pod(&mut self, dump: &View, pod: &Value, here: &mut InNamespace) {
+        let spec = &pod["spec"];
+        if dump.get("nodes", "", spec["nodeName"].str()).is_some_and(is_fargate_node) {
+            here.fargate_node.get_or_insert_with(|| spec["nodeName"].str().into());
+        } else {
+            here.on_ordinary_nodes.insert(workload_name(pod));
+        }
+        let scheduler = spec["schedulerName"].str();
+        if !matches!(scheduler, "" | "default-scheduler" | FARGATE_SCHEDULER) {
+            self.schedulers.insert(scheduler.into());
+            self.note(StandIn::Scheduler, scheduler);
+        }
+        for gate in spec["readinessGates"].items().iter().map(|gate| gate["conditionType"].str()) {
+            if is_pod_ready(pod) || pod.condition(gate)["status"] == "True" {
+                self.readiness_gates.insert(gate.into());
+                self.note(StandIn::ReadinessGate, gate);
+            }
+        }
+        if !is_pod_ready(pod) || spec["restartPolicy"] != "Always" {
+            return;
+        }
+        for container in spec["containers"].items() {
+            if Behaviours::default().of(pod, container, false) != Behaviour::default() {
+                let prefix = pod["metadata"]["generateName"].as_str().unwrap_or(pod.name());
+                self.running.insert(Target {
+                    namespace: pod.namespace().into(),
+                    name_prefix: prefix.into(),
+                    image: container["image"].str().into(),
+                    label: None,
+                });
+            }
+        }
+    }
+
+    fn learn_lease(&mut self, dump: &View, lease: &Value, newest: Option<Time>) {
+        if lease.namespace() == "kube-node-lease" {
+            // Simulated kubelets renew these, but send no requests while nothing disturbs them.
+            let node = dump.get("nodes", "", lease.name());
+            if node.is_none_or(|node| node.condition("Ready")["status"] != "Unknown") {
+                self.leases.insert(ObjectKey::of(lease));
+            }
+            return;
+        }
+        let lasts =
+            Duration::from_secs(lease["spec"]["leaseDurationSeconds"].int().unsigned_abs().min(86_400));
+        let is_fresh =
+            renewal(lease).zip(newest).is_some_and(|(own, newest)| own + lasts + LEASE_SLACK >= newest);
+        if is_fresh && !lease["spec"]["holderIdentity"].is_empty() {
+            self.leases.insert(ObjectKey::of(lease));
+            self.note(StandIn::LeaseHolder, lease.full_name());
+        }
+    }
+
+    fn learn_autoscaler(&mut self, autoscaler: &Value) {
+        let status = &autoscaler["status"];
+        if status["currentReplicas"].int() == 0 && status["conditions"].is_empty() {
+            return;
+        }
+        // An HPA that has no metrics in the dump also keeps its status, with the real reason.
+        self.autoscalers.insert(ObjectKey::of(autoscaler), autoscaler["spec"].clone());
+        if autoscaler.condition("ScalingActive")["status"] != "False" {
+            self.note(StandIn::Metrics, autoscaler.full_name());
+        }
+    }
+
+    /// The simulator has no aggregation layer, so the status of an APIService stays as it is.
+    fn learn_api_service(&mut self, service: &Value) {
+        if !service["spec"]["service"].is_null() && service.condition("Available")["status"] == "True" {
+            self.has_resource_metrics |= service["spec"]["group"] == "metrics.k8s.io";
+            self.note(StandIn::ApiService, service.name());
+        }
+    }
+
+    /// A driver works if it has a bound volume, or if nothing in the dump could show that it is missing.
+    fn learn_storage(&mut self, dump: &View) {
+        const CLASSES: &str = "storageclasses.storage.k8s.io";
+        const DRIVERS: &str = "csidrivers.storage.k8s.io";
+        let mut drivers = BTreeSet::new();
+        for volume in dump.list("persistentvolumes").filter(|volume| volume["status"]["phase"] == "Bound") {
+            drivers.extend(volume["spec"]["csi"]["driver"].as_str());
+            let class = dump.get(CLASSES, "", volume["spec"]["storageClassName"].str());
+            drivers.extend(class.map(|class| class["provisioner"].str()));
+        }
+        // The name of a CSI driver has no slash; other provisioners have no CSIDriver object.
+        let is_unknowable = |name: &&str| {
+            dump.readable(DRIVERS).is_err() || name.contains('/') && !name.starts_with("kubernetes.io/")
+        };
+        drivers.extend(dump.list(CLASSES).map(|class| class["provisioner"].str()).filter(is_unknowable));
+        drivers.remove("kubernetes.io/no-provisioner");
+        for driver in drivers.into_iter().filter(|driver| dump.get(DRIVERS, "", driver).is_none()) {
+            self.drivers.insert(driver.to_owned());
+            self.note(StandIn::StorageDriver, driver);
+        }
+    }
+
+    /// Fargate creates a node for every new pod. In the copy, the existing nodes have capacity for all of them.
+    fn adapt_virtual_node(&mut self, node: &mut Value) {
+        self.note(StandIn::VirtualNode, node.name());
+        if is_fargate_node(node) {
+            let capacity =
+                value!({"cpu": "10k", "memory": "100Ti", "ephemeral-storage": "1Pi", "pods": "10k"});
+            node.set(&["status", "allocatable"], &capacity);
+            node.set(&["status", "capacity"], capacity);
+        }
+    }
+}
+
+fn is_running(pod: &Value) -> bool {
+    pod["status"]["phase"] == "Running" && !pod.is_deleting()
+}
+
+fn renewal(lease: &Value) -> Option<Time> {
+    lease["spec"]["renewTime"].as_time()
+}
+
+/// Removes the finalizers that only an operator would remove. Pods whose next state the dump does not show are started again:
+/// those that were still starting, and the current run of a CronJob, which would otherwise never complete.
+fn adapt_pod(dump: &View, pod: &mut Value) {
+    let finalizers = pod["metadata"]["finalizers"].items();
+    if finalizers.iter().any(|name| *name != JOB_FINALIZER) {
+        let kept: Value = finalizers.iter().filter(|name| **name == JOB_FINALIZER).cloned().collect();
+        pod.set_or_omit(&["metadata", "finalizers"], kept);
+    }
+    let job = pod.controller_of().filter(|owner| owner.kind == "Job");
+    let job = job.and_then(|owner| dump.get("jobs.batch", pod.namespace(), owner.name));
+    let is_cron_run = job.and_then(Value::controller_of).is_some_and(|owner| owner.kind == "CronJob");
+    let delay = |container: &Value| container["readinessProbe"]["initialDelaySeconds"].int().unsigned_abs();
+    let delay = Duration::from_secs(pod["spec"]["containers"].items().iter().map(delay).max().unwrap_or(0));
+    let is_young =
+        pod["status"]["startTime"].as_time().is_some_and(|at| dump.now().since(at) < delay + STARTING_MAX);
+    let statuses = pod["status"]["containerStatuses"].items();
+    let has_not_failed = !statuses.is_empty()
+        && statuses
+            .iter()
+            .all(|status| status["restartCount"].int() == 0 && !status["state"]["running"].is_null());
+    if has_not_failed && (is_cron_run || is_young && !is_pod_ready(pod)) {
+        let scheduled = Some(pod.condition("PodScheduled").clone()).filter(|condition| !condition.is_null());
+        pod.set(
+            &["status"],
+            value!({"phase": "Pending", "conditions": scheduled.into_iter().collect::<Value>()}),
+        );
+    }
+}
+
+/// The disruption controller reads the scale subresource of a pod's owner for `maxUnavailable` and percentages. Without that
+/// owner, the PDB requires the number of healthy pods that it requires in the dump.
+fn fix_budget(budget: &mut Value) {
+    let has_failed = budget.condition("DisruptionAllowed")["reason"] == "SyncFailed";
+    if let (Some(desired), false) = (budget["status"]["desiredHealthy"].as_i64(), has_failed) {
+        budget.remove(&["spec", "maxUnavailable"]);
+        budget.set(&["spec", "minAvailable"], desired);
+    }
+}
+
+/// Returns an object without what the API server sets.
+fn to_create(object: &Value) -> Value {
+    let mut metadata = Value::map();
+    for field in ["name", "namespace", "labels", "annotations", "ownerReferences"] {
+        metadata.set_or_omit(&[field], &object["metadata"][field]);
+    }
+    value!({"apiVersion": object.api_version(), "kind": object.kind(), "metadata": metadata, "spec": &object["spec"]})
+}
+
+fn pod_to_create(pod: &Value) -> Value {
+    let mut new = to_create(pod);
+    for set_by_admission in ["priority", "preemptionPolicy", "overhead", "ephemeralContainers"] {
+        new.remove(&["spec", set_by_admission]);
+    }
+    if !is_per_node_pod(pod) {
+        new.remove(&["spec", "nodeName"]);
+    }
+    // Some operators restart containers themselves; in the simulator, a container that is not restarted exits.
+    new.with(&["spec", "restartPolicy"], "Always")
+}

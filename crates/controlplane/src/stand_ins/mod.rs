@@ -1,0 +1,178 @@
+//! Stand-ins for what works in a real cluster and does not run in the simulator: operators, other schedulers, metrics.
+//!
+//! They are learned once, from the dump, and repeat what it shows in every run on the copy. What is broken in the dump gets
+//! no stand-in. A cluster without stand-ins, such as that of a scenario file, is not affected by this module.
+
+mod admission;
+mod controller;
+mod learn;
+mod roles;
+
+use crate::behaviour::{Behaviour, Target};
+use crate::machinery::{ObjectKey, Transport};
+use crate::{Cluster, World};
+use object::{ObjectExt, Text, Time, Value};
+use roles::Roles;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+/// The name of the process that acts for all stand-ins.
+const PROCESS: &str = "stand-ins";
+
+/// What a stand-in replaces.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum StandIn {
+    /// The holder of a Lease.
+    LeaseHolder,
+    /// The metrics of an HPA.
+    Metrics,
+    /// The backend of an APIService.
+    ApiService,
+    /// An admission webhook or policy that cannot be evaluated in the simulator.
+    Admission,
+    /// A controller that owns pods.
+    PodOwner,
+    /// A program that labels its own pod.
+    PodLabels,
+    /// The controller of a readiness gate.
+    ReadinessGate,
+    /// Another scheduler.
+    Scheduler,
+    /// A Fargate or virtual-kubelet node.
+    VirtualNode,
+    /// An operator that manages a PodDisruptionBudget.
+    Budget,
+    /// A storage driver.
+    StorageDriver,
+}
+
+impl StandIn {
+    /// Returns what the stand-in does, for reports.
+    pub const fn description(self) -> &'static str {
+        match self {
+            Self::LeaseHolder => "the Lease is renewed",
+            Self::Metrics => "the HPA keeps its metrics and replicas",
+            Self::ApiService => "the APIService stays Available",
+            Self::Admission => "admission allows every request",
+            Self::PodOwner => "evicted pods are recreated",
+            Self::PodLabels => "new pods get the role labels",
+            Self::ReadinessGate => "the readiness gate is set",
+            Self::Scheduler => "the default scheduler binds its pods",
+            Self::VirtualNode => "the node is not drained or lost",
+            Self::Budget => "the operator unblocks its PDB during a drain",
+            Self::StorageDriver => "volumes are provisioned and attached",
+        }
+    }
+}
+
+/// The stand-ins of one copy of a cluster.
+#[derive(Clone, Debug, Default)]
+pub struct StandIns {
+    /// What each kind of stand-in replaces, by name.
+    used: BTreeMap<StandIn, BTreeSet<String>>,
+    leases: BTreeSet<ObjectKey>,
+    /// The specs of the HPAs whose status stays as the dump shows it.
+    autoscalers: BTreeMap<ObjectKey, Value>,
+    /// Whether other HPAs get CPU and memory metrics.
+    has_resource_metrics: bool,
+    schedulers: BTreeSet<Text>,
+    readiness_gates: BTreeSet<Text>,
+    drivers: BTreeSet<String>,
+    /// Containers that run, although their command or image name suggests to the simulated kubelet that they would not.
+    running: BTreeSet<Target>,
+    namespaces: BTreeMap<Text, InNamespace>,
+}
+
+/// The stand-ins that act on the pods of one namespace.
+#[derive(Clone, Debug, Default)]
+struct InNamespace {
+    /// The pods to recreate, as they are created.
+    pods: Vec<Value>,
+    roles: Vec<Roles>,
+    /// The PDBs that are deleted while a pod of theirs is on a cordoned node, as they are created.
+    budgets: Vec<Value>,
+    /// A Fargate node that pods of this namespace run on.
+    fargate_node: Option<Text>,
+    /// The workloads that run on ordinary nodes.
+    on_ordinary_nodes: BTreeSet<String>,
+}
+
+impl StandIns {
+    /// Returns the kinds of stand-ins in use, each with the names of what it replaces.
+    pub fn used(&self) -> &BTreeMap<StandIn, BTreeSet<String>> {
+        &self.used
+    }
+
+    /// Returns the storage drivers that work in the dump.
+    pub fn storage_drivers(&self) -> impl Iterator<Item = &String> {
+        self.drivers.iter()
+    }
+
+    /// Returns an object as it is at `now`. Renewals of Leases are a function of time, so that an idle copy writes nothing.
+    pub fn at(&self, object: &Value, now: Time) -> Value {
+        if object.kind() == "Lease" && self.leases.contains(&ObjectKey::of(object)) {
+            return object.clone().with(&["spec", "renewTime"], now.rfc3339_micros());
+        }
+        object.clone()
+    }
+
+    /// Returns whether an HPA keeps the status that the dump shows.
+    pub(crate) fn repeats(&self, autoscaler: &Value) -> bool {
+        self.autoscalers.get(&ObjectKey::of(autoscaler)) == Some(&autoscaler["spec"])
+    }
+
+    /// Returns what idle pods use of a resource, by name, if the cluster has a metrics API for it.
+    pub(crate) fn idle_usage(&self, pods: &[Value], metric: &str) -> Option<BTreeMap<Text, i64>> {
+        let is_served = self.has_resource_metrics && matches!(metric, "cpu" | "memory");
+        is_served.then(|| pods.iter().map(|pod| (pod.name().into(), 0)).collect())
+    }
+
+    /// Returns whether the default scheduler also binds the pods of this scheduler.
+    pub(crate) fn schedules_for(&self, scheduler: &str) -> bool {
+        self.schedulers.contains(scheduler)
+    }
+
+    fn note(&mut self, stand_in: StandIn, subject: impl Into<String>) {
+        self.used.entry(stand_in).or_default().insert(subject.into());
+    }
+}
+
+impl World {
+    /// Returns the stand-ins, if this cluster is a copy of a real one.
+    pub fn stand_ins(&self) -> Option<&StandIns> {
+        self.stand_ins.get().map(Arc::as_ref)
+    }
+}
+
+impl Cluster {
+    /// Starts the stand-ins of a copy, before the simulation runs.
+    ///
+    /// # Panics
+    /// If the cluster already has stand-ins.
+    pub fn start_stand_ins(&self, stand_ins: Arc<StandIns>) {
+        self.world.stand_ins.set(stand_ins.clone()).expect("a cluster has one set of stand-ins");
+        for target in &stand_ins.running {
+            self.world.behaviours.borrow_mut().add(target.clone(), Behaviour::default());
+        }
+        if stand_ins.namespaces.is_empty() && stand_ins.readiness_gates.is_empty() {
+            return;
+        }
+        let servers: std::rc::Rc<[String]> = self.servers().into();
+        self.sim.spawn_process(PROCESS, move |ctx| {
+            let transport = Transport::new(&ctx, &servers);
+            controller::run(ctx, transport, stand_ins.clone())
+        });
+    }
+}
+
+/// Names the workload of a pod in its namespace; the pods of all ReplicaSets of a Deployment share the name.
+fn workload_name(pod: &Value) -> String {
+    let Some(owner) = pod.controller_of().or_else(|| pod.owners().next()) else {
+        return format!("Pod {}", pod.full_name());
+    };
+    let hash = pod.label("pod-template-hash").filter(|_| owner.kind == "ReplicaSet");
+    match hash.and_then(|hash| owner.name.strip_suffix(hash)?.strip_suffix('-')) {
+        Some(deployment) => format!("Deployment {}/{deployment}", pod.namespace()),
+        None => format!("{} {}/{}", owner.kind, pod.namespace(), owner.name),
+    }
+}

@@ -1,0 +1,120 @@
+//! Findings about new manifests that the simulation cannot confirm, because containers do nothing in it.
+
+use super::requests::CRD;
+use object::{ObjectExt, Value};
+use report::{Finding, ObjectRef};
+
+/// What lacks an object that a program may create, such as a certificate.
+const OBJECT_MISSING: [&str; 5] = [
+    "CONFIG_MAP_MISSING",
+    "POD_CONFIG_MISSING",
+    "PULL_SECRET_MISSING",
+    "ROUTE_TLS_SECRET_MISSING",
+    "SECRET_MISSING",
+];
+/// What lacks pods.
+pub(super) const PODS_MISSING: [&str; 4] =
+    ["POLICY_SELECTS_NOTHING", "ROUTE_NO_ENDPOINTS", "SERVICE_SELECTS_NOTHING", "WEBHOOK_IDLE"];
+/// What lacks a status that only a controller outside of Kubernetes writes.
+const STATUS_MISSING: [&str; 6] = [
+    "GATEWAY_CLASS_REFUSED",
+    "GATEWAY_LISTENER_BROKEN",
+    "GATEWAY_NOT_PROGRAMMED",
+    "GATEWAY_ROUTE_REFUSED",
+    "RESOURCE_CLAIM_WAITING",
+    "SERVICE_NO_ADDRESS",
+];
+
+/// Returns why a finding may not occur in the real cluster.
+pub(super) fn excuse(finding: &Finding, manifests: &[Value], has_real_nodes: bool) -> Option<String> {
+    let (code, namespace) = (finding.code.as_str(), finding.object.namespace.as_str());
+    let is_custom = |object: &&Value| {
+        let group = schema::split_api_version(object.api_version()).0;
+        group.contains('.') && !group.ends_with(".k8s.io")
+    };
+    let has_operator = manifests.iter().any(|object| object.kind() == CRD);
+    let excuse = match code {
+        _ if STATUS_MISSING.contains(&code) => "its controller does not run in the simulation",
+        _ if OBJECT_MISSING.contains(&code) => {
+            let name = missing_name(finding)?;
+            let creator = manifests.iter().find(|object| creates(object, name, is_custom(object)))?;
+            return Some(format!("{} is expected to create {name}", ObjectRef::of(creator)));
+        }
+        _ if PODS_MISSING.contains(&code)
+            && manifests.iter().filter(is_custom).any(|object| object.namespace() == namespace) =>
+        {
+            "an operator may create its pods"
+        }
+        "CLASS_DRIVER_MISSING" | "CLAIM_DRIVER_MISSING" if has_operator => {
+            "an operator may register the CSI driver"
+        }
+        "AUTOSCALER_STUCK" if manifests.iter().any(|object| is_custom(&object)) => {
+            "its target may be a custom resource"
+        }
+        "AUTOSCALER_NO_METRICS" if has_other_metrics(finding, manifests) => "its metrics are not simulated",
+        "POD_UNSCHEDULABLE" | "NODE_FULL" | "ROLLOUT_NO_ROOM" if !has_real_nodes => "the input has no Nodes",
+        _ => return None,
+    };
+    Some(excuse.to_owned())
+}
+
+/// Returns the role of the manifests that allows a program to create the Secret or ConfigMap that a finding misses.
+pub(super) fn role_that_may_create<'a>(finding: &Finding, manifests: &'a [Value]) -> Option<&'a Value> {
+    let has = |rule: &Value, field: &str, wanted: &[&str]| {
+        rule[field].items().iter().any(|item| *item == "*" || wanted.contains(&item.str()))
+    };
+    let allows = |rule: &Value| has(rule, "verbs", &["create"]) && has(rule, "resources", &["secrets"]);
+    let is_secret = finding.code != "CONFIG_MAP_MISSING" && !finding.title.contains("ConfigMap");
+    let applies = |role: &Value| {
+        role.kind() == "ClusterRole" || role.kind() == "Role" && role.namespace() == finding.object.namespace
+    };
+    let roles = manifests.iter().filter(|_| is_secret && OBJECT_MISSING.contains(&finding.code.as_str()));
+    roles.into_iter().find(|role| applies(role) && role["rules"].items().iter().any(allows))
+}
+
+/// Returns the name of the object that a finding misses.
+fn missing_name(finding: &Finding) -> Option<&str> {
+    let named = finding.evidence.iter().find_map(|evidence| evidence.object.as_ref());
+    named.map(|object| object.name.as_str()).or_else(|| Some(finding.evidence.first()?.observed.as_str()))
+}
+
+/// Returns whether a manifest shows that a Secret or ConfigMap is created at run time: a Job has its name as an argument, a
+/// role that can create objects names it, a custom resource names it, or an annotation requests it.
+fn creates(object: &Value, name: &str, is_custom: bool) -> bool {
+    let has_word = |value: &Value| value.str().split(['=', ' ', '\n']).any(|word| word == name);
+    let rules = object["rules"].items();
+    match object.kind() {
+        "Job" => object["spec"]["template"]["spec"]["containers"].items().iter().any(|container| {
+            ["command", "args"].iter().any(|list| container[*list].items().iter().any(has_word))
+        }),
+        "Role" | "ClusterRole" => {
+            let has =
+                |rule: &Value, field: &str, word: &str| rule[field].items().iter().any(|item| *item == word);
+            rules.iter().any(|rule| has(rule, "resourceNames", name))
+                && rules.iter().any(|rule| has(rule, "verbs", "create"))
+        }
+        "Service" => object.annotation("service.beta.openshift.io/serving-cert-secret-name") == Some(name),
+        "Ingress" => {
+            let mut annotations = object["metadata"]["annotations"].entries();
+            annotations.any(|(key, _)| key.as_str().starts_with("cert-manager.io/"))
+                && object["spec"]["tls"].items().iter().any(|tls| tls["secretName"] == name)
+        }
+        _ => {
+            let spec = &object["spec"];
+            is_custom
+                && (object.name() == name || spec["secretName"] == name || spec["target"]["name"] == name)
+        }
+    }
+}
+
+/// Returns whether an HPA needs custom or external metrics, or the manifests install a metrics API.
+fn has_other_metrics(finding: &Finding, manifests: &[Value]) -> bool {
+    manifests.iter().any(|object| match object.kind() {
+        "APIService" => object["spec"]["group"] == "metrics.k8s.io",
+        "HorizontalPodAutoscaler" if ObjectRef::of(object).full_name() == finding.object.full_name() => {
+            let mut metrics = object["spec"]["metrics"].items().iter();
+            metrics.any(|metric| !metric["type"].str().ends_with("Resource"))
+        }
+        _ => false,
+    })
+}

@@ -1,0 +1,295 @@
+//! Chapter 5: new manifests. They are applied to a copy of the cluster, and the result is compared with a control run without
+//! them.
+
+mod excuses;
+mod requests;
+
+use crate::losses::count;
+use crate::simulation::{self, SimulationError, concerned, some_of};
+use crate::withstand::{is_older_than_simulated, version_of};
+use explore::{Ground, Keep, ScenarioBuilder, Settings};
+use object::{GroupVersionResource, ObjectExt, Value, value};
+use report::{Chapter, Finding, ObjectRef, Outcome, Table, plural};
+use requests::{CRD, Fate, Kinds};
+use schema::Schema;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+use steps::{Action, Step};
+use view::View;
+
+const ID: &str = "arrive";
+const TITLE: &str = "Chapter 5: What comes next";
+/// When the first manifest is applied; the copy's controllers have started by then.
+const BEGIN: Duration = Duration::from_secs(60);
+/// How long new CRDs get to become established.
+const ESTABLISH: Duration = Duration::from_secs(5);
+/// How long the copy runs after the last manifest; the grace periods of the checks are shorter.
+const OBSERVE: Duration = Duration::from_secs(20 * 60);
+/// The kinds that must have Ready pods.
+const WITH_PODS: [&str; 5] = ["DaemonSet", "Deployment", "Pod", "ReplicaSet", "StatefulSet"];
+
+/// The manifests, by what happens to them.
+#[derive(Default)]
+struct Installation {
+    /// What is sent, in this order.
+    sent: Vec<(GroupVersionResource, Value)>,
+    /// The objects that are rejected, by the message and the remedy.
+    rejected: BTreeMap<(String, String), Vec<ObjectRef>>,
+    /// The objects about which nothing can be said, by the reason.
+    unverified: BTreeMap<String, BTreeSet<ObjectRef>>,
+    findings: Vec<Finding>,
+}
+
+/// Applies manifests to a copy of a cluster, and reports whether they would be admitted, scheduled, bound and Ready.
+pub fn arrive(view: &View, coming: &[Value], seed: u64) -> Chapter {
+    let mut chapter = Chapter::new(ID, TITLE);
+    chapter.errors.extend(simulation::read_errors(view));
+    let (version, substitution) = version_of(view);
+    chapter.prose.extend(substitution);
+    let mut installation = Installation::plan(view, Schema::for_version(version), coming);
+    let not_tried: usize = installation.unverified.values().map(BTreeSet::len).sum();
+    if !installation.sent.is_empty()
+        && let Err(error) = installation.simulate(&mut chapter, view, seed)
+    {
+        chapter.errors.push(error.to_string());
+    }
+    let tried = coming.len().saturating_sub(not_tried);
+    installation.report(&mut chapter);
+    let count = |outcome| chapter.findings.iter().filter(|finding| finding.outcome == outcome).count();
+    let result = match (count(Outcome::Fail), count(Outcome::Warn)) {
+        _ if !chapter.errors.is_empty() => "the simulation is incomplete".to_owned(),
+        (0, 0) => "no problem found".to_owned(),
+        (0, warnings) => plural(warnings, "warning"),
+        (failures, _) => plural(failures, "failure"),
+    };
+    match (tried, not_tried) {
+        (0, _) => {
+            chapter.skipped =
+                Some(format!("none of the manifests could be tried ({})", plural(not_tried, "object")))
+        }
+        (_, 0) => chapter.headline = format!("{} tried: {result}", plural(tried, "object")),
+        _ => chapter.headline = format!("{} tried: {result}; {not_tried} not tried", plural(tried, "object")),
+    }
+    chapter.judge();
+    chapter
+}
+
+impl Installation {
+    fn plan(view: &View, schema: &'static Schema, coming: &[Value]) -> Self {
+        let kinds = Kinds::new(view, schema, is_older_than_simulated(view), coming);
+        let mut installation = Self::default();
+        for mut object in coming.iter().cloned() {
+            match kinds.place(&mut object) {
+                Fate::Send(resource) => installation.sent.push((resource, object)),
+                Fate::Unserved { message, remedy } => {
+                    installation.rejected.entry((message, remedy)).or_default().push(ObjectRef::of(&object));
+                }
+                Fate::NotTried(why) => {
+                    installation.unverified.entry(why).or_default().insert(ObjectRef::of(&object));
+                }
+            }
+        }
+        installation.add_namespaces(view);
+        installation.sent.sort_by_key(|(_, object)| requests::rank(object, schema));
+        installation
+    }
+
+    /// Creates the namespaces that the manifests need, so that their objects can still be tried. Each is one finding if the
+    /// input shows that it does not exist.
+    fn add_namespaces(&mut self, view: &View) {
+        let mut users: BTreeMap<String, Vec<&Value>> = BTreeMap::new();
+        for (_, object) in &self.sent {
+            users.entry(object.namespace().to_owned()).or_default().push(object);
+        }
+        let mut existing: BTreeSet<&str> =
+            view.snapshot().iter().map(|(_, object)| object.namespace()).collect();
+        let namespaces = view.list("namespaces").chain(self.sent.iter().map(|(_, object)| object));
+        existing.extend(namespaces.filter(|object| object.kind() == "Namespace").map(ObjectExt::name));
+        existing.extend(controlplane::SYSTEM_NAMESPACES.iter().chain(&[""]));
+        let mut created = Vec::new();
+        for (name, users) in users.into_iter().filter(|(name, _)| !existing.contains(name.as_str())) {
+            let namespace =
+                value!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name.as_str()}});
+            if view.readable("namespaces").is_ok() && view.namespace().is_none() {
+                self.findings.push(missing_namespace(&namespace, &users));
+            }
+            created.push((GroupVersionResource::new("", "v1", "namespaces"), namespace));
+        }
+        self.sent.extend(created);
+    }
+
+    fn simulate(&mut self, chapter: &mut Chapter, view: &View, seed: u64) -> Result<(), SimulationError> {
+        let manifests: Vec<Value> = self.sent.iter().map(|(_, object)| object.clone()).collect();
+        let ground = simulation::ground(view, seed)?.prepared_for(&manifests);
+        let changed = self.apply(&ground, seed)?;
+        let control = simulation::idle(&ground, changed.now().since(ground.now()), seed)?;
+        let known: BTreeSet<String> =
+            simulation::findings(&control.view()).into_iter().map(|finding| finding.identity).collect();
+        let after = changed.view();
+        let names: BTreeSet<ObjectRef> = manifests.iter().map(ObjectRef::of).collect();
+        // The workloads whose missing pods already have an explanation.
+        let mut explained: BTreeSet<ObjectRef> = self.rejected.values().flatten().cloned().collect();
+        for mut finding in simulation::findings(&after) {
+            let objects = concerned(&after, &finding);
+            let is_theirs = !objects.is_disjoint(&names);
+            if is_theirs && finding.outcome == Outcome::Fail {
+                explained.extend(objects.iter().cloned());
+            }
+            // A warning about another object may only have become visible.
+            if known.contains(&finding.identity)
+                || !is_theirs && finding.outcome != Outcome::Fail
+                || simulation::is_about_assumed(&changed, &finding)
+                || self.follows_from_rejection(&finding)
+            {
+                continue;
+            }
+            if let Some(why) = excuses::excuse(&finding, &manifests, changed.made_nodes() == 0) {
+                let subject = finding.owner.unwrap_or(finding.object);
+                self.unverified.entry(why).or_default().insert(subject);
+                continue;
+            }
+            if let Some(role) = excuses::role_that_may_create(&finding, &manifests) {
+                finding.outcome = Outcome::Warn;
+                let role = ObjectRef::of(role);
+                finding
+                    .remedy
+                    .insert(0, format!("no action is needed if a program creates it, which {role} allows"));
+            } else if finding.code == "ACCOUNT_MISSING" {
+                // The simulated API server assumes ServiceAccounts; a real one rejects the pods.
+                finding.outcome = Outcome::Fail;
+            }
+            self.findings.push(finding);
+        }
+        self.count_pods(chapter, &after, &explained);
+        simulation::describe_stand_ins(chapter, &ground);
+        Ok(())
+    }
+
+    /// Sends the manifests to a copy, and returns the copy a while later.
+    fn apply(&mut self, ground: &Ground, seed: u64) -> Result<Ground, SimulationError> {
+        let key = |object: &Value| (object.kind().to_owned(), object.full_name());
+        let existing: BTreeSet<_> = ground.objects().iter().map(key).collect();
+        let send = |(resource, object): &(GroupVersionResource, Value)| {
+            let exists = existing.contains(&key(object))
+                || object.kind() == "Namespace" && controlplane::SYSTEM_NAMESPACES.contains(&object.name());
+            let request = requests::request(resource, object, exists);
+            Step::new(ObjectRef::of(object).to_string(), Action::Send(Box::new(request))).at(BEGIN)
+        };
+        let mut steps: Vec<Step> = self.sent.iter().map(send).collect();
+        let first =
+            self.sent.iter().take_while(|(_, object)| matches!(object.kind(), "Namespace" | CRD)).count();
+        steps.insert(first, Step::new("wait for CRDs", Action::Sleep(ESTABLISH)).at(BEGIN));
+        // Each request is retried while a webhook is unavailable.
+        let length = BEGIN + OBSERVE + 2 * Step::PATIENCE * steps.len().min(10_000) as u32;
+        let scenario =
+            ScenarioBuilder::new("arrival", "New manifests are applied").run_length(length).steps(steps);
+        let keep = Keep { after_steps: Some(OBSERVE), ..Keep::default() };
+        let mut run = simulation::play(ground, scenario, &Settings::default(), seed, &keep)?;
+        run.steps.remove(first);
+        let mut rejected_groups = BTreeSet::new();
+        for ((resource, object), step) in self.sent.iter().zip(&run.steps) {
+            let Some(message) =
+                step.failure.clone().or_else(|| step.at.is_none().then(|| "timed out".to_owned()))
+            else {
+                continue;
+            };
+            if object.kind() == CRD {
+                rejected_groups.insert(object.name());
+            }
+            if rejected_groups.contains(resource.group_resource().to_string().as_str()) {
+                self.unverified
+                    .entry("its CRD was rejected".to_owned())
+                    .or_default()
+                    .insert(ObjectRef::of(object));
+            } else {
+                let remedy = "correct the manifest, or create first what the message names".to_owned();
+                self.rejected.entry((message, remedy)).or_default().push(ObjectRef::of(object));
+            }
+        }
+        Ok(ground.after(&run))
+    }
+
+    /// Returns whether a finding is about a reference to a rejected object, or about the pods of one.
+    fn follows_from_rejection(&self, finding: &Finding) -> bool {
+        let is_separator = |c: char| !c.is_alphanumeric() && !"-.".contains(c);
+        let is_named = |name: &str| finding.title.split(is_separator).any(|word| word == name);
+        let lacks_pods =
+            excuses::PODS_MISSING.contains(&finding.code.as_str()) || finding.code == "WEBHOOK_DOWN";
+        self.rejected.values().flatten().any(|rejected| {
+            let places = [rejected.namespace.as_str(), finding.object.namespace.as_str()];
+            (places[0] == places[1] || places.contains(&""))
+                && (is_named(&rejected.name) || lacks_pods && WITH_PODS.contains(&rejected.kind.as_str()))
+        })
+    }
+
+    /// Reports how many pods of each new workload are Ready.
+    fn count_pods(&mut self, chapter: &mut Chapter, after: &View, explained: &BTreeSet<ObjectRef>) {
+        let pods = count(after, &[]);
+        let mut table =
+            Table::new(format!("{} minutes later", OBSERVE.as_secs() / 60), ["workload", "state"]);
+        for (resource, object) in self.sent.iter().filter(|(_, object)| WITH_PODS.contains(&object.kind())) {
+            let name = ObjectRef::of(object);
+            let Some(stored) = after.get(&resource.group_resource(), &name.namespace, &name.name) else {
+                continue;
+            };
+            let (ready, all) = pods.get(&name).copied().unwrap_or_default();
+            let desired = match object.kind() {
+                "DaemonSet" => stored["status"]["desiredNumberScheduled"].int(),
+                "Pod" => i64::from(stored["status"]["phase"] != "Succeeded"),
+                _ => stored["spec"]["replicas"].int(),
+            };
+            let desired = all.max(desired.unsigned_abs() as usize);
+            let state = format!("{ready} of {desired} pods ready");
+            if ready < desired && !explained.contains(&name) {
+                self.findings.push(
+                    Finding::new("ARRIVAL_NOT_READY", Outcome::Fail, name.clone(), format!("would have {state}"))
+                        .because("the manifests were applied to a simulated copy of this cluster")
+                        .remedy("to inspect the pods, start a copy with seaworthy up --manifests and apply the manifests"),
+                );
+            }
+            table.row([name.to_string(), state]);
+        }
+        if !table.rows.is_empty() {
+            chapter.tables.push(table);
+        }
+    }
+
+    fn report(self, chapter: &mut Chapter) {
+        chapter.findings = self.findings;
+        for ((message, remedy), objects) in self.rejected {
+            let mut finding = Finding::new(
+                "ARRIVAL_REFUSED",
+                Outcome::Fail,
+                objects[0].clone(),
+                format!("would be rejected: {message}"),
+            )
+            .because("this is the response of the API server in a simulated copy of this cluster")
+            .remedy(remedy);
+            if objects.len() > 1 {
+                finding = finding.affecting(objects);
+            }
+            chapter.findings.push(finding);
+        }
+        let mut table = Table::new("Not tried, or not verified", ["objects", "reason"]);
+        for (why, objects) in self.unverified {
+            table.row([some_of(objects.iter()), why]);
+        }
+        if !table.rows.is_empty() {
+            chapter.tables.push(table);
+        }
+    }
+}
+
+/// `helm install --create-namespace` creates a namespace that a rendered chart does not contain, so a chart gets a warning.
+fn missing_namespace(namespace: &Value, users: &[&Value]) -> Finding {
+    let is_chart = users.iter().any(|object| object.label("app.kubernetes.io/managed-by") == Some("Helm"));
+    let name = namespace.name();
+    let title = format!("does not exist, and the manifests put {} into it", plural(users.len(), "object"));
+    let outcome = if is_chart { Outcome::Warn } else { Outcome::Fail };
+    let finding = Finding::new("ARRIVAL_REFUSED", outcome, ObjectRef::of(namespace), title)
+        .because(
+            "the API server rejects objects in a namespace that does not exist; they were tried as if it did",
+        )
+        .remedy(format!("kubectl create namespace {name}"));
+    if is_chart { finding.remedy("or install the chart with helm --create-namespace") } else { finding }
+}

@@ -1,0 +1,145 @@
+//! The request that applies each manifest, or the reason why there is none.
+
+use apiserver::{PatchType, Request};
+use object::{GroupVersionResource, ObjectExt, Value};
+use schema::{Resource, Schema, split_api_version};
+use view::View;
+
+const CRDS: &str = "customresourcedefinitions.apiextensions.k8s.io";
+pub(super) const CRD: &str = "CustomResourceDefinition";
+
+/// What happens to a manifest.
+pub(super) enum Fate {
+    /// It is sent to the API server.
+    Send(GroupVersionResource),
+    /// The API server does not serve its kind; the message is kubectl's, with a remedy.
+    Unserved { message: String, remedy: String },
+    /// Nothing can be said about it, for this reason.
+    NotTried(String),
+}
+
+/// The kinds that a cluster serves once the manifests are applied.
+pub(super) struct Kinds<'a> {
+    cluster: &'a View,
+    schema: &'static Schema,
+    /// Whether the cluster is older than the simulated version, and may serve APIs that the simulator does not.
+    is_older: bool,
+    /// The CRDs of the manifests, then those of the cluster.
+    definitions: Vec<&'a Value>,
+}
+
+impl<'a> Kinds<'a> {
+    pub(super) fn new(
+        cluster: &'a View,
+        schema: &'static Schema,
+        is_older: bool,
+        manifests: &'a [Value],
+    ) -> Self {
+        let new = manifests.iter().filter(|object| object.kind() == CRD);
+        Self { cluster, schema, is_older, definitions: new.chain(cluster.list(CRDS)).collect() }
+    }
+
+    /// Decides what happens to a manifest, and gives it the namespace that kubectl would.
+    pub(super) fn place(&self, object: &mut Value) -> Fate {
+        let found = self.resource(object);
+        let is_namespaced = found.as_ref().is_ok_and(|resource| resource.namespaced);
+        if is_namespaced && object.namespace().is_empty() {
+            object.set(&["metadata", "namespace"], self.cluster.namespace().unwrap_or("default"));
+        } else if !is_namespaced && found.is_ok() {
+            object.remove(&["metadata", "namespace"]);
+        }
+        let runs_on_install = |hooks: &str| hooks.contains("-install") || hooks.contains("-upgrade");
+        match (object.annotation("helm.sh/hook").filter(|hooks| !runs_on_install(hooks)), found) {
+            (Some(hooks), _) => Fate::NotTried(format!("Helm runs it only for the hook {hooks}")),
+            (None, Ok(resource)) => Fate::Send(resource.group_version_resource()),
+            (None, Err(fate)) => fate,
+        }
+    }
+
+    fn resource(&self, object: &Value) -> Result<Resource, Fate> {
+        let (kind, (group, version)) = (object.kind(), split_api_version(object.api_version()));
+        let unserved = |remedy: String| {
+            let message = format!("no matches for kind {kind:?} in version {:?}", object.api_version());
+            Fate::Unserved { message, remedy }
+        };
+        if let Some(resource) = self.schema.resource_for_kind(group, version, kind) {
+            if self.schema.served_by_default(group, version) {
+                return Ok(resource.clone());
+            }
+            let is_in_use = self
+                .cluster
+                .list(&resource.group_resource())
+                .any(|of| of.api_version() == object.api_version());
+            if is_in_use {
+                return Err(Fate::NotTried(
+                    "the cluster enables this API, and the simulator does not".to_owned(),
+                ));
+            }
+        }
+        let defines = |crd: &&&Value| crd["spec"]["group"] == group && crd["spec"]["names"]["kind"] == kind;
+        if let Some(crd) = self.definitions.iter().find(defines) {
+            let served = steps::defined(crd);
+            let versions: Vec<String> = served.iter().map(Resource::api_version).collect();
+            let remedy = format!(
+                "set apiVersion to a version that CRD {} serves: {}",
+                crd.name(),
+                versions.join(", ")
+            );
+            return served.into_iter().find(|of| &*of.version == version).ok_or_else(|| unserved(remedy));
+        }
+        // The group of a CRD has a dot.
+        let built_in = self.schema.resources_by_default().find(|resource| &*resource.kind == kind);
+        let is_built_in_group =
+            !group.contains('.') || self.schema.group_versions().any(|(of, ..)| of == group);
+        let is_misspelt = built_in.is_some_and(|meant| document::nearest(group, &[&meant.group]).is_some());
+        if is_built_in_group || is_misspelt {
+            let release = self.schema.version();
+            return Err(match built_in {
+                _ if self.is_older => {
+                    Fate::NotTried(format!("the cluster may serve it, and {release} does not"))
+                }
+                Some(meant) => unserved(format!("set apiVersion to {}", meant.api_version())),
+                None => unserved(format!(
+                    "Kubernetes {release} does not serve this kind; remove or replace the object"
+                )),
+            });
+        }
+        let service =
+            self.cluster.get("apiservices.apiregistration.k8s.io", "", &format!("{version}.{group}"));
+        Err(if service.is_some_and(|service| !service["spec"]["service"].is_null()) {
+            Fate::NotTried("an aggregated API server serves this kind".to_owned())
+        } else if self.cluster.readable(CRDS).is_err() {
+            Fate::NotTried("its CRD is not in the input".to_owned())
+        } else {
+            unserved(format!("install the CRD for {kind}.{group} first, or add it to the manifests"))
+        })
+    }
+}
+
+/// Returns the place of a kind in the order of an installation: each object comes after what it needs. Webhooks are last, as
+/// with Helm, because their pods do not run yet.
+pub(super) fn rank(object: &Value, schema: &Schema) -> u8 {
+    let (group, version) = split_api_version(object.api_version());
+    match object.kind() {
+        "Namespace" | CRD => 0,
+        "CronJob" | "DaemonSet" | "Deployment" | "Job" | "Pod" | "ReplicaSet" | "StatefulSet" => 2,
+        "MutatingWebhookConfiguration" | "ValidatingWebhookConfiguration" => 4,
+        kind if schema.resource_for_kind(group, version, kind).is_none() => 3,
+        _ => 1,
+    }
+}
+
+/// Returns the request that creates an object, or patches the one that exists. Unknown fields are rejected, as kubectl has it.
+pub(super) fn request(resource: &GroupVersionResource, object: &Value, exists: bool) -> Request {
+    let mut object = object.clone();
+    for field in ["uid", "resourceVersion", "creationTimestamp", "managedFields", "generation"] {
+        object.remove(&["metadata", field]);
+    }
+    object.remove(&["status"]);
+    let request = if exists {
+        Request::patch(resource, object.namespace(), object.name(), PatchType::Merge, object.clone())
+    } else {
+        Request::create(resource, object)
+    };
+    request.with(|options| options.field_validation = "Strict".into())
+}

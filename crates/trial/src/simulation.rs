@@ -1,0 +1,166 @@
+//! What every simulated part of a trial shares: the copy, its runs, and the comparison with a control run.
+
+use crate::withstand::version_of;
+use explore::{Ground, Keep, Run, RunError, ScenarioBuilder, ScenarioError, Settings, run_on};
+use object::{ObjectExt, Value};
+use report::{Chapter, CheckResult, Finding, ObjectRef, Outcome, Table};
+use rules::Parameters;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+use view::View;
+
+/// How long manifests get to become pods.
+const BRING_UP: Duration = Duration::from_secs(300);
+/// The most names in one cell of a table.
+const NAMES_MAX: usize = 3;
+/// Without these, a copy would behave differently from its cluster.
+const ESSENTIAL: [&str; 9] = [
+    "daemonsets.apps",
+    "deployments.apps",
+    "nodes",
+    "persistentvolumeclaims",
+    "persistentvolumes",
+    "poddisruptionbudgets.policy",
+    "pods",
+    "replicasets.apps",
+    "statefulsets.apps",
+];
+
+/// A simulation did not run to its end.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum SimulationError {
+    /// The scenario is invalid.
+    #[error(transparent)]
+    Scenario(#[from] ScenarioError),
+    /// The simulated cluster could not be started.
+    #[error(transparent)]
+    Run(#[from] RunError),
+    /// The run was aborted.
+    #[error("{0}")]
+    Aborted(String),
+}
+
+/// Returns a running copy of a cluster.
+///
+/// # Errors
+/// [`SimulationError`] if the input is manifests, and they could not be brought up.
+pub fn ground(view: &View, seed: u64) -> Result<Ground, SimulationError> {
+    running(Ground::of(view, version_of(view).0).0, seed)
+}
+
+/// Returns whether there are workloads and no pod is on a node: manifests, or an export of a few kinds.
+pub(crate) fn needs_bring_up(objects: &[Value]) -> bool {
+    let makes_pods = |object: &Value| matches!(object.kind(), "Deployment" | "ReplicaSet");
+    let runs = |object: &Value| object.kind() == "Pod" && !object["spec"]["nodeName"].is_empty();
+    objects.iter().any(makes_pods) && !objects.iter().any(runs)
+}
+
+/// Lets the controllers create the pods of a copy that has none.
+pub(crate) fn running(ground: Ground, seed: u64) -> Result<Ground, SimulationError> {
+    if needs_bring_up(ground.objects()) { idle(&ground, BRING_UP, seed) } else { Ok(ground) }
+}
+
+/// Runs a scenario on a copy.
+pub(crate) fn play(
+    ground: &Ground,
+    scenario: ScenarioBuilder,
+    settings: &Settings,
+    seed: u64,
+    keep: &Keep,
+) -> Result<Run, SimulationError> {
+    let mut run = run_on(ground, &scenario.version(ground.version()).build()?, settings, seed, keep)?;
+    run.result.broken_off.take().map_or(Ok(run), |why| Err(SimulationError::Aborted(why)))
+}
+
+/// Returns a copy after a run in which nothing is changed.
+///
+/// # Errors
+/// [`SimulationError`] if the run is aborted.
+pub fn idle(ground: &Ground, length: Duration, seed: u64) -> Result<Ground, SimulationError> {
+    let scenario = ScenarioBuilder::new("control", "Nothing is changed").run_length(length);
+    Ok(ground.after(&play(ground, scenario, &Settings::default(), seed, &Keep::default())?))
+}
+
+/// Returns the findings of all checks.
+pub(crate) fn findings(view: &View) -> Vec<Finding> {
+    let results = rules::run_all(view, None, &Parameters::default(), &[]);
+    results.into_iter().flat_map(|result| result.findings).collect()
+}
+
+/// Returns the failures that a change caused: those about objects that fail in none of the `unchanged` views.
+pub(crate) fn new_failures(unchanged: &[&View], changed: &View) -> Vec<Finding> {
+    let (mut identities, mut failing) = (BTreeSet::new(), BTreeSet::new());
+    for view in unchanged {
+        for finding in findings(view) {
+            if finding.outcome == Outcome::Fail {
+                failing.extend(concerned(view, &finding));
+            }
+            identities.insert(finding.identity);
+        }
+    }
+    let mut found = findings(changed);
+    found.retain(|finding| {
+        finding.outcome == Outcome::Fail
+            && !identities.contains(&finding.identity)
+            && concerned(changed, finding).is_disjoint(&failing)
+    });
+    found
+}
+
+/// Returns whether a finding is about an object that is not in the input.
+pub(crate) fn is_about_assumed(ground: &Ground, finding: &Finding) -> bool {
+    ground.is_assumed(&finding.object.kind, &finding.object.namespace, &finding.object.name)
+}
+
+/// Gives what a finding is about: the objects that it names, and of pods their workloads, for pods come and go.
+pub(crate) fn concerned(view: &View, finding: &Finding) -> BTreeSet<ObjectRef> {
+    let named = finding.affected.iter().chain([&finding.object]).chain(&finding.owner);
+    let lasting = named.map(|object| {
+        let pod = view.get("pods", &object.namespace, &object.name).filter(|_| object.kind == "Pod");
+        pod.map_or_else(|| object.clone(), |pod| rules::workload_of(view, pod))
+    });
+    lasting.collect()
+}
+
+/// Returns an error for each essential resource that could not be read.
+pub(crate) fn read_errors(view: &View) -> impl Iterator<Item = String> {
+    let denied = view.unread().iter().filter(|unread| !unread.is_not_given);
+    let essential = denied.filter(|unread| ESSENTIAL.contains(&unread.resource.to_string().as_str()));
+    essential.map(|unread| format!("the copy is incomplete: {unread}"))
+}
+
+/// Returns the entry for a part of a chapter; it passes unless it is marked as skipped.
+pub(crate) fn part(name: &str, description: &str) -> CheckResult {
+    CheckResult::new(name, "compute", description)
+}
+
+/// Lists the stand-ins of a copy, and the objects that were assumed to exist.
+pub(crate) fn describe_stand_ins(chapter: &mut Chapter, ground: &Ground) {
+    let mut table = Table::new(STAND_INS, ["for", "in the simulation"]);
+    for (stand_in, subjects) in ground.stand_ins().used() {
+        table.row([some_of(subjects.iter()), stand_in.description().to_owned()]);
+    }
+    let mut assumed: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+    for (kind, name) in ground.assumed().filter(|(kind, _)| *kind != "Namespace" && !kind.ends_with("Role")) {
+        assumed.entry(kind).or_default().push(name);
+    }
+    for (kind, names) in assumed {
+        table.row([
+            format!("{kind} {}", some_of(names.iter())),
+            "not in the input; assumed to exist".to_owned(),
+        ]);
+    }
+    if !table.rows.is_empty() {
+        chapter.tables.push(table);
+    }
+}
+
+/// The title of the table of stand-ins.
+pub(crate) const STAND_INS: &str = "Stand-ins for what does not run in the simulator";
+
+/// Names the first few of a list, and counts the others.
+pub(crate) fn some_of(names: impl ExactSizeIterator<Item = impl ToString>) -> String {
+    let more = names.len().saturating_sub(NAMES_MAX);
+    let named = names.take(NAMES_MAX).map(|name| name.to_string()).collect::<Vec<_>>().join(", ");
+    if more == 0 { named } else { format!("{named} and {more} more") }
+}
