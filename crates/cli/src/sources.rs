@@ -4,7 +4,7 @@ use crate::console::Console;
 use crate::failure::Failure;
 use clap::Args;
 use object::{GoDuration, Time};
-use report::{Draft, Problem, ProblemKind, Unread};
+use report::{CheckResult, Draft, Problem, ProblemKind, Unread};
 use source::{Access, Loaded, NowFrom, Options, Origin, Progress, SourceError};
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
@@ -230,6 +230,12 @@ pub(crate) fn draft(command: &str, loaded: &Loaded, args: &SourceArgs, reads: &[
         draft.problems.push(Problem::new(ProblemKind::CouldNotLook, trouble.to_string()));
     }
     draft
+}
+
+/// Validates the manifests among what was loaded; gives nothing if there are none.
+pub(crate) fn manifests(loaded: &Loaded) -> Option<CheckResult> {
+    let manifests = loaded.manifests.iter().map(|placed| (&placed.object, placed.place.as_str()));
+    trial::validate_manifests(manifests, &loaded.view)
 }
 
 fn describe(loaded: &Loaded, args: &SourceArgs) -> report::Source {

@@ -260,12 +260,16 @@ fn not_given(chapters: &[Chapter]) -> Option<String> {
             .or_default()
             .extend(lacking.objects.iter().map(String::as_str));
     }
+    let looked = checks(chapters).flat_map(|check| &check.looked_at).filter(|looked| looked.count > 0);
+    let given: BTreeSet<&str> = looked.map(|looked| plain(&looked.resource)).collect();
     let named = |(resource, objects): (&str, BTreeSet<&str>)| {
+        let resource =
+            if given.contains(resource) { format!("other {resource}") } else { resource.to_owned() };
         let mut shown: Vec<String> = objects.iter().take(NAMED_MAX).map(ToString::to_string).collect();
         if objects.len() > NAMED_MAX {
             shown.push(format!("{} more", objects.len() - NAMED_MAX));
         }
-        if shown.is_empty() { resource.to_owned() } else { format!("{resource} ({})", shown.join(", ")) }
+        if shown.is_empty() { resource } else { format!("{resource} ({})", shown.join(", ")) }
     };
     let wanted: Vec<String> = wanted.into_iter().map(named).collect();
     (!wanted.is_empty()).then(|| format!("not given, and so not judged: {}", wanted.join(", ")))

@@ -243,7 +243,7 @@ fn together(look: &mut Look<'_>, template: &Template<'_>, has_budget: bool) {
     if replicas < 2 || template.wants != Wants::Pods {
         return;
     }
-    if look.has_all("poddisruptionbudgets.policy") && !has_budget {
+    if look.has_all_in("poddisruptionbudgets.policy", workload.namespace()) && !has_budget {
         let title = format!("no disruption budget selects its {replicas} pods");
         let evidence = Evidence::new("/spec/replicas", replicas.to_string());
         look.find(look.finding("WORKLOAD_NO_BUDGET", workload, title).evidence(evidence));
@@ -267,15 +267,12 @@ fn binding(look: &mut Look<'_>, binding: &Value) {
     let is_missing = |subject: &Value| {
         let namespace = subject["namespace"].as_str().unwrap_or(binding.namespace());
         subject["kind"] == "ServiceAccount"
+            && look.has_all_in("serviceaccounts", namespace)
             && look.view().get("serviceaccounts", namespace, subject["name"].str()).is_none()
     };
     // Those that come with Kubernetes name accounts of controllers that not every cluster runs.
     let is_built_in = binding.label("kubernetes.io/bootstrapping").is_some();
-    if subjects.is_empty()
-        || is_built_in
-        || !look.has_all("serviceaccounts")
-        || !subjects.iter().all(is_missing)
-    {
+    if subjects.is_empty() || is_built_in || !subjects.iter().all(is_missing) {
         return;
     }
     let names: Vec<&str> = subjects.iter().map(|subject| subject["name"].str()).collect();

@@ -9,8 +9,8 @@ use view::View;
 use crate::facts::Facts;
 use crate::look::Look;
 use crate::{
-    Parameter, Parameters, advice, api, capacity, devices, gateways, nodes, operators, pods, routes,
-    services, settings, upgrade, volumes, workloads,
+    Parameter, Parameters, advice, api, capacity, devices, gateways, manifests, nodes, operators, pods,
+    routes, services, settings, upgrade, volumes, workloads,
 };
 
 /// The layer of a cluster that a check looks at.
@@ -204,9 +204,9 @@ impl Check {
         self.name == advice::CHECK.name
     }
 
-    /// Tells whether it runs only when it is named: it advises, or tells of a release that is still to come.
+    /// Tells whether it runs only when it is named: it advises, needs manifests, or is about a future release.
     pub fn waits_to_be_named(&self) -> bool {
-        self.is_advice() || self.name == upgrade::CHECK.name
+        self.is_advice() || [manifests::CHECK.name, upgrade::CHECK.name].contains(&self.name)
     }
 
     /// Gives its rule of a code.
@@ -229,6 +229,7 @@ pub static ALL: &[Check] = &[
     settings::CHECK,
     operators::CHECK,
     devices::CHECK,
+    manifests::CHECK,
     upgrade::CHECK,
     advice::CHECK,
 ];

@@ -43,6 +43,7 @@ pub mod faultless;
 mod gateways;
 pub mod likeness;
 mod look;
+pub mod manifests;
 mod nodes;
 mod operators;
 mod parameters;

@@ -262,6 +262,11 @@ impl<'a> Look<'a> {
         self.view.readable(resource).is_ok()
     }
 
+    /// Tells the same of one namespace.
+    pub(crate) fn has_all_in(&self, resource: &str, namespace: &str) -> bool {
+        self.view.readable_in(resource, namespace).is_ok()
+    }
+
     /// Tells whether a node that is not listed does not exist. Where there is no node at all, none were given.
     pub(crate) fn lacks_node(&self, name: &str) -> bool {
         let view = self.view;

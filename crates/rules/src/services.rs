@@ -195,7 +195,9 @@ fn nobody(look: &mut Look<'_>, service: &Value) {
         return look.note(format!("Service {name}: {} {wants}", ObjectRef::of(template.workload)));
     }
     let so = || format!("whom Service {name} selects is unknown");
-    if !look.knows("pods", namespace, so) || WITH_TEMPLATES.iter().any(|resource| !look.has_all(resource)) {
+    if !look.knows("pods", namespace, so)
+        || WITH_TEMPLATES.iter().any(|resource| !look.has_all_in(resource, namespace))
+    {
         return;
     }
     let finding = look
@@ -213,7 +215,7 @@ fn selects_somebody(look: &mut Look<'_>, policy: &Value) {
         || look.age(policy).is_within(look.duration(&GRACE))
         || !look.facts().pods(namespace, &selects).is_empty()
         || !look.facts().templates(namespace, &selects).is_empty()
-        || ["pods"].iter().chain(&WITH_TEMPLATES).any(|resource| !look.has_all(resource))
+        || ["pods"].iter().chain(&WITH_TEMPLATES).any(|resource| !look.has_all_in(resource, namespace))
     {
         return;
     }

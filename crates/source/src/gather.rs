@@ -4,9 +4,11 @@ mod batch;
 mod gone;
 mod kindless;
 pub(crate) mod kinds;
+mod manifests;
 mod whole;
 
 pub(crate) use batch::{Batch, Document, Fault, File};
+pub(crate) use manifests::is_stored;
 
 use crate::cores::by_parts;
 use crate::helm::keep_manifests;
@@ -14,11 +16,11 @@ use crate::redact::redact;
 use crate::{Loaded, NowFrom, Objects, Options, Origin, PlacedObject, Record, SourceError, Trouble};
 use batch::{Given, Place};
 use kinds::Kinds;
-use object::{GroupResource, GroupVersion, ObjectExt, Text, Time, Value};
+use object::{GroupVersion, ObjectExt, Text, Time, Value};
 use std::collections::HashMap;
 use std::time::SystemTime;
 use view::{Problem, Unread, View, latest_time, mend_times, newest_time};
-use whole::Whole;
+use whole::{Coverage, Whole};
 
 /// Why an absent resource counts as unread.
 const ABSENT: &str = "none were given, and there may be some that were not exported";
@@ -37,6 +39,7 @@ pub(crate) fn gather(mut batch: Batch, origin: Origin, options: &Options<'_>) ->
     let mut notes = batch.take_notes();
     let record = batch.take_record();
     let Batch { files, mut objects, lists, mut troubles, broken, .. } = batch;
+    let manifests = manifests::among(&objects, &files, options.namespace);
     if options.releases {
         for given in &mut objects {
             keep_manifests(&mut given.object);
@@ -81,21 +84,30 @@ pub(crate) fn gather(mut batch: Batch, origin: Origin, options: &Options<'_>) ->
             view = view.with_kubernetes_version(&record.kubernetes_version);
         }
         let troubles = sorted(troubles);
-        return Ok(Loaded { view, origin, now_from, objects, troubles, notes, record: Some(record) });
+        return Ok(Loaded {
+            view,
+            origin,
+            now_from,
+            objects,
+            manifests,
+            troubles,
+            notes,
+            record: Some(record),
+        });
     }
-    let is_whole = kinds::is_whole_cluster(&given.met);
-    if is_whole {
+    if given.is_cluster {
         notes.push(WHOLE.to_owned());
     }
-    let is_known =
-        |resource: &GroupResource| is_whole && !kinds::is_often_left_out(resource) || given.has_all(resource);
-    let is_open = |resource: &GroupResource| !is_known(resource) && view.readable(resource).is_ok();
-    for resource in kinds::built_in().filter(is_open).collect::<Vec<_>>() {
-        let reason = if given.met.contains(&resource) { SOME } else { ABSENT };
-        view = view.with_unread(Unread::not_given(&resource, reason, given.namespaces(&resource)));
+    for resource in kinds::built_in() {
+        if let (Ok(()), Coverage::Namespaces(namespaces)) =
+            (view.readable(&resource), given.coverage(&resource))
+        {
+            let reason = if given.met.contains(&resource) { SOME } else { ABSENT };
+            view = view.with_unread(Unread::not_given(&resource, reason, namespaces));
+        }
     }
     let troubles = sorted(troubles);
-    Ok(Loaded { view, origin, now_from, objects, troubles, notes, record: None })
+    Ok(Loaded { view, origin, now_from, objects, manifests, troubles, notes, record: None })
 }
 
 /// Gives the objects themselves, for who makes a cluster of them: with their secrets, and as they were written.
@@ -141,6 +153,7 @@ struct Gathering<'a> {
     defaulted: Vec<String>,
     not_for_clusters: Vec<String>,
     renewed: Vec<String>,
+    unnamed: Vec<String>,
     conflicts: Vec<Trouble>,
 }
 
@@ -179,6 +192,7 @@ impl<'a> Gathering<'a> {
             count_note(&self.older, "came more than once; the newest revision of each is taken"),
             count_note(&self.defaulted, "named no namespace and count as in namespace default"),
             count_note(&self.renewed, "came in API versions that are gone and are read as those of today"),
+            count_note(&self.unnamed, "used generateName, so only manifest validation applies"),
             count_note(&self.not_for_clusters, "are instructions for kustomize, not objects of a cluster"),
         ];
         notes.into_iter().flatten().collect()
@@ -208,9 +222,13 @@ impl<'a> Gathering<'a> {
                 group
             }
         };
-        if self.is_raw && object.name().is_empty() && !object["metadata"]["generateName"].str().is_empty() {
-            // The API server will name it.
-            self.kept.push(given);
+        if manifests::is_unnamed(object) && (self.is_raw || !is_stored(object)) {
+            // The API server will name it. A view has no place for it until then.
+            if self.is_raw {
+                self.kept.push(given);
+            } else {
+                self.unnamed.push(format!("{} {}", object.kind(), object["metadata"]["generateName"].str()));
+            }
             return Ok(());
         }
         check_name(object).map_err(wrong)?;

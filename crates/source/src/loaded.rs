@@ -86,6 +86,9 @@ pub struct Loaded {
     pub now_from: NowFrom,
     /// How many objects were read.
     pub objects: usize,
+    /// The objects of files that have none of the metadata that an API server writes, as they were written. The values of
+    /// Secrets are masked.
+    pub manifests: Vec<PlacedObject>,
     /// What was given and could not be read or understood: of it, nothing was judged.
     pub troubles: Vec<Trouble>,
     /// What the user may want to know, one sentence each; nothing was lost by it.

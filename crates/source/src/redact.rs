@@ -44,6 +44,51 @@ pub fn redact(object: &mut Value) {
     object.remove(&["metadata", "annotations", LAST_APPLIED]);
 }
 
+/// Replaces the values of a Secret in a manifest by others that an API server accepts or rejects for the same reason.
+///
+/// Unlike [`redact`] it keeps types, lengths and the positions of characters that are not base64, and it also covers a
+/// Secret with a misspelt `apiVersion`.
+pub(crate) fn mask(object: &mut Value) {
+    if object.kind() != "Secret" {
+        return;
+    }
+    for field in ["data", "stringData"] {
+        if !object[field].is_null() {
+            object.set(&[field], masked(&object[field], field == "data"));
+        }
+    }
+    object.remove(&["metadata", "annotations", LAST_APPLIED]);
+}
+
+fn masked(value: &Value, is_base64: bool) -> Value {
+    if value.as_map().is_some() {
+        let mut map = value.clone();
+        for (key, field) in value.entries() {
+            map.set(&[key.as_str()], masked(field, is_base64));
+        }
+        return map;
+    }
+    let Some(text) = value.as_str() else {
+        return match value {
+            Value::Null => Value::Null,
+            Value::Bool(_) => false.into(),
+            Value::List(list) => list.iter().map(|item| masked(item, is_base64)).collect(),
+            _ => 0.into(),
+        };
+    };
+    // Registry credentials must be a JSON object.
+    let plain = if is_base64 { decode(text).unwrap_or_default() } else { text.as_bytes().to_vec() };
+    if object::json::parse(&plain).is_ok_and(|json| json.as_map().is_some()) {
+        return if is_base64 { "e30=" } else { "{}" }.into();
+    }
+    let hide = |letter: char| match letter {
+        '=' | '\r' | '\n' => letter,
+        'A'..='Z' | 'a'..='z' | '0'..='9' | '+' | '/' => 'A',
+        _ => '*',
+    };
+    text.chars().map(hide).collect::<String>().into()
+}
+
 fn is_public(value: &str, is_base64: bool, is_tls: bool) -> bool {
     let text = if is_base64 { decode(value).unwrap_or_default() } else { value.as_bytes().to_vec() };
     let holds = |needle: &str| text.windows(needle.len()).any(|window| window == needle.as_bytes());

@@ -22,6 +22,7 @@
 mod act;
 mod arrivals;
 mod losses;
+mod manifests;
 mod next;
 mod rehearse;
 mod shakedown;
@@ -31,6 +32,7 @@ mod validate;
 mod withstand;
 
 pub use arrivals::arrive;
+pub use manifests::validate_manifests;
 pub use next::{merge_repeats, rehearse_next, rehearse_shakedown};
 pub use rehearse::{
     Part, Plan, PlanError, PlanStep, PlanTest, Release, Say, Staging, Upgraded, rehearse, upgrade,

@@ -3,7 +3,7 @@
 use crate::shakedown::{Asked, Shakedown};
 use crate::shop::{Defect, Lookalike, names};
 use controlplane::dataplane::Status;
-use report::{Chapter, Finding, ObjectRef, Outcome, Standing, Table};
+use report::{Chapter, CheckResult, Finding, ObjectRef, Outcome, Standing, Table};
 use rules::Parameters;
 use view::View;
 
@@ -11,9 +11,9 @@ use view::View;
 const ID: &str = "validate";
 const TITLE: &str = "Chapter 1: Validate";
 
-/// Runs the layer checks over a cluster.
-pub fn validate(view: &View, parameters: &Parameters) -> Chapter {
-    Chapter::of_checks(ID, TITLE, rules::run_all(view, None, parameters, &[]))
+/// Runs the layer checks over a cluster, and adds the result of [`validate_manifests`](crate::validate_manifests).
+pub fn validate(view: &View, parameters: &Parameters, manifests: Option<CheckResult>) -> Chapter {
+    Chapter::of_checks(ID, TITLE, rules::run_all(view, None, parameters, &[]).into_iter().chain(manifests))
 }
 
 /// Runs the layer checks over the shakedown's cluster and compares what they find with what was planned.
@@ -21,7 +21,7 @@ pub fn validate(view: &View, parameters: &Parameters) -> Chapter {
 /// A finding that a fault was to lead to does not count against the cluster: it is the proof that the checks see. What
 /// counts is a planned finding that is missing, and any other that is there.
 pub fn validate_shakedown(shakedown: &Shakedown) -> Chapter {
-    let mut chapter = validate(&shakedown.view, &Parameters::default());
+    let mut chapter = validate(&shakedown.view, &Parameters::default(), None);
     let flagged: Vec<Vec<String>> =
         shakedown.lookalikes.iter().map(|lookalike| flags(&chapter, &lookalike.object)).collect();
     let missed: Vec<Finding> =

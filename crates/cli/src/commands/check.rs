@@ -16,10 +16,11 @@ use crate::args::EXIT_CODES;
 use crate::console::Console;
 use crate::failure::Failure;
 use crate::output::OutputArgs;
-use crate::sources::{SourceArgs, draft, parse_duration};
+use crate::sources::{SourceArgs, draft, manifests, parse_duration};
 use clap::Args;
 use clap::builder::{PossibleValue, PossibleValuesParser, StringValueParser, TypedValueParser};
 use report::{Chapter, CheckResult, Draft, Outcome, Problem, ProblemKind, Report, Standing};
+use rules::manifests::CHECK as MANIFESTS;
 use rules::{Check, Layer, Parameters, Rule, Stage};
 use source::{Loaded, Options, Trouble};
 use std::collections::{BTreeMap, BTreeSet};
@@ -183,7 +184,10 @@ impl TypedValueParser for Named {
 
 /// Runs the command.
 pub(super) fn run(args: &CheckArgs, console: &Console) -> Result<Answer, Failure> {
-    let is_due = |check: &Check| args.list || args.advice && check.is_advice();
+    let is_due = |check: &Check| {
+        let has_files = args.only.is_empty() && args.source.live().is_none();
+        args.list || args.advice && check.is_advice() || has_files && check.name == MANIFESTS.name
+    };
     let wanted = wanted(&args.only, &args.layer, is_due)?;
     let names = names(args, &wanted);
     if names.is_empty() {
@@ -256,6 +260,14 @@ fn look(
     }
     let earlier = previous.as_ref().map(|loaded| &loaded.view);
     let mut results = rules::run_all(&loaded.view, earlier, parameters, names);
+    if let Some(at) = results.iter().position(|result| result.name == MANIFESTS.name) {
+        match manifests(&loaded) {
+            Some(validated) => results[at] = validated,
+            // A dump has no manifests, which is worth a line only if the check was requested by name.
+            None if args.only.is_empty() => _ = results.remove(at),
+            None => {}
+        }
+    }
     for result in &mut results {
         changes.apply(result);
     }

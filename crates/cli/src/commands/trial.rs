@@ -85,7 +85,11 @@ fn of_source(args: &TrialArgs, console: &Console) -> Result<Draft, Failure> {
     let bar = console.progress("trial");
     bar.set_length(if coming.is_empty() { 3 } else { 4 });
     bar.set_message("validating");
-    draft.chapters.push(trial::validate(&loaded.view, &Parameters::default()));
+    draft.chapters.push(trial::validate(
+        &loaded.view,
+        &Parameters::default(),
+        crate::sources::manifests(&loaded),
+    ));
     bar.inc(1);
     bar.set_message("simulating");
     draft.chapters.push(trial::withstand(&loaded.view, Whose::Users, args.seed, &programs::built_manager));

@@ -16,8 +16,7 @@ use crate::workload;
 const COUNTED: [(&str, &str); 2] = [("ReplicaSet", "replicasets.apps"), ("StatefulSet", "statefulsets.apps")];
 
 pub(super) fn judge(look: &mut Look<'_>) {
-    let is_given = |resource: &&str| look.has_all(resource);
-    if look.view().count("pods") == 0 || !["pods", "replicasets.apps"].iter().all(is_given) {
+    if look.view().count("pods") == 0 {
         return;
     }
     miscounted(look);
@@ -33,6 +32,9 @@ fn miscounted(look: &mut Look<'_>) {
     };
     for broken in judge_all(converge.rule_mut(), view).broken {
         let subject = &broken.subject;
+        if !look.has_all_in("pods", &subject.namespace) {
+            continue;
+        }
         let resource =
             COUNTED.iter().find(|(kind, _)| *kind == &*subject.kind).map(|(_, resource)| *resource);
         let found = resource.and_then(|resource| view.get(resource, &subject.namespace, &subject.name));
@@ -76,7 +78,7 @@ fn orphans(look: &mut Look<'_>) {
                 let is_gone = there.is_none_or(|there| !there.uid().is_empty() && there.uid() != owner.uid);
                 if !is_gone {
                     found = owner.uid;
-                } else if look.has_all(of_owner) {
+                } else if look.has_all_in(of_owner, object.namespace()) {
                     missing.entry((object.namespace(), owner.kind, owner.name)).or_default().push(object);
                 }
             }

@@ -64,7 +64,7 @@ pub(crate) fn find<'a>(look: &Look<'a>) -> Vec<Refused<'a>> {
             continue;
         }
         // Where all workloads are known, one that is not there any more lacks nothing.
-        if object.is_none() && resource.is_none_or(|resource| look.has_all(resource)) {
+        if object.is_none() && resource.is_none_or(|resource| look.has_all_in(resource, namespace)) {
             continue;
         }
         let own = ObjectRef::new(about["apiVersion"].str(), kind, namespace, name);

@@ -260,7 +260,7 @@ fn finish(listed: Listed, server: &Server, discovered: &Discovered, options: &Op
     let trouble = |message: String| Trouble { file: server.context.clone(), message, ..Trouble::default() };
     let troubles = view.problems().iter().map(|problem| trouble(problem.to_string())).collect();
     let origin = Origin::Cluster { context: server.context.clone(), server: server.address.clone() };
-    Loaded { view, origin, now_from, objects: count, troubles, notes, record: None }
+    Loaded { view, origin, now_from, objects: count, manifests: Vec::new(), troubles, notes, record: None }
 }
 
 fn now(at: Option<Time>, date: Option<Time>, newest: Option<Time>) -> (Time, NowFrom) {

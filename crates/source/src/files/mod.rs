@@ -8,6 +8,7 @@ mod named;
 mod reader;
 mod strangers;
 mod text;
+mod unrendered;
 mod walk;
 mod yaml;
 

@@ -1,5 +1,6 @@
 //! The names of paths, and of files in folders and archives.
 
+use super::unrendered::KUSTOMIZATIONS;
 use super::{STDIN, STREAM, around, text};
 use std::path::{Path, PathBuf};
 
@@ -61,6 +62,7 @@ impl Named {
     pub(super) fn is_manifest(&self, head: &[u8]) -> bool {
         match self.parts().1.as_str() {
             "json" | "yaml" | "yml" => true,
+            _ if KUSTOMIZATIONS.contains(&self.file.as_str()) => true,
             "" | "txt" | "out" => around::begins_as_manifest(&text::decode(head.to_vec()).text),
             _ => false,
         }

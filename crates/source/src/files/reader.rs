@@ -3,6 +3,7 @@
 use super::archive::{self, Expansion, Form};
 use super::named::{Named, called, listed, names};
 use super::text::{self, Text};
+use super::unrendered::Unrendered;
 use super::{FILE_BYTES_MAX, FILES_MAX, Report, STDIN, STREAM, TOTAL_BYTES_MAX};
 use super::{around, json, strangers, walk, yaml};
 use crate::gather::{Batch, Document};
@@ -37,6 +38,7 @@ pub(super) fn read_one(stream: impl Read) -> Result<Batch, SourceError> {
 #[derive(Default)]
 struct Reader<'a> {
     batch: Batch,
+    unrendered: Unrendered,
     progress: Report<'a>,
     /// The bytes of all manifests so far.
     bytes: u64,
@@ -215,7 +217,16 @@ impl Reader<'_> {
     /// Reads the objects of a text.
     fn text(&mut self, named: &Named, bytes: Vec<u8>) {
         let Text { text, damaged_line } = text::decode(bytes);
-        let cleared = around::clear(&text);
+        let troubles = self.batch.troubles.len();
+        self.documents(named, &text, damaged_line);
+        self.unrendered.see(&named.name, &text);
+        if self.batch.troubles.len() > troubles {
+            self.unrendered.see_broken(&named.name, &text);
+        }
+    }
+
+    fn documents(&mut self, named: &Named, text: &str, damaged_line: Option<usize>) {
+        let cleared = around::clear(text);
         let (stem, extension) = named.parts();
         let mut file = self.batch.file(&named.name, stem, named.is_among);
         for (document, lines_before) in cleared.documents() {
@@ -232,10 +243,18 @@ impl Reader<'_> {
             // As Go writes a list of nothing.
             file.add(Document::whole(Value::Null, 1));
         }
+        if named.is_among
+            && extension == "json"
+            && file.is_empty()
+            && let Ok(scalar) = object::json::parse(text.as_bytes())
+        {
+            // Some dumps write each value of a ConfigMap to a file of its own.
+            return file.add(Document::whole(scalar, 1));
+        }
         if file.holds_no_object() {
             let is_text = file.is_empty() && cleared.left_out.is_some();
             let only_text = is_text.then(|| "there is no object in it, only text".to_owned());
-            if let Some(message) = strangers::of_text(&text).or(only_text) {
+            if let Some(message) = strangers::of_text(text).or(only_text) {
                 return file.becomes_stranger(message);
             }
         }
@@ -265,7 +284,8 @@ impl Reader<'_> {
         self.batch.troubles.push(Trouble { file: named.name.clone(), message, ..Trouble::default() });
     }
 
-    fn finish(self, paths: &[PathBuf]) -> Result<Batch, SourceError> {
+    fn finish(mut self, paths: &[PathBuf]) -> Result<Batch, SourceError> {
+        self.unrendered.settle(&mut self.batch, paths);
         if self.batch.holds_nothing() {
             return Err(SourceError::Empty { path: names(paths).into(), skipped: self.batch.skipped });
         }

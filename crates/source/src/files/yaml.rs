@@ -7,6 +7,9 @@ use object::yaml::{Limits, NODES_MAX, parse_documents};
 /// A text has no more nodes than bytes; only aliases could make more of them.
 const NODES_PER_BYTE_MAX: usize = 1;
 
+/// What troubleshoot writes over addresses and credentials in a support bundle, without regard to YAML syntax.
+const REDACTED: &str = "***HIDDEN***";
+
 /// Tells whether a text can be read as a whole.
 pub(super) fn is_well_formed(text: &str) -> bool {
     parse_documents(text, limits(text)).is_ok()
@@ -15,6 +18,10 @@ pub(super) fn is_well_formed(text: &str) -> bool {
 /// Reads a document that stands behind so many lines.
 pub(super) fn read(text: &str, lines_before: usize, file: &mut File<'_>) {
     let error = match parse_documents(text, limits(text)) {
+        // Unquoted, the marker would be an alias.
+        Err(_) if text.contains(REDACTED) => {
+            return read(&text.replace(REDACTED, "___HIDDEN___"), lines_before, file);
+        }
         Err(error) => error,
         Ok(documents) => {
             for document in documents {

@@ -1,9 +1,10 @@
 //! What was read, before it is looked at: objects with their places, Lists, faults.
 
-use super::{count_note, kindless, listed, named};
+use super::{count_note, is_stored, kindless, listed, named};
 use crate::error::skipped_note;
 use crate::{Record, Trouble};
 use object::{ObjectExt, Value};
+use std::collections::BTreeSet;
 use view::inherit_kind;
 
 /// Lists nest no deeper than this.
@@ -40,6 +41,8 @@ pub(crate) struct FileName {
     pub name: String,
     /// The last part of its path without the extension, which may be a resource's name.
     pub stem: String,
+    /// Whether it is in a directory or an archive.
+    pub is_among: bool,
 }
 
 /// An object and where it was found.
@@ -77,6 +80,7 @@ pub(crate) struct SeenList {
 /// A kind of which something could not be read.
 #[derive(Clone, Debug)]
 pub(crate) struct Lost {
+    pub file: usize,
     pub api_version: String,
     pub kind: String,
     pub reason: String,
@@ -113,7 +117,7 @@ impl Batch {
     /// One of a folder or an archive may hold other things than objects.
     pub(crate) fn file(&mut self, name: &str, stem: &str, is_among: bool) -> File<'_> {
         let number = self.files.len();
-        self.files.push(FileName { name: name.to_owned(), stem: stem.to_owned() });
+        self.files.push(FileName { name: name.to_owned(), stem: stem.to_owned(), is_among });
         let before = self.mark();
         File { batch: self, number, documents: 0, is_among, before }
     }
@@ -130,6 +134,26 @@ impl Batch {
         let is_alone =
             self.records.is_empty() && self.files.iter().all(|file| file.name.starts_with(&archive));
         is_alone.then_some(record)
+    }
+
+    /// Drops everything that was read from some files, except objects that were exported from a cluster.
+    pub(crate) fn forget(&mut self, is_dropped: impl Fn(&str) -> bool) {
+        let mut dropped: Vec<bool> = self.files.iter().map(|file| is_dropped(&file.name)).collect();
+        for given in self.objects.iter().filter(|given| is_stored(&given.object)) {
+            dropped[given.place.file] = false;
+        }
+        self.objects.retain(|given| !dropped[given.place.file]);
+        self.lists.retain(|list| !dropped[list.file]);
+        self.broken.retain(|lost| !dropped[lost.file]);
+        let files = self.files.iter().zip(&dropped).filter(|(_, dropped)| **dropped);
+        let names: BTreeSet<&str> = files.map(|(file, _)| file.name.as_str()).collect();
+        self.troubles.retain(|trouble| !names.contains(trouble.file.as_str()));
+        self.strangers.retain(|file| !names.contains(file.as_str()));
+        self.notes.retain(|note| note.split_once(": ").is_none_or(|(file, _)| !names.contains(file)));
+        self.kindless.retain(|note| note.split_once(" in ").is_none_or(|(_, file)| !names.contains(file)));
+        if self.objects.is_empty() {
+            (self.skipped, self.completed) = (0, Vec::new());
+        }
     }
 
     /// Tells how many files were read.
@@ -248,7 +272,7 @@ impl File<'_> {
             let reason = format!("some of it is broken, {trouble}");
             let (api_version, kind) =
                 (api_version.clone(), kind.strip_suffix("List").unwrap_or(kind).to_owned());
-            self.batch.broken.push(Lost { api_version, kind, reason });
+            self.batch.broken.push(Lost { file: self.number, api_version, kind, reason });
         }
         self.batch.troubles.push(trouble);
     }
@@ -301,7 +325,7 @@ impl File<'_> {
         if let Some(resource) = kindless::refused(file) {
             let reason = format!("it was refused to the tool that wrote {file}: {object}");
             let (api_version, kind) = (resource.api_version(), resource.kind.to_string());
-            self.batch.broken.push(Lost { api_version, kind, reason });
+            self.batch.broken.push(Lost { file: self.number, api_version, kind, reason });
             return;
         }
         if kindless::complete(&mut object, file) {

@@ -55,6 +55,14 @@ pub(super) fn is_often_left_out(resource: &GroupResource) -> bool {
     OFTEN_LEFT_OUT.iter().any(|(group, name)| *resource.group == **group && *resource.resource == **name)
 }
 
+/// Tells whether a resource is built in and has no namespaces.
+pub(super) fn is_cluster_scoped(resource: &GroupResource) -> bool {
+    newest()
+        .resources()
+        .iter()
+        .any(|known| !known.namespaced && known.group == resource.group && known.plural == resource.resource)
+}
+
 /// Gives every built-in resource that can be listed.
 pub(crate) fn built_in() -> impl Iterator<Item = GroupResource> {
     BUILT_IN.iter().cloned()

@@ -1,0 +1,23 @@
+//! Manifest validation: whether the API server would accept objects that never were in a cluster.
+//!
+//! A view does not keep objects as they were written, and this crate has no API server. So the rule is declared here, and
+//! the caller that has both evaluates it: see `trial::validate_manifests`.
+
+use crate::catalogue::{Check, Layer, Rule, Stage};
+
+/// The check of manifests. [`run_all`](crate::run_all) can only skip it.
+pub const CHECK: Check = Check {
+    name: "manifest-validation",
+    source: "reference/using-api/api-concepts",
+    layer: Layer::Compute,
+    stages: &[Stage::Provisioning],
+    description: "the API server would accept every object in the input files that never was in a cluster",
+    parameters: &[],
+    reads: &["customresourcedefinitions.apiextensions.k8s.io"],
+    explains: &[],
+    rules: &[Rule::fails("MANIFEST_INVALID", "the API server would reject a manifest").matters(
+        "kubectl apply fails for this object, and the objects applied with it may be left without it",
+        &[],
+    )],
+    look: |look| look.skip("the input has no manifests"),
+};
