@@ -338,6 +338,12 @@ fn lists_of_all_that_a_check_reads_prove_what_it_proves() {
     let system = pods(1, 0).replace("shop", "kube-system").replace("pod-0", "dns");
     cli.write("dump/pods.json", pods(2, 0));
     cli.write("dump/more/pods.json", system);
+    // Lists for two namespaces cover the cluster only if it has no others.
+    let namespaces = "[{metadata: {name: shop}}, {metadata: {name: kube-system}}]";
+    cli.write(
+        "dump/namespaces.yaml",
+        format!("{{apiVersion: v1, kind: NamespaceList, items: {namespaces}}}"),
+    );
     let ran = cli.run(["check", "-f", "dump", "--only", "route-health"]);
     assert!(ran.exits(3).contains("there are no Ingresses"), "{}", ran.stdout);
     let ran = cli.run(["check", "-f", "dump", "--only", "pod-health"]);

@@ -1,0 +1,42 @@
+//! `seaworthy check` on manifests and on dumps that cover only a part of a cluster.
+
+use std::fmt::Write;
+use testkit::Cli;
+
+const INPUTS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/inputs");
+
+/// Checks some inputs together, and gives the findings and the verdict.
+fn check(names: &str) -> String {
+    let paths: Vec<String> = names.split(',').map(|name| format!("{INPUTS}/{name}")).collect();
+    let cli = Cli::new(env!("CARGO_BIN_EXE_seaworthy"));
+    let ran = cli.run(["check", "-f", &paths.join(","), "--at", "2026-06-10T12:00:00Z", "--format", "json"]);
+    assert!(!ran.stdout.contains("hunter2"), "{}", ran.stdout);
+    let report = object::json::parse(ran.stdout.as_bytes()).unwrap();
+    let mut text = format!("== {names}\n");
+    let checks = report["chapters"].items().iter().flat_map(|chapter| chapter["checks"].items());
+    for finding in checks.flat_map(|check| check["findings"].items()) {
+        let [outcome, code, title] = ["outcome", "code", "title"].map(|field| finding[field].str());
+        writeln!(text, "{outcome} {code} {}: {title}", finding["object"]["name"].str()).unwrap();
+    }
+    let verdict = &report["verdict"];
+    writeln!(text, "exit {}: {}", verdict["exit_code"], verdict["words"].str()).unwrap();
+    verdict["reasons"].items().iter().for_each(|reason| writeln!(text, "  {}", reason.str()).unwrap());
+    text
+}
+
+#[test]
+fn manifests_and_partial_dumps_get_the_expected_verdicts() {
+    let inputs = [
+        "manifest-invalid.yaml",
+        "manifests-valid.yaml",
+        "manifests-valid.yaml,manifests-rejected.yaml",
+        "bundle-lacks-a-namespace",
+        "file-per-object-route-dead",
+        "pods-given-said-not-given.yaml",
+    ];
+    testkit::expect_file(
+        env!("CARGO_MANIFEST_DIR"),
+        "tests/fixtures/inputs/expected.txt",
+        &inputs.map(check).concat(),
+    );
+}
