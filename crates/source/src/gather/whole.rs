@@ -106,8 +106,12 @@ impl Whole {
             all_listed.flat_map(|listed| &listed.namespaces).chain(&active).filter(|name| !name.is_empty()),
         );
 
+        // Among manifests, a List only groups objects to apply, as the RoleList of kube-prometheus does.
+        let is_manifest = |given: &Given| !is_stored(&given.object) && given.object["status"].is_empty();
+        let are_manifests =
+            kept.iter().all(is_manifest) && kept.iter().any(|given| given.place.item.is_none());
         let mut listings = Vec::new();
-        for list in lists {
+        for list in lists.iter().filter(|list| list.is_empty || !are_manifests) {
             let mut items = in_lists.remove(&(list.file, list.document)).unwrap_or_default();
             let named = kinds.of_list(list, files);
             if named.is_none() && list.is_empty {
@@ -137,6 +141,10 @@ impl Whole {
             if is_complete && listed.objects >= OBJECTS_MIN && !whole.covered.contains_key(&resource) {
                 whole.add(resource, coverage(&listed, &seen));
             }
+        }
+        let secrets = GroupResource::new("", "secrets");
+        if whole.coverage(&secrets) == Coverage::Cluster && lacks_token_secrets(kept) {
+            whole.covered.remove(&secrets);
         }
         if whole.coverage(&GroupResource::new("", "namespaces")) == Coverage::Cluster {
             whole.all_namespaces = Some(active.into_iter().map(Text::from).collect());
@@ -213,6 +221,20 @@ fn coverage(listed: &Listed<'_>, seen: &BTreeSet<&str>) -> Coverage {
     } else {
         Coverage::Cluster
     }
+}
+
+/// Tells whether the Secrets were filtered: most of those that ServiceAccounts name are absent.
+fn lacks_token_secrets(kept: &[Given]) -> bool {
+    let of_kind = |kind: &'static str| {
+        kept.iter().map(|given| &given.object).filter(move |object| object.kind() == kind)
+    };
+    let secrets: BTreeSet<_> = of_kind("Secret").map(|secret| (secret.namespace(), secret.name())).collect();
+    let (present, absent): (Vec<_>, Vec<_>) = of_kind("ServiceAccount")
+        .flat_map(|account| {
+            account["secrets"].items().iter().map(|secret| (account.namespace(), secret["name"].str()))
+        })
+        .partition(|secret| secrets.contains(secret));
+    absent.len() > present.len().max(OBJECTS_MIN)
 }
 
 /// Splits the Lists of each file where a resource repeats: `kubectl cluster-info dump` writes one round per namespace.
