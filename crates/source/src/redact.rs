@@ -48,13 +48,17 @@ pub fn redact(object: &mut Value) {
 ///
 /// Unlike [`redact`] it keeps types, lengths and the positions of characters that are not base64, and it also covers a
 /// Secret with a misspelt `apiVersion`.
-pub(crate) fn mask(object: &mut Value) {
+pub fn mask(object: &mut Value) {
     if object.kind() != "Secret" {
         return;
     }
     for field in ["data", "stringData"] {
         if !object[field].is_null() {
+            let certificate = object[field][CERTIFICATE].clone();
             object.set(&[field], masked(&object[field], field == "data"));
+            if is_public(certificate.str(), field == "data", false) {
+                object.set(&[field, CERTIFICATE], certificate);
+            }
         }
     }
     object.remove(&["metadata", "annotations", LAST_APPLIED]);

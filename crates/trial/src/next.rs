@@ -1,34 +1,33 @@
 //! Chapters 3 and 4: the next release of Kubernetes, rehearsed on the cluster, and the way back.
 
-use crate::rehearse::{NODE_DRAIN, Plan, Say, rehearse};
+use crate::rehearse::{NODE_DRAIN, Plan, PlanError, Say, rehearse, skipped_drain};
 use crate::shakedown::Shakedown;
-use crate::simulation::{STAND_INS, concerned};
+use crate::simulation::{self, STAND_INS, concerned};
 use crate::withstand::Managers;
 use object::{Selector, Value};
-use report::{Chapter, Finding, ObjectRef, Standing, Table};
+use report::{Chapter, Finding, ObjectRef, Standing, Table, plural};
 use rules::Parameters;
+use schema::{ClusterVersion, KubernetesVersion};
 use std::collections::BTreeSet;
 use view::View;
 
+const TITLE: &str = "Chapter 3: Upgrade";
 const IDS: [&str; 2] = ["rehearse", "way-back"];
 
 /// Rehearses the next release on a copy of a cluster, and walks back.
 pub fn rehearse_next(view: &View, seed: u64, managers: Managers<'_>, say: Say<'_>) -> Vec<Chapter> {
-    let without = |why: String| {
-        let mut chapter = Chapter::new(IDS[0], "Chapter 3: Upgrade");
-        chapter.skipped = Some(why);
-        chapter.judge();
-        vec![chapter]
+    let Some(runs) = rules::cluster_version(view) else {
+        let why = "the cluster's version is not known: neither the API server nor a Node reports it";
+        return vec![skipped(why.to_owned())];
     };
-    let Some(from) = rules::release_of(view) else {
-        return without("which release the cluster runs is not known, or it cannot be simulated".to_owned());
+    let Some((from, to)) = runs.supported().and_then(|from| Some((from, from.next()?))) else {
+        return vec![drain_only(view, runs, seed, say)];
     };
-    let Some(to) = from.next() else { return without(format!("no release after {from} is known yet")) };
     let plan = Plan::new(view, Some(&from.to_string()), &to.to_string());
     let chapters = plan.and_then(|plan| rehearse(view, &plan, seed..seed + 1, managers, say));
     let mut chapters = match chapters {
         Ok(chapters) => chapters,
-        Err(why) => return without(why.to_string()),
+        Err(error) => return vec![failed(&error)],
     };
     let titles = [format!("Chapter 3: Upgrade to {to}"), format!("Chapter 4: The way back to {from}")];
     for ((chapter, id), title) in chapters.iter_mut().zip(IDS).zip(titles) {
@@ -38,6 +37,48 @@ pub fn rehearse_next(view: &View, seed: u64, managers: Managers<'_>, say: Say<'_
         chapter.judge();
     }
     chapters
+}
+
+fn skipped(why: String) -> Chapter {
+    let mut chapter = Chapter::new(IDS[0], TITLE);
+    chapter.skipped = Some(why);
+    chapter.judge();
+    chapter
+}
+
+fn failed(error: &PlanError) -> Chapter {
+    let mut chapter = Chapter::new(IDS[0], TITLE);
+    chapter.errors.push(error.to_string());
+    chapter.judge();
+    chapter
+}
+
+/// For a cluster that is too old to simulate: the preflight rules with its true version, and the drains on the oldest supported
+/// version. The newest version has no upgrade.
+fn drain_only(view: &View, runs: ClusterVersion, seed: u64, say: Say<'_>) -> Chapter {
+    let (simulated, substitution) = simulation::version_of(view);
+    if simulated == KubernetesVersion::LATEST {
+        return skipped(format!("the cluster runs {runs}, and no version after {simulated} is known yet"));
+    }
+    let (plan, to) = (Plan::of_drains(view, simulated), format!("1.{}", runs.minor + 1));
+    let mut chapter = match rehearse(view, &plan, seed..seed + 1, &|_| None, say) {
+        Ok(mut chapters) => chapters.pop().unwrap_or_else(|| Chapter::new(IDS[0], TITLE)),
+        Err(error) => return failed(&error),
+    };
+    (chapter.id, chapter.title) = (IDS[0].to_owned(), format!("{TITLE} to {to}"));
+    chapter.prose = substitution.into_iter().collect();
+    chapter.checks = rules::run_all(view, None, &Parameters::default(), &["upgrade-readiness"]);
+    let control_plane =
+        simulation::part("control-plane-upgrade", "the next version takes over without restarting pods");
+    chapter
+        .checks
+        .push(control_plane.with_skipped(format!("versions before {simulated} cannot be simulated")));
+    chapter.checks.extend(plan.steps.is_empty().then(|| skipped_drain(view)));
+    let rehearsed =
+        if plan.steps.is_empty() { "the preflight rules" } else { "the preflight rules and the drains" };
+    chapter.headline = format!("{} from {rehearsed}", plural(chapter.all_findings().len(), "finding"));
+    chapter.judge();
+    chapter
 }
 
 /// Removes what the chapters of a trial would repeat: the table of stand-ins, and the warning about a PDB that is also reported

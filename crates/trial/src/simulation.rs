@@ -1,10 +1,10 @@
 //! What every simulated part of a trial shares: the copy, its runs, and the comparison with a control run.
 
-use crate::withstand::version_of;
 use explore::{Ground, Keep, Run, RunError, ScenarioBuilder, ScenarioError, Settings, run_on};
 use object::{ObjectExt, Value};
 use report::{Chapter, CheckResult, Finding, ObjectRef, Outcome, Table};
 use rules::Parameters;
+use schema::KubernetesVersion;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use view::View;
@@ -38,6 +38,24 @@ pub enum SimulationError {
     /// The run was aborted.
     #[error("{0}")]
     Aborted(String),
+}
+
+/// Returns the version to simulate, with a sentence if the API server did not report that version.
+pub(crate) fn version_of(view: &View) -> (KubernetesVersion, Option<String>) {
+    let Some(runs) = rules::cluster_version(view) else {
+        let latest = KubernetesVersion::LATEST;
+        return (latest, Some(format!("The cluster's version is not known; it is simulated as {latest}.")));
+    };
+    let simulated = runs.nearest_supported();
+    let note = match runs.supported() {
+        None => Some(format!(
+            "The cluster runs Kubernetes {runs} and is simulated as {simulated}, the nearest supported version."
+        )),
+        Some(_) => runs
+            .from_kubelets
+            .then(|| format!("The cluster's version, {runs}, is that of its newest kubelet.")),
+    };
+    (simulated, note)
 }
 
 /// Returns a running copy of a cluster.

@@ -13,7 +13,6 @@ use report::{
     Chapter, Chart, ChartKind, Evidence, Figure, Finding, Goal, ObjectRef, Outcome, Standing, Table,
 };
 use rules::property::Outcome as Held;
-use schema::KubernetesVersion;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use view::View;
@@ -70,7 +69,7 @@ pub type Managers<'a> = &'a dyn Fn(Release) -> Option<RealManager>;
 pub fn withstand(view: &View, whose: Whose, seed: u64, managers: Managers<'_>) -> Chapter {
     let mut chapter = Chapter::new(ID, TITLE);
     chapter.errors.extend(simulation::read_errors(view));
-    let (version, substitution) = version_of(view);
+    let (version, substitution) = simulation::version_of(view);
     chapter.prose.extend(substitution);
     let (ground, left) = Ground::of(view, version);
     let count = ground.objects().len();
@@ -194,30 +193,6 @@ fn subject(objects: &[Value]) -> Option<Subject<'_>> {
     let best =
         candidates.max_by_key(|(is_free, of)| (*is_free, of.replicas, std::cmp::Reverse(of.set.full_name())));
     best.map(|(_, subject)| subject)
-}
-
-/// Returns whether the cluster is older than every version that can be simulated.
-pub(crate) fn is_older_than_simulated(view: &View) -> bool {
-    let _ = view;
-    false
-}
-
-/// Gives the version to simulate, and says so where it is not what the cluster says of itself.
-pub(crate) fn version_of(view: &View) -> (KubernetesVersion, Option<String>) {
-    let latest = KubernetesVersion::LATEST;
-    match (rules::release_of(view), view.kubernetes_version().map(KubernetesVersion::parse)) {
-        (Some(version), Some(_)) => (version, None),
-        (Some(version), None) => (
-            version,
-            Some(format!(
-                "The API server's version is not among the objects; it is taken for {version}, as its newest kubelet has it."
-            )),
-        ),
-        (None, Some(Err(why))) => (latest, Some(format!("The cluster is simulated as {latest}: {why}."))),
-        (None, _) => {
-            (latest, Some(format!("The cluster's version is not known; it is simulated as {latest}.")))
-        }
-    }
 }
 
 /// Plays it with the gate off, then on.

@@ -117,7 +117,7 @@ fn coming(paths: &[PathBuf]) -> Result<Vec<Value>, Failure> {
             .hint("templates are no manifests yet: helm template … > coming.yaml, or kubectl kustomize"));
     }
     let mut objects: Vec<Value> = given.objects.into_iter().map(|placed| placed.object).collect();
-    objects.iter_mut().for_each(source::redact::redact);
+    objects.iter_mut().for_each(source::redact::mask);
     Ok(objects)
 }
 

@@ -114,7 +114,8 @@ impl DisruptionController {
         let healthy = pods.iter().filter(is_healthy).count() as i64;
         self.write_status(budget, &numbers, healthy, disrupted).await?;
         if let Some(wait) = recheck {
-            self.queue.add_after(ObjectKey::of(budget), wait);
+            // An entry expires after its deadline, so the next sync must not happen at the same instant.
+            self.queue.add_after(ObjectKey::of(budget), wait.max(Duration::from_nanos(1)));
         }
         Ok(())
     }

@@ -6,15 +6,18 @@ use crate::controllers::controller_reference;
 use crate::kinds::{BUDGETS, CLAIMS, NODES, PODS};
 use crate::machinery::{
     ApiError, Client, DeleteOptions, Informer, ListScope, Lister, Notification, ObjectKey, Transport,
-    WorkQueue, is_pod_active, is_pod_terminal, run_workers,
+    WorkQueue, is_pod_active, is_pod_ready, is_pod_terminal, run_workers,
 };
 use apiserver::{PatchType, Request, Verb};
 use object::{ObjectExt, Selector, Text, Time, Value, value};
 use sim::Ctx;
 use std::rc::Rc;
 use std::sync::Arc;
+use std::time::Duration;
 
 const WORKERS: usize = 5;
+/// The disruption controller must see that a pod is gone before another one has its name.
+const RECREATE_AFTER: Duration = Duration::from_secs(1);
 
 struct Controller {
     ctx: Ctx,
@@ -36,14 +39,21 @@ pub(super) async fn run(ctx: Ctx, transport: Rc<Transport>, stand_ins: Arc<Stand
     controller.pods.informer().handle(move |notification| {
         let pod = notification.object();
         of_namespaces.add(pod.namespace().into());
-        if pod.condition("Ready")["status"] != "True" {
+        let is_gone = pod.is_deleting() || matches!(notification, Notification::Delete(_));
+        if is_gone || !is_pod_ready(pod) {
             of_pods.add(ObjectKey::of(pod));
         }
     });
-    let (queue, stand_ins) = (namespaces.clone(), controller.stand_ins.clone());
+    let (of_namespaces, of_pods, stand_ins) =
+        (namespaces.clone(), new_pods.clone(), controller.stand_ins.clone());
     controller.nodes.informer().handle(move |notification| {
         if !matches!(notification, Notification::Update(old, new) if old["spec"] == new["spec"]) {
-            stand_ins.namespaces.keys().for_each(|namespace| queue.add(namespace.clone()));
+            for (namespace, here) in &stand_ins.namespaces {
+                of_namespaces.add(namespace.clone());
+                let node = &notification.object()["metadata"]["name"];
+                let pinned = here.pods.values().filter(|pod| pod["spec"]["nodeName"] == *node);
+                pinned.for_each(|pod| of_pods.add(ObjectKey::of(pod)));
+            }
         }
     });
     for lister in [&controller.pods, &controller.nodes, &controller.budgets] {
@@ -56,7 +66,7 @@ pub(super) async fn run(ctx: Ctx, transport: Rc<Transport>, stand_ins: Arc<Stand
     });
     run_workers(&ctx, &new_pods, WORKERS, move |key| {
         let controller = controller.clone();
-        async move { controller.sync_unready_pod(&key).await }
+        async move { controller.sync_pod(&key).await }
     });
     std::future::pending::<()>().await;
 }
@@ -89,9 +99,6 @@ impl Controller {
                     .and(idempotent(self.client.merge_patch(&PODS, namespace, pod.name(), "", patch).await));
             }
         }
-        for pod in &here.pods {
-            result = result.and(self.recreate(pod).await);
-        }
         result.and(self.release_budgets(here, &pods).await)
     }
 
@@ -100,6 +107,7 @@ impl Controller {
         let Some(pod) = self.pods.get(wanted.namespace(), wanted.name()) else {
             let has_node = wanted["spec"]["nodeName"].is_empty()
                 || self.node_of(wanted).condition("Ready")["status"] == "True" && !self.is_cordoned(wanted);
+            self.ctx.sleep(RECREATE_AFTER).await;
             return if has_node { idempotent(self.client.create(&PODS, wanted).await) } else { Ok(()) };
         };
         let is_lost = pod.is_deleting() && self.node_of(&pod).condition("Ready")["status"] != "True";
@@ -135,8 +143,12 @@ impl Controller {
         Ok(())
     }
 
-    /// Gives a new pod what it waits for: PVCs for its ephemeral volumes, a Fargate node, its readiness gates.
-    async fn sync_unready_pod(&self, key: &ObjectKey) -> Result<(), ApiError> {
+    /// Recreates a pod, and gives a new pod what it waits for: PVCs for its ephemeral volumes, a Fargate node, its readiness gates.
+    async fn sync_pod(&self, key: &ObjectKey) -> Result<(), ApiError> {
+        let here = self.stand_ins.namespaces.get(&key.namespace);
+        if let Some(wanted) = here.and_then(|here| here.pods.get(&*key.name)) {
+            self.recreate(wanted).await?;
+        }
         let Some(pod) = self.pods.get_key(key).filter(is_pod_active) else { return Ok(()) };
         if pod["spec"]["nodeName"].is_empty() {
             self.create_ephemeral_claims(&pod).await?;

@@ -88,7 +88,8 @@ impl StandIns {
             let is_selected = || selectors.iter().any(|selector| selector.matches(pod.labels()));
             if pod["spec"]["restartPolicy"] == "Always" || is_selected() {
                 self.note(StandIn::PodOwner, workload_name(pod));
-                here.pods.push(here.roles.iter().fold(pod_to_create(pod), |pod, roles| roles.strip(pod)));
+                let stripped = here.roles.iter().fold(pod_to_create(pod), |pod, roles| roles.strip(pod));
+                here.pods.insert(pod.name().to_owned(), stripped);
             }
         }
         for (budget, selector) in &budgets {

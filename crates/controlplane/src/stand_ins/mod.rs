@@ -86,8 +86,8 @@ pub struct StandIns {
 /// The stand-ins that act on the pods of one namespace.
 #[derive(Clone, Debug, Default)]
 struct InNamespace {
-    /// The pods to recreate, as they are created.
-    pods: Vec<Value>,
+    /// The pods to recreate, by name, as they are created.
+    pods: BTreeMap<String, Value>,
     roles: Vec<Roles>,
     /// The PDBs that are deleted while a pod of theirs is on a cordoned node, as they are created.
     budgets: Vec<Value>,

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use object::{ObjectExt, Selector, Value};
 use report::{Evidence, ObjectRef};
+use view::operated::{OnCordon, on_cordon};
 
 use crate::look::Look;
 use crate::words::listed;
@@ -36,6 +37,12 @@ fn blocks(look: &mut Look<'_>, budget: &Value) {
             budget.full_name()
         ));
     }
+    if is_unblocked_by_operator(look, budget) {
+        let name = budget.full_name();
+        return look.note(format!(
+            "PodDisruptionBudget {name}: allows 0 disruptions until its operator sees a cordon"
+        ));
+    }
     let all = if pods == 1 { "its one pod is".to_owned() } else { format!("all its {pods} pods are") };
     let title = format!("allows no eviction although {all} well: {desired} must stay");
     let finding = look
@@ -46,6 +53,19 @@ fn blocks(look: &mut Look<'_>, budget: &Value) {
                 .expected(format!("less than {pods}")),
         );
     look.find(finding);
+}
+
+/// A switchover needs a Ready replica: a pod of the same owner that the PDB does not select.
+fn is_unblocked_by_operator(look: &Look<'_>, budget: &Value) -> bool {
+    let view = look.view();
+    let has_replica = || {
+        let selector = Selector::from_label_selector(&budget["spec"]["selector"]).ok()?;
+        let owner = view.pods_matching(budget.namespace(), &selector).next()?.controller_of()?;
+        let mut others =
+            view.owned_by(owner.uid).map(|(_, pod)| pod).filter(|pod| !selector.matches(pod.labels()));
+        Some(others.any(|pod| pod.kind() == "Pod" && crate::property::is_ready(pod)))
+    };
+    on_cordon(budget).is_some_and(|action| action == OnCordon::Release || has_replica() == Some(true))
 }
 
 /// The API refuses to evict a pod that two budgets select (`pkg/registry/core/pod/storage/eviction.go`).

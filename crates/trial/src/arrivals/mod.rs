@@ -5,8 +5,7 @@ mod excuses;
 mod requests;
 
 use crate::losses::count;
-use crate::simulation::{self, SimulationError, concerned, some_of};
-use crate::withstand::{is_older_than_simulated, version_of};
+use crate::simulation::{self, SimulationError, concerned, some_of, version_of};
 use explore::{Ground, Keep, ScenarioBuilder, Settings};
 use object::{GroupVersionResource, ObjectExt, Value, value};
 use report::{Chapter, Finding, ObjectRef, Outcome, Table, plural};
@@ -76,7 +75,7 @@ pub fn arrive(view: &View, coming: &[Value], seed: u64) -> Chapter {
 
 impl Installation {
     fn plan(view: &View, schema: &'static Schema, coming: &[Value]) -> Self {
-        let kinds = Kinds::new(view, schema, is_older_than_simulated(view), coming);
+        let kinds = Kinds::new(view, schema, coming);
         let mut installation = Self::default();
         for mut object in coming.iter().cloned() {
             match kinds.place(&mut object) {

@@ -29,13 +29,10 @@ pub(super) struct Kinds<'a> {
 }
 
 impl<'a> Kinds<'a> {
-    pub(super) fn new(
-        cluster: &'a View,
-        schema: &'static Schema,
-        is_older: bool,
-        manifests: &'a [Value],
-    ) -> Self {
+    pub(super) fn new(cluster: &'a View, schema: &'static Schema, manifests: &'a [Value]) -> Self {
         let new = manifests.iter().filter(|object| object.kind() == CRD);
+        let is_older =
+            rules::cluster_version(cluster).is_some_and(|runs| runs.minor < schema.version().minor().into());
         Self { cluster, schema, is_older, definitions: new.chain(cluster.list(CRDS)).collect() }
     }
 

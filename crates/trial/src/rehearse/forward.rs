@@ -19,6 +19,7 @@ use view::operated::is_virtual_node;
 const PREFLIGHT: [&str; 5] =
     ["upgrade-readiness", "DEFINITION_VERSION_LOST", "LABEL_GONE", "VOLUME_ON_LOST_NODE", "WEBHOOK_DOWN"];
 
+const KUBELET_SKEW: &str = "UPGRADE_KUBELET_TOO_OLD";
 /// The name under which a drain that was not rehearsed is reported.
 pub(crate) const NODE_DRAIN: &str = "node-drain";
 
@@ -84,10 +85,10 @@ impl<'a> Rehearsal<'a> {
             let title = format!("The way back from {} to {}", to.minor, from.minor);
             let mut back = Chapter::new(&format!("back-from-{}", to.minor), &title);
             if !is_idle {
-                self.preflight(&mut forward, from, to);
+                self.preflight(&mut forward, &copy, to);
             }
             if !is_idle && !steps.iter().any(|step| matches!(step.part, Part::Nodes(_))) {
-                forward.checks.push(self.skipped_drain());
+                forward.checks.push(skipped_drain(self.view));
             }
             let went = self.leap(&mut forward, &mut back, steps, &copy);
             for chapter in [&mut forward, &mut back] {
@@ -111,31 +112,34 @@ impl<'a> Rehearsal<'a> {
                 chapters.push(back);
             }
         }
+        // An upgrade over several versions would repeat the same notes in every chapter.
+        let mut said = BTreeSet::new();
+        for chapter in &mut chapters {
+            chapter.prose.retain(|paragraph| said.insert(paragraph.clone()));
+        }
         chapters
     }
 
     /// Looks for what would go wrong, before anything is touched.
-    fn preflight(&mut self, chapter: &mut Chapter, from: Release, to: Release) {
+    fn preflight(&mut self, chapter: &mut Chapter, copy: &ClusterCopy, to: Release) {
+        let from = copy.apis;
         let view = self.view.clone().with_kubernetes_version(&from.minor.to_string());
         let mut parameters = Parameters::default();
         let target = parameters.set("upgrade-readiness.target", &to.minor.to_string());
         target.expect("the parameter exists, and a release is a text");
         chapter.checks = rules::run_all(&view, None, &parameters, &PREFLIGHT);
         for check in &mut chapter.checks {
+            if check.name == PREFLIGHT[0] && from.minor != self.player.plan.from.minor {
+                // Earlier steps have upgraded the kubelets; a plan without node steps leaves that to the user.
+                check.findings.retain(|finding| finding.code != KUBELET_SKEW);
+                if self.player.plan.steps.iter().any(|step| matches!(step.part, Part::Nodes(_))) {
+                    let skew = rules::run_all(&copy.ground.view(), None, &parameters, &[KUBELET_SKEW]);
+                    check.findings.extend(skew.into_iter().flat_map(|result| result.findings));
+                }
+            }
             check.findings.retain(|finding| self.told.insert(finding.identity.clone()));
         }
         chapter.checks.retain(|check| check.name == PREFLIGHT[0] || !check.findings.is_empty());
-    }
-
-    fn skipped_drain(&self) -> CheckResult {
-        let is_drainable =
-            |node: &&Value| !is_virtual_node(node) && node.condition("Ready")["status"] == "True";
-        let why = match self.view.list("nodes").filter(is_drainable).count() {
-            _ if self.view.count("nodes") == 0 => "the input has no Nodes",
-            0 | 1 => "the cluster has fewer than two Ready nodes, so evicted pods could not run anywhere",
-            _ => "the plan upgrades no node",
-        };
-        simulation::part(NODE_DRAIN, "every node can be drained").with_skipped(why)
     }
 
     /// Goes through the steps of one release; gives the copy as it is after them.
@@ -231,17 +235,17 @@ impl<'a> Rehearsal<'a> {
     fn who_ran(&self, from: Release, steps: &[PlanStep]) -> Vec<String> {
         let releases = steps.iter().filter(|step| step.part == Part::Controllers).map(|step| step.to);
         let releases: BTreeSet<Release> = releases.chain([from]).collect();
-        let say = |release: &Release| match self.player.managers.get(release) {
+        let say = |release: &Release| {
+            match self.player.managers.get(release) {
             Some(manager) => format!(
                 "The controllers of {release} are those of Kubernetes {} itself; its API server, scheduler and kubelets are \
                  models.",
                 manager.release
             ),
-            None => format!(
-                "The controllers of {release} are models, which lack the errors of single releases; with Go installed, \
-                 seaworthy guest build kubernetes@{}.N builds the real ones.",
-                release.minor
-            ),
+            None => "Simulated controllers were used, so bugs of a single version cannot be detected. With Go installed, \
+                     seaworthy rehearse builds and uses the real ones of 1.33 and later."
+                .to_owned(),
+        }
         };
         let limits = "What only a real node shows was not rehearsed: kubelets, runtimes, kernels, the network, and what add-ons do.";
         releases.iter().map(say).chain([limits.to_owned()]).collect()
@@ -380,6 +384,17 @@ impl<'a> Leap<'a> {
         let silent = findings::silent(self.silences, &self.copy.ground.view());
         self.findings.into_iter().chain(self.blocked.findings()).chain(silent).chain(new).collect()
     }
+}
+
+/// Returns the entry for drains that were not rehearsed, with the reason.
+pub(crate) fn skipped_drain(view: &View) -> CheckResult {
+    let is_drainable = |node: &&Value| !is_virtual_node(node) && node.condition("Ready")["status"] == "True";
+    let why = match view.list("nodes").filter(is_drainable).count() {
+        _ if view.count("nodes") == 0 => "the input has no Nodes",
+        0 | 1 => "the cluster has fewer than two Ready nodes, so evicted pods could not run anywhere",
+        _ => "the plan upgrades no node",
+    };
+    simulation::part(NODE_DRAIN, "every node can be drained").with_skipped(why)
 }
 
 pub(super) fn step_name(step: &PlanStep, is_first: bool) -> String {

@@ -16,7 +16,7 @@ mod plan;
 mod release;
 mod words;
 
-pub(crate) use forward::NODE_DRAIN;
+pub(crate) use forward::{NODE_DRAIN, skipped_drain};
 pub use live::{Staging, Upgraded, upgrade};
 pub use plan::{Part, Plan, PlanError, PlanStep, PlanTest};
 pub use release::Release;

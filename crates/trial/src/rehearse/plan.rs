@@ -9,6 +9,7 @@ use schema::{ClusterVersion, KubernetesVersion};
 use std::collections::BTreeSet;
 use std::time::Duration;
 use view::View;
+use view::operated::is_virtual_node;
 
 /// The kind of such a document.
 const KIND: &str = "UpgradePlan";
@@ -180,6 +181,13 @@ impl Plan {
         }
         let tests = super::daily::tests(view);
         Ok(Self { from, soak: SOAK, drain_timeout: DRAIN_TIMEOUT, steps, tests, logs: None })
+    }
+
+    /// Plans only the drains of an upgrade, with a control plane that stays at one version.
+    pub(crate) fn of_drains(view: &View, version: KubernetesVersion) -> Self {
+        let from = Release::from(version);
+        let steps = waves(view).into_iter().map(|nodes| PlanStep::new(Part::Nodes(nodes), from)).collect();
+        Self { from, soak: SOAK, drain_timeout: DRAIN_TIMEOUT, steps, tests: Vec::new(), logs: None }
     }
 
     /// Has new API servers serve the APIs of the release before until all else is upgraded: up to then the way back is open.
@@ -501,7 +509,8 @@ fn movable(view: &View, node: &Value) -> usize {
 /// zone. A lone node cannot be emptied, for its pods have nowhere to go, and a silent one cannot be upgraded.
 fn waves(view: &View) -> Vec<Vec<String>> {
     let is_lost = |node: &&Value| matches!(node.condition("Ready")["status"].str(), "False" | "Unknown");
-    let mut nodes: Vec<&Value> = view.list("nodes").filter(|node| !is_lost(node)).collect();
+    let mut nodes: Vec<&Value> =
+        view.list("nodes").filter(|node| !is_lost(node) && !is_virtual_node(node)).collect();
     nodes.sort_by_key(|node| (node.label(ZONE), node.name()));
     let most =
         nodes.iter().enumerate().max_by_key(|(at, node)| (movable(view, node), std::cmp::Reverse(*at)));
