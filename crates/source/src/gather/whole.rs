@@ -143,7 +143,7 @@ impl Whole {
             }
         }
         let secrets = GroupResource::new("", "secrets");
-        if whole.coverage(&secrets) == Coverage::Cluster && lacks_token_secrets(kept) {
+        if whole.covered.get(&secrets).is_some_and(|coverage| lacks_token_secrets(kept, coverage)) {
             whole.covered.remove(&secrets);
         }
         if whole.coverage(&GroupResource::new("", "namespaces")) == Coverage::Cluster {
@@ -224,12 +224,17 @@ fn coverage(listed: &Listed<'_>, seen: &BTreeSet<&str>) -> Coverage {
 }
 
 /// Tells whether the Secrets were filtered: most of those that ServiceAccounts name are absent.
-fn lacks_token_secrets(kept: &[Given]) -> bool {
+fn lacks_token_secrets(kept: &[Given], coverage: &Coverage) -> bool {
+    let is_covered = |account: &&Value| match coverage {
+        Coverage::Cluster => true,
+        Coverage::Namespaces(namespaces) => namespaces.contains(account.namespace()),
+    };
     let of_kind = |kind: &'static str| {
         kept.iter().map(|given| &given.object).filter(move |object| object.kind() == kind)
     };
     let secrets: BTreeSet<_> = of_kind("Secret").map(|secret| (secret.namespace(), secret.name())).collect();
     let (present, absent): (Vec<_>, Vec<_>) = of_kind("ServiceAccount")
+        .filter(is_covered)
         .flat_map(|account| {
             account["secrets"].items().iter().map(|secret| (account.namespace(), secret["name"].str()))
         })
