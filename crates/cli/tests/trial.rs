@@ -71,7 +71,7 @@ fn a_cluster_that_is_there_is_validated_and_tried_on_a_copy() {
     assert_eq!(found, Some("POD_CRASH_LOOP"));
     let withstand = chapter(&report, "withstand");
     let prose = withstand["prose"].to_string();
-    assert!(prose.contains("it is taken for 1.35, as its newest kubelet has it"), "{prose}");
+    assert!(prose.contains("version, 1.35, is that of its newest kubelet"), "{prose}");
     assert!(prose.contains("Deployment shop/web was scaled from 2 to 4 replicas"), "{prose}");
     assert!(prose.contains("1 object was left out") && prose.contains("Gadget (example.com/v1)"), "{prose}");
     // 1.35 has the gate off by default: two pods are there, and two more are made three times.

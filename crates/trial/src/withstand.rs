@@ -96,7 +96,13 @@ pub fn withstand(view: &View, whose: Whose, seed: u64, managers: Managers<'_>) -
     tell_left_out(&mut chapter, &left);
     let stalled_watch =
         simulation::part("stalled-watch", "a stalled pod watch does not multiply the pods of a ReplicaSet");
-    match stall_watch(&mut chapter, &ground, whose, seed, managers) {
+    let outcome = match rules::cluster_version(view) {
+        None if whose == Whose::Users => {
+            Ok(Some("exposure depends on the cluster's version, which is not known".to_owned()))
+        }
+        _ => stall_watch(&mut chapter, &ground, whose, seed, managers),
+    };
+    match outcome {
         Ok(None) if whose == Whose::Shakedown || chapter.findings.iter().any(Finding::counts) => {}
         Ok(None) => chapter.checks.push(stalled_watch),
         Ok(Some(why)) if whose == Whose::Shakedown => chapter.errors.push(why),

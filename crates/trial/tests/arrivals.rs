@@ -112,6 +112,76 @@ spec: {accessModes: [ReadWriteOnce], storageClassName: none, resources: {request
 
 #[test]
 fn what_the_server_refuses_is_told_in_its_words() {
+    let invalid = deployment(1, "1", "").replace("matchLabels: {app: web}", "matchLabels: {app: other}");
+    assert_one_failure(&invalid, "`selector` does not match template `labels`");
+    assert_one_failure(
+        &deployment(1, "1", "").replace("replicas:", "replica:"),
+        "unknown field \"spec.replica\"",
+    );
+}
+
+fn assert_one_failure(coming: &str, says: &str) {
+    let chapter = arrive(&view(CLUSTER), &objects(coming), 1);
+    let [finding] = chapter.findings.as_slice() else { panic!("{:?}", chapter.findings) };
+    assert_eq!((finding.code.as_str(), finding.outcome), ("ARRIVAL_REFUSED", Outcome::Fail));
+    assert!(finding.title.contains(says), "{}", finding.title);
+}
+
+#[test]
+fn a_missing_namespace_is_one_finding_and_its_objects_are_still_tried() {
     let elsewhere = deployment(1, "1", "").replace("namespace: shop", "namespace: none");
-    check(&elsewhere, "refused: deployments none/web: namespaces \"none\" not found", &["ARRIVAL_REFUSED"]);
+    check(
+        &format!("{elsewhere}---\n{}", elsewhere.replace("web", "api")),
+        "1 of 1 pods ready",
+        &["ARRIVAL_REFUSED"],
+    );
+}
+
+#[test]
+fn a_removed_or_misspelt_api_version_is_rejected() {
+    for wrong in ["extensions/v1beta1", "app/v1", "apps/v2"] {
+        let says = format!("no matches for kind \"Deployment\" in version \"{wrong}\"");
+        assert_one_failure(&deployment(1, "1", "").replace("apps/v1", wrong), &says);
+    }
+}
+
+#[test]
+fn a_custom_resource_needs_its_crd_and_must_match_it() {
+    const CRD: &str = "\
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata: {name: caches.example.com}
+spec:
+  group: example.com
+  scope: Namespaced
+  names: {kind: Cache, plural: caches}
+  versions:
+  - name: v1
+    served: true
+    storage: true
+    schema: {openAPIV3Schema: {type: object, properties: {spec: {type: object, properties: {size: {type: integer}}}}}}
+";
+    let cache = |size: &str| {
+        format!(
+            "{{apiVersion: example.com/v1, kind: Cache, metadata: {{name: a, namespace: shop}}, spec: {{size: {size}}}}}"
+        )
+    };
+    let valid = arrive(&view(CLUSTER), &objects(&format!("{}\n---\n{CRD}", cache("3"))), 1);
+    assert_eq!(
+        (valid.outcome, valid.headline.as_str()),
+        (Outcome::Pass, "2 objects tried: no problem found")
+    );
+    assert_one_failure(&format!("{CRD}---\n{}", cache("large")), "spec.size in body must be of type integer");
+    assert_one_failure(&cache("3"), "no matches for kind \"Cache\"");
+}
+
+#[test]
+fn a_secret_that_a_job_creates_is_not_missing() {
+    let job = "---
+apiVersion: batch/v1
+kind: Job
+metadata: {name: certgen, namespace: shop}
+spec: {template: {spec: {restartPolicy: Never, containers: [{name: c, image: certgen, args: [--secret-name=cert]}]}}}
+";
+    check(&(deployment(1, "1", "{name: cert, secret: {secretName: cert}}") + job), "1 of 1 pods ready", &[]);
 }

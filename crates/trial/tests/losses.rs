@@ -66,8 +66,8 @@ fn what_finds_no_room_elsewhere_does_not_come_back() {
     let said = said(&small);
     let objects: Vec<&str> = said.iter().map(|(object, _)| *object).collect();
     assert_eq!(objects.len(), 2, "{said:?}");
-    assert!(said[0].1.contains("does not come back: 1 pod of Deployment shop/web"), "{said:?}");
-    assert!(said[1].1.contains("does not come back: 2 pods of Deployment shop/web"), "{said:?}");
+    assert!(said[0].1.contains("do not recover: 1 pod of Deployment shop/web"), "{said:?}");
+    assert!(said[1].1.contains("do not recover: 2 pods of Deployment shop/web"), "{said:?}");
 }
 
 #[test]
@@ -95,7 +95,7 @@ webhooks:
 ";
     let locked = lose(&guarded, gate);
     assert!(
-        said(&locked)[0].1.ends_with("does not come back: 2 pods of Deployment guard/gate"),
+        said(&locked)[0].1.ends_with("do not recover: 2 pods of Deployment guard/gate"),
         "{:?}",
         said(&locked)
     );

@@ -3,7 +3,7 @@
 use super::{InNamespace, PROCESS, StandIns, workload_name};
 use crate::constants::{NODE_BURST, NODE_QPS};
 use crate::controllers::controller_reference;
-use crate::kinds::{BUDGETS, CLAIMS, NODES, PODS};
+use crate::kinds::{BUDGETS, CLAIMS, NAMESPACES, NODES, PODS};
 use crate::machinery::{
     ApiError, Client, DeleteOptions, Informer, ListScope, Lister, Notification, ObjectKey, Transport,
     WorkQueue, is_pod_active, is_pod_ready, is_pod_terminal, run_workers,
@@ -16,6 +16,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 const WORKERS: usize = 5;
+const SERVER_POLL: Duration = Duration::from_millis(50);
 /// The disruption controller must see that a pod is gone before another one has its name.
 const RECREATE_AFTER: Duration = Duration::from_secs(1);
 
@@ -30,6 +31,10 @@ struct Controller {
 
 pub(super) async fn run(ctx: Ctx, transport: Rc<Transport>, stand_ins: Arc<StandIns>) {
     let client = Client::new(&ctx, &transport, PROCESS, NODE_QPS, NODE_BURST);
+    // Informers that start before the API server back off, and would miss the first seconds of a drain.
+    while client.get(&NAMESPACES, "", "default").await.is_err() {
+        ctx.sleep(SERVER_POLL).await;
+    }
     let lister = |resource| Informer::start(&ctx, &client, resource, ListScope::default()).lister();
     let (pods, nodes, budgets) = (lister(&PODS), lister(&NODES), lister(&BUDGETS));
     let controller = Rc::new(Controller { ctx: ctx.clone(), client, stand_ins, pods, nodes, budgets });
@@ -58,6 +63,10 @@ pub(super) async fn run(ctx: Ctx, transport: Rc<Transport>, stand_ins: Arc<Stand
     });
     for lister in [&controller.pods, &controller.nodes, &controller.budgets] {
         lister.informer().wait_for_sync().await;
+    }
+    // A pod that is already gone causes no event.
+    for pod in controller.stand_ins.namespaces.values().flat_map(|here| here.pods.values()) {
+        new_pods.add(ObjectKey::of(pod));
     }
     let worker = controller.clone();
     run_workers(&ctx, &namespaces, WORKERS, move |namespace| {

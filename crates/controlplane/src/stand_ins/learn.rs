@@ -268,7 +268,7 @@ fn fix_budget(budget: &mut Value) {
 /// Returns an object without what the API server sets.
 fn to_create(object: &Value) -> Value {
     let mut metadata = Value::map();
-    for field in ["name", "namespace", "labels", "annotations", "ownerReferences"] {
+    for field in ["name", "generateName", "namespace", "labels", "annotations", "ownerReferences"] {
         metadata.set_or_omit(&[field], &object["metadata"][field]);
     }
     value!({"apiVersion": object.api_version(), "kind": object.kind(), "metadata": metadata, "spec": &object["spec"]})

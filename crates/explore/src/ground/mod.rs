@@ -72,6 +72,7 @@ impl Ground {
         let surroundings = [assumed::namespaces(&objects), assumed::nodes(&objects, version)].concat();
         objects.extend(take_all(&mut maker, surroundings.iter()).0);
         assumed.extend(surroundings);
+        separate_uids(&mut objects);
         addresses::replace_redacted(&mut objects);
         let stand_ins = Arc::new(StandIns::learn(view, &mut objects));
         let without_controllers = blind(view, &objects);
@@ -314,6 +315,20 @@ fn blind(view: &View, objects: &[Value]) -> Vec<&'static str> {
         blind.push("pod-garbage-collector-controller");
     }
     blind
+}
+
+/// Gives an object that was copied by hand its own uid. Two owners with one uid would update each other's objects forever.
+fn separate_uids(objects: &mut [Value]) {
+    let references = objects.iter().flat_map(|object| object.owners());
+    let named: BTreeSet<(&str, &str)> = references.map(|owner| (owner.uid, owner.name)).collect();
+    let is_named = |object: &Value| named.contains(&(object.uid(), object.name()));
+    let owners: BTreeSet<&str> =
+        objects.iter().filter(|object| is_named(object)).map(ObjectExt::uid).collect();
+    let is_copy = |at: &usize| owners.contains(objects[*at].uid()) && !is_named(&objects[*at]);
+    for at in (0..objects.len()).filter(is_copy).collect::<Vec<usize>>() {
+        let uid = format!("{}-{at}", objects[at].uid());
+        objects[at].set(&["metadata", "uid"], uid);
+    }
 }
 
 /// Has references find owners that came without their uid, by the name.

@@ -45,6 +45,14 @@ pub(super) fn excuse(finding: &Finding, manifests: &[Value], has_real_nodes: boo
         {
             "an operator may create its pods"
         }
+        "POLICY_SELECTS_NOTHING" | "SERVICE_SELECTS_NOTHING"
+            if has_operator && selects_unknown_label(finding, manifests) =>
+        {
+            "an operator may create or label its pods"
+        }
+        "STATEFULSET_SERVICE_MISSING" if manifest(finding, manifests)?["spec"]["replicas"].int() <= 1 => {
+            "its headless Service is missing, but a single replica has no peers that need it"
+        }
         "CLASS_DRIVER_MISSING" | "CLAIM_DRIVER_MISSING" if has_operator => {
             "an operator may register the CSI driver"
         }
@@ -70,6 +78,24 @@ pub(super) fn role_that_may_create<'a>(finding: &Finding, manifests: &'a [Value]
     };
     let roles = manifests.iter().filter(|_| is_secret && OBJECT_MISSING.contains(&finding.code.as_str()));
     roles.into_iter().find(|role| applies(role) && role["rules"].items().iter().any(allows))
+}
+
+/// Returns the manifest that a finding is about.
+fn manifest<'a>(finding: &Finding, manifests: &'a [Value]) -> Option<&'a Value> {
+    manifests.iter().find(|object| {
+        object.kind() == finding.object.kind && object.full_name() == finding.object.full_name()
+    })
+}
+
+/// Returns whether a selector has a key that no pod template has. A wrong value of a known key is more likely a mistake.
+fn selects_unknown_label(finding: &Finding, manifests: &[Value]) -> bool {
+    let spec = manifest(finding, manifests).map_or(&Value::Null, |object| &object["spec"]);
+    let is_known =
+        |key: &str| manifests.iter().any(|of| !of["spec"]["template"]["metadata"]["labels"][key].is_null());
+    spec["selector"]
+        .entries()
+        .chain(spec["podSelector"]["matchLabels"].entries())
+        .any(|(key, _)| !is_known(key.as_str()))
 }
 
 /// Returns the name of the object that a finding misses.
@@ -109,12 +135,10 @@ fn creates(object: &Value, name: &str, is_custom: bool) -> bool {
 
 /// Returns whether an HPA needs custom or external metrics, or the manifests install a metrics API.
 fn has_other_metrics(finding: &Finding, manifests: &[Value]) -> bool {
-    manifests.iter().any(|object| match object.kind() {
-        "APIService" => object["spec"]["group"] == "metrics.k8s.io",
-        "HorizontalPodAutoscaler" if ObjectRef::of(object).full_name() == finding.object.full_name() => {
-            let mut metrics = object["spec"]["metrics"].items().iter();
-            metrics.any(|metric| !metric["type"].str().ends_with("Resource"))
-        }
-        _ => false,
-    })
+    let metrics =
+        manifest(finding, manifests).map_or(&[][..], |autoscaler| autoscaler["spec"]["metrics"].items());
+    metrics.iter().any(|metric| !metric["type"].str().ends_with("Resource"))
+        || manifests
+            .iter()
+            .any(|object| object.kind() == "APIService" && object["spec"]["group"] == "metrics.k8s.io")
 }

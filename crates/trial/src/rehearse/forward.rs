@@ -243,7 +243,7 @@ impl<'a> Rehearsal<'a> {
                 manager.release
             ),
             None => "Simulated controllers were used, so bugs of a single version cannot be detected. With Go installed, \
-                     seaworthy rehearse builds and uses the real ones of 1.33 and later."
+                     seaworthy rehearse builds and uses the real ones (1.33 and later)."
                 .to_owned(),
         }
         };
@@ -343,9 +343,9 @@ impl<'a> Leap<'a> {
         }
         let seen = match &step.part {
             Part::Nodes(nodes) => match self.blocked.note(run, &ended_on.ground.view(), nodes) {
-                0 => "emptied and filled again".to_owned(),
-                _ if nodes.len() == 1 => "could not be emptied".to_owned(),
-                stuck => format!("{stuck} of {} could not be emptied", nodes.len()),
+                0 => "drained and uncordoned".to_owned(),
+                _ if nodes.len() == 1 => "could not be drained".to_owned(),
+                stuck => format!("{stuck} of {} could not be drained", nodes.len()),
             },
             _ => self.judge_control_plane(done, baseline),
         };
@@ -367,7 +367,7 @@ impl<'a> Leap<'a> {
         let failed: Vec<Finding> = failed.collect();
         let lost = baseline.new_violations(run, UNDISTURBED);
         let seen = match failed.len() {
-            0 => words::workloads(lost.len(), "restarted that nobody changed"),
+            0 => words::workloads(lost.len(), "restarted"),
             _ => "a component ended by itself".to_owned(),
         };
         self.findings.extend(failed);
