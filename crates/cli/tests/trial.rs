@@ -132,7 +132,7 @@ fn what_was_not_exported_is_not_taken_for_gone() {
     let prose = withstand["prose"].to_string();
     assert!(prose.contains("ReplicaSet shop/web-abc was scaled from 2 to 4 replicas"), "{prose}");
     assert!(
-        prose.contains("left out: garbage-collector-controller, pod-garbage-collector-controller"),
+        prose.contains("did not run: garbage-collector-controller, pod-garbage-collector-controller"),
         "{prose}"
     );
     assert_eq!(

@@ -234,7 +234,8 @@ impl<'a> Validator<'a> {
             let resource = Schema::for_version(*version).resource_for_kind(group, api, object.kind());
             resource.is_some_and(|resource| self.create_built_in(&server(*version), resource, object).is_ok())
         };
-        let older = KubernetesVersion::ALL.into_iter().rev().filter(|version| *version < self.version);
+        let older =
+            KubernetesVersion::SUPPORTED.iter().copied().rev().filter(|version| *version < self.version);
         older.filter(|_| rules::release_of(self.view).is_none()).find(accepts)
     }
 

@@ -96,13 +96,12 @@ pub fn withstand(view: &View, whose: Whose, seed: u64, managers: Managers<'_>) -
     tell_left_out(&mut chapter, &left);
     let stalled_watch =
         simulation::part("stalled-watch", "a stalled pod watch does not multiply the pods of a ReplicaSet");
-    let outcome = match rules::cluster_version(view) {
-        None if whose == Whose::Users => {
-            Ok(Some("exposure depends on the cluster's version, which is not known".to_owned()))
+    match stall_watch(&mut chapter, &ground, whose, seed, managers) {
+        Ok(None) if whose == Whose::Users && rules::cluster_version(view).is_none() => {
+            chapter.headline =
+                format!("exposed to kubernetes#129795 if the cluster is older than {FIXED_IN}");
+            chapter.checks.push(stalled_watch.with_skipped("the cluster's version is not known"));
         }
-        _ => stall_watch(&mut chapter, &ground, whose, seed, managers),
-    };
-    match outcome {
         Ok(None) if whose == Whose::Shakedown || chapter.findings.iter().any(Finding::counts) => {}
         Ok(None) => chapter.checks.push(stalled_watch),
         Ok(Some(why)) if whose == Whose::Shakedown => chapter.errors.push(why),
@@ -115,6 +114,12 @@ pub fn withstand(view: &View, whose: Whose, seed: u64, managers: Managers<'_>) -
     if whose == Whose::Users {
         losses::judge(&mut chapter, &ground, seed);
         simulation::describe_stand_ins(&mut chapter, &ground);
+        if chapter.figures.is_empty()
+            && chapter.findings.is_empty()
+            && chapter.checks.iter().all(|part| part.skipped.is_some())
+        {
+            chapter.skipped = chapter.checks.first().and_then(|part| part.skipped.clone());
+        }
     }
     chapter.judge();
     chapter
@@ -130,7 +135,7 @@ fn stall_watch(
 ) -> Result<Option<String>, SimulationError> {
     let Some(subject) = subject(ground.objects()) else {
         let has_any = ground.objects().iter().any(|object| object.kind() == "ReplicaSet");
-        let why = if has_any { "no ReplicaSet has all its pods" } else { "the input has no ReplicaSet" };
+        let why = if has_any { "no ReplicaSet has all its pods" } else { "no ReplicaSet was given" };
         return Ok(Some(format!("{why}, so there is none to scale")));
     };
     let version = ground.version();

@@ -176,6 +176,12 @@ spec:
 }
 
 #[test]
+fn a_config_map_that_two_workloads_miss_is_one_finding() {
+    let web = deployment(1, "1", "{name: settings, configMap: {name: settings}}");
+    check(&format!("{web}---\n{}", web.replace("web", "api")), "1 of 1 pods ready", &["POD_CONFIG_MISSING"]);
+}
+
+#[test]
 fn a_secret_that_a_job_creates_is_not_missing() {
     let job = "---
 apiVersion: batch/v1

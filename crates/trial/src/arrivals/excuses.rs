@@ -80,6 +80,13 @@ pub(super) fn role_that_may_create<'a>(finding: &Finding, manifests: &'a [Value]
     roles.into_iter().find(|role| applies(role) && role["rules"].items().iter().any(allows))
 }
 
+/// Returns whether two findings have one cause: a Secret, ConfigMap or ServiceAccount that several workloads need.
+pub(super) fn miss_the_same_object(one: &Finding, other: &Finding) -> bool {
+    (OBJECT_MISSING.contains(&one.code.as_str()) || one.code == "ACCOUNT_MISSING")
+        && (&one.code, &one.object.namespace) == (&other.code, &other.object.namespace)
+        && missing_name(one).is_some_and(|name| missing_name(other) == Some(name))
+}
+
 /// Returns the manifest that a finding is about.
 fn manifest<'a>(finding: &Finding, manifests: &'a [Value]) -> Option<&'a Value> {
     manifests.iter().find(|object| {

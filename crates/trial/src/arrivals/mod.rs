@@ -157,7 +157,10 @@ impl Installation {
                 // The simulated API server assumes ServiceAccounts; a real one rejects the pods.
                 finding.outcome = Outcome::Fail;
             }
-            self.findings.push(finding);
+            match self.findings.iter_mut().find(|known| excuses::miss_the_same_object(known, &finding)) {
+                Some(known) => known.affected.push(finding.owner.unwrap_or(finding.object)),
+                None => self.findings.push(finding),
+            }
         }
         self.count_pods(chapter, &after, &explained);
         simulation::describe_stand_ins(chapter, &ground);
