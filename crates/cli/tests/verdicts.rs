@@ -1,7 +1,7 @@
 //! The verdicts of `trial` and `rehearse` on small clusters, each with one trait of real ones.
 
 use explore::for_each;
-use report::{Finding, Outcome};
+use report::Finding;
 use std::collections::BTreeSet;
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
@@ -97,11 +97,14 @@ fn a_copy_that_is_left_alone_for_a_day_has_no_new_finding() {
         let dump = source::read_path(path, &source::Options::default()).unwrap().view;
         // What the unchanged dump shows a day later is caused by time alone.
         let known = [findings(&dump), findings(&dump.clone().at(dump.now() + DAY))].concat();
-        let known: BTreeSet<String> = known.into_iter().map(|finding| finding.identity).collect();
+        // A finding also covers the objects whose own findings it explains.
+        let explained: BTreeSet<_> = known.iter().flat_map(|finding| &finding.affected).collect();
+        let is_new = |finding: &Finding| {
+            known.iter().all(|known| known.identity != finding.identity)
+                && !explained.contains(&finding.object)
+        };
         let later = trial::idle(&trial::ground(&dump, 1).unwrap(), DAY, 1).unwrap().view();
-        let new = findings(&later)
-            .into_iter()
-            .filter(|of| of.outcome >= Outcome::Warn && !known.contains(&of.identity));
+        let new = findings(&later).into_iter().filter(is_new);
         new.map(|of| format!("{}: {} {}: {}", name(path), of.code, of.object, of.title)).collect::<Vec<_>>()
     });
     assert_eq!(new.concat(), [""; 0]);

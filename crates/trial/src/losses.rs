@@ -108,10 +108,17 @@ pub(crate) fn count(view: &View, without: &[&str]) -> BTreeMap<ObjectRef, (usize
 /// Those with unready pods are left out, because the effect of a loss on them cannot be told apart.
 fn movable(view: &View) -> BTreeMap<ObjectRef, bool> {
     let counts = count(view, &BOUND);
-    let pods =
-        view.list("pods").filter(|pod| pod["spec"]["restartPolicy"] == "Always" && !is_per_node_pod(pod));
+    let pods = view.list("pods").filter(|pod| {
+        pod["spec"]["restartPolicy"] == "Always" && !is_per_node_pod(pod) && !waits_longer(&pod["spec"])
+    });
     let workloads = pods.map(|pod| (rules::workload_of(view, pod), is_spread(&pod["spec"])));
     workloads.filter(|(workload, _)| counts.get(workload).is_some_and(|(ready, all)| ready == all)).collect()
+}
+
+/// Returns whether a pod stays on an unreachable node for a limited time, but for longer than the default of 300 s.
+fn waits_longer(spec: &Value) -> bool {
+    let mut tolerations = spec["tolerations"].items().iter();
+    tolerations.any(|of| of["key"] == "node.kubernetes.io/unreachable" && of["tolerationSeconds"].int() > 300)
 }
 
 fn is_spread(spec: &Value) -> bool {

@@ -1,7 +1,7 @@
 //! Which stand-ins a dump needs.
 
 use super::{InNamespace, Roles, StandIn, StandIns, workload_name};
-use crate::behaviour::{Behaviour, Behaviours, Target};
+use crate::behaviour::{Behaviour, Behaviours, RULES_MAX, Target};
 use crate::machinery::{ObjectKey, is_pod_active, is_pod_ready};
 use object::{ObjectExt, Selector, Time, Value, value};
 use std::collections::{BTreeMap, BTreeSet};
@@ -133,7 +133,12 @@ impl StandIns {
             return;
         }
         for container in spec["containers"].items() {
-            if Behaviours::default().of(pod, container, false) != Behaviour::default() {
+            let is_also_init =
+                spec["initContainers"].items().iter().any(|init| init["image"] == container["image"]);
+            if !is_also_init
+                && self.running.len() < RULES_MAX / 4
+                && Behaviours::default().of(pod, container, false) != Behaviour::default()
+            {
                 let prefix = pod["metadata"]["generateName"].as_str().unwrap_or(pod.name());
                 self.running.insert(Target {
                     namespace: pod.namespace().into(),

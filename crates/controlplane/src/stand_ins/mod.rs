@@ -8,7 +8,8 @@ mod controller;
 mod learn;
 mod roles;
 
-use crate::behaviour::{Behaviour, Target};
+use crate::behaviour::{Behaviour, Behaviours, Target};
+use crate::habits::habits;
 use crate::machinery::{ObjectKey, Transport};
 use crate::{Cluster, World};
 use object::{ObjectExt, Text, Time, Value};
@@ -151,9 +152,22 @@ impl Cluster {
     /// If the cluster already has stand-ins.
     pub fn start_stand_ins(&self, stand_ins: Arc<StandIns>) {
         self.world.stand_ins.set(stand_ins.clone()).expect("a cluster has one set of stand-ins");
-        for target in &stand_ins.running {
-            self.world.behaviours.borrow_mut().add(target.clone(), Behaviour::default());
+        // Habits go by image. A completed init container must not make a container with the same image exit, too.
+        let state = self.world.snapshot();
+        let initialized = |pod: &Value| {
+            let mut pod = pod.clone();
+            if pod["status"]["phase"] == "Running" {
+                pod.remove(&["status", "initContainerStatuses"]);
+            }
+            pod
+        };
+        let pods: Vec<Value> = state.list("pods", None).map(initialized).collect();
+        let running = stand_ins.running.iter().map(|target| (target.clone(), Behaviour::default()));
+        let mut behaviours = Behaviours::default();
+        for (target, behaviour) in running.chain(habits(pods.iter())) {
+            behaviours.add(target, behaviour);
         }
+        self.world.behaviours.replace(behaviours);
         if stand_ins.namespaces.is_empty() && stand_ins.readiness_gates.is_empty() {
             return;
         }

@@ -227,6 +227,42 @@ pub(super) fn nodes(objects: &[Value], version: KubernetesVersion) -> Vec<Value>
     labels.into_iter().map(node).collect()
 }
 
+/// Returns the nodes that managed node pools add before they drain nodes: for each pool and zone, as many as are drained at once.
+pub(super) fn surge_nodes(objects: &[Value], waves: &[&[String]]) -> Vec<Value> {
+    const POOLS: [&str; 4] = [
+        "cloud.google.com/gke-nodepool",
+        "eks.amazonaws.com/nodegroup",
+        "karpenter.sh/nodepool",
+        "kubernetes.azure.com/agentpool",
+    ];
+    let nodes: BTreeMap<&str, &Value> =
+        objects.iter().filter(|object| object.kind() == "Node").map(|node| (node.name(), node)).collect();
+    let mut models = BTreeMap::new();
+    for wave in waves {
+        let mut counts = BTreeMap::new();
+        for node in wave.iter().filter_map(|name| nodes.get(name.as_str())) {
+            let Some(pool) = POOLS.iter().find_map(|label| node.label(label)) else { continue };
+            let group = (pool, node.label("topology.kubernetes.io/zone"));
+            let count: &mut usize = counts.entry(group).or_default();
+            *count += 1;
+            models.entry((group, *count)).or_insert(*node);
+        }
+    }
+    let surge = |model: &Value| {
+        let name = format!("surge-{}", model.name());
+        let labels = model.labels().clone().with(&["kubernetes.io/hostname"], name.as_str());
+        let mut node = object("v1", "Node", "", &name).with(&["metadata", "labels"], labels);
+        let taints = model["spec"]["taints"].items().iter();
+        let lasting = taints.filter(|taint| !taint["key"].str().starts_with("node.kubernetes.io/"));
+        node.set_or_omit(&["spec", "taints"], lasting.cloned().collect::<Value>());
+        for field in ["allocatable", "capacity", "nodeInfo"] {
+            node.set_or_omit(&["status", field], &model["status"][field]);
+        }
+        node.with(&["status", "conditions"], value!([{"type": "Ready", "status": "True"}]))
+    };
+    models.into_values().map(surge).collect()
+}
+
 /// Returns the namespaces that objects are in and that are not among them.
 pub(super) fn namespaces(objects: &[Value]) -> Vec<Value> {
     let given: BTreeSet<&str> =

@@ -126,6 +126,15 @@ impl Ground {
         self
     }
 
+    /// Returns the copy with the surge nodes that GKE, EKS, AKS and Karpenter add when these nodes are drained, wave by wave.
+    #[must_use]
+    pub fn with_surge_nodes(mut self, waves: &[&[String]]) -> Self {
+        let nodes = assumed::surge_nodes(&self.objects, waves);
+        self.objects.extend(take_all(&mut Maker::new(self.version, self.now), nodes.iter()).0);
+        Arc::make_mut(&mut self.origin).assumed.extend(nodes.iter().map(identity));
+        self
+    }
+
     /// Gives the cluster as a run on it left it: what its API servers have stored needs no second look.
     #[must_use]
     pub fn after(&self, run: &Run) -> Self {
@@ -152,6 +161,9 @@ impl Ground {
         let has_real_controllers = !config.programs.is_empty();
         config.nodes_rest = !has_real_controllers;
         config.api_versions = self.apiservers.clone();
+        let input = &self.origin.input;
+        config.api.assumes_service_accounts =
+            input.readable("serviceaccounts").is_err() || input.count("serviceaccounts") == 0;
         config.without_controllers.extend(self.without_controllers().iter().map(ToString::to_string));
         if has_real_controllers && stand_ins.used().contains_key(&StandIn::Metrics) {
             // The real controller cannot be given the metrics of the dump; without it, HPAs keep their status.

@@ -154,7 +154,7 @@ impl Installation {
                     .remedy
                     .insert(0, format!("no action is needed if a program creates it, which {role} allows"));
             } else if finding.code == "ACCOUNT_MISSING" {
-                // The simulated API server assumes ServiceAccounts; a real one rejects the pods.
+                // Unless the input lists all ServiceAccounts, the simulated API server admits the pods; a real one does not.
                 finding.outcome = Outcome::Fail;
             }
             match self.findings.iter_mut().find(|known| excuses::miss_the_same_object(known, &finding)) {

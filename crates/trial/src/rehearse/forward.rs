@@ -133,7 +133,9 @@ impl<'a> Rehearsal<'a> {
                 // Earlier steps have upgraded the kubelets; a plan without node steps leaves that to the user.
                 check.findings.retain(|finding| finding.code != KUBELET_SKEW);
                 if self.player.plan.steps.iter().any(|step| matches!(step.part, Part::Nodes(_))) {
-                    let skew = rules::run_all(&copy.ground.view(), None, &parameters, &[KUBELET_SKEW]);
+                    let real =
+                        copy.ground.only(|of| !copy.ground.is_assumed(of.kind(), of.namespace(), of.name()));
+                    let skew = rules::run_all(&real.view(), None, &parameters, &[KUBELET_SKEW]);
                     check.findings.extend(skew.into_iter().flat_map(|result| result.findings));
                 }
             }

@@ -59,7 +59,11 @@ pub fn rehearse(
     let releases: BTreeSet<Release> = releases.chain([plan.from]).collect();
     let managers: BTreeMap<Release, RealManager> =
         releases.into_iter().filter_map(|release| Some((release, managers(release)?))).collect();
-    let (ground, _) = copy.at(plan.from.minor);
+    let waves = plan.steps.iter().filter_map(|step| match &step.part {
+        Part::Nodes(nodes) => Some(nodes.as_slice()),
+        _ => None,
+    });
+    let (ground, _) = copy.with_surge_nodes(&waves.collect::<Vec<_>>()).at(plan.from.minor);
     let copy = ClusterCopy { ground, apis: plan.from, components: plan.from };
     let seeds: Vec<u64> = seeds.collect();
     let settle = copy::settle(view);

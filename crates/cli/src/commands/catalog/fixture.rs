@@ -152,7 +152,10 @@ impl Fixture {
         if self.spec["privileged"].bool() {
             up.arg("--allow-privileged");
         }
-        if !self.spec["cluster"].is_null() {
+        if self.spec["cluster"].is_null() {
+            // The Nodes of a fixture do not set its version, as those of a dump would.
+            up.args(["--kubernetes-version", "1.36"]);
+        } else {
             let mut scenario = value!({
                 "apiVersion": "seaworthy.dev/v1alpha1", "kind": "Scenario", "kubernetesVersion": 1.36,
                 "metadata": {"name": "fixture", "title": "A fixture"}, "topology": {"nodes": 3},
