@@ -131,7 +131,7 @@ fn what_is_wrong_with_a_file_is_said_with_its_place() {
         (&["--manifests", "nowhere"], "nowhere: no such file"),
         (&["--kubeconfig", "notes.txt"], "notes.txt: it is no kubeconfig"),
         (&["--kubeconfig", "no/where.yaml"], "there is no folder no"),
-        (&["--kubernetes-version", "1.20"], "only 1.33 to 1.37"),
+        (&["--kubernetes-version", "1.20"], "only 1.29 to 1.37"),
         (&["--nodes", "3", "--without", "kubelets"], "a node needs its kubelet"),
         (&["--scenario", "no-such"], "there is no file and no scenario no-such"),
         (&["--scenario", "bad.yaml"], "bad.yaml:1:"),

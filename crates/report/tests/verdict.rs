@@ -39,7 +39,7 @@ fn a_part_of_a_cluster_is_never_proven() {
     check(draft([pods(1).with_not_given(true, [])]), Verdict::NothingWrong, 0);
     let report = draft([pods(2).with_not_given(true, lacking())]).conclude();
     assert_eq!(report.verdict.words, "nothing wrong in 2 pods");
-    assert_eq!(report.verdict.reasons, ["not given, and so not judged: events, nodes (worker-1)"]);
+    assert_eq!(report.verdict.reasons, ["not given, and so not judged: events, other nodes (worker-1)"]);
     let sick = pods(1).with_not_given(true, lacking()).with_findings([finding(Outcome::Fail)]);
     check(draft([sick]), Verdict::Findings, 1);
     check(

@@ -352,7 +352,11 @@ fn checks_are_chosen_by_name_or_layer() {
         names(&["compute", "route-health"]),
         ["pod-health", "route-health", "node-health", "capacity-health", "workload-health"]
     );
-    assert_eq!(names(&[]).len(), rules::ALL.len() - 2, "advice and upgrades are for who asks");
+    assert_eq!(
+        names(&[]).len(),
+        rules::ALL.len() - 3,
+        "advice, upgrade readiness and manifest validation run only on request"
+    );
     assert_eq!(names(&["advice"]), ["advice"]);
     let alone = rules::run_all(&view, None, &Parameters::default(), &["pod-health"]);
     let stuck = alone[0].findings.iter().any(|finding| finding.code == "POD_STUCK_CREATING");

@@ -105,7 +105,7 @@ pub(crate) fn count(view: &View, without: &[&str]) -> BTreeMap<ObjectRef, (usize
 }
 
 /// Returns the workloads that should recover on other nodes, each with whether it runs at most one pod per node or zone.
-/// Those with unready pods are left out, because the effect of a loss on them cannot be told apart.
+/// Those with unready pods are left out, because the effect of a loss on them is unclear.
 fn movable(view: &View) -> BTreeMap<ObjectRef, bool> {
     let counts = count(view, &BOUND);
     let pods = view.list("pods").filter(|pod| {

@@ -280,7 +280,12 @@ impl DeploymentController {
 
     fn requeue_stuck(&self, deployment: &Value, status: &Value, now: object::Time) {
         let key = ObjectKey::of(deployment);
+        let is_copy = self.context.sim().world::<crate::World>().stand_ins().is_some();
         match progress::check_again_in(deployment, status, now) {
+            // Upstream polls ten times a second here. In a copy of a cluster that only costs time.
+            Some(wait) if wait.is_zero() && is_copy => {
+                self.queue.add_after(key, std::time::Duration::from_secs(30))
+            }
             Some(wait) if wait.is_zero() => self.queue.add_rate_limited(key),
             Some(wait) => self.queue.add_after(key, wait),
             None => {}

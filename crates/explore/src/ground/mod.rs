@@ -189,7 +189,7 @@ impl Ground {
         lost.map(|((kind, field), objects)| LostField { kind: kind.to_owned(), field, objects }).collect()
     }
 
-    /// Gives the cluster as it stands amid an upgrade, or on the way back: with API servers of several releases, of which its
+    /// Gives the cluster as it stands amid an upgrade, or a rollback: with API servers of several releases, of which its
     /// own is the newest, and other components of another one.
     #[must_use]
     pub fn amid(mut self, apiservers: &[KubernetesVersion], components: KubernetesVersion) -> Self {
@@ -237,7 +237,7 @@ impl Ground {
         &self.origin.stand_ins
     }
 
-    /// Gives the controllers that must not run, for they would take what was not read for what is not there.
+    /// Gives the controllers that must not run, because they would treat an object that was not read as deleted.
     pub fn without_controllers(&self) -> &[&'static str] {
         &self.origin.without_controllers
     }
