@@ -166,7 +166,7 @@ impl fmt::Display for NowFrom {
             Self::Server => "the API server's clock",
             Self::Copy => "when the copy was taken",
             Self::Objects => "the newest time in the objects",
-            Self::Renewals => "leases and heartbeats had just been renewed",
+            Self::Renewals => "the newest time in the objects, which include Leases or heartbeats",
             Self::Clock => "this machine's clock, for no object tells a time",
         })
     }

@@ -91,7 +91,8 @@ pub fn latest_time<'a>(objects: impl IntoIterator<Item = &'a Value>, newest: Tim
     }
     // Leases are renewed more often, so they tell it better.
     let latest = by_leases.or(by_nodes)?;
-    (newest <= latest + LISTING_MAX).then(|| latest.max(newest))
+    // An old Lease may be abandoned. Nodes with old heartbeats that are not Unknown mean that objects were added later.
+    (newest <= latest + LISTING_MAX || by_nodes.is_some()).then(|| latest.max(newest))
 }
 
 fn newest_within(value: &Value, depth: usize) -> Option<Time> {
@@ -180,6 +181,8 @@ mod tests {
         };
         check(node("True"), Some("2026-01-01T00:05:00Z"));
         check(node("Unknown"), None);
+        let added_later = newest + Duration::from_hours(24);
+        assert_eq!(latest_time([&node("True")], added_later), Some(added_later));
         check(value!({"kind": "Pod"}), None);
     }
 
