@@ -122,7 +122,7 @@ fn of_several_deployments_one_has_to_be_named() {
     cli.write("config/b.yaml", MANAGER.replace("controller-manager", "other"));
     assert!(cli.run(["guest", "new"]).transcript().contains("config deploys controller-manager, other"));
     cli.run(["guest", "new", "--deployment", "other"]).exits(0);
-    assert!(cli.read("scenario.yaml").contains("\"other\":"));
+    assert!(cli.read("scenario.yaml").contains("\n    other:\n"));
 }
 
 #[test]

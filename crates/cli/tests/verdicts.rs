@@ -109,3 +109,55 @@ fn a_copy_that_is_left_alone_for_a_day_has_no_new_finding() {
     });
     assert_eq!(new.concat(), [""; 0]);
 }
+
+/// Serves a fixture after an hour of its time, and runs a command against it.
+fn served(fixture: &str, up_args: &[&str], steps: &str, command: &[&str]) -> testkit::Ran {
+    let cli = Cli::new(env!("CARGO_BIN_EXE_seaworthy"));
+    cli.write("steps.yaml", format!("apiVersion: seaworthy.dev/v1alpha1\nkind: Steps\nsteps:\n{steps}"));
+    let dump = format!("{CRATE}/tests/fixtures/verdicts/clusters/{fixture}.yaml");
+    let up = ["up", "-f", &dump, "--listen", "127.0.0.1:0", "--kubeconfig", "config", "--after", "1h"];
+    let mut cluster = cli.begin([&up, up_args].concat());
+    cluster.writes("config");
+    cli.run([command, &["--kubeconfig", "config"]].concat())
+}
+
+#[test]
+fn a_served_copy_keeps_its_leaders_and_metrics() {
+    for (fixture, code) in
+        [("leader-leases", "CONTROLLER_SILENT"), ("autoscaler-works", "AUTOSCALER_NO_METRICS")]
+    {
+        assert!(!served(fixture, &[], "", &["check"]).exits(0).contains(code));
+        assert!(served(fixture, &["--without", "stand-ins"], "", &["check"]).stdout.contains(code));
+    }
+}
+
+#[test]
+fn a_served_copy_recreates_an_operators_pod_until_its_owner_changes() {
+    let pod = "kind: Pod, namespace: bus, name: events-brokers-0";
+    let steps = format!(
+        "- delete: {{{pod}, gracePeriodSeconds: 0}}
+- waitFor: {{{pod}, condition: Ready, timeout: 30s}}
+- patch: {{apiVersion: core.strimzi.io/v1beta2, kind: StrimziPodSet, namespace: bus, name: events-brokers, merge: {{spec: {{pods: []}}}}}}
+- delete: {{{pod}, gracePeriodSeconds: 0}}
+- sleep: 1s
+- waitFor: {{{pod}, gone: true, timeout: 1s}}
+"
+    );
+    served("operator-makes-pods", &["--speed", "10x"], &steps, &["steps", "steps.yaml"]).exits(0);
+}
+
+#[test]
+fn a_search_stores_a_scenario_with_stand_ins() {
+    let cli = Cli::new(env!("CARGO_BIN_EXE_seaworthy"));
+    let dump = format!("{CRATE}/tests/fixtures/verdicts/clusters/readiness-gate.yaml");
+    cli.run(["explore", "-f", &dump, "--faults", "pause", "--runs", "1", "-o", "search"]).exits(0);
+    // The rollout only completes if something sets the readiness gate of the new pods.
+    let with = cli
+        .read("search/scenario.yaml")
+        .replace("\nproperties:\n", "\nproperties:\n- {rule: holds, kind: eventually, within: 1m, parameters: {kind: Deployment, expression: object.status.readyReplicas == object.status.replicas}}\n");
+    cli.write("with.yaml", &with);
+    cli.write("without.yaml", with.replace("standIns: true", "standIns: false"));
+    let simulate = |file| cli.run(["simulate", file, "--seeds", "2"]).stdout;
+    assert!(simulate("with.yaml").contains("2 runs, 0 with a violation"));
+    assert!(simulate("without.yaml").contains("2 runs, 2 with a violation"));
+}

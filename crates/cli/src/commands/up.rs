@@ -114,6 +114,8 @@ pub(crate) enum Component {
     Scheduler,
     /// The controller manager
     Controllers,
+    /// The stand-ins for operators and other programs of an exported cluster
+    StandIns,
 }
 
 /// When the cluster's clock begins.
@@ -145,7 +147,10 @@ pub(super) fn run(args: &UpArgs, console: &Console) -> Result<Answer, Failure> {
     if let Some(past) = &past {
         plan.serve_only(past.version);
     }
-    for note in plan.version_note.iter().chain(&plan.contents.note()).filter(|_| !console.quiet) {
+    let stand_ins = plan.stand_ins.as_deref().and_then(super::programs::stand_ins_note);
+    for note in
+        plan.version_note.iter().chain(&plan.contents.note()).chain(&stand_ins).filter(|_| !console.quiet)
+    {
         complain(&format!("note: {note}"));
     }
     let options = Options {

@@ -4,6 +4,7 @@
 //! try. What is programmed is what this server's own cache of EndpointSlices shows.
 
 use super::driver::RequestDriver;
+use crate::StandIns;
 use crate::constants::{WEBHOOK_DELAY_MAX, WEBHOOK_DELAY_MIN};
 use crate::dataplane::{Backend, Reach, of_service};
 use crate::webhooks::{Program, Question, Replied, SERVING, refusal};
@@ -133,7 +134,7 @@ impl RequestDriver {
 
     /// Has whoever drives the simulation ask a program outside, who also sees to it that there is an answer in time.
     async fn ask_outside(&self, call: WebhookCall) -> Result<Value, String> {
-        if self.server.world.stand_ins().is_some() {
+        if self.server.world.stand_ins().is_some_and(StandIns::answers_for_webhooks) {
             // What a real cluster calls outside of itself allows everything in its copy.
             return Program::of(&Value::Null).answer(&call.body).ok_or_else(|| call.refused());
         }
@@ -186,7 +187,7 @@ impl RequestDriver {
     /// Tells whether a container behind an address accepts connections; never ends if nothing comes back.
     async fn is_accepted(&self, backend: &Backend) -> bool {
         let ctx = &self.server.ctx;
-        if self.server.world.stand_ins().is_some() {
+        if self.server.world.stand_ins().is_some_and(StandIns::answers_for_webhooks) {
             // Real pods listen on ports that they do not declare, and share the address of their node with hostNetwork.
             let pods = GroupResource::new("", "pods");
             let pod = self.get(&pods, &backend.pod.namespace, &backend.pod.name, ReadAt::Any).await;

@@ -111,8 +111,23 @@ impl Controller {
         result.and(self.release_budgets(here, &pods).await)
     }
 
+    /// Returns whether a client has changed or deleted the custom resource that owns a pod. The dump then no longer shows
+    /// which pods its operator wants.
+    fn has_owner_changed(&self, pod: &Value) -> bool {
+        pod.owners().any(|owner| {
+            self.stand_ins.owners.get(owner.uid).is_some_and(|generation| {
+                let state = self.ctx.world::<crate::World>().snapshot();
+                let now = state.iter().map(|(_, object)| object).find(|object| object.uid() == owner.uid);
+                now.is_none_or(|now| now.is_deleting() || now["metadata"]["generation"].int() != *generation)
+            })
+        })
+    }
+
     /// Creates a pod again when it is gone. A pod that has failed, or is terminating on a lost node, is deleted first.
     async fn recreate(&self, wanted: &Value) -> Result<(), ApiError> {
+        if self.has_owner_changed(wanted) {
+            return Ok(());
+        }
         let Some(pod) = self.pods.get(wanted.namespace(), wanted.name()) else {
             let has_node = wanted["spec"]["nodeName"].is_empty()
                 || self.node_of(wanted).condition("Ready")["status"] == "True" && !self.is_cordoned(wanted);

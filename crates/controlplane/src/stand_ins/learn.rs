@@ -15,13 +15,36 @@ const LEASE_SLACK: Duration = Duration::from_secs(300);
 const STARTING_MAX: Duration = Duration::from_secs(120);
 const JOB_FINALIZER: &str = "batch.kubernetes.io/job-tracking";
 const FARGATE_SCHEDULER: &str = "fargate-scheduler";
+const API_SERVICES: &str = "apiservices.apiregistration.k8s.io";
+const DRIVERS: &str = "csidrivers.storage.k8s.io";
 const BUDGETS: &str = "poddisruptionbudgets.policy";
 
 impl StandIns {
     /// Learns the stand-ins from a dump. `objects` are those of the copy; a stand-in that needs no process changes them here.
     pub fn learn(dump: &View, objects: &mut Vec<Value>) -> Self {
-        let mut stand_ins = Self::default();
-        let simulated: BTreeSet<String> = objects.iter().map(|object| object.uid().to_owned()).collect();
+        Self::default().learned(dump, objects)
+    }
+
+    /// Learns the stand-ins from the objects of a scenario.
+    pub fn learn_from_objects(objects: &mut Vec<Value>, now: Time) -> Self {
+        Self::learn(&view_of(objects, now), objects)
+    }
+
+    /// Learns the stand-ins of a copy that real clients use. Its admission configuration and finalizers stay as they are.
+    pub fn learn_for_clients(objects: &mut Vec<Value>, now: Time) -> Self {
+        Self { is_served: true, ..Self::default() }.learned(&view_of(objects, now), objects)
+    }
+
+    fn learned(self, dump: &View, objects: &mut Vec<Value>) -> Self {
+        let mut stand_ins = self;
+        stand_ins.assumes_service_accounts =
+            dump.readable("serviceaccounts").is_err() || dump.count("serviceaccounts") == 0;
+        let (custom, built_in): (Vec<&Value>, Vec<&Value>) =
+            objects.iter().partition(|object| is_custom(object));
+        let simulated: BTreeSet<String> = built_in.iter().map(|object| object.uid().to_owned()).collect();
+        let owners = custom.iter().filter(|object| dump.owned_by(object.uid()).next().is_some());
+        stand_ins.owners =
+            owners.map(|owner| (owner.uid().into(), owner["metadata"]["generation"].int())).collect();
         let mut pods: BTreeMap<&str, Vec<&Value>> = BTreeMap::new();
         for pod in objects.iter().filter(|object| object.kind() == "Pod" && is_running(object)) {
             pods.entry(pod.namespace()).or_default().push(pod);
@@ -31,7 +54,7 @@ impl StandIns {
             unscalable.extend(stand_ins.learn_namespace(dump, namespace, &pods, &simulated));
         }
         stand_ins.learn_storage(dump);
-        stand_ins.has_resource_metrics = dump.readable("apiservices.apiregistration.k8s.io").is_err();
+        stand_ins.has_resource_metrics = dump.readable(API_SERVICES).is_err();
         let newest_renewal = dump.list("leases.coordination.k8s.io").filter_map(renewal).max();
         for object in objects.iter_mut() {
             match object.kind() {
@@ -39,12 +62,14 @@ impl StandIns {
                 "HorizontalPodAutoscaler" => stand_ins.learn_autoscaler(object),
                 "APIService" => stand_ins.learn_api_service(object),
                 "Node" if is_virtual_node(object) => stand_ins.adapt_virtual_node(object),
-                "Pod" if is_pod_active(object) => adapt_pod(dump, object),
+                "Pod" if is_pod_active(object) && !stand_ins.is_served => adapt_pod(dump, object),
                 "PodDisruptionBudget" if unscalable.contains(&ObjectKey::of(object)) => fix_budget(object),
                 _ => {}
             }
         }
-        stand_ins.adapt_admission(dump, objects);
+        if !stand_ins.is_served {
+            stand_ins.adapt_admission(dump, objects);
+        }
         stand_ins
     }
 
@@ -155,7 +180,7 @@ impl StandIns {
             // Simulated kubelets renew these, but send no requests while nothing disturbs them.
             let node = dump.get("nodes", "", lease.name());
             if node.is_none_or(|node| node.condition("Ready")["status"] != "Unknown") {
-                self.leases.insert(ObjectKey::of(lease));
+                self.leases.insert(ObjectKey::of(lease), lease["spec"]["holderIdentity"].str().into());
             }
             return;
         }
@@ -164,7 +189,7 @@ impl StandIns {
         let is_fresh =
             renewal(lease).zip(newest).is_some_and(|(own, newest)| own + lasts + LEASE_SLACK >= newest);
         if is_fresh && !lease["spec"]["holderIdentity"].is_empty() {
-            self.leases.insert(ObjectKey::of(lease));
+            self.leases.insert(ObjectKey::of(lease), lease["spec"]["holderIdentity"].str().into());
             self.note(StandIn::LeaseHolder, lease.full_name());
         }
     }
@@ -192,7 +217,6 @@ impl StandIns {
     /// A driver works if it has a bound volume, or if nothing in the dump could show that it is missing.
     fn learn_storage(&mut self, dump: &View) {
         const CLASSES: &str = "storageclasses.storage.k8s.io";
-        const DRIVERS: &str = "csidrivers.storage.k8s.io";
         let mut drivers = BTreeSet::new();
         for volume in dump.list("persistentvolumes").filter(|volume| volume["status"]["phase"] == "Bound") {
             drivers.extend(volume["spec"]["csi"]["driver"].as_str());
@@ -221,6 +245,18 @@ impl StandIns {
             node.set(&["status", "capacity"], capacity);
         }
     }
+}
+
+/// Returns a view in which a kind without objects is unknown, as in files.
+fn view_of(objects: &[Value], now: Time) -> View {
+    let resources = [API_SERVICES, DRIVERS, "pods", "services", "serviceaccounts"];
+    View::from_objects(objects.iter().cloned(), now).with_absent_unread(resources, "not in the input")
+}
+
+/// Returns whether an object is a custom resource, whose controller is not simulated.
+fn is_custom(object: &Value) -> bool {
+    let (group, _) = schema::split_api_version(object.api_version());
+    group.contains('.') && !group.ends_with(".k8s.io")
 }
 
 fn is_running(pod: &Value) -> bool {

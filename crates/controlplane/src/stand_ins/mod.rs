@@ -6,12 +6,13 @@
 mod admission;
 mod controller;
 mod learn;
+mod leases;
 mod roles;
 
 use crate::behaviour::{Behaviour, Behaviours, Target};
 use crate::habits::habits;
 use crate::machinery::{ObjectKey, Transport};
-use crate::{Cluster, World};
+use crate::{Cluster, ClusterConfig, World};
 use object::{ObjectExt, Text, Time, Value};
 use roles::Roles;
 use std::collections::{BTreeMap, BTreeSet};
@@ -71,7 +72,14 @@ impl StandIn {
 pub struct StandIns {
     /// What each kind of stand-in replaces, by name.
     used: BTreeMap<StandIn, BTreeSet<String>>,
-    leases: BTreeSet<ObjectKey>,
+    /// Whether real clients use the copy. They see its Leases, and may run its webhooks and operators themselves.
+    is_served: bool,
+    /// The Leases that are renewed, each with its holder.
+    leases: BTreeMap<ObjectKey, Text>,
+    /// The custom resources that own pods in a served copy, by uid, with their `metadata.generation`.
+    owners: BTreeMap<Text, i64>,
+    /// Whether ServiceAccounts are missing from the input.
+    assumes_service_accounts: bool,
     /// The specs of the HPAs whose status stays as the dump shows it.
     autoscalers: BTreeMap<ObjectKey, Value>,
     /// Whether other HPAs get CPU and memory metrics.
@@ -104,17 +112,27 @@ impl StandIns {
         &self.used
     }
 
-    /// Returns the storage drivers that work in the dump.
-    pub fn storage_drivers(&self) -> impl Iterator<Item = &String> {
-        self.drivers.iter()
+    /// Adapts the configuration of the cluster that the stand-ins will run in.
+    pub fn configure(&self, config: &mut ClusterConfig) {
+        config.api.assumes_service_accounts |= self.assumes_service_accounts;
+        config.storage.installed.extend(self.drivers.iter().cloned());
+        if !config.programs.is_empty() && self.used.contains_key(&StandIn::Metrics) {
+            // The real controller cannot be given the metrics of the dump; without it, HPAs keep their status.
+            config.without_controllers.push("horizontal-pod-autoscaler-controller".to_owned());
+        }
     }
 
     /// Returns an object as it is at `now`. Renewals of Leases are a function of time, so that an idle copy writes nothing.
     pub fn at(&self, object: &Value, now: Time) -> Value {
-        if object.kind() == "Lease" && self.leases.contains(&ObjectKey::of(object)) {
+        if object.kind() == "Lease" && self.leases.contains_key(&ObjectKey::of(object)) {
             return object.clone().with(&["spec", "renewTime"], now.rfc3339_micros());
         }
         object.clone()
+    }
+
+    /// Returns whether stand-ins answer admission requests. In a served copy, the user's own webhooks do.
+    pub(crate) fn answers_for_webhooks(&self) -> bool {
+        !self.is_served
     }
 
     /// Returns whether an HPA keeps the status that the dump shows.
@@ -168,10 +186,17 @@ impl Cluster {
             behaviours.add(target, behaviour);
         }
         self.world.behaviours.replace(behaviours);
+        let servers: std::rc::Rc<[String]> = self.servers().into();
+        if stand_ins.is_served && stand_ins.used.contains_key(&StandIn::LeaseHolder) {
+            let (servers, stand_ins) = (servers.clone(), stand_ins.clone());
+            self.sim.spawn_process(leases::PROCESS, move |ctx| {
+                let transport = Transport::new(&ctx, &servers);
+                leases::renew(ctx, transport, stand_ins.clone())
+            });
+        }
         if stand_ins.namespaces.is_empty() && stand_ins.readiness_gates.is_empty() {
             return;
         }
-        let servers: std::rc::Rc<[String]> = self.servers().into();
         self.sim.spawn_process(PROCESS, move |ctx| {
             let transport = Transport::new(&ctx, &servers);
             controller::run(ctx, transport, stand_ins.clone())

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use view::View;
 
 /// The driver of assumed StorageClasses.
-pub(super) const DRIVER: &str = "assumed.seaworthy.dev";
+pub(crate) const DRIVER: &str = "assumed.seaworthy.dev";
 const DEFAULT_CLASS: &str = "storageclass.kubernetes.io/is-default-class";
 
 /// Collects what objects refer to and the input neither contains nor rules out.

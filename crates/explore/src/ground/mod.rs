@@ -3,9 +3,11 @@
 mod addresses;
 mod assumed;
 
+pub(crate) use assumed::DRIVER as ASSUMED_DRIVER;
+
 use crate::run::Run;
 use crate::scenario::Maker;
-use controlplane::{ClusterConfig, StandIn, StandIns};
+use controlplane::{ClusterConfig, StandIns};
 use object::{ObjectExt, Text, Time, Value};
 use schema::{KubernetesVersion, Schema};
 use std::collections::{BTreeMap, BTreeSet};
@@ -157,22 +159,12 @@ impl Ground {
 
     /// Adapts the configuration of a simulated cluster to this copy.
     pub(crate) fn configure(&self, config: &mut ClusterConfig) {
-        let stand_ins = &self.origin.stand_ins;
-        let has_real_controllers = !config.programs.is_empty();
-        config.nodes_rest = !has_real_controllers;
+        config.nodes_rest = config.programs.is_empty();
         config.api_versions = self.apiservers.clone();
-        let input = &self.origin.input;
-        config.api.assumes_service_accounts =
-            input.readable("serviceaccounts").is_err() || input.count("serviceaccounts") == 0;
+        config.api.assumes_service_accounts = false;
         config.without_controllers.extend(self.without_controllers().iter().map(ToString::to_string));
-        if has_real_controllers && stand_ins.used().contains_key(&StandIn::Metrics) {
-            // The real controller cannot be given the metrics of the dump; without it, HPAs keep their status.
-            config.without_controllers.push("horizontal-pod-autoscaler-controller".to_owned());
-        }
-        config
-            .storage
-            .installed
-            .extend(stand_ins.storage_drivers().cloned().chain([assumed::DRIVER.to_owned()]));
+        self.origin.stand_ins.configure(config);
+        config.storage.installed.push(assumed::DRIVER.to_owned());
     }
 
     /// Gives the fields that an API server of another release would drop. What a status lacks is written again.

@@ -2,9 +2,10 @@
 
 use super::Keep;
 use crate::scenario::{BehaviourRule, Scenario, Settings};
-use controlplane::{Cluster, ClusterConfig};
+use controlplane::{Cluster, ClusterConfig, StandIns};
 use object::{ObjectExt, Time};
 use sim::{Control, Instant};
+use std::sync::Arc;
 use steps::Action;
 
 pub(super) fn cluster_config(
@@ -50,6 +51,17 @@ pub(super) fn cluster_config(
     // Operators apply on the server's side, which goes by who manages which fields.
     config.api.tracks_managed_fields = config.programs.others().next().is_some();
     config
+}
+
+/// Learns stand-ins from the objects of a scenario that asks for them.
+pub(super) fn stand_ins(scenario: &Scenario, config: &mut ClusterConfig) -> Option<Arc<StandIns>> {
+    scenario.topology.stand_ins.then(|| {
+        let now = Time::from_nanos(config.sim.epoch_unix_ns);
+        let stand_ins = StandIns::learn_from_objects(&mut config.objects, now);
+        stand_ins.configure(config);
+        config.storage.installed.push(crate::ground::ASSUMED_DRIVER.to_owned());
+        Arc::new(stand_ins)
+    })
 }
 
 /// Has a run begin at the moment of a cluster that is there.

@@ -6,12 +6,13 @@ use super::workload::Faults;
 use super::{Keep, RunError, check_names, cluster_config, set_behaviours, start_load, start_users};
 use crate::plan;
 use crate::scenario::{FaultKind, ScenarioFile, Settings};
-use controlplane::{Cluster, ClusterConfig};
+use controlplane::{Cluster, ClusterConfig, StandIns};
 use std::rc::Rc;
+use std::sync::Arc;
 
 /// Makes the cluster of a scenario file, with its steps and faults on the clock; nothing runs until the kernel does.
 ///
-/// `change` has the last word on how the cluster is made. Faults at the API may name clients that do not exist yet: they
+/// `change` has the last word on how the cluster is made, and may return stand-ins for objects that it adds. Faults at the API may name clients that do not exist yet: they
 /// may come from outside, see [`controlplane::Gateway`].
 ///
 /// # Errors
@@ -20,13 +21,16 @@ pub fn set_up(
     file: &ScenarioFile,
     settings: &Settings,
     seed: u64,
-    change: impl FnOnce(&mut ClusterConfig),
+    change: impl FnOnce(&mut ClusterConfig) -> Option<Arc<StandIns>>,
 ) -> Result<Cluster, RunError> {
     let scenario = file.resolve(settings)?;
     let mut config = cluster_config(&scenario, settings, seed, &Keep::default());
-    change(&mut config);
+    let stand_ins = change(&mut config).or_else(|| super::config::stand_ins(&scenario, &mut config));
     let in_file = |why| RunError::Cluster { file: file.file().to_owned(), why };
     let mut cluster = Cluster::new(config).map_err(in_file)?;
+    if let Some(stand_ins) = stand_ins {
+        cluster.start_stand_ins(stand_ins);
+    }
     let waiting = Faults::default();
     start_users(&mut cluster, &scenario.steps, &waiting);
     set_behaviours(&cluster, &scenario.behaviours);

@@ -254,10 +254,13 @@ impl<'a> Stage<'a> {
             ground.configure(&mut config);
         }
         let epoch = Time::from_nanos(config.sim.epoch_unix_ns);
+        let stand_ins = ground
+            .map(|ground| ground.stand_ins().clone())
+            .or_else(|| config::stand_ins(scenario, &mut config));
         let in_file = |why| RunError::Cluster { file: file.file().to_owned(), why };
         let mut cluster = Cluster::new(config).map_err(in_file)?;
-        if let Some(ground) = ground {
-            cluster.start_stand_ins(ground.stand_ins().clone());
+        if let Some(stand_ins) = stand_ins {
+            cluster.start_stand_ins(stand_ins);
         }
         let waiting = Faults::default();
         let log = start_users(&mut cluster, &scenario.steps, &waiting);

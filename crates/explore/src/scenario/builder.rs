@@ -1,8 +1,8 @@
-//! Scenarios that programs build. Their contents are data: nothing is written as text, parsed again or substituted.
+//! Scenarios that programs build. Their contents are data: nothing is substituted in them.
 
-use super::rewrite::span;
+use super::rewrite::{scenario_text, span};
 use super::{API_VERSION, ScenarioError, ScenarioFile};
-use object::{Value, value};
+use object::{Time, Value, value};
 use schema::KubernetesVersion;
 use std::time::Duration;
 use steps::Step;
@@ -18,19 +18,57 @@ pub struct ScenarioBuilder {
 impl ScenarioBuilder {
     /// Begins a scenario in which nothing happens.
     pub fn new(name: &str, title: &str) -> Self {
-        Self::from_sections(value!({
-            "apiVersion": API_VERSION, "kind": "Scenario", "metadata": {"name": name, "title": title},
-        }))
-    }
-
-    /// Begins with the sections of a scenario that has no parameters and includes no files.
-    pub fn from_sections(sections: Value) -> Self {
+        let mut sections =
+            value!({"apiVersion": API_VERSION, "kind": "Scenario", "metadata": {"name": name}});
+        sections.set_or_omit(&["metadata", "title"], title);
         Self { sections, steps: Vec::new() }
     }
 
     /// Sets the Kubernetes version.
     pub fn version(self, version: KubernetesVersion) -> Self {
         self.set(&["kubernetesVersion"], version.to_string().into())
+    }
+
+    /// Makes the scenario one of a copied cluster: its objects, its clock, and stand-ins.
+    pub fn copy_of(self, objects: Vec<Value>, now: Time, without_controllers: &[&str]) -> Self {
+        self.objects(objects)
+            .set(&["startTime"], now.into())
+            .set(&["topology", "nodesRest"], true.into())
+            .set(&["topology", "standIns"], true.into())
+            .set(
+                &["topology", "withoutControllers"],
+                without_controllers.iter().copied().map(Value::from).collect(),
+            )
+    }
+
+    /// Sets the number of nodes.
+    pub fn nodes(self, count: u32) -> Self {
+        self.set(&["topology", "nodes"], count.into())
+    }
+
+    /// Adds a program, in the form that scenario files have.
+    pub fn component(self, name: &str, component: Value) -> Self {
+        self.set(&["topology", "components", name], component)
+    }
+
+    /// Sets the objects that exist from the start.
+    pub fn objects(self, objects: Vec<Value>) -> Self {
+        self.set(&["objects"], objects.into())
+    }
+
+    /// Sets the CRDs that exist from the start.
+    pub fn crds(self, crds: Vec<Value>) -> Self {
+        self.set(&["crds"], crds.into())
+    }
+
+    /// Sets a section in the form that scenario files have.
+    pub fn section(self, name: &str, section: Value) -> Self {
+        self.set(&[name], section)
+    }
+
+    /// Sets how long properties may take to hold after the faults have ended.
+    pub fn liveness(self, within: Duration) -> Self {
+        self.set(&["deadlines", "liveness"], span(within))
     }
 
     /// Sets how long the run lasts.
@@ -66,6 +104,20 @@ impl ScenarioBuilder {
     /// Sets steps and faults in the form that upgrade plans have them.
     pub fn plan(self, steps: &Value, faults: &Value) -> Self {
         self.set(&["steps"], steps.clone()).set(&["faults"], faults.clone())
+    }
+
+    /// Returns whether the scenario has a step.
+    pub fn has_steps(&self) -> bool {
+        !self.steps.is_empty() || !self.sections["steps"].is_empty()
+    }
+
+    /// Returns the scenario as a file, with `${` escaped.
+    ///
+    /// # Panics
+    /// If it has typed steps, which have no text.
+    pub fn to_text(&self) -> String {
+        assert!(self.steps.is_empty(), "typed steps cannot be written to a file");
+        scenario_text(&self.sections)
     }
 
     /// Validates the scenario.

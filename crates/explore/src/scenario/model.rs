@@ -68,6 +68,8 @@ pub struct Topology {
     pub without_controllers: Vec<String>,
     /// Whether nodes that nothing disturbs send no heartbeats.
     pub nodes_rest: bool,
+    /// Whether stand-ins are learned from the objects, which come from a cluster.
+    pub stand_ins: bool,
     /// The bugs that the models have.
     pub bugs: Vec<String>,
     /// What work costs; nothing if it takes no time.

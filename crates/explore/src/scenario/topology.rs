@@ -29,6 +29,7 @@ pub(super) fn default_topology() -> Topology {
         controllers: None,
         without_controllers: Vec::new(),
         nodes_rest: false,
+        stand_ins: false,
         bugs: Vec::new(),
         costs: None,
         load: None,
@@ -86,6 +87,7 @@ pub(super) fn read_topology(node: &Node<'_>, version: KubernetesVersion, load: L
         without_controllers: fields
             .or("withoutControllers", Vec::new(), |node| read_names(node, "controller", &known))?,
         nodes_rest: fields.or("nodesRest", false, Node::bool)?,
+        stand_ins: fields.or("standIns", false, Node::bool)?,
         bugs: fields.or("bugs", Vec::new(), |node| read_names(node, "bug", &bugs))?,
         costs: fields.maybe("costs", read_costs)?,
         load: fields.maybe("load", |node| {

@@ -1,7 +1,7 @@
 //! Steps for targets that come without any: an operator, or a cluster.
 
 use crate::ground::Ground;
-use crate::scenario::API_VERSION;
+use crate::scenario::ScenarioBuilder;
 use object::{FieldPath, ObjectExt, Value, value};
 use std::collections::BTreeSet;
 
@@ -53,7 +53,7 @@ pub fn of_samples(samples: &[Value]) -> Value {
 }
 
 /// Gives a scenario of a cluster in which the largest workloads are rolled out, and scaled up and down.
-pub fn of_cluster(ground: &Ground) -> Value {
+pub fn of_cluster(ground: &Ground) -> ScenarioBuilder {
     let mut steps = Vec::new();
     for kind in ["Deployment", "StatefulSet", "DaemonSet"] {
         let size =
@@ -103,13 +103,11 @@ pub fn of_cluster(ground: &Ground) -> Value {
         "one-pod-per-statefulset-identity",
         "one-node-per-volume",
     ];
-    value!({
-        "apiVersion": API_VERSION, "kind": "Scenario",
-        "metadata": {"name": "cluster", "title": "The largest workloads of a cluster are scaled and rolled out"},
-        "kubernetesVersion": ground.version().to_string(), "startTime": ground.now(),
-        "topology": {"nodesRest": true, "withoutControllers": without},
-        "objects": ground.objects().iter().filter(is_known).cloned().collect::<Value>(),
-        "steps": steps,
-        "properties": rules.map(|rule| value!({"rule": rule})).to_vec(),
-    })
+    let objects = ground.objects().iter().filter(is_known).cloned().collect();
+    let scenario =
+        ScenarioBuilder::new("cluster", "The largest workloads of a cluster are scaled and rolled out")
+            .version(ground.version())
+            .copy_of(objects, ground.now(), &without)
+            .section("steps", steps.into());
+    rules.into_iter().fold(scenario, ScenarioBuilder::property)
 }

@@ -2,7 +2,9 @@
 
 use super::{Folder, roles};
 use ::workflow::{Library, Written};
+use explore::ScenarioBuilder;
 use object::{Value, value, yaml};
+use schema::KubernetesVersion;
 use std::io::{Read, Write};
 use std::net::TcpListener;
 use std::path::Path;
@@ -156,14 +158,12 @@ impl Fixture {
             // The Nodes of a fixture do not set its version, as those of a dump would.
             up.args(["--kubernetes-version", "1.36"]);
         } else {
-            let mut scenario = value!({
-                "apiVersion": "seaworthy.dev/v1alpha1", "kind": "Scenario", "kubernetesVersion": 1.36,
-                "metadata": {"name": "fixture", "title": "A fixture"}, "topology": {"nodes": 3},
-            });
-            for (field, value) in self.spec["cluster"].entries() {
-                scenario.set(&[field.as_str()], value.clone());
-            }
-            up.arg("--scenario").arg(folder.write("scenario.yaml", &yaml::to_string(&scenario))?);
+            let scenario =
+                ScenarioBuilder::new("fixture", "A fixture").version(KubernetesVersion::V1_36).nodes(3);
+            let scenario = self.spec["cluster"]
+                .entries()
+                .fold(scenario, |scenario, (name, section)| scenario.section(name.as_str(), section.clone()));
+            up.arg("--scenario").arg(folder.write("scenario.yaml", &scenario.to_text())?);
         }
         let mut running = Running::start(&mut up, &folder.0.join("up.log"))?;
         let began = Instant::now();

@@ -7,7 +7,6 @@ use crate::console::Console;
 use crate::failure::Failure;
 use explore::search::workload;
 use explore::{GuestCommand, ScenarioBuilder, ScenarioFile};
-use object::Value;
 use report::{Draft, Source};
 
 /// Gives the scenario, and whether its steps are made up.
@@ -32,39 +31,43 @@ pub(super) fn read(
             ));
         }
     };
-    let file =
-        ScenarioBuilder::from_sections(written).build().map_err(|error| Failure::usage(error.to_string()))?;
+    let file = written.build().map_err(|error| Failure::usage(error.to_string()))?;
     Ok((file, true))
 }
 
 #[cfg(feature = "guest")]
-fn of_operator(args: &ExploreArgs, command: &str, notes: &mut Vec<String>) -> Result<Value, Failure> {
+fn of_operator(
+    args: &ExploreArgs,
+    command: &str,
+    notes: &mut Vec<String>,
+) -> Result<ScenarioBuilder, Failure> {
     let config = args.config.clone().unwrap_or_else(|| "config".into());
     let made = crate::commands::guest::new::for_search(config, args.sample.clone(), command, notes);
     let (written, samples) =
         made.map_err(|failure| failure.hint("--config names the operator's manifests"))?;
-    Ok(written.with(&["steps"], workload::of_samples(&samples)))
+    Ok(written.section("steps", workload::of_samples(&samples)))
 }
 
 #[cfg(not(feature = "guest"))]
-fn of_operator(_: &ExploreArgs, command: &str, _: &mut Vec<String>) -> Result<Value, Failure> {
+fn of_operator(_: &ExploreArgs, command: &str, _: &mut Vec<String>) -> Result<ScenarioBuilder, Failure> {
     Err(Failure::usage(format!("{command}: this seaworthy was built without guests")))
 }
 
-fn of_cluster(args: &ExploreArgs, draft: &mut Draft, console: &Console) -> Result<Value, Failure> {
+fn of_cluster(args: &ExploreArgs, draft: &mut Draft, console: &Console) -> Result<ScenarioBuilder, Failure> {
     let loaded = args.source.load(console, None)?;
     let reads =
         ["nodes", "pods", "deployments.apps", "replicasets.apps", "statefulsets.apps", "daemonsets.apps"];
     *draft = crate::sources::draft("explore", &loaded, &args.source, &reads);
     let ground = trial::ground(&loaded.view, 1).map_err(|error| Failure::usage(error.to_string()))?;
     let written = workload::of_cluster(&ground);
-    if written["steps"].is_empty() {
+    if !written.has_steps() {
         let message =
             "no Deployment, StatefulSet or DaemonSet wants any pod, so there is nothing to search".to_owned();
         let hints = loaded.troubles.iter().take(3).map(ToString::to_string).collect();
         return Err(Failure { kind: report::ProblemKind::CouldNotLook, message, hints });
     }
     draft.notes.extend(rules::cluster_version(&loaded.view).and_then(simulated_as));
+    draft.notes.extend(crate::commands::programs::stand_ins_note(ground.stand_ins()));
     draft.notes.push(
         "the cluster's own operators do not run in this search, and the folder holds a copy of its objects"
             .to_owned(),

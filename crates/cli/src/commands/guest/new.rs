@@ -6,8 +6,10 @@ use crate::commands::{Answer, scenario};
 use crate::failure::Failure;
 use crate::files;
 use clap::Args;
+use explore::ScenarioBuilder;
 use object::{ObjectExt, Value, value, yaml};
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 /// How deep the example of an object goes.
 const DEPTH_MAX: usize = 20;
@@ -52,16 +54,16 @@ pub(super) fn run(args: &NewArgs) -> Result<Answer, Failure> {
     let component = operator.component(&from_scenario(Path::new(&args.program), args), &mut notes);
     let (mut objects, samples) = contents(args, &operator, &all, &component, &mut notes)?;
     let name = beside.file_name().unwrap_or_default().to_string_lossy();
-    let mut sources = value!({"objects": [{"file": &*name}]});
+    let mut scenario = with_faults(&operator, component, &samples).objects(vec![value!({"file": &*name})]);
     // Definitions that nothing patches are read from where they are generated, and so stay up to date.
     let bases = args.manifests.join("crd/bases");
     let generated = manifests::read_folder(&bases, &mut Vec::new())?;
     if !generated.is_empty() && generated.iter().all(|it| it.kind() == DEFINITION && objects.contains(it)) {
         objects.retain(|object| !generated.contains(object));
-        sources.set(&["crds"], from_scenario(&bases, args));
+        scenario = scenario.section("crds", from_scenario(&bases, args).into());
     }
     files::write(&beside, &yaml::to_string_all(&objects))?;
-    files::write(&args.out, &text(&operator, &sources, &component, &samples))?;
+    files::write(&args.out, &(scenario.to_text() + &example_property(&samples)))?;
     scenario::read(&out).map_err(|failure| {
         failure
             .hint(format!("{out} and {} are written, and do not run until that is mended", beside.display()))
@@ -155,49 +157,32 @@ fn example(schema: &Value, depth: usize) -> Value {
     }
 }
 
-/// Writes the scenario.
-fn text(operator: &Operator<'_>, sources: &Value, component: &Value, samples: &[Value]) -> String {
-    let block = |value: &Value, indent: &str| -> String {
-        // What looks like a parameter in the manifests is none.
-        yaml::to_string(value).replace("${", "$${").lines().map(|line| format!("\n{indent}{line}")).collect()
-    };
-    let (name, kind) = (Value::from(operator.name.as_str()), samples.last().map_or("", ObjectExt::kind));
-    let title = Value::from(format!("{kind} under faults"));
+/// Returns a scenario that creates the samples while the operator meets faults.
+fn with_faults(operator: &Operator<'_>, component: Value, samples: &[Value]) -> ScenarioBuilder {
     let processes: Value = operator.processes().into_iter().map(Value::from).collect();
-    let (sources, component) = (block(sources, ""), block(component, "      "));
-    let samples = block(&samples.iter().cloned().collect(), "  ");
+    let faults = value!([{"name": "disturbance", "draw": {
+        "count": {"min": 1, "max": 3}, "between": {"from": "10s", "to": "30s"}, "for": {"min": "5s", "max": "20s"},
+        "of": [
+            {"delayWatch": {"client": &processes, "resource": "*", "delay": {"min": "100ms", "max": "5s"}}},
+            {"loseResponse": {"client": &processes, "resource": "*", "probability": 0.3}},
+            {"crash": {"process": &processes}},
+        ],
+    }}]);
+    let title = format!("{} under faults", samples.last().map_or("", ObjectExt::kind));
+    ScenarioBuilder::new(&operator.name, &title)
+        .nodes(3)
+        .component(&operator.name, component)
+        .plan(&value!([{"name": "create", "at": "20s", "create": samples.to_vec()}]), &faults)
+        .property("no-orphans")
+        .property("quiescent")
+        .property("replicas-converge")
+}
+
+/// Returns a comment for the end of the file, with a property that users can adapt.
+fn example_property(samples: &[Value]) -> String {
+    let kind = samples.last().map_or("", ObjectExt::kind).escape_debug();
     format!(
-        "apiVersion: seaworthy.dev/v1alpha1
-kind: Scenario
-metadata: {{name: {name}, title: {title}}}
-{sources}
-
-topology:
-  nodes: 3
-  components:
-    {name}:{component}
-
-faults:
-- name: disturbance
-  draw:
-    count: {{min: 1, max: 3}}
-    between: {{from: 10s, to: 30s}}
-    for: {{min: 5s, max: 20s}}
-    of:
-    - delayWatch: {{client: {processes}, resource: '*', delay: {{min: 100ms, max: 5s}}}}
-    - loseResponse: {{client: {processes}, resource: '*', probability: 0.3}}
-    - crash: {{process: {processes}}}
-
-steps:
-- name: create
-  at: 20s
-  create:{samples}
-
-properties:
-- rule: no-orphans
-- rule: quiescent
-- rule: replicas-converge
-# What else must hold, for example:
+        "# Add your own under `properties`, for example:
 # - name: ready
 #   rule: holds
 #   kind: eventually
@@ -231,16 +216,18 @@ pub(crate) fn for_search(
     sample: Option<PathBuf>,
     command: &str,
     notes: &mut Vec<String>,
-) -> Result<(Value, Vec<Value>), Failure> {
+) -> Result<(ScenarioBuilder, Vec<Value>), Failure> {
     let args = NewArgs { manifests, sample, deployment: None, program: String::new(), out: PathBuf::new() };
     let all = manifests::read(&args.manifests, notes)?;
     let operator = Operator::find(&all, &args.manifests.to_string_lossy(), None)?;
     let component = operator.component("", notes).with(&["program"], command);
     let (objects, samples) = contents(&args, &operator, &all, &component, notes)?;
-    let scenario = value!({
-        "apiVersion": explore::API_VERSION, "kind": "Scenario", "metadata": {"name": &operator.name}, "objects": objects,
-        "topology": {"nodes": 3}, "deadlines": {"liveness": "3m"},
-        "properties": [{"rule": "no-orphans"}, {"rule": "replicas-converge"}],
-    });
-    Ok((scenario.with(&["topology", "components", &operator.name], component), samples))
+    let scenario = ScenarioBuilder::new(&operator.name, "")
+        .objects(objects)
+        .nodes(3)
+        .component(&operator.name, component)
+        .liveness(Duration::from_mins(3))
+        .property("no-orphans")
+        .property("replicas-converge");
+    Ok((scenario, samples))
 }

@@ -8,13 +8,14 @@ use crate::console::Console;
 use crate::failure::Failure;
 use clap::Args;
 use controlplane::{Hosting, Placeholder};
-use explore::{Campaign, FindingKind, RunResult, ScenarioFile, Settings};
+use explore::{Campaign, FindingKind, RunResult, ScenarioBuilder, ScenarioFile, Settings};
 use guest::go::Program;
 use guest::{Container, Library, Loaded};
 use std::num::NonZeroUsize;
 use std::ops::Range;
 use std::path::Path;
 use std::sync::Arc;
+use std::time::Duration;
 
 /// Run the tests of a Go package inside the simulation, once for each seed
 ///
@@ -42,15 +43,6 @@ pub(super) struct TestArgs {
     limit: TimeLimit,
 }
 
-/// The cluster that tests find if nobody names another.
-const TEST_SCENARIO: &str = "
-apiVersion: seaworthy.dev/v1alpha1
-kind: Scenario
-metadata: {name: go-test, title: The tests of a Go package}
-topology: {nodes: 3}
-deadlines: {liveness: 11m}
-properties: [{rule: no-orphans}]
-";
 /// The process that the tests are; faults name it.
 const TEST_PROCESS: &str = "go-test";
 /// Where kubebuilder puts definitions and webhooks, and where tests have envtest look for them.
@@ -63,14 +55,7 @@ pub(super) fn run(args: &TestArgs, library: &mut Library, console: &Console) -> 
     let root = here.ancestors().find(|folder| folder.join("go.mod").is_file()).unwrap_or(&here);
     let file = match &args.scenario {
         Some(name) => read(name)?,
-        None => {
-            let crds =
-                if root.join(DEFINITIONS).is_dir() { format!("crds: {DEFINITIONS}") } else { String::new() };
-            ScenarioFile::parse("go-test", &format!("{TEST_SCENARIO}{crds}"), &|path| {
-                manifests(&root.join(path))
-            })
-            .map_err(|error| Failure::usage(error.to_string()))?
-        }
+        None => default_scenario(root)?,
     };
     // What is wrong with the scenario is told before anything is built.
     let mut settings = Settings::default();
@@ -90,6 +75,21 @@ pub(super) fn run(args: &TestArgs, library: &mut Library, console: &Console) -> 
     let result = campaign.run(&|_| bar.inc(1)).map_err(|error| Failure::usage(error.to_string()));
     bar.finish_and_clear();
     Ok(answer(args, &result?.runs))
+}
+
+/// Returns the scenario for tests that name none: three nodes, and the CRDs of the module.
+fn default_scenario(root: &Path) -> Result<ScenarioFile, Failure> {
+    let mut scenario = ScenarioBuilder::new("go-test", "The tests of a Go package")
+        .nodes(3)
+        .liveness(Duration::from_mins(11))
+        .property("no-orphans");
+    let crds = root.join(DEFINITIONS);
+    if crds.is_dir() {
+        let read = manifests(&crds)
+            .and_then(|text| object::yaml::parse_all(&text).map_err(|error| error.to_string()));
+        scenario = scenario.crds(read.map_err(|error| Failure::usage(format!("{DEFINITIONS}: {error}")))?);
+    }
+    scenario.build().map_err(|error| Failure::usage(error.to_string()))
 }
 
 fn build(args: &TestArgs, here: &Path, root: &Path, library: &mut Library) -> Result<Loaded, Failure> {

@@ -6,7 +6,7 @@ use crate::commands::programs::simulated_as;
 use crate::commands::scenario::read;
 use crate::failure::Failure;
 use apiserver::{ServerOptions, TokenTable, User};
-use controlplane::{Cluster, ClusterConfig, NodeConfig};
+use controlplane::{Cluster, ClusterConfig, NodeConfig, StandIns};
 use explore::{ScenarioFile, Settings};
 use object::{GroupVersionKind, ObjectExt, Time, Value, value};
 use schema::{ClusterVersion, KubernetesVersion, Schema};
@@ -14,6 +14,7 @@ use serve::{Authority, Kept, ServeError, StateFolder};
 use sim::{Limits, LinkConfig};
 use std::collections::BTreeSet;
 use std::path::Path;
+use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use store::Snapshot;
 use view::newest_time;
@@ -49,6 +50,8 @@ pub(super) struct Plan {
     state: Option<Snapshot>,
     /// What it is to hold when it is up for the first time.
     pub(super) contents: Contents,
+    /// The stand-ins, if the manifests were exported from a cluster.
+    pub(super) stand_ins: Option<Arc<StandIns>>,
 }
 
 impl Plan {
@@ -91,9 +94,14 @@ impl Plan {
         let version =
             version.or(runs.map(ClusterVersion::nearest_supported)).unwrap_or(KubernetesVersion::V1_36);
         let version_note = runs.and_then(simulated_as);
-        // A cluster that was up before holds them already, or has deleted them since.
-        let given = if kept.state.is_some() { Vec::new() } else { given };
-        let contents = Contents::of(version, given);
+        let mut contents = Contents::of(version, given);
+        let exported_at = contents.moment().filter(|_| !args.without.contains(&Component::StandIns));
+        let stand_ins =
+            exported_at.map(|now| Arc::new(StandIns::learn_for_clients(&mut contents.restored, now)));
+        if kept.state.is_some() {
+            // A cluster that was up before holds them already, or has deleted them since.
+            contents = Contents::default();
+        }
         let own_nodes = match &kept.state {
             Some(state) => state.count("nodes"),
             None => contents.restored.iter().filter(|object| object.kind() == "Node").count(),
@@ -115,6 +123,7 @@ impl Plan {
             min_request_timeout: Duration::from_secs(args.min_request_timeout),
             state: kept.state,
             contents,
+            stand_ins,
         };
         if plan.clock == Clock::Dump && plan.moment().is_none() {
             return Err(Failure::usage("--clock dump: no object says when it was read")
@@ -128,6 +137,7 @@ impl Plan {
         self.without =
             vec![Component::Kubelets, Component::Provisioner, Component::Scheduler, Component::Controllers];
         (self.version, self.scenario, self.nodes) = (version, None, Some(0));
+        self.stand_ins = None;
     }
 
     /// Gives the moment that the objects tell which are there from the beginning.
@@ -161,12 +171,16 @@ impl Plan {
         (sim.network.link, sim.network.loopback) = (near, near);
         let mut config = ClusterConfig::new(self.version, sim);
         (config.etcd.write_min, config.etcd.write_max) = (Duration::ZERO, Duration::ZERO);
-        self.complete(&mut config);
-        Ok(Cluster::new(config)?)
+        let stand_ins = self.complete(&mut config);
+        let cluster = Cluster::new(config)?;
+        if let Some(stand_ins) = stand_ins {
+            cluster.start_stand_ins(stand_ins);
+        }
+        Ok(cluster)
     }
 
     /// Puts into a configuration what was asked for, and what a cluster needs that is up for months.
-    fn complete(mut self, config: &mut ClusterConfig) {
+    fn complete(mut self, config: &mut ClusterConfig) -> Option<Arc<StandIns>> {
         let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
         let now = Time::from_nanos(i64::try_from(now.as_nanos()).unwrap_or(i64::MAX));
         let start = match self.clock {
@@ -208,6 +222,7 @@ impl Plan {
                 Component::Provisioner => (config.provisioner, config.attacher) = (false, false),
                 Component::Scheduler => config.schedulers = 0,
                 Component::Controllers => config.controller_managers = 0,
+                Component::StandIns => {}
             }
         }
         config.min_request_timeout = self.min_request_timeout;
@@ -235,6 +250,7 @@ impl Plan {
             config.objects.extend(own);
         }
         config.state = state;
+        self.stand_ins.inspect(|stand_ins| stand_ins.configure(config))
     }
 }
 
