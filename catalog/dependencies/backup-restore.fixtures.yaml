@@ -1,5 +1,4 @@
 objects:
-- {apiVersion: v1, kind: Namespace, metadata: {name: t}}
 - apiVersion: apiextensions.k8s.io/v1
   kind: CustomResourceDefinition
   metadata: {name: backups.velero.io}

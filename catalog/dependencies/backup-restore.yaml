@@ -17,7 +17,7 @@ spec:
     deployment: {type: string, description: "A Deployment in it, which must become available again"}
     velero: {type: string, default: "velero", description: "The namespace of Velero"}
     limit: {type: string, default: "10m", description: "How long saving and restoring may take, each"}
-    name: {type: string, default: "", description: "What is made is called so; the id of the run, if it is empty"}
+    name: {type: string, default: "", description: "The name of the objects that the run creates, which must not exist; by default the id of the run"}
   content:
     files:
     - path: /data/restore.yaml
@@ -25,6 +25,8 @@ spec:
         apiVersion: seaworthy.dev/v1alpha1
         kind: Steps
         steps:
+        - name: the namespace for the restore does not exist yet
+          create: {apiVersion: v1, kind: Namespace, metadata: {name: "{{ config.name || execution.id }}"}}
         - name: the namespace is saved
           create:
             apiVersion: velero.io/v1
@@ -51,6 +53,7 @@ spec:
         - delete: {kind: Namespace, name: "{{ config.name || execution.id }}"}
         - delete: {apiVersion: velero.io/v1, kind: Restore, namespace: "{{ config.velero }}", name: "{{ config.name || execution.id }}"}
         - name: the backup is deleted with its files
+          ifCreated: {apiVersion: velero.io/v1, kind: Backup, namespace: "{{ config.velero }}", name: "{{ config.name || execution.id }}"}
           create:
             apiVersion: velero.io/v1
             kind: DeleteBackupRequest
@@ -61,7 +64,7 @@ spec:
     image: seaworthy@sha256:d4741bd703b7c02d0d6ea8afcde71f06488e46831bdcff64ebb200541bcf26d7
   steps:
   - name: saves and restores
-    run: {command: [seaworthy, steps, /data/restore.yaml]}
+    run: {command: [seaworthy, steps, /data/restore.yaml, --created=/data/created.json]}
   - name: takes away what it made
     condition: always
-    run: {command: [seaworthy, steps, /data/clear.yaml]}
+    run: {command: [seaworthy, steps, /data/clear.yaml, --created=/data/created.json]}

@@ -25,16 +25,12 @@ spec:
         kind: Steps
         steps:
         - name: a new certificate is asked for, as cmctl renew does
-          patch:
+          setCondition:
             apiVersion: cert-manager.io/v1
             kind: Certificate
             namespace: "{{ config.namespace }}"
             name: "{{ config.certificate }}"
-            subresource: status
-            merge:
-              status:
-                conditions:
-                - {type: Issuing, status: "True", reason: ManuallyTriggered, message: seaworthy asks for it, lastTransitionTime: "{{ execution.scheduledAt }}"}
+            condition: {type: Issuing, status: "True", reason: ManuallyTriggered, message: seaworthy asks for it, lastTransitionTime: "{{ execution.scheduledAt }}"}
         - name: the Secret holds another certificate than before
           waitFor: {kind: Secret, namespace: "{{ config.namespace }}", name: "{{ config.secret }}", field: 'data.tls\.crt', changes: true, timeout: "{{ config.limit }}"}
         - name: the Certificate is ready

@@ -26,6 +26,8 @@ spec:
         steps:
         - name: the Cluster is well to begin with
           waitFor: {apiVersion: postgresql.cnpg.io/v1, kind: Cluster, namespace: "{{ config.namespace }}", name: "{{ config.cluster }}", condition: Ready, timeout: 10s}
+        - name: the Cluster has a second instance to fail over to
+          waitFor: {apiVersion: postgresql.cnpg.io/v1, kind: Cluster, namespace: "{{ config.namespace }}", name: "{{ config.cluster }}", field: spec.instances, atLeast: 2, timeout: 1ms}
         - name: its primary is deleted
           deleteAll: {kind: Pod, namespace: "{{ config.namespace }}", selector: "cnpg.io/cluster={{ config.cluster }},cnpg.io/instanceRole=primary"}
         - name: another instance is the primary

@@ -16,7 +16,7 @@ spec:
     namespace: {type: string, default: "default", description: "The namespace for what is made and taken away again"}
     store: {type: string, description: "The SecretStore, to which PushSecrets may write"}
     limit: {type: string, default: "1m", description: "How long a value may take"}
-    name: {type: string, default: "", description: "What is made is called so; the id of the run, if it is empty"}
+    name: {type: string, default: "", description: "The name of the objects that the run creates, which must not exist; by default the id of the run"}
   content:
     files:
     - path: /data/rotate.yaml
@@ -24,6 +24,8 @@ spec:
         apiVersion: seaworthy.dev/v1alpha1
         kind: Steps
         steps:
+        - name: the Secret that the ExternalSecret will own does not exist yet
+          waitFor: {kind: Secret, namespace: "{{ config.namespace }}", name: "{{ config.name || execution.id }}-copy", gone: true, timeout: 5s}
         - name: a value is written to the store
           create:
           - apiVersion: v1
@@ -38,7 +40,7 @@ spec:
               deletionPolicy: Delete
               secretStoreRefs: [{name: "{{ config.store }}", kind: SecretStore}]
               selector: {secret: {name: "{{ config.name || execution.id }}"}}
-              data: [{match: {secretKey: word, remoteRef: {remoteKey: "{{ config.name || execution.id }}"}}}]
+              data: [{match: {secretKey: word, remoteRef: {remoteKey: "{{ config.name }}{{ execution.id }}"}}}]
           - apiVersion: external-secrets.io/v1
             kind: ExternalSecret
             metadata: {name: "{{ config.name || execution.id }}-copy", namespace: "{{ config.namespace }}"}
@@ -46,7 +48,7 @@ spec:
               refreshInterval: 5s
               secretStoreRef: {name: "{{ config.store }}", kind: SecretStore}
               target: {name: "{{ config.name || execution.id }}-copy"}
-              data: [{secretKey: word, remoteRef: {key: "{{ config.name || execution.id }}"}}]
+              data: [{secretKey: word, remoteRef: {key: "{{ config.name }}{{ execution.id }}"}}]
         - name: it arrives
           waitFor: {kind: Secret, namespace: "{{ config.namespace }}", name: "{{ config.name || execution.id }}-copy", field: data.word, equals: Zmlyc3Q=, timeout: "{{ config.limit }}"}
         - name: another takes its place
@@ -66,7 +68,7 @@ spec:
     image: seaworthy@sha256:d4741bd703b7c02d0d6ea8afcde71f06488e46831bdcff64ebb200541bcf26d7
   steps:
   - name: rotates a Secret of its own
-    run: {command: [seaworthy, steps, /data/rotate.yaml]}
+    run: {command: [seaworthy, steps, /data/rotate.yaml, --created=/data/created.json]}
   - name: takes away what it made
     condition: always
-    run: {command: [seaworthy, steps, /data/clear.yaml]}
+    run: {command: [seaworthy, steps, /data/clear.yaml, --created=/data/created.json]}

@@ -3,7 +3,7 @@
 use crate::commands::Command;
 use crate::console::ColorChoice;
 use clap::error::ErrorKind;
-use clap::{CommandFactory, FromArgMatches, Parser};
+use clap::{ArgMatches, CommandFactory, FromArgMatches, Parser};
 use std::ffi::OsString;
 use std::process::ExitCode;
 
@@ -48,7 +48,7 @@ pub(crate) struct Cli {
 }
 
 /// Reads the command line; what is no command has been answered, and its exit code is given.
-pub(crate) fn parse() -> Result<Cli, ExitCode> {
+pub(crate) fn parse() -> Result<(Cli, ArgMatches), ExitCode> {
     let arguments: Vec<OsString> = std::env::args_os().collect();
     let color = match ColorChoice::asked_for(&arguments) {
         ColorChoice::Auto => clap::ColorChoice::Auto,
@@ -56,9 +56,15 @@ pub(crate) fn parse() -> Result<Cli, ExitCode> {
         ColorChoice::Never => clap::ColorChoice::Never,
     };
     let parsed = Cli::command().color(color).try_get_matches_from(arguments);
-    parsed.and_then(|matches| Cli::from_arg_matches(&matches)).map_err(|error| {
+    parsed.and_then(|matches| Ok((Cli::from_arg_matches(&matches)?, matches))).map_err(|error| {
         // A reader that has gone away needs no help text.
-        drop(error.print());
+        let text = error.render().to_string();
+        if error.use_stderr() && redact::text(&text) != text {
+            // clap repeats the argument that it rejects.
+            crate::output::complain(text.trim_end());
+        } else {
+            drop(error.print());
+        }
         match error.kind() {
             ErrorKind::DisplayHelp | ErrorKind::DisplayVersion => ExitCode::SUCCESS,
             _ => ExitCode::from(report::Verdict::Usage.exit_code()),

@@ -4,7 +4,7 @@ use crate::args::Cli;
 use clap::ValueEnum;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use std::ffi::OsString;
-use std::io::{IsTerminal, Write};
+use std::io::IsTerminal;
 use std::time::Duration;
 
 /// The width of text that is not written to a terminal.
@@ -113,7 +113,7 @@ fn tell(bar: &ProgressBar) {
             std::thread::sleep(TOLD_EVERY);
             let Some(bar) = bar.upgrade().filter(|bar| !bar.is_finished()) else { return };
             let count = bar.length().map_or(String::new(), |length| format!(" {}/{length}", bar.position()));
-            let _ = writeln!(std::io::stderr(), "{}{count} {}", bar.prefix(), bar.message());
+            crate::output::complain(&format!("{}{count} {}", bar.prefix(), bar.message()));
         }
     });
 }

@@ -107,5 +107,5 @@ const CAUSES: [(&str, &str); 9] = [
 
 fn unreachable(context: &str, reason: &str) -> String {
     let cause = CAUSES.iter().find(|(words, _)| reason.contains(words)).map_or("", |(_, cause)| cause);
-    format!("{cause} kubectl --context {context} version asks the same server")
+    format!("{cause} kubectl --context {} version asks the same server", redact::shell_word(context))
 }

@@ -1,9 +1,11 @@
 //! Files that the command line names.
 
 use crate::failure::Failure;
+use redact::Secret;
 use std::fs::File;
 use std::io::Read;
 use std::path::Path;
+use system::files::Readers;
 
 /// Reads a text of at most so many bytes; of a larger one no more is held.
 pub(crate) fn read(path: &Path, bytes_max: u64) -> Result<String, Failure> {
@@ -18,9 +20,9 @@ pub(crate) fn read(path: &Path, bytes_max: u64) -> Result<String, Failure> {
 }
 
 /// Gives what is kept at `env:NAME` or `file:PATH`. What is neither may be the secret itself, and is not repeated.
-pub(crate) fn kept_at(place: &str, folder: &Path) -> Result<String, Failure> {
+pub(crate) fn kept_at(place: &str, folder: &Path) -> Result<Secret, Failure> {
     const BYTES_MAX: u64 = 4 << 20;
-    match place.split_once(':') {
+    let value = match place.split_once(':') {
         Some(("env", name)) => {
             std::env::var(name).map_err(|_| Failure::usage(format!("the variable {name} is not set")))
         }
@@ -28,11 +30,22 @@ pub(crate) fn kept_at(place: &str, folder: &Path) -> Result<String, Failure> {
         _ => Err(Failure::usage(
             "a secret is given by the place where it is kept: write env:NAME or file:PATH",
         )),
-    }
+    };
+    Ok(Secret::new(&value?))
 }
 
+/// Replaces a file whole or not at all.
 pub(crate) fn write(path: &Path, text: &str) -> Result<(), Failure> {
-    std::fs::write(path, text)
+    write_for(Readers::Default, path, text)
+}
+
+/// Does the same for a file with credentials or cluster objects, which gets mode 0600.
+pub(crate) fn write_private(path: &Path, text: &str) -> Result<(), Failure> {
+    write_for(Readers::Owner, path, text)
+}
+
+fn write_for(readers: Readers, path: &Path, text: &str) -> Result<(), Failure> {
+    system::files::write(path, text.as_bytes(), readers)
         .map_err(|error| Failure::usage(format!("{} could not be written: {error}", path.display())))
 }
 
@@ -48,7 +61,5 @@ pub(crate) fn relative(path: &Path, folder: &Path) -> String {
 
 /// Writes a path as one word of a shell.
 pub(crate) fn quoted(path: &Path) -> String {
-    let text = path.display().to_string();
-    let is_plain = text.chars().all(|c| c.is_ascii_alphanumeric() || "-_./".contains(c));
-    if is_plain { text } else { format!("'{}'", text.replace('\'', r"'\''")) }
+    redact::shell_word(&path.to_string_lossy())
 }

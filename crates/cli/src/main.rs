@@ -11,6 +11,7 @@ mod commands;
 mod console;
 mod failure;
 mod files;
+mod inputs;
 mod output;
 mod panics;
 mod sources;
@@ -20,7 +21,7 @@ use std::process::ExitCode;
 fn main() -> ExitCode {
     panics::install();
     match args::parse() {
-        Ok(cli) => commands::run(&cli),
+        Ok((cli, matches)) => commands::run(&cli, &matches),
         Err(code) => code,
     }
 }

@@ -58,6 +58,11 @@ impl OutputArgs {
         })
     }
 
+    /// Returns the file that the report is written to.
+    pub(crate) fn file(&self) -> Option<&Path> {
+        self.output.as_deref()
+    }
+
     /// Says in which form and where the answer goes.
     pub(crate) fn output(&self) -> Output {
         let place = self.output.clone().map_or(Place::Terminal, Place::File);
@@ -82,7 +87,7 @@ enum Place {
 }
 
 /// The files of a folder, each in its form.
-const FILES: [(&str, Format); 3] =
+pub(crate) const FILES: [(&str, Format); 3] =
     [("report.html", Format::Html), ("report.json", Format::Json), ("report.junit.xml", Format::Junit)];
 
 impl Output {
@@ -101,6 +106,11 @@ impl Output {
         Self { format, place: Place::Folder(folder.to_owned()) }
     }
 
+    /// Keeps the format, and writes no file.
+    pub(crate) fn on_terminal(self) -> Self {
+        Self::terminal_as(self.format)
+    }
+
     /// Tells whether what the terminal shows is text for people.
     pub(crate) fn is_for_people(&self) -> bool {
         self.format == Format::Text && !matches!(self.place, Place::File(_))
@@ -113,6 +123,8 @@ impl Output {
 
     /// Writes a text that is already in the form asked for.
     pub(crate) fn write_text(&self, text: &str, console: &Console) -> Result<(), Failure> {
+        let text =
+            &if self.format == Format::Json { redact::json(text).into_owned() } else { redact::text(text) };
         let Place::File(path) = &self.place else { return print(text) };
         files::write(path, text)?;
         if console.quiet { Ok(()) } else { print(&format!("written: {}\n", path.display())) }
@@ -195,7 +207,13 @@ pub(crate) fn print(text: &str) -> Result<(), Failure> {
     }
 }
 
-/// Writes a line to the standard error; if that fails, nobody is left to tell.
+/// Writes a line to the standard error, redacted.
 pub(crate) fn complain(text: &str) {
-    drop(writeln!(std::io::stderr().lock(), "{text}"));
+    complain_with_label("", text);
+}
+
+/// Does the same after a label, which may be coloured.
+pub(crate) fn complain_with_label(label: &str, text: &str) {
+    // If this fails, there is nowhere left to report it.
+    drop(writeln!(std::io::stderr().lock(), "{label}{}", redact::text(text)));
 }

@@ -82,7 +82,7 @@ fn a_copy_goes_into_another_cluster_under_other_names() {
     let target = ["--kubeconfig", "stage.yaml", "--context", "seaworthy", "--timeout", "60s"];
     let loaded = cli.run([&["copy", "load", "stage.tar.gz"], &target[..]].concat());
     let said = loaded.exits(0);
-    assert!(said.contains("2 of 2 pods are ready"), "{said}");
+    assert!(said.contains("1 of 1 workloads are ready"), "{said}");
     let again = cli.run(["copy", "take", "--kubeconfig", "stage.yaml", "-o", "again.tar.gz"]);
     again.exits(0);
     let differs = cli.run(["copy", "diff", "./stage.tar.gz", "./again.tar.gz"]);

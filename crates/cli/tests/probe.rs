@@ -136,6 +136,13 @@ fn postgresql_says_how_it_is() {
         "a question that writes",
         &[&[&*format!("{db}?sslmode=disable")], &GOOD[..], &["--query", "create table t ()"]].concat(),
     );
+    let two = ["--query", "select 1; commit; create table t ()"];
+    said.note(
+        "a query with a second statement",
+        &[&[&*format!("{db}?sslmode=disable")], &GOOD[..], &two].concat(),
+    );
+    let into = ["--query", "select 1 into t"];
+    said.note("a query that writes", &[&[&*format!("{db}?sslmode=disable")], &GOOD[..], &into].concat());
     said.note("wrong password", &[&db, BAD[0], BAD[1]]);
     said.note("no password", &[&db]);
     said.note("no such database", &[&at("postgres://app", &primary, "/shop"), GOOD[0], GOOD[1]]);
@@ -185,6 +192,12 @@ fn mariadb_says_how_it_is() {
         "a question that writes",
         &[&[&*db], &GOOD[..], &["--query", "create table t (a int)"]].concat(),
     );
+    for (what, query) in [
+        ("a query with a second statement", "select 1; create table t (a int)"),
+        ("a statement that lifts read-only mode", "set statement tx_read_only=0 for create table t (a int)"),
+    ] {
+        said.note(what, &[&[&*db], &GOOD[..], &["--query", query]].concat());
+    }
     said.note("wrong password", &[&db, BAD[0], BAD[1]]);
     said.note("encryption that it does not offer", &[&format!("{db}?ssl-mode=required"), GOOD[0], GOOD[1]]);
     let clients = hold(&server, 8);
@@ -227,6 +240,9 @@ fn redis_says_how_it_is() {
         "a question that writes",
         &[&[&*cache(&master, "")], &GOOD[..], &["--query", "SET cart 1"]].concat(),
     );
+    for query in ["MEMORY PURGE", "OBJECT ENCODING cart"] {
+        said.note(query, &[&[&*cache(&master, "")], &GOOD[..], &["--query", query]].concat());
+    }
     said.note("a replica is missing", &[&cache(&master, "?replicas=1"), GOOD[0], GOOD[1]]);
     let clients = hold(&master, 10);
     said.note("connections exhausted", &[&cache(&master, ""), GOOD[0], GOOD[1]]);
@@ -257,9 +273,16 @@ fn rabbitmq_says_how_it_is() {
     said.note("wrong password", &[&queue, BAD[0], BAD[1]]);
     said.note("no such queue", &[&[&*queue], &GOOD[..], &["--query", "orders"]].concat());
     drop(server);
-    let watermark = "disk_free_limit.absolute = 900000GB";
-    let folder = servers::folder();
-    let (server, management) = servers::rabbitmq(folder.path(), watermark).expect("the first came up");
+    let (folder, tls_port) = (servers::folder(), free_port());
+    let tls = issue(folder.path(), "localhost", 90);
+    let settings = format!(
+        "disk_free_limit.absolute = 900000GB\nlisteners.ssl.1 = 127.0.0.1:{tls_port}\nssl_options.certfile = {}\nssl_options.keyfile = {}",
+        path(&tls.certificate),
+        path(&tls.key)
+    );
+    let (server, management) = servers::rabbitmq(folder.path(), &settings).expect("the first came up");
+    let secure = format!("amqps://app@127.0.0.1:{tls_port}?management={management}");
+    said.note("amqps, with a management port without TLS", &[&secure, "--insecure", GOOD[0], GOOD[1]]);
     let queue = at("amqp://app", &server, "");
     said.note("disk watermark", &[&queue, GOOD[0], GOOD[1]]);
     let managed = format!("{queue}?management={management}");

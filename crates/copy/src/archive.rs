@@ -3,18 +3,23 @@
 use flate2::Compression;
 use flate2::write::GzEncoder;
 use object::{GroupResource, ObjectExt, Time, Value, json, value};
-use source::{RECORD_PATH, Record};
+use source::{PLACEHOLDER_ANNOTATION, RECORD_PATH, Record};
 use std::collections::BTreeMap;
-use std::fs::{self, File, OpenOptions};
-use std::io::{self, BufWriter, Write};
+use std::fs;
+use std::io;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
+use system::files::Readers;
 use tar::{Builder, Header};
 
 /// The format's own number, in a file of its own.
 const FORMAT: &str = "1.1.0";
-/// How long Velero keeps a backup that does not say otherwise.
-const KEPT: Duration = Duration::from_secs(30 * 24 * 3600);
+/// Velero must not restore these, because they point at the disks and snapshots of the cluster that was copied. They are kept
+/// below `withheld/`, which it does not read.
+const WITHHELD: [&str; 3] = [
+    "persistentvolumes",
+    "volumeattachments.storage.k8s.io",
+    "volumesnapshotcontents.snapshot.storage.k8s.io",
+];
 
 /// What was written.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -39,91 +44,79 @@ pub fn write<'a>(
     objects: impl Iterator<Item = (&'a GroupResource, &'a Value)>,
     record: &Record,
 ) -> io::Result<Written> {
-    let is_folder = path.is_dir() || path.to_string_lossy().ends_with('/');
-    if !is_folder {
-        let (objects, _) = write_archive(path, objects, record)?;
-        return Ok(Written { archive: path.to_owned(), objects, bytes: fs::metadata(path)?.len() });
+    let (bytes, objects, listed) = pack_archive(objects, record)?;
+    let mut archive = path.to_owned();
+    let write = |path: &Path, bytes: &[u8]| system::files::write(path, bytes, Readers::Owner);
+    if path.is_dir() || path.to_string_lossy().ends_with('/') {
+        fs::create_dir_all(path)?;
+        let name = path.canonicalize()?.file_name().unwrap_or_default().to_string_lossy().into_owned();
+        archive.push(format!("{name}.tar.gz"));
+        write(&archive, &bytes)?;
+        let listed = crate::packed::pack(serde_json::to_string(&listed)?.as_bytes()).unwrap_or_default();
+        write(&path.join(format!("{name}-resource-list.json.gz")), &listed)?;
+        write(&path.join("velero-backup.json"), json::to_string(&backup(&name, objects, record)).as_bytes())?;
+    } else {
+        write(&archive, &bytes)?;
     }
-    fs::create_dir_all(path)?;
-    let folder = path.canonicalize()?;
-    let name = folder.file_name().unwrap_or_default().to_string_lossy().into_owned();
-    let archive = path.join(format!("{name}.tar.gz"));
-    let (objects, listed) = write_archive(&archive, objects, record)?;
-    whole(&path.join(format!("{name}-resource-list.json.gz")), |file| {
-        let mut packed = GzEncoder::new(file, Compression::default());
-        packed.write_all(serde_json::to_string(&listed)?.as_bytes())?;
-        packed.finish()
-    })?;
-    let backup = json::to_string(&backup(&name, objects, record));
-    whole(&path.join("velero-backup.json"), |mut file| file.write_all(backup.as_bytes()).map(|()| file))?;
-    Ok(Written { bytes: fs::metadata(&archive)?.len(), archive, objects })
+    Ok(Written { archive, objects, bytes: bytes.len() as u64 })
 }
 
 /// The names of objects, by `VERSION/KIND`.
 type ResourceList = BTreeMap<String, Vec<String>>;
 
-fn write_archive<'a>(
-    path: &Path,
+fn pack_archive<'a>(
     objects: impl Iterator<Item = (&'a GroupResource, &'a Value)>,
     record: &Record,
-) -> io::Result<(usize, ResourceList)> {
+) -> io::Result<(Vec<u8>, usize, ResourceList)> {
     let (mut count, mut listed) = (0, ResourceList::new());
     let time = record.taken().map_or(0, |taken| taken.as_nanos() / 1_000_000_000);
-    whole(path, |file| {
-        let mut archive = Builder::new(GzEncoder::new(file, Compression::fast()));
-        let mut add = |path: &str, text: &str| {
-            let mut header = Header::new_gnu();
-            header.set_size(text.len() as u64);
-            header.set_mode(0o755);
-            header.set_mtime(u64::try_from(time).unwrap_or_default());
-            archive.append_data(&mut header, path, text.as_bytes())
+    let mut archive = Builder::new(GzEncoder::new(Vec::new(), Compression::fast()));
+    let mut add = |path: &str, text: &str| {
+        let mut header = Header::new_gnu();
+        header.set_size(text.len() as u64);
+        header.set_mode(0o600);
+        header.set_mtime(u64::try_from(time).unwrap_or_default());
+        archive.append_data(&mut header, path, text.as_bytes())
+    };
+    // First, so that who only wants to know what this is need not read it all.
+    add(RECORD_PATH, &serde_json::to_string(record)?)?;
+    add("metadata/version", &format!("{FORMAT}\n"))?;
+    for (resource, object) in objects {
+        let place = match object.namespace() {
+            "" => "cluster".to_owned(),
+            namespace => format!("namespaces/{namespace}"),
         };
-        // First, so that who only wants to know what this is need not read it all.
-        add(RECORD_PATH, &serde_json::to_string(record)?)?;
-        add("metadata/version", &format!("{FORMAT}\n"))?;
-        for (resource, object) in objects {
-            let place = match object.namespace() {
-                "" => "cluster".to_owned(),
-                namespace => format!("namespaces/{namespace}"),
-            };
-            let (name, api_version) = (object.name(), object.api_version());
-            let version = api_version.rsplit('/').next().unwrap_or_default();
-            let text = json::to_string(object);
-            add(&format!("resources/{resource}/{place}/{name}.json"), &text)?;
-            add(&format!("resources/{resource}/{version}-preferredversion/{place}/{name}.json"), &text)?;
-            count += 1;
-            let kind = format!("{api_version}/{}", object.kind());
-            listed.entry(kind).or_default().push(object.full_name());
+        let (name, api_version) = (object.name(), object.api_version());
+        let version = api_version.rsplit('/').next().unwrap_or_default();
+        let mut text = json::to_string(object);
+        count += 1;
+        if WITHHELD.contains(&resource.to_string().as_str()) {
+            add(&format!("withheld/{resource}/{name}.json"), &text)?;
+            let Some(placeholder) = placeholder(object) else { continue };
+            text = json::to_string(&placeholder);
         }
-        archive.into_inner()?.finish()
-    })?;
-    Ok((count, listed))
-}
-
-/// Writes a file beside its place and moves it there when it is whole.
-fn whole(path: &Path, fill: impl FnOnce(BufWriter<File>) -> io::Result<BufWriter<File>>) -> io::Result<()> {
-    let mut part = path.as_os_str().to_owned();
-    part.push(".part");
-    let written = open(Path::new(&part)).and_then(|file| {
-        fill(BufWriter::new(file))?.into_inner().map_err(io::IntoInnerError::into_error)?.sync_all()
-    });
-    if written.is_err() {
-        // What is left of it helps nobody.
-        drop(fs::remove_file(&part));
+        add(&format!("resources/{resource}/{place}/{name}.json"), &text)?;
+        add(&format!("resources/{resource}/{version}-preferredversion/{place}/{name}.json"), &text)?;
+        let kind = format!("{api_version}/{}", object.kind());
+        listed.entry(kind).or_default().push(object.full_name());
     }
-    written.and_then(|()| fs::rename(&part, path))
+    Ok((archive.into_inner()?.finish()?, count, listed))
 }
 
-/// Opens a file that only its owner may read: a copy tells much of a cluster.
-fn open(path: &Path) -> io::Result<File> {
-    let mut options = OpenOptions::new();
-    options.write(true).create(true).truncate(true);
-    #[cfg(unix)]
-    std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
-    options.open(path)
+/// Returns a PV without a disk. Velero skips a PV whose reclaim policy is Delete, and has its PVC provisioned anew; without
+/// the PV, the PVC would keep its `volumeName` and never bind (`restoreItem` in `pkg/restore/restore.go`).
+fn placeholder(volume: &Value) -> Option<Value> {
+    (volume.kind() == "PersistentVolume").then(|| {
+        value!({
+            "apiVersion": "v1", "kind": "PersistentVolume",
+            "metadata": {"name": volume.name(), "annotations": {PLACEHOLDER_ANNOTATION: "true"}},
+            "spec": {"persistentVolumeReclaimPolicy": "Delete", "claimRef": &volume["spec"]["claimRef"]},
+        })
+    })
 }
 
-/// Gives the Backup by which Velero finds an archive in its store.
+/// Returns the Backup by which Velero finds an archive in its store. Without `status.expiration`, Velero never deletes it
+/// (`pkg/controller/gc_controller.go`).
 fn backup(name: &str, objects: usize, record: &Record) -> Value {
     let taken = record.taken().unwrap_or_else(|| Time::from_unix_seconds(0));
     let minor = record.kubernetes_version.split('.').nth(1).unwrap_or_default();
@@ -139,10 +132,10 @@ fn backup(name: &str, objects: usize, record: &Record) -> Value {
                 "velero.io/source-cluster-k8s-minor-version": minor,
             },
         },
-        "spec": {"includedNamespaces": ["*"], "storageLocation": "default", "ttl": "720h0m0s"},
+        "spec": {"includedNamespaces": ["*"], "storageLocation": "default"},
         "status": {
             "version": 1, "formatVersion": FORMAT, "phase": "Completed", "startTimestamp": taken,
-            "completionTimestamp": taken, "expiration": taken + KEPT,
+            "completionTimestamp": taken,
             "progress": {"totalItems": count, "itemsBackedUp": count},
         },
     })

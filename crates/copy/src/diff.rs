@@ -1,13 +1,16 @@
 //! Is one cluster a photocopy of the other, or a sketch? What differs, and what a rehearsal on the one then does not say
 //! of the other.
 
+use crate::workloads::{is_ready, ready_of_wanted};
+use object::diff::changes;
 use object::{ObjectExt, Quantity, Value, json};
-use report::{Chapter, Finding, ObjectRef, Outcome, Table};
+use report::{Chapter, Finding, ObjectRef, Outcome, Table, plural};
 use source::Loaded;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// So many differences of one aspect are named.
-const NAMED_MAX: usize = 4;
+const NAMED_MAX: usize = 8;
+const VALUE_CHARS_MAX: usize = 60;
 
 /// Things by their names, each with what is compared of it.
 type Things = BTreeMap<String, String>;
@@ -31,6 +34,8 @@ const POLICIES: [&str; 2] = [
     "mutatingadmissionpolicies.admissionregistration.k8s.io",
     "validatingadmissionpolicies.admissionregistration.k8s.io",
 ];
+
+const NOT_READY: &str = "workloads that are not ready";
 
 /// What is compared, what matters most first.
 const ASPECTS: &[Aspect] = &[
@@ -87,6 +92,7 @@ const ASPECTS: &[Aspect] = &[
         unsaid: "where a drain waits",
     },
     Aspect { name: "images of kube-system", things: add_ons, unsaid: "what other add-ons do" },
+    Aspect { name: NOT_READY, things: not_ready, unsaid: "what becomes of workloads that do not run" },
     Aspect { name: "workloads", things: |of| each(of, &WORKLOADS, template), unsaid: "what becomes of them" },
 ];
 
@@ -103,11 +109,7 @@ pub fn compare([one, other]: [(&str, &Loaded); 2]) -> Chapter {
             alike.push(aspect.name);
             continue;
         }
-        let only = |own: &Things, others: &Things| {
-            let differing = own.iter().filter(|(name, of)| others.get(*name) != Some(of));
-            listed(&differing.collect::<Vec<_>>())
-        };
-        let title = format!("{}: {}; {}: {}", one.0, only(&here, &there), other.0, only(&there, &here));
+        let title = differences([(one.0, &here), (other.0, &there)]);
         let why = format!("a rehearsal on {} does not show {}", other.0, aspect.unsaid);
         let object = ObjectRef::new("", aspect.name, "", "");
         chapter.findings.push(Finding::new("COPY_DIFFERS", Outcome::Warn, object, title).because(why));
@@ -121,26 +123,79 @@ pub fn compare([one, other]: [(&str, &Loaded); 2]) -> Chapter {
     chapter.headline = match chapter.findings.len() {
         0 if unknown.is_empty() => "a photocopy: nothing differs that a rehearsal would show".to_owned(),
         0 => "nothing is known to differ".to_owned(),
-        differing if differing <= alike.len() => format!("nearly a photocopy: {differing} things differ"),
-        differing => format!("a sketch: {differing} things differ"),
+        _ => {
+            let differing: Vec<&str> =
+                chapter.findings.iter().map(|finding| finding.object.kind.as_str()).collect();
+            format!("the clusters differ in {}", differing.join(", "))
+        }
     };
     chapter
 }
 
-/// Names things with what they are; of many the first few.
-fn listed(things: &[(&String, &String)]) -> String {
-    // What is a whole object is compared and not shown.
-    let said = |(name, of): &(&String, &String)| match of.as_str() {
-        "" => (*name).clone(),
-        of if of.starts_with(['{', '[']) => (*name).clone(),
-        of => format!("{name} {of}"),
+/// Says what only one cluster has, and how the things differ that both have.
+fn differences([one, other]: [(&str, &Things); 2]) -> String {
+    let only = |(cluster, own): (&str, &Things), others: &Things| {
+        let alone = own.iter().filter(|(name, _)| !others.contains_key(*name));
+        // A whole object is compared and not shown.
+        let named = alone.map(|(name, of)| {
+            if of.is_empty() || of.starts_with(['{', '[']) { name.clone() } else { format!("{name} ({of})") }
+        });
+        Some(listed(named.collect(), ", "))
+            .filter(|named| !named.is_empty())
+            .map(|named| format!("only in {cluster}: {named}"))
     };
-    let named: Vec<String> = things.iter().take(NAMED_MAX).map(said).collect();
-    match things.len() {
-        0 => "nothing else".to_owned(),
-        count if count > NAMED_MAX => format!("{} and {} more", named.join(", "), count - NAMED_MAX),
-        _ => named.join(", "),
-    }
+    let changed = one.1.iter().filter_map(|(name, here)| {
+        let there = other.1.get(name).filter(|there| *there != here)?;
+        let trees =
+            [here, there].map(|text| json::parse(text.as_bytes()).unwrap_or_else(|_| text.as_str().into()));
+        let changes = changes(&trees[0], &trees[1]);
+        let first = changes.first()?;
+        let [old, new] = [(&trees[0], first.old), (&trees[1], first.new)].map(|(tree, value)| {
+            value.map_or("absent".to_owned(), |value| excerpt(&redact::field(tree, &first.path, value)))
+        });
+        let field = if first.path.is_empty() { name.clone() } else { format!("{name}: {}", first.place()) };
+        let more = if changes.len() > 1 {
+            format!(" (and {})", plural(changes.len() - 1, "more field"))
+        } else {
+            String::new()
+        };
+        Some(format!("{field} is {old} in {} and {new} in {}{more}", one.0, other.0))
+    });
+    let changed = Some(listed(changed.collect(), "; ")).filter(|changed| !changed.is_empty());
+    [only(one, other.1), only(other, one.1), changed].into_iter().flatten().collect::<Vec<_>>().join("; ")
+}
+
+fn excerpt(value: &Value) -> String {
+    let text = value.as_str().map_or_else(|| json::to_string(value), str::to_owned);
+    text.char_indices()
+        .nth(VALUE_CHARS_MAX)
+        .map_or_else(|| text.clone(), |(end, _)| format!("{}…", &text[..end]))
+}
+
+/// Joins the first few texts, and counts the others.
+fn listed(mut texts: Vec<String>, separator: &str) -> String {
+    let more = texts.len().saturating_sub(NAMED_MAX);
+    texts.truncate(NAMED_MAX);
+    texts.extend((more > 0).then(|| format!("and {more} more")));
+    texts.join(separator)
+}
+
+fn not_ready(of: &Loaded) -> Option<Things> {
+    let resources = ["daemonsets.apps", "deployments.apps", "statefulsets.apps"];
+    resources
+        .iter()
+        .try_for_each(|resource| {
+            of.view.readable(*resource).or_else(|unread| if unread.is_not_given { Ok(()) } else { Err(()) })
+        })
+        .ok()?;
+    // Manifests have no status.
+    let workloads =
+        resources.iter().flat_map(|resource| of.view.list(*resource)).filter(|it| !it.uid().is_empty());
+    let named = |workload: &Value| {
+        let (ready, wanted) = ready_of_wanted(workload);
+        (format!("{} {}", workload.kind(), workload.full_name()), format!("{ready} of {wanted} pods ready"))
+    };
+    Some(workloads.filter(|workload| !is_ready(workload)).map(named).collect())
 }
 
 /// Shows how large the clusters are.

@@ -14,11 +14,12 @@ mod names;
 mod packed;
 mod rename;
 mod take;
+mod workloads;
 
 pub use anonymise::{Anonymised, anonymise, chance};
 pub use archive::{Written, write};
 pub use diff::compare;
-pub use load::{Claim, Data, LoadError, Outcome, Say, load};
+pub use load::{Claim, Data, LoadError, Outcome, Readiness, Say, load};
 pub use names::{Name, Names};
 pub use rename::{Renamed, rename};
 pub use take::take;

@@ -16,6 +16,7 @@ pub(crate) struct Difference {
     pub(crate) fields: Vec<String>,
     /// The same for people: `spec.containers[name=web].image`.
     pub(crate) place: String,
+    /// The two values, with their secrets masked.
     pub(crate) declared: Option<Value>,
     pub(crate) runs: Option<Value>,
     pub(crate) by: Option<String>,
@@ -46,20 +47,22 @@ fn short_both(one: &Value, other: &Value) -> (String, String) {
 }
 
 impl Difference {
-    fn of(change: &Change<'_>, by: Option<Writer<'_>>) -> Self {
+    fn of(change: &Change<'_>, [old, new]: [&Value; 2], by: Option<Writer<'_>>) -> Self {
         let field = |step: &Step<'_>| match step {
             Step::Field(name) => Some((*name).to_owned()),
             Step::Item { .. } => None,
         };
         let text = |value: Option<&Value>| value.map_or_else(|| "absent".to_owned(), short);
         let by = by.map(|by| by.to_string());
-        let evidence = Evidence::new(change.pointer().to_string(), text(change.new));
-        let evidence = evidence.expected(text(change.old));
+        let [declared, runs] = [(old, change.old), (new, change.new)]
+            .map(|(object, value)| Some(redact::field(object, &change.path, value?)));
+        let evidence = Evidence::new(change.pointer().to_string(), text(runs.as_ref()));
+        let evidence = evidence.expected(text(declared.as_ref()));
         Self {
             fields: change.path.iter().filter_map(field).collect(),
             place: change.place(),
-            declared: change.old.cloned(),
-            runs: change.new.cloned(),
+            declared,
+            runs,
             evidence: by.iter().fold(evidence, |evidence, by| evidence.by(by)),
             by,
         }
@@ -69,6 +72,7 @@ impl Difference {
     pub(crate) fn sentence(&self, is_whole: bool) -> String {
         let (place, declared) = (&self.place, if is_whole { "before" } else { "declared" });
         match (&self.declared, &self.runs) {
+            (Some(wanted), Some(runs)) if wanted == runs => format!("{place} differs in a secret value"),
             (Some(wanted), Some(runs)) => {
                 let (runs, wanted) = short_both(runs, wanted);
                 format!("{place} is {runs}, {declared} {wanted}")
@@ -94,7 +98,7 @@ pub(crate) fn differences(
         for change in changes(&expected, &runs).into_iter().flat_map(one_by_one) {
             let by = change.new.and_then(|_| writer(running, &change.path));
             if !is_controllers(view, running, &change) && is_drift(&change, by) {
-                found.push(Difference::of(&change, by));
+                found.push(Difference::of(&change, [&expected, &runs], by));
             }
         }
         found

@@ -65,11 +65,9 @@ impl Cache {
     /// Writes a file beside its place and moves it there, so that nobody reads half of it.
     pub(crate) fn keep(&self, name: &str, bytes: &[u8]) {
         let Some((_, folder)) = &self.folders else { return };
-        let unfinished = folder.join(format!("{}.{:?}.tmp", std::process::id(), std::thread::current().id()));
-        let written = fs::create_dir_all(folder).and_then(|()| fs::write(&unfinished, bytes));
-        if written.and_then(|()| fs::rename(&unfinished, folder.join(name))).is_err() {
-            let _ = fs::remove_file(&unfinished);
-        }
+        // Without the file, the code is compiled again.
+        let write = || system::files::write(&folder.join(name), bytes, system::files::Readers::Default);
+        drop(fs::create_dir_all(folder).and_then(|()| write()));
     }
 
     /// Removes what was used longest ago, of any engine, until the rest fits.

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::Command;
 
 /// Names a file of `guests/go` and gives its text.
 macro_rules! file {
@@ -181,13 +181,16 @@ pub enum BuildError {
     },
 }
 
+/// Building Kubernetes takes ten minutes on two cores.
+const GO_TIME_MAX: std::time::Duration = std::time::Duration::from_hours(2);
+
 /// Runs `go` for WASI and gives what it writes.
 pub(crate) fn go(folder: &Path, arguments: &[&str]) -> Result<String, BuildError> {
     let mut command = Command::new("go");
-    command.args(arguments).current_dir(folder).stdin(Stdio::null());
+    command.args(arguments).current_dir(folder);
     // Whatever the user's own settings are: there is one target, and no C.
     command.env("GOOS", "wasip1").env("GOARCH", "wasm").env("CGO_ENABLED", "0").env_remove("GOFLAGS");
-    let output = command.output().map_err(|error| match error.kind() {
+    let output = system::process::output(&mut command, GO_TIME_MAX).map_err(|error| match error.kind() {
         io::ErrorKind::NotFound => BuildError::NoGo,
         _ => BuildError::File { path: folder.to_owned(), why: error },
     })?;

@@ -31,11 +31,7 @@ pub fn build(library: &Library, release: &str, say: &dyn Fn(&str)) -> Result<(),
     if !parts.iter().all(is_number) {
         return Err(LibraryError::Release(release.to_owned()));
     }
-    // Somebody else may be building the same.
-    let scratch = library.scratch(&format!("{release}-{}", std::process::id()));
-    let built = build_in(&scratch, library, release, say);
-    let _ = fs::remove_dir_all(&scratch);
-    built
+    build_in(library.scratch()?.path(), library, release, say)
 }
 
 fn build_in(

@@ -73,9 +73,13 @@ impl Library {
         self.folder.join("compiled")
     }
 
-    /// Gives the folder for files that are only needed while something is built.
-    pub fn scratch(&self, what: &str) -> PathBuf {
-        self.folder.join("build").join(what)
+    /// Creates a private directory for one build.
+    ///
+    /// # Errors
+    /// When it cannot be created.
+    pub fn scratch(&self) -> Result<system::files::TempDir, BuildError> {
+        let path = self.folder.join("build");
+        system::files::temporary_directory_in(&path, "go").map_err(|why| BuildError::File { path, why })
     }
 
     /// Lists the releases that are built.

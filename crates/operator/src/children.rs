@@ -205,7 +205,8 @@ impl Children {
         };
         if !workflows.is_empty() {
             let file = folder.join("workflows.yaml");
-            std::fs::write(&file, object::yaml::to_string_all(workflows))?;
+            let text = object::yaml::to_string_all(workflows);
+            system::files::write(&file, text.as_bytes(), system::files::Readers::Owner)?;
             command.arg(file);
         }
         let mut starts = append(&folder.join(STARTS))?;

@@ -8,6 +8,7 @@ use crate::task::Config;
 use crate::web::{Site, Tokens};
 use futures::future::LocalBoxFuture;
 use object::{Time, Value, value};
+use redact::Secret;
 use report::Report;
 use ring::rand::{SystemRandom, generate};
 use source::{Access, Connection, Outgoing, Refusal};
@@ -31,9 +32,9 @@ pub struct Options {
     /// Where the page and the metrics are served.
     pub listen: SocketAddr,
     /// The token for reading, instead of the one in the state folder.
-    pub token: Option<String>,
+    pub token: Option<Secret>,
     /// The token for starting and stopping runs.
-    pub admin_token: Option<String>,
+    pub admin_token: Option<Secret>,
     /// Folders with reports and bugs that were made elsewhere.
     pub pages: Vec<PathBuf>,
     /// How the cluster is reached.
@@ -121,10 +122,10 @@ pub fn token_file(state: &Path) -> PathBuf {
     state.join("token")
 }
 
-fn own_token(state: &Path) -> Result<String, String> {
+fn own_token(state: &Path) -> Result<Secret, String> {
     let random: [u8; 32] =
         generate(&SystemRandom::new()).map_err(|_| "this machine gives no random numbers")?.expose();
-    Ok(kept(&token_file(state), &object::sha256::hex(&random))?.trim().to_owned())
+    Ok(Secret::new(kept(&token_file(state), &object::sha256::hex(&random))?.trim()))
 }
 
 /// Gives the kubeconfigs of commands. The first names the context, so that `kubectl config use-context` does not turn them to

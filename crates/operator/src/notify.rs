@@ -7,6 +7,7 @@ use crate::store::Stored;
 use crate::task::{Surroundings, read_name};
 use document::{Node, Read};
 use object::{Value, json, value};
+use redact::Secret;
 use source::{Outgoing, Url};
 use std::rc::Rc;
 use std::time::Duration;
@@ -27,8 +28,8 @@ pub(crate) struct Receiver {
     pub name: String,
     is_slack: bool,
     /// A secret: it is neither stored nor shown.
-    url: String,
-    authorization: Option<String>,
+    url: Secret,
+    authorization: Option<Secret>,
     wake: Notify,
 }
 
@@ -43,8 +44,8 @@ impl Receiver {
         fields.finish()?;
         let place = slack.xor(webhook).ok_or_else(|| node.error("give either slack or webhook"))?;
         let is_kept = ["env:", "file:"].iter().any(|prefix| place.value.str().starts_with(prefix));
-        let url = if is_kept { look_up(&place)? } else { place.text()?.to_owned() };
-        if !Url::parse(&url).is_some_and(|url| matches!(url.scheme.as_str(), "http" | "https")) {
+        let url = if is_kept { look_up(&place)? } else { Secret::new(place.text()?) };
+        if !Url::parse(url.expose()).is_some_and(|url| matches!(url.scheme.as_str(), "http" | "https")) {
             return Err(place.error("this is no address; give one with https:// or http://, or env:NAME or file:PATH that holds one"));
         }
         Ok(Self { name, is_slack, url, authorization, wake: Notify::new() })
@@ -57,7 +58,7 @@ impl Engine {
         if changes.is_empty() {
             return Ok(());
         }
-        let message = self.message(run, state, changes)?;
+        let message = redact::value(&self.message(run, state, changes)?);
         // So no text of a cluster mentions anybody or hides a link: https://docs.slack.dev/messaging/formatting-message-text.
         let text = message["text"].str().replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;");
         let for_slack = value!({"text": text, "mrkdwn": false, "unfurl_links": false, "unfurl_media": false});
@@ -125,8 +126,11 @@ impl Engine {
     /// Sends the notifications of one receiver in their order, for ever.
     pub(crate) async fn deliver(self: Rc<Self>, at: usize) {
         let (receiver, mut pause) = (&self.config.receivers[at], PAUSE_MIN);
-        let headers: Vec<_> =
-            receiver.authorization.iter().map(|text| ("authorization".to_owned(), text.clone())).collect();
+        let headers: Vec<_> = receiver
+            .authorization
+            .iter()
+            .map(|text| ("authorization".to_owned(), text.expose().to_owned()))
+            .collect();
         loop {
             let sql = "SELECT id, body FROM outbox WHERE receiver = ? ORDER BY id LIMIT 1";
             let Some((id, body)) =
@@ -135,7 +139,7 @@ impl Engine {
                 drop(tokio::time::timeout(PAUSE_MAX, receiver.wake.notified()).await);
                 continue;
             };
-            let (url, headers) = (receiver.url.clone(), headers.clone());
+            let (url, headers) = (receiver.url.expose().to_owned(), headers.clone());
             let request =
                 Outgoing { method: http::Method::POST, url, headers, media_type: "application/json", body };
             let (result, problem) = match self.host.send(request).await {

@@ -45,7 +45,7 @@ pub struct Surroundings<'a> {
     /// Gives a command as it is to be run, or what is wrong with it.
     pub check: &'a dyn Fn(Vec<String>) -> Result<Vec<String>, String>,
     /// Gives what is kept at `env:NAME` or `file:PATH`.
-    pub look_up: &'a dyn Fn(&str) -> Result<String, String>,
+    pub look_up: &'a dyn Fn(&str) -> Result<redact::Secret, String>,
 }
 
 /// A command, and when it is run.

@@ -41,7 +41,7 @@ pub use request::{CARRIED, Kept, Request};
 pub use route::remember;
 pub use rule::{RULES, Rule, fails, warns};
 pub use seen::{Found, Phase, Seen};
-pub use target::{Expected, Password, Target};
+pub use target::{Expected, Target};
 pub use writes::write;
 
 use ask::Ask;
@@ -81,7 +81,7 @@ async fn ask(target: Arc<Target>, limit: Duration) -> Seen {
     let texts = seen.facts.iter_mut().chain(&mut seen.unknown).chain(&mut seen.answer);
     texts
         .chain(seen.found.iter_mut().map(|found| &mut found.title))
-        .for_each(|text| *text = words::plain(&target.hide(text)));
+        .for_each(|text| *text = redact::text(text));
     seen
 }
 

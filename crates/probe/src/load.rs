@@ -8,7 +8,6 @@ use crate::fault::Fault;
 use crate::protocols::Session;
 use crate::seen::Phase;
 use crate::target::Target;
-use crate::words::plain;
 use futures_util::{StreamExt, stream};
 use std::cell::RefCell;
 use std::io;
@@ -160,7 +159,7 @@ impl Server {
             Ok(()) => block.times.push(due.at.elapsed().as_secs_f64() * 1000.0),
             Err(fault) => {
                 block.failed += 1;
-                block.reason.get_or_insert_with(|| plain(&self.target.hide(&fault.reason)));
+                block.reason.get_or_insert_with(|| redact::text(&fault.reason));
             }
         }
     }

@@ -10,6 +10,7 @@ mod nats;
 mod openapi;
 mod parts;
 mod postgres;
+mod read_only;
 mod redis;
 mod s3;
 mod scram;
@@ -71,6 +72,13 @@ pub struct Protocol {
     pub(crate) needs_host: bool,
     /// Goes through all phases up to the login.
     pub(crate) open: for<'a> fn(&'a mut Ask) -> Answering<'a, Box<dyn Session>>,
+}
+
+impl Protocol {
+    /// Returns whether its addresses are those of a web server.
+    pub(crate) fn is_http(&self) -> bool {
+        self.prefix == "openapi:" || self.schemes.iter().any(|scheme| scheme.name == "http")
+    }
 }
 
 impl Protocol {

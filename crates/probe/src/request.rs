@@ -1,8 +1,9 @@
 //! What people write to have a server asked: on a command line, in a file, or in annotations of its Service.
 
-use crate::target::{Expected, Password, Target};
+use crate::target::{Expected, Target};
 use document::{Document, Node, Read};
 use object::{ObjectExt, Value, value, yaml};
+use redact::Secret;
 use std::fmt;
 
 /// What annotations of Services begin with.
@@ -279,7 +280,15 @@ impl Request {
         let mut target = match self.kept_url() {
             Some(place) => {
                 let url = String::from_utf8(fetch(&place)?).map_err(|_| format!("{place} holds no text"))?;
-                Target::parse_at(&url, &self.usual_host).map_err(|error| format!("{place}: {error}"))?
+                // Any part of an address that cannot be parsed may be the password.
+                let target = Target::parse_at(&url, &self.usual_host)
+                    .and_then(|target| target.into_kept(self.password.is_some()));
+                target.map_err(|_| {
+                    format!(
+                        "{place} does not hold a valid address: expected PROTOCOL://USER:PASSWORD@HOST:PORT/PATH with a protocol of \
+                         seaworthy probe --list, and with / and @ percent-encoded in the password"
+                    )
+                })?
             }
             None if self.url.starts_with("secret:") => {
                 return Err(format!("{}: write secret:NAMESPACE/NAME/KEY", self.url));
@@ -295,8 +304,10 @@ impl Request {
             }
         };
         if let Some(place) = self.password.clone().or_else(|| self.usual_password(fetch)) {
-            target.password = Some(Password::new(&String::from_utf8_lossy(&fetch(&place)?)));
+            target.password =
+                Some(Secret::new(String::from_utf8_lossy(&fetch(&place)?).trim_end_matches(['\r', '\n'])));
         }
+        target.keep_name_visible();
         target.question = self.query.clone().unwrap_or_default();
         target.expected = self.expect.as_deref().map(Expected::parse);
         let shown = target.to_string();
@@ -339,9 +350,9 @@ mod tests {
             service(&value!({url: "postgres://app@/shop", "probe.seaworthy.dev/password": "secret:db/pw"}));
         let target = target.expect("it is right");
         assert_eq!(target.to_string(), "postgres://app@db.shop.svc:6432/shop");
-        assert_eq!(target.password, Some(Password::new("what secret:shop/db/pw holds")));
+        assert_eq!(target.password.unwrap().expose(), "what secret:shop/db/pw holds");
         // A password of whoever runs the probe is not for a server that others name.
-        assert_eq!(service(&value!({url: "postgres://app@/shop"})).expect("it is right").password, None);
+        assert!(service(&value!({url: "postgres://app@/shop"})).expect("it is right").password.is_none());
         for place in ["env:PGPASSWORD", "file:/etc/passwd", "secret:prod/db/pw"] {
             let password = value!({url: "postgres://app@/shop", "probe.seaworthy.dev/password": place});
             let error = service(&password).expect_err(place);

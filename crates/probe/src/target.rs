@@ -3,32 +3,12 @@
 use crate::fault::Fault;
 use crate::protocols::{self, Protocol, Scheme};
 use object::Value;
+use redact::Secret;
 use rustls::ClientConfig;
 use source::tls::{Pair, Trust};
 use source::{Url, unescape};
 use std::fmt;
 use std::sync::{Arc, OnceLock};
-
-/// A text that stands in no output and no error.
-#[derive(Clone, PartialEq, Eq)]
-pub struct Password(String);
-
-impl Password {
-    /// Keeps a password; one that was read from a file loses the end of its line.
-    pub fn new(text: &str) -> Self {
-        Self(text.trim_end_matches(['\r', '\n']).to_owned())
-    }
-
-    pub(crate) fn text(&self) -> &str {
-        &self.0
-    }
-}
-
-impl fmt::Debug for Password {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        out.write_str("[hidden]")
-    }
-}
 
 /// A host and a port.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -78,6 +58,10 @@ const ENCRYPTION: [(&str, Encryption); 14] = [
 /// The options in which they stand.
 const ENCRYPTION_OPTIONS: [&str; 5] = ["sslmode", "ssl-mode", "ssl_mode", "ssl", "tls"];
 
+/// The parts of a path that are not secret, without the `z` of `healthz`.
+const USUAL_PATH_PARTS: [&str; 9] =
+    ["api", "health", "healthy", "live", "metrics", "ping", "ready", "status", "openapi.json"];
+
 /// What an answer must be.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Expected {
@@ -120,7 +104,7 @@ pub struct Target {
     pub(crate) scheme: &'static Scheme,
     pub(crate) user: String,
     /// What proves who asks.
-    pub password: Option<Password>,
+    pub password: Option<Secret>,
     /// The hosts; none where a protocol needs none.
     pub(crate) places: Vec<Place>,
     /// Whether the port of the first host was written.
@@ -135,6 +119,8 @@ pub struct Target {
     pub expected: Option<Expected>,
     /// The OpenAPI document for which clients were written.
     pub(crate) contract: Option<Arc<Value>>,
+    /// Whether the address came from `env:`, `file:` or `secret:`, so that messages must not repeat its options.
+    pub(crate) is_kept: bool,
     via: Option<Place>,
     trust: Option<Vec<u8>>,
     trusts_anybody: bool,
@@ -166,7 +152,15 @@ impl Target {
         let name = written.split('+').next().unwrap_or_default().to_lowercase();
         // Each host of a list may have the protocol again.
         let rest = &rest.replace(&format!(",{written}://"), ",");
-        let (protocol, scheme) = protocols::by_scheme(&name).ok_or_else(|| unknown_protocol(&name))?;
+        let (protocol, scheme) = protocols::by_scheme(&name).ok_or_else(|| {
+            // In `host=db password=a:b`, what stands before the colon is no protocol.
+            unknown_protocol(if name.chars().all(|letter| letter.is_ascii_alphanumeric()) {
+                &name
+            } else {
+                ""
+            })
+        })?;
+        let rest = &escape_login(rest)?;
         let rest = rest.split('#').next().unwrap_or_default();
         let (rest, search) = rest.split_once('?').unwrap_or((rest, ""));
         let (authority, path) = match rest.strip_prefix("//") {
@@ -193,14 +187,21 @@ impl Target {
             has_port |= is_written;
             places.push(place);
         }
+        // In `app:123/rest@db`, a password with a slash looks like a port and a path.
+        if login.is_empty() && has_port && path.contains('@') && !protocol.is_http() {
+            return Err(SLASH_IN_PASSWORD.to_owned());
+        }
         if places.is_empty() && protocol.needs_host {
             return Err(format!("{name}:// names no host"));
+        }
+        if [user, path].iter().any(|part| unescape(part).contains('\0')) {
+            return Err("the user and the path of an address cannot contain %00".to_owned());
         }
         Ok(Self {
             protocol,
             scheme,
             user: unescape(user),
-            password: (!password.is_empty()).then(|| Password::new(&unescape(password))),
+            password: (!password.is_empty()).then(|| Secret::new(&unescape(password))),
             places,
             has_port,
             path: path.to_owned(),
@@ -208,6 +209,7 @@ impl Target {
             question: String::new(),
             expected: None,
             contract: None,
+            is_kept: false,
             via: None,
             trust: None,
             trusts_anybody: false,
@@ -290,15 +292,23 @@ impl Target {
         let named = self.search.split('&').map(|pair| pair.split('=').next().unwrap_or_default());
         let unknown = named.filter(|name| !name.is_empty() && !known.contains(name));
         let unknown = unknown.filter(|_| !self.protocol.options.is_empty());
-        unknown.map(|name| (name, document::nearest(name, &known))).collect()
+        let unknown = unknown.map(|name| (name, document::nearest(name, &known)));
+        // An unescaped `&` turns the rest of a password into the name of an option.
+        unknown.filter(|(_, meant)| meant.is_some() || !self.is_kept).collect()
     }
 
     /// Gives an option that is a number.
     pub(crate) fn number(&self, name: &str) -> Result<Option<u64>, Fault> {
         let Some(text) = self.option(name) else { return Ok(None) };
-        let number =
-            text.parse().map_err(|_| Fault::new(format!("the option {name}={text} is no number")))?;
+        let number = text
+            .parse()
+            .map_err(|_| Fault::new(format!("the option {name}={} is no number", self.shown(&text))))?;
         Ok(Some(number))
+    }
+
+    /// Returns the value of an option for a message.
+    fn shown<'a>(&self, value: &'a str) -> &'a str {
+        if self.is_kept { redact::MASK } else { value }
     }
 
     /// Says how the connection is encrypted.
@@ -310,10 +320,15 @@ impl Target {
                 let known = ENCRYPTION.iter().find(|(known, _)| known.eq_ignore_ascii_case(&word));
                 let known = known.ok_or_else(|| {
                     let words: Vec<&str> = ENCRYPTION.iter().map(|(word, _)| *word).collect();
-                    Fault::new(document::unknown(name, &word, &words))
+                    Fault::new(document::unknown(name, self.shown(&word), &words))
                 });
                 known?.1
             }
+        };
+        // No option switches off the TLS that `https:` or `rediss:` asks for. The query of a web address is the server's own.
+        let wish = match (self.scheme.encryption, wish) {
+            (Encryption::Proven, Encryption::Never | Encryption::IfOffered) => Encryption::Proven,
+            (_, wish) => wish,
         };
         // Who says by whom a server must be vouched for wants to see that.
         let is_given = self.trust.is_some() && wish != Encryption::Never;
@@ -328,15 +343,30 @@ impl Target {
         made.clone().map_err(Fault::new)
     }
 
-    /// Replaces what proves who asks where a server repeats it.
-    pub(crate) fn hide(&self, text: &str) -> String {
-        // One that is also the name of a user or a database would be given away by being replaced.
-        let address = self.to_string();
-        let secret = self.password.as_ref().map(Password::text);
-        match secret.filter(|secret| secret.len() > 3 && !address.contains(secret)) {
-            Some(secret) => text.replace(secret, "[hidden]"),
-            None => text.to_owned(),
+    /// Treats the address as a secret, except for what identifies the server.
+    pub(crate) fn into_kept(mut self, has_other_password: bool) -> Result<Self, String> {
+        if self.path.contains('@') && !self.protocol.is_http() {
+            return Err(SLASH_IN_PASSWORD.to_owned());
         }
+        self.is_kept = true;
+        // `nats://TOKEN@host` and `redis://PASSWORD@host`, as their own clients read them.
+        let takes_token = ["nats", "redis", "valkey"].iter().any(|name| self.scheme.name.starts_with(name));
+        if takes_token && self.password.is_none() && !has_other_password && !self.user.is_empty() {
+            self.password = Some(Secret::new(&std::mem::take(&mut self.user)));
+        }
+        // The path of a webhook is its credential.
+        let is_usual = |part: &str| part.len() <= 2 || USUAL_PATH_PARTS.contains(&part.trim_end_matches('z'));
+        if self.protocol.is_http() && !self.path.split('/').all(is_usual) {
+            redact::register(&self.path);
+        }
+        Ok(self)
+    }
+
+    /// Keeps the server's name readable if the password is the same word, as with `postgres`.
+    pub(crate) fn keep_name_visible(&self) {
+        let path = if self.protocol.is_http() { "" } else { &self.path };
+        let hosts = self.places.iter().map(|place| place.host.as_str());
+        redact::keep_visible([self.scheme.name, &self.user, path].into_iter().chain(hosts));
     }
 }
 
@@ -361,6 +391,32 @@ impl fmt::Display for Target {
 impl fmt::Debug for Target {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(out, "{self}")
+    }
+}
+
+const SLASH_IN_PASSWORD: &str =
+    "the address has an @ after a slash; write / in a password as %2F, and @ in a path as %40";
+
+/// Percent-encodes `#` and `?` in the password of `//user:password@host`, which libpq also accepts there.
+fn escape_login(rest: &str) -> Result<String, String> {
+    let Some(inner) = rest.strip_prefix("//") else { return Ok(rest.to_owned()) };
+    let before_path = inner.split('/').next().unwrap_or_default();
+    let first = before_path.split(['?', '#']).next().unwrap_or_default();
+    let is_host = |text: &str| {
+        text.ends_with(']') || text.rsplit_once(':').is_none_or(|(_, port)| port.parse::<u16>().is_ok())
+    };
+    match before_path.rsplit_once('@') {
+        // `//db:5432?user=a@b` has no login.
+        _ if (first.contains('@') || is_host(first))
+            && (!first.contains(':') || before_path.contains('=')) =>
+        {
+            Ok(rest.to_owned())
+        }
+        Some((login, _)) => {
+            Ok(format!("//{}{}", login.replace('#', "%23").replace('?', "%3F"), &inner[login.len()..]))
+        }
+        None if inner.contains('@') && !is_host(first) => Err(SLASH_IN_PASSWORD.to_owned()),
+        None => Ok(rest.to_owned()),
     }
 }
 
@@ -405,6 +461,11 @@ mod tests {
             ("tcp://db.shop", "error: db.shop needs a port, as in tcp://db.shop:PORT"),
             ("postgres:db.shop", "error: postgres: is followed by two slashes and a host"),
             ("postgres://app@/shop", "error: postgres:// names no host"),
+            ("postgres://app:p#a?s@s@db/shop", "postgres://app@db/shop"),
+            ("postgres://db:6432?user=a@b", "postgres://db:6432"),
+            ("postgres://app:pa/ss@db", &format!("error: {SLASH_IN_PASSWORD}")),
+            ("postgres://app:12/ss@db", &format!("error: {SLASH_IN_PASSWORD}")),
+            ("https://registry:8443/@scope/name", "https://registry:8443/@scope/name"),
             ("postgras://db", "error: unknown protocol \"postgras\"; did you mean \"postgres\"?"),
         ] {
             assert_eq!(shown(text), expected, "{text}");
@@ -414,16 +475,14 @@ mod tests {
     #[test]
     fn a_password_is_read_and_shown_nowhere() {
         let target = Target::parse("redis://:s%3Acret@cache").unwrap();
-        assert_eq!(target.password.as_ref().map(Password::text), Some("s:cret"));
+        assert_eq!(target.password.as_ref().map(Secret::expose), Some("s:cret"));
         assert!(!format!("{target} {target:?}").contains("cret"));
         let option = Target::parse("postgres://db/shop?user=app&password=s%3Acret").unwrap();
         assert_eq!(
-            (option.to_string().as_str(), option.password),
-            ("postgres://db/shop", target.password.clone())
+            (option.to_string().as_str(), option.password.as_ref().map(Secret::expose)),
+            ("postgres://db/shop", Some("s:cret"))
         );
-        assert_eq!(target.hide("ERR unknown user s:cret"), "ERR unknown user [hidden]");
-        let same = Target::parse("postgres://postgres:postgres@db").unwrap();
-        assert_eq!(same.hide("user \"postgres\""), "user \"postgres\"", "hidden, it would be told");
+        assert_eq!(redact::text("ERR unknown user s:cret"), "ERR unknown user *****");
     }
 
     #[test]
@@ -441,6 +500,7 @@ mod tests {
             ("mysql://db?ssl-mode=REQUIRED", Encryption::Always),
             ("redis://db?tls=true", Encryption::Proven),
             ("rediss://db", Encryption::Proven),
+            ("https://shop/logo.png?ssl=false", Encryption::Proven),
         ] {
             assert_eq!(Target::parse(text).unwrap().encryption(), Ok(expected), "{text}");
         }

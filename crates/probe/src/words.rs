@@ -27,16 +27,11 @@ pub(crate) fn bytes(count: u64) -> String {
 /// Shortens what a server says to what fits into a line.
 pub(crate) fn short(text: &str) -> String {
     const LETTERS_MAX: usize = 80;
-    let text = text.trim();
+    let text = &redact::text(text.trim());
     match text.char_indices().nth(LETTERS_MAX) {
         Some((end, _)) => format!("{}…", &text[..end]),
         None => text.to_owned(),
     }
-}
-
-/// Takes out of a text what is no letter and not the end of a line.
-pub(crate) fn plain(text: &str) -> String {
-    text.replace(|letter: char| letter.is_control() && !matches!(letter, '\n' | '\t'), " ")
 }
 
 #[cfg(test)]
@@ -44,8 +39,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_a_server_says_gives_a_terminal_no_orders() {
-        assert_eq!(plain("nginx\u{1b}[2J\r\n1\u{9b}0m"), "nginx [2J \n1 0m");
+    fn figures_and_answers_are_short() {
         assert_eq!(
             (short(&"ä".repeat(90)).chars().count(), span(Duration::from_secs(7200)).as_str()),
             (81, "2 hours")

@@ -7,7 +7,7 @@ use crate::protocols::Session;
 use crate::rule;
 use crate::seen::Found;
 use crate::target::Target;
-use crate::words::{counted, plain, span};
+use crate::words::{counted, span};
 use report::{Chapter, CheckResult, Figure, Outcome};
 use std::io;
 use std::sync::Arc;
@@ -46,7 +46,7 @@ pub fn write(target: &Target, pause_max: Duration, is_over: &AtomicBool) -> io::
     let mut check = CheckResult::new(&target.to_string(), LAYER, "what it takes, it keeps");
     Ok(match ledger {
         Err(fault) => {
-            check = check.with_errors([plain(&target.hide(&fault.reason))]);
+            check = check.with_errors([fault.reason]);
             Chapter::of_checks("writes", "Writes", vec![check])
         }
         Ok(ledger) => {

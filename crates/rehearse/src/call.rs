@@ -46,6 +46,9 @@ pub(crate) fn of(request: &Request) -> (Method, String, Option<(&'static str, Va
             if let Some(policy) = &options.propagation_policy {
                 how.set(&["propagationPolicy"], &**policy);
             }
+            if let Some(uid) = &options.preconditions.uid {
+                how.set(&["preconditions", "uid"], &**uid);
+            }
             (Method::DELETE, path, Some((JSON, how)))
         }
         _ => (Method::GET, path, None),

@@ -17,7 +17,7 @@ use object::Value;
 use source::{Access, Connection, Options};
 use std::cell::Cell;
 use std::time::{Duration, Instant};
-use trial::{Plan, Say, Staging, Upgraded};
+use trial::{Direction, Plan, Say, Staging, Upgraded};
 use view::View;
 
 struct RealCluster<'a> {
@@ -27,9 +27,16 @@ struct RealCluster<'a> {
     began: Instant,
     /// Whether the last request got no answer that says something about the cluster.
     is_silent: Cell<bool>,
+    command_timeout: Duration,
 }
 
-/// Upgrades a cluster by a plan, beginning with a step, counted from 1; `reads` are the resources that are looked at.
+impl<'a> RealCluster<'a> {
+    fn new(connection: Connection, reads: &'a [&'a str], command_timeout: Duration) -> Self {
+        Self { connection, reads, began: Instant::now(), is_silent: Cell::new(false), command_timeout }
+    }
+}
+
+/// Upgrades a cluster by a plan, or rolls it back; `reads` are the resources that are looked at.
 ///
 /// # Errors
 /// When the cluster cannot be reached or looked at before the first step; nothing was changed then.
@@ -37,14 +44,14 @@ pub fn upgrade(
     access: &Access,
     reads: &[&str],
     plan: &Plan,
-    first: usize,
+    direction: Direction,
     say: Say<'_>,
 ) -> Result<Upgraded, String> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     runtime.map_err(|error| error.to_string())?.block_on(async {
         let connection = Connection::open(access).await.map_err(|error| error.to_string())?;
-        let cluster = RealCluster { connection, reads, began: Instant::now(), is_silent: Cell::new(false) };
-        trial::upgrade(&cluster, plan, first, say).await
+        let cluster = RealCluster::new(connection, reads, plan.command_timeout);
+        trial::upgrade(&cluster, plan, direction, say).await
     })
 }
 
@@ -72,7 +79,7 @@ impl ::steps::Client for RealCluster<'_> {
     }
 
     async fn run(&self, command: &str, variables: &[(&str, &str)]) -> Result<String, String> {
-        command::run(command, variables).await
+        command::run(command, variables, self.command_timeout).await
     }
 }
 

@@ -1,13 +1,16 @@
 //! Steps of a file, carried out on a live cluster.
 
 use crate::{RealCluster, StepsFile};
-use ::steps::{Client, act, remember};
+use ::steps::{Client, Created, Tracking, remember};
 use http::Method;
-use object::Value;
+use object::{Value, json, value};
 use schema::{KubernetesVersion, Resource, Schema, Verbs};
 use source::{Access, Connection};
 use std::cell::Cell;
+use std::path::Path;
 use std::time::{Duration, Instant};
+use system::files::Readers;
+use trial::Plan;
 
 /// What came of a step.
 #[derive(Clone, Debug)]
@@ -21,7 +24,8 @@ pub struct Done {
     pub failed: Option<(String, bool)>,
 }
 
-/// Carries out the steps of a file, one after the other, up to the first that fails.
+/// Carries out the steps of a file, one after the other, up to the first that fails. With `created`, that file records
+/// what is created, and only objects in it are deleted.
 ///
 /// # Errors
 /// When the cluster cannot be reached, or the steps cannot be read.
@@ -29,23 +33,34 @@ pub fn carry_out(
     access: &Access,
     reads: &[&str],
     file: &StepsFile<'_>,
+    created: Option<&Path>,
     say: &dyn Fn(&Done),
 ) -> Result<Vec<Done>, String> {
+    let recorded = created.map(read_created).transpose()?;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     runtime.map_err(|error| error.to_string())?.block_on(async {
         let connection = Connection::open(access).await.map_err(|error| error.to_string())?;
         let customs = customs(&connection).await?;
         let mut steps = file.read(&customs)?;
-        let cluster = RealCluster { connection, reads, began: Instant::now(), is_silent: Cell::new(false) };
+        let cluster = RealCluster::new(connection, reads, Plan::COMMAND_TIMEOUT);
         remember(&cluster, &mut steps).await?;
+        let unsaved = Cell::new(None);
+        let save = |record: &Created| unsaved.set(created.and_then(|path| write_created(path, record).err()));
+        let tracking = match recorded {
+            Some(recorded) => Tracking::protecting_others(&cluster, recorded, &save),
+            None => Tracking::new(&cluster),
+        };
         let mut done = Vec::new();
         for step in steps {
             if let Some(at) = step.at {
                 cluster.sleep(at.saturating_sub(cluster.elapsed())).await;
             }
             let began = Instant::now();
-            let acted = act(&cluster, &step.action, step.patience, 0).await;
-            let failed = acted.err().map(|why| (why, !cluster.is_silent.get()));
+            let acted = tracking.step(&step).await;
+            let failed = acted
+                .err()
+                .map(|why| (why, !cluster.is_silent.get()))
+                .or(unsaved.take().map(|why| (why, false)));
             done.push(Done { name: step.name, took: began.elapsed(), failed });
             let last = &done[done.len() - 1];
             say(last);
@@ -55,6 +70,25 @@ pub fn carry_out(
         }
         Ok(done)
     })
+}
+
+/// Reads the record of an earlier process, or starts an empty one: a path that cannot be written fails before any change.
+fn read_created(path: &Path) -> Result<Created, String> {
+    if !path.exists() {
+        return write_created(path, &Created::new()).map(|()| Created::new());
+    }
+    let read = std::fs::read(path).ok().and_then(|bytes| json::parse(&bytes).ok());
+    let record = read.filter(|record| record["kind"] == "Created" && record["format"] == 1);
+    let record =
+        record.ok_or_else(|| format!("{} was not written by --created; name a new file", path.display()))?;
+    Ok(record["uids"].entries().map(|(key, uid)| (key.as_str().to_owned(), uid.str().to_owned())).collect())
+}
+
+fn write_created(path: &Path, created: &Created) -> Result<(), String> {
+    let uids: Value = created.iter().map(|(key, uid)| (object::Key::new(key), Value::from(uid))).collect();
+    let text = json::to_string(&value!({"kind": "Created", "format": 1, "uids": uids}));
+    system::files::write(path, text.as_bytes(), Readers::Owner)
+        .map_err(|error| format!("{} could not be written: {error}", path.display()))
 }
 
 /// Asks for the kinds that Kubernetes itself does not bring, in each group first those of the version that it prefers.

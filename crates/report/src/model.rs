@@ -1,6 +1,8 @@
 //! The report as a whole.
 
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use std::collections::BTreeMap;
 
 use crate::verdict::judge;
 use crate::{Chapter, CheckResult, Finding, Judgement, Problem};
@@ -126,6 +128,15 @@ pub struct Report {
 }
 
 impl Report {
+    /// Applies [`redact::text`] to every text. It goes through the serialized form, so that it cannot miss a field.
+    pub(crate) fn redacted(self) -> Self {
+        let mut tree = serde_json::to_value(&self).expect("a report has only string keys");
+        if !redact_tree(&mut tree, &mut BTreeMap::new()) {
+            return self;
+        }
+        serde_json::from_value(tree).expect("only free text has changed")
+    }
+
     /// Gives every check of every chapter.
     pub fn checks(&self) -> impl Iterator<Item = &CheckResult> {
         self.chapters.iter().flat_map(|chapter| &chapter.checks)
@@ -134,6 +145,43 @@ impl Report {
     /// Gives every finding of every chapter; within a chapter, the worst first.
     pub fn findings(&self) -> impl Iterator<Item = &Finding> {
         self.chapters.iter().flat_map(Chapter::all_findings)
+    }
+}
+
+/// Returns whether anything has changed. Most texts recur in a large report, so `done` remembers the results.
+fn redact_tree(tree: &mut Value, done: &mut BTreeMap<String, String>) -> bool {
+    /// The fields that programs match, and that hold none of the user's text.
+    const FIXED: [&str; 12] = [
+        "schema_version",
+        "tool",
+        "command",
+        "code",
+        "identity",
+        "outcome",
+        "result",
+        "standing",
+        "kind",
+        "layer",
+        "stages",
+        "goal",
+    ];
+    match tree {
+        Value::String(text) => {
+            let shown = done.entry(text.clone()).or_insert_with(|| redact::text(text));
+            let has_changed = shown != text;
+            text.clone_from(shown);
+            has_changed
+        }
+        Value::Array(items) => {
+            items.iter_mut().fold(false, |changed, item| redact_tree(item, done) | changed)
+        }
+        Value::Object(fields) => fields.iter_mut().fold(false, |changed, (name, field)| {
+            // A kind is free text in a manifest; the other fields called `kind` are enums.
+            let is_fixed = FIXED.contains(&name.as_str())
+                && !(name == "kind" && field.as_str().is_some_and(|kind| redact::printable(kind) != kind));
+            (!is_fixed && redact_tree(field, done)) | changed
+        }),
+        _ => false,
     }
 }
 
@@ -177,7 +225,7 @@ impl Draft {
         }
     }
 
-    /// Derives every outcome and the verdict, and gives the finished report.
+    /// Derives every outcome and the verdict, and returns the finished report, with every text redacted.
     pub fn conclude(mut self) -> Report {
         self.chapters.iter_mut().for_each(Chapter::judge);
         Report {
@@ -193,5 +241,6 @@ impl Draft {
             notes: self.notes,
             next: self.next,
         }
+        .redacted()
     }
 }

@@ -157,11 +157,14 @@ impl<'a> Look<'a> {
     pub(crate) fn finding_on(&self, code: &str, object: ObjectRef, title: impl Into<String>) -> Finding {
         let rule =
             self.rules.iter().find(|rule| rule.code == code).expect("a check finds what its rules name");
-        let remedy = rule
-            .remedy
-            .iter()
-            .map(|step| step.replace("{name}", &object.name).replace("{namespace}", &object.namespace));
-        let remedy: Vec<String> = remedy.collect();
+        let (name, namespace) = (redact::name_argument(&object.name), redact::shell_word(&object.namespace));
+        // One pass: a name may itself contain `{namespace}`.
+        let fill = |step: &&str| {
+            let parts: Vec<String> =
+                step.split("{name}").map(|part| part.replace("{namespace}", &namespace)).collect();
+            parts.join(&name)
+        };
+        let remedy: Vec<String> = rule.remedy.iter().map(fill).collect();
         let mut finding = Finding::new(code, rule.outcome, object, title).because(rule.why);
         finding.remedy = remedy;
         finding

@@ -33,11 +33,14 @@ const WHOLE: &str = "taken for the export of a whole cluster, for it holds every
 
 /// This many objects are named in one note; the others are counted.
 const NAMED_MAX: usize = 5;
+/// This many errors of one file are shown; the others are counted.
+const TROUBLES_PER_FILE_MAX: usize = 100;
 
 /// Makes a view of what files held.
 pub(crate) fn gather(mut batch: Batch, origin: Origin, options: &Options<'_>) -> Result<Loaded, SourceError> {
     let mut notes = batch.take_notes();
     let record = batch.take_record();
+    batch.drop_placeholders();
     let Batch { files, mut objects, lists, mut troubles, broken, .. } = batch;
     let manifests = manifests::among(&objects, &files, options.namespace);
     if options.releases {
@@ -114,6 +117,7 @@ pub(crate) fn gather(mut batch: Batch, origin: Origin, options: &Options<'_>) ->
 pub(crate) fn objects(mut batch: Batch) -> Objects {
     let mut notes = batch.take_notes();
     let record = batch.take_record();
+    batch.drop_placeholders();
     let Batch { files, objects, mut troubles, .. } = batch;
     let gathering = Gathering::of(objects, &files, Form { is_raw: true, secrets: true }, &mut troubles);
     notes.extend(gathering.notes());
@@ -125,7 +129,16 @@ pub(crate) fn objects(mut batch: Batch) -> Objects {
 
 fn sorted(mut troubles: Vec<Trouble>) -> Vec<Trouble> {
     troubles.sort_by(|a, b| (&a.file, a.document, a.item).cmp(&(&b.file, b.document, b.item)));
-    fold_alike(troubles)
+    let folded = fold_alike(troubles);
+    let of_file = |troubles: &[Trouble]| {
+        let more = troubles.get(TROUBLES_PER_FILE_MAX).map(|next| Trouble {
+            file: next.file.clone(),
+            message: format!("{} more errors are not shown", troubles.len() - TROUBLES_PER_FILE_MAX),
+            ..Trouble::default()
+        });
+        troubles.iter().take(TROUBLES_PER_FILE_MAX).cloned().chain(more).collect::<Vec<_>>()
+    };
+    folded.chunk_by(|one, next| one.file == next.file).flat_map(of_file).collect()
 }
 
 /// What is done to objects on arrival.
@@ -164,6 +177,8 @@ impl<'a> Gathering<'a> {
         Form { is_raw, secrets }: Form,
         troubles: &mut Vec<Trouble>,
     ) -> Self {
+        by_parts(&mut objects, |part| part.iter().for_each(|given| ::redact::learn(&given.object)));
+        crate::redact::keep_names_visible(objects.iter().map(|given| &given.object));
         if !is_raw {
             by_parts(&mut objects, |part| {
                 for given in part {

@@ -4,10 +4,11 @@
 //! (`pkg/storage/driver/util.go` of Helm). Of the release that is deployed the manifests are kept, without the Secrets
 //! among them; its values and templates are not.
 
-use crate::redact::decode;
-use flate2::read::GzDecoder;
+use crate::redact::{REDACTED_DATA, decode};
+use base64ct::{Base64, Encoding};
+use flate2::{Compression, read::GzDecoder, write::GzEncoder};
 use object::{ObjectExt, Value, json, value, yaml};
-use std::io::Read;
+use std::io::{Read, Write};
 
 /// The most a release may unpack to. A Secret holds 1 MiB.
 const RELEASE_BYTES_MAX: usize = 64 << 20;
@@ -25,22 +26,73 @@ pub(crate) fn keep_manifests(secret: &mut Value) {
     }
 }
 
-fn read(text: &str) -> Result<Option<Value>, String> {
-    let packed = decode(text).and_then(|inner| decode(std::str::from_utf8(&inner).ok()?));
-    let packed = packed.ok_or("it is not in base64, as Helm writes it")?;
+/// Returns whether an object is a release that was stored with `HELM_DRIVER=configmap`, which has one base64 less.
+pub(crate) fn is_release_config_map(object: &Value) -> bool {
+    object.kind() == "ConfigMap"
+        && object.label("owner") == Some("helm")
+        && !object["data"]["release"].is_null()
+}
+
+/// Returns `data.release` of a release without what may be secret: its values, its chart's files, its notes, and the data of
+/// the Secrets in its manifests. Helm can still list, upgrade and uninstall it.
+pub(crate) fn without_secrets(object: &Value) -> Option<String> {
+    let is_secret = object.kind() == "Secret" && object["type"] == "helm.sh/release.v1";
+    let stored = object["data"]["release"].as_str().filter(|_| is_secret || is_release_config_map(object))?;
+    let whole = parse(&if is_secret { decode(stored)? } else { stored.as_bytes().to_vec() }).ok()?;
+    let mut release = value!({"chart": {"metadata": &whole["chart"]["metadata"]}});
+    for field in ["name", "namespace", "version", "apply_method"] {
+        release.set_or_omit(&[field], &whole[field]);
+    }
+    for field in ["status", "first_deployed", "last_deployed"] {
+        release.set_or_omit(&["info", field], &whole["info"][field]);
+    }
+    let manifest = |of: &Value| manifest_without_secrets(of["manifest"].str());
+    release.set(&["manifest"], manifest(&whole));
+    let hooks = whole["hooks"].items().iter().map(|hook| hook.clone().with(&["manifest"], manifest(hook)));
+    release.set_or_omit(&["hooks"], hooks.collect::<Value>());
+    let mut packer = GzEncoder::new(Vec::new(), Compression::default());
+    packer.write_all(json::to_string(&release).as_bytes()).ok()?;
+    let stored = Base64::encode_string(&packer.finish().ok()?);
+    Some(if is_secret { Base64::encode_string(stored.as_bytes()) } else { stored })
+}
+
+/// Writes the objects of a manifest again, which also drops its comments.
+fn manifest_without_secrets(manifest: &str) -> String {
+    let Ok(mut objects) = objects_of(manifest) else {
+        // It stays unreadable, because an empty manifest would pass every check.
+        return "{ # The manifest was not valid YAML, and may have held secrets.\n".to_owned();
+    };
+    objects.iter_mut().for_each(crate::redact::redact);
+    yaml::to_string_all(&objects)
+}
+
+fn objects_of(manifest: &str) -> Result<Vec<Value>, String> {
+    let documents = yaml::parse_all(manifest).map_err(|error| error.to_string())?;
+    let open = |document: Value| match document["items"].items() {
+        [] => vec![document],
+        items => items.to_vec(),
+    };
+    Ok(documents.into_iter().flat_map(open).filter(|object| !object.kind().is_empty()).collect())
+}
+
+fn parse(stored: &[u8]) -> Result<Value, String> {
+    let packed =
+        std::str::from_utf8(stored).ok().and_then(decode).ok_or("it is not in base64, as Helm writes it")?;
     let release = if packed.starts_with(&[0x1f, 0x8b]) { unpack(&packed)? } else { packed };
     let limits = json::Limits { bytes_max: RELEASE_BYTES_MAX, ..json::Limits::default() };
-    let release = json::parse_within(&release, limits).map_err(|error| error.to_string())?;
+    json::parse_within(&release, limits).map_err(|error| error.to_string())
+}
+
+fn read(text: &str) -> Result<Option<Value>, String> {
+    if text == REDACTED_DATA {
+        return Err("its Secret is redacted; take a new copy, which keeps Helm's manifests".to_owned());
+    }
+    let release = parse(&decode(text).ok_or("it is not in base64, as Helm writes it")?)?;
     if release["info"]["status"] != "deployed" {
         return Ok(None);
     }
-    let documents = yaml::parse_all(release["manifest"].str()).map_err(|error| error.to_string())?;
-    let mut objects = Vec::new();
-    for document in documents {
-        let items = document["items"].items();
-        objects.extend(if items.is_empty() { vec![document.clone()] } else { items.to_vec() });
-    }
-    objects.retain(|object| !object.kind().is_empty() && object.kind() != "Secret");
+    let mut objects = objects_of(release["manifest"].str())?;
+    objects.retain(|object| object.kind() != "Secret");
     Ok(Some(value!({"revision": release["version"].clone(), "objects": objects})))
 }
 
@@ -57,9 +109,6 @@ fn unpack(packed: &[u8]) -> Result<Vec<u8>, String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use base64ct::{Base64, Encoding};
-    use flate2::{Compression, write::GzEncoder};
-    use std::io::Write;
 
     fn secret(status: &str, manifest: &str) -> Value {
         let release = value!({

@@ -59,4 +59,4 @@ pub use files::{
 };
 pub use gather::clock;
 pub use loaded::{CUSTOM, Loaded, NowFrom, Objects, Options, Origin, PlacedObject, Progress, Trouble};
-pub use record::{RECORD_FORMAT, RECORD_PATH, ReadList, Record, UnreadList};
+pub use record::{PLACEHOLDER_ANNOTATION, RECORD_FORMAT, RECORD_PATH, ReadList, Record, UnreadList};

@@ -10,6 +10,9 @@ use view::Unread;
 /// Where it lies in an archive.
 pub const RECORD_PATH: &str = ".seaworthy/copy.json";
 
+/// Marks an object that a copy holds only for Velero. The real object lies elsewhere in the archive.
+pub const PLACEHOLDER_ANNOTATION: &str = "seaworthy.dev/placeholder";
+
 /// The format that is written.
 pub const RECORD_FORMAT: u32 = 1;
 

@@ -6,7 +6,7 @@
 //! - each value of `data` that is not empty becomes the base64 of `redacted`, each of `stringData` becomes `redacted`;
 //! - `tls.crt` is kept as it is, for a certificate is public: in a `kubernetes.io/tls` Secret whatever it holds, in
 //!   others if it is a certificate; never if it holds a private key;
-//! - the annotation `kubectl.kubernetes.io/last-applied-configuration`, which repeats the values, is dropped.
+//! - annotations are dropped unless they are known to be harmless, because kubectl, kapp, Rancher and OpenShift repeat the values there.
 
 use object::{Key, ObjectExt, Value};
 
@@ -17,11 +17,45 @@ pub const REDACTED_DATA: &str = "cmVkYWN0ZWQ=";
 pub const REDACTED_TEXT: &str = "redacted";
 
 const CERTIFICATE: &str = "tls.crt";
-const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
+/// The annotations of a Secret that hold only names and switches.
+const HARMLESS_ANNOTATIONS: [&str; 26] = [
+    "argocd.argoproj.io/sync-options",
+    "argocd.argoproj.io/sync-wave",
+    "argocd.argoproj.io/tracking-id",
+    "cert-manager.io/allow-direct-injection",
+    "cert-manager.io/alt-names",
+    "cert-manager.io/certificate-name",
+    "cert-manager.io/common-name",
+    "cert-manager.io/ip-sans",
+    "cert-manager.io/issuer-group",
+    "cert-manager.io/issuer-kind",
+    "cert-manager.io/issuer-name",
+    "cert-manager.io/uri-sans",
+    "helm.sh/hook",
+    "helm.sh/hook-delete-policy",
+    "helm.sh/hook-weight",
+    "helm.sh/resource-policy",
+    "kubernetes.io/service-account.name",
+    "kubernetes.io/service-account.uid",
+    "meta.helm.sh/release-name",
+    "meta.helm.sh/release-namespace",
+    "openshift.io/token-secret.name",
+    "sealedsecrets.bitnami.com/cluster-wide",
+    "sealedsecrets.bitnami.com/managed",
+    "sealedsecrets.bitnami.com/namespace-wide",
+    "service.beta.openshift.io/expiry",
+    "service.beta.openshift.io/originating-service-name",
+];
 
-/// Replaces the values of a Secret; any other object stays as it is.
+/// Replaces the values of a Secret, and a Helm release in a ConfigMap; any other object stays as it is.
 pub fn redact(object: &mut Value) {
-    if object.kind() != "Secret" || object.api_version() != "v1" {
+    if crate::helm::is_release_config_map(object) {
+        object.set(&["data", "release"], REDACTED_DATA);
+    }
+    // A group with a dot belongs to a custom resource; any other `apiVersion` may be a mistyped `v1`.
+    if object.kind() != "Secret"
+        || object.api_version().split_once('/').is_some_and(|(group, _)| group.contains('.'))
+    {
         return;
     }
     let is_tls = object["type"] == "kubernetes.io/tls";
@@ -41,7 +75,35 @@ pub fn redact(object: &mut Value) {
             object.set(&[field, &key], replacement);
         }
     }
-    object.remove(&["metadata", "annotations", LAST_APPLIED]);
+    drop_annotations(object);
+}
+
+/// Does what [`redact`] does, except that a Helm release keeps its manifest, without its values and the data of its Secrets.
+pub fn redact_for_copy(object: &mut Value) {
+    let release = crate::helm::without_secrets(object);
+    redact(object);
+    if let Some(release) = release {
+        object.set(&["data", "release"], release);
+    }
+}
+
+fn drop_annotations(secret: &mut Value) {
+    let annotations = &secret["metadata"]["annotations"];
+    if !annotations.is_null() {
+        let harmless = annotations.entries().filter(|(key, _)| HARMLESS_ANNOTATIONS.contains(&key.as_str()));
+        let harmless: Value = harmless.map(|(key, value)| (key.clone(), value.clone())).collect();
+        secret.set_or_omit(&["metadata", "annotations"], harmless);
+    }
+}
+
+/// Keeps the names in these objects readable in reports, even if a Secret has one of them as its value.
+pub(crate) fn keep_names_visible<'a>(objects: impl Iterator<Item = &'a Value>) {
+    ::redact::keep_visible(objects.flat_map(|object| {
+        let containers = object["spec"]["containers"].items().iter();
+        let of_containers =
+            containers.flat_map(|container| [container["name"].str(), container["image"].str()]);
+        [object.kind(), object.namespace(), object.name()].into_iter().chain(of_containers)
+    }));
 }
 
 /// Replaces the values of a Secret in a manifest by others that an API server accepts or rejects for the same reason.
@@ -61,7 +123,7 @@ pub fn mask(object: &mut Value) {
             }
         }
     }
-    object.remove(&["metadata", "annotations", LAST_APPLIED]);
+    drop_annotations(object);
 }
 
 fn masked(value: &Value, is_base64: bool) -> Value {
@@ -166,11 +228,11 @@ mod tests {
     fn copies_of_the_values_go_too() {
         let mut secret = value!({
             "apiVersion": "v1", "kind": "Secret",
-            "metadata": {"name": "a", "annotations": {LAST_APPLIED: "{\"data\":{\"a\":\"c2VjcmV0\"}}", "b": "c"}},
+            "metadata": {"name": "a", "annotations": {"kapp.k14s.io/original": "hunter2", "helm.sh/hook": "test"}},
             "stringData": {"password": "hunter2"},
         });
         redact(&mut secret);
         assert_eq!(secret["stringData"]["password"], REDACTED_TEXT);
-        assert_eq!(secret["metadata"]["annotations"], value!({"b": "c"}));
+        assert_eq!(secret["metadata"]["annotations"], value!({"helm.sh/hook": "test"}));
     }
 }

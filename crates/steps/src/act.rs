@@ -63,6 +63,23 @@ pub async fn act(
             client.sleep(*duration).await;
             return Ok(());
         }
+        Action::SetCondition { target, condition } => {
+            let send = async || {
+                let object =
+                    client.request(Request::get(&target.resource, &target.namespace, &target.name)).await?;
+                let others = object["status"]["conditions"]
+                    .items()
+                    .iter()
+                    .filter(|other| other["type"] != condition["type"]);
+                let conditions: Value = others.chain([condition]).cloned().collect();
+                // A merge patch replaces the whole list, so it must fail if the list has changed meanwhile.
+                let version = &object["metadata"]["resourceVersion"];
+                let merge =
+                    value!({"metadata": {"resourceVersion": version}, "status": {"conditions": conditions}});
+                client.request(patch(target, "status", merge)).await
+            };
+            return persist(client, patience, send).await.map_err(|error| format!("{target}: {error}"));
+        }
         Action::Drain { node, timeout } => return drain(client, node, *timeout).await,
         Action::Check { rules, timeout } => return check(client, rules, *timeout).await,
         Action::Run(command) => return client.run(command, &[]).await.map(|_| ()),
@@ -209,6 +226,7 @@ async fn wait_for(
             (Err(error), Condition::Gone) => error.is_not_found(),
             (Ok(object), Condition::True(kind)) => object.condition(kind)["status"] == "True",
             (Ok(object), Condition::Field(path, wanted)) => at(object, path) == wanted,
+            (Ok(object), Condition::AtLeast(path, minimum)) => at(object, path).as_i64() >= Some(*minimum),
             (Ok(object), Condition::Changes(path, before)) => {
                 let now = at(object, path);
                 !now.is_null() && now != before

@@ -63,7 +63,7 @@ pub(crate) async fn drain(client: &impl Client, node: &str, timeout: Duration) -
     }
 }
 
-/// Gives the pods that have to leave: daemons and what the node itself runs stay, and what has ended need not go.
+/// Returns the pods that have to leave.
 async fn pods_on(
     client: &impl Client,
     pods: &GroupVersionResource,
@@ -72,11 +72,12 @@ async fn pods_on(
     let on_node = Request::list(pods, "")
         .with(|options| options.field_selector = format!("spec.nodeName={node}").into());
     let listed = client.request(on_node).await.map_err(|error| format!("Node {node}: {error}"))?;
-    let leaves = |pod: &Value| {
-        let is_daemon = pod.controller_of().is_some_and(|owner| owner.kind == "DaemonSet");
-        !is_daemon
-            && pod.annotation(MIRROR).is_none()
-            && !matches!(pod["status"]["phase"].str(), "Succeeded" | "Failed")
-    };
-    Ok(listed["items"].items().iter().filter(|pod| leaves(pod)).cloned().collect())
+    Ok(listed["items"].items().iter().filter(|pod| is_evicted_by_drain(pod)).cloned().collect())
+}
+
+/// Returns whether a drain evicts a pod. DaemonSet pods, static pods and pods that have terminated stay.
+pub fn is_evicted_by_drain(pod: &Value) -> bool {
+    pod.controller_of().is_none_or(|owner| owner.kind != "DaemonSet")
+        && pod.annotation(MIRROR).is_none()
+        && !matches!(pod["status"]["phase"].str(), "Succeeded" | "Failed")
 }

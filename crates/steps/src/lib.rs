@@ -7,6 +7,7 @@
 
 mod act;
 mod check;
+mod created;
 mod definitions;
 mod drain;
 mod model;
@@ -14,7 +15,9 @@ mod read;
 mod rights;
 
 pub use act::{act, remember};
+pub use created::{Created, Tracking};
 pub use definitions::{defined, definitions};
+pub use drain::is_evicted_by_drain;
 pub use model::{Action, Condition, Repeat, Step, Target};
 pub use read::{Surroundings, actions, read_objects, read_plain_steps, read_steps};
 pub use rights::{Right, rights};

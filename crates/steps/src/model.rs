@@ -19,6 +19,8 @@ pub struct Step {
     pub patience: Duration,
     /// What is done.
     pub action: Action,
+    /// The step is skipped unless this run has created that object.
+    pub if_created: Option<Target>,
 }
 
 impl Step {
@@ -28,7 +30,7 @@ impl Step {
     /// Returns a step that the default user does once, after that user's previous step.
     pub fn new(name: impl Into<String>, action: Action) -> Self {
         let (name, actor) = (name.into(), "user".to_owned());
-        Self { name, actor, at: None, repeat: None, patience: Self::PATIENCE, action }
+        Self { name, actor, at: None, repeat: None, patience: Self::PATIENCE, action, if_created: None }
     }
 
     /// Sets the earliest time of the step.
@@ -66,6 +68,13 @@ pub enum Action {
         subresource: String,
         /// The patch.
         merge: Value,
+    },
+    /// Sets one condition of an object's status, and keeps the others.
+    SetCondition {
+        /// The object.
+        target: Target,
+        /// The condition, with its `type`.
+        condition: Value,
     },
     /// Sets the number of replicas.
     Scale {
@@ -172,6 +181,8 @@ pub enum Condition {
     True(String),
     /// The value at a path of fields is this.
     Field(Vec<String>, Value),
+    /// The number at a path of fields is at least this.
+    AtLeast(Vec<String>, i64),
     /// The value at a path of fields is another than this, which [`crate::remember`] puts there.
     Changes(Vec<String>, Value),
 }
@@ -184,6 +195,7 @@ impl std::fmt::Display for Condition {
             Self::True(kind) => out.write_str(kind),
             // Values may be nobody's business.
             Self::Field(path, _) => write!(out, "as wanted in {}", path.join(".")),
+            Self::AtLeast(path, minimum) => write!(out, "at least {minimum} in {}", path.join(".")),
             Self::Changes(path, _) => write!(out, "another than before in {}", path.join(".")),
         }
     }

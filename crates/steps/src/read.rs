@@ -82,8 +82,16 @@ fn read_step(node: &Node<'_>, index: usize, around: &Surroundings<'_>) -> Read<S
         return Err(node.error(format!("{verb} cannot be repeated")));
     }
     let name = fields.or("name", format!("step-{index} {verb}"), |node| node.text().map(str::to_owned))?;
+    let if_created = fields.maybe("ifCreated", |node| {
+        if !around.has_machine {
+            return Err(node.error("ifCreated works on real clusters only"));
+        }
+        let mut fields = node.fields()?;
+        let target = read_target(&mut fields, around)?;
+        fields.finish().map(|()| target)
+    })?;
     fields.finish()?;
-    Ok(Step { name, actor, at, repeat, patience, action })
+    Ok(Step { name, actor, at, repeat, patience, action, if_created })
 }
 
 fn positive(node: &Node<'_>) -> Read<Duration> {
@@ -120,6 +128,19 @@ const ACTIONS: &[(&str, &str, &str, ReadAction)] = &[
             };
             fields.finish()?;
             Ok(action)
+        },
+    ),
+    (
+        "setCondition",
+        " {kind, namespace, name, condition}",
+        "sets one condition in its status, and keeps the others",
+        |node, around| {
+            let mut fields = node.fields()?;
+            let condition = fields.require("condition")?;
+            condition.fields()?.require("type")?.text()?;
+            let target = read_target(&mut fields, around)?;
+            fields.finish()?;
+            Ok(Action::SetCondition { target, condition: condition.value.clone() })
         },
     ),
     ("scale", " {kind, namespace, name, replicas}", "sets its `spec.replicas`", |node, around| {
@@ -160,7 +181,7 @@ const ACTIONS: &[(&str, &str, &str, ReadAction)] = &[
     (
         "waitFor",
         " {kind, namespace, name, timeout}",
-        "waits until an object is there, is `gone: true`, has a `condition`, or has a `field` that `equals` a value or \
+        "waits until an object is there, is `gone: true`, has a `condition`, or has a `field` that `equals` a value, is `atLeast` a number or \
          `changes: true`; a dot within a name is written `\\.`",
         |node, around| {
             let mut fields = node.fields()?;
@@ -296,6 +317,11 @@ fn read_condition(fields: &mut Fields<'_>) -> Read<Condition> {
     let equals = fields.get("equals");
     if let (Some(field), true) = (&field, fields.or("changes", false, Node::bool)?) {
         return Ok(Condition::Changes(object::FieldPath::parse(field).0, Value::Null));
+    }
+    if let (Some(field), None) = (&field, &equals)
+        && let Some(minimum) = fields.maybe("atLeast", |node| node.int(i64::MIN, i64::MAX))?
+    {
+        return Ok(Condition::AtLeast(object::FieldPath::parse(field).0, minimum));
     }
     match (gone, condition, field, equals) {
         (false, None, None, None) => Ok(Condition::Exists),

@@ -19,7 +19,8 @@ pub struct Right {
 
 /// Gives the rights without which steps cannot be done, and no others.
 pub fn rights(steps: &[Step]) -> BTreeSet<Right> {
-    steps.iter().flat_map(|step| of(&step.action)).collect()
+    let guards = steps.iter().flat_map(|step| &step.if_created).map(|target| on(target, "", "get"));
+    steps.iter().flat_map(|step| of(&step.action)).chain(guards).collect()
 }
 
 fn on(target: &Target, subresource: &str, verb: &'static str) -> Right {
@@ -59,6 +60,7 @@ fn of(action: &Action) -> Vec<Right> {
             vec![on(&Target { resource, namespace, name }, &request.subresource, request.verb.as_str())]
         }
         Action::Patch { target, subresource, .. } => vec![on(target, subresource, "patch")],
+        Action::SetCondition { target, .. } => vec![on(target, "", "get"), on(target, "status", "patch")],
         Action::Scale { target, .. } => vec![on(target, "", "patch")],
         Action::Delete { target, .. } => vec![on(target, "", "delete")],
         Action::DeleteAll { target, .. } => vec![on(target, "", "deletecollection")],

@@ -35,7 +35,8 @@ pub use arrivals::arrive;
 pub use manifests::validate_manifests;
 pub use next::{merge_repeats, rehearse_next, rehearse_shakedown};
 pub use rehearse::{
-    Part, Plan, PlanError, PlanStep, PlanTest, Release, Say, Staging, Upgraded, rehearse, upgrade,
+    Direction, LossyEviction, Part, Plan, PlanError, PlanStep, PlanTest, Release, Say, Staging, Upgraded,
+    rehearse, upgrade,
 };
 pub use shakedown::{Asked, Shakedown, ShakedownError, shakedown};
 pub use shop::{Defect, Expected, Lookalike};

@@ -213,7 +213,7 @@ impl<'a> Validator<'a> {
         let message = response.value()["message"].str();
         let message = match message.split_once(REDACTED) {
             Some((before, _)) => format!("{before}{REDACTED}: not valid JSON"),
-            None => message.to_owned(),
+            None => redact::text(message),
         };
         Err(Rejection::Invalid(match message.char_indices().nth(MESSAGE_CHARS_MAX) {
             Some((end, _)) => format!("{}…", &message[..end]),

@@ -9,7 +9,7 @@ use schema::KubernetesVersion;
 use std::cell::RefCell;
 use std::rc::Rc;
 use std::time::Duration;
-use trial::{Plan, Staging, Upgraded, upgrade};
+use trial::{Direction, Plan, Staging, Upgraded, upgrade};
 use view::View;
 
 const PLAN: &str = "
@@ -95,7 +95,8 @@ impl steps::Client for Team {
 
 impl Staging for Team {
     async fn version(&self) -> Option<String> {
-        Some("v1.36.3".to_owned())
+        let is_back = self.commands.borrow().iter().any(|done| done == "replace apiServers  1.35");
+        Some(if is_back { "v1.35.3" } else { "v1.36.3" }.to_owned())
     }
 }
 
@@ -106,6 +107,19 @@ fn upgrade_one(
     broken: &'static str,
     logs: &'static str,
 ) -> (Upgraded, Vec<String>, View) {
+    upgrade_after("[]", Direction::Forward { from: 1 }, plan, budget, (broken, logs))
+}
+
+/// Does the same after some steps, in either direction.
+fn upgrade_after(
+    steps: &str,
+    direction: Direction,
+    plan: &Plan,
+    budget: bool,
+    (broken, logs): (&'static str, &'static str),
+) -> (Upgraded, Vec<String>, View) {
+    let (document, steps) = document::Document::parse("steps", steps).expect("YAML");
+    let steps = steps::read_plain_steps(&document.root(&steps), KubernetesVersion::V1_36).expect("steps");
     let mut config = ClusterConfig::new(KubernetesVersion::V1_36, sim::Config::with_seed(1));
     config.nodes = ["n1", "n2", "n3"].iter().map(|name| NodeConfig::new(name, "v1.35.2")).collect();
     let epoch = Time::from_nanos(config.sim.epoch_unix_ns);
@@ -141,11 +155,14 @@ fn upgrade_one(
         let (plan, world, create) = (plan.clone(), world.clone(), create.clone());
         let user = User::new(ctx, client, world.clone());
         let team = Team { user, world, epoch, commands: done.clone(), logs, broken };
-        let at_end = at_end.clone();
+        let (at_end, steps) = (at_end.clone(), steps.clone());
         async move {
             steps::act(&team, &create, Duration::from_secs(60), 0).await.expect("the shop is made");
             steps::Client::sleep(&team, Duration::from_secs(60)).await;
-            *at_end.borrow_mut() = Some(upgrade(&team, &plan, 1, &|_| {}).await);
+            for step in steps {
+                steps::act(&team, &step.action, step.patience, 0).await.expect("the step is done");
+            }
+            *at_end.borrow_mut() = Some(upgrade(&team, &plan, direction, &|_| {}).await);
         }
     });
     let end = sim::Instant::START + Duration::from_secs(3600);
@@ -284,4 +301,62 @@ fn a_plan_for_a_real_cluster_says_how_each_part_is_upgraded() {
     assert!(
         Plan::parse("plan.yaml", &empty).expect_err("no command").to_string().ends_with("which command?")
     );
+}
+
+const FORWARD: Direction = Direction::Forward { from: 1 };
+
+#[test]
+fn lossy_evictions_are_reported_or_stop_the_run() {
+    let pod = |name: &str, volumes: &str| {
+        let spec = format!("{{nodeName: n1, containers: [{{name: a, image: a}}], volumes: [{volumes}]}}");
+        format!("- create: {{apiVersion: v1, kind: Pod, metadata: {{name: {name}}}, spec: {spec}}}\n")
+    };
+    let with_data = "- patch: {kind: Deployment, name: shop, merge: {spec: {template: {spec: {volumes: [{name: a, emptyDir: {}}]}}}}}\n";
+    let steps = pod("bare", "") + with_data + "- sleep: 1m";
+    let run = |setting: &str| {
+        let plan = Plan::parse("plan.yaml", &format!("{PLAN}{setting}")).expect("a plan");
+        upgrade_after(&steps, FORWARD, &plan, false, ("", ""))
+    };
+    let (upgraded, _, _) = run("");
+    let found = codes(&upgraded.chapter);
+    assert!(found.contains(&"UPGRADE_POD_LOST") && found.contains(&"UPGRADE_DATA_LOST"), "{found:?}");
+    for (setting, pods) in [("unmanagedPods: stop", 1), ("emptyDirData: stop", 2)] {
+        let (upgraded, commands, after) = run(setting);
+        assert_eq!(
+            (upgraded.stopped, codes(&upgraded.chapter)),
+            (Some(1), vec!["UPGRADE_EVICTION_REFUSED"; pods])
+        );
+        assert!(commands.is_empty() && after.get("pods", "default", "bare").is_some(), "nothing was changed");
+    }
+}
+
+#[test]
+fn what_was_there_before_the_upgrade_stays_and_does_not_stop_it() {
+    let steps = "
+- cordon: n2
+- patch: {kind: Node, name: n3, merge: {metadata: {annotations: {seaworthy.dev/cordoned-by: rehearse}}, spec: {unschedulable: true}}}
+- create: {apiVersion: v1, kind: ConfigMap, metadata: {name: made}}
+- create: {apiVersion: v1, kind: Pod, metadata: {name: pending}, spec: {nodeSelector: {a: b}, containers: [{name: a, image: a}]}}
+";
+    let plan = PLAN.replace("soak: 30s", "soak: 10m").replace("[n1]", "[n3]").replace("[n2, n3]", "[n2]");
+    let (upgraded, _, after) =
+        upgrade_after(steps, FORWARD, &Plan::parse("plan.yaml", &plan).expect("a plan"), false, ("", ""));
+    assert_eq!((upgraded.stopped, codes(&upgraded.chapter)), (None, vec![]));
+    assert_eq!(cordoned(&after), ["n2"], "n3 was cordoned by an earlier run");
+    assert!(after.get("configmaps", "default", "made").is_some(), "the plan's test did not create it");
+}
+
+#[test]
+fn a_rollback_goes_on_after_a_finding_and_stops_where_it_can_be_resumed() {
+    let upgraded = "[{patch: {kind: Node, name: n1, subresource: status, merge: {status: {nodeInfo: {kubeletVersion: v1.36.3}}}}}]";
+    let plan = PLAN.replace(
+        "{upgrade: nodes, to: 1.36, nodes: [n2, n3], run: replace}",
+        "{upgrade: controllers, to: 1.36, run: restart}",
+    );
+    let plan = Plan::parse("plan.yaml", &plan).expect("a plan");
+    let (back, commands, _) = upgrade_after(upgraded, Direction::Back { from: 3 }, &plan, false, ("", ""));
+    assert_eq!((back.stopped, codes(&back.chapter)), (None, vec!["UPGRADE_RESTARTS_PODS"]));
+    assert!(commands.contains(&"replace apiServers  1.35".to_owned()), "{commands:?}");
+    let (back, _, _) = upgrade_after(upgraded, Direction::Back { from: 3 }, &plan, false, ("apiServers", ""));
+    assert_eq!(back.stopped, Some(1), "the step has its number in the plan");
 }

@@ -28,6 +28,9 @@ pub(crate) fn settle(parameters: &Value, given: &[(String, Value)], names: &Name
             }
             (None, default) => default.clone(),
         };
+        if parameter["sensitive"].bool() {
+            redact::register(&text(&value));
+        }
         match fit(parameter, &value) {
             Ok(value) => settled.set(format!("config.{name}"), value),
             Err(why) => {

@@ -251,6 +251,7 @@ fn title(acts: &[Act]) -> String {
 }
 
 fn short(line: &str) -> String {
+    let line = redact::text(line);
     let cut: String = line.chars().take(TITLE_LENGTH).collect();
     if cut.len() < line.len() { cut + "…" } else { cut }
 }

@@ -50,6 +50,7 @@ const WORK: &[&str] = &["guest", "source", "copy", "probe", "canary", "rehearse"
 /// Every room, each using only rooms above it.
 pub(crate) const ROOMS: &[Room] = &[
     core("object", &[], "the tree knows no Kubernetes kind and no other crate"),
+    core("redact", &[&["object"]], "what may be displayed is decided without knowing who displays it"),
     core("schema", &[&["object"]], "tables about kinds need only the tree"),
     core("patch", &[&["object", "schema"]], "a patch changes a tree by a schema and knows no storage"),
     core("store", &[&["object"]], "storage keeps trees and knows no API"),
@@ -98,6 +99,7 @@ pub(crate) const ROOMS: &[Room] = &[
         &[DATA, SIMULATION, JUDGEMENT, &["document", "steps"]],
         "the trial composes chapters of the other crates and opens no source itself",
     ),
+    edge("system", &[], "files and child processes are handled without knowing what they are for"),
     edge("testkit", &[], "test support builds on nothing of the product, so that everything can use it"),
     edge(
         "guest",
@@ -152,7 +154,7 @@ pub(crate) const ROOMS: &[Room] = &[
     ),
     edge(
         "cli",
-        &[DATA, SIMULATION, JUDGEMENT, &["drift", "trial"], WORK, &["operator"]],
+        &[DATA, SIMULATION, JUDGEMENT, &["document", "drift", "steps", "trial"], WORK, &["operator"]],
         "the binary stands on top; nothing depends on it",
     ),
     edge("xtask", &[DATA, &["apiserver"]], "the workshop reads the product's tables and is used by nobody"),

@@ -60,7 +60,9 @@ fn manifest_of(room: &str) -> String {
 
 /// Tests may use the test support, and core crates that stand above theirs in the plan; else the plan holds.
 fn may_use(user: &Room, used: &str, for_tests: bool) -> bool {
-    if user.may_use().any(|name| name == used) {
+    // Every crate that displays text may redact it, and every edge may write files and start programs.
+    let is_common = used == "redact" && user.name != "object" || used == "system" && user.edge;
+    if is_common || user.may_use().any(|name| name == used) {
         return true;
     }
     let mut above = ROOMS.iter().take_while(|other| other.name != user.name);

@@ -168,26 +168,22 @@ fn with_image(text: &str, image: &str) -> String {
 }
 
 /// A folder that goes when nobody needs it.
-pub(super) struct Folder(pub PathBuf);
+pub(super) struct Folder(system::files::TempDir);
 
 impl Folder {
-    pub(super) fn new(name: &str) -> Result<Self, String> {
-        let path = std::env::temp_dir().join(format!("seaworthy-{name}-{}", std::process::id()));
-        drop(std::fs::remove_dir_all(&path));
-        std::fs::create_dir_all(&path).map_err(|error| format!("{}: {error}", path.display()))?;
-        Ok(Self(path))
+    pub(super) fn new() -> Result<Self, String> {
+        let created = system::files::temporary_directory("catalog");
+        created.map(Self).map_err(|error| format!("a temporary directory could not be created: {error}"))
+    }
+
+    pub(super) fn join(&self, name: &str) -> PathBuf {
+        self.0.path().join(name.trim_start_matches('/'))
     }
 
     pub(super) fn write(&self, name: &str, text: &str) -> Result<PathBuf, String> {
-        let path = self.0.join(name.trim_start_matches('/'));
+        let path = self.join(name);
         let made =
             path.parent().map_or(Ok(()), std::fs::create_dir_all).and_then(|()| std::fs::write(&path, text));
         made.map(|()| path.clone()).map_err(|error| format!("{}: {error}", path.display()))
-    }
-}
-
-impl Drop for Folder {
-    fn drop(&mut self) {
-        drop(std::fs::remove_dir_all(&self.0));
     }
 }

@@ -221,6 +221,16 @@ pub(super) fn run(args: &CheckArgs, console: &Console) -> Result<Answer, Failure
     Ok(Answer::Report(Box::new(report)))
 }
 
+impl CheckArgs {
+    /// Returns whether `--output` names the baseline, and this report must not replace it.
+    pub(super) fn must_keep_baseline_at_output(&self, report: &Report) -> bool {
+        let both = self.output.file().zip(self.baseline.as_deref().or(self.save_baseline.as_deref()));
+        both.is_some_and(|(output, old)| {
+            system::files::is_same_file(output, old) && !baseline::may_replace(report, old)
+        })
+    }
+}
+
 /// What is looked for, and how it counts.
 struct Plan<'a> {
     active: Vec<&'static canary::Check>,

@@ -8,9 +8,9 @@ use crate::files;
 use crate::output::{Format, Output};
 use crate::sources::{SourceArgs, draft, parse_duration};
 use clap::{Args, Subcommand};
-use copy::{Data, LoadError, Names, Outcome, Renamed, Written};
+use copy::{Data, LoadError, Names, Outcome, Readiness, Renamed, Written};
 use object::{GroupResource, Value};
-use report::{Chapter, Draft, ProblemKind, Report, Table};
+use report::{Chapter, Draft, Finding, ProblemKind, Report, Table};
 use source::{Loaded, Options, Record, UnreadList};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -90,6 +90,10 @@ struct RenameArgs {
     #[arg(long, value_name = "FILE")]
     map: PathBuf,
 
+    /// Keep the values of Secrets of a live cluster or of manifests; a copy always keeps those that it has
+    #[arg(long)]
+    secrets: bool,
+
     #[command(flatten)]
     to: Target,
 
@@ -117,7 +121,7 @@ struct AnonymiseArgs {
 
 /// Load a copy into another cluster
 ///
-/// Its own controllers run there and take over what belongs to them. CronJobs are suspended, load balancers become
+/// Its own controllers run there and take over what belongs to them. Jobs are left out, CronJobs are suspended, load balancers become
 /// ClusterIPs, and what would take over names, roles or disks outside of the cluster is left out. Webhooks and API
 /// services come last, and only where somebody answers. What is there already stays as it is.
 #[derive(Args, Debug)]
@@ -138,7 +142,7 @@ struct LoadArgs {
     #[arg(long, value_name = "FILE")]
     data: Option<PathBuf>,
 
-    /// How long is waited until all pods are ready
+    /// How long to wait until the workloads are ready; exit code 1 if one is not
     #[arg(long, value_name = "DURATION", default_value = "5m", value_parser = parse_duration)]
     timeout: Duration,
 
@@ -147,7 +151,7 @@ struct LoadArgs {
     request_timeout: Duration,
 }
 
-/// Tell whether one cluster is a photocopy of the other, or a sketch
+/// Show how two clusters differ, and what a rehearsal on one says about the other
 #[derive(Args, Debug)]
 struct DiffArgs {
     /// The cluster that counts: a copy, other files, or a context
@@ -232,14 +236,19 @@ fn rename(args: &RenameArgs, console: &Console) -> Result<Report, Failure> {
     let text = files::read(&args.map, NAMES_BYTES_MAX)?;
     let names = Names::parse(&args.map.display().to_string(), &text);
     let names = names.map_err(|error| Failure::usage(error.to_string()))?;
-    // Files keep what they hold; of a cluster no values of Secrets are read unless copy take is asked for them.
-    let options = Options { secrets: args.source.live().is_none(), ..Options::default() };
+    let options = Options { secrets: args.secrets || args.source.live().is_none(), ..Options::default() };
     let loaded = args.source.read_by(copy::take, console, &options)?;
     if let Some(damaged) = damaged(&loaded, &args.source) {
         return Ok(damaged);
     }
-    let Renamed { objects, counts, left } = copy::rename(&loaded.view, &names).map_err(Failure::usage)?;
-    let record = names.rename_record(&record_of(&loaded));
+    let Renamed { mut objects, counts, left } = copy::rename(&loaded.view, &names).map_err(Failure::usage)?;
+    let mut record = names.rename_record(&record_of(&loaded));
+    if loaded.record.is_none() && !args.secrets {
+        for (_, object) in &mut objects {
+            source::redact::redact_for_copy(object);
+        }
+        record.secrets = false;
+    }
     let written = write(
         &args.to.output,
         objects.iter().map(|(resource, object)| (resource, object)),
@@ -298,6 +307,9 @@ fn anonymise(args: &AnonymiseArgs, console: &Console) -> Result<Report, Failure>
         "{} words have a pseudonym, and none of them stands in the copy any more.",
         new.replaced
     ));
+    chapter.prose.extend((new.dropped_rules > 0).then(|| {
+        format!("Removed from CRDs, because pseudonyms would not satisfy them: {} pattern and x-kubernetes-validations fields.", new.dropped_rules)
+    }));
     let kept = new.kept_names.len();
     let named: Vec<&str> = new.kept_names.iter().take(LEFT_MAX).map(String::as_str).collect();
     let more = if kept > named.len() { format!(" and {} more", kept - named.len()) } else { String::new() };
@@ -334,15 +346,14 @@ fn load(args: &LoadArgs, console: &Console) -> Result<Report, Failure> {
         refused => Failure::usage(refused.to_string()),
     })?;
     let mut draft = draft("copy", &loaded, &source, &[]);
-    let mut chapter = loaded_chapter(&outcome, &args.context);
-    let secrets = outcome.created.get("secrets").copied().unwrap_or_default();
-    if loaded.record.as_ref().is_some_and(|record| !record.secrets) && secrets > 0 {
-        chapter
-            .prose
-            .push(format!("The copy has no values of Secrets: {secrets} hold a word in their place."));
-    }
-    draft.chapters.push(chapter);
-    draft.next.push(format!("seaworthy copy diff {} {}", args.copy.display(), args.context));
+    draft.chapters.push(loaded_chapter(&outcome, &args.context));
+    let kubeconfig = args
+        .kubeconfig
+        .iter()
+        .map(|path| format!(" --kubeconfig {}", files::quoted(path)))
+        .collect::<String>();
+    let (copy, context) = (files::quoted(&args.copy), redact::shell_word(&args.context));
+    draft.next.push(format!("seaworthy copy diff {copy} {context}{kubeconfig}"));
     Ok(draft.conclude())
 }
 
@@ -369,13 +380,29 @@ fn loaded_chapter(outcome: &Outcome, context: &str) -> Chapter {
         .data
         .iter()
         .filter_map(|(claim, copied)| Some(format!("{claim}: {}", copied.as_ref().err()?)));
-    let wrong: Vec<String> = outcome.refused.iter().chain(&outcome.unready).cloned().chain(data).collect();
+    let wrong: Vec<String> =
+        outcome.refused.iter().chain(&outcome.readiness.errors).cloned().chain(data).collect();
     let more = wrong.len().saturating_sub(LEFT_MAX);
     chapter.errors.extend(wrong.into_iter().take(LEFT_MAX));
     chapter.errors.extend((more > 0).then(|| format!("and {more} more")));
     let created: usize = outcome.created.values().sum();
-    let pods = outcome.ready + outcome.unready.len();
-    chapter.headline = format!("{created} objects were created; {} of {pods} pods are ready", outcome.ready);
+    let Readiness { workloads, findings, errors } = &outcome.readiness;
+    chapter.findings.extend(findings.iter().cloned());
+    if let Some(first) = outcome.redacted_secrets.first() {
+        let count = report::plural(outcome.redacted_secrets.len(), "Secret");
+        let title = format!("the copy has no secret values, so {count} got the placeholder \"redacted\"");
+        let finding = Finding::new("COPY_SECRETS_REDACTED", report::Outcome::Warn, first.clone(), title)
+            .affecting(outcome.redacted_secrets.iter().cloned())
+            .because("logins, image pulls and TLS that use these Secrets fail")
+            .remedy("set the values in the target cluster, or take the copy with --secrets");
+        chapter.findings.push(finding);
+    }
+    let ready = if errors.is_empty() {
+        (workloads - findings.len()).to_string()
+    } else {
+        "an unknown number".to_owned()
+    };
+    chapter.headline = format!("{created} objects were created; {ready} of {workloads} workloads are ready");
     chapter
 }
 
@@ -466,6 +493,6 @@ fn about(record: &Record) -> Vec<String> {
 
 /// Says what can be done with a copy.
 fn next(archive: &Path) -> Vec<String> {
-    let archive = archive.display();
+    let archive = files::quoted(archive);
     vec![format!("seaworthy check -f {archive}"), format!("seaworthy rehearse --to RELEASE -f {archive}")]
 }

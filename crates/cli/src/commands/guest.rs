@@ -94,19 +94,18 @@ fn build(args: &BuildArgs, library: &Library, console: &Console) -> Result<Answe
             here.join(Path::new(&name).with_extension("wasm"))
         }
     };
-    let scratch = library.scratch(&std::process::id().to_string());
+    let scratch = library.scratch().map_err(|error| told(&error))?;
     let program = Program {
         folder: &here,
         package: &args.package,
         tests: false,
         linker_flags: "-s -w",
         output: &out,
-        scratch: &scratch,
+        scratch: scratch.path(),
     };
     let bar = console.progress(&format!("building {}", args.package));
     let built = program.build();
     bar.finish_and_clear();
-    let _ = std::fs::remove_dir_all(&scratch);
     built.map_err(|error| told(&error))?;
     let shown = out.strip_prefix(&here).unwrap_or(&out).display();
     Ok(Answer::Text(format!(

@@ -29,9 +29,9 @@ mod workflow;
 use crate::args::Cli;
 use crate::console::Console;
 use crate::failure::Failure;
-use crate::output::{Output, complain, print};
+use crate::output::{Output, complain_with_label, print};
 use crate::panics::guard;
-use clap::Subcommand;
+use clap::{ArgMatches, Subcommand};
 use report::{Draft, Report, Source};
 use std::process::ExitCode;
 
@@ -157,17 +157,26 @@ impl Command {
 }
 
 /// Runs the command and writes what it gives; what fails is written in the same form.
-pub(crate) fn run(cli: &Cli) -> ExitCode {
+pub(crate) fn run(cli: &Cli, matches: &ArgMatches) -> ExitCode {
     let (mut console, command) = (Console::new(cli), &cli.command);
-    let output = command.output();
+    let may_write = crate::inputs::protect(matches);
+    let mut output = command.output();
+    if may_write.is_err() {
+        output = output.on_terminal();
+    }
     console.shows_progress &= output.allows_progress();
-    let (answer, said) = match guard(|| command.run(&console)) {
+    let (answer, said) = match guard(|| may_write.and_then(|()| command.run(&console))) {
         Ok(answer) => (answer, false),
         Err(failure) => {
             tell(&failure, &console);
             (Answer::Report(Box::new(failed(command.name(), &failure))), true)
         }
     };
+    if let (Command::Check(args), Answer::Report(report)) = (command, &answer)
+        && args.must_keep_baseline_at_output(report)
+    {
+        output = output.on_terminal();
+    }
     let (written, code) = match &answer {
         Answer::Text(text) => (print(text), 0),
         Answer::Rendered { text, code } => (guard(|| output.write_text(text, &console)), *code),
@@ -195,9 +204,9 @@ fn tell(failure: &Failure, console: &Console) {
     let paint = |style: &str, text: &str| {
         if console.colours_errors() { format!("\x1b[{style}m{text}\x1b[0m") } else { text.to_owned() }
     };
-    complain(&format!("{} {}", paint("1;31", "error:"), failure.message));
+    complain_with_label(&(paint("1;31", "error:") + " "), &failure.message);
     for hint in &failure.hints {
-        complain(&format!("{} {hint}", paint("1;36", " hint:")));
+        complain_with_label(&(paint("1;36", " hint:") + " "), hint);
     }
 }
 

@@ -10,12 +10,14 @@ use crate::files;
 use crate::output::{OutputArgs, complain};
 use crate::sources::{SourceArgs, draft};
 use clap::Args;
+use redact::shell_word as word;
 use report::{Chapter, ProblemKind};
 use std::cell::RefCell;
 use std::collections::BTreeSet;
+use std::io::IsTerminal;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
-use trial::Plan;
+use trial::{Direction, LossyEviction, Plan};
 use view::View;
 
 /// The most seeds of one call.
@@ -64,11 +66,15 @@ pub(crate) struct RehearseArgs {
     #[arg(long, requires_all = ["plan", "context"], conflicts_with = "seeds", help_heading = "On a real cluster")]
     live: bool,
 
+    /// Do not ask before a drain destroys pods without a controller or emptyDir data
+    #[arg(long, short, requires = "live", help_heading = "On a real cluster")]
+    yes: bool,
+
     /// Begin with this step of the plan
     #[arg(long, value_name = "N", requires = "live", help_heading = "On a real cluster")]
     start_at: Option<usize>,
 
-    /// Undo the steps up to this one, the last first
+    /// Roll back: undo this step and all earlier ones
     #[arg(
         long,
         value_name = "N",
@@ -126,7 +132,9 @@ pub(super) fn run(args: &RehearseArgs, console: &Console) -> Result<Answer, Fail
         None => plan,
     };
     if args.plan_only {
-        return Ok(Answer::Text(plan.to_yaml()));
+        let lossy = plan.lossy_evictions(&loaded.view, Direction::Forward { from: 1 });
+        let comment: String = losses(&lossy).lines().map(|line| format!("# {line}\n")).collect();
+        return Ok(Answer::Text(comment + &plan.to_yaml()));
     }
     if args.live {
         draft.chapters = vec![live(args, &plan, &loaded.view, &reads, console, &mut draft.next)?];
@@ -185,14 +193,17 @@ fn live(
     let runs = view.kubernetes_version().unwrap_or("nothing");
     plan.check(view).and_then(|()| plan.check_live(first, runs)).map_err(refuse)?;
     let access = args.source.live().ok_or_else(|| Failure::usage("--live needs a live cluster"))?;
+    let direction =
+        args.back_from.map_or(Direction::Forward { from: first }, |from| Direction::Back { from });
+    let lossy = plan.lossy_evictions(view, direction);
+    if !lossy.is_empty() && lossy.iter().all(|eviction| eviction.forbidden_by(plan).is_none()) {
+        confirm(&lossy, args.yes)?;
+    }
     let bar = console.progress("upgrade");
     // It may take hours: without a terminal a log shows how far it is.
     let is_logged = bar.is_hidden() && !console.quiet;
     let say = |what: &str| if is_logged { complain(what) } else { bar.set_message(what.to_owned()) };
-    let upgraded = match args.back_from {
-        Some(count) => rehearse::upgrade(&access, reads, &plan.back(count), 1, &say),
-        None => rehearse::upgrade(&access, reads, plan, first, &say),
-    };
+    let upgraded = rehearse::upgrade(&access, reads, plan, direction, &say);
     bar.finish_and_clear();
     let upgraded = upgraded.map_err(|why| Failure {
         kind: ProblemKind::CouldNotLook,
@@ -210,19 +221,40 @@ fn live(
         if args.back_from.is_none() {
             next.push(format!("{again} --start-at {step}      # this step again, and on"));
         }
-        next.push(format!("{again} --back-from {}     # all the way back", args.back_from.unwrap_or(step)));
+        let what = if args.back_from.is_some() { "resume the rollback" } else { "roll back" };
+        next.push(format!("{again} --back-from {step}     # {what}"));
     }
     Ok(upgraded.chapter)
 }
 
-/// Writes a text as one word of a shell's command.
-fn word(text: &str) -> String {
-    let is_plain = |c: char| c.is_alphanumeric() || "-_./:@%+=,".contains(c);
-    if !text.is_empty() && text.chars().all(is_plain) {
-        text.to_owned()
-    } else {
-        format!("'{}'", text.replace('\'', "'\\''"))
+/// Lists what the drains destroy; nothing if they destroy nothing.
+fn losses(lossy: &[LossyEviction]) -> String {
+    if lossy.is_empty() {
+        return String::new();
     }
+    let lines: String =
+        lossy.iter().map(|eviction| format!("  {}\n", redact::text(&eviction.to_string()))).collect();
+    format!(
+        "With --live, the drains evict these pods, which kubectl drain refuses by default:\n{lines}\
+         To stop instead, set `unmanagedPods: stop` or `emptyDirData: stop` in the plan."
+    )
+}
+
+/// Announces the losses, even with `--quiet`, and asks if somebody can answer.
+fn confirm(lossy: &[LossyEviction], is_confirmed: bool) -> Result<(), Failure> {
+    complain(&losses(lossy));
+    if is_confirmed || !std::io::stdin().is_terminal() || !std::io::stderr().is_terminal() {
+        return Ok(());
+    }
+    complain("Continue? [y/N]");
+    let mut answer = String::new();
+    if std::io::stdin().read_line(&mut answer).is_ok()
+        && matches!(answer.trim().to_lowercase().as_str(), "y" | "yes")
+    {
+        return Ok(());
+    }
+    Err(Failure::usage("the evictions were not confirmed; nothing was changed")
+        .hint("--yes skips this question"))
 }
 
 fn read(path: &Path) -> Result<Plan, Failure> {

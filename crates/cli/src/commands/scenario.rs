@@ -84,6 +84,8 @@ pub(crate) fn read(name: &str) -> Result<ScenarioFile, Failure> {
         });
     }
     let text = files::read(path, BYTES_MAX)?;
+    // The scenario of a search holds the objects of a cluster.
+    redact::learn(&object::yaml::parse(&text).unwrap_or_default());
     let folder = path.parent().unwrap_or(Path::new(".")).to_owned();
     let load = |beside: &str| manifests(&folder.join(beside));
     ScenarioFile::parse(name, &text, &load)

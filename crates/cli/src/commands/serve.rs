@@ -190,8 +190,8 @@ pub(super) fn run(args: &ServeArgs) -> Result<Answer, Failure> {
     Ok(Answer::Text(String::new()))
 }
 
-fn secret(place: &str, folder: &Path) -> Result<String, Failure> {
-    files::kept_at(place, folder).map(|text| text.trim().to_owned())
+fn secret(place: &str, folder: &Path) -> Result<redact::Secret, Failure> {
+    files::kept_at(place, folder).map(|secret| redact::Secret::new(secret.expose().trim()))
 }
 
 /// Says now what a run would say of its command line in the night, and gives it the server's cluster if it needs one.

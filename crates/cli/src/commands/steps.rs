@@ -37,6 +37,10 @@ pub(crate) struct StepsArgs {
     #[arg(long)]
     rbac: bool,
 
+    /// Record the UIDs of created objects in this file, and let delete steps delete only those; for a later cleanup
+    #[arg(long, value_name = "FILE")]
+    created: Option<PathBuf>,
+
     /// Write to this database meanwhile, and look at the end whether everything is there that it took: an address, or where one is
     /// kept, as probe takes them
     #[arg(long, value_name = "TARGET", help_heading = "Writes")]
@@ -63,6 +67,14 @@ pub(super) fn run(args: &StepsArgs, console: &Console) -> Result<Answer, Failure
     let file = StepsFile { name: &name, text: &text, load: &load };
     // What is wrong with the file itself is said before anybody is asked.
     let steps = file.read(&file.customs()).map_err(Failure::usage)?;
+    let is_bulk = |step: &&steps::Step| matches!(step.action, steps::Action::DeleteAll { .. });
+    if let Some(step) = steps.iter().find(is_bulk).filter(|_| args.created.is_some()) {
+        return Err(Failure::usage(format!(
+            "{name}: step {:?} uses deleteAll, which cannot check UIDs",
+            step.name
+        ))
+        .hint("with --created, delete objects by name"));
+    }
     if args.rbac {
         let place = args.writes_to.as_deref().and_then(|address| address.strip_prefix("secret:"));
         let mut place = place.unwrap_or_default().split('/');
@@ -87,7 +99,7 @@ pub(super) fn run(args: &StepsArgs, console: &Console) -> Result<Answer, Failure
     let (done, written) = std::thread::scope(|scope| {
         let writing =
             database.as_ref().map(|target| scope.spawn(|| probe::write(target, args.pause_max, &is_over)));
-        let done = rehearse::carry_out(&args.source.access(), &looked, &file, &say);
+        let done = rehearse::carry_out(&args.source.access(), &looked, &file, args.created.as_deref(), &say);
         is_over.store(true, Ordering::Relaxed);
         (done, writing.map(|writing| writing.join()))
     });

@@ -219,7 +219,7 @@ fn welcome(args: &UpArgs, plan: &Plan, access: &kubeconfig::Access<'_>) -> Strin
     let mut text = format!("Kubernetes {} is up at {}: {what}\n", plan.version, access.url);
     // Writing to a string cannot fail.
     let _ = match &args.kubeconfig {
-        Some(file) => writeln!(text, "  kubectl --kubeconfig {} get nodes", file.display()),
+        Some(file) => writeln!(text, "  kubectl --kubeconfig {} get nodes", crate::files::quoted(file)),
         None => writeln!(
             text,
             "  kubectl --server {} --token {} --insecure-skip-tls-verify get nodes\n  \

@@ -24,8 +24,6 @@ use vocabulary::Vocabulary;
 
 /// Texts lie in each other no deeper than this.
 const DEPTH_MAX: usize = 6;
-/// The type of Secrets in which Helm keeps what it installed.
-const HELM: &str = "helm.sh/release.v1";
 /// Fields in which people name things, or write what is theirs.
 const NAMING: &[&str] = &[
     "accountName",
@@ -63,7 +61,7 @@ const CHOSEN: &[&str] = &["labels", "matchLabels", "nodeSelector", "selector"];
 const OWN_WORDS: &[&str] = &["phase", "reason", "type"];
 /// Fields whose texts may be amounts of any length: memory in bytes, and revisions.
 const AMOUNTS: &[&str] = &["cpu", "ephemeral-storage", "memory", "resourceVersion", "sizeLimit", "storage"];
-/// Fields that hold rules about texts, which would no longer hold.
+/// The validation rules of CRDs, which pseudonyms would not satisfy.
 const RULES_OF_TEXTS: &[&str] = &["pattern", "x-kubernetes-validations"];
 
 /// A copy without names.
@@ -77,6 +75,8 @@ pub struct Anonymised {
     pub replaced: usize,
     /// Names of objects in which every word is Kubernetes's own, so that they stay.
     pub kept_names: Vec<String>,
+    /// How many `pattern` and `x-kubernetes-validations` fields were removed from CRDs.
+    pub dropped_rules: usize,
     /// Words that should have gone and are still there: there must be none.
     pub leaked: Vec<String>,
 }
@@ -91,15 +91,23 @@ pub fn anonymise<'a>(
 ) -> Anonymised {
     let vocabulary = Vocabulary::new(view, known);
     let mut gathered = Gathered::default();
-    let mut gather =
-        Walker { vocabulary: &vocabulary, words: Words::Gather(&mut gathered), cache: HashMap::new() };
+    let mut gather = Walker {
+        vocabulary: &vocabulary,
+        words: Words::Gather(&mut gathered),
+        cache: HashMap::new(),
+        dropped_rules: 0,
+    };
     for (_, object) in view.snapshot().iter() {
         gather.object(object);
     }
     gather.record(record);
     let pseudonyms = Pseudonyms::new(key, &vocabulary, &gathered);
-    let mut replace =
-        Walker { vocabulary: &vocabulary, words: Words::Replace(&pseudonyms), cache: HashMap::new() };
+    let mut replace = Walker {
+        vocabulary: &vocabulary,
+        words: Words::Replace(&pseudonyms),
+        cache: HashMap::new(),
+        dropped_rules: 0,
+    };
     let mut new = Anonymised { replaced: pseudonyms.len(), ..Anonymised::default() };
     let mut kept_names = BTreeSet::new();
     for (resource, object) in view.snapshot().iter() {
@@ -114,6 +122,7 @@ pub fn anonymise<'a>(
         );
         new.objects.push((resource, anonymous));
     }
+    new.dropped_rules = replace.dropped_rules;
     name_again(&mut new.objects);
     new.kept_names = kept_names.into_iter().collect();
     new.record = replace.record(record);
@@ -158,7 +167,19 @@ enum Place {
     OwnWord,
 }
 
+/// What is known about the surroundings of a value.
+#[derive(Clone, Copy, Default)]
+struct Within {
+    /// People chose the keys and the values, as in labels.
+    is_chosen: bool,
+    /// Kubernetes does not define these fields, so their names say nothing about their values.
+    is_free: bool,
+    /// It is part of a CRD.
+    is_definition: bool,
+}
+
 struct Walker<'a> {
+    dropped_rules: usize,
     vocabulary: &'a Vocabulary,
     words: Words<'a>,
     /// Most texts come often.
@@ -168,41 +189,68 @@ struct Walker<'a> {
 impl Walker<'_> {
     fn object(&mut self, object: &Value) -> Value {
         let mut object = object.clone();
-        let release =
-            (object.kind() == "Secret" && object["type"] == HELM).then(|| object["data"]["release"].clone());
-        redact::redact(&mut object);
-        // What Helm installed tells of the next upgrade.
-        if let Some(release) = release {
-            object.set(&["data", "release"], release);
-        }
-        self.value(&object, "", false)
+        redact::redact_for_copy(&mut object);
+        let group = schema::split_api_version(object.api_version()).0;
+        // The groups of the Gateway API and of volume snapshots are Kubernetes's own, and so are their fields.
+        let is_custom = group.contains('.') && !group.ends_with(".k8s.io");
+        let is_definition = object.kind() == "CustomResourceDefinition";
+        let part = |(key, value): (&Key, &Value)| {
+            let is_free = match key.as_str() {
+                "metadata" => false,
+                "data" | "binaryData" | "stringData" => object.kind() != "ControllerRevision",
+                _ => is_custom,
+            };
+            let within = Within { is_free, is_definition, is_chosen: false };
+            (
+                Key::from(self.text(key.as_str(), Place::Text).as_str()),
+                self.value(value, key.as_str(), within),
+            )
+        };
+        object.entries().map(part).collect()
     }
 
-    /// Goes through a value that stands in a field; `is_chosen` says that people chose its keys and values.
-    fn value(&mut self, value: &Value, field: &str, is_chosen: bool) -> Value {
+    /// Goes through a value that stands in a field.
+    fn value(&mut self, value: &Value, field: &str, within: Within) -> Value {
         match value {
-            Value::Str(text) if text.bytes().all(|byte| byte.is_ascii_digit()) && is_amount(field) => {
+            Value::Str(text)
+                if text.bytes().all(|byte| byte.is_ascii_digit()) && is_amount(field) && !within.is_free =>
+            {
                 value.clone()
             }
             Value::Str(text) => {
+                let is_own_word =
+                    OWN_WORDS.contains(&field) && (!within.is_free || self.vocabulary.knows_parts_of(text));
                 let place = match field {
-                    _ if is_chosen || NAMING.contains(&field) => Place::Name,
-                    _ if OWN_WORDS.contains(&field) => Place::OwnWord,
+                    _ if within.is_chosen || NAMING.contains(&field) => Place::Name,
+                    _ if is_own_word => Place::OwnWord,
                     _ => Place::Text,
                 };
                 Value::from(self.text(text, place))
             }
-            Value::List(list) => list.iter().map(|item| self.value(item, field, is_chosen)).collect(),
+            // A long number may be an account or a telephone number.
+            Value::Int(_) | Value::Float(_) if within.is_free => {
+                let old = json::to_string(value);
+                let new = self.text(&old, Place::Text);
+                let number = || new.parse().map(Value::Int).or_else(|_| new.parse().map(Value::Float));
+                if new == old { value.clone() } else { number().unwrap_or(Value::Int(0)) }
+            }
+            Value::List(list) => list.iter().map(|item| self.value(item, field, within)).collect(),
             Value::Map(map) => {
-                let kept = map.iter().filter(|(key, _)| !RULES_OF_TEXTS.contains(&key.as_str()));
+                // Under `properties`, `pattern` is the name of a field.
+                let is_rule = |key: &Key| {
+                    within.is_definition && field != "properties" && RULES_OF_TEXTS.contains(&key.as_str())
+                };
+                self.dropped_rules += map.iter().filter(|(key, _)| is_rule(key)).count();
                 let pair = |(key, value): (&Key, &Value)| {
                     let name = key.as_str();
-                    let is_chosen = is_chosen || CHOSEN.contains(&name) && value.as_map().is_some();
+                    let is_chosen = within.is_chosen || CHOSEN.contains(&name) && value.as_map().is_some();
                     let new = self.text(name, if is_chosen { Place::Name } else { Place::Text });
                     let key = if new == name { key.clone() } else { Key::from(new.as_str()) };
-                    (key, self.value(value, name, is_chosen))
+                    let is_free =
+                        within.is_free || matches!(name, "annotations" | "parameters" | "volumeAttributes");
+                    (key, self.value(value, name, Within { is_chosen, is_free, ..within }))
                 };
-                kept.map(pair).collect()
+                map.iter().filter(|(key, _)| !is_rule(key)).map(pair).collect()
             }
             other => other.clone(),
         }
@@ -229,7 +277,11 @@ impl Walker<'_> {
         if text.starts_with(['{', '['])
             && let Ok(value) = json::parse(text.as_bytes())
         {
-            return json::to_string(&self.value(&value, "", place == Place::Name));
+            return json::to_string(&self.value(
+                &value,
+                "",
+                Within { is_chosen: place == Place::Name, is_free: true, is_definition: false },
+            ));
         }
         if text.contains(certificates::BEGIN)
             && let Some(new) = certificates::renew(text, &mut |name| self.plain(name, Place::Name))
@@ -301,7 +353,7 @@ impl Walker<'_> {
         let mut kubelets: BTreeMap<String, Vec<String>> = BTreeMap::new();
         for (config, nodes) in &record.kubelets {
             let config = json::parse(config.as_bytes()).unwrap_or_default();
-            let config = json::to_string(&self.value(&config, "", false));
+            let config = json::to_string(&self.value(&config, "", Within::default()));
             kubelets.entry(config).or_default().extend(nodes.iter().map(|node| self.text(node, Place::Name)));
         }
         new.kubelets = kubelets;

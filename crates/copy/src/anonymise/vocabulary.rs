@@ -13,7 +13,7 @@ const OWN: &str = "addon admin agent all amazonaws amd64 api apiserver app arch 
     latest leader lease linux livez local localhost low managed master medium memory metrics mirror monitoring net node none null \
     nvidia off on operator org os overlay part pause pki plane pod proxy public rancher readyz region revision registry root run runc sched \
     scheduler server slow ssl standard static storage svc sys system systemd tcp template test tls token true ubuntu udp uid unauthenticated unix \
-    usr var view webhook worker workload x86 yaml json yml zone";
+    degraded healthy progressing stalled synced unhealthy usr var view webhook worker workload x86 yaml json yml zone";
 
 /// Images that everybody may pull: a copy with others could not run.
 const IMAGES: &str = "alpine busybox cassandra consul couchdb elasticsearch envoyproxy fluent fluentd golang grafana haproxy httpd influxdb \
@@ -89,6 +89,16 @@ impl Vocabulary {
     /// Tells a word that stays wherever it stands; it comes in small letters.
     pub(super) fn is_own(&self, word: &str) -> bool {
         self.own.contains(word)
+    }
+
+    /// Returns whether a name such as `ResolvedRefs` consists of words that may stay.
+    pub(super) fn knows_parts_of(&self, name: &str) -> bool {
+        let mut starts: Vec<usize> = name.match_indices(char::is_uppercase).map(|(at, _)| at).collect();
+        starts.extend([0, name.len()]);
+        starts.sort_unstable();
+        starts.dedup();
+        let mut parts = starts.windows(2).map(|pair| name[pair[0]..pair[1]].to_lowercase());
+        parts.all(|part| part.len() > 1 && (self.is_own(&part) || self.is_common(&part)))
     }
 
     /// Tells a word that may stay in texts.

@@ -2,10 +2,15 @@
 
 use document::{Document, Node, Read};
 use source::Access;
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
+use std::time::{Duration, Instant};
+use system::process::Child;
 
 /// The kind of such a document.
 const KIND: &str = "Data";
+
+/// How long the commands of one claim may take, unless it has a `timeout`.
+const TIMEOUT: Duration = Duration::from_hours(24);
 
 /// The signal that ends who writes to nobody.
 const SIGPIPE: i32 = 13;
@@ -30,6 +35,8 @@ pub struct Claim {
     load: String,
     /// Count and sum, in the cluster that was copied and in the copy: both must say the same.
     check: [String; 2],
+    /// The time limit for copying, and for each check.
+    timeout: Duration,
 }
 
 impl Data {
@@ -64,8 +71,9 @@ fn read(node: &Node<'_>) -> Read<Claim> {
     let mut both = check.fields()?;
     let check = [command(&both.require("source")?)?, command(&both.require("copy")?)?];
     both.finish()?;
+    let timeout = fields.or("timeout", TIMEOUT, Node::duration)?;
     fields.finish()?;
-    Ok(Claim { name, dump, mask, load, check })
+    Ok(Claim { name, dump, mask, load, check, timeout })
 }
 
 impl Claim {
@@ -78,19 +86,26 @@ impl Claim {
         ];
         let mut running: Vec<(&str, Child)> = Vec::new();
         for (name, command) in steps.into_iter().flatten() {
-            let before = running.last_mut().and_then(|(_, child)| child.stdout.take());
+            let before = running.last_mut().and_then(|(_, child)| child.take_stdout());
             let input = before.map_or_else(Stdio::null, Stdio::from);
             let output = if name == "load" { Stdio::null() } else { Stdio::piped() };
-            let child = self.shell(command, access).stdin(input).stdout(output).spawn();
+            let child = Child::spawn_interactive(self.shell(command, access).stdin(input).stdout(output));
             running.push((name, child.map_err(|error| format!("{name}: {error}"))?));
         }
-        let ended = running.into_iter().map(|(name, mut child)| (name, child.wait()));
+        let began = Instant::now();
+        let ended = running
+            .into_iter()
+            .map(|(name, mut child)| (name, child.wait(self.timeout.saturating_sub(began.elapsed()))));
         let failed = ended.filter_map(|(name, ended)| match ended {
             Ok(status) if status.success() => None,
             Ok(status) => {
                 let is_by_signal = status.code().is_none_or(|code| code == 128 + SIGPIPE);
                 Some((is_by_signal, format!("{name} ended with {status}")))
             }
+            Err(error) if error.kind() == std::io::ErrorKind::TimedOut => Some((
+                false,
+                format!("{name} timed out after {} s and was killed", self.timeout.as_secs_f64()),
+            )),
             Err(error) => Some((false, format!("{name}: {error}"))),
         });
         let mut failed: Vec<(bool, String)> = failed.collect();
@@ -109,8 +124,11 @@ impl Claim {
     }
 
     fn said(&self, command: &str, access: &Access) -> Result<String, String> {
-        let output = self.shell(command, access).stdin(Stdio::null()).stderr(Stdio::inherit()).output();
-        let output = output.map_err(|error| error.to_string())?;
+        let child =
+            Child::spawn_interactive(self.shell(command, access).stdin(Stdio::null()).stdout(Stdio::piped()));
+        let output = child
+            .and_then(|child| child.output(self.timeout, &|| false))
+            .map_err(|error| format!("check: {error}"))?;
         match String::from_utf8_lossy(&output.stdout).trim() {
             _ if !output.status.success() => Err(format!("check ended with {}", output.status)),
             "" => Err("check said nothing".to_owned()),
@@ -146,12 +164,11 @@ mod tests {
             request_timeout: std::time::Duration::ZERO,
         };
         let mut claim = data.claims[0].clone();
-        let out = std::env::temp_dir().join(format!("seaworthy-data-{}", std::process::id()));
+        let scratch = testkit::Scratch::new();
+        let out = scratch.path().join("out");
         claim.load = format!("cat > {}", out.display());
         claim.check[1] = claim.check[1].replace("OUT", &out.display().to_string());
-        let copied = claim.copy(&access);
-        drop(std::fs::remove_file(out));
-        copied
+        claim.copy(&access)
     }
 
     #[test]

@@ -6,8 +6,10 @@
 
 mod data;
 mod objects;
+mod ready;
 
 pub use data::{Claim, Data};
+pub use ready::Readiness;
 
 use futures_util::{StreamExt, stream};
 use http::Method;
@@ -42,10 +44,10 @@ pub struct Outcome {
     pub left_out: BTreeMap<&'static str, usize>,
     /// What the cluster refused, and why.
     pub refused: Vec<String>,
-    /// Pods that should be ready and are not, with what they say.
-    pub unready: Vec<String>,
-    /// How many pods are ready.
-    pub ready: usize,
+    /// How the workloads are doing.
+    pub readiness: Readiness,
+    /// The Secrets that were created with a placeholder instead of a value.
+    pub redacted_secrets: Vec<report::ObjectRef>,
     /// What came of the data of each claim.
     pub data: Vec<(String, Result<String, String>)>,
 }
@@ -142,7 +144,7 @@ impl Loader<'_> {
         (self.say)("owners and status");
         self.relate().await;
         (self.say)("waiting for pods");
-        self.wait_for_pods().await;
+        self.outcome.readiness = ready::wait(&self.connection, self.view, self.patience).await;
         for claim in &data.claims {
             (self.say)(&format!("data of {}", claim.name));
             self.outcome.data.push((claim.name.clone(), claim.copy(access)));
@@ -170,6 +172,11 @@ impl Loader<'_> {
             *counts.entry(resource.to_string()).or_default() += 1;
             if matches!(made, Made::New(_)) {
                 self.new.insert(object.uid().to_owned());
+                if object.kind() == "Secret"
+                    && object["data"].entries().any(|(_, value)| *value == source::redact::REDACTED_DATA)
+                {
+                    self.outcome.redacted_secrets.push(report::ObjectRef::of(&object));
+                }
             }
             if let Made::New(new) | Made::Known(new) = made {
                 self.uids.insert(object.uid().to_owned(), new.uid().to_owned());
@@ -192,7 +199,7 @@ impl Loader<'_> {
         }
     }
 
-    /// Gives objects the owners that they had, and custom resources their status.
+    /// Gives objects the owners and field managers that they had, and custom resources their status.
     async fn relate(&mut self) {
         let mut patches = Vec::new();
         for (resource, object) in
@@ -210,6 +217,16 @@ impl Loader<'_> {
             if !owners.is_empty() {
                 patches.push((resource, object, "", value!({"metadata": {"ownerReferences": owners}})));
             }
+            // Otherwise this program would manage every field, and the next server-side apply of Helm or Flux would conflict.
+            let managers = object["metadata"]["managedFields"].items();
+            if managers.iter().any(|manager| manager["operation"] == "Apply") {
+                patches.push((
+                    resource,
+                    object,
+                    "",
+                    value!({"metadata": {"managedFields": managers.to_vec()}}),
+                ));
+            }
             if objects::is_custom(resource) && !object["status"].is_empty() {
                 patches.push((resource, object, "/status", value!({"status": object["status"].clone()})));
             }
@@ -225,41 +242,6 @@ impl Loader<'_> {
         };
         let refused: Vec<_> = stream::iter(patches).map(patch).buffered(AT_ONCE).collect().await;
         self.outcome.refused.extend(refused.into_iter().flatten());
-    }
-
-    /// Waits until the pods of the copy's namespaces are ready, as far as those of the copy were.
-    async fn wait_for_pods(&mut self) {
-        let pods = GroupVersionResource::new("", "v1", "pods");
-        let namespaces: Vec<&str> = self.view.list("namespaces").map(ObjectExt::name).collect();
-        let is_ours =
-            |pod: &&Value| namespaces.contains(&pod.namespace()) && !objects::is_systems(pod.namespace());
-        let workloads =
-            ["deployments.apps", "statefulsets.apps"].into_iter().flat_map(|kind| self.view.list(kind));
-        let workloads = workloads.filter(|workload| !objects::is_systems(workload.namespace()));
-        let wanted: i64 = workloads.map(|workload| workload["spec"]["replicas"].as_i64().unwrap_or(1)).sum();
-        let wanted = usize::try_from(wanted).unwrap_or_default();
-        let end = Instant::now() + self.patience;
-        loop {
-            let listed = self.connection.send(Method::GET, &path_of(&pods, "", None), None).await;
-            if let Ok(listed) = listed {
-                let mut items: Vec<&Value> = listed["items"].items().iter().filter(is_ours).collect();
-                items.retain(|pod| !matches!(pod["status"]["phase"].str(), "Succeeded" | "Failed"));
-                let (ready, unready): (Vec<&Value>, Vec<&Value>) =
-                    items.into_iter().partition(|pod| pod.condition("Ready")["status"] == "True");
-                self.outcome.ready = ready.len();
-                self.outcome.unready = unready.into_iter().map(objects::why_unready).collect();
-            }
-            // Controllers may not have made them yet.
-            let missing = wanted.saturating_sub(self.outcome.ready + self.outcome.unready.len());
-            if missing == 0 && self.outcome.unready.is_empty() {
-                return;
-            }
-            if Instant::now() >= end {
-                self.outcome.unready.extend((missing > 0).then(|| format!("{missing} pods were never made")));
-                return;
-            }
-            tokio::time::sleep(PAUSE).await;
-        }
     }
 
     /// Creates webhooks and API services whose Services answer. One that nobody answers would stop every request it is asked

@@ -80,19 +80,48 @@ const MADE: &[(&str, &str)] = &[
     ("persistentvolumes", "disks of the other cluster"),
     ("resourceslices.resource.k8s.io", "about nodes"),
     ("servicecidrs.networking.k8s.io", "about the network"),
+    ("servicenetworkendpointgroups.networking.gke.io", "load balancers of the other cluster"),
+    ("targetgroupbindings.eks.amazonaws.com", "load balancers of the other cluster"),
+    ("targetgroupbindings.elbv2.k8s.aws", "load balancers of the other cluster"),
     ("volumeattachments.storage.k8s.io", "disks of the other cluster"),
+    ("volumesnapshotcontents.snapshot.storage.k8s.io", "disks of the other cluster"),
 ];
 
-/// Annotations by which something outside of the cluster would be taken over, or its rights be used.
-const OUTSIDE: [&str; 8] = [
-    "external-dns.alpha.kubernetes.io/",
-    "eks.amazonaws.com/",
-    "iam.gke.io/",
+/// Prefixes of the annotations by which an object would use the DNS names, cloud roles, load balancers or addresses of the cluster
+/// that was copied.
+const OUTSIDE: &[&str] = &[
+    "alb.ingress.kubernetes.io/",
+    "appgw.ingress.kubernetes.io/",
     "azure.workload.identity/",
-    "service.beta.kubernetes.io/",
-    "networking.gke.io/",
     "cloud.google.com/",
+    "eks.amazonaws.com/",
+    "external-dns.alpha.kubernetes.io/",
+    "external-dns.kubernetes.io/",
+    "iam.gke.io/",
+    "ingress.gcp.kubernetes.io/",
+    "ingress.kubernetes.io/backends",
+    "ingress.kubernetes.io/forwarding-rule",
+    "ingress.kubernetes.io/https-",
+    "ingress.kubernetes.io/ssl-cert",
+    "ingress.kubernetes.io/static-ip",
+    "ingress.kubernetes.io/target-proxy",
+    "ingress.kubernetes.io/url-map",
+    "io.cilium/lb-ipam-",
+    "kube-vip.io/",
+    "kubernetes.digitalocean.com/",
+    "kubernetes.io/elb.",
+    "kubernetes.io/ingress.global-static-ip-name",
+    "kubernetes.io/ingress.regional-static-ip-name",
+    "lbipam.cilium.io/",
+    "load-balancer.hetzner.cloud/",
+    "loadbalancer.openstack.org/",
+    "metallb.io/",
+    "metallb.universe.tf/",
+    "networking.gke.io/",
+    "oci-network-load-balancer.oraclecloud.com/",
+    "oci.oraclecloud.com/",
     "pv.kubernetes.io/",
+    "service.beta.kubernetes.io/",
 ];
 /// What is written by machines and means nothing in another cluster.
 const MACHINES: [&str; 4] = [
@@ -152,9 +181,12 @@ pub(super) fn left_out(view: &View, resource: &GroupResource, object: &Value) ->
         "secrets" if object["type"] == "kubernetes.io/service-account-token" => Some("made by controllers"),
         "secrets" if object["type"] == "bootstrap.kubernetes.io/token" => Some("asked for by machines"),
         "pods" if matches!(object["status"]["phase"].str(), "Succeeded" | "Failed") => Some("ended"),
-        "jobs.batch" if owner == Some("CronJob") => Some("ended, or made by controllers"),
-        "jobs.batch" if !object["status"]["completionTime"].is_empty() => {
-            Some("ended, or made by controllers")
+        "jobs.batch"
+            if owner.is_some()
+                || !object["spec"]["suspend"].bool()
+                || !object["status"]["conditions"].items().iter().all(|it| it["type"] == "Suspended") =>
+        {
+            Some("Jobs, which must not run twice")
         }
         // Their controllers make others at once, for the nodes that there are.
         "pods" if matches!(owner, Some("DaemonSet" | "Job" | "Node")) => Some("made by controllers"),
@@ -223,6 +255,16 @@ pub(super) fn created(resource: &GroupResource, object: &Value) -> Value {
         {
             new.set(&["data", DOCKER], "eyJhdXRocyI6e319");
         }
+        "secrets"
+            if object["type"] == "kubernetes.io/dockercfg"
+                && object["data"][".dockercfg"] == source::redact::REDACTED_DATA =>
+        {
+            new.set(&["data", ".dockercfg"], "e30=");
+        }
+        "ingressclassparams.elbv2.k8s.aws" | "ingressclassparams.eks.amazonaws.com" => {
+            drop(new.remove(&["spec", "group"]))
+        }
+        "gateways.gateway.networking.k8s.io" => drop(new.remove(&["spec", "addresses"])),
         "serviceaccounts" => drop(new.remove(&["secrets"])),
         _ => {}
     }
@@ -297,19 +339,6 @@ pub(super) fn called(object: &Value) -> Vec<(String, String)> {
         .collect()
 }
 
-/// Says what a pod that is not ready says.
-pub(super) fn why_unready(pod: &Value) -> String {
-    let waiting = pod["status"]["containerStatuses"].items().iter().map(|of| &of["state"]["waiting"]);
-    let waiting = waiting.filter(|waiting| !waiting.is_empty()).map(|waiting| waiting["reason"].str()).next();
-    let scheduled = pod.condition("PodScheduled");
-    let why = match waiting {
-        Some(reason) => reason.to_owned(),
-        None if scheduled["status"] == "False" => scheduled["message"].str().to_owned(),
-        None => pod["status"]["phase"].str().to_owned(),
-    };
-    format!("Pod {}: {why}", pod.full_name())
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -324,7 +353,7 @@ mod tests {
 
     #[test]
     fn nothing_outside_of_the_cluster_is_taken_over() {
-        let service = made("{apiVersion: v1, kind: Service, metadata: {name: a, namespace: b, uid: x, annotations: {external-dns.alpha.kubernetes.io/hostname: a.b, team: c}}, \
+        let service = made("{apiVersion: v1, kind: Service, metadata: {name: a, namespace: b, uid: x, annotations: {external-dns.alpha.kubernetes.io/hostname: a.b, alb.ingress.kubernetes.io/group.name: prod, team: c}}, \
             spec: {type: LoadBalancer, clusterIP: 10.0.0.1, clusterIPs: [10.0.0.1], loadBalancerIP: 1.2.3.4, externalTrafficPolicy: Local, ports: [{port: 80, nodePort: 30000}]}}").expect("it is created");
         let expected = value!({
             "apiVersion": "v1", "kind": "Service",
@@ -338,6 +367,9 @@ mod tests {
             "{apiVersion: v1, kind: PersistentVolume, metadata: {name: a}, spec: {csi: {volumeHandle: vol-1}}}",
             "{apiVersion: v1, kind: ConfigMap, metadata: {name: a, namespace: kube-system}}",
             "{apiVersion: v1, kind: Pod, metadata: {name: a, namespace: b}, status: {phase: Succeeded}}",
+            "{apiVersion: batch/v1, kind: Job, metadata: {name: a, namespace: b}, status: {active: 1}}",
+            "{apiVersion: batch/v1, kind: Job, metadata: {name: a, namespace: b}, status: {failed: 1}}",
+            "{apiVersion: elbv2.k8s.aws/v1beta1, kind: TargetGroupBinding, metadata: {name: a, namespace: b}}",
             "{apiVersion: v1, kind: Secret, metadata: {name: a, namespace: b}, type: kubernetes.io/service-account-token}",
         ] {
             assert_eq!(made(text), None, "{text}");

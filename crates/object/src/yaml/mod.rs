@@ -55,6 +55,13 @@ pub struct YamlError {
     pub column: usize,
 }
 
+impl YamlError {
+    /// Returns whether the text has more nodes than [`Limits::nodes_max`].
+    pub fn is_node_limit(&self) -> bool {
+        self.message.starts_with(read::TOO_MANY_NODES)
+    }
+}
+
 /// One document of a text.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Document {
@@ -62,6 +69,8 @@ pub struct Document {
     pub value: Value,
     /// The line on which it begins, counted from 1.
     pub line: usize,
+    /// Its nodes, with aliases counted as often as they are used.
+    pub nodes: usize,
 }
 
 /// Parses all documents within the default limits, leaving out empty ones.

@@ -9,6 +9,8 @@ use std::collections::BTreeMap;
 /// The prefix of YAML's own tags, such as `!!str`.
 const CORE_TAGS: &str = "tag:yaml.org,2002:";
 
+pub(super) const TOO_MANY_NODES: &str = "more nodes than the limit";
+
 /// Reads all documents, and if asked for the positions of each.
 pub(super) fn documents(
     text: &str,
@@ -32,10 +34,11 @@ pub(super) fn documents(
                 if let Some(positions) = &mut reader.positions {
                     positions.push(Positions::from(mark(&span)));
                 }
+                let nodes_before = reader.nodes;
                 let value = reader.node(event, span, limits.depth_max)?;
                 reader.anchors.clear();
                 if !value.is_null() {
-                    documents.push(Document { value, line });
+                    documents.push(Document { value, line, nodes: reader.nodes - nodes_before });
                 } else if let Some(positions) = &mut reader.positions {
                     positions.pop();
                 }
@@ -86,7 +89,7 @@ impl<'a> Reader<'a, '_> {
     fn count(&mut self, nodes: usize, span: &Span) -> Result<(), YamlError> {
         self.nodes = self.nodes.saturating_add(nodes);
         if self.nodes > self.limits.nodes_max {
-            return Err(error(span, format!("more nodes than the limit of {}", self.limits.nodes_max)));
+            return Err(error(span, format!("{TOO_MANY_NODES} of {}", self.limits.nodes_max)));
         }
         Ok(())
     }

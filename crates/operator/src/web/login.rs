@@ -5,13 +5,14 @@ use super::{Answer, Refusal, Visit, redirect};
 use http::header::{AUTHORIZATION, COOKIE, SET_COOKIE};
 use http::{HeaderMap, StatusCode};
 use object::sha256::{hex, sha256};
+use redact::Secret;
 use ring::hmac;
 
 const SESSION_SECONDS: i64 = 12 * 3_600;
 const TOKEN_LETTERS_MIN: usize = 16;
 
 /// Each token, with whether it may change anything.
-pub(crate) struct Tokens(Vec<(String, bool)>);
+pub(crate) struct Tokens(Vec<(Secret, bool)>);
 
 pub(super) struct User {
     pub is_admin: bool,
@@ -24,14 +25,14 @@ fn is_same(one: &str, other: &str) -> bool {
     sha256(one.as_bytes()) == sha256(other.as_bytes())
 }
 
-fn signed(token: &str, text: &str) -> String {
-    hex(hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, token.as_bytes()), text.as_bytes()).as_ref())
+fn signed(token: &Secret, text: &str) -> String {
+    hex(hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, token.expose().as_bytes()), text.as_bytes()).as_ref())
 }
 
 impl Tokens {
-    pub(crate) fn new(reader: String, admin: Option<String>) -> Result<Self, String> {
+    pub(crate) fn new(reader: Secret, admin: Option<Secret>) -> Result<Self, String> {
         let tokens: Vec<_> = admin.map(|token| (token, true)).into_iter().chain([(reader, false)]).collect();
-        if tokens.iter().any(|(token, _)| token.len() < TOKEN_LETTERS_MIN) {
+        if tokens.iter().any(|(token, _)| token.expose().len() < TOKEN_LETTERS_MIN) {
             return Err(format!(
                 "a token needs {TOKEN_LETTERS_MIN} characters or more; openssl rand -hex 32 makes one"
             ));
@@ -39,8 +40,8 @@ impl Tokens {
         Ok(Self(tokens))
     }
 
-    fn find(&self, given: &str) -> Option<&(String, bool)> {
-        self.0.iter().find(|(token, _)| is_same(token, given.trim()))
+    fn find(&self, given: &str) -> Option<&(Secret, bool)> {
+        self.0.iter().find(|(token, _)| is_same(token.expose(), given.trim()))
     }
 
     pub(super) fn user(&self, headers: &HeaderMap, now: i64) -> Option<User> {

@@ -214,7 +214,7 @@ impl World {
             outside.is_dead.set(false);
             let text =
                 format!("{{apiVersion: seaworthy.dev/v1alpha1, kind: Tasks, {}}}", outside.file.borrow());
-            let surroundings = Surroundings { check: &Ok, look_up: &|_| Ok(String::new()) };
+            let surroundings = Surroundings { check: &Ok, look_up: &|_| Ok(redact::Secret::new("")) };
             let mut config = Config::parse("tasks.yaml", &text, surroundings).unwrap();
             config.testkube.namespaces = outside.testkube.borrow().clone();
             let engine = Engine::new(

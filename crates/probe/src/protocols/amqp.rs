@@ -6,10 +6,11 @@ use super::{Answering, Protocol, Session, scheme};
 use crate::ask::Ask;
 use crate::fault::Fault;
 use crate::seen::Phase;
-use crate::target::{Encryption, Password, Target};
+use crate::target::{Encryption, Target};
 use crate::wire::Wire;
 use ::bytes::Buf;
 use object::{Value, json};
+use redact::Secret;
 use report::Outcome;
 use std::sync::Arc;
 
@@ -20,7 +21,7 @@ pub(super) static PROTOCOL: Protocol = Protocol {
     question: "a queue, of which the waiting messages are counted",
     options: &[(
         "management",
-        "the port of its management API, usually 15672: nodes and alarms are asked for there",
+        "the port of its management API, usually 15672, or 15671 with TLS: nodes and alarms are asked for there",
     )],
     password_variable: "",
     needs_host: true,
@@ -67,7 +68,7 @@ async fn open(ask: &mut Ask) -> Result<Box<dyn Session>, Fault> {
     if ask.target.user.is_empty() && ask.target.password.is_none() {
         // The user that a new server has, whom it lets in from its own machine.
         let mut target = (*ask.target).clone();
-        (target.user, target.password) = ("guest".to_owned(), Some(Password::new("guest")));
+        (target.user, target.password) = ("guest".to_owned(), Some(Secret::new("guest")));
         ask.target = Arc::new(target);
     }
     let target = ask.target.clone();
@@ -82,7 +83,7 @@ impl Amqp {
         let start = self.wait(START).await?;
         let mut rest = &start[2..];
         self.product = product(&mut rest);
-        let (user, password) = (&target.user, target.password.as_ref().map_or("", Password::text));
+        let (user, password) = (&target.user, target.password.as_ref().map_or("", Secret::expose));
         // That we understand `connection.blocked`, by which a server says that it takes no messages.
         let blocked = [&short("connection.blocked")[..], b"t\x01"].concat();
         let refused = [&short("authentication_failure_close")[..], b"t\x01"].concat();

@@ -70,7 +70,7 @@ impl Reply {
             _ => {
                 let text = String::from_utf8_lossy(&self.body);
                 let said: String = text.split_whitespace().collect::<Vec<_>>().join(" ");
-                let said: String = said.chars().take(SAID_LETTERS_MAX).collect();
+                let said: String = redact::text(&said).chars().take(SAID_LETTERS_MAX).collect();
                 // A page is for browsers.
                 let said = if said.is_empty() || said.starts_with('<') {
                     said.split('<').next()
@@ -95,7 +95,9 @@ impl Http {
     /// Connects to another port of the target's host, where it says how it is.
     pub(super) async fn beside(ask: &mut Ask, port: u16) -> Result<Self, Fault> {
         let place = Place { port, ..ask.target.place().clone() };
-        Self::connect(ask, place, false, true).await
+        // The request carries the password, so it is encrypted whenever the address asks for TLS.
+        let is_secure = ask.target.encryption()? != Encryption::Never;
+        Self::connect(ask, place, is_secure, true).await
     }
 
     async fn connect(
@@ -116,9 +118,9 @@ impl Http {
         headers.insert(USER_AGENT, HeaderValue::from_static("seaworthy"));
         if let Some(password) = target.password.as_ref().filter(|_| shows_password) {
             let said = if target.user.is_empty() {
-                format!("Bearer {}", password.text())
+                format!("Bearer {}", password.expose())
             } else {
-                let login = format!("{}:{}", target.user, password.text());
+                let login = format!("{}:{}", target.user, password.expose());
                 format!("Basic {}", Base64::encode_string(login.as_bytes()))
             };
             let mut said = HeaderValue::from_str(&said)

@@ -6,11 +6,12 @@ use super::{Answering, Protocol, Session, scheme};
 use crate::ask::Ask;
 use crate::fault::Fault;
 use crate::seen::{Phase, Seen};
-use crate::target::{Encryption, Password, Place, Target};
+use crate::target::{Encryption, Place, Target};
 use crate::wire::{self, Wire};
 use crate::words::counted;
 use ::bytes::Buf;
 use futures_util::future::join_all;
+use redact::Secret;
 use report::Outcome;
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -91,7 +92,7 @@ impl Kafka {
         Ok(answer)
     }
 
-    async fn login(&mut self, target: &Target, password: &Password) -> Result<(), Fault> {
+    async fn login(&mut self, target: &Target, password: &Secret) -> Result<(), Fault> {
         let wish = target.option("sasl").unwrap_or_else(|| SHA_512.name.to_owned());
         let mut answer = self.ask(SASL_HANDSHAKE, &string(&wish)).await?;
         let mut rest = &*answer;
@@ -112,7 +113,7 @@ impl Kafka {
         }
         let function = [&SHA_512, &SHA_256].into_iter().find(|function| function.name == way);
         let Some(function) = function else {
-            let plain = format!("\0{}\0{}", target.user, password.text());
+            let plain = format!("\0{}\0{}", target.user, password.expose());
             return self.authenticate(&plain).await.map(drop);
         };
         let mut scram = Scram::new(function, &target.user, Some(password));

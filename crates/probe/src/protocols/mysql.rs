@@ -22,7 +22,7 @@ pub(super) static PROTOCOL: Protocol = Protocol {
         scheme("mysql2", 3306, Encryption::IfOffered),
     ],
     proves: "MySQL or MariaDB lets in, answers, has connections left, and follows its source",
-    question: "SQL that only reads",
+    question: "one SQL query, run in a read-only session",
     options: &[
         ("ssl-mode", "as the client has it; preferred unless it is given"),
         ("target_session_attrs", "read-write: the server must take writes"),
@@ -129,7 +129,7 @@ impl MySql {
     async fn login(&mut self, target: &Target, flags: u32, greeting: Greeting) -> Result<(), Fault> {
         let Greeting { mut salt, mut plugin, .. } = greeting;
         let user = if target.user.is_empty() { "root" } else { &target.user };
-        let password = target.password.as_ref().map_or("", |password| password.text());
+        let password = target.password.as_ref().map_or("", |password| password.expose());
         let first = proof(&plugin, password, &salt).unwrap_or_default();
         let length = u8::try_from(first.len()).expect("a hash is short");
         let mut packet = [&head(flags)[..], user.as_bytes(), &[0, length], &first].concat();
@@ -281,6 +281,8 @@ impl Session for MySql {
                     Err(Fault::new("it answers otherwise than 1 to: select 1"))
                 };
             }
+            // The server takes one statement, because CLIENT_MULTI_STATEMENTS is not among our capabilities.
+            super::read_only::check(question)?;
             // Some statements end a transaction before they write, so all that follow only read.
             self.run("set session transaction read only").await?;
             Ok(rows(&self.run(question).await?.1))

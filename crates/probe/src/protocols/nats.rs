@@ -65,7 +65,7 @@ impl Nats {
         if let Some(password) = &target.password {
             // Without a user it is a token.
             let names = if target.user.is_empty() { ["auth_token", ""] } else { ["pass", "user"] };
-            for (name, text) in names.into_iter().zip([password.text(), &target.user]) {
+            for (name, text) in names.into_iter().zip([password.expose(), &target.user]) {
                 if !name.is_empty() {
                     options.set(&[name], text);
                 }

@@ -6,11 +6,12 @@ use super::{Answering, Protocol, Session, scheme};
 use crate::ask::Ask;
 use crate::fault::Fault;
 use crate::seen::{Phase, Seen};
-use crate::target::{Encryption, Password, Target};
+use crate::target::{Encryption, Target};
 use crate::wire::Wire;
 use crate::words::{bytes, span};
 use ::bytes::Buf;
 use md5::{Digest, Md5};
+use redact::Secret;
 use report::Outcome;
 use std::time::Duration;
 
@@ -21,7 +22,7 @@ pub(super) static PROTOCOL: Protocol = Protocol {
         scheme("postgresql", 5432, Encryption::IfOffered),
     ],
     proves: "PostgreSQL lets in, answers, has connections left, and its replicas follow",
-    question: "SQL, run in a transaction that only reads",
+    question: "one SQL query, run in a read-only transaction",
     options: &[
         ("sslmode", "as libpq has it; prefer unless it is given"),
         ("target_session_attrs", "read-write: the server must take writes"),
@@ -86,16 +87,21 @@ impl Postgres {
             match kind {
                 b'R' => {}
                 b'E' => return Err(refusal(&body)),
+                b'Z' if scram.is_some() => return Err(without_proof()),
                 b'Z' => return Ok(()),
                 _ => continue,
             }
             let wants = rest.try_get_u32()?;
+            // Once SCRAM has begun, the server can neither skip its proof nor ask for the password in another way.
+            if scram.is_some() && !matches!(wants, 11 | 12) {
+                return Err(without_proof());
+            }
             if wants == 0 {
                 continue;
             }
             let password = given.ok_or_else(|| Fault::new("it wants a password, and none was given"))?;
             let answer = match wants {
-                3 => [password.text().as_bytes(), &[0]].concat(),
+                3 => [password.expose().as_bytes(), &[0]].concat(),
                 5 => salted(user, password, take(&mut rest, 4)?),
                 10 => {
                     if !rest.split(|byte| *byte == 0).any(|name| name == SHA_256.name.as_bytes()) {
@@ -113,7 +119,7 @@ impl Postgres {
                     if wants == 12 {
                         begun.check(&said)?;
                         // The password is proven; a second question for it would be another's.
-                        given = None;
+                        (given, scram) = (None, None);
                         continue;
                     }
                     begun.answer(&said)?.into_bytes()
@@ -125,9 +131,7 @@ impl Postgres {
     }
 
     async fn send(&mut self, kind: Option<u8>, body: &[u8]) -> Result<(), Fault> {
-        let length = u32::try_from(body.len() + 4).map_err(|_| Fault::new("the question is too long"))?;
-        let head: Vec<u8> = kind.into_iter().chain(length.to_be_bytes()).collect();
-        self.wire.send([&head, body].concat()).await
+        self.wire.send(frame(kind, body)?).await
     }
 
     async fn message(&mut self) -> Result<(u8, Vec<u8>), Fault> {
@@ -141,6 +145,21 @@ impl Postgres {
     /// Runs statements, and gives the rows of all of them.
     async fn run(&mut self, sql: &str) -> Result<Vec<Vec<Option<String>>>, Fault> {
         self.send(Some(b'Q'), &[sql.as_bytes(), &[0]].concat()).await?;
+        self.rows().await
+    }
+
+    /// Runs one statement through the extended protocol, in which the server refuses a text with several.
+    async fn run_one(&mut self, sql: &str) -> Result<Vec<Vec<Option<String>>>, Fault> {
+        // Parse, Bind, Execute and Sync: unnamed, without parameters, all rows as text.
+        let parse = [&[0], sql.as_bytes(), &[0; 3]].concat();
+        let messages = [(b'P', &parse[..]), (b'B', &[0; 8]), (b'E', &[0; 5]), (b'S', &[])];
+        let frames =
+            messages.iter().map(|(kind, body)| frame(Some(*kind), body)).collect::<Result<Vec<_>, _>>()?;
+        self.wire.send(frames.concat()).await?;
+        self.rows().await
+    }
+
+    async fn rows(&mut self) -> Result<Vec<Vec<Option<String>>>, Fault> {
         let (mut rows, mut refused) = (Vec::new(), None);
         loop {
             let (kind, body) = self.message().await?;
@@ -292,8 +311,9 @@ impl Session for Postgres {
                     Err(Fault::new("it answers otherwise than 1 to: select 1"))
                 };
             }
+            super::read_only::check(question)?;
             self.run("begin read only").await?;
-            let answer = self.run(question).await;
+            let answer = self.run_one(question).await;
             self.run("rollback").await?;
             Ok(rows(&answer?))
         })
@@ -308,6 +328,11 @@ impl Session for Postgres {
     }
 }
 
+fn frame(kind: Option<u8>, body: &[u8]) -> Result<Vec<u8>, Fault> {
+    let length = u32::try_from(body.len() + 4).map_err(|_| Fault::new("the question is too long"))?;
+    Ok(kind.into_iter().chain(length.to_be_bytes()).chain(body.iter().copied()).collect())
+}
+
 /// Reads the columns of a row.
 fn row(body: &[u8]) -> Result<Vec<Option<String>>, Fault> {
     let mut rest = body;
@@ -318,6 +343,10 @@ fn row(body: &[u8]) -> Result<Vec<Option<String>>, Fault> {
         Ok(text.map(|text| String::from_utf8_lossy(text).into_owned()))
     };
     (0..columns).map(column).collect()
+}
+
+fn without_proof() -> Fault {
+    Fault::new("the server ended SCRAM authentication without proving that it knows the password")
 }
 
 /// Reads why the server refuses something.
@@ -346,11 +375,11 @@ fn refusal(body: &[u8]) -> Fault {
 }
 
 /// Hides a password as `md5` wants it: with the user's name, and again with the server's salt.
-fn salted(user: &str, password: &Password, salt: &[u8]) -> Vec<u8> {
+fn salted(user: &str, password: &Secret, salt: &[u8]) -> Vec<u8> {
     let hash = |parts: &[&[u8]]| {
         let digest = parts.iter().fold(Md5::new(), |digest, part| digest.chain_update(part)).finalize();
         digest.iter().map(|byte| format!("{byte:02x}")).collect::<String>()
     };
-    let inner = hash(&[password.text().as_bytes(), user.as_bytes()]);
+    let inner = hash(&[password.expose().as_bytes(), user.as_bytes()]);
     format!("md5{}\0", hash(&[inner.as_bytes(), salt])).into_bytes()
 }

@@ -53,12 +53,8 @@ impl Reply {
         }
     }
 
-    fn holds(&self, word: &str) -> bool {
-        match self {
-            Self::Text(text) => text == word,
-            Self::List(items) => items.iter().any(|item| item.holds(word)),
-            Self::Nothing => false,
-        }
+    fn items(&self) -> &[Self] {
+        if let Self::List(items) = self { items } else { &[] }
     }
 }
 
@@ -73,7 +69,7 @@ impl Redis {
     async fn login(&mut self, target: &Target) -> Result<(), Fault> {
         if let Some(password) = &target.password {
             let user = Some(target.user.as_str()).filter(|user| !user.is_empty());
-            let words: Vec<&str> = ["AUTH"].into_iter().chain(user).chain([password.text()]).collect();
+            let words: Vec<&str> = ["AUTH"].into_iter().chain(user).chain([password.expose()]).collect();
             self.run(&words).await?;
         }
         let database = target.path.parse::<u32>().unwrap_or_default();
@@ -129,7 +125,7 @@ impl Redis {
     async fn answer(&mut self, question: &str) -> Result<String, Fault> {
         let words: Vec<&str> = question.split_whitespace().collect();
         let about = self.run(&["COMMAND", "INFO", words[0]]).await?;
-        if !about.holds("readonly") {
+        if !about.items().first().is_some_and(|about| only_reads(about, &words)) {
             return Err(Fault::new(format!(
                 "{} is no command that only reads, so it was not sent",
                 words[0]
@@ -163,6 +159,24 @@ impl Redis {
         }
         Ok(())
     }
+}
+
+/// Returns whether a command only reads, by its entry in `COMMAND INFO`: <https://redis.io/docs/latest/commands/command/>.
+fn only_reads(about: &Reply, words: &[&str]) -> bool {
+    const FLAGS: usize = 2;
+    const SUBCOMMANDS: usize = 9;
+    fn list(about: &Reply, at: usize) -> &[Reply] {
+        about.items().get(at).map_or(&[], Reply::items)
+    }
+    let name = words.iter().take(2).copied().collect::<Vec<_>>().join("|").to_lowercase();
+    // Redis 6 flags all of MEMORY as readonly, and Redis 7 only USAGE.
+    if let Some(subcommand) = name.strip_prefix("memory|") {
+        return ["doctor", "malloc-stats", "stats", "usage"].contains(&subcommand);
+    }
+    let is_meant = |of: &&Reply| of.items().first().is_some_and(|own| own.text() == name);
+    let about = list(about, SUBCOMMANDS).iter().find(is_meant).unwrap_or(about);
+    let has = |flag: &str| list(about, FLAGS).iter().any(|own| own.text() == flag);
+    has("readonly") && !has("admin")
 }
 
 /// Judges what `INFO` says.

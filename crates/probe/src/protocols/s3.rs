@@ -6,12 +6,13 @@ use super::{Answering, Protocol, Session, scheme};
 use crate::ask::Ask;
 use crate::fault::Fault;
 use crate::seen::Seen;
-use crate::target::{Encryption, Password, Target};
+use crate::target::{Encryption, Target};
 use crate::words::span;
 use http::Method;
 use http::header::{DATE, HeaderMap, HeaderValue, SERVER};
 use hyper::body::Bytes;
 use object::Time;
+use redact::Secret;
 use report::Outcome;
 use ring::digest::{SHA256, digest};
 use ring::hmac;
@@ -48,7 +49,7 @@ struct Store {
     bucket: String,
     region: String,
     user: String,
-    password: Option<Password>,
+    password: Option<Secret>,
     date: Option<Time>,
     server: String,
 }
@@ -113,7 +114,7 @@ impl Store {
         let mac = |key: &[u8], text: &str| {
             hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, key), text.as_bytes()).as_ref().to_vec()
         };
-        let first = format!("AWS4{}", password.text()).into_bytes();
+        let first = format!("AWS4{}", password.expose()).into_bytes();
         let key = scope.split('/').fold(first, |key, part| mac(&key, part));
         let said = format!(
             "AWS4-HMAC-SHA256 Credential={}/{scope},SignedHeaders={names},Signature={}",

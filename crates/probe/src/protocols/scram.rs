@@ -1,8 +1,8 @@
 //! SCRAM (RFC 5802, RFC 7677): a login in which the password is never sent, and the server proves that it knows it.
 
 use crate::fault::Fault;
-use crate::target::Password;
 use base64ct::{Base64, Encoding};
+use redact::Secret;
 use ring::rand::{SecureRandom, SystemRandom};
 use ring::{digest, hmac, pbkdf2};
 use std::num::NonZeroU32;
@@ -44,10 +44,10 @@ pub(super) struct Scram {
 }
 
 impl Scram {
-    pub(super) fn new(function: &'static Function, user: &str, password: Option<&Password>) -> Self {
+    pub(super) fn new(function: &'static Function, user: &str, password: Option<&Secret>) -> Self {
         let mut random = [0; 18];
         SystemRandom::new().fill(&mut random).expect("the operating system gives random bytes");
-        Self::with_nonce(function, user, password.map_or("", Password::text), Base64::encode_string(&random))
+        Self::with_nonce(function, user, password.map_or("", Secret::expose), Base64::encode_string(&random))
     }
 
     fn with_nonce(function: &'static Function, user: &str, password: &str, nonce: String) -> Self {

@@ -15,7 +15,8 @@ pub fn from_json(text: &str) -> Result<Report, WriteError> {
     let report: Report = serde_json::from_str(text)?;
     let major = |version: &str| version.split('.').next().map(str::to_owned);
     if major(&report.schema_version) == major(SCHEMA_VERSION) {
-        Ok(report)
+        // Older releases stored reports without redaction.
+        Ok(report.redacted())
     } else {
         Err(WriteError::Version(report.schema_version))
     }

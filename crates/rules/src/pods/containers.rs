@@ -157,7 +157,11 @@ fn not_ready<'a>(look: &mut Look<'a>, place: Place<'_, 'a>) -> Option<Symptom<'a
         symptom = symptom.evidence(Evidence::new(pointer, object::json::to_string(observed)));
     }
     symptom.evidence.extend(failing.map(events::evidence));
-    Some(symptom.command("describe pod", "").command("logs", &format!(" -c {}", container.name)))
+    Some(
+        symptom
+            .command("describe pod", "")
+            .command("logs", &format!(" -c {}", redact::shell_word(container.name))),
+    )
 }
 
 /// Judges a container that ended, is not done, and has not been started again.
@@ -197,7 +201,7 @@ fn not_restarted<'a>(look: &mut Look<'a>, place: Place<'_, 'a>) -> Option<Sympto
                 container.pointer("state/terminated/finishedAt"),
                 end["finishedAt"].str(),
             ))
-            .command("logs", &format!(" -c {}", container.name))
+            .command("logs", &format!(" -c {}", redact::shell_word(container.name)))
             .remedy(remedy),
     )
 }
@@ -221,7 +225,7 @@ fn stuck_init<'a>(look: &mut Look<'a>, place: Place<'_, 'a>) -> Option<Symptom<'
             .evidence(
                 Evidence::new(container.pointer("state/running"), "present").expected("ended, or started"),
             )
-            .command("logs", &format!(" -c {}", container.name)),
+            .command("logs", &format!(" -c {}", redact::shell_word(container.name))),
     )
 }
 

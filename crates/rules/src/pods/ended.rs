@@ -108,7 +108,11 @@ fn of_job<'a>(look: &mut Look<'a>, namespace: &str, name: &str, pods: &[&'a Valu
             .because("the work was not done, and the Job does not try again")
             .evidence(condition_evidence(job, "Failed", "message", "Complete").on(ObjectRef::of(job)))
             .command("logs", "")
-            .remedy(format!("kubectl -n {namespace} describe job {name}"))
+            .remedy(format!(
+                "kubectl -n {} describe job {}",
+                redact::shell_word(namespace),
+                redact::name_argument(name)
+            ))
     };
     pods.iter().map(symptom).collect()
 }

@@ -64,7 +64,7 @@ pub(super) fn judge<'a>(look: &mut Look<'a>, pod: &'a Value) -> Option<Symptom<'
                  StatefulSet does not replace it",
             )
             .evidence(evidence)
-            .remedy(format!("kubectl get node {node_name} -o wide"))
+            .remedy(format!("kubectl get node {} -o wide", redact::name_argument(node_name)))
             .remedy(
                 "bring the node back; only if the machine is surely off, taint it node.kubernetes.io/out-of-service \
                  or delete the Node, so that pods and volumes are released",

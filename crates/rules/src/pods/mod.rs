@@ -216,7 +216,14 @@ fn judge<'a>(
     if is_held_back(look, pod) {
         for symptom in &mut symptoms[told..] {
             symptom.title.push_str("; its StatefulSet has another template by now, and waits for this pod");
-            symptom.remedy.insert(0, format!("kubectl -n {} delete pod {}", pod.namespace(), pod.name()));
+            symptom.remedy.insert(
+                0,
+                format!(
+                    "kubectl -n {} delete pod {}",
+                    redact::shell_word(pod.namespace()),
+                    redact::name_argument(pod.name())
+                ),
+            );
         }
     }
 }

@@ -97,7 +97,12 @@ fn symptom<'a>(
     }
     let (namespace, name) = (pod.namespace(), reference.name);
     symptom
-        .remedy(format!("kubectl -n {namespace} get {} {name} -o yaml", reference.kind().to_lowercase()))
+        .remedy(format!(
+            "kubectl -n {} get {} {} -o yaml",
+            redact::shell_word(namespace),
+            redact::shell_word(&reference.kind().to_lowercase()),
+            redact::name_argument(name)
+        ))
         .remedy(
             "create it with the keys the pod reads, or mark the reference optional if the pod can do without",
         )

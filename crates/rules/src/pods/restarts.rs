@@ -147,7 +147,7 @@ fn out_of_memory<'a>(
         let pointer = container.spec_pointer("resources/limits/memory");
         symptom = symptom.evidence(Evidence::new(pointer, limit));
     }
-    let logs = format!(" -c {} --previous", container.name);
+    let logs = format!(" -c {} --previous", redact::shell_word(container.name));
     Some(
         symptom
             .command("logs", &logs)
@@ -209,7 +209,9 @@ fn loop_symptom<'a>(look: &Look<'a>, place: Place<'_, 'a>, title: String) -> Sym
         symptom = symptom.evidence(Evidence::new(pointer, container.waiting_reason()).expected("running"));
     }
     symptom.evidence.extend(probe.map(events::evidence));
-    symptom.command("logs", &format!(" -c {} --previous", container.name)).command("describe pod", "")
+    symptom
+        .command("logs", &format!(" -c {} --previous", redact::shell_word(container.name)))
+        .command("describe pod", "")
 }
 
 /// Tells a loop from the back-off after a first crash in a long time.
@@ -272,7 +274,7 @@ pub(super) fn judge_rate<'a>(look: &mut Look<'a>, place: Place<'_, 'a>) -> Optio
         } else {
             "what ends now and then today may end all the time under load"
         })
-        .command("logs", &format!(" -c {} --previous", container.name));
+        .command("logs", &format!(" -c {} --previous", redact::shell_word(container.name)));
     symptom.evidence = history.evidence(container);
     Some(symptom)
 }

@@ -74,7 +74,11 @@ impl<'a> Symptom<'a> {
     /// Adds `kubectl VERB` with the pod's namespace: `command("describe pod", "")`.
     pub(super) fn command(self, verb: &str, arguments: &str) -> Self {
         let (namespace, name) = (self.pod.namespace(), self.pod.name());
-        self.remedy(format!("kubectl -n {namespace} {verb} {name}{arguments}"))
+        self.remedy(format!(
+            "kubectl -n {} {verb} {}{arguments}",
+            redact::shell_word(namespace),
+            redact::name_argument(name)
+        ))
     }
 }
 

@@ -111,7 +111,12 @@ fn resource_backend(look: &mut Look<'_>, namespace: &str, backend: &Value) -> Op
         Problem::new("ROUTE_RESOURCE_MISSING", Outcome::Fail, object.to_string(), title)
             .evidence(Evidence::new("", "absent").expected("present").on(object.clone()))
             .because("the route has nothing to answer from")
-            .remedy(format!("kubectl -n {namespace} get {text} {name}"))
+            .remedy(format!(
+                "kubectl -n {} get {} {}",
+                redact::shell_word(namespace),
+                redact::shell_word(&text),
+                redact::name_argument(name)
+            ))
             .behind(object),
     )
 }

@@ -58,7 +58,11 @@ fn judge(look: &mut Look<'_>, namespace: &str, name: &str, wanted: &Value) -> Op
 }
 
 fn command(service: &ObjectRef, verb: &str) -> String {
-    format!("kubectl -n {} {verb} service {}", service.namespace, service.name)
+    format!(
+        "kubectl -n {} {verb} service {}",
+        redact::shell_word(&service.namespace),
+        redact::name_argument(&service.name)
+    )
 }
 
 fn missing(namespace: &str, name: &str) -> Problem {
@@ -71,7 +75,7 @@ fn missing(namespace: &str, name: &str) -> Problem {
     )
     .evidence(Evidence::new("", "absent").expected("present").on(service.clone()))
     .because("the route answers with an error, always")
-    .remedy(format!("kubectl -n {namespace} get services"))
+    .remedy(format!("kubectl -n {} get services", redact::shell_word(namespace)))
     .remedy("correct the backend's name, bring the Service back, or take the route away")
     .behind(service)
 }
@@ -117,7 +121,7 @@ fn leads_nowhere(service: &Value, target: &str, name: &str, namespace: &str) -> 
         .evidence(Evidence::new("/spec/externalName", target).on(object.clone()))
         .evidence(Evidence::new("", "absent").expected("present").on(missing))
         .because("the name cannot be resolved, so the route answers with an error")
-        .remedy(format!("kubectl -n {namespace} get services"))
+        .remedy(format!("kubectl -n {} get services", redact::shell_word(namespace)))
         .remedy("correct the external name, or bring the Service back")
         .behind(object)
 }
@@ -324,14 +328,16 @@ fn without_pods(
                 .because("it looks intended, but whoever follows the route gets an error")
                 .remedy(match first.wants {
                     Wants::Nothing => format!(
-                        "kubectl -n {namespace} scale {}/{} --replicas=1",
-                        workload.kind.to_lowercase(),
-                        workload.name
+                        "kubectl -n {} scale {}/{} --replicas=1",
+                        redact::shell_word(namespace),
+                        redact::shell_word(&workload.kind.to_lowercase()),
+                        redact::name_argument(&workload.name)
                     ),
                     _ => format!(
-                        "kubectl -n {namespace} describe {} {}",
-                        workload.kind.to_lowercase(),
-                        workload.name
+                        "kubectl -n {} describe {} {}",
+                        redact::shell_word(namespace),
+                        redact::shell_word(&workload.kind.to_lowercase()),
+                        redact::name_argument(&workload.name)
                     ),
                 })
                 .remedy("or take the route away while the workload is down")

@@ -82,7 +82,7 @@ fn of_secret(look: &mut Look<'_>, namespace: &str, name: &str, uses: &[Use<'_>])
     let invalid = |title: String, evidence: Evidence| {
         problem("ROUTE_TLS_INVALID", Outcome::Fail, title)
             .evidence(evidence.on(object.clone()))
-            .remedy(format!("kubectl -n {namespace} get secret {name} -o jsonpath='{{.data.tls\\.crt}}' | base64 -d | openssl x509 -noout -text"))
+            .remedy(format!("kubectl -n {} get secret {} -o jsonpath='{{.data.tls\\.crt}}' | base64 -d | openssl x509 -noout -text", redact::shell_word(namespace), redact::name_argument(name)))
             .remedy("put a certificate and its key into the Secret, or have an issuer do it")
     };
     for key in [CERTIFICATE, KEY] {
@@ -209,7 +209,10 @@ fn missing(look: &Look<'_>, namespace: &str, name: &str, uses: &[Use<'_>]) -> Pr
     Problem::new("ROUTE_TLS_SECRET_MISSING", outcome, object.to_string(), title)
         .evidence(Evidence::new("", "absent").expected("present").on(object.clone()))
         .because("browsers are shown the controller's own certificate, or the connection fails")
-        .remedy(format!("kubectl -n {namespace} get secrets --field-selector type=kubernetes.io/tls"))
+        .remedy(format!(
+            "kubectl -n {} get secrets --field-selector type=kubernetes.io/tls",
+            redact::shell_word(namespace)
+        ))
         .remedy("make the Secret in the namespace where it is looked for")
         .behind(object)
 }

@@ -95,7 +95,7 @@ fn attach_failed(look: &mut Look<'_>, attachment: &Value, served: &Served<'_, '_
         .evidence(Evidence::new("/status/attachError/message", message).on(ObjectRef::of(attachment)))
         .evidence(Evidence::new("/status/attached", "false").expected("true").on(ObjectRef::of(attachment)))
         .because("the pod's containers are not made before its volume is on its node")
-        .remedy(format!("kubectl describe volumeattachment {}", attachment.name()))
+        .remedy(format!("kubectl describe volumeattachment {}", redact::name_argument(attachment.name())))
         .remedy(
             "find the node that still holds the volume; end the pod there, or if that machine is surely off, taint it \
              node.kubernetes.io/out-of-service",
@@ -126,7 +126,7 @@ fn lost_node(look: &mut Look<'_>, attachment: &Value, served: &Served<'_, '_>) {
         .evidence(Evidence::new("/spec/nodeName", node).expected("a node that exists"))
         .because("the volume can be attached nowhere else before it is detached here")
         .remedy("see that the attach-detach controller and the driver's attacher run; they should detach it")
-        .remedy(format!("kubectl describe volumeattachment {}", attachment.name()));
+        .remedy(format!("kubectl describe volumeattachment {}", redact::name_argument(attachment.name())));
     look.find(finding);
 }
 
@@ -147,7 +147,7 @@ fn detach_failed(look: &mut Look<'_>, attachment: &Value, served: &Served<'_, '_
         .since(asked.rfc3339())
         .evidence(Evidence::new("/metadata/deletionTimestamp", asked.rfc3339()).expected("gone"))
         .because("a pod on another node will wait for it")
-        .remedy(format!("kubectl describe volumeattachment {}", attachment.name()));
+        .remedy(format!("kubectl describe volumeattachment {}", redact::name_argument(attachment.name())));
     let error = attachment["status"]["detachError"]["message"].str();
     if !error.is_empty() {
         finding = finding.evidence(Evidence::new("/status/detachError/message", error));

@@ -304,7 +304,7 @@ fn missing(look: &mut Look<'_>, users: &Users<'_>) {
             .evidence(Evidence::new("/spec/volumes", format!("claim {name}")))
             .evidence(Evidence::new("", "absent").expected("present").on(claim))
             .because(why)
-            .remedy(format!("kubectl -n {namespace} get persistentvolumeclaims"))
+            .remedy(format!("kubectl -n {} get persistentvolumeclaims", redact::shell_word(namespace)))
             .remedy("create the claim, or correct the name in the pod's template");
         if let Some(since) = waited {
             finding = finding.since(since.rfc3339());

@@ -224,8 +224,8 @@ fn report(look: &mut Look<'_>, reason: &Reason, claims: &[&Value], users: &Users
                 format!("pending {lasted}; whether it waits by design, its class {class_name} would tell");
             let mut finding = finding("CLAIM_PENDING", title).evidence(class_evidence).remedy(format!(
                 "kubectl -n {} describe persistentvolumeclaim {}",
-                first.namespace(),
-                first.name()
+                redact::shell_word(first.namespace()),
+                redact::name_argument(first.name())
             ));
             finding.outcome = Outcome::Warn;
             finding
@@ -255,8 +255,8 @@ fn report(look: &mut Look<'_>, reason: &Reason, claims: &[&Value], users: &Users
                     .evidence(class_evidence)
                     .remedy(format!(
                         "kubectl -n {} describe persistentvolumeclaim {}",
-                        first.namespace(),
-                        first.name()
+                        redact::shell_word(first.namespace()),
+                        redact::name_argument(first.name())
                     ))
                     .remedy("look into the provisioner's log; a quota or a topology without room is common");
             finding.evidence.extend(event.map(events::evidence));
@@ -282,7 +282,7 @@ fn volume_taken(look: &Look<'_>, claim: &Value, finding: impl FnOnce(&str, Strin
     finding("CLAIM_VOLUME_TAKEN", title)
         .evidence(Evidence::new("/spec/volumeName", name))
         .evidence(Evidence::new(read.0, read.1).expected(wanted).on(volume))
-        .remedy(format!("kubectl get persistentvolume {name} -o yaml"))
+        .remedy(format!("kubectl get persistentvolume {} -o yaml", redact::name_argument(name)))
         .remedy(if is_former {
             "if the data is to be used again, remove spec.claimRef.uid from the volume; then it is bound to this claim"
         } else {

@@ -58,7 +58,7 @@ fn failed(look: &mut Look<'_>, volume: &Value) {
     .evidence(Evidence::new("/status/phase", "Failed").expected("Bound, Available or gone"))
     .evidence(Evidence::new("/status/message", message))
     .because("the storage behind it is still there and paid for, and nobody will try again")
-    .remedy(format!("kubectl describe persistentvolume {}", volume.name()))
+    .remedy(format!("kubectl describe persistentvolume {}", redact::name_argument(volume.name())))
     .remedy("delete what lies behind it by hand, then the volume");
     look.find(finding);
 }

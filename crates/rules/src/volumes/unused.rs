@@ -38,7 +38,11 @@ pub(super) fn judge<'a>(look: &mut Look<'a>, claim: &'a Value, users: &Users<'a>
     }
     let finding = unused(claim, "CLAIM_UNUSED", outcome, finding_title, since)
         .because("it costs money and quota, and nobody knows whether its data is still wanted")
-        .remedy(format!("kubectl -n {namespace} describe persistentvolumeclaim {}", claim.name()))
+        .remedy(format!(
+            "kubectl -n {} describe persistentvolumeclaim {}",
+            redact::shell_word(namespace),
+            redact::name_argument(claim.name())
+        ))
         .remedy("find out whose data it is; then use it, archive it, or delete the claim");
     look.find(finding);
 }
@@ -117,9 +121,9 @@ fn without_pod(look: &mut Look<'_>, claim: &Value, workload: &ObjectRef, users: 
         .because("the workload does not run; its data waits")
         .remedy(format!(
             "kubectl -n {} describe {} {}",
-            workload.namespace,
-            workload.kind.to_lowercase(),
-            workload.name
+            redact::shell_word(&workload.namespace),
+            redact::shell_word(&workload.kind.to_lowercase()),
+            redact::name_argument(&workload.name)
         ));
     look.find(finding);
 }
@@ -161,8 +165,16 @@ fn lost_replica(look: &mut Look<'_>, claim: &Value, place: &Place<'_>) {
         .owned_by(set)
         .evidence(evidence)
         .because("the set runs one replica short; its share of the data is served by nobody")
-        .remedy(format!("kubectl -n {} describe statefulset {}", claim.namespace(), place.set.name()))
-        .remedy(format!("kubectl -n {} describe pod {pod_name}", claim.namespace()));
+        .remedy(format!(
+            "kubectl -n {} describe statefulset {}",
+            redact::shell_word(claim.namespace()),
+            redact::name_argument(place.set.name())
+        ))
+        .remedy(format!(
+            "kubectl -n {} describe pod {}",
+            redact::shell_word(claim.namespace()),
+            redact::name_argument(&pod_name)
+        ));
     look.find(finding);
 }
 

@@ -9,6 +9,7 @@ use super::url::Url;
 use crate::SourceError;
 use crate::redact::decode;
 use crate::tls::{Pair, Trust};
+use ::redact::Secret;
 use base64ct::{Base64, Encoding};
 use object::{Value, value, yaml};
 use std::path::{Path, PathBuf};
@@ -49,10 +50,10 @@ pub(super) struct User {
 pub(super) enum Credentials {
     #[default]
     None,
-    Token(String),
+    Token(Secret),
     /// A file that is read again and again, and the token that counts while it cannot be.
-    TokenFile(PathBuf, String),
-    Password(String, String),
+    TokenFile(PathBuf, Secret),
+    Password(String, Secret),
     Plugin(Box<Plugin>),
 }
 
@@ -184,7 +185,7 @@ fn in_cluster() -> Result<Target, SourceError> {
     let server = server.ok_or_else(|| wrong(folder, "KUBERNETES_SERVICE_HOST and _PORT are no address"))?;
     // Without the file client-go goes by the authorities of the system.
     let trust = Trust { authorities: std::fs::read(folder.join("ca.crt")).ok(), anybody: false };
-    let credentials = Credentials::TokenFile(folder.join("token"), String::new());
+    let credentials = Credentials::TokenFile(folder.join("token"), Secret::new(""));
     let user = User { credentials, ..User::default() };
     let (context, server_name) = ("in-cluster".to_owned(), String::new());
     Ok(Target { context, server, proxy: None, server_name, trust, compresses: true, user })
@@ -323,13 +324,13 @@ impl<'a> Part<'a> {
             return Err(self.wrong("has a token and a password: only one is possible"));
         }
         if let Some(path) = token_file {
-            return Ok(Credentials::TokenFile(path, token.to_owned()));
+            return Ok(Credentials::TokenFile(path, Secret::new(token)));
         }
         if !token.is_empty() {
-            return Ok(Credentials::Token(token.to_owned()));
+            return Ok(Credentials::Token(Secret::new(token)));
         }
         if has_password {
-            return Ok(Credentials::Password(name.to_owned(), password.to_owned()));
+            return Ok(Credentials::Password(name.to_owned(), Secret::new(password)));
         }
         if !plugin.is_null() {
             return self.plugin(plugin, about_cluster).map(|plugin| Credentials::Plugin(Box::new(plugin)));
@@ -377,7 +378,7 @@ impl<'a> Part<'a> {
                 "" => Err(self.wrong(
                     "has no id-token of its auth-provider yet: kubectl gets one, run any command of it",
                 )),
-                token => Ok(Credentials::Token(token.to_owned())),
+                token => Ok(Credentials::Token(Secret::new(token))),
             };
         }
         let instead = FORMER_PROVIDERS.iter().find(|(former, _)| *former == name);

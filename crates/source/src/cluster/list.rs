@@ -4,7 +4,7 @@ use super::discovery::{Discovered, Resource};
 use super::server::{Refusal, Server};
 use super::{is_namespace, names, stored};
 use crate::helm::keep_manifests;
-use crate::redact::redact;
+use crate::redact::{redact, redact_for_copy};
 use crate::{Options, Progress, ReadList, SourceError};
 use futures::StreamExt;
 use futures::stream;
@@ -296,8 +296,11 @@ impl<'a> Reader<'a> {
             if self.options.releases {
                 keep_manifests(object);
             }
-            if !self.options.secrets {
-                redact(object);
+            ::redact::learn(object);
+            match (self.options.secrets, self.options.stored_form) {
+                (true, _) => {}
+                (false, true) => redact_for_copy(object),
+                (false, false) => redact(object),
             }
         }
         objects

@@ -76,23 +76,23 @@ impl Login {
             // (`DirectClientConfig.ClientConfig` in client-go).
             _ if !self.server.is_secure() => pair = None,
             Credentials::None => {}
-            Credentials::Token(token) => authorization = format!("Bearer {}", token.trim()),
-            Credentials::Password(name, password) => authorization = basic(name, password),
+            Credentials::Token(token) => authorization = format!("Bearer {}", token.expose().trim()),
+            Credentials::Password(name, password) => authorization = basic(name, password.expose()),
             Credentials::TokenFile(path, otherwise) => {
                 let token = std::fs::read_to_string(path).map(|token| token.trim().to_owned());
                 let token = match token {
-                    Ok(token) if !token.is_empty() => token,
-                    _ if !otherwise.is_empty() => otherwise.clone(),
+                    Ok(token) if !token.is_empty() => ::redact::Secret::new(&token),
+                    _ if !otherwise.expose().is_empty() => otherwise.clone(),
                     Ok(_) => return Err(format!("the tokenFile {} is empty", path.display())),
                     Err(error) => return Err(format!("the tokenFile {}: {error}", path.display())),
                 };
-                authorization = format!("Bearer {token}");
+                authorization = format!("Bearer {}", token.expose());
                 until = Some(clock() + TOKEN_FILE_PERIOD);
             }
             Credentials::Plugin(plugin) => {
                 let given = plugin.run().await?;
-                if !given.token.is_empty() {
-                    authorization = format!("Bearer {}", given.token);
+                if !given.token.expose().is_empty() {
+                    authorization = format!("Bearer {}", given.token.expose());
                 }
                 (pair, until) = (pair.or(given.pair), given.until);
             }

@@ -239,6 +239,7 @@ fn with_facts(mut loaded: Loaded, version: Option<String>, unread: impl Iterator
 
 fn finish(listed: Listed, server: &Server, discovered: &Discovered, options: &Options<'_>) -> Loaded {
     let Listed { objects, mut notes, .. } = listed;
+    crate::redact::keep_names_visible(objects.iter());
     let newest = newest_time(&objects);
     let (now, now_from) = now(options.at, server.date(), newest);
     if let (Some(date), Some(newest)) = (server.date(), newest)

@@ -5,21 +5,16 @@
 
 use crate::tls::Pair;
 use object::{Time, Value, json, value, yaml};
-use std::io::{ErrorKind, IsTerminal, Read};
-use std::process::{Child, Command, ExitStatus, Stdio};
-use std::time::{Duration, Instant};
+use std::io::{ErrorKind, IsTerminal};
+use std::process::{Command, Stdio};
+use std::time::Duration;
+use system::process::Child;
 
 /// The versions of the protocol that are spoken, as in client-go.
 const API_VERSIONS: [&str; 2] = ["client.authentication.k8s.io/v1", "client.authentication.k8s.io/v1beta1"];
 
 /// How long a plugin may take that nobody can answer.
 const TIMEOUT: Duration = Duration::from_mins(5);
-
-/// How often it is looked whether a plugin has ended.
-const LOOK_EVERY: Duration = Duration::from_millis(5);
-
-/// The most that a plugin may print: 1 MiB.
-const OUTPUT_BYTES_MAX: u64 = 1 << 20;
 
 /// A program that gives credentials.
 #[derive(Clone)]
@@ -37,7 +32,7 @@ pub(super) struct Plugin {
 
 /// What a plugin gave.
 pub(super) struct Credential {
-    pub token: String,
+    pub token: redact::Secret,
     pub pair: Option<Pair>,
     pub until: Option<Time>,
 }
@@ -87,30 +82,23 @@ impl Plugin {
         let info = value!({"kind": "ExecCredential", "apiVersion": self.api_version.as_str(), "spec": spec});
         // What it says to a person who sits there is theirs; in a log it may be a secret.
         let stderr = if std::io::stderr().is_terminal() { Stdio::inherit() } else { Stdio::null() };
-        let started = Command::new(name)
+        let mut command = Command::new(name);
+        command
             .args(&self.arguments)
             .envs(self.environment.iter().map(|(name, value)| (name, value)))
             .env("KUBERNETES_EXEC_INFO", json::to_string(&info))
             .stdin(if is_interactive { Stdio::inherit() } else { Stdio::null() })
             .stdout(Stdio::piped())
-            .stderr(stderr)
-            .spawn();
-        let mut child = started.map_err(|error| self.not_started(&error))?;
-        let stdout = child.stdout.take();
-        let reader = std::thread::spawn(move || {
-            let mut output = Vec::new();
-            // What breaks off is no credential, which is told then.
-            stdout.map(|stdout| stdout.take(OUTPUT_BYTES_MAX).read_to_end(&mut output));
-            output
-        });
-        let deadline = (!is_interactive).then(|| Instant::now() + TIMEOUT);
-        let ended =
-            wait(&mut child, deadline).map_err(|error| format!("the credential plugin {name}: {error}"))?;
-        let how = match ended.map(|status| status.code()) {
-            Some(Some(0)) => return Ok(reader.join().unwrap_or_default()),
-            Some(Some(code)) => format!("failed with exit code {code}"),
-            Some(None) => "was ended by a signal".to_owned(),
-            None => format!("did not end within {} s", TIMEOUT.as_secs()),
+            .stderr(stderr);
+        let child = Child::spawn_interactive(&mut command).map_err(|error| self.not_started(&error))?;
+        let ended = child.output(if is_interactive { Duration::MAX } else { TIMEOUT }, &|| false);
+        let how = match ended {
+            Ok(output) if output.status.success() => return Ok(output.stdout),
+            Ok(output) => match output.status.code() {
+                Some(code) => format!("failed with exit code {code}"),
+                None => "was ended by a signal".to_owned(),
+            },
+            Err(error) => error.to_string(),
         };
         Err(format!(
             "the credential plugin {name} {how}: what it says is shown by kubectl, and here on a terminal"
@@ -121,11 +109,7 @@ impl Plugin {
         let name = &self.command;
         match error.kind() {
             ErrorKind::NotFound => {
-                // Escape sequences could hide or move text on a terminal.
-                let hint = self
-                    .install_hint
-                    .trim()
-                    .replace(|letter: char| letter.is_control() && letter != '\n', "");
+                let hint = self.install_hint.trim().to_owned();
                 let hint =
                     if hint.is_empty() { "install it, or add its folder to PATH".to_owned() } else { hint };
                 format!("the credential plugin {name} is not installed: {hint}")
@@ -157,24 +141,9 @@ impl Plugin {
         }
         let pair = Pair { certificate: certificate.into(), key: key.into() };
         Ok(Credential {
-            token: text("token").to_owned(),
+            token: redact::Secret::new(text("token")),
             pair: Some(pair).filter(|pair| !pair.key.is_empty()),
             until: status["expirationTimestamp"].as_time(),
         })
-    }
-}
-
-/// Waits for a program; ends it at the deadline, and then gives nothing.
-fn wait(child: &mut Child, deadline: Option<Instant>) -> std::io::Result<Option<ExitStatus>> {
-    loop {
-        if let Some(status) = child.try_wait()? {
-            return Ok(Some(status));
-        }
-        if deadline.is_some_and(|deadline| deadline < Instant::now()) {
-            child.kill()?;
-            child.wait()?;
-            return Ok(None);
-        }
-        std::thread::sleep(LOOK_EVERY);
     }
 }

@@ -180,7 +180,7 @@ impl Server {
     /// Asks what an object would be if this were applied to it. Nothing is stored, so it may be asked again.
     pub(super) async fn apply_dry(&self, path: &str, object: &Value) -> Result<Value, Refusal> {
         let path = format!("{path}?dryRun=All&fieldManager=seaworthy&force=true");
-        let body = Bytes::from(json::to_string(object));
+        let body = request_body(object);
         let media_type = "application/apply-patch+yaml";
         let call = Call { method: Method::PATCH, media_type, body, is_repeatable: true };
         self.ask(&path, "application/json", &call, false).await
@@ -195,7 +195,7 @@ impl Server {
     ) -> Result<Value, Refusal> {
         let is_repeatable = method == Method::GET;
         let (media_type, body) = body.unwrap_or(("", &Value::Null));
-        let body = if media_type.is_empty() { Bytes::new() } else { Bytes::from(json::to_string(body)) };
+        let body = if media_type.is_empty() { Bytes::new() } else { request_body(body) };
         let call = Call { method, media_type, body, is_repeatable };
         let answer = timeout(self.request_timeout, self.request(path, "application/json", &call)).await;
         answer.unwrap_or_else(|_| Err(self.late()))
@@ -512,11 +512,18 @@ fn refusal(
     let name = status.canonical_reason().unwrap_or("refused").to_lowercase();
     let message = match answer["message"].as_str() {
         Some(message) => message.to_owned(),
-        None => String::from_utf8_lossy(body).chars().take(SAID_LETTERS_MAX).collect(),
+        None => ::redact::text(&String::from_utf8_lossy(body)).chars().take(SAID_LETTERS_MAX).collect(),
     };
     let parts = [message.trim(), flaw.as_deref().unwrap_or_default()];
     let parts: Vec<&str> = parts.into_iter().filter(|part| !part.is_empty()).collect();
     let colon = if parts.is_empty() { "" } else { ": " };
     let reason = format!("{name} ({code}){colon}{}", parts.join("; "));
     Refusal { code, reason, status: answer.clone(), wait }
+}
+
+/// Writes JSON with the escapes of Go's `encoding/json`. The API server stores the `data` of a ControllerRevision as it was sent,
+/// and compares it byte by byte with what controllers send.
+fn request_body(body: &Value) -> Bytes {
+    let escape = |text: String, letter: char| text.replace(letter, &format!("\\u{:04x}", u32::from(letter)));
+    ['&', '<', '>', '\u{2028}', '\u{2029}'].into_iter().fold(json::to_string(body), escape).into()
 }

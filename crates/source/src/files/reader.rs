@@ -229,14 +229,18 @@ impl Reader<'_> {
         let cleared = around::clear(text);
         let (stem, extension) = named.parts();
         let mut file = self.batch.file(&named.name, stem, named.is_among);
+        let mut nodes_left = Some(yaml::nodes_allowed(text));
         for (document, lines_before) in cleared.documents() {
+            if nodes_left.is_none() {
+                break;
+            }
             // YAML contains JSON, but its reader is slower and gives up a whole document where the other saves its items.
             let is_json = json::is_likely(document)
                 && (extension == "json" || json::begins_well(document) || !yaml::is_well_formed(document));
             if is_json {
                 json::read(document, lines_before, &mut file);
             } else {
-                yaml::read(document, lines_before, &mut file);
+                yaml::read(document, lines_before, &mut nodes_left, &mut file);
             }
         }
         if text.trim() == "null" {

@@ -2,7 +2,7 @@
 
 use super::json;
 use crate::gather::{Document, Fault, File};
-use object::yaml::{Limits, NODES_MAX, parse_documents};
+use object::yaml::{Limits, NODES_MAX, YamlError, parse_documents};
 
 /// A text has no more nodes than bytes; only aliases could make more of them.
 const NODES_PER_BYTE_MAX: usize = 1;
@@ -10,20 +10,35 @@ const NODES_PER_BYTE_MAX: usize = 1;
 /// What troubleshoot writes over addresses and credentials in a support bundle, without regard to YAML syntax.
 const REDACTED: &str = "***HIDDEN***";
 
-/// Tells whether a text can be read as a whole.
-pub(super) fn is_well_formed(text: &str) -> bool {
-    parse_documents(text, limits(text)).is_ok()
+/// Returns how many nodes all documents of a file may have together, with aliases counted as often as they are used.
+pub(super) fn nodes_allowed(file: &str) -> usize {
+    NODES_MAX.max(file.len().saturating_mul(NODES_PER_BYTE_MAX))
 }
 
-/// Reads a document that stands behind so many lines.
-pub(super) fn read(text: &str, lines_before: usize, file: &mut File<'_>) {
-    let error = match parse_documents(text, limits(text)) {
+/// Tells whether a text can be read as a whole.
+pub(super) fn is_well_formed(text: &str) -> bool {
+    parse_documents(text, limits(text, nodes_allowed(text))).is_ok()
+}
+
+/// Reads a document that stands behind so many lines. `nodes_left` is what its file may still have; nothing is left after a
+/// document that exceeds it.
+pub(super) fn read(text: &str, lines_before: usize, nodes_left: &mut Option<usize>, file: &mut File<'_>) {
+    let error = match parse_documents(text, limits(text, nodes_left.unwrap_or_default())) {
         // Unquoted, the marker would be an alias.
         Err(_) if text.contains(REDACTED) => {
-            return read(&text.replace(REDACTED, "___HIDDEN___"), lines_before, file);
+            return read(&text.replace(REDACTED, "___HIDDEN___"), lines_before, nodes_left, file);
+        }
+        Err(error) if error.is_node_limit() => {
+            *nodes_left = None;
+            let message = format!(
+                "the aliases of this file expand to more nodes than the limit of {NODES_MAX}; the rest of the file was not read"
+            );
+            YamlError { message, ..error }
         }
         Err(error) => error,
         Ok(documents) => {
+            *nodes_left =
+                nodes_left.map(|left| left - documents.iter().map(|document| document.nodes).sum::<usize>());
             for document in documents {
                 let line = document.line + lines_before;
                 match document.value.as_str().filter(|text| json::is_likely(text)) {
@@ -47,8 +62,7 @@ pub(super) fn read(text: &str, lines_before: usize, file: &mut File<'_>) {
     );
 }
 
-fn limits(text: &str) -> Limits {
-    let nodes_max = NODES_MAX.max(text.len().saturating_mul(NODES_PER_BYTE_MAX));
+fn limits(text: &str, nodes_max: usize) -> Limits {
     Limits { bytes_max: text.len(), nodes_max, ..Limits::default() }
 }
 

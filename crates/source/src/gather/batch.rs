@@ -136,6 +136,11 @@ impl Batch {
         is_alone.then_some(record)
     }
 
+    /// Drops the objects that a copy holds only for Velero.
+    pub(crate) fn drop_placeholders(&mut self) {
+        self.objects.retain(|given| given.object.annotation(crate::PLACEHOLDER_ANNOTATION).is_none());
+    }
+
     /// Drops everything that was read from some files, except objects that were exported from a cluster.
     pub(crate) fn forget(&mut self, is_dropped: impl Fn(&str) -> bool) {
         let mut dropped: Vec<bool> = self.files.iter().map(|file| is_dropped(&file.name)).collect();

@@ -292,6 +292,6 @@ fn missing_namespace(namespace: &Value, users: &[&Value]) -> Finding {
         .because(
             "the API server rejects objects in a namespace that does not exist; they were tried as if it did",
         )
-        .remedy(format!("kubectl create namespace {name}"));
+        .remedy(format!("kubectl create namespace {}", redact::name_argument(name)));
     if is_chart { finding.remedy("or install the chart with helm --create-namespace") } else { finding }
 }

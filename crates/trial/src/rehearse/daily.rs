@@ -8,7 +8,7 @@ use object::{ObjectExt, Value, value};
 use report::{Chapter, Finding, ObjectRef, Outcome, Table};
 use schema::KubernetesVersion;
 use std::time::Duration;
-use steps::{Action, Step, Target};
+use steps::{Action, Step, Target, Tracking};
 use view::View;
 
 /// The largest Deployment that is rolled out anew.
@@ -87,30 +87,32 @@ pub(super) async fn follow<C: Staging>(
     steps: &Value,
     version: KubernetesVersion,
 ) -> Result<(), String> {
+    let tracking = Tracking::new(cluster);
     for step in read(steps, version)? {
-        steps::act(cluster, &step.action, step.patience, 0).await?;
+        tracking.step(&step).await?;
     }
     Ok(())
 }
 
 async fn try_out<C: Staging>(cluster: &C, test: &PlanTest, version: KubernetesVersion) -> Result<(), String> {
     let steps = read(&test.steps, version)?;
-    let mut made = Vec::new();
+    let (tracking, mut made) = (Tracking::new(cluster), Vec::new());
     let mut result = Ok(());
     for step in &steps {
         if let Action::Create(objects) = &step.action {
             made.extend(objects);
         }
-        result = steps::act(cluster, &step.action, step.patience, 0).await;
+        result = tracking.step(step).await;
         if result.is_err() {
             break;
         }
     }
+    let cleanup = Tracking::protecting_others(cluster, tracking.into_created(), &|_| {});
     for (resource, object) in made.into_iter().rev() {
         let (namespace, name) = (object.namespace().to_owned(), object.name().to_owned());
         let target = Target { resource: resource.clone(), namespace, name };
         let gone = Action::Delete { target, propagation: Some("Background"), grace_s: None };
-        result = result.and(steps::act(cluster, &gone, TEST_MAX, 0).await);
+        result = result.and(steps::act(&cleanup, &gone, TEST_MAX, 0).await);
     }
     result
 }

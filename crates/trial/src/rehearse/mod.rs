@@ -12,12 +12,14 @@ mod daily;
 mod findings;
 mod forward;
 mod live;
+mod lossy;
 mod plan;
 mod release;
 mod words;
 
 pub(crate) use forward::{NODE_DRAIN, skipped_drain};
-pub use live::{Staging, Upgraded, upgrade};
+pub use live::{Direction, Staging, Upgraded, upgrade};
+pub use lossy::LossyEviction;
 pub use plan::{Part, Plan, PlanError, PlanStep, PlanTest};
 pub use release::Release;
 

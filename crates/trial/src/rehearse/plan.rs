@@ -34,6 +34,12 @@ pub struct Plan {
     pub soak: Duration,
     /// How long a node may take to be emptied.
     pub drain_timeout: Duration,
+    /// How long one of the team's commands may take.
+    pub command_timeout: Duration,
+    /// Whether a live run stops before it evicts a pod that has no controller.
+    pub stops_for_unmanaged_pods: bool,
+    /// Whether a live run stops before it evicts a pod that has an emptyDir volume.
+    pub stops_for_empty_dir_data: bool,
     /// What is done, in this order.
     pub steps: Vec<PlanStep>,
     /// What must work before and after.
@@ -141,6 +147,23 @@ pub enum PlanError {
 }
 
 impl Plan {
+    /// The default of `commandTimeout`.
+    pub const COMMAND_TIMEOUT: Duration = Duration::from_secs(3600);
+
+    fn with_defaults(from: Release, steps: Vec<PlanStep>, tests: Vec<PlanTest>) -> Self {
+        Self {
+            from,
+            soak: SOAK,
+            drain_timeout: DRAIN_TIMEOUT,
+            command_timeout: Self::COMMAND_TIMEOUT,
+            stops_for_unmanaged_pods: false,
+            stops_for_empty_dir_data: false,
+            steps,
+            tests,
+            logs: None,
+        }
+    }
+
     /// Plans the way from one release to another, each minor by itself; `from` is what the cluster says of itself if nobody
     /// says it.
     ///
@@ -180,14 +203,14 @@ impl Plan {
             steps.extend(waves.iter().cloned().map(|nodes| PlanStep::new(Part::Nodes(nodes), to)));
         }
         let tests = super::daily::tests(view);
-        Ok(Self { from, soak: SOAK, drain_timeout: DRAIN_TIMEOUT, steps, tests, logs: None })
+        Ok(Self::with_defaults(from, steps, tests))
     }
 
     /// Plans only the drains of an upgrade, with a control plane that stays at one version.
     pub(crate) fn of_drains(view: &View, version: KubernetesVersion) -> Self {
         let from = Release::from(version);
         let steps = waves(view).into_iter().map(|nodes| PlanStep::new(Part::Nodes(nodes), from)).collect();
-        Self { from, soak: SOAK, drain_timeout: DRAIN_TIMEOUT, steps, tests: Vec::new(), logs: None }
+        Self::with_defaults(from, steps, Vec::new())
     }
 
     /// Has new API servers serve the APIs of the release before until all else is upgraded: up to then the way back is open.
@@ -238,6 +261,9 @@ impl Plan {
         let mut plan = value!({
             "apiVersion": explore::API_VERSION, "kind": KIND,
             "from": self.from.to_string(), "soak": written(self.soak), "drainTimeout": written(self.drain_timeout),
+            "commandTimeout": written(self.command_timeout),
+            "unmanagedPods": if self.stops_for_unmanaged_pods { "stop" } else { "evict" },
+            "emptyDirData": if self.stops_for_empty_dir_data { "stop" } else { "delete" },
             "steps": self.steps.iter().map(step).collect::<Value>(),
             "tests": self.tests.iter().map(test).collect::<Value>(),
         });
@@ -291,6 +317,11 @@ impl Plan {
         let from = release(&fields.require("from")?)?;
         let soak = fields.or("soak", SOAK, span)?;
         let drain_timeout = fields.or("drainTimeout", DRAIN_TIMEOUT, span)?;
+        let command_timeout = fields.or("commandTimeout", Self::COMMAND_TIMEOUT, span)?;
+        let stops_for_unmanaged_pods =
+            fields.or("unmanagedPods", false, |node| node.word(&[("evict", false), ("stop", true)]))?;
+        let stops_for_empty_dir_data =
+            fields.or("emptyDirData", false, |node| node.word(&[("delete", false), ("stop", true)]))?;
         let node = fields.require("steps")?;
         let steps = read_steps(&node, from)?;
         if steps.is_empty() {
@@ -301,7 +332,17 @@ impl Plan {
         })?;
         let logs = fields.maybe("logs", command)?;
         fields.finish()?;
-        Ok(Self { from, soak, drain_timeout, steps, tests, logs })
+        Ok(Self {
+            from,
+            soak,
+            drain_timeout,
+            command_timeout,
+            stops_for_unmanaged_pods,
+            stops_for_empty_dir_data,
+            steps,
+            tests,
+            logs,
+        })
     }
 
     /// Checks that the cluster has what the plan names.

@@ -206,6 +206,8 @@ fn words(line: &str) -> Result<Vec<String>, String> {
     if quoted.is_some() { Err("a quote has no end".to_owned()) } else { Ok(words) }
 }
 
+const JQ_TIME_MAX: std::time::Duration = std::time::Duration::from_secs(60);
+
 /// Has `jq` itself answer; it always gives a list.
 fn jq(value: &Value, filter: &str) -> Result<Value, String> {
     let mut command = Command::new("jq");
@@ -214,12 +216,12 @@ fn jq(value: &Value, filter: &str) -> Result<Value, String> {
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .stderr(Stdio::piped());
-    let mut running = command.spawn().map_err(|error| format!("the program jq is needed for it: {error}"))?;
-    if let Some(mut input) = running.stdin.take() {
-        // A filter that is wrong is told before anything is read.
-        drop(input.write_all(json::to_string(&plain(value)).as_bytes()));
-    }
-    let ended = running.wait_with_output().map_err(|error| error.to_string())?;
+    let mut running = system::process::Child::spawn(&mut command)
+        .map_err(|error| format!("the program jq is needed for it: {error}"))?;
+    let (input, text) = (running.take_stdin(), json::to_string(&plain(value)));
+    // jq reports a wrong filter before it reads anything.
+    std::thread::spawn(move || input.map(|mut input| input.write_all(text.as_bytes())));
+    let ended = running.output(JQ_TIME_MAX, &|| false).map_err(|error| format!("jq {error}"))?;
     if !ended.status.success() {
         return Err(String::from_utf8_lossy(&ended.stderr).trim().to_owned());
     }

@@ -1,15 +1,14 @@
 //! Steps in containers of this machine, by the command line that podman and docker share.
 
 use super::folders::{Folders, open_to_all, set_mode};
-use super::output::{Output, kill};
+use super::output::Output;
 use super::place::{Ended, Files, Place, Pod, Runner, Stop, Task};
 use super::{IMAGE, shell};
 use object::{Quantity, Value};
 use std::collections::VecDeque;
 use std::fs;
-use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::Command;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -59,7 +58,8 @@ impl Containers {
     pub fn new(scratch: PathBuf, passed: Vec<(String, String)>, kept: super::Kept) -> Result<Self, String> {
         let mut why = Vec::new();
         for engine in ["podman", "docker"] {
-            let asked = Command::new(engine).args(["ps", "--quiet"]).stdin(Stdio::null()).output();
+            let asked =
+                system::process::output(Command::new(engine).args(["ps", "--quiet"]), super::HELPER_TIME_MAX);
             let said = match asked {
                 Ok(ended) if ended.status.success() => {
                     let (configs, passed) = lend(&scratch, passed)?;
@@ -172,7 +172,7 @@ impl Containered {
 
     fn engine(&self, words: &[&str]) {
         // What is gone already needs no end.
-        drop(Command::new(&self.engine).args(words).stdin(Stdio::null()).output());
+        drop(system::process::output(Command::new(&self.engine).args(words), super::HELPER_TIME_MAX));
     }
 }
 
@@ -188,11 +188,8 @@ impl Place for Containered {
             }
             say(line);
         };
-        let end = |child: &std::process::Child| {
-            self.engine(&["rm", "--force", &name]);
-            kill(child);
-        };
-        let ended = Output::run(self.command(task, &name).process_group(0), &hear, stop, &end);
+        let end = || self.engine(&["rm", "--force", &name]);
+        let ended = Output::run(&mut self.command(task, &name), &hear, stop, &end);
         let last: Vec<String> = last.into_inner().unwrap_or_else(PoisonError::into_inner).into();
         match ended {
             Ended::Exited(NOT_MADE) => {

@@ -1,23 +1,26 @@
 //! Files that workflows bring along: from a Git repository, written out, or packed somewhere.
 
 use super::flow::{Flow, wait};
-use super::place::{Files, Place, Runner};
+use super::place::{Files, Place, Runner, Stop};
 use super::task::{finished, kept};
 use crate::expression::{Names, absolute, text};
 use object::Value;
 use std::fs;
 use std::io::Read;
-use std::os::unix::fs::PermissionsExt;
-use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::path::Path;
+use std::process::Command;
 use std::sync::Arc;
 use std::time::Duration;
+use system::files::Readers;
+use system::process::{Child, piped};
 
 /// Where a repository lies that says nothing about it.
 const REPOSITORY: &str = "/data/repo";
 /// How often fetching is tried, and the first pause between.
 const TRIES: i64 = 5;
 const PAUSE: Duration = Duration::from_millis(100);
+/// How long git, curl and tar may take in a step without a timeout.
+const TOOL_TIME_MAX: Duration = Duration::from_mins(30);
 
 /// Brings all files of a step.
 pub(crate) fn bring(flow: &mut Flow<'_>, content: &Value) -> Result<(), String> {
@@ -33,48 +36,31 @@ pub(crate) fn bring(flow: &mut Flow<'_>, content: &Value) -> Result<(), String> 
         let mode = file["mode"].as_i64().map_or(0o644, |mode| mode as u32);
         flow.place.files().write(&path, written.as_bytes(), mode)?;
     }
-    let scratch = Scratch::new()?;
+    let scratch = system::files::temporary_directory("content").map_err(|error| error.to_string())?;
     if content["git"].as_map().is_some() {
-        clone(flow, &content["git"], &scratch.0)?;
+        clone(flow, &content["git"], scratch.path())?;
     }
     for tarball in content["tarball"].items() {
         let (url, path) =
             (finished(tarball["url"].str(), &flow.names)?, finished(tarball["path"].str(), &flow.names)?);
-        let packed = scratch.0.join("tarball");
+        let packed = scratch.path().join("tarball");
         tool(
             Command::new("curl")
                 .args(["--fail", "--silent", "--show-error", "--location", "--output"])
                 .arg(&packed)
                 .args(["--", &url]),
+            &flow.stop,
         )?;
-        let unpacked = scratch.0.join("unpacked");
+        let unpacked = scratch.path().join("unpacked");
         fs::create_dir_all(&unpacked).map_err(|error| error.to_string())?;
         tool(
             Command::new("tar").arg("--extract").arg("--file").arg(&packed).arg("--directory").arg(&unpacked),
+            &flow.stop,
         )?;
         copy(flow, &unpacked, &path)?;
         drop(fs::remove_dir_all(&unpacked));
     }
     Ok(())
-}
-
-/// A folder that goes when nobody needs it.
-struct Scratch(PathBuf);
-
-impl Scratch {
-    fn new() -> Result<Self, String> {
-        let name = format!("seaworthy-content-{}-{:?}", std::process::id(), std::thread::current().id());
-        let path = std::env::temp_dir().join(name.replace(['(', ')'], ""));
-        drop(fs::remove_dir_all(&path));
-        fs::create_dir_all(&path).map_err(|error| format!("{}: {error}", path.display()))?;
-        Ok(Self(path))
-    }
-}
-
-impl Drop for Scratch {
-    fn drop(&mut self) {
-        drop(fs::remove_dir_all(&self.0));
-    }
 }
 
 fn copy(flow: &Flow<'_>, from: &Path, to: &str) -> Result<(), String> {
@@ -87,12 +73,12 @@ fn copy(flow: &Flow<'_>, from: &Path, to: &str) -> Result<(), String> {
     flow.place.files().put(to, &mut bytes.as_slice())
 }
 
-fn tool(command: &mut Command) -> Result<(), String> {
+fn tool(command: &mut Command, stop: &Stop) -> Result<(), String> {
     let name = command.get_program().to_string_lossy().into_owned();
-    let ended = command
-        .stdin(Stdio::null())
-        .output()
+    let child = Child::spawn(piped(command))
         .map_err(|error| format!("the program {name} is needed for it: {error}"))?;
+    let ended =
+        child.output(TOOL_TIME_MAX, &|| stop.due().is_some()).map_err(|error| format!("{name} {error}"))?;
     let said = String::from_utf8_lossy(&ended.stderr);
     let last: Vec<&str> = said.lines().filter(|line| !line.trim().is_empty()).collect();
     let last = last[last.len().saturating_sub(3)..].join("; ");
@@ -113,8 +99,8 @@ fn clone(flow: &mut Flow<'_>, git: &Value, scratch: &Path) -> Result<(), String>
     };
     let (uri, revision) = (field("uri")?, field("revision")?);
     let (user, token, key) = (secret("username")?, secret("token")?, secret("sshKey")?);
-    flow.run.hide_text(&token);
-    flow.run.hide_text(&key);
+    redact::register(&token);
+    redact::register(&key);
     let repository = scratch.join("repository");
     let mut config: Vec<(String, String)> = vec![("credential.helper".to_owned(), String::new())];
     if !token.is_empty() && git["authType"] == "header" {
@@ -129,9 +115,8 @@ fn clone(flow: &mut Flow<'_>, git: &Value, scratch: &Path) -> Result<(), String>
     }
     let ssh = scratch.join("key");
     if !key.is_empty() {
-        let written = fs::write(&ssh, key.trim_end().to_owned() + "\n");
-        let closed = written.and_then(|()| fs::set_permissions(&ssh, fs::Permissions::from_mode(0o600)));
-        closed.map_err(|error| error.to_string())?;
+        let key = key.trim_end().to_owned() + "\n";
+        system::files::write(&ssh, key.as_bytes(), Readers::Owner).map_err(|error| error.to_string())?;
     }
     let run = |words: &[&str]| {
         let mut command = Command::new("git");
@@ -149,7 +134,7 @@ fn clone(flow: &mut Flow<'_>, git: &Value, scratch: &Path) -> Result<(), String>
             "GIT_SSH_COMMAND",
             format!("ssh -o BatchMode=yes -o StrictHostKeyChecking=accept-new{identity}"),
         );
-        tool(&mut command)
+        tool(&mut command, &flow.stop)
     };
     let at = repository.display().to_string();
     let paths = git["paths"]
@@ -190,7 +175,7 @@ fn clone(flow: &mut Flow<'_>, git: &Value, scratch: &Path) -> Result<(), String>
         pause *= 2;
         fetched = fetch();
     }
-    fetched.map_err(|why| format!("{uri} could not be fetched: {}", flow.run.shown(&why)))?;
+    fetched.map_err(|why| format!("{uri} could not be fetched: {why}"))?;
     let to = field("mountPath")?;
     copy(flow, &repository, if to.is_empty() { REPOSITORY } else { to.trim_end_matches('/') })
 }

@@ -31,10 +31,21 @@ pub(crate) fn copies(strategy: &Value, names: &Names) -> Result<Vec<Names>, Stri
         (None, Some(max)) => max.min(shortest.unwrap_or(max)),
         (None, None) => shortest.unwrap_or(1),
     };
-    let matrix_count: usize = matrix.iter().map(|(_, items)| items.len()).product();
+    let matrix_count = matrix.iter().map(|(_, items)| items.len()).fold(1, usize::saturating_mul);
     let total = matrix_count.saturating_mul(shard_count);
     if total > COPIES_MAX {
-        return Err(format!("{total} copies are more than {COPIES_MAX}"));
+        let count = if total == usize::MAX { "too many".to_owned() } else { total.to_string() };
+        return Err(format!("the matrix and the shards expand to {count} copies; the limit is {COPIES_MAX}"));
+    }
+    // `count: 0` switches a step off on purpose; an empty list usually comes from a pattern that matched nothing.
+    if total == 0 && number("count")? != Some(0) {
+        for (field, lists) in [("matrix", &matrix), ("shards", &shards)] {
+            if let Some((name, _)) = lists.iter().find(|(_, items)| items.is_empty()) {
+                return Err(format!(
+                    "{field}.{name} is empty, so nothing would run; use a condition to skip the step"
+                ));
+            }
+        }
     }
     let copy = |index: usize| {
         let (matrix_index, shard_index) = (index / shard_count, index % shard_count);

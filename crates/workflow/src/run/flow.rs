@@ -318,11 +318,11 @@ impl<'f> Flow<'f> {
             names.set("step.results", results.as_str());
             self.names.set(format!("step.{}.results", step.id), results);
         }
-        let (task, _) = task(container, &names, &*self.run.runner, &|text| self.run.hide_text(text))?;
+        let (task, _) = task(container, &names, &*self.run.runner)?;
         let (last, lacks) = (Mutex::new(VecDeque::new()), Mutex::new(BTreeSet::new()));
         let say = |line: &str| {
             lacks.lock().unwrap_or_else(PoisonError::into_inner).extend(not_found(line).map(str::to_owned));
-            let line = self.run.shown(line);
+            let line = redact::text(line);
             (self.run.say)(Event::Line(&self.path, &line));
             let mut last = last.lock().unwrap_or_else(PoisonError::into_inner);
             if last.len() == LINES_KEPT {

@@ -43,6 +43,9 @@ pub type Kept = Arc<dyn Fn(&str, &str, &str) -> Option<String> + Send + Sync>;
 /// The image of steps that name none.
 const IMAGE: &str = "busybox:1";
 
+/// How long podman, docker and unshare may take to answer.
+const HELPER_TIME_MAX: Duration = Duration::from_secs(60);
+
 /// How deeply workflows may run others.
 const DEPTH_MAX: usize = 10;
 
@@ -84,8 +87,6 @@ pub struct Run<'a> {
     /// When nobody is there.
     pub pause: &'a (dyn Fn(&str) -> Result<(), String> + Sync),
     numbers: Mutex<BTreeMap<String, usize>>,
-    /// Texts that are nobody's business.
-    secrets: Mutex<Vec<String>>,
 }
 
 impl<'a> Run<'a> {
@@ -100,17 +101,7 @@ impl<'a> Run<'a> {
         pause: &'a (dyn Fn(&str) -> Result<(), String> + Sync),
     ) -> Self {
         let namespace = namespace.to_owned();
-        Self {
-            library,
-            runner,
-            stop,
-            artifacts,
-            namespace,
-            say,
-            pause,
-            numbers: Mutex::default(),
-            secrets: Mutex::default(),
-        }
+        Self { library, runner, stop, artifacts, namespace, say, pause, numbers: Mutex::default() }
     }
 
     /// Runs a workflow with parameters.
@@ -158,7 +149,6 @@ impl<'a> Run<'a> {
             Plan::make(self.library, workflow, given, &names)
         };
         let done = planned.and_then(|plan| {
-            self.hide(&workflow.value["spec"]["config"], given);
             let seconds = [&plan.spec["job"], &plan.spec["pod"]]
                 .into_iter()
                 .filter_map(|part| part["activeDeadlineSeconds"].as_i64())
@@ -198,27 +188,5 @@ impl<'a> Run<'a> {
         }
         result.root.took = began.elapsed();
         result
-    }
-
-    /// Remembers what must not be seen in what steps write.
-    fn hide(&self, parameters: &Value, given: &[(String, Value)]) {
-        let is_sensitive = |name: &str| parameters[name]["sensitive"].bool();
-        let sensitive = given
-            .iter()
-            .filter(|(name, _)| is_sensitive(name))
-            .map(|(_, value)| crate::expression::text(value));
-        sensitive.for_each(|text| self.hide_text(&text));
-    }
-
-    pub(crate) fn hide_text(&self, text: &str) {
-        // A very short one would make everything unreadable.
-        let lines = text.lines().map(str::trim).filter(|line| line.len() >= 4).map(str::to_owned);
-        self.secrets.lock().unwrap_or_else(PoisonError::into_inner).extend(lines);
-    }
-
-    /// Gives a line without what must not be seen.
-    fn shown(&self, line: &str) -> String {
-        let secrets = self.secrets.lock().unwrap_or_else(PoisonError::into_inner);
-        secrets.iter().fold(line.to_owned(), |line, secret| line.replace(secret.as_str(), "*****"))
     }
 }

@@ -3,9 +3,10 @@
 use super::place::{Ended, Stop};
 use std::io::{BufRead, BufReader, Read};
 use std::os::unix::process::ExitStatusExt;
-use std::process::{Child, Command, ExitStatus, Stdio};
+use std::process::{Command, ExitStatus, Stdio};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, sync_channel};
 use std::time::{Duration, Instant};
+use system::process::Child;
 
 /// The longest line; a longer one becomes several.
 const LINE_BYTES_MAX: u64 = 16 << 10;
@@ -19,16 +20,17 @@ const POLL: Duration = Duration::from_millis(10);
 pub(crate) struct Output;
 
 impl Output {
-    /// Runs a command to its end; `end` is how it is ended before.
+    /// Runs a command to its end; `end` is called before its process group is killed.
     pub(crate) fn run(
         command: &mut Command,
         say: &(dyn Fn(&str) + Sync),
         stop: &Stop,
-        end: &dyn Fn(&Child),
+        end: &dyn Fn(),
     ) -> Ended {
         let name = command.get_program().to_string_lossy().into_owned();
         let spawned = std::io::pipe().and_then(|(reader, writer)| {
-            let child = command.stdin(Stdio::null()).stdout(writer.try_clone()?).stderr(writer).spawn()?;
+            let child =
+                Child::spawn(command.stdin(Stdio::null()).stdout(writer.try_clone()?).stderr(writer))?;
             // Or the pipe would never end.
             command.stdout(Stdio::null()).stderr(Stdio::null());
             Ok((child, reader))
@@ -63,12 +65,14 @@ impl Output {
             if stopped.is_none() {
                 stopped = stop.due();
                 if stopped.is_some() {
-                    end(&child);
+                    end();
+                    child.kill();
                 }
             }
         };
         // What it left running in the background ends with it, as in a container.
-        end(&child);
+        end();
+        child.kill();
         let began = Instant::now();
         while let Ok(line) = lines.recv_timeout(LAST_WORDS.saturating_sub(began.elapsed())) {
             say(&line);
@@ -103,14 +107,6 @@ pub(crate) fn not_found(line: &str) -> Option<&str> {
         .or_else(|| said.strip_suffix(": command not found"))
         .filter(|_| is_shell)?;
     said.rsplit(": ").next()
-}
-
-/// Kills a process and all that it started.
-pub(crate) fn kill(child: &Child) {
-    if let Some(group) = i32::try_from(child.id()).ok().and_then(rustix::process::Pid::from_raw) {
-        // Who has ended already needs no signal.
-        let _ = rustix::process::kill_process_group(group, rustix::process::Signal::KILL);
-    }
 }
 
 fn lines(reader: impl Read + Send + 'static) -> Receiver<String> {

@@ -1,14 +1,13 @@
 //! Steps as processes of this machine, without images: in folders of their own that lie where a pod would have them.
 
-use super::folders::{Folders, open_to_all};
-use super::output::{Output, kill};
+use super::folders::{Folders, set_mode};
+use super::output::Output;
 use super::place::{Ended, Files, Place, Pod, Runner, Stop, Task};
 use super::shell;
 use crate::expression::quote;
 use std::fs;
-use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::Command;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
@@ -58,11 +57,9 @@ impl Processes {
         let ways = [vec!["unshare", "--mount"], vec!["unshare", "--map-root-user", "--mount"]];
         let mut why = String::new();
         let works = |way: &&Vec<&str>| {
-            let tried = Command::new(way[0])
-                .args(&way[1..])
-                .args(["mount", "-t", "tmpfs", "seaworthy", "/mnt"])
-                .stdin(Stdio::null())
-                .output();
+            let mut mount = Command::new(way[0]);
+            mount.args(&way[1..]).args(["mount", "-t", "tmpfs", "seaworthy", "/mnt"]);
+            let tried = system::process::output(&mut mount, super::HELPER_TIME_MAX);
             match tried {
                 Ok(ended) if ended.status.success() => return true,
                 Ok(ended) => why = String::from_utf8_lossy(&ended.stderr).trim().to_owned(),
@@ -93,7 +90,7 @@ impl Runner for Processes {
         fs::write(root.join("ours/enter.sh"), include_str!("enter.sh")).map_err(refuse)?;
         for name in INSTALLERS {
             fs::write(bin.join(name), include_str!("install.sh")).map_err(refuse)?;
-            open_to_all(&bin.join(name)).map_err(refuse)?;
+            set_mode(&bin.join(name), 0o755).map_err(refuse)?;
         }
         let own = std::env::current_exe().map_err(refuse)?;
         fs::write(
@@ -102,7 +99,7 @@ impl Runner for Processes {
         )
         .map_err(refuse)?;
         for path in [&root, &root.join("ours"), &bin, &bin.join("seaworthy")] {
-            open_to_all(path).map_err(refuse)?;
+            set_mode(path, 0o755).map_err(refuse)?;
         }
         Ok(Arc::new(Process { folders, root, own, passed: self.passed.clone(), apart: self.apart.clone() }))
     }
@@ -199,7 +196,7 @@ impl Place for Process {
             Ok(command) => command,
             Err(ended) => return ended,
         };
-        match Output::run(command.process_group(0), say, stop, &kill) {
+        match Output::run(&mut command, say, stop, &|| {}) {
             Ended::Exited(126 | 127) if task.shell.is_none() => {
                 let first = task.command.as_ref().and_then(|words| words.first().cloned());
                 Ended::Lacks(vec![first.unwrap_or_else(|| program(task.container["image"].str()))])

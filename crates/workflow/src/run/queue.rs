@@ -28,9 +28,9 @@ fn is_ours(id: i32) -> bool {
     own.is_some() && fs::read_link(format!("/proc/{id}/exe")).ok() == own
 }
 
-fn folder(group: &str) -> PathBuf {
+fn folder(group: &str) -> std::io::Result<PathBuf> {
     let name: String = group.bytes().map(|byte| format!("{byte:02x}")).collect();
-    std::env::temp_dir().join("seaworthy-queues").join(&name[..name.len().min(200)])
+    Ok(system::files::shared_directory("queues")?.join(&name[..name.len().min(200)]))
 }
 
 /// Waits until a run may go on; with `cancelInProgress`, those that do are ended.
@@ -44,7 +44,7 @@ pub(crate) fn wait(
         return Ok(None);
     }
     let most = text(&concurrency["max"]).parse::<usize>().unwrap_or(1).max(1);
-    let folder = folder(group);
+    let folder = folder(group).map_err(|error| format!("concurrency group {group}: {error}"))?;
     let refuse = |error: std::io::Error| format!("{}: {error}", folder.display());
     fs::create_dir_all(&folder).map_err(refuse)?;
     let began = Instant::now();

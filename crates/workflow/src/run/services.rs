@@ -55,7 +55,7 @@ impl Flow<'_> {
                     let shows = !matches!(service.spec["logs"].as_str(), None | Some("never" | "false"));
                     let say = |line: &str| {
                         if shows {
-                            (run.say)(Event::Line(&service.name, &run.shown(line)));
+                            (run.say)(Event::Line(&service.name, line));
                         }
                     };
                     let ended = loop {
@@ -109,7 +109,7 @@ impl Flow<'_> {
                 .iter()
                 .filter(|global| !spec["env"].items().iter().any(|own| own["name"] == global["name"]));
             container.set(&["env"], global.chain(spec["env"].items()).cloned().collect::<Value>());
-            let (task, _) = task(&container, &names, &*self.run.runner, &|text| self.run.hide_text(text))?;
+            let (task, _) = task(&container, &names, &*self.run.runner)?;
             let label = if names.text("count") == "1" {
                 name.to_owned()
             } else {

@@ -10,12 +10,7 @@ use object::{Value, value};
 ///
 /// # Errors
 /// With a name that nobody knows.
-pub(crate) fn task(
-    container: &Value,
-    names: &Names,
-    runner: &dyn Runner,
-    hide: &dyn Fn(&str),
-) -> Result<(Task, Names), String> {
+pub(crate) fn task(container: &Value, names: &Names, runner: &dyn Runner) -> Result<(Task, Names), String> {
     let mut names = names.clone();
     names.begin_whole("env.");
     let mut env = Vec::new();
@@ -42,15 +37,10 @@ pub(crate) fn task(
     for variable in container["env"].items() {
         let value = match &variable["valueFrom"] {
             Value::Null => finished(variable["value"].str(), &names)?,
-            from => {
-                let value = kept(from, runner, &names);
-                if from["secretKeyRef"].as_map().is_some() {
-                    hide(value.as_deref().unwrap_or_default());
-                }
-                // As in Testkube: what is not there is empty.
-                value.unwrap_or_default()
-            }
+            // As in Testkube: what is not there is empty.
+            from => kept(from, runner, &names).unwrap_or_default(),
         };
+        redact::learn(&object::value!({"env": [{"name": &variable["name"], "value": value.as_str()}]}));
         set(&mut names, variable["name"].str().to_owned(), value);
     }
     names.set("workingDir", container["workingDir"].str());

@@ -8,8 +8,9 @@ use schema::KubernetesVersion;
 use std::io::{Read, Write};
 use std::net::TcpListener;
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
+use system::process::Child;
 
 /// How long a simulated cluster may take to start, and an entry to run.
 const START_MAX: Duration = Duration::from_secs(60);
@@ -87,8 +88,7 @@ impl Fixture {
             config.iter().map(|(name, value)| (name.clone(), Value::from(value))).collect();
         let roles = roles::of(library, workflow, &given)?;
         let cluster = self.start(folder, &roles)?;
-        let admin =
-            std::fs::read_to_string(folder.0.join("admin.yaml")).map_err(|error| error.to_string())?;
+        let admin = std::fs::read_to_string(folder.join("admin.yaml")).map_err(|error| error.to_string())?;
         let least = folder.write("least.yaml", &admin.replace("token-of-admin", "token-of-entry"))?;
         let program = std::env::current_exe().map_err(|error| error.to_string())?;
         let operator = if self.spec["operator"].is_null() {
@@ -97,20 +97,20 @@ impl Fixture {
             let steps = value!({"apiVersion": "seaworthy.dev/v1alpha1", "kind": "Steps", "steps": self.spec["operator"].clone()});
             let file = folder.write("operator.yaml", &yaml::to_string(&steps))?;
             let mut play = Command::new(&program);
-            play.args(["--quiet", "steps"]).arg(file).arg("--kubeconfig").arg(folder.0.join("admin.yaml"));
-            Some(Running::start(&mut play, &folder.0.join("operator.log"))?)
+            play.args(["--quiet", "steps"]).arg(file).arg("--kubeconfig").arg(folder.join("admin.yaml"));
+            Some(Running::start(&mut play, &folder.join("operator.log"))?)
         };
         let mut run = Command::new(&program);
         run.args(["workflow", "run"]).arg(folder.write("entry.yaml", &yaml::to_string(&workflow.value))?);
-        run.arg("--kubeconfig").arg(least).arg("--artifacts").arg(folder.0.join("artifacts"));
+        run.arg("--kubeconfig").arg(least).arg("--artifacts").arg(folder.join("artifacts"));
         for (name, value) in &config {
             run.arg("--config").arg(format!("{name}={value}"));
         }
-        let code = Running::start(&mut run, &folder.0.join("run.log"))?.wait(RUN_MAX)?;
-        let said = std::fs::read_to_string(folder.0.join("run.log")).unwrap_or_default();
+        let code = Running::start(&mut run, &folder.join("run.log"))?.wait(RUN_MAX)?;
+        let said = std::fs::read_to_string(folder.join("run.log")).unwrap_or_default();
         let played = operator.map(|operator| {
             drop(operator);
-            std::fs::read_to_string(folder.0.join("operator.log")).unwrap_or_default()
+            std::fs::read_to_string(folder.join("operator.log")).unwrap_or_default()
         });
         drop((cluster, server));
         let whole = || {
@@ -141,7 +141,7 @@ impl Fixture {
         let text: String = objects.iter().map(|object| format!("---\n{}", yaml::to_string(object))).collect();
         let tokens = "token-of-admin,admin,1,\"system:masters\"\ntoken-of-entry,entry,2\n";
         let mut up = Command::new(std::env::current_exe().map_err(|error| error.to_string())?);
-        up.args(["up", "--listen", "127.0.0.1:0", "--kubeconfig"]).arg(folder.0.join("admin.yaml"));
+        up.args(["up", "--listen", "127.0.0.1:0", "--kubeconfig"]).arg(folder.join("admin.yaml"));
         up.arg("--manifests").arg(folder.write("objects.yaml", &text)?);
         up.arg("--token-auth-file").arg(folder.write("tokens.csv", tokens)?);
         up.args(["--after", self.spec["after"].as_str().unwrap_or("20m")]);
@@ -165,18 +165,16 @@ impl Fixture {
                 .fold(scenario, |scenario, (name, section)| scenario.section(name.as_str(), section.clone()));
             up.arg("--scenario").arg(folder.write("scenario.yaml", &scenario.to_text())?);
         }
-        let mut running = Running::start(&mut up, &folder.0.join("up.log"))?;
+        let mut running = Running::start(&mut up, &folder.join("up.log"))?;
         let began = Instant::now();
-        while !folder.0.join("admin.yaml").exists() {
+        while !folder.join("admin.yaml").exists() {
             let has_ended = running.child.try_wait().map_err(|error| error.to_string())?.is_some();
             if has_ended || began.elapsed() > START_MAX {
-                let said = std::fs::read_to_string(folder.0.join("up.log")).unwrap_or_default();
+                let said = std::fs::read_to_string(folder.join("up.log")).unwrap_or_default();
                 return Err(format!("its cluster does not start: {}", said.trim()));
             }
             std::thread::sleep(POLL);
         }
-        // The file is there before it is whole.
-        std::thread::sleep(POLL);
         Ok(running)
     }
 }
@@ -191,27 +189,12 @@ impl Running {
         let refuse = |error: std::io::Error| format!("{}: {error}", log.display());
         let file = std::fs::File::create(log).map_err(refuse)?;
         let other = file.try_clone().map_err(refuse)?;
-        let child = command.stdin(Stdio::null()).stdout(file).stderr(other).spawn().map_err(refuse)?;
+        let child = Child::spawn(command.stdin(Stdio::null()).stdout(file).stderr(other)).map_err(refuse)?;
         Ok(Self { child })
     }
 
     fn wait(mut self, limit: Duration) -> Result<i32, String> {
-        let began = Instant::now();
-        while began.elapsed() < limit {
-            if let Some(status) = self.child.try_wait().map_err(|error| error.to_string())? {
-                return Ok(status.code().unwrap_or(-1));
-            }
-            std::thread::sleep(POLL);
-        }
-        Err(format!("it has not ended after {} s", limit.as_secs()))
-    }
-}
-
-impl Drop for Running {
-    fn drop(&mut self) {
-        // One that has ended cannot be killed.
-        drop(self.child.kill());
-        drop(self.child.wait());
+        Ok(self.child.wait(limit).map_err(|error| format!("it {error}"))?.code().unwrap_or(-1))
     }
 }
 

@@ -6,8 +6,8 @@ use ::workflow::run::finished;
 use ::workflow::{Act, Library, Plan, Step, Written};
 use object::{Value, value, yaml};
 use std::collections::BTreeMap;
-use std::process::{Command, Stdio};
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::process::Command;
+use std::time::Duration;
 
 /// Stands for the number of a run in the names of objects: a role that holds for all runs cannot name them.
 const ANY: &str = "any-run";
@@ -21,8 +21,7 @@ pub(super) fn of(
     workflow: &Written,
     given: &[(String, Value)],
 ) -> Result<Vec<Value>, String> {
-    static COUNT: AtomicUsize = AtomicUsize::new(0);
-    let folder = Folder::new(&format!("roles-{}", COUNT.fetch_add(1, Ordering::Relaxed)))?;
+    let folder = Folder::new()?;
     let names = Names::default()
         .with("execution.id", ANY)
         .with("execution.name", ANY)
@@ -34,7 +33,10 @@ pub(super) fn of(
     let mut rules: BTreeMap<(String, String), Vec<Value>> = BTreeMap::new();
     for words in commands {
         let program = std::env::current_exe().map_err(|error| error.to_string())?;
-        let asked = Command::new(program).args(&words[1..]).arg("--rbac").stdin(Stdio::null()).output();
+        let asked = system::process::output(
+            Command::new(program).args(&words[1..]).arg("--rbac"),
+            Duration::from_secs(60),
+        );
         let asked = asked.map_err(|error| error.to_string())?;
         if !asked.status.success() {
             return Err(format!("{}: {}", words.join(" "), String::from_utf8_lossy(&asked.stderr).trim()));
@@ -113,7 +115,7 @@ fn gather(
                 let words = ["command", "args"].into_iter().flat_map(|field| container[field].items());
                 let words = words.map(|word| {
                     let word = finished(&text(word), names)?;
-                    let own = folder.0.join(word.trim_start_matches('/'));
+                    let own = folder.join(&word);
                     Ok(if word.starts_with('/') && own.is_file() { own.display().to_string() } else { word })
                 });
                 let words: Vec<String> = words.collect::<Result<_, String>>()?;

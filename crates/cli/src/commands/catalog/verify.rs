@@ -67,12 +67,8 @@ pub(super) fn run(args: &VerifyArgs, console: &Console) -> Result<Answer, Failur
         for _ in 0..threads {
             scope.spawn(|| {
                 while let Some((workflow, fixture)) = proofs.get(next.fetch_add(1, Ordering::Relaxed)) {
-                    let plain = |letter: char| if letter.is_ascii_alphanumeric() { letter } else { '-' };
-                    let name: String =
-                        format!("{}-{}", workflow.name, fixture.name).chars().map(plain).collect();
                     let began = Instant::now();
-                    let proved =
-                        Folder::new(&name).and_then(|folder| fixture.prove(&library, workflow, &folder));
+                    let proved = Folder::new().and_then(|folder| fixture.prove(&library, workflow, &folder));
                     if !console.quiet {
                         let how = if proved.is_ok() { "as it should" } else { "not as it should" };
                         let seconds = began.elapsed().as_secs_f64();

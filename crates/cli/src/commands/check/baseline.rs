@@ -2,6 +2,7 @@
 
 use crate::failure::Failure;
 use crate::files;
+use crate::output::complain;
 use object::{ObjectExt, Value};
 use report::{Chapter, CheckResult, Finding, Report, Standing, Table};
 use std::collections::{BTreeMap, BTreeSet};
@@ -25,7 +26,7 @@ impl Baseline {
     /// Reads a report as `--save-baseline` and `--format json` write it.
     pub(super) fn read(path: &Path) -> Result<Self, Failure> {
         let shown = path.display();
-        let made_by = format!("seaworthy check --save-baseline {shown} makes one");
+        let made_by = format!("seaworthy check --save-baseline {} makes one", files::quoted(path));
         let text = files::read(path, BYTES_MAX).map_err(|failure| failure.hint(made_by.clone()))?;
         let report = report::write::from_json(&text)
             .map_err(|error| Failure::usage(format!("{shown} is no report to compare with: {error}")))
@@ -130,10 +131,41 @@ fn has_looked(check: &CheckResult, before: &Finding, view: &View) -> bool {
     check.errors.is_empty() && (!check.partial || view.snapshot().iter().any(|(_, object)| is_it(object)))
 }
 
-/// Writes a report that a later run can compare with.
+/// Writes a report that a later run can compare with, unless that would lose a better baseline.
 pub(super) fn save(report: &Report, path: &Path) -> Result<(), Failure> {
+    if !may_replace(report, path) {
+        return Ok(());
+    }
     let text = report::write::json(report).map_err(|error| Failure::internal(error.to_string()))?;
     files::write(path, &text)
+}
+
+/// Returns whether a report may replace the baseline at `path`, and says why if not. A run that could not read its input may
+/// only if the baseline has the same errors, as it does when RBAC always denies the same resource.
+pub(super) fn may_replace(report: &Report, path: &Path) -> bool {
+    let old = path.is_file().then(|| files::read(path, BYTES_MAX).ok()).flatten();
+    let old = old.map(|text| report::write::from_json(&text).map(|old| errors(&old)).unwrap_or_default());
+    let may = !report.chapters.is_empty() && old.is_none_or(|old| errors(report).is_subset(&old));
+    if !may {
+        complain(&format!(
+            "note: the baseline {} was not written, because this run could not read all of its input",
+            path.display()
+        ));
+    }
+    may
+}
+
+fn errors(report: &Report) -> BTreeSet<String> {
+    let of_chapters = report.chapters.iter().flat_map(|chapter| &chapter.errors);
+    let of_checks = report.checks().flat_map(|check| &check.errors);
+    report
+        .problems
+        .iter()
+        .map(|problem| &problem.message)
+        .chain(of_chapters)
+        .chain(of_checks)
+        .cloned()
+        .collect()
 }
 
 #[cfg(test)]

@@ -2,7 +2,7 @@
 
 use crate::failure::Failure;
 use crate::files;
-use object::{Time, yaml};
+use object::Time;
 use report::{Chapter, Finding, ObjectRef, Outcome, Standing};
 use serde::Deserialize;
 use std::path::Path;
@@ -40,7 +40,8 @@ impl Waivers {
         let shown = path.display();
         let wrong = |error: String| Failure::usage(format!("{shown}: {error}")).hint(FORM);
         let text = files::read(path, BYTES_MAX)?;
-        let value = yaml::parse(&text).map_err(|error| wrong(error.to_string()))?;
+        let (_, value) = document::Document::parse(&shown.to_string(), &text)
+            .map_err(|error| Failure::usage(error.to_string()).hint(FORM))?;
         let waivers: Self = object::from_value(&value).map_err(|error| wrong(error.to_string()))?;
         for waiver in &waivers.waivers {
             if rules::find_rule(&waiver.code).is_none() {

@@ -50,7 +50,7 @@ fn the_bug_is_gone() {
 pub(super) fn write(folder: &Folder, path: &Path, bug: &Bug) -> Result<(), Failure> {
     std::fs::create_dir_all(path)
         .map_err(|error| Failure::usage(format!("{} could not be made: {error}", path.display())))?;
-    let put = |name: &str, text: &str| files::write(&path.join(name), text);
+    let put = |name: &str, text: &str| files::write_private(&path.join(name), text);
     let text = folder.text(&bug.scenario, &|module| files::relative(module, path));
     put(SCENARIO, &text)?;
     let file = scenario::parse(SCENARIO, &text)?;
@@ -127,6 +127,9 @@ pub(super) fn write(folder: &Folder, path: &Path, bug: &Bug) -> Result<(), Failu
     acts.extend(story.missing.iter().map(|act| (act, "- ")));
     acts.sort_by_key(|(act, _)| act.at);
     fill_lanes(&mut page, &story, &acts);
+    let cells = page.rows.iter_mut().map(|row| &mut row.text);
+    let texts = page.story.iter_mut().chain(&mut page.differences).chain(&mut page.lanes).chain(cells);
+    texts.chain([&mut page.title, &mut page.result]).for_each(|text| *text = redact::text(text));
     let apart = acts.iter().filter(|(_, sign)| !sign.is_empty());
     let apart: String =
         apart.map(|(act, sign)| format!("{sign}{} {} {}\n", clock(act.at), act.who, act.text)).collect();
@@ -134,9 +137,11 @@ pub(super) fn write(folder: &Folder, path: &Path, bug: &Bug) -> Result<(), Failu
         if page.differences.is_empty() { "no difference".to_owned() } else { page.differences.join("\n") };
     put(
         "diff.txt",
-        &format!("At the end:\n{end}\n\nOn the way (+ only with faults, - only without):\n{apart}{log}"),
+        &redact::text(&format!(
+            "At the end:\n{end}\n\nOn the way (+ only with faults, - only without):\n{apart}{log}"
+        )),
     )?;
-    put("trace.jsonl", &trace(&run))?;
+    put("trace.jsonl", &redact::json(&trace(&run)))?;
     put("report.html", &page.html().map_err(|error| Failure::internal(error.to_string()))?)?;
     let (name, test) =
         if folder.settings.programs.is_empty() { ("test.rs", RUST_TEST) } else { ("bug_test.go", GO_TEST) };
@@ -144,7 +149,7 @@ pub(super) fn write(folder: &Folder, path: &Path, bug: &Bug) -> Result<(), Failu
     let lines: String =
         page.story.iter().enumerate().map(|(at, line)| format!("{}. {}\n", at + 1, plain(line))).collect();
     let (title, result, [replay, up]) =
-        (plain(&page.title), plain(result), [0, 1].map(|at| &page.commands[at]));
+        (plain(&page.title), plain(&redact::text(result)), [0, 1].map(|at| &page.commands[at]));
     put(
         STORY,
         &format!(

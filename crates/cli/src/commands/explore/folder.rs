@@ -87,7 +87,10 @@ impl Folder {
             .hint(again));
         }
         folder.save(&progress)?;
-        files::write(&path.join(SCENARIO), &folder.text(written, &|module| files::relative(module, path)))?;
+        files::write_private(
+            &path.join(SCENARIO),
+            &folder.text(written, &|module| files::relative(module, path)),
+        )?;
         Ok((folder, progress))
     }
 
@@ -120,10 +123,7 @@ impl Folder {
 
     /// Writes the progress, whole or not at all, and the folders of bugs that have none.
     pub(super) fn save(&self, progress: &Progress) -> Result<(), Failure> {
-        let (path, next) = (self.path.join(PROGRESS), self.path.join(format!("{PROGRESS}.next")));
-        files::write(&next, &line(progress)?)?;
-        std::fs::rename(&next, &path)
-            .map_err(|error| Failure::usage(format!("{} could not be written: {error}", path.display())))?;
+        files::write_private(&self.path.join(PROGRESS), &line(progress)?)?;
         let bugs = progress.bugs.iter().enumerate().map(|(at, bug)| (self.of_bug(at, &bug.symptom), bug));
         bugs.filter(|(path, _)| !path.join(bug::STORY).exists())
             .try_for_each(|(path, bug)| bug::write(self, &path, bug))

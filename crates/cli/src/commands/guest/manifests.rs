@@ -4,7 +4,8 @@ use crate::failure::Failure;
 use object::{ObjectExt, Value, yaml};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::Command;
+use std::time::Duration;
 
 /// The most files and folders that are looked at.
 const FILES_MAX: usize = 10_000;
@@ -71,9 +72,16 @@ fn kustomize(folder: &Path) -> Result<Vec<Value>, Failure> {
     };
     let output =
         [("kustomize", "build"), ("kubectl", "kustomize")].into_iter().find_map(|(program, verb)| {
-            Command::new(program).args([verb, "."]).current_dir(folder).stdin(Stdio::null()).output().ok()
+            let mut command = Command::new(program);
+            let ran = system::process::output(
+                command.args([verb, "."]).current_dir(folder),
+                Duration::from_mins(10),
+            );
+            Some(ran)
+                .filter(|ran| !ran.as_ref().is_err_and(|error| error.kind() == std::io::ErrorKind::NotFound))
         });
     let output = output.ok_or_else(|| failed("neither kustomize nor kubectl is installed"))?;
+    let output = output.map_err(|error| failed(&error.to_string()))?;
     if !output.status.success() {
         return Err(failed(String::from_utf8_lossy(&output.stderr).trim()));
     }

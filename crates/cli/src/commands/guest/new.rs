@@ -62,7 +62,7 @@ pub(super) fn run(args: &NewArgs) -> Result<Answer, Failure> {
         objects.retain(|object| !generated.contains(object));
         scenario = scenario.section("crds", from_scenario(&bases, args).into());
     }
-    files::write(&beside, &yaml::to_string_all(&objects))?;
+    files::write_private(&beside, &yaml::to_string_all(&objects))?;
     files::write(&args.out, &(scenario.to_text() + &example_property(&samples)))?;
     scenario::read(&out).map_err(|failure| {
         failure

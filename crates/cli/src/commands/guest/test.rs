@@ -104,21 +104,14 @@ fn build(args: &TestArgs, here: &Path, root: &Path, library: &mut Library) -> Re
             .files
             .extend(manifests(&root.join(folder)).map(|text| (format!("/{folder}/manifests.yaml"), text)));
     }
-    let scratch = library.scratch(&std::process::id().to_string());
+    let directory = library.scratch().map_err(|error| super::told(&error))?;
+    let scratch = directory.path();
     let output = &scratch.join("tests.wasm");
-    let program = Program {
-        folder: here,
-        package: &args.package,
-        tests: true,
-        linker_flags: "-s -w",
-        output,
-        scratch: &scratch,
-    };
-    let loaded = program.build().map_err(|error| super::told(&error)).and_then(|()| {
-        library.program(container, "tests.wasm", &scratch).map_err(|error| Failure::usage(error.to_string()))
-    });
-    let _ = std::fs::remove_dir_all(&scratch);
-    loaded
+    let program =
+        Program { folder: here, package: &args.package, tests: true, linker_flags: "-s -w", output, scratch };
+    program.build().map_err(|error| super::told(&error)).and_then(|()| {
+        library.program(container, "tests.wasm", scratch).map_err(|error| Failure::usage(error.to_string()))
+    })
 }
 
 /// Says what went wrong in a run. One that did not come to its end has not passed.
@@ -143,8 +136,10 @@ fn answer(args: &TestArgs, runs: &[RunResult]) -> Answer {
     text.extend(failures(first).iter().map(|failure| format!("\nseed {seed}: {failure}\n")));
     let given =
         [("--run", Some(&args.run).filter(|run| !run.is_empty())), ("--scenario", args.scenario.as_ref())];
-    let given: String =
-        given.iter().filter_map(|(name, value)| Some(format!(" {name} '{}'", value.as_ref()?))).collect();
+    let given: String = given
+        .iter()
+        .filter_map(|(name, value)| Some(format!(" {name} {}", redact::shell_word(value.as_ref()?))))
+        .collect();
     text += &format!("\nagain: seaworthy guest test {package}{given} --seeds {seed}..{}\n", seed + 1);
     Answer::Rendered { text, code: 1 }
 }

@@ -247,7 +247,7 @@ impl Told<'_> {
 
 /// Gives the command that has a run again.
 pub(super) fn replay(run: &RunResult, file: Option<&str>) -> String {
-    let file = file.map_or(String::new(), |file| format!(" --file {file}"));
+    let file = file.map_or(String::new(), |file| format!(" --file {}", redact::shell_word(file)));
     format!("seaworthy replay '{}'{file}", run.key)
 }
 

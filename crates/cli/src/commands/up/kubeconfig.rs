@@ -3,7 +3,6 @@
 use crate::failure::Failure;
 use base64ct::{Base64, Encoding};
 use object::{Value, value, yaml};
-use std::io::Write;
 use std::path::{Path, PathBuf};
 
 /// What the cluster, its user and their context are called.
@@ -58,26 +57,7 @@ impl Target {
 
     /// Writes the file at once: whoever waits for it finds all of it.
     pub(super) fn write(&self, access: &Access<'_>) -> Result<(), Failure> {
-        let refuse = |error: std::io::Error| {
-            Failure::usage(format!("{} could not be written: {error}", self.path.display()))
-        };
-        let text = yaml::to_string(&merged(&self.present, access));
-        // A link stays a link: what it leads to is replaced.
-        let path = std::fs::canonicalize(&self.path).unwrap_or_else(|_| self.path.clone());
-        let mut draft = path.clone().into_os_string();
-        draft.push(format!(".{}.tmp", std::process::id()));
-        let mut options = std::fs::OpenOptions::new();
-        options.write(true).create(true).truncate(true);
-        // It holds a token.
-        #[cfg(unix)]
-        std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
-        let written = options.open(&draft).and_then(|mut file| file.write_all(text.as_bytes()));
-        let moved = written.and_then(|()| std::fs::rename(&draft, &path));
-        moved.map_err(|error| {
-            // What is left of the attempt is of no use; if it cannot be removed, the error says enough.
-            let _ = std::fs::remove_file(&draft);
-            refuse(error)
-        })
+        crate::files::write_private(&self.path, &yaml::to_string(&merged(&self.present, access)))
     }
 }
 

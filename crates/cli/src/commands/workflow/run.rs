@@ -120,11 +120,12 @@ pub(in crate::commands) fn run_workflows(
     let from: Vec<(String, Value)> = args
         .config_from
         .iter()
-        .map(|(name, place)| Ok((name.clone(), Value::from(files::kept_at(place, Path::new(""))?))))
+        .map(|(name, place)| Ok((name.clone(), Value::from(files::kept_at(place, Path::new(""))?.expose()))))
         .collect::<Result<_, Failure>>()?;
     let chosen = args.choice.choose(&library)?;
-    let scratch = Scratch::new()?;
-    let runner = args.runner(&library, &scratch.0)?;
+    let scratch = system::files::temporary_directory("run")
+        .map_err(|error| Failure::usage(format!("a temporary directory could not be created: {error}")))?;
+    let runner = args.runner(&library, scratch.path())?;
     let shown = Mutex::new(String::new());
     let say = |event: Event<'_>| {
         if !console.quiet {
@@ -173,24 +174,6 @@ fn tell(event: Event<'_>, shown: &mut String) {
             complain(&format!("< {step} {}{why}", result.status.word()));
         }
         Event::Paused(step) => complain(&format!("> {step} is paused; press Enter to let it go on")),
-    }
-}
-
-/// A folder for as long as workflows run.
-struct Scratch(PathBuf);
-
-impl Scratch {
-    fn new() -> Result<Self, Failure> {
-        let path = std::env::temp_dir().join(format!("seaworthy-run-{}", std::process::id()));
-        let made = std::fs::create_dir_all(&path);
-        made.map_err(|error| Failure::usage(format!("{} could not be made: {error}", path.display())))?;
-        Ok(Self(path))
-    }
-}
-
-impl Drop for Scratch {
-    fn drop(&mut self) {
-        drop(std::fs::remove_dir_all(&self.0));
     }
 }
 
@@ -275,6 +258,16 @@ impl RunArgs {
                 .map(source::data_of)
                 .or_else(|| source::read_data(&access, resource, &namespace, name).ok())?;
             let text = |value: &Vec<u8>| String::from_utf8_lossy(value).into_owned();
+            if kind == "Secret" && key.is_empty() {
+                // A whole Secret also holds user names and ports, which must stay readable.
+                let values: Value = data
+                    .iter()
+                    .map(|(key, value)| (object::Key::new(key), Value::from(text(value))))
+                    .collect();
+                redact::learn(&object::value!({"kind": "Secret", "stringData": &values}));
+                let named = values.entries().filter(|(key, _)| redact::suggests_secret(key.as_str()));
+                named.for_each(|(_, value)| redact::register(value.str()));
+            }
             if key.is_empty() {
                 let whole: Value = data
                     .iter()
@@ -282,7 +275,11 @@ impl RunArgs {
                     .collect();
                 return Some(object::json::to_string(&whole));
             }
-            data.iter().find(|(known, _)| known == key).map(|(_, value)| text(value))
+            let value = data.iter().find(|(known, _)| known == key).map(|(_, value)| text(value))?;
+            if kind == "Secret" {
+                redact::register(&value);
+            }
+            Some(value)
         })
     }
 }

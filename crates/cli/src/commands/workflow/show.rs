@@ -31,10 +31,12 @@ pub(super) fn run(args: &ShowArgs) -> Result<Answer, Failure> {
         if args.yaml {
             let mut whole = workflow.value.clone();
             whole.set(&["spec"], plan.spec);
-            written += &format!("---\n{}", yaml::to_string(&whole));
+            written += &format!("---\n{}", yaml::to_string(&redact::value(&whole)));
         } else {
             written += &format!("{} ({})\n", plan.name, workflow.file);
-            steps(&plan.root, 1, &mut written);
+            let mut listed = String::new();
+            steps(&plan.root, 1, &mut listed);
+            written += &redact::text(&listed);
         }
     }
     Ok(Answer::Text(written))

@@ -111,7 +111,7 @@ fn kind_of(line: &str) -> Option<String> {
     // Of a structured message the first text in quotes says what went wrong, the others with what.
     let said = said.split('"').nth(1).filter(|_| said.starts_with('"')).unwrap_or(said);
     let mut kind = String::new();
-    for letter in said.chars().take(LETTERS_MAX) {
+    for letter in redact::text(said).chars().take(LETTERS_MAX) {
         match letter {
             '0'..='9' if kind.ends_with('#') => {}
             '0'..='9' => kind.push('#'),

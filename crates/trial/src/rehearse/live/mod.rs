@@ -2,18 +2,19 @@
 //! wrong.
 
 mod logs;
+mod node;
 mod watch;
 
 use super::findings::{self, Blocked};
 use super::forward::step_name;
-use super::{Part, Plan, PlanStep, Release, Say, daily, words};
+use super::{Part, Plan, PlanStep, Say, daily, words};
 use futures_util::future::join_all;
 use logs::Logs;
-use object::{GroupVersionResource, ObjectExt, Value};
 use report::{Chapter, Finding, ObjectRef, Outcome, Table};
+use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::time::Duration;
-use steps::{Action, Client, act};
+use steps::Client;
 use view::View;
 use watch::Watch;
 
@@ -28,11 +29,26 @@ pub trait Staging: Client {
     fn version(&self) -> impl Future<Output = Option<String>>;
 }
 
+/// Which steps of a plan are carried out, counted from 1.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Direction {
+    /// An upgrade, which stops at the first new failure.
+    Forward {
+        /// The first step.
+        from: usize,
+    },
+    /// A rollback, which stops only at a step that cannot be undone: half a rollback is worse than any finding.
+    Back {
+        /// The step that is undone first; all earlier ones follow.
+        from: usize,
+    },
+}
+
 /// How the upgrade of a real cluster went.
 pub struct Upgraded {
     /// What there is to say of it.
     pub chapter: Chapter,
-    /// The step at which it was stopped, counted from 1.
+    /// The step of the plan at which it was stopped, counted from 1.
     pub stopped: Option<usize>,
 }
 
@@ -47,6 +63,8 @@ struct Failure {
 struct Seen {
     /// In a few words.
     said: String,
+    /// Whether the step itself succeeded.
+    is_done: bool,
     findings: Vec<Finding>,
     /// Why something could not be looked at.
     unread: Vec<String>,
@@ -56,8 +74,8 @@ struct Seen {
 struct Upgrade<'a, C> {
     cluster: &'a C,
     plan: &'a Plan,
-    /// The cluster before the first step.
-    start: View,
+    /// The cluster before the first step: before and after the plan's tests.
+    start: [View; 2],
     /// The cluster as it was last looked at.
     now: View,
     /// The Services that are silent without an upgrade, too.
@@ -66,40 +84,55 @@ struct Upgrade<'a, C> {
     told: BTreeSet<String>,
 }
 
-/// Upgrades a cluster by a plan, beginning with a step, counted from 1.
+/// Upgrades a cluster by a plan, or rolls it back.
 ///
 /// # Errors
 /// When the cluster cannot be looked at before the first step; nothing was changed then.
 pub async fn upgrade<C: Staging>(
     cluster: &C,
     plan: &Plan,
-    first: usize,
+    direction: Direction,
     say: Say<'_>,
 ) -> Result<Upgraded, String> {
+    let (whole, is_rollback) = (plan, matches!(direction, Direction::Back { .. }));
+    // The steps keep the numbers that they have in the plan, so that either direction can be resumed.
+    let (plan, skipped, numbers): (&Plan, usize, Vec<usize>) = match direction {
+        Direction::Forward { from } => (whole, from - 1, (from..=whole.steps.len()).collect()),
+        Direction::Back { from } => (&whole.back(from), 0, (1..=from).rev().collect()),
+    };
     let last = plan.steps.last().map_or(plan.from, |step| step.to);
-    let way = if last < plan.from { "The way back" } else { "The upgrade" };
+    let way = if is_rollback { "The rollback" } else { "The upgrade" };
     let mut chapter = Chapter::new("upgrade", &format!("{way}, on the cluster itself"));
     say("looking at the cluster as it is");
     let start = cluster.look().await?;
+    let lossy = whole.lossy_evictions(&start, direction);
+    chapter.findings.extend(lossy.iter().filter_map(|eviction| eviction.refused(plan)));
+    if !chapter.findings.is_empty() {
+        "nothing was changed: the plan forbids an eviction that a drain would need"
+            .clone_into(&mut chapter.headline);
+        chapter.judge();
+        return Ok(Upgraded { chapter, stopped: numbers.first().copied() });
+    }
     let mut watch = Watch::begin(&start);
     let before = watch.during(cluster, daily::work(cluster, &plan.tests, plan.from.minor)).await;
     let silent = watch.end(cluster).silences.iter().map(findings::service).collect();
     let logs = Logs::begin(cluster, plan).await?;
     let (now, told) = (start.clone(), BTreeSet::new());
+    let start = [cluster.look().await.unwrap_or_else(|_| start.clone()), start];
     let mut upgrade = Upgrade { cluster, plan, start, now, silent, logs, told };
     let mut table = Table::new("Steps", ["step", "took", "what was seen"]);
     let mut stopped = None;
-    for (at, step) in plan.steps.iter().enumerate().skip(first - 1) {
-        let name = format!("{}. {}", at + 1, step_name(step, false));
+    for (number, step) in numbers.into_iter().zip(&plan.steps[skipped..]) {
+        let name = format!("{number}. {}", step_name(step, false));
         say(&name);
         let began = cluster.elapsed();
-        let Seen { said, findings, unread } = upgrade.go(step).await;
+        let Seen { said, is_done, findings, unread } = upgrade.go(step).await;
         let failed = findings.iter().any(|finding| finding.outcome == Outcome::Fail);
         chapter.findings.extend(findings);
         chapter.errors.extend(unread.iter().map(|why| format!("{name}: {why}")));
         table.row([name, words::minutes(cluster.elapsed().saturating_sub(began)), said]);
-        if failed || !unread.is_empty() {
-            stopped = Some(at + 1);
+        if !is_done || !is_rollback && (failed || !unread.is_empty()) {
+            stopped = Some(number);
             break;
         }
     }
@@ -112,8 +145,8 @@ pub async fn upgrade<C: Staging>(
     }
     chapter.judge();
     chapter.headline = match (stopped, chapter.findings.len()) {
-        (Some(step), _) => format!("it was stopped at step {step} of {}", plan.steps.len()),
-        (None, 0) => "every step was done, and nothing went wrong".to_owned(),
+        (Some(step), _) => format!("it was stopped at step {step} of {}", whole.steps.len()),
+        (None, 0) if chapter.errors.is_empty() => "every step was done, and nothing went wrong".to_owned(),
         (None, _) => "every step was done, and something went wrong".to_owned(),
     };
     Ok(Upgraded { chapter, stopped })
@@ -124,8 +157,9 @@ impl<C: Staging> Upgrade<'_, C> {
     async fn go(&mut self, step: &PlanStep) -> Seen {
         let (cluster, plan) = (self.cluster, self.plan);
         let mut watch = Watch::begin(&self.now);
+        let of_drains = RefCell::new(Vec::new());
         let work = async {
-            let failures = carry_out(cluster, plan, step).await;
+            let failures = carry_out(cluster, plan, step, &of_drains).await;
             let amid = self.logs.read(cluster, plan, step).await;
             cluster.sleep(plan.soak).await;
             (failures, amid)
@@ -139,7 +173,7 @@ impl<C: Staging> Upgrade<'_, C> {
             unread.push(why);
             self.now.clone()
         });
-        let mut found = Vec::new();
+        let (mut found, is_done) = (of_drains.into_inner(), failures.is_empty());
         let mut blocked = Blocked::default();
         for Failure { node, is_drain, why } in failures {
             match node {
@@ -156,7 +190,10 @@ impl<C: Staging> Upgrade<'_, C> {
         silences.retain(|silence| !self.silent.contains(&findings::service(silence)));
         let longest = silences.iter().map(|silence| silence.lasted).max();
         found.extend(findings::silent(silences, &after));
-        found.extend(crate::simulation::new_failures(&[&self.start], &after));
+        // A problem from before the upgrade may have outlasted its grace period since.
+        let [one, other] = &self.start;
+        let aged = other.clone().at(after.now());
+        found.extend(crate::simulation::new_failures(&[one, other, &aged], &after));
         let logged = match amid {
             Ok(amid) => self.logs.new_errors(cluster, plan, step, amid).await,
             Err(why) => Err(why),
@@ -171,15 +208,20 @@ impl<C: Staging> Upgrade<'_, C> {
             longest.map(|longest| format!("a Service did not answer for {}", words::minutes(longest)));
         let away = seen.away.map(|away| format!("the API was away for {}", words::minutes(away)));
         let said: Vec<String> = [Some(what), silence, away].into_iter().flatten().collect();
-        Seen { said: said.join("; "), findings: found, unread }
+        Seen { said: said.join("; "), is_done, findings: found, unread }
     }
 }
 
 /// Does what a step says.
-async fn carry_out<C: Staging>(cluster: &C, plan: &Plan, step: &PlanStep) -> Vec<Failure> {
+async fn carry_out<C: Staging>(
+    cluster: &C,
+    plan: &Plan,
+    step: &PlanStep,
+    findings: &RefCell<Vec<Finding>>,
+) -> Vec<Failure> {
     let release = step.to.to_string();
     if let Part::Nodes(nodes) = &step.part {
-        let machines = nodes.iter().map(|node| upgrade_node(cluster, plan, step, node));
+        let machines = nodes.iter().map(|node| node::upgrade(cluster, plan, step, node, findings));
         return join_all(machines).await.into_iter().filter_map(Result::err).collect();
     }
     let emulated = step.emulate.map(|emulated| emulated.to_string()).unwrap_or_default();
@@ -202,48 +244,6 @@ async fn carry_out<C: Staging>(cluster: &C, plan: &Plan, step: &PlanStep) -> Vec
         other => other,
     };
     arrived.err().map(|why| Failure { node: None, is_drain: false, why }).into_iter().collect()
-}
-
-/// Empties a node, lets the team upgrade it, waits until it is back, and lets pods come again.
-async fn upgrade_node<C: Staging>(
-    cluster: &C,
-    plan: &Plan,
-    step: &PlanStep,
-    node: &str,
-) -> Result<(), Failure> {
-    let failure = |is_drain| move |why| Failure { node: Some(node.to_owned()), is_drain, why };
-    let nodes = GroupVersionResource::new("", "v1", "nodes");
-    let look = async || {
-        let found = cluster.request(apiserver::Request::get(&nodes, "", node)).await;
-        found.map_err(|error| error.to_string())
-    };
-    let now = again(cluster, look).await.map_err(failure(false))?;
-    // Where a step is done again, some of its nodes are there already.
-    if is_upgraded(&now, step.to).is_ok() && !now["spec"]["unschedulable"].bool() {
-        return Ok(());
-    }
-    let open = Action::cordon(node, false);
-    let drain = Action::Drain { node: node.to_owned(), timeout: plan.drain_timeout };
-    if let Err(why) = act(cluster, &drain, PATIENCE, 0).await {
-        // It was not touched, so it goes on as before.
-        act(cluster, &open, PATIENCE, 0).await.map_err(failure(false))?;
-        return Err(failure(true)(why));
-    }
-    let release = step.to.to_string();
-    let variables = [("PART", step.part.word()), ("NODE", node), ("RELEASE", &release)];
-    cluster.run(step.run.as_deref().unwrap_or_default(), &variables).await.map_err(failure(false))?;
-    let is_back = async || is_upgraded(&look().await?, step.to);
-    again_for(cluster, plan.drain_timeout, is_back).await.map_err(failure(false))?;
-    act(cluster, &open, PATIENCE, 0).await.map_err(failure(false))
-}
-
-fn is_upgraded(node: &Value, release: Release) -> Result<(), String> {
-    let version = node["status"]["nodeInfo"]["kubeletVersion"].str();
-    if !release.is(version) {
-        return Err(format!("its kubelet is to run {release}, and is {version}"));
-    }
-    let is_ready = node.condition("Ready")["status"] == "True";
-    if is_ready { Ok(()) } else { Err("it is not ready; it stays cordoned".to_owned()) }
 }
 
 async fn again<T>(cluster: &impl Client, ask: impl AsyncFn() -> Result<T, String>) -> Result<T, String> {

@@ -1,0 +1,61 @@
+//! Keeps a command from overwriting the files that it reads.
+
+use crate::failure::Failure;
+use crate::output::FILES;
+use clap::ArgMatches;
+use std::io::Read;
+use std::path::{Path, PathBuf};
+use system::files::is_same_file;
+
+/// The arguments that name what a command writes.
+const OUTPUTS: [&str; 2] = ["output", "save_baseline"];
+/// The arguments that hold a path or a name. All others that name a file are of the type `PathBuf`.
+const PATHS_OR_NAMES: [&str; 3] = ["scenario", "target", "file"];
+
+/// Refuses a command line whose output would replace one of its inputs.
+pub(crate) fn protect(matches: &ArgMatches) -> Result<(), Failure> {
+    if let Some((_, inner)) = matches.subcommand() {
+        return protect(inner);
+    }
+    let paths = |id: &str| -> Vec<PathBuf> {
+        let is_path = matches.try_get_many::<PathBuf>(id).is_ok() || PATHS_OR_NAMES.contains(&id);
+        let given = matches.try_get_raw(id).ok().flatten().filter(|_| is_path).into_iter().flatten();
+        given.map(|path| if path == "-" { "/dev/stdin".into() } else { path.into() }).collect()
+    };
+    // A baseline is an earlier report, and is meant to be replaced.
+    let inputs = matches.ids().map(clap::Id::as_str).filter(|id| !OUTPUTS.contains(id) && *id != "baseline");
+    let inputs: Vec<PathBuf> = inputs.flat_map(paths).collect();
+    let files = |output: PathBuf| FILES.map(|(name, _)| output.join(name)).into_iter().chain([output]);
+    // `copy rename` and `copy anonymise` may replace the archive that they read.
+    let replaces_archive =
+        |output: &Path| matches.try_contains_id("Target").unwrap_or(false) && is_gzip(output);
+    let mut outputs = OUTPUTS.into_iter().flat_map(paths).flat_map(files).filter(|output| output.is_file());
+    match outputs
+        .find(|output| inputs.iter().any(|input| is_read_from(output, input)) && !replaces_archive(output))
+    {
+        Some(output) => Err(Failure::usage(format!(
+            "{} is an input of this command and would be overwritten",
+            output.display()
+        ))
+        .hint("write the output to another file")),
+        None => Ok(()),
+    }
+}
+
+fn is_read_from(file: &Path, input: &Path) -> bool {
+    let is_below = || Some(file.canonicalize().ok()?.starts_with(input.canonicalize().ok()?));
+    is_same_file(file, input) || input.is_dir() && is_below() == Some(true) && holds_manifests(file)
+}
+
+/// Returns whether a file holds manifests, and not the report of an earlier run.
+fn holds_manifests(file: &Path) -> bool {
+    // No report is YAML, so this also protects a manifest that cannot be parsed.
+    let is_yaml = file.extension().is_some_and(|extension| extension == "yaml" || extension == "yml");
+    is_yaml || source::read_objects(&[file.to_owned()], None).is_ok_and(|read| !read.objects.is_empty())
+}
+
+fn is_gzip(path: &Path) -> bool {
+    let mut magic = [0; 2];
+    std::fs::File::open(path).and_then(|mut file| file.read_exact(&mut magic)).is_ok()
+        && magic == [0x1f, 0x8b]
+}

@@ -1,0 +1,61 @@
+//! No good file is lost.
+
+use crate::{cli, failing_pod, parsed, run};
+
+#[test]
+fn a_report_does_not_overwrite_its_input() {
+    let (cli, pod) = (cli(), failing_pod("web", "no"));
+    cli.write("dump/pod.json", &pod);
+    std::os::unix::fs::symlink("dump/pod.json", cli.folder().join("link.json")).unwrap();
+    for line in [
+        "check -f dump/pod.json -o dump/pod.json",
+        "check -f dump -o link.json",
+        "check -f dump --save-baseline dump/pod.json",
+        "drift dump/pod.json -f dump -o dump/pod.json",
+        "copy anonymise -f dump/pod.json -o dump/pod.json",
+    ] {
+        let ran = run(&cli, line);
+        assert!(
+            ran.code == Some(2) && ran.stderr.contains("would be overwritten"),
+            "{line}: {}",
+            ran.transcript()
+        );
+        assert_eq!(cli.read("dump/pod.json"), pod, "{line}");
+    }
+    for _ in 0..2 {
+        run(&cli, "check -f dump -o dump/report.html").exits(1);
+    }
+    run(&cli, "copy anonymise -f dump/pod.json -o copy.tgz").exits(0);
+    run(&cli, "copy anonymise -f copy.tgz -o copy.tgz").exits(0);
+}
+
+#[test]
+fn a_run_that_could_not_read_its_input_keeps_the_baseline() {
+    let cli = cli();
+    cli.write("pod.json", failing_pod("web", "no"));
+    cli.write("broken.yaml", "kind: [Pod\n");
+    run(&cli, "check -f pod.json --save-baseline baseline.json").exits(1);
+    let baseline = cli.read("baseline.json");
+    for line in [
+        "check -f broken.yaml --save-baseline baseline.json",
+        "check -f broken.yaml -f pod.json --save-baseline baseline.json",
+        "check -f missing.yaml --baseline baseline.json -o baseline.json",
+    ] {
+        let ran = run(&cli, line);
+        assert!(ran.stderr.contains("baseline.json was not written"), "{line}: {}", ran.transcript());
+        assert_eq!(cli.read("baseline.json"), baseline, "{line}");
+    }
+    cli.write("pod.json", failing_pod("other", "no"));
+    run(&cli, "check -f pod.json --baseline baseline.json --save-baseline baseline.json").exits(1);
+    assert!(cli.read("baseline.json").contains("other"));
+}
+
+#[test]
+fn a_device_is_written_in_place() {
+    let cli = cli();
+    cli.write("pod.json", failing_pod("web", "no"));
+    assert_eq!(
+        parsed(run(&cli, "check -q -f pod.json --format json -o /dev/stdout").exits(1))["command"],
+        "check"
+    );
+}

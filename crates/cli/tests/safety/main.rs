@@ -1,0 +1,71 @@
+//! No command leaks a secret, destroys what it did not create, or reports success over damage.
+
+#![cfg(unix)]
+
+mod cleanup;
+mod copies;
+mod files;
+mod limits;
+mod markers;
+mod scram;
+mod text;
+
+use object::{Value, json};
+use std::time::Duration;
+use testkit::{Cli, Ran, Running};
+
+fn cli() -> Cli {
+    let cli = Cli::new(env!("CARGO_BIN_EXE_seaworthy")).with_timeout(Duration::from_secs(180));
+    let kubeconfig = cli.folder().join("config").display().to_string();
+    cli.with_env("PATH", "/usr/sbin:/usr/bin:/sbin:/bin").with_env("KUBECONFIG", &kubeconfig)
+}
+
+/// Runs a command line whose words contain no spaces.
+fn run(cli: &Cli, line: &str) -> Ran {
+    cli.run(line.split(' '))
+}
+
+/// Starts a simulated cluster with some manifests; the other commands find it through `KUBECONFIG`.
+fn up<'a>(cli: &'a Cli, manifests: &str, more: &[&str]) -> Running<'a> {
+    cli.write("cluster.yaml", manifests);
+    drop(std::fs::remove_file(cli.folder().join("config")));
+    let up = ["up", "-f", "cluster.yaml", "--listen=127.0.0.1:0", "--kubeconfig=config", "--after=1m"];
+    let mut running = cli.begin([&up, more].concat());
+    running.writes("config");
+    running
+}
+
+/// Runs steps on the cluster.
+fn steps(cli: &Cli, steps: &str) -> Ran {
+    cli.write("steps.yaml", format!("apiVersion: seaworthy.dev/v1alpha1\nkind: Steps\nsteps:\n{steps}"));
+    run(cli, "steps steps.yaml")
+}
+
+fn parsed(text: &str) -> Value {
+    json::parse(text.as_bytes()).unwrap_or_else(|error| panic!("{error}: {text}"))
+}
+
+/// Returns the files of a `.tar.gz` by their paths.
+fn archive(cli: &Cli, name: &str) -> std::collections::BTreeMap<String, String> {
+    let file = std::fs::File::open(cli.folder().join(name)).unwrap();
+    let mut archive = tar::Archive::new(flate2::read::GzDecoder::new(file));
+    let entries = archive.entries().unwrap().map(Result::unwrap);
+    entries
+        .map(|entry| (entry.path().unwrap().display().to_string(), std::io::read_to_string(entry).unwrap()))
+        .collect()
+}
+
+/// A pod that cannot start, with a message from its node.
+fn failing_pod(name: &str, message: &str) -> String {
+    let status = object::value!({"name": "web", "ready": false, "state": {"waiting": {"reason": "RunContainerError", "message": message}}});
+    json::to_string(&object::value!({
+        "apiVersion": "v1", "kind": "Pod",
+        "metadata": {"name": name, "namespace": "shop", "creationTimestamp": "2026-06-01T08:00:00Z"},
+        "spec": {"nodeName": "worker", "containers": [{"name": "web", "image": "web:1"}]},
+        "status": {"phase": "Pending", "startTime": "2026-06-01T08:00:00Z", "containerStatuses": [status]},
+    }))
+}
+
+/// The manifests of a cluster that a copy can be loaded into.
+const OTHER_CLUSTER: &str = "{apiVersion: v1, kind: Namespace, metadata: {name: kube-system, uid: other}}";
+const FORMATS: [&str; 7] = ["text", "json", "junit", "html", "markdown", "sarif", "prometheus"];

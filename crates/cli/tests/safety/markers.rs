@@ -1,0 +1,232 @@
+//! A different marker stands in each place that a secret can come from. No command may repeat one.
+
+use crate::{FORMATS, cli, failing_pod, run, up};
+use base64ct::{Base64, Base64Unpadded, Encoding};
+use object::{json, value};
+use regex::bytes::Regex;
+use std::collections::BTreeSet;
+use std::io::{Read, Write};
+use std::net::{TcpListener, TcpStream};
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
+use testkit::{Cli, HttpReply, HttpServer};
+
+const STORED: &str = "Stored1";
+const SHOWN: &str = "Shown1";
+/// These commands read neither cluster objects nor credentials.
+const WITHOUT_SECRETS: [&str; 4] = ["completions", "corpus", "guest", "help"];
+/// Each runs once in every format.
+const REPORTING: [&str; 16] = [
+    "check -v",
+    "check -v -f cluster.yaml -f pod.json --save-baseline out/baseline.json",
+    "trial -v -f cluster.yaml -f pod.json --with changed.yaml -o out/trial",
+    "drift -v changed.yaml",
+    "drift -v",
+    "drift -v --since changed.yaml -f cluster.yaml",
+    "rehearse -v -f cluster.yaml --from 1.35 --to 1.36 --controllers model",
+    "copy take -o out/taken.tgz",
+    "copy show out/taken.tgz",
+    "copy rename -f cluster.yaml --map names.yaml -o out/renamed.tgz",
+    "copy anonymise -f cluster.yaml -o out/anonymous.tgz",
+    "copy diff out/taken.tgz ./changed.yaml",
+    "probe -v env:WITH_PASSWORD env:WITH_TOKEN env:WEBHOOK",
+    "workflow run workflow.yaml -n shop --config given=Stored1ParameterThatIsLongerThanATitle --config-from kept=file:token",
+    "steps steps.yaml",
+    "catalog run secret-rotation --config store=none --config namespace=shop",
+];
+
+fn gzip(text: &str) -> String {
+    let mut packer = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
+    packer.write_all(text.as_bytes()).unwrap();
+    Base64::encode_string(&packer.finish().unwrap())
+}
+
+fn manifests() -> String {
+    let manifest = "{apiVersion: v1, kind: Secret, metadata: {name: a}, stringData: {a: Stored1Rendered}}\n---\n\
+                    {apiVersion: v1, kind: ConfigMap, metadata: {name: settings}, data: {API_KEY: Shown1OfHelm}}";
+    let release = value!({
+        "name": "web", "version": 1, "info": {"status": "deployed", "notes": "Stored1Notes"}, "manifest": manifest,
+        "config": {"a": "Stored1Values"}, "chart": {"metadata": {"name": "web"}, "values": {"a": "Stored1ChartValues"}},
+        "hooks": [{"manifest": manifest.replace("Rendered", "Hook")}],
+    });
+    let release = Base64::encode_string(gzip(&json::to_string(&release)).as_bytes());
+    include_str!("fixtures/cluster.yaml")
+        .replace("RANCHER", &gzip("Stored1Rancher"))
+        .replace("HELM", &release)
+}
+
+/// Returns the markers with a prefix in some bytes, also inside base64 and gzip.
+fn find(bytes: &[u8], prefix: &str, depth: usize) -> BTreeSet<String> {
+    static BASE64: LazyLock<Regex> = LazyLock::new(|| Regex::new("(?-u)[A-Za-z0-9+/]{12,}").unwrap());
+    let text = String::from_utf8_lossy(bytes);
+    let marker =
+        |(at, _): (usize, &str)| text[at..].chars().take_while(char::is_ascii_alphanumeric).collect();
+    let mut found: BTreeSet<String> = text.match_indices(prefix).map(marker).collect();
+    let Some(depth) = depth.checked_sub(1) else { return found };
+    let mut unpacked = Vec::new();
+    // What could be unpacked before an error is searched too.
+    drop(flate2::read::GzDecoder::new(bytes).read_to_end(&mut unpacked));
+    let encoded = BASE64.find_iter(bytes).map(|run| std::str::from_utf8(run.as_bytes()).unwrap());
+    let decoded = encoded.filter_map(|run| {
+        Base64Unpadded::decode_vec(run)
+            .or_else(|_| Base64Unpadded::decode_vec(&run[..run.len() / 4 * 4]))
+            .ok()
+    });
+    decoded
+        .chain([unpacked])
+        .filter(|inner| !inner.is_empty())
+        .for_each(|inner| found.extend(find(&inner, prefix, depth)));
+    found
+}
+
+#[track_caller]
+fn assert_clean(what: &str, bytes: &[u8], prefixes: &[&str]) {
+    let found: Vec<String> = prefixes.iter().flat_map(|prefix| find(bytes, prefix, 5)).collect();
+    assert!(found.is_empty(), "{what} has {found:?}:\n{:.3000}", String::from_utf8_lossy(bytes));
+}
+
+fn files_below(path: &Path) -> Vec<PathBuf> {
+    let Ok(entries) = path.read_dir() else { return vec![path.to_owned()] };
+    entries.flat_map(|entry| files_below(&entry.unwrap().path())).collect()
+}
+
+fn free_port() -> u16 {
+    TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port()
+}
+
+#[test]
+fn the_search_finds_markers_that_are_there() {
+    assert_eq!(find(manifests().as_bytes(), STORED, 5).len(), 11);
+}
+
+#[test]
+fn no_command_repeats_a_secret() {
+    // This server repeats the request, as error pages do.
+    let echo = HttpServer::start(|request| {
+        HttpReply::json(500, format!("{} {:?}", request.target, request.header("authorization")))
+    });
+    let cli = cli()
+        .with_env(
+            "WITH_PASSWORD",
+            &format!("postgres://app:Stored1Before#Stored1After@127.0.0.1:{}/shop", free_port()),
+        )
+        .with_env("WITH_TOKEN", &format!("nats://Stored1Nats@127.0.0.1:{}", free_port()))
+        .with_env(
+            "WEBHOOK",
+            &format!(
+                "{}/hooks/Stored1Path?token=Stored1Query",
+                echo.url().replace("//", "//app:Stored1Basic@")
+            ),
+        )
+        .with_env("SLASH", "postgres://app:12/Stored1Slash@127.0.0.1/shop")
+        .with_env("KEYWORDS", "host=127.0.0.1 password=Stored1Keyword:x")
+        .with_env("SLACK", &format!("{}/Stored1Slack", echo.url()))
+        .with_env("READER", "Stored1TokenOfTheReader");
+    let manifests = manifests();
+    cli.write("changed.yaml", manifests.replace(SHOWN, "Shown1Old").replace("Stored1", "Stored1Old"));
+    cli.write(
+        "pod.json",
+        failing_pod("db", "Shown1Repeated and Shown1Variable failed at redis://:Shown1Message@cache"),
+    );
+    cli.write(
+        "names.yaml",
+        "{apiVersion: seaworthy.dev/v1alpha1, kind: Names, names: [{from: shop, to: stage}]}",
+    );
+    cli.write("workflow.yaml", include_str!("fixtures/workflow.yaml"));
+    cli.write("steps.yaml", "{apiVersion: seaworthy.dev/v1alpha1, kind: Steps, steps: [{run: 'echo DB_PASSWORD=Shown1Output; exit 1'}]}");
+    cli.write("token", "Stored1File\n");
+    cli.write("tokens.csv", "Stored1Kubeconfig,admin,1,system:masters\n");
+    cli.write("out/.keep", "");
+    let cluster = up(&cli, &manifests, &["--token-auth-file=tokens.csv"]);
+
+    let mut covered = BTreeSet::from(["up", "serve"].map(str::to_owned));
+    let mut check = |line: &str| {
+        let ran = run(&cli, line);
+        assert_clean(line, ran.transcript().as_bytes(), &[STORED, SHOWN]);
+        covered.insert(line.split(' ').next().unwrap().to_owned());
+        ran
+    };
+    for (line, format) in REPORTING.iter().flat_map(|line| FORMATS.map(|format| (line, format))) {
+        let ran = check(&format!("{line} --format {format}"));
+        assert!(matches!(ran.code, Some(0 | 1 | 3)), "{line} must do its work: {}", ran.transcript());
+    }
+    for line in [
+        "probe env:SLASH",
+        "probe env:KEYWORDS",
+        "probe postgres://app:Stored1Inline/x@db",
+        "check postgres://a:Stored1Clap@b",
+    ] {
+        check(line).exits(2);
+    }
+    check("workflow show workflow.yaml --config given=Stored1Given --config kept=x").exits(0);
+    check("workflow show workflow.yaml --config given=Stored1Given --config kept=x --yaml").exits(0);
+    check("rehearse --context seaworthy --to 1.37 --plan-only").exits(0);
+    check("explore -f cluster.yaml --faults changeField --runs 16 --stop-at-violation -o out/search")
+        .exits(1);
+    let bug = files_below(&cli.folder().join("out/search"))
+        .into_iter()
+        .find(|path| path.ends_with("bug.md"))
+        .unwrap();
+    let bug = bug.parent().unwrap().display();
+    for format in ["text", "json"] {
+        check(&format!("replay {bug} --format {format}")).exits(1);
+        check(&format!("simulate {bug}/scenario.yaml --seeds 2 --format {format}"));
+    }
+    serve(&cli, &echo);
+    assert_clean("up", cluster.end().transcript().as_bytes(), &[STORED, SHOWN]);
+    let _other = up(&cli, crate::OTHER_CLUSTER, &[]);
+    assert!(check("copy load out/taken.tgz --context seaworthy").exits(0).contains("COPY_SECRETS_REDACTED"));
+
+    for path in files_below(&cli.folder().join("out")) {
+        let name = path.file_name().unwrap().to_str().unwrap();
+        let holds_objects = ["taken.tgz", "renamed.tgz", "scenario.yaml", "search.json"].contains(&name);
+        let prefixes: &[&str] = if holds_objects { &[STORED] } else { &[STORED, SHOWN] };
+        assert_clean(&path.display().to_string(), &std::fs::read(&path).unwrap(), prefixes);
+        assert!(
+            !holds_objects || path.metadata().unwrap().permissions().mode() & 0o777 == 0o600,
+            "{name} is private"
+        );
+    }
+    let copy = find(&std::fs::read(cli.folder().join("out/taken.tgz")).unwrap(), SHOWN, 5);
+    assert!(
+        copy.contains("Shown1Variable") && copy.contains("Shown1OfHelm"),
+        "a copy stays usable: {copy:?}"
+    );
+    let help = run(&cli, "--help").stdout;
+    let commands = help.split("Commands:\n").nth(1).unwrap().lines().take_while(|line| !line.is_empty());
+    for command in
+        commands.filter_map(|line| line.strip_prefix("  ")?.split(' ').next().filter(|name| !name.is_empty()))
+    {
+        assert!(
+            covered.contains(command) || WITHOUT_SECRETS.contains(&command),
+            "add {command} to this test"
+        );
+    }
+}
+
+/// Runs the workflow on a schedule, and searches the notification, the metrics and the pages.
+fn serve(cli: &Cli, receiver: &HttpServer) {
+    let task = "[workflow, run, workflow.yaml, -n, shop, --config-from, 'given=env:READER', --config-from, 'kept=file:token']";
+    let tasks = format!(
+        "notifications: [{{slack: 'env:SLACK'}}]\ntasks: [{{name: leaky, run: {task}, schedule: '@every 1h'}}]"
+    );
+    cli.write("tasks.yaml", format!("apiVersion: seaworthy.dev/v1alpha1\nkind: Tasks\n{tasks}"));
+    let address = format!("127.0.0.1:{}", free_port());
+    let mut server =
+        cli.begin(["serve", "tasks.yaml", "--listen", &address, "--token=env:READER", "--state=out/state"]);
+    server.says("notifications wait");
+    let notification =
+        receiver.requests().into_iter().find(|request| request.target == "/Stored1Slack").unwrap();
+    assert!(notification.body.contains("*****"), "{}", notification.body);
+    assert_clean("the notification", notification.body.as_bytes(), &[STORED]);
+    for path in ["/metrics", "/", "/findings", "/runs/1", "/runs/1/report.html"] {
+        let mut stream = TcpStream::connect(&address).unwrap();
+        write!(stream, "GET {path} HTTP/1.0\r\nAuthorization: Bearer Stored1TokenOfTheReader\r\n\r\n")
+            .unwrap();
+        let page = std::io::read_to_string(stream).unwrap();
+        assert!(page.starts_with("HTTP/1.0 200"), "{path}: {page}");
+        assert_clean(path, page.as_bytes(), &[STORED]);
+    }
+    assert_clean("the log of serve", server.end().transcript().as_bytes(), &[STORED]);
+}

@@ -1,0 +1,149 @@
+//! Waits until the workloads of a copy are as ready as they were in the cluster that was copied.
+
+use super::{PAUSE, objects, place};
+use crate::workloads::{CONTROLLERS, is_ready, ready_of_wanted};
+use http::Method;
+use object::{GroupResource, ObjectExt, Selector, Value};
+use report::{Finding, ObjectRef, Outcome};
+use source::Connection;
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+use view::View;
+
+/// How the workloads of a copy are doing.
+#[derive(Clone, Debug, Default)]
+pub struct Readiness {
+    /// How many workloads were loaded.
+    pub workloads: usize,
+    /// One finding for each that is not ready.
+    pub findings: Vec<Finding>,
+    /// What could not be listed.
+    pub errors: Vec<String>,
+}
+
+/// The objects of the target cluster, by resource and namespace.
+type Lists<'a> = BTreeMap<(&'a GroupResource, &'a str), Result<Value, String>>;
+
+pub(super) async fn wait(connection: &Connection, copy: &View, patience: Duration) -> Readiness {
+    let is_workload = |(resource, object): &(&GroupResource, &Value)| {
+        let name = resource.to_string();
+        // A controller answers for what it owns. Operators' pods stand for their custom resource.
+        let is_owned = object.controller_of().is_some_and(|owner| super::ADOPTERS.contains(&owner.kind));
+        (name == "pods" || CONTROLLERS.contains(&name.as_str()))
+            && !is_owned
+            && !object.is_deleting()
+            && objects::left_out(copy, resource, object).is_none()
+    };
+    let workloads: Vec<(&GroupResource, &Value)> = copy.snapshot().iter().filter(is_workload).collect();
+    let end = Instant::now() + patience;
+    let mut lists = Lists::new();
+    let mut waiting = workloads.clone();
+    loop {
+        lists.clear();
+        for &(resource, workload) in &waiting {
+            if let std::collections::btree_map::Entry::Vacant(entry) =
+                lists.entry((resource, workload.namespace()))
+            {
+                entry.insert(list(connection, &place(resource, workload, false)).await);
+            }
+        }
+        waiting.retain(|&(resource, was)| {
+            !find(&lists, resource, was).is_some_and(|now| is_ready(now) && !has_lost_all_nodes(was, now))
+        });
+        let is_awaited =
+            |&(resource, was): &(&GroupResource, &Value)| is_worse(was, find(&lists, resource, was));
+        if !waiting.iter().any(is_awaited) || Instant::now() >= end {
+            break;
+        }
+        tokio::time::sleep(PAUSE).await;
+    }
+    let errors = lists.iter().filter_map(|((resource, namespace), list)| {
+        Some(format!("{resource} in namespace {namespace} could not be listed: {}", list.as_ref().err()?))
+    });
+    let mut readiness =
+        Readiness { workloads: workloads.len(), findings: Vec::new(), errors: errors.collect() };
+    let mut pods: BTreeMap<&str, Value> = BTreeMap::new();
+    for (resource, was) in
+        waiting.into_iter().filter(|(resource, was)| lists[&(*resource, was.namespace())].is_ok())
+    {
+        let namespace = was.namespace();
+        if !pods.contains_key(namespace) {
+            let path = format!("/api/v1/namespaces/{}/pods", source::escape(namespace));
+            pods.insert(namespace, list(connection, &path).await.unwrap_or_default());
+        }
+        readiness.findings.push(finding(was, find(&lists, resource, was), pods[namespace]["items"].items()));
+    }
+    readiness
+}
+
+/// Lists objects, and gives each its kind, which the items of a built-in List lack.
+async fn list(connection: &Connection, path: &str) -> Result<Value, String> {
+    let mut list = connection.send(Method::GET, path, None).await.map_err(|refusal| refusal.reason)?;
+    let kind = Value::from(list.kind().trim_end_matches("List"));
+    list.slot(&["items"])
+        .items_mut()
+        .unwrap_or_default()
+        .iter_mut()
+        .for_each(|item| item.set(&["kind"], &kind));
+    Ok(list)
+}
+
+fn find<'a>(lists: &'a Lists<'a>, resource: &'a GroupResource, object: &'a Value) -> Option<&'a Value> {
+    let list = lists.get(&(resource, object.namespace()))?.as_ref().ok()?;
+    list["items"].items().iter().find(|item| item.name() == object.name())
+}
+
+/// Returns whether a DaemonSet had pods, and matches no node of the target cluster.
+fn has_lost_all_nodes(was: &Value, now: &Value) -> bool {
+    was.kind() == "DaemonSet" && ready_of_wanted(was).0 > 0 && ready_of_wanted(now).1 == 0
+}
+
+/// Returns whether a workload that is not ready is also less ready than in the copy.
+fn is_worse(was: &Value, now: Option<&Value>) -> bool {
+    let ready = now.map_or(0, |now| ready_of_wanted(now).0);
+    was["status"].is_empty() || is_ready(was) || ready < ready_of_wanted(was).0
+}
+
+fn finding(was: &Value, now: Option<&Value>, pods: &[Value]) -> Finding {
+    let selector = match was.kind() {
+        "ReplicationController" => Some(Selector::from_map(&was["spec"]["selector"])),
+        _ => Selector::from_label_selector(&was["spec"]["selector"]).ok(),
+    };
+    let is_own = |pod: &&Value| match was.kind() {
+        "Pod" => pod.name() == was.name(),
+        _ => selector.as_ref().is_some_and(|selector| selector.matches(pod.labels())),
+    };
+    let why = pods.iter().filter(is_own).find(|pod| !is_ready(pod)).map(why_not_ready);
+    let mut title = match now.map(|now| (now, ready_of_wanted(now))) {
+        None => "does not exist in the target cluster".to_owned(),
+        Some((now, _)) if has_lost_all_nodes(was, now) => "matches no node of the target cluster".to_owned(),
+        Some((_, (ready, wanted))) => {
+            format!(
+                "{ready} of {wanted} pods are ready; {}",
+                why.as_deref().unwrap_or("the others have not been created")
+            )
+        }
+    };
+    let outcome = if is_worse(was, now) { Outcome::Fail } else { Outcome::Warn };
+    if outcome == Outcome::Warn {
+        title.push_str("; it was not ready in the copy either");
+    }
+    let (namespace, name) = (redact::shell_word(was.namespace()), redact::name_argument(was.name()));
+    Finding::new("COPY_WORKLOAD_NOT_READY", outcome, ObjectRef::of(was), title)
+        .because("a rehearsal on this cluster says nothing about this workload")
+        .remedy(format!("kubectl -n {namespace} describe {} {name}", was.kind().to_lowercase()))
+}
+
+fn why_not_ready(pod: &Value) -> String {
+    let mut statuses = ["initContainerStatuses", "containerStatuses"]
+        .into_iter()
+        .flat_map(|field| pod["status"][field].items());
+    let waiting = statuses.find_map(|status| status["state"]["waiting"]["reason"].as_str());
+    let scheduled = pod.condition("PodScheduled");
+    let why = match waiting {
+        Some(reason) => reason,
+        None if scheduled["status"] == "False" => scheduled["message"].str(),
+        None => pod["status"]["phase"].str(),
+    };
+    format!("Pod {}: {why}", pod.name())
+}

@@ -1,0 +1,99 @@
+//! Makes text safe to display.
+//!
+//! Everything that is displayed passes through [`text`]: it masks the secrets that this process knows and what looks like a
+//! credential, and replaces control characters. Code that shortens a text calls it first, because half a secret is not recognized.
+//!
+//! ```
+//! let token = redact::Secret::new("s3cr3t-t0ken");
+//! let message = format!("{} was refused by postgres://app:hunter2@db/shop", token.expose());
+//! assert_eq!(redact::text(&message), "***** was refused by postgres://app:*****@db/shop");
+//! ```
+//!
+//! This crate must never change data that is used again, such as the objects of a copy.
+
+mod known;
+mod names;
+mod objects;
+mod patterns;
+
+pub use known::{Secret, keep_visible, register};
+pub use names::suggests_secret;
+pub use objects::{field, learn, value};
+
+use regex::{Captures, Regex};
+use std::borrow::Cow;
+use std::sync::LazyLock;
+
+/// What is displayed instead of a secret.
+pub const MASK: &str = "*****";
+
+/// ECMA-48 control sequences and OSC strings, and then any character that moves the cursor, reorders text or is not allowed in XML.
+static CONTROL: LazyLock<Regex> = LazyLock::new(|| {
+    regex(
+        r"(?x) (?<dropped> \x1b\[[0-?]*[\x20-/]*[@-~] | \x1b\][^\x07\x1b\n]*(?:\x07|\x1b\\) | \r(?m:$) )
+        | [\x00-\x08\x0b-\x1f\x7f-\x9f\u{2028}-\u{202e}\u{2066}-\u{2069}\u{fffe}\u{ffff}]",
+    )
+});
+static JSON_STRING: LazyLock<Regex> = LazyLock::new(|| regex(r#""(?:[^"\\]|\\.)*""#));
+
+fn regex(pattern: &str) -> Regex {
+    Regex::new(pattern).expect("the pattern is a constant that tests compile")
+}
+
+/// Returns a text without secrets and without control characters other than line feeds and tabs.
+pub fn text(text: &str) -> String {
+    // Colour codes go first: they may stand inside a secret.
+    patterns::mask(&known::mask(&printable(text)))
+}
+
+/// Returns a text without control characters other than line feeds and tabs.
+pub fn printable(text: &str) -> Cow<'_, str> {
+    CONTROL.replace_all(
+        text,
+        |found: &Captures<'_>| if found.name("dropped").is_some() { "" } else { "\u{fffd}" },
+    )
+}
+
+/// Applies [`text`] to every string of a JSON text, and keeps its layout.
+pub fn json(json: &str) -> Cow<'_, str> {
+    JSON_STRING.replace_all(json, |found: &Captures<'_>| {
+        let string = object::json::parse(found[0].as_bytes()).unwrap_or_default();
+        let shown = text(string.str());
+        if shown == string.str() { found[0].to_owned() } else { object::json::to_string(&shown.into()) }
+    })
+}
+
+/// Returns a text as one word of a POSIX shell command.
+pub fn shell_word(word: &str) -> String {
+    // A word without control characters has no NUL, the only character that cannot be quoted.
+    let word = printable(word).replace(['\n', '\t'], "\u{fffd}");
+    shlex::try_quote(&word).map(Cow::into_owned).unwrap_or_default()
+}
+
+/// Returns an object's name as a positional argument of kubectl. A name such as `--all` must not become a flag.
+pub fn name_argument(name: &str) -> String {
+    format!("{}{}", if name.starts_with('-') { "-- " } else { "" }, shell_word(name))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn control_characters_are_replaced() {
+        assert_eq!(text("\x1b[2J\x1b[32mok\x1b[0m\r\n\tnext\x1b]0;title\x07"), "ok\n\tnext");
+        assert_eq!(text("a\rb\x1bc\u{9b}d\u{202e}e\u{fffe}\0"), "a�b�c�d�e��");
+    }
+
+    #[test]
+    fn json_stays_valid() {
+        let written = r#"{"a": "--token=\"x y\" \u001b", "n": [1.50, "\u00e4"]}"#;
+        assert_eq!(json(written), r#"{"a": "--token=***** �", "n": [1.50, "\u00e4"]}"#);
+    }
+
+    #[test]
+    fn names_are_single_arguments() {
+        let arguments = ["system:node-1.a", "a; rm -r $HOME", "--all", "a\nb"].map(name_argument);
+        assert_eq!(arguments, ["system:node-1.a", "'a; rm -r $HOME'", "-- --all", "'a�b'"]);
+    }
+}

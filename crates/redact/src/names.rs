@@ -1,0 +1,103 @@
+//! Which names of variables, flags and keys suggest a secret.
+
+/// These suggest a secret anywhere in a name: `PGPASSWORD`.
+const PARTS: [&str; 10] = [
+    "password",
+    "passwd",
+    "passphrase",
+    "secret",
+    "token",
+    "credential",
+    "apikey",
+    "accesskey",
+    "privatekey",
+    "requirepass",
+];
+/// These do so as a whole word: `DB_PASS`, but not `bypass`.
+const WORDS: [&str; 9] = ["pass", "pwd", "pw", "key", "keys", "auth", "authorization", "salt", "signature"];
+/// A name that ends with one of these describes a secret or says where it is: `secretName`, `TOKEN_TTL`.
+const DESCRIBING: [&str; 22] = [
+    "name",
+    "names",
+    "namespace",
+    "ref",
+    "refs",
+    "file",
+    "path",
+    "dir",
+    "url",
+    "endpoint",
+    "host",
+    "port",
+    "type",
+    "mode",
+    "method",
+    "enabled",
+    "ttl",
+    "timeout",
+    "seconds",
+    "length",
+    "size",
+    "policy",
+];
+
+/// Returns whether the value of an environment variable, a flag or a configuration key is probably a secret.
+pub fn suggests_secret(name: &str) -> bool {
+    let mut spaced = String::with_capacity(name.len() + 4);
+    let mut follows_lowercase = false;
+    for letter in name.chars() {
+        if follows_lowercase && letter.is_ascii_uppercase() {
+            spaced.push(' ');
+        }
+        follows_lowercase = letter.is_ascii_lowercase();
+        spaced.push(if letter.is_ascii_alphabetic() { letter.to_ascii_lowercase() } else { ' ' });
+    }
+    let mut words = spaced.split_whitespace();
+    (PARTS.iter().any(|part| spaced.contains(part)) || words.clone().any(|word| WORDS.contains(&word)))
+        && words.next_back().is_some_and(|last| !DESCRIBING.contains(&last))
+}
+
+/// Returns whether a field of an object, or a name in free text, suggests a secret. Kubernetes's own `key` fields do not.
+pub(crate) fn is_secret_field(name: &str) -> bool {
+    const KUBERNETES: [&str; 7] =
+        ["key", "keys", "topologyKey", "matchLabelKeys", "mismatchLabelKeys", "secret", "imagePullSecrets"];
+    !KUBERNETES.contains(&name) && suggests_secret(name)
+}
+
+/// Returns whether a value is a switch or a reference to a secret, and not a secret itself.
+pub(crate) fn is_reference(value: &str) -> bool {
+    let value = value.trim_matches(['"', '\'']);
+    let is_variable = |name: &str| {
+        let name = name.trim_matches(['(', ')', '{', '}']);
+        name.starts_with(|first: char| first.is_ascii_uppercase())
+            && name.chars().all(|letter| matches!(letter, 'A'..='Z' | '0'..='9' | '_'))
+    };
+    matches!(value, "" | "true" | "false")
+        || ["env:", "file:", "secret:", "{{"].iter().any(|prefix| value.starts_with(prefix))
+        || value.strip_prefix('$').is_some_and(is_variable)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn secrets_are_told_from_what_describes_them() {
+        for name in [
+            "PGPASSWORD",
+            "db.pass",
+            "--api-key",
+            "clientSecret",
+            "AWS_SECRET_ACCESS_KEY",
+            "MYSQL_PWD",
+            "TOKEN2",
+        ] {
+            assert!(suggests_secret(name), "{name}");
+        }
+        for name in
+            ["secretName", "TOKEN_TTL", "--tls-private-key-file", "bypass", "KEYCLOAK_REALM", "LOG_LEVEL", ""]
+        {
+            assert!(!suggests_secret(name), "{name}");
+        }
+    }
+}

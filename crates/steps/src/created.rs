@@ -1,0 +1,110 @@
+//! What a run has created, so that its cleanup deletes nothing else.
+
+use crate::{Client, Step, Target, act};
+use apiserver::{ApiError, Request, Verb};
+use object::{ObjectExt, Value};
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::time::Duration;
+use view::View;
+
+/// The UIDs of created objects, by `GROUP/RESOURCE/NAMESPACE/NAME`.
+pub type Created = BTreeMap<String, String>;
+
+/// A client that records what it creates.
+pub struct Tracking<'a, C> {
+    client: &'a C,
+    created: RefCell<Created>,
+    /// Whether only recorded objects are deleted.
+    protects_others: bool,
+    on_create: &'a dyn Fn(&Created),
+}
+
+fn key(request: &Request, name: &str) -> String {
+    format!("{}/{}/{}/{name}", request.group, request.resource, request.namespace)
+}
+
+impl<'a, C: Client> Tracking<'a, C> {
+    /// Starts with nothing recorded. Deletions pass unchanged.
+    pub fn new(client: &'a C) -> Self {
+        Self { client, created: RefCell::default(), protects_others: false, on_create: &|_| {} }
+    }
+
+    /// Deletes only recorded objects, with their UID as a precondition. `on_create` can store the record for a later process.
+    pub fn protecting_others(client: &'a C, created: Created, on_create: &'a dyn Fn(&Created)) -> Self {
+        Self { client, created: RefCell::new(created), protects_others: true, on_create }
+    }
+
+    /// Returns what has been created.
+    pub fn into_created(self) -> Created {
+        self.created.into_inner()
+    }
+
+    /// Does a step, unless its `ifCreated` names an object that this run has not created.
+    ///
+    /// # Errors
+    /// As [`act`].
+    pub async fn step(&self, step: &Step) -> Result<(), String> {
+        if let Some(target) = &step.if_created
+            && !self.has_created(target).await.map_err(|error| format!("{target}: {error}"))?
+        {
+            return Ok(());
+        }
+        act(self, &step.action, step.patience, 0).await
+    }
+
+    async fn has_created(&self, target: &Target) -> Result<bool, ApiError> {
+        let get = Request::get(&target.resource, &target.namespace, &target.name);
+        let Some(uid) = self.uid(&get) else { return Ok(false) };
+        match self.client.request(get).await {
+            Err(error) if error.is_not_found() => Ok(false),
+            found => Ok(found?.uid() == uid),
+        }
+    }
+
+    fn uid(&self, request: &Request) -> Option<String> {
+        self.created.borrow().get(&key(request, &request.name)).cloned()
+    }
+}
+
+impl<C: Client> Client for Tracking<'_, C> {
+    async fn request(&self, request: Request) -> Result<Value, ApiError> {
+        match request.verb {
+            Verb::Create if request.subresource.is_empty() && request.options.dry_run.is_empty() => {
+                let object = self.client.request(request.clone()).await?;
+                self.created.borrow_mut().insert(key(&request, object.name()), object.uid().to_owned());
+                (self.on_create)(&self.created.borrow());
+                Ok(object)
+            }
+            Verb::Delete if self.protects_others => {
+                let Some(uid) = self.uid(&request) else { return Ok(Value::Null) };
+                match self
+                    .client
+                    .request(request.with(|options| options.preconditions.uid = Some(uid.as_str().into())))
+                    .await
+                {
+                    // Another object has taken the name.
+                    Err(error) if error.is_conflict() && error.to_string().contains("UID") => Ok(Value::Null),
+                    other => other,
+                }
+            }
+            _ => self.client.request(request).await,
+        }
+    }
+
+    async fn sleep(&self, time: Duration) {
+        self.client.sleep(time).await;
+    }
+
+    fn elapsed(&self) -> Duration {
+        self.client.elapsed()
+    }
+
+    async fn look(&self) -> Result<View, String> {
+        self.client.look().await
+    }
+
+    async fn run(&self, command: &str, variables: &[(&str, &str)]) -> Result<String, String> {
+        self.client.run(command, variables).await
+    }
+}

@@ -1,0 +1,88 @@
+//! The upgrade of one real node: drain, the team's command, and uncordon.
+
+use super::{Failure, PATIENCE, Staging, again, again_for};
+use crate::rehearse::{LossyEviction, Plan, PlanStep, Release};
+use apiserver::Request;
+use object::{GroupVersionResource, ObjectExt, Value, value};
+use report::Finding;
+use std::cell::RefCell;
+use steps::{Action, Target, act};
+
+/// Marks a node that a live run has cordoned, so that a resumed run can tell it from one that somebody else has.
+const CORDONED_BY: &str = "seaworthy.dev/cordoned-by";
+
+/// Upgrades a node, and adds to `findings` what its drain has lost or would lose.
+pub(super) async fn upgrade<C: Staging>(
+    cluster: &C,
+    plan: &Plan,
+    step: &PlanStep,
+    node: &str,
+    findings: &RefCell<Vec<Finding>>,
+) -> Result<(), Failure> {
+    let failure = |is_drain| move |why| Failure { node: Some(node.to_owned()), is_drain, why };
+    let nodes = GroupVersionResource::new("", "v1", "nodes");
+    let look =
+        async || cluster.request(Request::get(&nodes, "", node)).await.map_err(|error| error.to_string());
+    let now = again(cluster, look).await.map_err(failure(false))?;
+    let is_cordoned = now["spec"]["unschedulable"].bool();
+    let stays_cordoned = is_cordoned && now.annotation(CORDONED_BY).is_none();
+    // When a step is resumed, some of its nodes are done already.
+    if is_upgraded(&now, step.to).is_ok() && is_cordoned == stays_cordoned {
+        return Ok(());
+    }
+    let lossy = lossy_evictions(cluster, node).await.map_err(failure(false))?;
+    let refused: Vec<Finding> = lossy.iter().filter_map(|eviction| eviction.refused(plan)).collect();
+    if !refused.is_empty() {
+        findings.borrow_mut().extend(refused);
+        return Err(failure(false)("the plan forbids an eviction, so the node was not drained".to_owned()));
+    }
+    let set = async |is_cordoned: bool, by: Value| {
+        let target = Target { resource: nodes.clone(), namespace: String::new(), name: node.to_owned() };
+        let unschedulable = if is_cordoned { Value::from(true) } else { Value::Null };
+        let merge = value!({"metadata": {"annotations": {CORDONED_BY: by}}, "spec": {"unschedulable": unschedulable}});
+        act(cluster, &Action::Patch { target, subresource: String::new(), merge }, PATIENCE, 0)
+            .await
+            .map_err(failure(false))
+    };
+    if !stays_cordoned {
+        set(true, "rehearse".into()).await?;
+    }
+    let drained =
+        act(cluster, &Action::Drain { node: node.to_owned(), timeout: plan.drain_timeout }, PATIENCE, 0)
+            .await;
+    // A drain that fails has evicted some pods all the same.
+    let left =
+        if drained.is_ok() { Vec::new() } else { lossy_evictions(cluster, node).await.unwrap_or_default() };
+    let evicted =
+        lossy.iter().filter(|eviction| left.iter().all(|other| other.pod.uid() != eviction.pod.uid()));
+    findings.borrow_mut().extend(evicted.map(LossyEviction::lost));
+    if let Err(why) = drained {
+        set(stays_cordoned, Value::Null).await?;
+        return Err(failure(true)(why));
+    }
+    let release = step.to.to_string();
+    let variables = [("PART", step.part.word()), ("NODE", node), ("RELEASE", &release)];
+    cluster.run(step.run.as_deref().unwrap_or_default(), &variables).await.map_err(failure(false))?;
+    let is_back = async || is_upgraded(&look().await?, step.to);
+    again_for(cluster, plan.drain_timeout, is_back).await.map_err(failure(false))?;
+    // The command may have uncordoned the node, or registered it again.
+    set(stays_cordoned, Value::Null).await
+}
+
+async fn lossy_evictions(cluster: &impl Staging, node: &str) -> Result<Vec<LossyEviction>, String> {
+    let pods = Request::list(&GroupVersionResource::new("", "v1", "pods"), "")
+        .with(|options| options.field_selector = format!("spec.nodeName={node}").into());
+    let listed =
+        again(cluster, async || cluster.request(pods.clone()).await.map_err(|error| error.to_string()))
+            .await?;
+    Ok(listed["items"].items().iter().filter_map(LossyEviction::of).collect())
+}
+
+fn is_upgraded(node: &Value, release: Release) -> Result<(), String> {
+    let version = node["status"]["nodeInfo"]["kubeletVersion"].str();
+    if !release.is(version) {
+        return Err(format!("its kubelet is to run {release}, and is {version}"));
+    }
+    let is_ready = node.condition("Ready")["status"] == "True";
+    if is_ready { Ok(()) } else { Err("it is not ready; it stays cordoned".to_owned()) }
+}

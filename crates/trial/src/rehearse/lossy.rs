@@ -1,0 +1,104 @@
+//! Evictions that lose something: those that `kubectl drain` refuses without `--force` or `--delete-emptydir-data`.
+
+use super::{Direction, Part, Plan};
+use object::{ObjectExt, Value};
+use report::{Finding, ObjectRef, Outcome};
+use view::View;
+
+/// A pod that a drain destroys for good, or whose data it deletes.
+#[derive(Clone, Debug)]
+pub struct LossyEviction {
+    pub(super) pod: Value,
+    /// Its emptyDir volumes.
+    volumes: Vec<String>,
+}
+
+impl LossyEviction {
+    pub(super) fn of(pod: &Value) -> Option<Self> {
+        let volumes = pod["spec"]["volumes"]
+            .items()
+            .iter()
+            .filter(|volume| volume.get("emptyDir").is_some_and(|it| !it.is_null()));
+        let eviction = Self {
+            pod: pod.clone(),
+            volumes: volumes.map(|volume| volume["name"].str().to_owned()).collect(),
+        };
+        let loses = eviction.is_unmanaged() || !eviction.volumes.is_empty();
+        (loses && steps::is_evicted_by_drain(pod) && !pod.is_deleting()).then_some(eviction)
+    }
+
+    /// The items of a List have no `kind`.
+    fn reference(&self) -> ObjectRef {
+        ObjectRef::new("v1", "Pod", self.pod.namespace(), self.pod.name())
+    }
+
+    fn is_unmanaged(&self) -> bool {
+        self.pod.controller_of().is_none()
+    }
+
+    /// Returns the setting of the plan that forbids this eviction.
+    pub fn forbidden_by(&self, plan: &Plan) -> Option<&'static str> {
+        let unmanaged = (self.is_unmanaged() && plan.stops_for_unmanaged_pods).then_some("unmanagedPods");
+        unmanaged.or((!self.volumes.is_empty() && plan.stops_for_empty_dir_data).then_some("emptyDirData"))
+    }
+
+    /// Says what the eviction loses.
+    fn loss(&self) -> String {
+        let unmanaged =
+            self.is_unmanaged().then(|| "it has no controller, so nothing recreates it".to_owned());
+        let data = (!self.volumes.is_empty())
+            .then(|| format!("its emptyDir data is deleted ({})", self.volumes.join(", ")));
+        unmanaged.into_iter().chain(data).collect::<Vec<_>>().join(", and ")
+    }
+
+    /// Returns the finding that the plan has stopped the run because of this pod.
+    pub(super) fn refused(&self, plan: &Plan) -> Option<Finding> {
+        let setting = self.forbidden_by(plan)?;
+        let title = format!(
+            "was not evicted, because the plan says `{setting}: stop`; after an eviction, {}",
+            self.loss()
+        );
+        let finding = Finding::new("UPGRADE_EVICTION_REFUSED", Outcome::Fail, self.reference(), title);
+        Some(finding.remedy(format!("move or delete the pod yourself, or change {setting} in the plan")))
+    }
+
+    /// Returns the finding that the pod was evicted.
+    pub(super) fn lost(&self) -> Finding {
+        let (code, remedy) = if self.is_unmanaged() {
+            ("UPGRADE_POD_LOST", "recreate the pod from its manifest, preferably as a Deployment")
+        } else {
+            ("UPGRADE_DATA_LOST", "use a PVC for data that must survive a drain")
+        };
+        let title = format!("was evicted from Node {}: {}", self.pod["spec"]["nodeName"].str(), self.loss());
+        let finding = Finding::new(code, Outcome::Warn, self.reference(), title);
+        // A StatefulSet's pod may lose its data on several nodes.
+        finding.about(["Pod", &self.pod.full_name(), self.pod["spec"]["nodeName"].str()]).remedy(remedy)
+    }
+}
+
+impl std::fmt::Display for LossyEviction {
+    fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(
+            out,
+            "Pod {} on Node {}: {}",
+            self.pod.full_name(),
+            self.pod["spec"]["nodeName"].str(),
+            self.loss()
+        )
+    }
+}
+
+impl Plan {
+    /// Returns what the drains of a live run would lose on a cluster as it is now.
+    pub fn lossy_evictions(&self, view: &View, direction: Direction) -> Vec<LossyEviction> {
+        let steps = match direction {
+            Direction::Forward { from } => &self.steps[from - 1..],
+            Direction::Back { from } => &self.steps[..from],
+        };
+        let nodes = steps
+            .iter()
+            .flat_map(|step| if let Part::Nodes(nodes) = &step.part { nodes.as_slice() } else { &[] });
+        let nodes: std::collections::BTreeSet<&String> = nodes.collect();
+        nodes.into_iter().flat_map(|node| view.pods_on_node(node)).filter_map(LossyEviction::of).collect()
+    }
+}
