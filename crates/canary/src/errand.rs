@@ -37,7 +37,7 @@ pub fn run_in(
             scratch.answer_of_any(namespace).await
         };
         let done = done.await;
-        let gone = scratch.delete(JOBS, namespace, name).await;
+        let gone = scratch.delete(JOBS, &job).await;
         let text = done?;
         gone.map_err(|refusal| {
             format!(

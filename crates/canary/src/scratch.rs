@@ -107,11 +107,12 @@ impl<'a> Scratch<'a> {
         changed.map_err(|refusal| format!("{name} could not be changed: {}", refusal.reason))
     }
 
-    pub(crate) async fn delete(&self, kind: Kind, namespace: &str, name: &str) -> Result<(), Refusal> {
-        let options = value!({"gracePeriodSeconds": 0, "propagationPolicy": "Background"});
-        let path = path(kind, namespace, Some(name));
+    /// Deletes this very object, and no other that has taken its name.
+    pub(crate) async fn delete(&self, kind: Kind, object: &Value) -> Result<(), Refusal> {
+        let options = value!({"gracePeriodSeconds": 0, "propagationPolicy": "Background", "preconditions": {"uid": object.uid()}});
+        let path = path(kind, object.namespace(), Some(object.name()));
         match self.connection.send(Method::DELETE, &path, Some(("application/json", &options))).await {
-            Err(refusal) if refusal.code != 404 => Err(refusal),
+            Err(refusal) if !matches!(refusal.code, 404 | 409) => Err(refusal),
             _ => Ok(()),
         }
     }
@@ -315,7 +316,7 @@ impl<'a> Scratch<'a> {
                 let ended = if kind == VOLUMES {
                     self.give_back(&object).await
                 } else if object["metadata"]["deletionTimestamp"].is_null() {
-                    self.delete(kind, object.namespace(), object.name()).await
+                    self.delete(kind, &object).await
                 } else {
                     Ok(())
                 };

@@ -273,16 +273,24 @@ fn rabbitmq_says_how_it_is() {
     said.note("wrong password", &[&queue, BAD[0], BAD[1]]);
     said.note("no such queue", &[&[&*queue], &GOOD[..], &["--query", "orders"]].concat());
     drop(server);
-    let (folder, tls_port) = (servers::folder(), free_port());
+    let (folder, tls_port, https_port) = (servers::folder(), free_port(), free_port());
     let tls = issue(folder.path(), "localhost", 90);
+    let (certificate, key) = (path(&tls.certificate), path(&tls.key));
     let settings = format!(
-        "disk_free_limit.absolute = 900000GB\nlisteners.ssl.1 = 127.0.0.1:{tls_port}\nssl_options.certfile = {}\nssl_options.keyfile = {}",
-        path(&tls.certificate),
-        path(&tls.key)
+        "disk_free_limit.absolute = 900000GB
+listeners.ssl.1 = 127.0.0.1:{tls_port}\nssl_options.certfile = {certificate}\nssl_options.keyfile = {key}
+management.ssl.ip = 127.0.0.1\nmanagement.ssl.port = {https_port}
+management.ssl.certfile = {certificate}\nmanagement.ssl.keyfile = {key}"
     );
     let (server, management) = servers::rabbitmq(folder.path(), &settings).expect("the first came up");
-    let secure = format!("amqps://app@127.0.0.1:{tls_port}?management={management}");
-    said.note("amqps, with a management port without TLS", &[&secure, "--insecure", GOOD[0], GOOD[1]]);
+    for (what, port) in
+        [("amqps, management without TLS", management), ("amqps, management with TLS", https_port)]
+    {
+        said.note(
+            what,
+            &[&format!("amqps://app@127.0.0.1:{tls_port}?management={port}"), "--insecure", GOOD[0], GOOD[1]],
+        );
+    }
     let queue = at("amqp://app", &server, "");
     said.note("disk watermark", &[&queue, GOOD[0], GOOD[1]]);
     let managed = format!("{queue}?management={management}");

@@ -18,7 +18,7 @@ mod patterns;
 
 pub use known::{Secret, keep_visible, register};
 pub use names::suggests_secret;
-pub use objects::{field, learn, value};
+pub use objects::{field, learn, learn_variable, value};
 
 use regex::{Captures, Regex};
 use std::borrow::Cow;
@@ -48,6 +48,9 @@ pub fn text(text: &str) -> String {
 
 /// Returns a text without control characters other than line feeds and tabs.
 pub fn printable(text: &str) -> Cow<'_, str> {
+    if text.bytes().all(|byte| matches!(byte, b' '..=b'~' | b'\n')) {
+        return Cow::Borrowed(text);
+    }
     CONTROL.replace_all(
         text,
         |found: &Captures<'_>| if found.name("dropped").is_some() { "" } else { "\u{fffd}" },

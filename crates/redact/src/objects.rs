@@ -62,7 +62,7 @@ pub fn learn(object: &Value) {
         _ => {}
     }
     for variable in object["env"].items() {
-        learn_value(variable["value"].str(), suggests_secret(variable["name"].str()));
+        learn_variable(variable["name"].str(), variable["value"].str());
     }
     for words in [object["command"].items(), object["args"].items()] {
         for (at, word) in words.iter().enumerate() {
@@ -72,6 +72,11 @@ pub fn learn(object: &Value) {
     for below in TO_CONTAINERS.iter().filter_map(|field| object.get(field)) {
         below.as_list().map_or(std::slice::from_ref(below), |list| list.as_slice()).iter().for_each(learn);
     }
+}
+
+/// Registers the value of a variable if its name suggests a secret, and any credentials within it.
+pub fn learn_variable(name: &str, value: &str) {
+    learn_value(value, suggests_secret(name));
 }
 
 fn learn_value(value: &str, is_secret: bool) {
@@ -163,7 +168,14 @@ fn masked(value: &Value, name: &str, is_secret: bool) -> Value {
                 .map(|at| masked(&items[at], name, is_secret || follows_secret_flag(items, at)))
                 .collect()
         }
-        Value::Str(text) if !is_secret || is_reference(text) => crate::text(text).into(),
+        Value::Str(text) if !is_secret || is_reference(text) => {
+            // Annotations such as kapp's hold whole objects as JSON.
+            let inner = text.starts_with('{').then(|| object::json::parse(text.as_bytes()).ok()).flatten();
+            match inner.map(|inner| (masked(&inner, "", false), inner)) {
+                Some((shown, inner)) if shown != inner => object::json::to_string(&shown).into(),
+                _ => crate::text(text).into(),
+            }
+        }
         Value::Str(_) | Value::Int(_) if is_secret => MASK.into(),
         other => other.clone(),
     }
@@ -186,6 +198,7 @@ mod tests {
         let expected = container.to_string().replace("abc", MASK);
         assert_eq!(value(&container).to_string(), expected);
         assert_eq!(field(&container, &[Step::Field("data"), Step::Field("key")], &"abc".into()), MASK);
+        assert_eq!(value(&container.to_string().into()), *expected);
         let argument = [Step::Field("args"), Step::Item { at: 1, known_by: None }];
         assert_eq!(["abc", "80"].map(|word| field(&container, &argument, &word.into())), [MASK, "80"]);
     }

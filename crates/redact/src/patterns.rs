@@ -15,7 +15,7 @@ static PATTERNS: LazyLock<Vec<(Regex, Confirm)>> = LazyLock::new(|| {
     const QUOTED: &str = r#"\\"[^"\n]*\\"|"[^"\n]*"|'[^'\n]*'"#;
     let always: Confirm = |_| true;
     let by_name: Confirm = |found| is_secret_field(&found["name"]) && !is_reference(&found["value"]);
-    let patterns: [(String, Confirm); 11] = [
+    let patterns: [(String, Confirm); 13] = [
         // People paste passwords with `/`, `#` and `@` into URLs. A port that is followed by a path is no password.
         (r#"://[^\s:/"]*:(?<value>[^\s"]+)@[A-Za-z0-9\[/]"#.into(), |found| {
             let is_port = |(port, _): (&str, &str)| port.parse::<u16>().is_ok();
@@ -41,8 +41,13 @@ static PATTERNS: LazyLock<Vec<(Regex, Confirm)>> = LazyLock::new(|| {
             is_secret_field(&found["name"]) && !is_reference(&found["value"]) && !is_word
         }),
         (format!(r#""{NAME}\\?": ?(?<value>{QUOTED})"#), by_name),
-        // A whole line of a configuration file. In a sentence, "token: expired" is no secret.
-        (format!(r"(?m)^[ \t-]*{NAME}(?:: +| += *)(?<value>{QUOTED}|\S+)[ \t]*$"), by_name),
+        (format!(r"<{NAME}>(?<value>[^<\s]+)</"), by_name),
+        (r"(?m)^[ \t]*(?:requirepass|masterauth) +(?<value>\S+)".into(), always),
+        // A whole line of a configuration file. In a sentence, "token: expired" is no secret, and neither is "secrets: forbidden".
+        (format!(r"(?m)^[ \t-]*{NAME}(?:: +| += *)(?<value>{QUOTED}|\S+)[ \t]*$"), |found| {
+            let is_resource = found["name"].split('.').next().is_some_and(|first| first.ends_with("secrets"));
+            is_secret_field(&found["name"]) && !is_reference(&found["value"]) && !is_resource
+        }),
     ];
     patterns.into_iter().map(|(pattern, confirm)| (regex(&pattern), confirm)).collect()
 });
@@ -105,6 +110,8 @@ mod tests {
                 "db:\n  password: hunter2\n  port: 1\nsecret_key = abc",
                 "db:\n  password: *****\n  port: 1\nsecret_key = *****",
             ),
+            ("<user>app</user><password>abc</password>", "<user>app</user><password>*****</password>"),
+            ("port 1\nrequirepass abc", "port 1\nrequirepass *****"),
             ("Authorization: Basic YXBwOmh1bnRlcjI=", "Authorization: Basic *****"),
         ] {
             assert_eq!(mask(text), expected);
@@ -116,6 +123,7 @@ mod tests {
     fn ordinary_messages_stay() {
         for text in [
             "postgres://app@db:5432/shop",
+            "secrets: forbidden",
             "https://registry:5000/shop/web@sha256:abc",
             "failed to fetch anonymous token: connection refused",
             "secret \"db\" not found; taint key=value:NoSchedule",

@@ -131,7 +131,7 @@ impl Report {
     /// Applies [`redact::text`] to every text. It goes through the serialized form, so that it cannot miss a field.
     pub(crate) fn redacted(self) -> Self {
         let mut tree = serde_json::to_value(&self).expect("a report has only string keys");
-        if !redact_tree(&mut tree, &mut BTreeMap::new()) {
+        if !redact_tree(&mut tree, false, &mut BTreeMap::new()) {
             return self;
         }
         serde_json::from_value(tree).expect("only free text has changed")
@@ -149,8 +149,8 @@ impl Report {
 }
 
 /// Returns whether anything has changed. Most texts recur in a large report, so `done` remembers the results.
-fn redact_tree(tree: &mut Value, done: &mut BTreeMap<String, String>) -> bool {
-    /// The fields that programs match, and that hold none of the user's text.
+fn redact_tree(tree: &mut Value, is_fixed: bool, done: &mut BTreeMap<String, String>) -> bool {
+    /// The fields that programs match. They hold no secret, even if one happens to be the same word.
     const FIXED: [&str; 12] = [
         "schema_version",
         "tool",
@@ -167,19 +167,18 @@ fn redact_tree(tree: &mut Value, done: &mut BTreeMap<String, String>) -> bool {
     ];
     match tree {
         Value::String(text) => {
-            let shown = done.entry(text.clone()).or_insert_with(|| redact::text(text));
-            let has_changed = shown != text;
-            text.clone_from(shown);
-            has_changed
+            let shown = if is_fixed {
+                redact::printable(text).into_owned()
+            } else {
+                done.entry(text.clone()).or_insert_with(|| redact::text(text)).clone()
+            };
+            std::mem::replace(text, shown) != *text
         }
         Value::Array(items) => {
-            items.iter_mut().fold(false, |changed, item| redact_tree(item, done) | changed)
+            items.iter_mut().fold(false, |changed, item| redact_tree(item, is_fixed, done) | changed)
         }
         Value::Object(fields) => fields.iter_mut().fold(false, |changed, (name, field)| {
-            // A kind is free text in a manifest; the other fields called `kind` are enums.
-            let is_fixed = FIXED.contains(&name.as_str())
-                && !(name == "kind" && field.as_str().is_some_and(|kind| redact::printable(kind) != kind));
-            (!is_fixed && redact_tree(field, done)) | changed
+            redact_tree(field, is_fixed || FIXED.contains(&name.as_str()), done) | changed
         }),
         _ => false,
     }

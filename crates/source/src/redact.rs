@@ -96,13 +96,25 @@ fn drop_annotations(secret: &mut Value) {
     }
 }
 
-/// Keeps the names in these objects readable in reports, even if a Secret has one of them as its value.
+/// Keeps the names in these objects readable in reports, even if a Secret or a variable has one of them as its value.
 pub(crate) fn keep_names_visible<'a>(objects: impl Iterator<Item = &'a Value>) {
+    const FIELDS: [&str; 6] = ["claimName", "image", "name", "namespace", "secretName", "serviceAccountName"];
+    fn names<'a>(value: &'a Value, found: &mut Vec<&'a str>) {
+        for (key, field) in value.entries() {
+            match field.as_str() {
+                Some(name) if FIELDS.contains(&key.as_str()) => found.push(name),
+                _ => names(field, found),
+            }
+        }
+        value.items().iter().for_each(|item| names(item, found));
+    }
     ::redact::keep_visible(objects.flat_map(|object| {
-        let containers = object["spec"]["containers"].items().iter();
-        let of_containers =
-            containers.flat_map(|container| [container["name"].str(), container["image"].str()]);
-        [object.kind(), object.namespace(), object.name()].into_iter().chain(of_containers)
+        let mut found = vec![object.kind(), object.namespace(), object.name()];
+        // Findings name what these refer to, also if it is missing.
+        if matches!(object.kind(), "Pod" | "Ingress") {
+            names(&object["spec"], &mut found);
+        }
+        found
     }));
 }
 

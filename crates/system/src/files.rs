@@ -61,7 +61,9 @@ fn replace(path: &Path, bytes: &[u8], mode: Option<u32>) -> io::Result<()> {
         .permissions(permissions.clone())
         .tempfile_in(directory);
     // The error of `tempfile` names the temporary file, which users do not know.
-    let mut temporary = created.map_err(|error| io::Error::from(error.kind()))?;
+    let mut temporary = created.map_err(|error| {
+        io::Error::new(error.kind(), error.to_string().split(" at path ").next().unwrap_or_default())
+    })?;
     let file = temporary.as_file_mut();
     if mode.is_some() {
         // The umask may have removed bits. Some file systems have no modes.

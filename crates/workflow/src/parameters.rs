@@ -30,6 +30,9 @@ pub(crate) fn settle(parameters: &Value, given: &[(String, Value)], names: &Name
         };
         if parameter["sensitive"].bool() {
             redact::register(&text(&value));
+        } else if !name.to_lowercase().ends_with("secret") {
+            // A parameter such as `tlsSecret` holds the name of a Secret.
+            redact::learn_variable(name, &text(&value));
         }
         match fit(parameter, &value) {
             Ok(value) => settled.set(format!("config.{name}"), value),

@@ -166,7 +166,7 @@ pub(super) fn run(args: &ServeArgs) -> Result<Answer, Failure> {
         return Err(Failure::usage(format!("--pages {}: there is no such folder", path.display())));
     }
     if args.dry_run {
-        return Ok(Answer::Text(config.describe(source::clock())));
+        return Ok(Answer::Text(redact::text(&config.describe(source::clock()))));
     }
     let token = |place: &Option<String>| place.as_deref().map(|place| secret(place, here)).transpose();
     let options = Options {

@@ -182,7 +182,7 @@ pub(super) fn run(args: &UpArgs, console: &Console) -> Result<Answer, Failure> {
         print(&welcome(args, &plan, &access))?;
     }
     if let Some(past) = past {
-        print(&past.status())?;
+        print(&redact::text(&past.status()))?;
         let (show, stopper) = (served.projector(), served.stopper());
         std::thread::spawn(move || past.converse(show).then(|| stopper.stop()));
     }

@@ -47,8 +47,14 @@ pub(super) async fn wait(connection: &Connection, copy: &View, patience: Duratio
                 entry.insert(list(connection, &place(resource, workload, false)).await);
             }
         }
-        waiting.retain(|&(resource, was)| {
-            !find(&lists, resource, was).is_some_and(|now| is_ready(now) && !has_lost_all_nodes(was, now))
+        waiting.retain(|&(resource, was)| match find(&lists, resource, was) {
+            Some(now) => !is_ready(now) || has_lost_all_nodes(was, now),
+            // An operator may replace its pod by one with another name.
+            None => {
+                was.kind() != "Pod"
+                    || was.controller_of().is_none()
+                    || lists[&(resource, was.namespace())].is_err()
+            }
         });
         let is_awaited =
             |&(resource, was): &(&GroupResource, &Value)| is_worse(was, find(&lists, resource, was));

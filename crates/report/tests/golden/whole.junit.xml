@@ -16,7 +16,7 @@ warn CLAIM_UNUSED PersistentVolumeClaim data/old: no pod uses it [66f0327a1cc588
             <properties>
                 <property name="outcome" value="error"/>
             </properties>
-            <error message="secrets: *****" type="error">error: secrets: *****
+            <error message="secrets: forbidden" type="error">error: secrets: forbidden
 </error>
         </testcase>
         <testcase name="volume-attachment" classname="validate.storage">

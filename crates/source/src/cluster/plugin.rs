@@ -5,7 +5,7 @@
 
 use crate::tls::Pair;
 use object::{Time, Value, json, value, yaml};
-use std::io::{ErrorKind, IsTerminal};
+use std::io::{ErrorKind, IsTerminal, Read};
 use std::process::{Command, Stdio};
 use std::time::Duration;
 use system::process::Child;
@@ -15,6 +15,9 @@ const API_VERSIONS: [&str; 2] = ["client.authentication.k8s.io/v1", "client.auth
 
 /// How long a plugin may take that nobody can answer.
 const TIMEOUT: Duration = Duration::from_mins(5);
+
+/// No credential is longer.
+const OUTPUT_BYTES_MAX: u64 = 1 << 20;
 
 /// A program that gives credentials.
 #[derive(Clone)]
@@ -90,14 +93,21 @@ impl Plugin {
             .stdin(if is_interactive { Stdio::inherit() } else { Stdio::null() })
             .stdout(Stdio::piped())
             .stderr(stderr);
-        let child = Child::spawn_interactive(&mut command).map_err(|error| self.not_started(&error))?;
-        let ended = child.output(if is_interactive { Duration::MAX } else { TIMEOUT }, &|| false);
-        let how = match ended {
-            Ok(output) if output.status.success() => return Ok(output.stdout),
-            Ok(output) => match output.status.code() {
-                Some(code) => format!("failed with exit code {code}"),
-                None => "was ended by a signal".to_owned(),
-            },
+        let mut child = Child::spawn_interactive(&mut command).map_err(|error| self.not_started(&error))?;
+        let stdout = child.take_stdout();
+        let reader = std::thread::spawn(move || {
+            let mut output = Vec::new();
+            // Output that is cut off is no credential, and is reported as such.
+            stdout.map(|stdout| stdout.take(OUTPUT_BYTES_MAX).read_to_end(&mut output));
+            output
+        });
+        let how = match child
+            .wait(if is_interactive { Duration::MAX } else { TIMEOUT })
+            .map(|status| status.code())
+        {
+            Ok(Some(0)) => return Ok(reader.join().unwrap_or_default()),
+            Ok(Some(code)) => format!("failed with exit code {code}"),
+            Ok(None) => "was ended by a signal".to_owned(),
             Err(error) => error.to_string(),
         };
         Err(format!(

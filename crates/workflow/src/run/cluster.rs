@@ -201,7 +201,7 @@ impl Made {
 impl Drop for Made {
     fn drop(&mut self) {
         let job = path("jobs", &self.namespace, Some(self.job.name()));
-        let options = value!({"gracePeriodSeconds": 0, "propagationPolicy": "Background"});
+        let options = value!({"gracePeriodSeconds": 0, "propagationPolicy": "Background", "preconditions": {"uid": self.job.uid()}});
         // Where it cannot be deleted, its pod ends as soon as it hears nothing more, and the Job a minute later.
         drop(self.lines.with(async |connection| {
             let gone = connection.send(Method::DELETE, &job, Some(("application/json", &options))).await;

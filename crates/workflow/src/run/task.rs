@@ -40,7 +40,7 @@ pub(crate) fn task(container: &Value, names: &Names, runner: &dyn Runner) -> Res
             // As in Testkube: what is not there is empty.
             from => kept(from, runner, &names).unwrap_or_default(),
         };
-        redact::learn(&object::value!({"env": [{"name": &variable["name"], "value": value.as_str()}]}));
+        redact::learn_variable(variable["name"].str(), &value);
         set(&mut names, variable["name"].str().to_owned(), value);
     }
     names.set("workingDir", container["workingDir"].str());

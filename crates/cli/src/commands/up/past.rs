@@ -146,7 +146,7 @@ impl Past {
             let said = self.obey(command, what.trim()).unwrap_or_else(|why| format!("error: {why}\n"));
             let (state, now) = self.shown();
             show(state, now);
-            if print(&(said + &self.status())).is_err() {
+            if print(&redact::text(&(said + &self.status()))).is_err() {
                 break;
             }
         }

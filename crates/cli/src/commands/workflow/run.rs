@@ -197,6 +197,9 @@ impl RunArgs {
             },
         });
         let mut passed = passed.collect::<Result<Vec<_>, _>>()?;
+        for (name, value) in &passed {
+            redact::learn_variable(name, value);
+        }
         passed.extend(self.cluster(scratch)?.map(|path| ("KUBECONFIG".to_owned(), path)));
         let kept = self.kept(library);
         let scratch = scratch.to_owned();
