@@ -34,7 +34,7 @@
 //!
 //! # Secrets
 //!
-//! The values of Secrets are replaced on arrival, their keys kept: see [`redact`].
+//! The values of Secrets are replaced on arrival, their keys kept: see [`crate::redact`].
 //!
 //! This crate must never know what is done with a view, print, or decide on exit codes.
 

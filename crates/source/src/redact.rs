@@ -78,7 +78,7 @@ pub fn redact(object: &mut Value) {
     drop_annotations(object);
 }
 
-/// Does what [`redact`] does, except that a Helm release keeps its manifest, without its values and the data of its Secrets.
+/// Does what [`redact()`] does, except that a Helm release keeps its manifest, without its values and the data of its Secrets.
 pub fn redact_for_copy(object: &mut Value) {
     let release = crate::helm::without_secrets(object);
     redact(object);
@@ -120,7 +120,7 @@ pub(crate) fn keep_names_visible<'a>(objects: impl Iterator<Item = &'a Value>) {
 
 /// Replaces the values of a Secret in a manifest by others that an API server accepts or rejects for the same reason.
 ///
-/// Unlike [`redact`] it keeps types, lengths and the positions of characters that are not base64, and it also covers a
+/// Unlike [`redact()`] it keeps types, lengths and the positions of characters that are not base64, and it also covers a
 /// Secret with a misspelt `apiVersion`.
 pub fn mask(object: &mut Value) {
     if object.kind() != "Secret" {
