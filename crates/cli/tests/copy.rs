@@ -57,7 +57,7 @@ fn a_copy_goes_into_another_cluster_under_other_names() {
     cli.write("shop.yaml", CLUSTER);
     let names = "apiVersion: seaworthy.dev/v1alpha1\nkind: Names\nnames:\n- {from: shop, to: stage}\n- {from: nobody, to: x}\n";
     cli.write("names.yaml", names);
-    let prod = up(&cli, "prod.yaml", &["--manifests", "shop.yaml"]);
+    let prod = up(&cli, "prod.yaml", &["--manifests", "shop.yaml", "--after", "1m"]);
     let taken = cli.run(["copy", "take", "--kubeconfig", "prod.yaml", "-o", "prod.tar.gz"]);
     assert!(taken.exits(0).contains("prod.tar.gz: "), "{}", taken.transcript());
     let back =
@@ -87,7 +87,7 @@ fn a_copy_goes_into_another_cluster_under_other_names() {
     again.exits(0);
     let differs = cli.run(["copy", "diff", "./stage.tar.gz", "./again.tar.gz"]);
     let said = differs.exits(0);
-    assert!(said.contains("a photocopy"), "{said}");
+    assert!(said.contains("the clusters differ in storage classes\n"), "{said}");
     stage.end();
 }
 

@@ -20,7 +20,20 @@ pub struct Right {
 /// Gives the rights without which steps cannot be done, and no others.
 pub fn rights(steps: &[Step]) -> BTreeSet<Right> {
     let guards = steps.iter().flat_map(|step| &step.if_created).map(|target| on(target, "", "get"));
-    steps.iter().flat_map(|step| of(&step.action)).chain(guards).collect()
+    let created = steps
+        .iter()
+        .flat_map(|step| if let Action::Create(objects) = &step.action { &objects[..] } else { &[] });
+    let new_namespaces: BTreeSet<&str> =
+        created.filter(|(_, object)| object.kind() == "Namespace").map(|(_, object)| object.name()).collect();
+    // No Role can exist in a namespace that the steps have yet to create.
+    let placed = |right: Right| {
+        if new_namespaces.contains(&*right.namespace) {
+            Right { namespace: String::new(), ..right }
+        } else {
+            right
+        }
+    };
+    steps.iter().flat_map(|step| of(&step.action)).chain(guards).map(placed).collect()
 }
 
 fn on(target: &Target, subresource: &str, verb: &'static str) -> Right {

@@ -10,6 +10,9 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 use view::View;
 
+/// A workload that is not ready in the copy may only have been starting.
+const NOT_READY_IN_COPY_WAIT: Duration = Duration::from_secs(30);
+
 /// How the workloads of a copy are doing.
 #[derive(Clone, Debug, Default)]
 pub struct Readiness {
@@ -35,7 +38,7 @@ pub(super) async fn wait(connection: &Connection, copy: &View, patience: Duratio
             && objects::left_out(copy, resource, object).is_none()
     };
     let workloads: Vec<(&GroupResource, &Value)> = copy.snapshot().iter().filter(is_workload).collect();
-    let end = Instant::now() + patience;
+    let began = Instant::now();
     let mut lists = Lists::new();
     let mut waiting = workloads.clone();
     loop {
@@ -58,7 +61,9 @@ pub(super) async fn wait(connection: &Connection, copy: &View, patience: Duratio
         });
         let is_awaited =
             |&(resource, was): &(&GroupResource, &Value)| is_worse(was, find(&lists, resource, was));
-        if !waiting.iter().any(is_awaited) || Instant::now() >= end {
+        let limit =
+            if waiting.iter().any(is_awaited) { patience } else { patience.min(NOT_READY_IN_COPY_WAIT) };
+        if waiting.is_empty() || began.elapsed() >= limit {
             break;
         }
         tokio::time::sleep(PAUSE).await;
