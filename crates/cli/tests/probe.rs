@@ -241,7 +241,10 @@ fn redis_says_how_it_is() {
         &[&[&*cache(&master, "")], &GOOD[..], &["--query", "SET cart 1"]].concat(),
     );
     for query in ["MEMORY PURGE", "OBJECT ENCODING cart"] {
-        said.note(query, &[&[&*cache(&master, "")], &GOOD[..], &["--query", query]].concat());
+        said.note(
+            query,
+            &[&[&*cache(&master, "")], &GOOD[..], &["--query", query, "--expect", "int"]].concat(),
+        );
     }
     said.note("a replica is missing", &[&cache(&master, "?replicas=1"), GOOD[0], GOOD[1]]);
     let clients = hold(&master, 10);
