@@ -196,6 +196,9 @@ impl<'a> Validator<'a> {
         is_namespaced: bool,
         mut object: Value,
     ) -> Result<(), Rejection> {
+        if !has_few_nodes(&object, &mut { REQUEST_NODES_MAX }) {
+            return Err(Rejection::Invalid("the request is larger than the limit of 3 MiB".to_owned()));
+        }
         if !is_namespaced {
             object.remove(&["metadata", "namespace"]);
         } else if object["metadata"]["namespace"].is_empty() {
@@ -312,4 +315,18 @@ fn ignore_service_network(service: &mut Value) {
     for (field, _) in removed.into_iter().filter(|(_, is_removed)| *is_removed) {
         service.remove(&["spec", field]);
     }
+}
+
+/// The API server takes 3 MiB (`MaxRequestBodyBytes` in `k8s.io/apiserver`), and each node takes at least two bytes of JSON.
+const REQUEST_NODES_MAX: usize = (3 << 20) / 2;
+
+/// Returns whether a tree has at most `left` nodes. YAML aliases can make a huge tree of a few lines.
+fn has_few_nodes(value: &Value, left: &mut usize) -> bool {
+    let Some(rest) = left.checked_sub(1) else { return false };
+    *left = rest;
+    value
+        .items()
+        .iter()
+        .chain(value.entries().map(|(_, field)| field))
+        .all(|below| has_few_nodes(below, left))
 }

@@ -22,11 +22,13 @@ fn the_alias_limit_and_the_number_of_errors_apply_to_a_whole_file() {
     let cli = cli();
     let levels: String =
         (1..7).map(|at| format!("a{at}: &a{at} [{}]\n", format!("*a{},", at - 1).repeat(10))).collect();
-    // Without a name, these documents are rejected before anything walks their twelve million nodes.
-    cli.write(
-        "aliases.yaml",
-        format!("---\napiVersion: v1\nkind: ConfigMap\na0: &a0 [{}]\n{levels}", "x,".repeat(10)).repeat(100),
+    let document = format!(
+        "---\napiVersion: v1\nkind: ConfigMap\nmetadata: {{name: a}}\na0: &a0 [{}]\n{levels}",
+        "x,".repeat(10)
     );
+    cli.write("one.yaml", &document);
+    assert!(run(&cli, "check -f one.yaml --format json").exits(1).contains("larger than the limit of 3 MiB"));
+    cli.write("aliases.yaml", document.repeat(100));
     let ran = run(&cli, "check -f aliases.yaml");
     assert!(
         ran.exits(3).contains("(document 3): the aliases") && !ran.stdout.contains("document 4"),

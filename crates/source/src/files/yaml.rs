@@ -30,8 +30,9 @@ pub(super) fn read(text: &str, lines_before: usize, nodes_left: &mut Option<usiz
         }
         Err(error) if error.is_node_limit() => {
             *nodes_left = None;
+            file.drop_objects();
             let message = format!(
-                "the aliases of this file expand to more nodes than the limit of {NODES_MAX}; the rest of the file was not read"
+                "the aliases of this file expand to more nodes than the limit of {NODES_MAX}; the file was not read"
             );
             YamlError { message, ..error }
         }

@@ -222,6 +222,12 @@ impl File<'_> {
         self.batch.troubles.push(Trouble { file, message, ..Trouble::default() });
     }
 
+    /// Drops the objects and Lists that were read from it so far.
+    pub(crate) fn drop_objects(&mut self) {
+        self.batch.objects.truncate(self.before.objects);
+        self.batch.lists.retain(|list| list.file != self.number);
+    }
+
     /// Says something of it that the user may want to know.
     pub(crate) fn note(&mut self, note: String) {
         self.batch.notes.push(format!("{}: {note}", self.batch.files[self.number].name));
