@@ -14,8 +14,8 @@ use testkit::{Cli, HttpReply, HttpServer};
 
 const STORED: &str = "Stored1";
 const SHOWN: &str = "Shown1";
-/// These commands read neither cluster objects nor credentials.
-const WITHOUT_SECRETS: [&str; 4] = ["completions", "corpus", "guest", "help"];
+/// These commands read no input.
+const WITHOUT_SECRETS: [&str; 3] = ["completions", "corpus", "help"];
 /// Each runs once in every format.
 const REPORTING: [&str; 16] = [
     "check -v",
@@ -169,10 +169,14 @@ fn no_command_repeats_a_secret() {
         .find(|path| path.ends_with("bug.md"))
         .unwrap();
     let bug = bug.parent().unwrap().display();
-    for format in ["text", "json"] {
-        check(&format!("replay {bug} --format {format}")).exits(1);
+    for format in FORMATS {
+        check(&format!("replay {bug} --format {format}"));
         check(&format!("simulate {bug}/scenario.yaml --seeds 2 --format {format}"));
     }
+    check(&format!("replay {bug}")).exits(1);
+    cli.write("sample.yaml", "{apiVersion: v1, kind: ConfigMap, metadata: {name: sample}}");
+    // Its files repeat the user's own manifests, which the operator needs unchanged; only its messages are searched.
+    check("guest new cluster.yaml --sample sample.yaml -o operator.yaml");
     serve(&cli, &echo);
     assert_clean("up", cluster.end().transcript().as_bytes(), &[STORED, SHOWN]);
     let _other = up(&cli, crate::OTHER_CLUSTER, &[]);
