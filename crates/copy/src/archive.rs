@@ -103,7 +103,7 @@ fn pack_archive<'a>(
     Ok((archive.into_inner()?.finish()?, count, listed))
 }
 
-/// Returns a PV without a disk. Velero skips a PV whose reclaim policy is Delete, and has its PVC provisioned anew; without
+/// Returns a PV without a disk. Velero skips a PV whose reclaim policy is Delete, and has its PVC provisioned again; without
 /// the PV, the PVC would keep its `volumeName` and never bind (`restoreItem` in `pkg/restore/restore.go`).
 fn placeholder(volume: &Value) -> Option<Value> {
     (volume.kind() == "PersistentVolume").then(|| {

@@ -15,7 +15,7 @@ const LINKS_MAX: usize = 40;
 pub enum Readers {
     /// Only its owner: mode 0600. For credentials and cluster objects.
     Owner,
-    /// Whoever could read the file that it replaces, or whoever the umask allows.
+    /// The mode of the file that it replaces, or the umask's default.
     Default,
 }
 

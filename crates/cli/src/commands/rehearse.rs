@@ -240,7 +240,7 @@ fn losses(lossy: &[LossyEviction]) -> String {
     )
 }
 
-/// Announces the losses, even with `--quiet`, and asks if somebody can answer.
+/// Announces the losses, even with `--quiet`, and asks on a terminal.
 fn confirm(lossy: &[LossyEviction], is_confirmed: bool) -> Result<(), Failure> {
     complain(&losses(lossy));
     if is_confirmed || !std::io::stdin().is_terminal() || !std::io::stderr().is_terminal() {

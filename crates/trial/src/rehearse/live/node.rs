@@ -8,7 +8,7 @@ use report::Finding;
 use std::cell::RefCell;
 use steps::{Action, Target, act};
 
-/// Marks a node that a live run has cordoned, so that a resumed run can tell it from one that somebody else has.
+/// Marks a node that a live run has cordoned, so that a resumed run can tell it from one that an administrator has.
 const CORDONED_BY: &str = "seaworthy.dev/cordoned-by";
 
 /// Upgrades a node, and adds to `findings` what its drain has lost or would lose.
