@@ -86,6 +86,10 @@ pub(crate) struct ExploreArgs {
     #[arg(long, value_name = "FILE", help_heading = "Operator")]
     sample: Option<PathBuf>,
 
+    /// Keep the values of the Secrets in the operator's manifests; by default they are replaced with "redacted"
+    #[arg(long, help_heading = "Operator")]
+    secrets: bool,
+
     #[command(flatten)]
     pub source: SourceArgs,
 

@@ -36,6 +36,23 @@ const REPORTING: [&str; 16] = [
     "catalog run secret-rotation --config store=none --config namespace=shop",
 ];
 
+/// An operator that reads a Secret from its environment and from a volume.
+const OPERATOR: &str = "\
+{apiVersion: v1, kind: Secret, metadata: {name: mounted, namespace: shop}, stringData: {KEY: Stored1Mounted}}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: operator, namespace: shop}
+spec:
+  selector: {matchLabels: {app: operator}}
+  template:
+    metadata: {labels: {app: operator}}
+    spec:
+      volumes: [{name: key, secret: {secretName: mounted}}]
+      containers:
+        - {name: manager, image: operator, envFrom: [{secretRef: {name: mounted}}], volumeMounts: [{name: key, mountPath: /key}]}
+";
+
 fn gzip(text: &str) -> String {
     let mut packer = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
     packer.write_all(text.as_bytes()).unwrap();
@@ -174,9 +191,16 @@ fn no_command_repeats_a_secret() {
         check(&format!("simulate {bug}/scenario.yaml --seeds 2 --format {format}"));
     }
     check(&format!("replay {bug}")).exits(1);
-    cli.write("sample.yaml", "{apiVersion: v1, kind: ConfigMap, metadata: {name: sample}}");
-    // Its files repeat the user's own manifests, which the operator needs unchanged; only its messages are searched.
-    check("guest new cluster.yaml --sample sample.yaml -o operator.yaml");
+    cli.write("operator.yaml", &format!("{}\n---\n{OPERATOR}", manifests()));
+    cli.write(
+        "sample.yaml",
+        "{apiVersion: v1, kind: Secret, metadata: {name: b}, stringData: {a: Stored1Sample}}",
+    );
+    let new = "guest new operator.yaml --deployment operator --sample sample.yaml";
+    assert!(check(&format!("{new} -o out/operator.yaml")).exits(0).contains("pass --secrets"));
+    check(&format!("{new} --secrets -o kept.yaml")).exits(0);
+    let kept = find(&std::fs::read(cli.folder().join("kept.yaml")).unwrap(), STORED, 5);
+    assert_eq!(Vec::from_iter(kept), ["Stored1Mounted", "Stored1Sample"], "--secrets keeps the values");
     serve(&cli, &echo);
     assert_clean("up", cluster.end().transcript().as_bytes(), &[STORED, SHOWN]);
     let _other = up(&cli, crate::OTHER_CLUSTER, &[]);
@@ -184,7 +208,8 @@ fn no_command_repeats_a_secret() {
 
     for path in files_below(&cli.folder().join("out")) {
         let name = path.file_name().unwrap().to_str().unwrap();
-        let holds_objects = ["taken.tgz", "renamed.tgz", "scenario.yaml", "search.json"].contains(&name);
+        let holds_objects = name.starts_with("operator.")
+            || ["taken.tgz", "renamed.tgz", "scenario.yaml", "search.json"].contains(&name);
         let prefixes: &[&str] = if holds_objects { &[STORED] } else { &[STORED, SHOWN] };
         assert_clean(&path.display().to_string(), &std::fs::read(&path).unwrap(), prefixes);
         assert!(

@@ -16,8 +16,8 @@ pub(super) fn read(
     console: &Console,
 ) -> Result<(ScenarioFile, bool), Failure> {
     let is_operator = args.target.as_deref().and_then(GuestCommand::parse).is_some();
-    if !is_operator && (args.config.is_some() || args.sample.is_some()) {
-        return Err(Failure::usage("--config and --sample are about an operator")
+    if !is_operator && (args.config.is_some() || args.sample.is_some() || args.secrets) {
+        return Err(Failure::usage("--config, --sample and --secrets apply only to an operator")
             .hint("name it, as in guest:operator.wasm"));
     }
     draft.source = Source::new("simulation", args.target.clone().unwrap_or_default());
@@ -42,7 +42,8 @@ fn of_operator(
     notes: &mut Vec<String>,
 ) -> Result<ScenarioBuilder, Failure> {
     let config = args.config.clone().unwrap_or_else(|| "config".into());
-    let made = crate::commands::guest::new::for_search(config, args.sample.clone(), command, notes);
+    let made =
+        crate::commands::guest::new::for_search(config, args.sample.clone(), args.secrets, command, notes);
     let (written, samples) =
         made.map_err(|failure| failure.hint("--config names the operator's manifests"))?;
     Ok(written.section("steps", workload::of_samples(&samples)))

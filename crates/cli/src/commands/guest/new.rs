@@ -32,6 +32,10 @@ pub(super) struct NewArgs {
     #[arg(long, value_name = "FILE")]
     sample: Option<PathBuf>,
 
+    /// Keep the values of Secrets; by default they are replaced with "redacted"
+    #[arg(long)]
+    secrets: bool,
+
     /// The program, as guest build makes it
     #[arg(long, value_name = "FILE", default_value = "operator.wasm")]
     program: String,
@@ -49,7 +53,7 @@ pub(super) fn run(args: &NewArgs) -> Result<Answer, Failure> {
         return Err(Failure::usage(message).hint("--out names another file"));
     }
     let (mut notes, out) = (Vec::new(), args.out.to_string_lossy());
-    let all = manifests::read(&args.manifests, &mut notes)?;
+    let all = read(args, &args.manifests, &mut notes)?;
     let operator = Operator::find(&all, &args.manifests.to_string_lossy(), args.deployment.as_deref())?;
     let component = operator.component(&from_scenario(Path::new(&args.program), args), &mut notes);
     let (mut objects, samples) = contents(args, &operator, &all, &component, &mut notes)?;
@@ -63,7 +67,7 @@ pub(super) fn run(args: &NewArgs) -> Result<Answer, Failure> {
         scenario = scenario.section("crds", from_scenario(&bases, args).into());
     }
     files::write_private(&beside, &yaml::to_string_all(&objects))?;
-    files::write(&args.out, &(scenario.to_text() + &example_property(&samples)))?;
+    files::write_private(&args.out, &(scenario.to_text() + &example_property(&samples)))?;
     scenario::read(&out).map_err(|failure| {
         failure
             .hint(format!("{out} and {} are written, and do not run until that is mended", beside.display()))
@@ -74,6 +78,27 @@ pub(super) fn run(args: &NewArgs) -> Result<Answer, Failure> {
          {out} --seeds 20\n",
         args.program
     )))
+}
+
+/// Reads manifests, and redacts their Secrets unless `--secrets` is given.
+fn read(args: &NewArgs, path: &Path, notes: &mut Vec<String>) -> Result<Vec<Value>, Failure> {
+    let mut objects = manifests::read(path, notes)?;
+    for object in &mut objects {
+        let mut redacted = object.clone();
+        source::redact::redact(&mut redacted);
+        if ["data", "stringData"].iter().any(|field| redacted[*field] != object[*field]) {
+            let name = format!("{} {}", object.kind(), object.name());
+            notes.push(if args.secrets {
+                format!("the values of {name} are in the files that were written")
+            } else {
+                format!("the values of {name} are redacted; pass --secrets if the operator needs them")
+            });
+        }
+        if !args.secrets {
+            *object = redacted;
+        }
+    }
+    Ok(objects)
 }
 
 /// Gives a path that begins here as one that begins beside the scenario.
@@ -201,7 +226,7 @@ fn contents(
 ) -> Result<(Vec<Value>, Vec<Value>), Failure> {
     let mut objects = operator.objects(notes);
     let mut samples = match &args.sample {
-        Some(path) => manifests::read(path, notes)?,
+        Some(path) => read(args, path, notes)?,
         None => vec![sample(args, all, notes)?],
     };
     // An operator that is told which namespace to watch sees no other.
@@ -214,11 +239,13 @@ fn contents(
 pub(crate) fn for_search(
     manifests: PathBuf,
     sample: Option<PathBuf>,
+    secrets: bool,
     command: &str,
     notes: &mut Vec<String>,
 ) -> Result<(ScenarioBuilder, Vec<Value>), Failure> {
-    let args = NewArgs { manifests, sample, deployment: None, program: String::new(), out: PathBuf::new() };
-    let all = manifests::read(&args.manifests, notes)?;
+    let args =
+        NewArgs { manifests, sample, secrets, deployment: None, program: String::new(), out: PathBuf::new() };
+    let all = read(&args, &args.manifests, notes)?;
     let operator = Operator::find(&all, &args.manifests.to_string_lossy(), None)?;
     let component = operator.component("", notes).with(&["program"], command);
     let (objects, samples) = contents(&args, &operator, &all, &component, notes)?;

@@ -129,12 +129,6 @@ impl<'a> Operator<'a> {
                     ));
                     object.set(&["metadata", "annotations", apiserver::ANSWER_ANNOTATION], "allow");
                 }
-                if kind == "Secret" && !self.data(kind, &object["metadata"]["name"]).is_empty() {
-                    notes.push(format!(
-                        "the values of Secret {} are in the files that were written",
-                        object.name()
-                    ));
-                }
                 objects.push(object);
             }
         }
