@@ -15,6 +15,7 @@ mod k8s_134937;
 mod listed;
 mod missed_add;
 mod overload;
+mod pinned_keys;
 mod reading;
 mod replaced;
 mod runs;

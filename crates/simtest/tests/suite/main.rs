@@ -4,6 +4,7 @@ mod cluster;
 mod determinism;
 mod faultless;
 mod programs;
+mod public_api;
 mod reports;
 mod sites;
 
