@@ -54,7 +54,7 @@ const COMMANDS: &[Command] = &[
     },
     Command {
         name: "codegen",
-        about: "the tables of crates/schema, made anew from upstream (needs Go)",
+        about: "the tables of crates/kubernetes/schema, made anew from upstream (needs Go)",
         run: codegen,
     },
     Command {

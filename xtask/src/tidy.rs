@@ -63,7 +63,7 @@ const RULES: &[Rule] = &[
 /// Generated tables are what the generator wrote, as far as that shows without its sources.
 fn generated_tables(repo: &Repo) -> Vec<Finding> {
     let faults = crate::codegen::check_contents(repo.root());
-    faults.into_iter().map(|fault| Finding::error("crates/schema/tables", fault)).collect()
+    faults.into_iter().map(|fault| Finding::error("crates/kubernetes/schema/tables", fault)).collect()
 }
 
 /// Prints what breaks a rule and fails if anything does.

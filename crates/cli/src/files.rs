@@ -1,11 +1,11 @@
 //! Files that the command line names.
 
 use crate::failure::Failure;
+use host::files::Readers;
 use redact::Secret;
 use std::fs::File;
 use std::io::Read;
 use std::path::Path;
-use system::files::Readers;
 
 /// Reads a text of at most so many bytes; of a larger one no more is held.
 pub(crate) fn read(path: &Path, bytes_max: u64) -> Result<String, Failure> {
@@ -45,7 +45,7 @@ pub(crate) fn write_private(path: &Path, text: &str) -> Result<(), Failure> {
 }
 
 fn write_for(readers: Readers, path: &Path, text: &str) -> Result<(), Failure> {
-    system::files::write(path, text.as_bytes(), readers)
+    host::files::write(path, text.as_bytes(), readers)
         .map_err(|error| Failure::usage(format!("{} could not be written: {error}", path.display())))
 }
 

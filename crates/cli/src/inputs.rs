@@ -3,9 +3,9 @@
 use crate::failure::Failure;
 use crate::output::FILES;
 use clap::ArgMatches;
+use host::files::is_same_file;
 use std::io::Read;
 use std::path::{Path, PathBuf};
-use system::files::is_same_file;
 
 /// The arguments that name what a command writes.
 const OUTPUTS: [&str; 2] = ["output", "save_baseline"];

@@ -40,7 +40,11 @@ fn the_index_and_the_page_name_every_entry() {
     let files = std::fs::read_dir(catalog()).expect("the folder is there").flatten();
     let files = files.filter_map(|layer| std::fs::read_dir(layer.path()).ok()).flatten().flatten();
     let files = files.filter(|file| !file.file_name().to_string_lossy().contains("fixtures"));
-    assert_eq!(files.count(), entries.len(), "an entry is missing in crates/workflow/src/catalog.rs");
+    assert_eq!(
+        files.count(),
+        entries.len(),
+        "an entry is missing in crates/validate/workflow/src/catalog.rs"
+    );
     let mut page = String::from(
         "# Workflows that come with Seaworthy\n\nThose that `seaworthy catalog run NAME` runs, and Testkube as well. Written by the tests of \
          `crates/cli`;\n`UPDATE_EXPECT=1 cargo test -p seaworthy --test catalog` writes it anew.\n\n\

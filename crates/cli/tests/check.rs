@@ -6,7 +6,7 @@ use common::{FakeCluster, cli, json};
 use std::path::Path;
 use testkit::Cli;
 
-const HARBOR: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../rules/tests/fixtures/harbor");
+const HARBOR: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../core/rules/tests/fixtures/harbor");
 
 const CRASHING: &str = "\
 apiVersion: v1

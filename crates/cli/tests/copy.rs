@@ -131,7 +131,7 @@ fn codes(ran: &testkit::Ran) -> Vec<String> {
 #[test]
 fn a_copy_without_names_says_the_same() {
     let cli = cli();
-    let harbor = concat!(env!("CARGO_MANIFEST_DIR"), "/../rules/tests/fixtures/harbor");
+    let harbor = concat!(env!("CARGO_MANIFEST_DIR"), "/../core/rules/tests/fixtures/harbor");
     let made = cli.run(["copy", "anonymise", "-f", harbor, "-o", "nobody.tar.gz"]);
     let said = made.exits(0);
     assert!(said.contains("none of them stands in the copy any more"), "{said}");

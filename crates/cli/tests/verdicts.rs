@@ -90,7 +90,9 @@ fn findings(view: &View) -> Vec<Finding> {
 fn a_copy_that_is_left_alone_for_a_day_has_no_new_finding() {
     const DAY: Duration = Duration::from_secs(24 * 3600);
     let others = ["tests/fixtures/small-cluster.yaml", "tests/fixtures/ship-dump.yaml"];
-    let others = others.into_iter().chain(["../rules/tests/fixtures/harbor", "../rules/tests/fixtures/node"]);
+    let others = others
+        .into_iter()
+        .chain(["../core/rules/tests/fixtures/harbor", "../core/rules/tests/fixtures/node"]);
     let clusters: Vec<PathBuf> =
         files("clusters").into_iter().chain(others.map(|path| Path::new(CRATE).join(path))).collect();
     let new = for_each(&clusters, |path| {

@@ -8,7 +8,7 @@ import (
 	"unsafe"
 )
 
-// What the program sends. The numbers are shared with the simulation (crates/guest/src/frames.rs).
+// What the program sends. The numbers are shared with the simulation (crates/simulate/guest/src/frames.rs).
 const (
 	sendRequest = 1
 	sendCancel  = 2

@@ -1,4 +1,4 @@
-//! Makes the tables of `crates/schema` and `crates/present` from the Go module `k8s.io/kubernetes` and those released
+//! Makes the tables of `crates/kubernetes/schema` and `crates/kubernetes/api-formats` from the Go module `k8s.io/kubernetes` and those released
 //! with it.
 //!
 //! Only this command needs Go. The tables are committed; each carries what it was made from and a digest of its own
@@ -153,12 +153,12 @@ struct Module {
 
 /// The tables.
 const TABLES: [&str; 6] = [
-    "crates/schema/tables/resources.txt",
-    "crates/schema/tables/types.txt",
-    "crates/schema/tables/descriptions.txt",
-    "crates/schema/tables/internal.txt",
-    "crates/schema/tables/components.txt",
-    "crates/present/tables/columns.txt",
+    "crates/kubernetes/schema/tables/resources.txt",
+    "crates/kubernetes/schema/tables/types.txt",
+    "crates/kubernetes/schema/tables/descriptions.txt",
+    "crates/kubernetes/schema/tables/internal.txt",
+    "crates/kubernetes/schema/tables/components.txt",
+    "crates/kubernetes/api-formats/tables/columns.txt",
 ];
 
 /// The release whose columns tables for people have, whichever is served.

@@ -4,15 +4,15 @@
 //! A scenario is `{name, nodes, kubelet, steps}`, as recordings hold it. What kubelets do, and by which rules runs are
 //! compared, is the models' own test's: there it is written once.
 
-#[path = "../../../crates/controlplane/tests/histories/canonical.rs"]
+#[path = "../../../crates/simulate/controlplane/tests/histories/canonical.rs"]
 mod canonical;
-#[path = "../../../crates/controlplane/tests/histories/compare.rs"]
+#[path = "../../../crates/simulate/controlplane/tests/histories/compare.rs"]
 mod compare;
-#[path = "../../../crates/controlplane/tests/histories/kubelets.rs"]
+#[path = "../../../crates/simulate/controlplane/tests/histories/kubelets.rs"]
 mod kubelets;
-#[path = "../../../crates/controlplane/tests/histories/names.rs"]
+#[path = "../../../crates/simulate/controlplane/tests/histories/names.rs"]
 mod names;
-#[path = "../../../crates/controlplane/tests/histories/summary.rs"]
+#[path = "../../../crates/simulate/controlplane/tests/histories/summary.rs"]
 mod summary;
 
 use super::https::{Asked, Endpoint};

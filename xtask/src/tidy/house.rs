@@ -189,7 +189,7 @@ pub(crate) const OUTSIDE_WORLD: &[(&str, &str)] = &[
 
 /// Modules of core crates that are edges themselves: the file, the one thing it may name, and why.
 pub(crate) const EDGE_MODULES: &[(&str, &str, &str)] = &[(
-    "crates/explore/src/campaign.rs",
+    "crates/simulate/explore/src/campaign.rs",
     "std::thread",
     "the runner of many seeds uses all cores; each run is one thread and knows nothing of the others",
 )];
@@ -198,11 +198,11 @@ pub(crate) const EDGE_MODULES: &[(&str, &str, &str)] = &[(
 /// `unsafe_code` is denied instead of forbidden.
 pub(crate) const UNSAFE_MODULES: &[(&str, &str)] = &[
     (
-        "crates/probe/src/gpu/driver.rs",
+        "crates/validate/probe/src/gpu/driver.rs",
         "an accelerator is asked through its driver's own library, which is in C",
     ),
     (
-        "crates/guest/src/cache.rs",
+        "crates/simulate/guest/src/cache.rs",
         "machine code that was kept from an earlier time is trusted to be what the compiler made",
     ),
     (

@@ -168,11 +168,11 @@ fn with_image(text: &str, image: &str) -> String {
 }
 
 /// A folder that goes when nobody needs it.
-pub(super) struct Folder(system::files::TempDir);
+pub(super) struct Folder(host::files::TempDir);
 
 impl Folder {
     pub(super) fn new() -> Result<Self, String> {
-        let created = system::files::temporary_directory("catalog");
+        let created = host::files::temporary_directory("catalog");
         created.map(Self).map_err(|error| format!("a temporary directory could not be created: {error}"))
     }
 

@@ -226,14 +226,14 @@ impl CheckArgs {
     pub(super) fn must_keep_baseline_at_output(&self, report: &Report) -> bool {
         let both = self.output.file().zip(self.baseline.as_deref().or(self.save_baseline.as_deref()));
         both.is_some_and(|(output, old)| {
-            system::files::is_same_file(output, old) && !baseline::may_replace(report, old)
+            host::files::is_same_file(output, old) && !baseline::may_replace(report, old)
         })
     }
 }
 
 /// What is looked for, and how it counts.
 struct Plan<'a> {
-    active: Vec<&'static canary::Check>,
+    active: Vec<&'static active_checks::Check>,
     names: Vec<&'static str>,
     reads: Vec<&'static str>,
     parameters: Parameters,

@@ -144,7 +144,7 @@ pub(super) fn run(args: &ProbeArgs, console: &Console) -> Result<Answer, Failure
             [vec!["--timeout".to_owned(), format!("{}ms", args.timeout.as_millis())], args.load.words()];
         let count = u32::try_from(requests.len()).unwrap_or(u32::MAX);
         let lasts = args.timeout.saturating_add(args.load.lasts()).saturating_mul(count);
-        let files = Request::carry(&requests, canary::FOLDER, &fetch).map_err(Failure::usage)?;
+        let files = Request::carry(&requests, active_checks::FOLDER, &fetch).map_err(Failure::usage)?;
         let report = args.inside.ask(namespace, &files, options.concat(), lasts, &args.source)?;
         draft.source.name += &format!(", from namespace {namespace}");
         (draft.chapters, draft.problems) = (report.chapters, report.problems);

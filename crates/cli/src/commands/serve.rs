@@ -7,7 +7,7 @@ use crate::files;
 use crate::output::print;
 use crate::sources::SourceArgs;
 use clap::{Args, CommandFactory, FromArgMatches};
-use operator::{Config, Options, Surroundings, Testkube};
+use daemon::{Config, Options, Surroundings, Testkube};
 use std::cell::RefCell;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -142,7 +142,7 @@ pub(super) fn parse_name(text: &str) -> Result<String, String> {
 
 pub(super) fn run(args: &ServeArgs) -> Result<Answer, Failure> {
     if args.show_token {
-        let token = files::read(&operator::token_file(&args.state), FILE_BYTES_MAX);
+        let token = files::read(&daemon::token_file(&args.state), FILE_BYTES_MAX);
         return Ok(Answer::Text(
             token.map_err(|failure| failure.hint("name the server's folder by --state"))? + "\n",
         ));
@@ -186,7 +186,7 @@ pub(super) fn run(args: &ServeArgs) -> Result<Answer, Failure> {
         // A log that cannot be written stops no run.
         say: |line| drop(print(&format!("{line}\n"))),
     };
-    operator::serve(config, &options).map_err(Failure::usage)?;
+    daemon::serve(config, &options).map_err(Failure::usage)?;
     Ok(Answer::Text(String::new()))
 }
 

@@ -15,7 +15,7 @@ use clap::{Args, ValueEnum};
 use object::{ObjectExt, Value};
 use plan::Plan;
 use schema::{KubernetesVersion, Schema};
-use serve::{Options, ServeError, Served, Speed};
+use sim_server::{Options, ServeError, Served, Speed};
 use std::fmt::Write as _;
 use std::net::SocketAddr;
 use std::path::PathBuf;

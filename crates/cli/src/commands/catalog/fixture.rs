@@ -3,6 +3,7 @@
 use super::{Folder, roles};
 use ::workflow::{Library, Written};
 use explore::ScenarioBuilder;
+use host::process::Child;
 use object::{Value, value, yaml};
 use schema::KubernetesVersion;
 use std::io::{Read, Write};
@@ -10,7 +11,6 @@ use std::net::TcpListener;
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
-use system::process::Child;
 
 /// How long a simulated cluster may take to start, and an entry to run.
 const START_MAX: Duration = Duration::from_secs(60);

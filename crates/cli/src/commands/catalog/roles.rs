@@ -33,7 +33,7 @@ pub(super) fn of(
     let mut rules: BTreeMap<(String, String), Vec<Value>> = BTreeMap::new();
     for words in commands {
         let program = std::env::current_exe().map_err(|error| error.to_string())?;
-        let asked = system::process::output(
+        let asked = host::process::output(
             Command::new(program).args(&words[1..]).arg("--rbac"),
             Duration::from_secs(60),
         );

@@ -4,7 +4,7 @@ use crate::console::Console;
 use crate::failure::Failure;
 use crate::output::complain;
 use crate::sources::{SourceArgs, parse_duration};
-use canary::{CHECKS, Check, Options, RIGHTS};
+use active_checks::{CHECKS, Check, Options, RIGHTS};
 use clap::Args;
 use report::Chapter;
 use std::time::Duration;
@@ -60,7 +60,7 @@ impl ActiveArgs {
             }
         };
         let options = Options { image: &self.image, limit: self.step_timeout };
-        let chapter = canary::run(&source.access(), checks, options, &say);
+        let chapter = active_checks::run(&source.access(), checks, options, &say);
         chapter.map(Some).map_err(|reason| {
             let failure = Failure::usage(format!("the active checks could not begin: {reason}"));
             Failure { kind: report::ProblemKind::CouldNotLook, ..failure }

@@ -4,7 +4,7 @@ use crate::commands::serve::parse_name;
 use crate::failure::Failure;
 use crate::sources::SourceArgs;
 use clap::{ArgGroup, Args};
-use operator::publish;
+use daemon::publish;
 use report::{Draft, ProblemKind, Report};
 use std::time::Duration;
 

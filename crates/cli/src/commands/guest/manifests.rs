@@ -73,10 +73,8 @@ fn kustomize(folder: &Path) -> Result<Vec<Value>, Failure> {
     let output =
         [("kustomize", "build"), ("kubectl", "kustomize")].into_iter().find_map(|(program, verb)| {
             let mut command = Command::new(program);
-            let ran = system::process::output(
-                command.args([verb, "."]).current_dir(folder),
-                Duration::from_mins(10),
-            );
+            let ran =
+                host::process::output(command.args([verb, "."]).current_dir(folder), Duration::from_mins(10));
             Some(ran)
                 .filter(|ran| !ran.as_ref().is_err_and(|error| error.kind() == std::io::ErrorKind::NotFound))
         });

@@ -2,7 +2,7 @@
 
 use crate::failure::Failure;
 use crate::sources::SourceArgs;
-use canary::{FOLDER, Options};
+use active_checks::{FOLDER, Options};
 use clap::Args;
 use probe::CARRIED;
 use report::{ProblemKind, Report};
@@ -53,7 +53,7 @@ impl InsideArgs {
         let options = Options { image: &self.image, limit: START_MAX.saturating_add(lasts) };
         let could_not =
             |reason: String| Failure { kind: ProblemKind::CouldNotLook, ..Failure::usage(reason) };
-        let text = canary::run_in(&source.access(), namespace, &self.labels, options, &words, files)
+        let text = active_checks::run_in(&source.access(), namespace, &self.labels, options, &words, files)
             .map_err(could_not)?;
         report::write::from_json(&text).map_err(|error| {
             let begin: String = text.chars().take(200).collect();

@@ -10,8 +10,8 @@ use controlplane::{Cluster, ClusterConfig, NodeConfig, StandIns};
 use explore::{ScenarioFile, Settings};
 use object::{GroupVersionKind, ObjectExt, Time, Value, value};
 use schema::{ClusterVersion, KubernetesVersion, Schema};
-use serve::{Authority, Kept, ServeError, StateFolder};
 use sim::{Limits, LinkConfig};
+use sim_server::{Authority, Kept, ServeError, StateFolder};
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
@@ -74,12 +74,12 @@ impl Plan {
             Failure::usage(error.to_string()).hint("--state takes a folder of its own for each cluster")
         })?;
         let (folder, kept) = opened.map_or((None, Kept::default()), |(folder, kept)| (Some(folder), kept));
-        let internal = |error: serve::AuthorityError| Failure::internal(error.to_string());
+        let internal = |error: sim_server::AuthorityError| Failure::internal(error.to_string());
         let authority = kept.authority.map_or_else(Authority::generate, Ok).map_err(internal)?;
         let (tokens, token) = match table {
             Some(table) => table,
             None => {
-                let token = kept.token.map_or_else(serve::generate_token, Ok).map_err(internal)?;
+                let token = kept.token.map_or_else(sim_server::generate_token, Ok).map_err(internal)?;
                 (TokenTable::default().with(&token, User::new("admin", &["system:masters"])), token)
             }
         };
@@ -333,7 +333,7 @@ fn read_tokens(file: &Path) -> Result<(TokenTable, String), Failure> {
         return Err(refuse(format!("it has {size} bytes, more than {TOKEN_FILE_BYTES_MAX}")));
     }
     let text = std::fs::read_to_string(file).map_err(|error| refuse(error.to_string()))?;
-    let tokens = serve::parse_tokens(&text).map_err(|error| refuse(error.to_string()))?;
+    let tokens = sim_server::parse_tokens(&text).map_err(|error| refuse(error.to_string()))?;
     let names: Vec<&str> = text.lines().filter_map(|line| line.split(',').next()).map(str::trim).collect();
     let is_admin = |token: &&&str| tokens.user(token).is_some_and(|user| user.is_in("system:masters"));
     let token = names.iter().find(is_admin).or_else(|| names.iter().find(|name| !name.is_empty()));

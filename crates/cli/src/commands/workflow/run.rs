@@ -123,7 +123,7 @@ pub(in crate::commands) fn run_workflows(
         .map(|(name, place)| Ok((name.clone(), Value::from(files::kept_at(place, Path::new(""))?.expose()))))
         .collect::<Result<_, Failure>>()?;
     let chosen = args.choice.choose(&library)?;
-    let scratch = system::files::temporary_directory("run")
+    let scratch = host::files::temporary_directory("run")
         .map_err(|error| Failure::usage(format!("a temporary directory could not be created: {error}")))?;
     let runner = args.runner(&library, scratch.path())?;
     let shown = Mutex::new(String::new());

@@ -1,0 +1,65 @@
+//! Expressions that users write about objects of any kind: the Common Expression Language, as Kubernetes speaks it.
+
+use cel::{COST_MAX, Environment, Program, Shape, Type, Val};
+use object::{ObjectExt, Value};
+use view::View;
+
+/// An expression over an object, `object`, and the objects that name it as their owner, `owned`.
+pub struct Formula(Program);
+
+impl Formula {
+    /// Reads an expression.
+    ///
+    /// # Errors
+    /// With what is wrong with it, and where.
+    pub fn new(text: &str) -> Result<Self, String> {
+        let environment = Environment::new().with("object", Shape::any()).with("owned", Shape::any());
+        environment.compile(text).map(Self).map_err(|issues| issues.to_string())
+    }
+
+    /// Tells whether its value may be true or false.
+    pub fn is_demand(&self) -> bool {
+        matches!(self.0.output(), Type::Bool | Type::Dyn)
+    }
+
+    /// Tells whether it says something true of an object.
+    ///
+    /// # Errors
+    /// When it has no such value, as for a field that is not there.
+    pub fn holds(&self, object: &Value, view: &View) -> Result<bool, String> {
+        self.evaluate(object, view, |value| match value {
+            Val::Bool(holds) => Some(holds),
+            _ => None,
+        })
+    }
+
+    /// Gives the number that it comes to.
+    ///
+    /// # Errors
+    /// When it has no such value.
+    pub fn number(&self, object: &Value, view: &View) -> Result<f64, String> {
+        self.evaluate(object, view, |value| match value {
+            Val::Int(number) => Some(number as f64),
+            Val::Uint(number) => Some(number as f64),
+            Val::Double(number) => Some(number),
+            Val::Bool(holds) => Some(f64::from(u8::from(holds))),
+            _ => None,
+        })
+    }
+
+    fn evaluate<T>(
+        &self,
+        object: &Value,
+        view: &View,
+        read: impl FnOnce(Val<'_>) -> Option<T>,
+    ) -> Result<T, String> {
+        let owned: Value = if self.0.uses("owned") && !object.uid().is_empty() {
+            view.owned_by(object.uid()).map(|(_, owned)| owned.clone()).collect()
+        } else {
+            Value::from(Vec::<Value>::new())
+        };
+        let outcome = self.0.evaluate(&[Some(Val::native(object)), Some(Val::native(&owned))], COST_MAX);
+        let value = outcome.value.map_err(|fault| fault.to_string())?;
+        read(value).ok_or_else(|| "its value is of another type".to_owned())
+    }
+}

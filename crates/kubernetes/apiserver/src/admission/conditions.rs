@@ -1,0 +1,281 @@
+//! The expressions of webhooks and policies: on which variables they are evaluated, and what their errors say.
+//!
+//! Upstream: `pkg/admission/plugin/cel` and `plugin/webhook/matchconditions` of `k8s.io/apiserver`.
+
+use super::Ask;
+use super::matching::Matched;
+use crate::access::{Attributes, ResourceAttributes, Roles, User};
+use crate::call::Call;
+use crate::driver::Driver;
+use crate::status::Refusal;
+use cel::{
+    Authorizer, COST_MAX, Check, Decision, Environment, Fault, Form, Program, Question, Scope, Shape, Type,
+    Val,
+};
+use object::{ObjectExt, Text, Value};
+use std::fmt;
+
+/// What expressions are evaluated on.
+#[derive(Debug, Default)]
+pub(super) struct Inputs {
+    pub object: Value,
+    pub old: Value,
+    pub request: Value,
+    pub namespace: Value,
+    pub params: Value,
+    pub asker: Asker,
+}
+
+/// Answers the questions of expressions about access.
+#[derive(Default)]
+pub(super) struct Asker {
+    pub roles: Option<Roles>,
+    pub user: User,
+    /// What the request itself is about.
+    pub resource: Question,
+}
+
+impl fmt::Debug for Asker {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "access of {:?}", self.user.name)
+    }
+}
+
+impl Authorizer for Asker {
+    fn decide(&self, question: &Question) -> Decision {
+        let account = question.service_account.as_ref().map(|(namespace, name)| {
+            let groups = ["system:serviceaccounts", &format!("system:serviceaccounts:{namespace}")];
+            User::new(&format!("system:serviceaccount:{namespace}:{name}"), &groups).authenticated()
+        });
+        let resource = question.path.is_none().then(|| ResourceAttributes {
+            group: question.group.clone(),
+            version: "*".to_owned(),
+            namespace: question.namespace.clone(),
+            resource: question.resource.clone(),
+            subresource: question.subresource.clone(),
+            name: question.name.clone(),
+        });
+        let wanted = Attributes {
+            user: account.as_ref().unwrap_or(&self.user),
+            verb: question.verb.clone(),
+            path: question.path.clone().unwrap_or_default(),
+            resource,
+        };
+        let (allowed, reason) = match &self.roles {
+            Some(roles) => roles.decide(&wanted),
+            None => (wanted.user.is_master(), String::new()),
+        };
+        Decision { allowed, reason, error: String::new() }
+    }
+}
+
+impl<D: Driver> Call<'_, D> {
+    /// Gives what expressions about the request are evaluated on; the roles only if one asks about access.
+    pub(super) async fn inputs(
+        &self,
+        ask: Ask<'_>,
+        object: &Value,
+        matched: &Matched<'_>,
+        asks: bool,
+    ) -> Result<Inputs, Refusal> {
+        let roles = if asks { Roles::read(self.driver).await } else { None };
+        let is_namespace = self.storage.group.is_empty() && &*self.storage.resource == "namespaces";
+        let name = if self.request.name.is_empty() { object.name() } else { &*self.request.name };
+        let [shown, old] = self.as_matched(matched, object, ask.old).await?;
+        Ok(Inputs {
+            object: shown,
+            old,
+            request: self.described(ask, object, matched),
+            namespace: if is_namespace { Value::Null } else { self.namespace_object().await? },
+            params: Value::Null,
+            asker: Asker {
+                roles,
+                user: self.request.user.clone(),
+                resource: Question {
+                    group: self.storage.group.to_string(),
+                    resource: self.storage.resource.to_string(),
+                    subresource: self.request.subresource.to_string(),
+                    namespace: self.request.namespace.to_string(),
+                    name: name.to_owned(),
+                    ..Question::default()
+                },
+            },
+        })
+    }
+}
+
+/// The variables of a policy that were computed so far.
+#[derive(Debug)]
+struct Known<'a> {
+    name: &'a str,
+    value: Result<Val<'a>, Fault>,
+    before: Option<&'a Known<'a>>,
+}
+
+impl Scope for Known<'_> {
+    fn get<'b>(&'b self, name: &str) -> Option<Result<Val<'b>, Fault>> {
+        if name == self.name { Some(self.value.clone()) } else { self.before?.get(name) }
+    }
+}
+
+#[derive(Debug)]
+struct Nothing;
+
+impl Scope for Nothing {
+    fn get<'a>(&'a self, _: &str) -> Option<Result<Val<'a>, Fault>> {
+        None
+    }
+}
+
+/// Gives the environment in which the expressions of webhooks and policies are compiled.
+pub(crate) fn environment() -> Environment {
+    let library =
+        |name: &str| Shape::new(Form::Library(Type::opaque(&format!("kubernetes.authorization.{name}"))));
+    Environment::new()
+        .with("object", Shape::any())
+        .with("oldObject", Shape::any())
+        .with("request", Shape::any())
+        .with("namespaceObject", Shape::any())
+        .with("params", Shape::any())
+        .with("variables", Shape::any())
+        .with("authorizer", library("Authorizer"))
+        .with("authorizer.requestResource", library("ResourceCheck"))
+}
+
+/// An expression with its program, or why it has none.
+pub(super) struct Compiled {
+    source: String,
+    program: Result<Program, String>,
+}
+
+impl Compiled {
+    /// Compiles an expression.
+    pub fn new(environment: &Environment, source: &str) -> Self {
+        let program = environment.compile(source).map_err(|issues| format!("compilation failed: {issues}"));
+        Self { source: source.to_owned(), program }
+    }
+
+    /// Tells whether the expression asks about access.
+    pub fn asks(&self) -> bool {
+        self.source.contains("authorizer")
+    }
+
+    /// Evaluates the expression; the error is worded as upstream words it.
+    fn evaluate<'a>(&'a self, inputs: &'a [Option<Val<'a>>]) -> Result<Val<'a>, String> {
+        let program = self.program.as_ref().map_err(Clone::clone)?;
+        let outcome = program.evaluate(inputs, COST_MAX);
+        outcome.value.map_err(|fault| format!("expression '{}' resulted in error: {fault}", self.source))
+    }
+}
+
+impl Inputs {
+    fn values<'a>(&'a self, variables: &'a dyn Scope) -> [Option<Val<'a>>; 8] {
+        let asker: &'a dyn Authorizer = &self.asker;
+        [
+            Some(Val::native(&self.object)),
+            Some(Val::native(&self.old)),
+            Some(Val::native(&self.request)),
+            Some(Val::native(&self.namespace)),
+            Some(Val::native(&self.params)),
+            Some(Val::Scope(variables)),
+            Some(Check::begin(asker)),
+            Some(Check::of_resource(asker, self.asker.resource.clone())),
+        ]
+    }
+
+    /// Tells whether all conditions hold.
+    ///
+    /// # Errors
+    /// When none is false and one cannot be evaluated.
+    pub fn meets(&self, conditions: &[Compiled]) -> Result<bool, String> {
+        let values = self.values(&Nothing);
+        let mut errors = Vec::new();
+        for condition in conditions {
+            match condition.evaluate(&values) {
+                Ok(value) if value.as_bool() == Some(false) => return Ok(false),
+                Ok(_) => {}
+                Err(error) => errors.push(error),
+            }
+        }
+        match errors.len() {
+            0 => Ok(true),
+            1 => Err(errors.remove(0)),
+            _ => Err(format!("[{}]", errors.join(", "))),
+        }
+    }
+
+    /// Evaluates expressions beside variables; gives to each whether it is true, or text if it is text.
+    pub fn evaluate_all(
+        &self,
+        variables: &[(Text, Compiled)],
+        expressions: &[Compiled],
+    ) -> Vec<Result<Found, String>> {
+        self.after(variables, None, expressions)
+    }
+
+    fn after(
+        &self,
+        variables: &[(Text, Compiled)],
+        known: Option<&Known<'_>>,
+        expressions: &[Compiled],
+    ) -> Vec<Result<Found, String>> {
+        let scope: &dyn Scope = known.map_or(&Nothing, |known| known);
+        let values = self.values(scope);
+        let Some(((name, variable), rest)) = variables.split_first() else {
+            let found = expressions
+                .iter()
+                .map(|expression| expression.evaluate(&values).map(|value| Found::of(&value)));
+            return found.collect();
+        };
+        // Each variable may use those before it, so each is computed on what they were.
+        let value = variable.evaluate(&values).map_err(Fault::new);
+        self.after(rest, Some(&Known { name, value, before: known }), expressions)
+    }
+}
+
+/// What an expression came to, as far as policies ask.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Found {
+    True,
+    Text(String),
+    Other,
+}
+
+impl Found {
+    fn of(value: &Val<'_>) -> Self {
+        match (value.as_bool(), value.as_str()) {
+            (Some(true), _) => Self::True,
+            (_, Some(text)) => Self::Text(text.to_owned()),
+            _ => Self::Other,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use object::value;
+
+    fn check(expression: &str, expected: Result<Found, &str>) {
+        let environment = environment();
+        let inputs = Inputs {
+            object: value!({"data": {"a": "b", "c": "d"}}),
+            request: value!({"userInfo": {"username": "alice"}}),
+            ..Inputs::default()
+        };
+        let variables = [
+            ("n".into(), Compiled::new(&environment, "object.data.size()")),
+            ("m".into(), Compiled::new(&environment, "variables.n + 1")),
+        ];
+        let found = inputs.evaluate_all(&variables, &[Compiled::new(&environment, expression)]);
+        assert_eq!(found, [expected.map_err(str::to_owned)], "{expression}");
+    }
+
+    #[test]
+    fn expressions_see_the_request_and_variables_in_order() {
+        check("variables.m == 3 && request.userInfo.username == 'alice'", Ok(Found::True));
+        check("'n is ' + string(variables.n)", Ok(Found::Text("n is 2".to_owned())));
+        check("object.none == 1", Err("expression 'object.none == 1' resulted in error: no such key: none"));
+        check("authorizer.group('').resource('pods').check('get').allowed()", Ok(Found::True));
+    }
+}

@@ -1,0 +1,216 @@
+//! Custom resources: what a stored CustomResourceDefinition adds to what the server serves.
+//!
+//! Upstream: `k8s.io/apiextensions-apiserver/pkg/apiserver/customresource_handler.go`.
+
+mod conversion;
+mod decode;
+mod definition;
+mod embedded;
+mod formats;
+mod life;
+mod lists;
+mod metadata;
+mod object;
+mod path;
+mod prune;
+mod rules;
+mod scale;
+mod schema;
+mod served;
+mod shape;
+mod validate;
+
+pub(crate) use self::definition::Definition;
+pub(crate) use self::life::condemned;
+pub(crate) use self::served::Known;
+
+use self::conversion::Converter;
+use self::rules::Rules;
+use self::scale::Scale;
+use self::schema::Schema;
+use crate::status::Refusal;
+use ::api_formats::table::Printer;
+use ::object::{FieldSelector, ObjectExt, Text, Time, Value};
+use ::schema::{CustomType, Resource, Subresource, TypeRef, Verb, Verbs};
+
+/// One version of a custom resource, as its definition describes it.
+#[derive(Debug)]
+pub(crate) struct CustomResource {
+    /// Its names, scope, verbs and sub-resources.
+    pub resource: Resource,
+    /// What a client is warned of that uses this version.
+    pub deprecation: Option<String>,
+    /// Since when it is served.
+    pub established: Option<Time>,
+    /// The paths of fields that field selectors may ask for.
+    pub selectable: Vec<Text>,
+    /// The columns in which its objects are shown.
+    pub printer: Printer,
+    /// The same resource in the other versions that are served.
+    pub equivalents: Vec<Resource>,
+    /// The webhook that converts between versions; without one they differ by their name.
+    pub converter: Option<Converter>,
+    schema: Schema,
+    /// The schema of the version in which objects are stored, if that is another one.
+    stored: Option<Schema>,
+    ty: CustomType,
+    rules: Option<Rules>,
+    scale: Option<Scale>,
+}
+
+impl CustomResource {
+    /// Reads a version of a definition; none if the definition does not serve it. `metadata` is the type of
+    /// `metadata` in all kinds.
+    pub fn read(definition: &Value, version: &str, metadata: Option<TypeRef<'_>>) -> Option<Self> {
+        let spec = &definition["spec"];
+        let found = spec["versions"].items().iter().find(|found| found["name"] == *version)?;
+        let names = &definition["status"]["acceptedNames"];
+        if !is_served(definition, version) {
+            return None;
+        }
+        let text = |value: &Value| value.as_text().cloned().unwrap_or_default();
+        let texts = |value: &Value| value.items().iter().map(text).collect::<Vec<Text>>();
+        let (group, kind) = (text(&spec["group"]), text(&names["kind"]));
+        let part = |name: &str, group: &str, version: &str, kind: &str| Subresource {
+            name: name.into(),
+            group: group.into(),
+            version: version.into(),
+            kind: kind.into(),
+            verbs: [Verb::Get, Verb::Patch, Verb::Update].into_iter().collect(),
+        };
+        let mut subresources = Vec::new();
+        if !found["subresources"]["status"].is_null() {
+            subresources.push(part("status", &group, version, &kind));
+        }
+        if !found["subresources"]["scale"].is_null() {
+            subresources.push(part("scale", "autoscaling", "v1", "Scale"));
+        }
+        let schema = &found["schema"]["openAPIV3Schema"];
+        let read = Schema::read(schema);
+        let resource = Resource {
+            group: group.clone(),
+            version: version.into(),
+            kind: kind.clone(),
+            plural: text(&names["plural"]),
+            singular: text(&names["singular"]),
+            short_names: texts(&names["shortNames"]),
+            categories: texts(&names["categories"]),
+            namespaced: spec["scope"] == "Namespaced",
+            verbs: Verbs::ALL,
+            subresources,
+        };
+        let others = spec["versions"].items().iter().map(|other| other["name"].str());
+        let others = others.filter(|other| *other != version && is_served(definition, other));
+        Some(Self {
+            deprecation: deprecation(found, &group, &kind, spec["versions"].items()),
+            established: definition.condition("Established")["lastTransitionTime"].as_time(),
+            selectable: found["selectableFields"]
+                .items()
+                .iter()
+                .map(|field| text(&field["jsonPath"]))
+                .collect(),
+            printer: Printer::custom(&found["additionalPrinterColumns"]),
+            ty: CustomType::read(&kind, schema, metadata),
+            rules: Rules::of(&read, true),
+            scale: Scale::read(&found["subresources"]["scale"]),
+            stored: spec["versions"]
+                .items()
+                .iter()
+                .find(|other| other["storage"].bool() && other["name"] != *version)
+                .map(|other| Schema::read(&other["schema"]["openAPIV3Schema"])),
+            schema: read,
+            converter: Converter::read(definition),
+            equivalents: others.map(|other| Resource { version: other.into(), ..resource.clone() }).collect(),
+            resource,
+        })
+    }
+
+    /// Gives the type of its objects.
+    pub fn object_type(&self) -> TypeRef<'_> {
+        self.ty.ty()
+    }
+
+    /// Gives a stored object as it is read: without what the schema no longer knows, with what it declares since.
+    pub fn completed(&self, object: &Value) -> Value {
+        if prune::is_complete(object, &self.schema, true) {
+            return object.clone();
+        }
+        let pruned = prune::prune(object, &self.schema, None, &mut Vec::new());
+        pruned.map_or_else(|_| object.clone(), |pruned| prune::default(&pruned, &self.schema))
+    }
+
+    /// Gives an object as it is stored, unless a webhook has to convert it first.
+    pub fn stored(&self, object: &Value) -> Value {
+        if self.converter.is_some() { object.clone() } else { self.pruned_for_storage(object) }
+    }
+
+    /// Drops what the version of the storage does not know.
+    fn pruned_for_storage(&self, object: &Value) -> Value {
+        let pruned = self.stored.as_ref().map(|schema| prune::prune(object, schema, None, &mut Vec::new()));
+        pruned.and_then(Result::ok).unwrap_or_else(|| object.clone())
+    }
+
+    /// Checks that field selectors may ask for the fields.
+    ///
+    /// # Errors
+    /// With status 400 when one is unknown.
+    pub fn check_fields(&self, selector: &FieldSelector) -> Result<(), Refusal> {
+        let is_known = |field: &str| {
+            matches!(field, "metadata.name" | "metadata.namespace")
+                || self.selectable.iter().any(|path| path.strip_prefix('.') == Some(field))
+        };
+        match selector.requirements().iter().find(|requirement| !is_known(&requirement.field)) {
+            Some(unknown) => {
+                Err(Refusal::bad_request(format!("field label not supported: {}", unknown.field)))
+            }
+            None => Ok(()),
+        }
+    }
+
+    /// Shows an object as what scales it.
+    ///
+    /// # Errors
+    /// With status 500 when it does not say how many replicas it wants.
+    pub fn scale_of(&self, object: &Value) -> Result<Value, Refusal> {
+        self.scale.as_ref().ok_or_else(Refusal::no_such_resource)?.show(object)
+    }
+
+    /// Gives the names that lead to the number of replicas that an object wants; none if it does not scale.
+    pub fn replicas_path(&self) -> Vec<&str> {
+        self.scale.as_ref().map_or_else(Vec::new, Scale::replicas_path)
+    }
+
+    /// Sets how many replicas an object wants.
+    pub fn rescale(&self, object: &mut Value, replicas: i64) {
+        if let Some(scale) = &self.scale {
+            scale.set(object, replicas);
+        }
+    }
+}
+
+/// Tells whether a definition serves a version.
+fn is_served(definition: &Value, version: &str) -> bool {
+    let is = |name: &str| definition.condition(name)["status"] == "True";
+    let versions = definition["spec"]["versions"].items();
+    (is("NamesAccepted") || is("Established"))
+        && versions.iter().any(|found| found["name"] == *version && found["served"].bool())
+}
+
+/// Words the warning for a version that goes away.
+fn deprecation(version: &Value, group: &str, kind: &str, versions: &[Value]) -> Option<String> {
+    if !version["deprecated"].bool() {
+        return None;
+    }
+    if let Some(own) = version["deprecationWarning"].as_str() {
+        return Some(own.to_owned());
+    }
+    let name = version["name"].str();
+    let newer = versions
+        .iter()
+        .filter(|other| other["served"].bool() && !other["deprecated"].bool())
+        .map(|other| other["name"].str())
+        .max_by_key(|other| ::schema::version_rank(other))
+        .filter(|other| ::schema::version_rank(other) > ::schema::version_rank(name));
+    let instead = newer.map_or_else(String::new, |newer| format!("; use {group}/{newer} {kind}"));
+    Some(format!("{group}/{name} {kind} is deprecated{instead}"))
+}

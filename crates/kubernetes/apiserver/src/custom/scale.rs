@@ -1,0 +1,155 @@
+//! The sub-resource `scale` of custom resources.
+//!
+//! Upstream: `ScaleREST` in `k8s.io/apiextensions-apiserver/pkg/registry/customresource/etcd.go`, and `validator.go`.
+
+use crate::field::{FieldError, FieldPath};
+use crate::status::Refusal;
+use cel::number_text;
+use object::{Text, Value, value};
+
+/// Where a custom resource keeps what scales it.
+#[derive(Clone, Debug)]
+pub(crate) struct Scale {
+    spec: Text,
+    status: Text,
+    selector: Option<Text>,
+}
+
+impl Scale {
+    /// Reads `subresources.scale` of a version.
+    pub fn read(scale: &Value) -> Option<Self> {
+        let text = |name: &str| scale[name].as_text().cloned();
+        Some(Self {
+            spec: text("specReplicasPath")?,
+            status: text("statusReplicasPath")?,
+            selector: text("labelSelectorPath").filter(|path| !path.is_empty()),
+        })
+    }
+
+    /// Shows an object as what scales it.
+    ///
+    /// # Errors
+    /// With status 500 when a field has the wrong type, or the object does not say how many replicas it wants.
+    pub fn show(&self, object: &Value) -> Result<Value, Refusal> {
+        let wanted = number(object, &self.spec).map_err(Refusal::internal)?;
+        let Some(wanted) = wanted else {
+            let why = format!("the spec replicas field {:?} does not exist", &*self.spec);
+            return Err(Refusal::internal_error(why));
+        };
+        let found = number(object, &self.status).map_err(Refusal::internal)?.unwrap_or(0);
+        let mut metadata = value!({});
+        for field in ["name", "namespace", "uid", "resourceVersion", "creationTimestamp"] {
+            crate::edit::keep(&mut metadata, &object["metadata"], &[field]);
+        }
+        let mut spec = value!({});
+        spec.set_or_omit(&["replicas"], wanted);
+        let mut status = value!({"replicas": found});
+        if let Some(selector) = &self.selector {
+            status.set_or_omit(&["selector"], text(object, selector).map_err(Refusal::internal)?);
+        }
+        Ok(value!({
+            "kind": "Scale", "apiVersion": "autoscaling/v1", "metadata": metadata, "spec": spec, "status": status,
+        }))
+    }
+
+    /// Gives the names that lead to the number of replicas that an object wants.
+    pub fn replicas_path(&self) -> Vec<&str> {
+        parts(&self.spec).collect()
+    }
+
+    /// Sets how many replicas an object wants.
+    pub fn set(&self, object: &mut Value, replicas: i64) {
+        object.set(&self.replicas_path(), replicas);
+    }
+
+    /// Finds what is wrong with the numbers of replicas; in a write to the status that of the specification does not
+    /// matter.
+    pub fn judge(&self, object: &Value, status: bool, errors: &mut Vec<FieldError>) {
+        let paths = [(&self.spec, !status), (&self.status, true)];
+        for (path, _) in paths.into_iter().filter(|(_, counts)| *counts) {
+            let field = FieldPath::new(path);
+            let mut invalid =
+                |found: i64, why: &str| errors.push(FieldError::invalid(&field, &Value::from(found), why));
+            match number(object, path) {
+                Err(why) => invalid(0, &why),
+                Ok(Some(found)) if found < 0 => invalid(found, "should be a non-negative integer"),
+                Ok(Some(found)) if found > i64::from(i32::MAX) => {
+                    invalid(found, &format!("should be less than or equal to {}", i32::MAX));
+                }
+                Ok(_) => {}
+            }
+        }
+        if let Some(path) = &self.selector
+            && let Err(why) = text(object, path)
+        {
+            errors.push(FieldError::invalid(&FieldPath::new(path), &Value::from(""), &why));
+        }
+    }
+}
+
+fn parts(path: &str) -> impl Iterator<Item = &str> {
+    path.strip_prefix('.').unwrap_or(path).split('.')
+}
+
+/// Follows a path, `None` if it ends early.
+fn find<'a>(object: &'a Value, path: &str) -> Result<Option<&'a Value>, String> {
+    let mut at = object;
+    let mut gone = String::new();
+    for part in parts(path) {
+        if at.is_null() {
+            return Ok(None);
+        }
+        if at.as_map().is_none() {
+            return Err(accessor_error(&gone, at, "map[string]interface{}"));
+        }
+        gone.push('.');
+        gone.push_str(part);
+        let Some(next) = at.get(part) else { return Ok(None) };
+        at = next;
+    }
+    Ok(Some(at))
+}
+
+fn number(object: &Value, path: &str) -> Result<Option<i64>, String> {
+    match find(object, path)? {
+        None => Ok(None),
+        Some(found) => found.as_i64().map(Some).ok_or_else(|| accessor_error(path, found, "int64")),
+    }
+}
+
+fn text(object: &Value, path: &str) -> Result<String, String> {
+    match find(object, path)? {
+        None => Ok(String::new()),
+        Some(found) => found.as_str().map(str::to_owned).ok_or_else(|| accessor_error(path, found, "string")),
+    }
+}
+
+/// Says that a field has another type, in the words of Go's helper for untyped objects.
+fn accessor_error(path: &str, found: &Value, wanted: &str) -> String {
+    let (shown, ty) = match found {
+        Value::Null => ("<nil>".to_owned(), "<nil>"),
+        Value::Bool(flag) => (flag.to_string(), "bool"),
+        Value::Int(number) => (number.to_string(), "int64"),
+        Value::UInt(number) => (number.to_string(), "uint64"),
+        Value::Float(number) => (number_text(*number), "float64"),
+        Value::Str(text) => (text.to_string(), "string"),
+        Value::List(_) => (go_text(found), "[]interface {}"),
+        Value::Map(_) => (go_text(found), "map[string]interface {}"),
+    };
+    format!("{path} accessor error: {shown} is of the type {ty}, expected {wanted}")
+}
+
+/// Writes a value as Go's `%v` does.
+fn go_text(value: &Value) -> String {
+    match value {
+        Value::List(list) => format!("[{}]", list.iter().map(go_text).collect::<Vec<_>>().join(" ")),
+        Value::Map(map) => {
+            let entries = map.iter().map(|(key, value)| format!("{key}:{}", go_text(value)));
+            format!("map[{}]", entries.collect::<Vec<_>>().join(" "))
+        }
+        Value::Str(text) => text.to_string(),
+        Value::Float(number) => number_text(*number),
+        Value::Null => "<nil>".to_owned(),
+        other => object::json::to_string(other),
+    }
+}

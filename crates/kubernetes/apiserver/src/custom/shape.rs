@@ -1,0 +1,160 @@
+//! What rules of a custom resource may know of its values.
+//!
+//! Upstream: `SchemaDeclType` in `k8s.io/apiserver/pkg/cel/common/schemas.go`; the sizes decide which rules are too
+//! expensive.
+
+use super::schema::Schema;
+use cel::{Field, Fields, Form, ListIdentity, REQUEST_BYTES_MAX, Shape, escape};
+use std::sync::Arc;
+
+/// Gives the shape of a schema's values, `None` if rules may not see them. `root` says that it is that of a whole
+/// object; `name` is what its type is called.
+pub(crate) fn shape(schema: &Schema, root: bool, name: &str) -> Option<Shape> {
+    let limits = &schema.limits;
+    let text_max = REQUEST_BYTES_MAX - 2;
+    let declared = |max: Option<i64>| max.map(|max| u64::try_from(max).unwrap_or(0));
+    let mut shape = if schema.int_or_string {
+        let elements_max = declared(limits.length_max).map_or(text_max, |max| max.saturating_mul(4));
+        Shape { elements_max, ..Shape::new(Form::IntOrString) }
+    } else {
+        match &*schema.ty {
+            "array" => {
+                let items = schema.items.as_ref()?;
+                let inner = self::shape(items, items.embedded, &format!("{name}.@idx"))?;
+                let elements_max = declared(limits.items_max).unwrap_or(text_max / (inner.bytes_min + 1));
+                let identity = match &*schema.list_type {
+                    "set" => ListIdentity::Set,
+                    "map" => ListIdentity::Keys(
+                        schema.map_keys.iter().filter_map(|key| escape(key)).map(Into::into).collect(),
+                    ),
+                    _ => ListIdentity::Place,
+                };
+                Shape { elements_max, ..Shape::new(Form::List(Arc::new(inner), identity)) }
+            }
+            "object" => match schema.additional.as_ref().and_then(|additional| additional.schema.as_ref()) {
+                Some(values) if !root => {
+                    let inner = self::shape(values, values.embedded, &format!("{name}.@elem"))?;
+                    let fitting = text_max / (inner.bytes_min + 6);
+                    let elements_max = declared(limits.properties_max).unwrap_or(fitting);
+                    Shape { elements_max, ..Shape::new(Form::Map(Arc::new(inner))) }
+                }
+                _ => object(schema, root, name),
+            },
+            "string" => {
+                let (form, longest, bytes_min) = match &*schema.format {
+                    "byte" => (Form::Bytes, text_max, 2),
+                    "duration" => (Form::Duration, 32, 3),
+                    "date" => (Form::Date, 12, 12),
+                    "date-time" => (Form::Timestamp, 32, 21),
+                    _ => (Form::String, text_max, 2),
+                };
+                let texts = limits.enumeration.iter().filter_map(|value| value.as_str());
+                let elements_max = match (&form, declared(limits.length_max)) {
+                    (Form::Bytes, Some(max)) => max,
+                    (Form::String, Some(max)) => max.saturating_mul(4),
+                    (Form::String, None) if !limits.enumeration.is_empty() => {
+                        texts.map(str::len).max().unwrap_or(0) as u64
+                    }
+                    _ => longest,
+                };
+                Shape { elements_max, bytes_min, ..Shape::new(form) }
+            }
+            "boolean" => Shape::new(Form::Bool),
+            "number" => Shape::new(Form::Double),
+            "integer" => Shape::new(Form::Int),
+            _ => return None,
+        }
+    };
+    shape.nullable = schema.nullable;
+    Some(shape)
+}
+
+fn object(schema: &Schema, root: bool, name: &str) -> Shape {
+    let mut fields = Vec::new();
+    let mut bytes_min = 2;
+    for (key, property) in &schema.properties {
+        let key = key.as_str();
+        if root && matches!(key, "kind" | "apiVersion" | "metadata") {
+            continue;
+        }
+        let Some(inner) = shape(property, property.embedded, &format!("{name}.{key}")) else { continue };
+        if schema.limits.required.iter().any(|required| **required == *key) && property.default.is_none() {
+            bytes_min += key.len() as u64 + inner.bytes_min + 4;
+        }
+        if let Some(escaped) = escape(key) {
+            fields.push(Field { name: escaped.into(), key: key.into(), shape: Arc::new(inner) });
+        }
+    }
+    if root {
+        // These every object has, whether its schema says so or not.
+        let text = Arc::new(Shape::text(REQUEST_BYTES_MAX - 2));
+        let field = |name: &str, shape: &Arc<Shape>| Field {
+            name: name.into(),
+            key: name.into(),
+            shape: shape.clone(),
+        };
+        let named = vec![field("name", &text), field("generateName", &text)];
+        let metadata = Form::Object(Arc::new(Fields::new(&format!("{name}.metadata"), named)));
+        fields.push(field("metadata", &Arc::new(Shape::new(metadata))));
+        fields.extend(["kind", "apiVersion"].map(|name| field(name, &text)));
+    }
+    Shape { bytes_min, ..Shape::new(Form::Object(Arc::new(Fields::new(name, fields)))) }
+}
+
+/// Gives how often values of a shape fit into one request, where nothing else bounds their number.
+pub(crate) fn count_max(shape: &Shape) -> u64 {
+    REQUEST_BYTES_MAX / (shape.bytes_min + 1)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Schema, shape};
+    use cel::{COST_MAX, Environment, Val};
+    use object::json;
+    use std::fmt::Write;
+
+    /// Replays what the real implementation says to rules over a schema that has something of everything: type errors,
+    /// estimated costs, which decide whether a definition is accepted, and values.
+    #[test]
+    fn rules_are_typed_and_priced_by_the_schema() {
+        let mut lines = include_str!("../../tests/fixtures/rules.jsonl").lines();
+        let read = |line: &str| json::parse(line.as_bytes()).expect("a recorded line is JSON");
+        let frame = read(lines.next().expect("the first line has the schema"));
+        let declared = shape(&Schema::read(&frame["schema"]), false, "selfType").expect("a type");
+        let environment = Environment::new().with("self", declared.clone()).with("oldSelf", declared.clone());
+        let (mut differences, mut equal) = (String::new(), 0);
+        for row in lines.map(read) {
+            let source = row["expr"].str();
+            let (expected, actual) = match environment.compile(source) {
+                Err(issues) => (row["error"].str().to_owned(), issues.to_string()),
+                Ok(program) => {
+                    let bind = |name: &str| Some(Val::bind(&frame[name], &declared).expect("it fits"));
+                    let inputs = [bind("self"), bind("oldSelf")];
+                    let outcome = program.evaluate(&inputs, COST_MAX);
+                    let value = match &outcome.value {
+                        Ok(value) => value.as_bool().map_or_else(|| "…".to_owned(), |flag| flag.to_string()),
+                        Err(fault) => format!("fault {fault}"),
+                    };
+                    let (min, max) = program.cost();
+                    let actual = format!("{} {min} {max} {value}", program.output());
+                    let estimate = row["estimate"].items();
+                    let (fault, value) = (row["evalError"].str(), row["value"].str());
+                    let value = match value {
+                        "" => format!("fault {fault}"),
+                        "true" | "false" => value.to_owned(),
+                        _ => "…".to_owned(),
+                    };
+                    let head = if estimate.is_empty() { row["error"].str() } else { row["type"].str() };
+                    let of = |at: usize| estimate.get(at).map_or("", |bound| bound.str());
+                    (format!("{head} {} {} {value}", of(0), of(1)), actual)
+                }
+            };
+            if expected == actual {
+                equal += 1;
+            } else {
+                writeln!(differences, "{source}\n  expected {expected}\n  actual   {actual}").expect("text");
+            }
+        }
+        assert!(differences.is_empty(), "{equal} are equal, but:\n{differences}");
+    }
+}

@@ -1,0 +1,170 @@
+//! Which requests webhooks and policies are asked about, and what their expressions must be.
+
+use crate::admission::environment;
+use crate::edit::{default_to, each};
+use crate::field::FieldError;
+use crate::kinds::at::{At, Errors};
+use crate::kinds::rules;
+use cel::Type;
+use object::{Value, names, value};
+
+const OPERATIONS: [&str; 5] = ["*", "CONNECT", "CREATE", "DELETE", "UPDATE"];
+/// The most conditions that a webhook or policy can have.
+const CONDITIONS_MAX: usize = 64;
+
+/// Sets the defaults of what is matched, in a webhook as in a policy.
+pub fn default(matching: &mut Value) {
+    default_to(matching, &["matchPolicy"], "Equivalent");
+    for selector in ["namespaceSelector", "objectSelector"] {
+        default_to(matching, &[selector], value!({}));
+    }
+    for list in ["rules", "resourceRules", "excludeResourceRules"] {
+        each(matching, &[list], |rule| default_to(rule, &["scope"], "*"));
+    }
+}
+
+/// Checks which resources a policy is about.
+pub fn resources(matching: &Value, at: &At<'_>, errors: &mut Errors) {
+    rules::one_of(&matching["matchPolicy"], &["Equivalent", "Exact"], &at.field("matchPolicy"), errors);
+    for selector in ["namespaceSelector", "objectSelector"] {
+        rules::selector(&matching[selector], &at.field(selector), errors);
+    }
+    for list in ["resourceRules", "excludeResourceRules"] {
+        let list_at = at.field(list);
+        for (place, found) in matching[list].items().iter().enumerate() {
+            let at = list_at.index(place);
+            let (names, names_at) = (found["resourceNames"].items(), at.field("resourceNames"));
+            for (place, name) in names.iter().enumerate() {
+                let at = names_at.index(place);
+                at.faults(errors, name.str(), rules::path_segment_faults(name.str()));
+                if names[..place].contains(name) {
+                    at.duplicate(errors, name.str());
+                }
+            }
+            rule(found, &at, errors);
+        }
+    }
+}
+
+/// Checks one rule: operations, groups, versions and resources.
+pub fn rule(rule: &Value, at: &At<'_>, errors: &mut Errors) {
+    let stars = |field: &str, what: &str, errors: &mut Errors| {
+        let (list, at) = (&rule[field], at.field(field));
+        if list.is_empty() {
+            at.required(errors, "");
+        }
+        if list.items().len() > 1 && list.items().iter().any(|item| *item == "*") {
+            at.invalid(errors, list, &format!("if '*' is present, must not specify other {what}"));
+        }
+    };
+    stars("operations", "operations", errors);
+    let operations_at = at.field("operations");
+    for (place, operation) in rule["operations"].items().iter().enumerate() {
+        rules::one_of(operation, &OPERATIONS, &operations_at.index(place), errors);
+    }
+    stars("apiGroups", "API groups", errors);
+    stars("apiVersions", "API versions", errors);
+    let versions_at = at.field("apiVersions");
+    for (place, _) in rule["apiVersions"].items().iter().enumerate().filter(|(_, version)| version.is_empty())
+    {
+        versions_at.index(place).required(errors, "");
+    }
+    resource_names(&rule["resources"], &at.field("resources"), errors);
+    rules::any_one_of(&rule["scope"], &["*", "Cluster", "Namespaced"], &at.field("scope"), errors);
+}
+
+fn resource_names(list: &Value, at: &At<'_>, errors: &mut Errors) {
+    let names = list.items();
+    if names.is_empty() {
+        at.required(errors, "");
+    }
+    let (mut whole, mut anywhere): (Vec<&str>, Vec<&str>) = (Vec::new(), Vec::new());
+    let mut last_is_plain = false;
+    for (place, name) in names.iter().enumerate() {
+        let (name, at) = (name.str(), at.index(place));
+        if name.is_empty() {
+            at.required(errors, "");
+            continue;
+        }
+        let Some((resource, part)) = name.split_once('/') else {
+            // Upstream remembers only the last of these.
+            last_is_plain = name != "*";
+            continue;
+        };
+        if whole.contains(&resource) {
+            at.invalid(errors, name, &format!("if '{resource}/*' is present, must not specify {name}"));
+        }
+        if anywhere.contains(&part) {
+            at.invalid(errors, name, &format!("if '*/{part}' is present, must not specify {name}"));
+        }
+        if part == "*" {
+            whole.push(resource);
+        }
+        if resource == "*" {
+            anywhere.push(part);
+        }
+    }
+    let has = |wanted: &str| names.iter().any(|name| *name == wanted);
+    if names.len() > 1 && has("*/*") {
+        at.invalid(errors, list, "if '*/*' is present, must not specify other resources");
+    }
+    if has("*") && last_is_plain {
+        let fault = "if '*' is present, must not specify other resources without subresources";
+        at.invalid(errors, list, fault);
+    }
+}
+
+/// Checks the conditions under which a webhook or policy is asked.
+pub fn conditions(list: &Value, at: &At<'_>, errors: &mut Errors) {
+    let list = list.items();
+    if list.len() > CONDITIONS_MAX {
+        errors.push(FieldError::too_many(at, list.len(), CONDITIONS_MAX));
+    }
+    for (place, condition) in list.iter().enumerate() {
+        let (name, at) = (condition["name"].str(), at.index(place));
+        expression(condition, "expression", "", &[Type::Bool], &at, errors);
+        if name.is_empty() {
+            at.field("name").required(errors, "");
+            continue;
+        }
+        at.field("name").faults(errors, name, names::qualified_name_errors(name));
+        if list[..place].iter().any(|other| other["name"] == name) {
+            at.field("name").duplicate(errors, name);
+        }
+    }
+}
+
+/// Checks a field that holds an expression: it compiles, and comes to one of some types; to any if there are none.
+///
+/// What is only known while it is evaluated passes: upstream declares types for requests, namespaces and variables, which
+/// here may be anything. Upstream: `CompileCELExpression` in `pkg/admission/plugin/cel/compile.go` of `k8s.io/apiserver`.
+pub fn expression(
+    holder: &Value,
+    field: &str,
+    missing: &str,
+    types: &[Type],
+    at: &At<'_>,
+    errors: &mut Errors,
+) {
+    let (source, at) = (holder[field].str(), at.field(field));
+    if source.trim().is_empty() {
+        return at.required(errors, missing);
+    }
+    let fault = match environment().compile(source) {
+        Err(issues) => format!("compilation failed: {issues}"),
+        Ok(program) => match (program.output(), types) {
+            (Type::Dyn, _) | (_, []) => return,
+            (found, types) if types.iter().any(|one| one.to_string() == found.to_string()) => return,
+            (found, [only]) => format!("must evaluate to {only} but got {found}"),
+            (_, types) => {
+                let name = |one: &Type| match one {
+                    Type::Null => "null_type".to_owned(),
+                    other => other.to_string(),
+                };
+                let names: Vec<String> = types.iter().map(name).collect();
+                format!("must evaluate to one of [{}]", names.join(" "))
+            }
+        },
+    };
+    at.invalid(errors, source, &fault);
+}

@@ -1,0 +1,305 @@
+//! Policies written in CEL, and where they hold.
+
+use super::matching;
+use crate::edit::{default_to, inside, keep};
+use crate::kinds::at::{At, Errors};
+use crate::kinds::{DecodeError, Strategy, differs_beside_metadata, rules};
+use cel::Type;
+use object::{GroupVersion, ObjectExt, Time, Value, names, value};
+
+const SPEC: At<'static> = At::root("spec");
+const ANNOTATIONS_MAX: usize = 20;
+const RESERVED: [&str; 21] = [
+    "true",
+    "false",
+    "null",
+    "in",
+    "as",
+    "break",
+    "const",
+    "continue",
+    "else",
+    "for",
+    "function",
+    "if",
+    "import",
+    "let",
+    "loop",
+    "package",
+    "namespace",
+    "return",
+    "var",
+    "void",
+    "while",
+];
+
+/// Policies that say no.
+pub(in crate::kinds) struct ValidatingPolicy;
+
+impl Strategy for ValidatingPolicy {
+    fn default(&self, object: &mut Value) -> Result<(), DecodeError> {
+        default_to(object, &["spec", "failurePolicy"], "Fail");
+        inside(object, &["spec", "matchConstraints"], matching::default);
+        Ok(())
+    }
+
+    fn shape_status(&self, object: &mut Value) -> Result<(), DecodeError> {
+        default_to(object, &["status"], value!({}));
+        Ok(())
+    }
+
+    fn prepare_status(&self, new: &mut Value, old: &Value, _: Time) {
+        keep_metadata(new, old);
+    }
+
+    fn validate(&self, object: &Value, errors: &mut Errors) {
+        let spec = &object["spec"];
+        common(spec, errors);
+        variables(&spec["variables"], errors);
+        let (checks, notes) = (&spec["validations"], &spec["auditAnnotations"]);
+        let (checks_at, notes_at) = (SPEC.field("validations"), SPEC.field("auditAnnotations"));
+        if checks.is_empty() && notes.is_empty() {
+            for at in [checks_at, notes_at] {
+                at.required(errors, "validations or auditAnnotations must contain at least one item");
+            }
+            return;
+        }
+        for (place, check) in checks.items().iter().enumerate() {
+            validate_check(check, &checks_at.index(place), errors);
+        }
+        let list = notes.items();
+        if list.len() > ANNOTATIONS_MAX {
+            notes_at.invalid(errors, notes, "must not have more than 20 auditAnnotations");
+        }
+        for (place, note) in list.iter().enumerate() {
+            let (key, at) = (note["key"].str(), notes_at.index(place));
+            let full = format!("{}/{key}", object.name());
+            at.field("key").faults(errors, &full, names::qualified_name_errors(&full));
+            let missing = "valueExpression is not specified";
+            matching::expression(note, "valueExpression", missing, &[Type::String, Type::Null], &at, errors);
+            if list[..place].iter().any(|other| other["key"] == key) {
+                at.field("key").duplicate(errors, key);
+            }
+        }
+    }
+
+    fn validate_update(&self, new: &Value, old: &Value, errors: &mut Errors) {
+        if differs_beside_metadata(new, old) {
+            self.validate(new, errors);
+        }
+    }
+
+    fn validate_status(&self, new: &Value, _: &Value, errors: &mut Errors) {
+        rules::conditions(&new["status"]["conditions"], &At::root("status").field("conditions"), errors);
+    }
+}
+
+fn keep_metadata(new: &mut Value, old: &Value) {
+    keep(new, old, &["spec"]);
+    for field in ["labels", "annotations", "finalizers", "ownerReferences"] {
+        keep(new, old, &["metadata", field]);
+    }
+}
+
+/// Checks what policies of both kinds have.
+fn common(spec: &Value, errors: &mut Errors) {
+    rules::one_of(&spec["failurePolicy"], &["Fail", "Ignore"], &SPEC.field("failurePolicy"), errors);
+    if !spec["paramKind"].is_null() {
+        parameter_kind(&spec["paramKind"], &SPEC.field("paramKind"), errors);
+    }
+    let (constraints, at) = (&spec["matchConstraints"], SPEC.field("matchConstraints"));
+    if constraints.is_null() {
+        at.required(errors, "");
+    } else {
+        matching::resources(constraints, &at, errors);
+        if constraints["resourceRules"].is_empty() {
+            at.field("resourceRules").required(errors, "");
+        }
+    }
+    matching::conditions(&spec["matchConditions"], &SPEC.field("matchConditions"), errors);
+}
+
+fn parameter_kind(kind: &Value, at: &At<'_>, errors: &mut Errors) {
+    let (text, version_at) = (kind["apiVersion"].str(), at.field("apiVersion"));
+    if text.is_empty() {
+        version_at.required(errors, "");
+    } else if let Ok(version) = GroupVersion::parse(text) {
+        let group = names::dns1123_subdomain_errors(&version.group);
+        if !version.group.is_empty() && !group.is_empty() {
+            version_at.invalid(errors, &*version.group, &group.join(","));
+        }
+        let label = names::dns1035_label_errors(&version.version);
+        if version.version.is_empty() {
+            version_at.invalid(errors, text, "version must be specified");
+        } else if !label.is_empty() {
+            version_at.invalid(errors, &*version.version, &label.join(","));
+        }
+    } else {
+        version_at.invalid(errors, text, &format!("unexpected GroupVersion string: {text}"));
+    }
+    let (name, at) = (kind["kind"].str(), at.field("kind"));
+    let faults = names::dns1035_label_errors(&name.to_lowercase());
+    if name.is_empty() {
+        at.required(errors, "");
+    } else if !faults.is_empty() {
+        let fault = format!("may have mixed case, but should otherwise match: {}", faults.join(","));
+        at.invalid(errors, name, &fault);
+    }
+}
+
+fn variables(list: &Value, errors: &mut Errors) {
+    let root = SPEC.field("variables");
+    for (place, variable) in list.items().iter().enumerate() {
+        let (name, at) = (variable["name"].str(), root.index(place));
+        let good = name.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'_');
+        if name.trim().is_empty() {
+            at.field("name").required(errors, "name is not specified");
+        } else if !good || name.starts_with(|first: char| first.is_ascii_digit()) || RESERVED.contains(&name)
+        {
+            at.field("name").invalid(errors, name, "must be a valid CEL identifier");
+        }
+        matching::expression(variable, "expression", "expression is not specified", &[], &at, errors);
+    }
+}
+
+fn validate_check(check: &Value, check_at: &At<'_>, errors: &mut Errors) {
+    matching::expression(check, "expression", "expression is not specified", &[Type::Bool], check_at, errors);
+    for field in ["messageExpression", "message"] {
+        let (text, at) = (check[field].str(), check_at.field(field));
+        if !text.is_empty() && text.trim().is_empty() {
+            at.invalid(errors, text, "must be non-empty if specified");
+        } else if field == "messageExpression" && !text.is_empty() {
+            matching::expression(check, field, "", &[Type::String], check_at, errors);
+        } else if field == "message" && text.trim().contains(['\n', '\r']) {
+            at.invalid(errors, text, "must not contain line breaks");
+        }
+    }
+    let reasons = ["Forbidden", "Invalid", "RequestEntityTooLarge", "Unauthorized"];
+    rules::any_one_of(&check["reason"], &reasons, &check_at.field("reason"), errors);
+}
+
+/// Policies that change objects.
+pub(in crate::kinds) struct MutatingPolicy;
+
+impl Strategy for MutatingPolicy {
+    fn default(&self, object: &mut Value) -> Result<(), DecodeError> {
+        default_to(object, &["spec", "failurePolicy"], "Fail");
+        inside(object, &["spec", "matchConstraints"], matching::default);
+        Ok(())
+    }
+
+    fn validate(&self, object: &Value, errors: &mut Errors) {
+        let spec = &object["spec"];
+        common(spec, errors);
+        operations(&spec["matchConstraints"], &SPEC.field("matchConstraints"), errors);
+        variables(&spec["variables"], errors);
+        let (mutations, mutations_at) = (spec["mutations"].items(), SPEC.field("mutations"));
+        if mutations.is_empty() {
+            mutations_at.required(errors, "mutations must contain at least one item");
+        }
+        for (place, mutation) in mutations.iter().enumerate() {
+            validate_mutation(mutation, &mutations_at.index(place), errors);
+        }
+        let at = SPEC.field("reinvocationPolicy");
+        rules::given_one_of(&spec["reinvocationPolicy"], &["IfNeeded", "Never"], &at, errors);
+    }
+}
+
+fn operations(matching: &Value, at: &At<'_>, errors: &mut Errors) {
+    let at = at.field("resourceRules");
+    let at = at.field("operations");
+    for rule in matching["resourceRules"].items() {
+        for operation in rule["operations"].items() {
+            rules::one_of(operation, &["*", "CONNECT", "CREATE", "UPDATE"], &at, errors);
+        }
+    }
+}
+
+fn validate_mutation(mutation: &Value, at: &At<'_>, errors: &mut Errors) {
+    let (own, other) = match mutation["patchType"].str() {
+        "JSONPatch" => ("jsonPatch", "applyConfiguration"),
+        "ApplyConfiguration" => ("applyConfiguration", "jsonPatch"),
+        _ => {
+            let kinds = ["ApplyConfiguration", "JSONPatch"];
+            return rules::given_one_of(&mutation["patchType"], &kinds, &at.field("patchType"), errors);
+        }
+    };
+    let kind = mutation["patchType"].str();
+    if mutation[own].is_null() {
+        at.field(own).required(errors, &format!("must be specified when patchType is {kind}"));
+    } else if mutation[own]["expression"].str().trim().is_empty() {
+        at.field(own).field("expression").required(errors, "");
+    }
+    if !mutation[other].is_null() {
+        let (shown, fault) =
+            (format!("{{{other}}}"), format!("must not be specified when patchType is {kind}"));
+        at.field(other).invalid(errors, &*shown, &fault);
+    }
+}
+
+/// What says where a policy holds.
+pub(in crate::kinds) struct Binding {
+    /// Whether the policy changes objects.
+    pub is_mutating: bool,
+}
+
+impl Strategy for Binding {
+    fn default(&self, object: &mut Value) -> Result<(), DecodeError> {
+        inside(object, &["spec", "matchResources"], matching::default);
+        Ok(())
+    }
+
+    fn validate(&self, object: &Value, errors: &mut Errors) {
+        let spec = &object["spec"];
+        rules::given_subdomain(spec["policyName"].str(), &SPEC.field("policyName"), errors);
+        if !spec["paramRef"].is_null() {
+            parameters(&spec["paramRef"], &SPEC.field("paramRef"), errors);
+        }
+        let (matched, at) = (&spec["matchResources"], SPEC.field("matchResources"));
+        if !matched.is_null() {
+            matching::resources(matched, &at, errors);
+        }
+        if self.is_mutating {
+            return operations(matched, &at, errors);
+        }
+        let (actions, at) = (&spec["validationActions"], SPEC.field("validationActions"));
+        let list = actions.items();
+        for (place, action) in list.iter().enumerate() {
+            rules::one_of(action, &["Audit", "Deny", "Warn"], &at.index(place), errors);
+            if list[..place].contains(action) {
+                at.index(place).duplicate(errors, action.str());
+            }
+        }
+        let has = |name: &str| list.iter().any(|action| *action == name);
+        if has("Deny") && has("Warn") {
+            let fault = "must not contain both Deny and Warn (repeating the same validation failure information in the \
+                         API response and headers serves no purpose)";
+            at.invalid(errors, actions, fault);
+        }
+        if list.is_empty() {
+            at.required(errors, "at least one validation action is required");
+        }
+    }
+}
+
+fn parameters(reference: &Value, at: &At<'_>, errors: &mut Errors) {
+    let (name, selector) = (reference["name"].str(), &reference["selector"]);
+    let exclusive = "name and selector are mutually exclusive";
+    if !name.is_empty() {
+        at.field("name").faults(errors, name, rules::path_segment_faults(name));
+        if !selector.is_null() {
+            at.field("name").forbidden(errors, exclusive);
+        }
+    }
+    if !selector.is_null() {
+        rules::selector(selector, &at.field("selector"), errors);
+        if !name.is_empty() {
+            at.field("selector").forbidden(errors, exclusive);
+        }
+    }
+    if name.is_empty() && selector.is_null() {
+        at.required(errors, "one of name or selector must be specified");
+    }
+    let (action, at) = (&reference["parameterNotFoundAction"], at.field("parameterNotFoundAction"));
+    rules::given_one_of(action, &["Deny", "Allow"], &at, errors);
+}

@@ -1,0 +1,307 @@
+//! What distinguishes the kinds for the server, as plain facts.
+//!
+//! Upstream: the strategies in `pkg/registry/*/*/strategy.go`. What kinds do, rather than are, is in
+//! [`crate::kinds`].
+
+use object::names;
+use schema::{KubernetesVersion, Resource};
+
+/// What becomes of an object's dependents if its deletion does not say.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Dependents {
+    /// They are deleted.
+    Delete,
+    /// They are left.
+    Orphan,
+    /// There cannot be any.
+    None,
+}
+
+/// Which names a kind allows.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum NameRule {
+    /// A DNS subdomain, as most kinds.
+    Subdomain,
+    /// A DNS label of RFC 1123.
+    Label,
+    /// The canonical form of an IP address.
+    Address,
+    /// Whatever can stand in a path.
+    PathSegment,
+}
+
+/// The facts about one kind.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Traits {
+    /// Whether `metadata.generation` counts the changes of what is wanted.
+    pub tracks_generation: bool,
+    /// Whether the status has its own sub-resource, and the two halves ignore each other.
+    pub splits_status: bool,
+    /// Whether an update may leave out the resourceVersion.
+    pub unconditional_update: bool,
+    /// Whether an update of what is not there creates it.
+    pub create_on_update: bool,
+    /// Whether a deletion answers with the object rather than a Status.
+    pub returns_deleted: bool,
+    /// What becomes of dependents by default.
+    pub dependents: Dependents,
+    /// Which names are allowed.
+    pub name: NameRule,
+    /// How often an update has its metadata checked: each time the same faults are told again.
+    pub metadata_checks: MetadataChecks,
+    /// What every answer says about the kind's future.
+    pub deprecation: Option<&'static str>,
+}
+
+/// How often the real server looks at the metadata of an update, in the several places where it does.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct MetadataChecks {
+    /// As a change.
+    pub of_change: usize,
+    /// As that of a new object.
+    pub of_whole: usize,
+}
+
+const WITH_GENERATION: &[&str] = &[
+    "apiextensions.k8s.io/customresourcedefinitions",
+    "apps/daemonsets",
+    "apps/deployments",
+    "apps/replicasets",
+    "apps/statefulsets",
+    "batch/cronjobs",
+    "batch/jobs",
+    "discovery.k8s.io/endpointslices",
+    "flowcontrol.apiserver.k8s.io/flowschemas",
+    "flowcontrol.apiserver.k8s.io/prioritylevelconfigurations",
+    "networking.k8s.io/ingressclasses",
+    "networking.k8s.io/ingresses",
+    "networking.k8s.io/networkpolicies",
+    "pods",
+    "podtemplates",
+    "policy/poddisruptionbudgets",
+    "replicationcontrollers",
+    "resource.k8s.io/deviceclasses",
+    "resource.k8s.io/resourceslices",
+    "scheduling.k8s.io/priorityclasses",
+];
+
+const CONDITIONAL_UPDATE: &[&str] = &[
+    "apiextensions.k8s.io/customresourcedefinitions",
+    "coordination.k8s.io/leasecandidates",
+    "coordination.k8s.io/leases",
+    "node.k8s.io/runtimeclasses",
+    "policy/poddisruptionbudgets",
+    "storage.k8s.io/csidrivers",
+    "storage.k8s.io/csinodes",
+    "storage.k8s.io/csistoragecapacities",
+    "storage.k8s.io/volumeattachments",
+];
+
+const CREATE_ON_UPDATE: &[&str] = &[
+    "coordination.k8s.io/leasecandidates",
+    "coordination.k8s.io/leases",
+    "endpoints",
+    "events",
+    "events.k8s.io/events",
+    "limitranges",
+    "node.k8s.io/runtimeclasses",
+    "rbac.authorization.k8s.io/clusterrolebindings",
+    "rbac.authorization.k8s.io/clusterroles",
+    "rbac.authorization.k8s.io/rolebindings",
+    "rbac.authorization.k8s.io/roles",
+    "services",
+];
+
+const CHANGE_CHECKED_ONCE: &[&str] = &[
+    "discovery.k8s.io/endpointslices",
+    "events",
+    "events.k8s.io/events",
+    "flowcontrol.apiserver.k8s.io/flowschemas",
+    "flowcontrol.apiserver.k8s.io/prioritylevelconfigurations",
+    "limitranges",
+    "persistentvolumes",
+    "policy/poddisruptionbudgets",
+    "storage.k8s.io/csinodes",
+    "storage.k8s.io/volumeattachments",
+];
+
+const WHOLE_CHECKED: &[&str] = &[
+    "apiregistration.k8s.io/apiservices",
+    "apps/controllerrevisions",
+    "batch/jobs",
+    "certificates.k8s.io/certificatesigningrequests",
+    "configmaps",
+    "discovery.k8s.io/endpointslices",
+    "endpoints",
+    "flowcontrol.apiserver.k8s.io/flowschemas",
+    "flowcontrol.apiserver.k8s.io/prioritylevelconfigurations",
+    "limitranges",
+    "namespaces",
+    "networking.k8s.io/ingressclasses",
+    "networking.k8s.io/ingresses",
+    "networking.k8s.io/ipaddresses",
+    "node.k8s.io/runtimeclasses",
+    "nodes",
+    "persistentvolumeclaims",
+    "pods",
+    "rbac.authorization.k8s.io/clusterrolebindings",
+    "rbac.authorization.k8s.io/clusterroles",
+    "rbac.authorization.k8s.io/rolebindings",
+    "rbac.authorization.k8s.io/roles",
+    "resource.k8s.io/deviceclasses",
+    "resource.k8s.io/resourceclaims",
+    "resource.k8s.io/resourceclaimtemplates",
+    "secrets",
+    "serviceaccounts",
+    "storage.k8s.io/csinodes",
+    "storage.k8s.io/csistoragecapacities",
+    "storage.k8s.io/storageclasses",
+    "storage.k8s.io/volumeattachments",
+    "storage.k8s.io/volumeattributesclasses",
+];
+
+impl Traits {
+    /// Gives the facts about a resource in a version of Kubernetes.
+    pub fn of(resource: &Resource, version: KubernetesVersion) -> Self {
+        let name = if resource.group.is_empty() {
+            resource.plural.to_string()
+        } else {
+            format!("{}/{}", resource.group, resource.plural)
+        };
+        let is_in = |list: &[&str]| list.contains(&name.as_str());
+        let decides = &*resource.group == "admissionregistration.k8s.io";
+        let since_1_33 = version >= KubernetesVersion::V1_33;
+        let is_beta = &*resource.version == "v1beta3";
+        Self {
+            tracks_generation: (is_in(WITH_GENERATION) || decides) && (name != "pods" || since_1_33),
+            splits_status: resource.subresource("status").is_some(),
+            unconditional_update: !is_in(CONDITIONAL_UPDATE) && !decides,
+            create_on_update: is_in(CREATE_ON_UPDATE),
+            // A namespace goes later than it is deleted, and is shown as it is until then.
+            returns_deleted: api_formats::RETURN_DELETED.contains(&&*resource.plural) || name == "namespaces",
+            dependents: match name.as_str() {
+                "batch/jobs" | "replicationcontrollers" => Dependents::Orphan,
+                "events" | "events.k8s.io/events" => Dependents::None,
+                _ => Dependents::Delete,
+            },
+            name: match (&*resource.group, &*resource.plural) {
+                ("", "namespaces" | "services") | ("apps", "statefulsets") => NameRule::Label,
+                ("rbac.authorization.k8s.io", _) | (_, "certificatesigningrequests" | "apiservices") => {
+                    NameRule::PathSegment
+                }
+                ("networking.k8s.io", "ipaddresses") => NameRule::Address,
+                _ => NameRule::Subdomain,
+            },
+            metadata_checks: MetadataChecks {
+                of_change: if decides || is_in(CHANGE_CHECKED_ONCE) { 1 } else { 2 },
+                of_whole: match name.as_str() {
+                    "persistentvolumes" => 3,
+                    _ => usize::from(decides || is_in(WHOLE_CHECKED)),
+                },
+            },
+            deprecation: match name.as_str() {
+                "componentstatuses" => Some("v1 ComponentStatus is deprecated in v1.19+"),
+                "flowcontrol.apiserver.k8s.io/flowschemas" if is_beta => Some(
+                    "flowcontrol.apiserver.k8s.io/v1beta3 FlowSchema is deprecated in v1.29+, unavailable in v1.32+; \
+                     use flowcontrol.apiserver.k8s.io/v1 FlowSchema",
+                ),
+                "flowcontrol.apiserver.k8s.io/prioritylevelconfigurations" if is_beta => Some(
+                    "flowcontrol.apiserver.k8s.io/v1beta3 PriorityLevelConfiguration is deprecated in v1.29+, unavailable in \
+                     v1.32+; use flowcontrol.apiserver.k8s.io/v1 PriorityLevelConfiguration",
+                ),
+                "endpoints" if since_1_33 => {
+                    Some("v1 Endpoints is deprecated in v1.33+; use discovery.k8s.io/v1 EndpointSlice")
+                }
+                _ => None,
+            },
+        }
+    }
+}
+
+impl Traits {
+    /// Gives the facts about a custom resource.
+    ///
+    /// Upstream: `customResourceStrategy` of `k8s.io/apiextensions-apiserver`.
+    pub fn custom(resource: &Resource) -> Self {
+        Self {
+            tracks_generation: true,
+            splits_status: resource.subresource("status").is_some(),
+            unconditional_update: false,
+            create_on_update: false,
+            returns_deleted: false,
+            dependents: Dependents::Delete,
+            name: NameRule::Subdomain,
+            metadata_checks: MetadataChecks { of_change: 2, of_whole: 0 },
+            deprecation: None,
+        }
+    }
+}
+
+impl NameRule {
+    /// Says what is wrong with a name; nothing for a good one.
+    pub fn faults(self, name: &str) -> Vec<String> {
+        match self {
+            Self::Subdomain => names::dns1123_subdomain_errors(name),
+            Self::Label => names::dns1123_label_errors(name),
+            Self::Address => crate::kinds::address_faults(name),
+            Self::PathSegment => path_segment_faults(name),
+        }
+    }
+
+    /// Says what is wrong with the beginning of a name, to which a suffix is still to be added.
+    pub fn prefix_faults(self, prefix: &str) -> Vec<String> {
+        match (self, prefix.strip_suffix('-')) {
+            (Self::PathSegment, _) => Vec::new(),
+            // A dash may stand at the end, because more follows it.
+            (_, Some(stem)) => self.faults(&format!("{stem}a")),
+            (_, None) => self.faults(prefix),
+        }
+    }
+}
+
+fn path_segment_faults(name: &str) -> Vec<String> {
+    if matches!(name, "." | "..") {
+        return vec![format!("may not be '{name}'")];
+    }
+    let found = ['/', '%'].into_iter().filter(|letter| name.contains(*letter));
+    found.map(|letter| format!("may not contain '{letter}'")).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn check(rule: NameRule, name: &str, good: bool) {
+        assert_eq!(rule.faults(name).is_empty(), good, "{rule:?} {name:?}: {:?}", rule.faults(name));
+    }
+
+    #[test]
+    fn what_a_deletion_answers_is_what_the_published_schema_says() {
+        let schema = schema::Schema::for_version(schema::KubernetesVersion::V1_36);
+        for (group, kind, returns) in [
+            ("", "Pod", true),
+            ("", "Namespace", true),
+            ("", "ConfigMap", false),
+            ("storage.k8s.io", "CSIStorageCapacity", false),
+            ("storage.k8s.io", "VolumeAttributesClass", true),
+        ] {
+            let resource = schema.resource_for_kind(group, "v1", kind).expect("it is served");
+            assert_eq!(Traits::of(resource, schema.version()).returns_deleted, returns, "{kind}");
+        }
+    }
+
+    #[test]
+    fn names_follow_the_rule_of_their_kind() {
+        check(NameRule::Subdomain, "a.b-c.1", true);
+        check(NameRule::Subdomain, "A", false);
+        check(NameRule::Label, "1a", true);
+        check(NameRule::Label, "a.b", false);
+        check(NameRule::Address, "2001:db8::1", true);
+        check(NameRule::Address, "2001:DB8::1", false);
+        check(NameRule::Address, "10.0.0", false);
+        check(NameRule::PathSegment, "system:node", true);
+        check(NameRule::PathSegment, "a/b", false);
+        assert!(NameRule::Subdomain.prefix_faults("web-").is_empty());
+        assert!(!NameRule::Subdomain.prefix_faults("Web-").is_empty());
+    }
+}

@@ -1,0 +1,144 @@
+//! Random expressions neither panic nor hang, whatever they are made of.
+
+use cel::{Environment, Shape, Val};
+use object::{Value, value};
+
+const COST_MAX: u64 = 2_000;
+
+/// What random expressions are put together from: text of any kind would hardly ever pass the parser.
+const WORDS: [&str; 96] = [
+    "self",
+    "self.a",
+    "self.list",
+    "self.map",
+    "x",
+    "y",
+    "1",
+    "0",
+    "-1",
+    "2u",
+    "1.5",
+    "9223372036854775807",
+    "1e308",
+    "'a'",
+    "'é'",
+    "''",
+    "b'a'",
+    "'1h'",
+    "'2020-01-01T00:00:00Z'",
+    "'10.0.0.0/8'",
+    "'%s%d%.2f'",
+    "'[a-z]+'",
+    "'(('",
+    "true",
+    "false",
+    "null",
+    "[]",
+    "{}",
+    "(",
+    ")",
+    "[",
+    "]",
+    "{",
+    "}",
+    ",",
+    ".",
+    ":",
+    "?",
+    "+",
+    "-",
+    "*",
+    "/",
+    "%",
+    "==",
+    "!=",
+    "<",
+    "<=",
+    ">",
+    ">=",
+    "&&",
+    "||",
+    "!",
+    " in ",
+    "[?",
+    ".?",
+    "{?",
+    ".size()",
+    ".all(x, ",
+    ".map(x, ",
+    ".filter(x, ",
+    ".exists(x, ",
+    ".exists_one(x, ",
+    ".transformMap(x, y, ",
+    ".transformList(x, y, ",
+    ".sortBy(x, ",
+    "has(",
+    "dyn(",
+    "int(",
+    "uint(",
+    "double(",
+    "string(",
+    "bytes(",
+    "type(",
+    "duration(",
+    "timestamp(",
+    "quantity(",
+    "ip(",
+    "cidr(",
+    "url(",
+    "semver(",
+    ".format([",
+    ".matches(",
+    ".findAll(",
+    ".split(",
+    ".replace('', ",
+    ".join(",
+    ".substring(",
+    ".flatten(",
+    "lists.range(",
+    "sets.contains(",
+    ".sum()",
+    ".min()",
+    "optional.of(",
+    ".orValue(",
+    ".value()",
+    ".slice(",
+];
+
+fn try_it(source: &str, object: &Value) {
+    let environment = Environment::new().with("self", Shape::any());
+    match environment.compile(source) {
+        Ok(program) => {
+            let outcome = program.evaluate(&[Some(Val::native(object))], COST_MAX);
+            assert!(outcome.value.is_err() || outcome.cost <= COST_MAX, "{source} costs {}", outcome.cost);
+        }
+        Err(issues) => assert!(issues.iter().len() > 0, "{source} is refused for a reason"),
+    }
+}
+
+#[test]
+fn words_in_any_order_are_answered() {
+    let object = value!({"a": 1, "list": [1, "a", null, [2]], "map": {"a": {"b": 1.5}}});
+    bolero::check!().with_type::<Vec<u8>>().for_each(|bytes| {
+        let words: Vec<&str> =
+            bytes.iter().take(200).map(|byte| WORDS[usize::from(*byte) % WORDS.len()]).collect();
+        try_it(&words.concat(), &object);
+    });
+}
+
+#[test]
+fn any_text_is_answered() {
+    let object = Value::Null;
+    bolero::check!().with_type::<String>().for_each(|text| try_it(text, &object));
+}
+
+#[test]
+fn deep_and_long_expressions_are_refused() {
+    let object = Value::Null;
+    for (open, close) in [("(", ")"), ("[", "]"), ("!", ""), ("-", ""), ("{1:", "}"), ("dyn(", ")")] {
+        try_it(&format!("{}1{}", open.repeat(100_000), close.repeat(100_000)), &object);
+    }
+    for long in ["+1", "&&true", "||x", ".a", "[0]", ".size()", "?1:1", "==1"] {
+        try_it(&format!("1{}", long.repeat(50_000)), &object);
+    }
+}

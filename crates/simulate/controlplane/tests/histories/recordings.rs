@@ -1,0 +1,26 @@
+//! The recordings of real controllers. The tests of `guest` play them, too.
+
+use object::Value;
+use std::path::{Path, PathBuf};
+
+fn fixtures() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures")
+}
+
+/// Reads all recordings of a folder, by name.
+pub fn recordings(folder: &str) -> Vec<(String, Value)> {
+    let mut files: Vec<PathBuf> = std::fs::read_dir(fixtures().join(folder))
+        .expect("the recordings are there")
+        .map(|entry| entry.expect("a readable folder").path())
+        .filter(|path| path.extension().is_some_and(|e| e == "json"))
+        .collect();
+    files.sort();
+    files
+        .into_iter()
+        .map(|path| {
+            let name = path.file_stem().and_then(|s| s.to_str()).expect("a plain name").to_owned();
+            let bytes = std::fs::read(&path).expect("a readable recording");
+            (name, object::json::parse(&bytes).expect("a recording is JSON"))
+        })
+        .collect()
+}

@@ -1,0 +1,112 @@
+//! Machine code on the disk, by the digest of the WebAssembly that it was made from.
+//!
+//! A cache that cannot be read or written costs time, and is no error. This module must never know which program a module is of.
+
+use sha2::{Digest, Sha256};
+use std::fs::{self, File};
+use std::hash::{Hash, Hasher};
+use std::path::{Path, PathBuf};
+use std::time::SystemTime;
+use wasmtime::{Engine, Module};
+
+/// How much is kept, in bytes: some twenty builds of a large operator.
+pub(crate) const BYTES_MAX: u64 = 4 << 30;
+/// Files from this size on are mapped, in bytes. Each holds a descriptor then, and there are thousands of small ones.
+const MAPPED_BYTES_MIN: u64 = 8 << 20;
+
+/// The machine code of one engine.
+pub(crate) struct Cache {
+    engine: Engine,
+    /// The folder of all engines, and this one's.
+    folders: Option<(PathBuf, PathBuf)>,
+}
+
+/// Gives SHA-256 in hexadecimal.
+pub(crate) fn digest(bytes: &[u8]) -> String {
+    Sha256::digest(bytes).iter().map(|byte| format!("{byte:02x}")).collect()
+}
+
+impl Cache {
+    /// Opens the cache in a folder; without one nothing is kept.
+    pub(crate) fn new(engine: &Engine, folder: Option<&Path>) -> Self {
+        #[expect(
+            deprecated,
+            reason = "the one hasher of the standard library that does not change between runs"
+        )]
+        let mut hasher = std::hash::SipHasher::new();
+        engine.precompile_compatibility_hash().hash(&mut hasher);
+        let own = format!("{:016x}", hasher.finish());
+        Self { engine: engine.clone(), folders: folder.map(|folder| (folder.to_owned(), folder.join(own))) }
+    }
+
+    /// Gives the place of a file that is there, and its size, and notes that it was used.
+    pub(crate) fn find(&self, name: &str) -> Option<(PathBuf, u64)> {
+        let path = self.folders.as_ref()?.1.join(name);
+        let file = File::open(&path).ok()?;
+        let _ = file.set_modified(SystemTime::now());
+        Some((path, file.metadata().ok()?.len()))
+    }
+
+    /// Loads machine code that was kept.
+    #[expect(unsafe_code, reason = "wasmtime trusts machine code that it reads back")]
+    pub(crate) fn module(&self, name: &str) -> Option<Module> {
+        let (path, bytes) = self.find(name)?;
+        // SAFETY: the file lies in the user's own cache, was written there by `keep` in one step, and is named after the
+        // digest of its source and the version and settings of the compiler. Whoever can change it can change this program.
+        unsafe {
+            if bytes < MAPPED_BYTES_MIN {
+                Module::deserialize(&self.engine, fs::read(path).ok()?).ok()
+            } else {
+                Module::deserialize_file(&self.engine, path).ok()
+            }
+        }
+    }
+
+    /// Writes a file beside its place and moves it there, so that nobody reads half of it.
+    pub(crate) fn keep(&self, name: &str, bytes: &[u8]) {
+        let Some((_, folder)) = &self.folders else { return };
+        // Without the file, the code is compiled again.
+        let write = || host::files::write(&folder.join(name), bytes, host::files::Readers::Default);
+        drop(fs::create_dir_all(folder).and_then(|()| write()));
+    }
+
+    /// Removes what was used longest ago, of any engine, until the rest fits.
+    pub(crate) fn trim(&self, bytes_max: u64) {
+        let Some((root, _)) = &self.folders else { return };
+        let entries = |folder: &Path| fs::read_dir(folder).into_iter().flatten().flatten();
+        let folders = entries(root).filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir()));
+        let files = folders.flat_map(|folder| entries(&folder.path())).filter_map(|file| {
+            let about = file.metadata().ok()?;
+            Some((about.modified().ok()?, about.len(), file.path()))
+        });
+        let mut files: Vec<_> = files.collect();
+        files.sort_unstable();
+        let mut kept = 0;
+        for (_, bytes, path) in files.into_iter().rev() {
+            kept += bytes;
+            if kept > bytes_max {
+                let _ = fs::remove_file(path);
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_was_used_longest_ago_goes_first_and_what_is_damaged_is_not_loaded() {
+        let folder = std::env::temp_dir().join(format!("seaworthy-cache-{}", std::process::id()));
+        let cache = Cache::new(&Engine::default(), Some(&folder));
+        for name in ["a", "b", "c"] {
+            cache.keep(name, &[0; 10]);
+            let file = File::open(cache.find(name).unwrap().0).unwrap();
+            file.set_modified(SystemTime::UNIX_EPOCH).unwrap();
+        }
+        assert!(cache.module("a").is_none());
+        cache.trim(15);
+        assert_eq!(["a", "b", "c"].map(|name| cache.find(name).is_some()), [true, false, false]);
+        fs::remove_dir_all(folder).unwrap();
+    }
+}

@@ -1,0 +1,102 @@
+//! Kubernetes's own programs, built from their Go modules.
+
+use crate::go::{BuildError, Program, go, write};
+use crate::library::{Library, LibraryError};
+use controlplane::Component;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+/// The release that the module in `guests/go` is written for. For any other its own requirements are taken.
+const PINNED: &str = "1.36.3";
+const MODULE: &str = include_str!("../../../../guests/go/go.mod");
+const SUMS: &str = include_str!("../../../../guests/go/go.sum");
+
+/// Gives the main function of a component.
+fn source(component: Component) -> &'static str {
+    match component {
+        Component::ControllerManager => include_str!("../../../../guests/go/kube-controller-manager/main.go"),
+        Component::Scheduler => include_str!("../../../../guests/go/kube-scheduler/main.go"),
+    }
+}
+
+/// Builds the programs of a release, such as `1.36.3`, into a library. What is there already is built again; `say` is
+/// told what is being done.
+///
+/// # Errors
+/// [`LibraryError`] if there is no such release, or Go is missing or refuses.
+pub fn build(library: &Library, release: &str, say: &dyn Fn(&str)) -> Result<(), LibraryError> {
+    let parts: Vec<&str> = release.split('.').collect();
+    let is_number = |part: &&str| !part.is_empty() && part.bytes().all(|byte| byte.is_ascii_digit());
+    let ["1", _, _] = parts[..] else { return Err(LibraryError::Release(release.to_owned())) };
+    if !parts.iter().all(is_number) {
+        return Err(LibraryError::Release(release.to_owned()));
+    }
+    build_in(library.scratch()?.path(), library, release, say)
+}
+
+fn build_in(
+    scratch: &Path,
+    library: &Library,
+    release: &str,
+    say: &dyn Fn(&str),
+) -> Result<(), LibraryError> {
+    let minor = release.split('.').nth(1).unwrap_or_default();
+    let module = scratch.join("module");
+    for component in Component::ALL {
+        write(&module.join(component.name()).join("main.go"), source(component))?;
+    }
+    if release == PINNED {
+        write(&module.join("go.mod"), MODULE)?;
+        write(&module.join("go.sum"), SUMS)?;
+    } else {
+        say("finding its modules");
+        write(&module.join("go.mod"), &requirements(&module, release)?)?;
+        // This writes down what belongs to them, too.
+        go(&module, &["list", "-mod=mod", "-deps", "./..."])?;
+    }
+    let mut flags = "-s -w".to_owned();
+    for package in ["k8s.io/component-base/version", "k8s.io/client-go/pkg/version"] {
+        for (name, value) in [
+            ("gitVersion", format!("v{release}").as_str()),
+            ("gitMajor", "1"),
+            ("gitMinor", minor),
+            ("gitTreeState", "clean"),
+        ] {
+            flags += &format!(" -X {package}.{name}={value}");
+        }
+    }
+    let folder = library.release(release);
+    fs::create_dir_all(&folder).map_err(|why| BuildError::File { path: folder.clone(), why })?;
+    for component in Component::ALL {
+        say(&format!("building {}", component.name()));
+        let program = Program {
+            folder: &module,
+            package: &format!("./{}", component.name()),
+            tests: false,
+            linker_flags: &flags,
+            output: &library.program_file(release, component),
+            scratch: &scratch.join("work"),
+        };
+        program.build()?;
+    }
+    Ok(())
+}
+
+/// Gives a module that requires a release and everything that it requires itself. What lies in upstream's own repository
+/// (`staging`) is published with the same number, as 0.36.3 for 1.36.3.
+fn requirements(folder: &Path, release: &str) -> Result<String, BuildError> {
+    let of_release = format!("k8s.io/kubernetes@v{release}");
+    let found = go(folder, &["mod", "download", "-json", &of_release])?;
+    let found: serde_json::Value = serde_json::from_str(&found).unwrap_or_default();
+    let path = PathBuf::from(found["GoMod"].as_str().unwrap_or_default());
+    let text = fs::read_to_string(&path).map_err(|why| BuildError::File { path, why })?;
+    let published = format!("v0{}", &release[1..]);
+    let mut module = format!("module seaworthy/guests\n\nrequire k8s.io/kubernetes v{release}\n");
+    for line in text.lines().filter(|line| !line.starts_with("module ")) {
+        match line.split_once(" => ./staging/") {
+            Some((name, _)) => module += &format!("{name} => {} {published}\n", name.trim()),
+            None => module += &(line.replace(" v0.0.0 ", &format!(" {published} ")) + "\n"),
+        }
+    }
+    Ok(module.replace(" v0.0.0\n", &format!(" {published}\n")))
+}

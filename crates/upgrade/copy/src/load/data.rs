@@ -1,0 +1,186 @@
+//! The data of claims: copied by the team's own commands, and compared.
+
+use document::{Document, Node, Read};
+use host::process::Child;
+use source::Access;
+use std::process::{Command, Stdio};
+use std::time::{Duration, Instant};
+
+/// The kind of such a document.
+const KIND: &str = "Data";
+
+/// How long the commands of one claim may take, unless it has a `timeout`.
+const TIMEOUT: Duration = Duration::from_hours(24);
+
+/// The signal that ends who writes to nobody.
+const SIGPIPE: i32 = 13;
+
+/// How data come into a copy.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Data {
+    /// The claims, in the order in which they are filled.
+    pub claims: Vec<Claim>,
+}
+
+/// How the data of one claim come into a copy.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Claim {
+    /// The claim, as in `shop/data-db-0`.
+    pub name: String,
+    /// Writes the data of the cluster that was copied.
+    dump: String,
+    /// Makes them harmless, if anything has to.
+    mask: Option<String>,
+    /// Reads them into the copy.
+    load: String,
+    /// Count and sum, in the cluster that was copied and in the copy: both must say the same.
+    check: [String; 2],
+    /// The time limit for copying, and for each check.
+    timeout: Duration,
+}
+
+impl Data {
+    /// Reads a file; `file` is what messages call it.
+    ///
+    /// # Errors
+    /// With the place of what is wrong.
+    pub fn parse(file: &str, text: &str) -> Read<Self> {
+        let (document, value) = Document::parse(file, text)?;
+        let mut fields = document.root(&value).fields()?;
+        fields.header(KIND)?;
+        let claims = fields.require("data")?.items()?.iter().map(read).collect::<Read<_>>()?;
+        fields.finish()?;
+        Ok(Self { claims })
+    }
+}
+
+fn read(node: &Node<'_>) -> Read<Claim> {
+    let mut fields = node.fields()?;
+    let command = |node: &Node<'_>| match node.text()?.trim() {
+        "" => Err(node.error("which command?")),
+        command => Ok(command.to_owned()),
+    };
+    let claim = fields.require("claim")?;
+    let name = claim.text()?.to_owned();
+    if name.split('/').filter(|part| !part.is_empty()).count() != 2 {
+        return Err(claim.error("a claim is named by its namespace, too: shop/data-db-0"));
+    }
+    let (dump, load) = (command(&fields.require("dump")?)?, command(&fields.require("load")?)?);
+    let mask = fields.maybe("mask", command)?;
+    let check = fields.require("check")?;
+    let mut both = check.fields()?;
+    let check = [command(&both.require("source")?)?, command(&both.require("copy")?)?];
+    both.finish()?;
+    let timeout = fields.or("timeout", TIMEOUT, Node::duration)?;
+    fields.finish()?;
+    Ok(Claim { name, dump, mask, load, check, timeout })
+}
+
+impl Claim {
+    /// Copies the data, and gives what both clusters say of them.
+    pub(super) fn copy(&self, access: &Access) -> Result<String, String> {
+        let steps = [
+            Some(("dump", &self.dump)),
+            self.mask.as_ref().map(|mask| ("mask", mask)),
+            Some(("load", &self.load)),
+        ];
+        let mut running: Vec<(&str, Child)> = Vec::new();
+        for (name, command) in steps.into_iter().flatten() {
+            let before = running.last_mut().and_then(|(_, child)| child.take_stdout());
+            let input = before.map_or_else(Stdio::null, Stdio::from);
+            let output = if name == "load" { Stdio::null() } else { Stdio::piped() };
+            let child = Child::spawn_interactive(self.shell(command, access).stdin(input).stdout(output));
+            running.push((name, child.map_err(|error| format!("{name}: {error}"))?));
+        }
+        let began = Instant::now();
+        let ended = running
+            .into_iter()
+            .map(|(name, mut child)| (name, child.wait(self.timeout.saturating_sub(began.elapsed()))));
+        let failed = ended.filter_map(|(name, ended)| match ended {
+            Ok(status) if status.success() => None,
+            Ok(status) => {
+                let is_by_signal = status.code().is_none_or(|code| code == 128 + SIGPIPE);
+                Some((is_by_signal, format!("{name} ended with {status}")))
+            }
+            Err(error) if error.kind() == std::io::ErrorKind::TimedOut => Some((
+                false,
+                format!("{name} timed out after {} s and was killed", self.timeout.as_secs_f64()),
+            )),
+            Err(error) => Some((false, format!("{name}: {error}"))),
+        });
+        let mut failed: Vec<(bool, String)> = failed.collect();
+        // Who writes to one that has ended is ended by a signal, which is not why.
+        failed.sort_by_key(|(by_signal, _)| *by_signal);
+        if let Some((_, why)) = failed.into_iter().next() {
+            return Err(why);
+        }
+        let [there, here] = [&self.check[0], &self.check[1]].map(|command| self.said(command, access));
+        let (there, here) = (there?, here?);
+        if there == here {
+            Ok(there)
+        } else {
+            Err(format!("the source says {there:?}, and the copy {here:?}"))
+        }
+    }
+
+    fn said(&self, command: &str, access: &Access) -> Result<String, String> {
+        let child =
+            Child::spawn_interactive(self.shell(command, access).stdin(Stdio::null()).stdout(Stdio::piped()));
+        let output = child
+            .and_then(|child| child.output(self.timeout, &|| false))
+            .map_err(|error| format!("check: {error}"))?;
+        match String::from_utf8_lossy(&output.stdout).trim() {
+            _ if !output.status.success() => Err(format!("check ended with {}", output.status)),
+            "" => Err("check said nothing".to_owned()),
+            said => Ok(said.to_owned()),
+        }
+    }
+
+    /// Makes a command that finds out what it is about in its environment.
+    fn shell(&self, command: &str, access: &Access) -> Command {
+        let (namespace, claim) = self.name.split_once('/').unwrap_or_default();
+        let mut shell = Command::new("/bin/sh");
+        shell.args(["-c", command]).env("NAMESPACE", namespace).env("CLAIM", claim);
+        shell.env("CONTEXT", access.context.as_deref().unwrap_or_default());
+        shell
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn copied(mask: &str, check: &str) -> Result<String, String> {
+        let text = format!(
+            "apiVersion: seaworthy.dev/v1alpha1\nkind: Data\ndata:\n- claim: shop/data\n  dump: seq 3\n  mask: {mask}\n  \
+             load: cat > $OUT\n  check: {{source: 'seq 3 | wc -l', copy: '{check}'}}\n"
+        );
+        let data = Data::parse("data.yaml", &text).expect("a file of data");
+        let access = Access {
+            kubeconfigs: Vec::new(),
+            all_must_exist: false,
+            context: None,
+            in_cluster: false,
+            request_timeout: std::time::Duration::ZERO,
+        };
+        let mut claim = data.claims[0].clone();
+        let scratch = testkit::Scratch::new();
+        let out = scratch.path().join("out");
+        claim.load = format!("cat > {}", out.display());
+        claim.check[1] = claim.check[1].replace("OUT", &out.display().to_string());
+        claim.copy(&access)
+    }
+
+    #[test]
+    fn data_go_through_the_mask_and_must_be_the_same_by_count() {
+        assert_eq!(copied("cat", "wc -l < OUT"), Ok("3".to_owned()));
+        assert_eq!(
+            copied("head -n1", "wc -l < OUT"),
+            Err("the source says \"3\", and the copy \"1\"".to_owned())
+        );
+        assert!(
+            copied("exit 3", "wc -l < OUT")
+                .is_err_and(|why| why.starts_with("mask ended with exit status: 3"))
+        );
+    }
+}

@@ -1,0 +1,278 @@
+//! Tasks, and the file that names them.
+
+use crate::notify::Receiver;
+use crate::schedule::Cron;
+use crate::testkube::Testkube;
+use crate::trigger::{self, Trigger};
+use api_formats::JsonPath;
+use document::{Document, Node, Read};
+use object::{Key, Time, Value, json, names};
+use regex::{Captures, Regex};
+use std::collections::BTreeSet;
+use std::rc::Rc;
+use std::sync::LazyLock;
+use std::time::Duration;
+
+pub(crate) const TASKS_MAX: usize = 10_000;
+pub(crate) const TIMEOUT: Duration = Duration::from_hours(1);
+
+/// What a command may say of the object that triggered it.
+const VARIABLES: [(&str, &str); 3] =
+    [("KIND", ".kind"), ("NAMESPACE", ".metadata.namespace"), ("NAME", ".metadata.name")];
+
+static VARIABLE: LazyLock<Regex> = LazyLock::new(|| Regex::new(r"\$\(([\w.-]+)\)").expect("it is a pattern"));
+
+/// What is to be run, and who is told.
+#[derive(Debug)]
+pub struct Config {
+    pub(crate) tasks: Vec<Rc<Task>>,
+    pub(crate) receivers: Vec<Receiver>,
+    /// What notifications and the page call the cluster.
+    pub(crate) cluster: String,
+    /// Where people reach the page.
+    pub(crate) url: String,
+    /// How many runs are made at once.
+    pub(crate) parallel: usize,
+    /// How many runs of a task are kept.
+    pub(crate) keep: i64,
+    /// Which of Testkube's objects are taken.
+    pub testkube: Testkube,
+}
+
+/// What a file of tasks cannot tell by itself.
+#[derive(Clone, Copy)]
+pub struct Surroundings<'a> {
+    /// Gives a command as it is to be run, or what is wrong with it.
+    pub check: &'a dyn Fn(Vec<String>) -> Result<Vec<String>, String>,
+    /// Gives what is kept at `env:NAME` or `file:PATH`.
+    pub look_up: &'a dyn Fn(&str) -> Result<redact::Secret, String>,
+}
+
+/// A command, and when it is run.
+#[derive(Debug)]
+pub(crate) struct Task {
+    pub name: String,
+    pub command: Vec<String>,
+    /// What `$(NAME)` in the command stands for.
+    pub variables: Vec<(String, Vec<Piece>)>,
+    /// Workflows and templates from the cluster.
+    pub workflows: Vec<Value>,
+    pub cron: Option<Cron>,
+    pub triggers: Vec<Rc<Trigger>>,
+    pub concurrency: Concurrency,
+    pub timeout: Duration,
+}
+
+/// A part of a variable's value.
+#[derive(Clone, Debug)]
+pub(crate) enum Piece {
+    Text(String),
+    Field(JsonPath),
+    /// The kind in small letters.
+    Resource,
+}
+
+impl Piece {
+    /// Makes one of a path that stands in this program.
+    pub(crate) fn field(path: &str) -> Self {
+        Self::Field(JsonPath::parse(path).expect("it is a path"))
+    }
+}
+
+/// What happens when a task is due while it runs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Concurrency {
+    Queue,
+    Forbid,
+    Replace,
+}
+
+impl Task {
+    /// Gives the values of its variables for an object, as they are stored.
+    pub(crate) fn variables_of(&self, object: &Value) -> String {
+        if self.variables.is_empty() {
+            return String::new();
+        }
+        let text = |piece: &Piece| match piece {
+            Piece::Text(text) => text.clone(),
+            Piece::Resource => object["kind"].str().to_lowercase(),
+            Piece::Field(path) => trigger::text_at(path, object).unwrap_or_default(),
+        };
+        let values = self.variables.iter();
+        let values = values
+            .map(|(name, pieces)| (Key::new(name), Value::from(pieces.iter().map(text).collect::<String>())));
+        json::to_string(&values.collect())
+    }
+
+    /// Tells whether its command depends on the object that triggered it.
+    pub(crate) fn needs_event(&self) -> bool {
+        self.variables.iter().flat_map(|(_, pieces)| pieces).any(|piece| !matches!(piece, Piece::Text(_)))
+    }
+
+    /// Gives what runs have in common that look at the same things, so that one can find gone what another has found.
+    pub(crate) fn scope(&self, variables: &str) -> String {
+        if self.workflows.is_empty() {
+            return variables.to_owned();
+        }
+        // Every TestTrigger hands over its object. That counts only if parameters of its own depend on it.
+        let own = self.variables.iter().filter(|(name, _)| !name.starts_with("WATCHER_EVENT_"));
+        if !own.flat_map(|(_, pieces)| pieces).any(|piece| matches!(piece, Piece::Field(_))) {
+            return String::new();
+        }
+        let values = json::parse(variables.as_bytes()).unwrap_or_default();
+        ["RESOURCE", "NAMESPACE", "NAME"]
+            .map(|name| values[format!("WATCHER_EVENT_{name}").as_str()].str())
+            .join("/")
+    }
+
+    /// Says when it runs.
+    pub(crate) fn when(&self) -> Vec<String> {
+        let schedule = self
+            .cron
+            .iter()
+            .map(|cron| cron.text.clone() + if cron.runs_missed { "" } else { ", skipped if missed" });
+        let triggers = self.triggers.iter().map(|trigger| match trigger.target.namespace.as_str() {
+            _ if trigger.is_upgrade() => "cluster upgraded".to_owned(),
+            "" => format!("{} {}", trigger.target.kind, trigger.event.name),
+            namespace => format!("{} {} in {namespace}", trigger.target.kind, trigger.event.name),
+        });
+        let all: Vec<String> = schedule.chain(triggers).collect();
+        if all.is_empty() { vec!["only by hand".to_owned()] } else { all }
+    }
+
+    /// Gives its command with the values filled in.
+    pub(crate) fn command_with(&self, variables: &str) -> Result<Vec<String>, String> {
+        let values = json::parse(variables.as_bytes()).unwrap_or_default();
+        let fill = |word: &String| {
+            let filled =
+                VARIABLE.replace_all(word, |found: &Captures<'_>| values[&found[1]].str().to_owned());
+            if filled.starts_with('-') && !word.starts_with('-') {
+                return Err(format!("{filled:?} would be taken for an option; write --OPTION={word}"));
+            }
+            Ok(filled.into_owned())
+        };
+        self.command.iter().map(fill).collect()
+    }
+
+    fn read(node: &Node<'_>, surroundings: Surroundings<'_>) -> Read<Self> {
+        let mut fields = node.fields()?;
+        let name = read_name(&fields.require("name")?)?;
+        let run = fields.require("run")?;
+        let command: Vec<String> = run.items()?.iter().map(trigger::scalar).collect::<Read<_>>()?;
+        let used: BTreeSet<String> = command
+            .iter()
+            .flat_map(|word| VARIABLE.captures_iter(word))
+            .map(|found| found[1].to_owned())
+            .collect();
+        let variable = |name: String| match VARIABLES.iter().find(|(known, _)| *known == name) {
+            Some((_, path)) => Ok((name, vec![Piece::field(path)])),
+            None => Err(run.error(document::unknown("variable", &name, &VARIABLES.map(|(name, _)| name)))),
+        };
+        let mut triggers = Vec::new();
+        for node in fields.or("triggers", Vec::new(), Node::items)? {
+            triggers.extend(Trigger::read(&name, &node)?.into_iter().map(Rc::new));
+        }
+        let policies = [
+            ("queue", Concurrency::Queue),
+            ("forbid", Concurrency::Forbid),
+            ("replace", Concurrency::Replace),
+        ];
+        let task = Self {
+            name,
+            command: (surroundings.check)(command).map_err(|why| run.error(why))?,
+            variables: used.into_iter().map(variable).collect::<Read<_>>()?,
+            workflows: Vec::new(),
+            cron: Cron::read(&mut fields)?,
+            triggers,
+            concurrency: fields.or("concurrency", Concurrency::Queue, |node| node.word(&policies))?,
+            timeout: fields.or("timeout", TIMEOUT, Node::duration)?,
+        };
+        fields.finish()?;
+        if task.needs_event() && (task.cron.is_some() || task.triggers.iter().any(|of| of.is_upgrade())) {
+            return Err(
+                run.error("a schedule or an upgrade has no object to fill variables from; make two tasks")
+            );
+        }
+        if task.timeout.is_zero() {
+            return Err(node.error("timeout must be longer than nothing"));
+        }
+        Ok(task)
+    }
+}
+
+pub(crate) fn read_name(node: &Node<'_>) -> Read<String> {
+    let name = node.text()?;
+    if !names::dns1123_label_errors(name).is_empty() {
+        return Err(
+            node.error(format!("{name:?} is no name; use up to 63 small letters, digits and hyphens"))
+        );
+    }
+    Ok(name.to_owned())
+}
+
+/// Reads a list whose items must differ in their names.
+fn named<T>(nodes: &[Node<'_>], read: impl Fn(&Node<'_>) -> Read<T>, name: fn(&T) -> &str) -> Read<Vec<T>> {
+    if let Some(node) = nodes.get(TASKS_MAX) {
+        return Err(
+            node.error(format!("there are more than {TASKS_MAX}; split the file and serve each part"))
+        );
+    }
+    let mut names = BTreeSet::new();
+    let one = |node: &Node<'_>| {
+        let item = read(node)?;
+        if !names.insert(name(&item).to_owned()) {
+            return Err(
+                node.error(format!("another one is called {}; give each a name of its own", name(&item)))
+            );
+        }
+        Ok(item)
+    };
+    nodes.iter().map(one).collect()
+}
+
+impl Config {
+    /// Reads the text of a file.
+    pub fn parse(file: &str, text: &str, surroundings: Surroundings<'_>) -> Read<Self> {
+        let (document, value) = Document::parse(file, text)?;
+        let mut fields = document.root(&value).fields()?;
+        fields.header("Tasks")?;
+        let tasks = fields.require("tasks")?.items()?;
+        let receivers = fields.or("notifications", Vec::new(), Node::items)?;
+        let config = Self {
+            tasks: named(&tasks, |node| Task::read(node, surroundings).map(Rc::new), |task| &task.name)?,
+            receivers: named(
+                &receivers,
+                |node| Receiver::read(node, surroundings),
+                |receiver| &receiver.name,
+            )?,
+            cluster: fields.or("cluster", "", Node::text)?.to_owned(),
+            url: fields.or("url", "", Node::text)?.trim_end_matches('/').to_owned(),
+            parallel: fields.or("parallel", 4, |node| node.int(1, 256))? as usize,
+            keep: fields.or("keep", 20, |node| node.int(1, 10_000))?,
+            testkube: Testkube::default(),
+        };
+        fields.finish()?;
+        Ok(config)
+    }
+
+    /// Says for each task when it would run.
+    pub fn describe(&self, now: Time) -> String {
+        let line = |task: &Rc<Task>| {
+            let first = task.cron.as_ref().and_then(|cron| {
+                Some(cron.zone.rfc3339(Time::from_unix_seconds(cron.first(now.unix_seconds())?)))
+            });
+            format!(
+                "{}: {}{}\n",
+                task.name,
+                task.when().join("; "),
+                first.map(|time| format!("; first at {time}")).unwrap_or_default()
+            )
+        };
+        self.tasks.iter().map(line).collect()
+    }
+
+    /// Tells whether anything has to be watched.
+    pub(crate) fn watches(&self) -> bool {
+        !self.testkube.namespaces.is_empty() || self.tasks.iter().any(|task| !task.triggers.is_empty())
+    }
+}

@@ -1,0 +1,388 @@
+//! Triggers. Each reduces an object to a *generation*, a short text that changes when its event has happened. So a list tells
+//! as much as a watch, and scaling a Deployment is no roll-out.
+
+use api_formats::JsonPath;
+use document::{Fields, Node, Read};
+use object::{ObjectExt, Selector, Time, Value, json, names, sha256, value};
+use regex::Regex;
+use std::time::Duration;
+
+/// What is listed and watched.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Target {
+    pub api_version: String,
+    pub kind: String,
+    /// Empty for all.
+    pub namespace: String,
+}
+
+impl Target {
+    pub(crate) fn new((api_version, kind): (&str, &str), namespace: &str) -> Self {
+        Self { api_version: api_version.to_owned(), kind: kind.to_owned(), namespace: namespace.to_owned() }
+    }
+}
+
+/// Something that happens to objects.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Event {
+    pub name: &'static str,
+    /// What is said of the object.
+    pub words: &'static str,
+    /// The kinds to which it happens; empty for any.
+    pub kinds: &'static [(&'static str, &'static str)],
+    /// What of an object makes its generation; none while it is on its way.
+    pub of: fn(&Value) -> Option<Value>,
+    /// The same in a trigger's first list, if it differs: an old object that is sick just then is not new when it recovers.
+    pub of_old: Option<fn(&Value) -> Option<Value>>,
+    /// Whether an object's first generation counts.
+    pub counts_first: bool,
+}
+
+impl Event {
+    /// Makes the event that a part of an object has changed.
+    pub(crate) const fn change(name: &'static str, of: fn(&Value) -> Option<Value>) -> Self {
+        Self { name, words: "was modified", kinds: &[], of, of_old: None, counts_first: false }
+    }
+
+    const fn plain(name: &'static str, words: &'static str) -> Self {
+        Self { words, ..Self::change(name, |_| Some(Value::Null)) }
+    }
+}
+
+pub(crate) const CREATED: Event = Event { counts_first: true, ..Event::plain("created", "was created") };
+pub(crate) const DELETED: Event = Event::plain("deleted", "was deleted");
+const CHANGED: Event = Event::plain("changed", "changed");
+const UPGRADED: Event = Event { kinds: &[("v1", "Node")], ..Event::plain("upgraded", "") };
+
+const EVENTS: [Event; 9] = [
+    Event {
+        name: "rolled-out",
+        words: "was rolled out",
+        kinds: &[("apps/v1", "Deployment"), ("apps/v1", "StatefulSet"), ("apps/v1", "DaemonSet")],
+        of: |workload| updated_template(workload).filter(|_| is_ready(workload)),
+        of_old: Some(updated_template),
+        counts_first: true,
+    },
+    Event {
+        name: "node-added",
+        words: "was added",
+        kinds: &[("v1", "Node")],
+        of: |node| (node.condition("Ready")["status"].str() == "True").then_some(Value::Null),
+        of_old: Some(|_| Some(Value::Null)),
+        counts_first: true,
+    },
+    Event {
+        name: "claim-bound",
+        words: "was bound",
+        kinds: &[("v1", "PersistentVolumeClaim")],
+        of: |claim| (claim["status"]["phase"].str() == "Bound").then_some(Value::Null),
+        of_old: None,
+        counts_first: true,
+    },
+    Event {
+        name: "certificate-renewed",
+        words: "was renewed",
+        kinds: &[("cert-manager.io/v1", "Certificate"), ("v1", "Secret")],
+        of: |of| {
+            [&of["status"]["notAfter"], &of["data"]["tls.crt"]]
+                .into_iter()
+                .find(|it| !it.str().is_empty())
+                .cloned()
+        },
+        of_old: None,
+        counts_first: false,
+    },
+    UPGRADED,
+    CREATED,
+    Event::change("modified", without_status),
+    DELETED,
+    CHANGED,
+];
+
+/// Gives how many pods a workload wants, has, has updated, and has ready.
+fn pod_counts(workload: &Value) -> [i64; 4] {
+    let count = |field: &str| workload["status"][field].int();
+    if workload.kind() == "DaemonSet" {
+        return [
+            "desiredNumberScheduled",
+            "currentNumberScheduled",
+            "updatedNumberScheduled",
+            "numberAvailable",
+        ]
+        .map(count);
+    }
+    [
+        workload["spec"]["replicas"].int(),
+        count("replicas"),
+        count("updatedReplicas"),
+        count("availableReplicas"),
+    ]
+}
+
+/// Gives the pod template of a workload that has no pods of another.
+fn updated_template(workload: &Value) -> Option<Value> {
+    let [_, all, updated, _] = pod_counts(workload);
+    (all == updated && workload["status"]["observedGeneration"].int() >= workload.generation())
+        .then(|| workload["spec"]["template"].clone())
+}
+
+fn is_ready(workload: &Value) -> bool {
+    let [wanted, _, _, ready] = pod_counts(workload);
+    wanted > 0 && ready >= wanted
+}
+
+fn without_status(object: &Value) -> Option<Value> {
+    let mut rest = object.clone();
+    rest.remove(&["status"]);
+    rest.set(&["metadata"], object.labels().clone());
+    Some(rest)
+}
+
+/// What is asked of a field.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Test {
+    Equals,
+    NotEquals,
+    Exists,
+    NotExists,
+    Changed,
+    ChangedTo,
+    ChangedFrom,
+}
+
+impl Test {
+    pub(crate) fn needs_past(self) -> bool {
+        matches!(self, Self::Changed | Self::ChangedTo | Self::ChangedFrom)
+    }
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct Match {
+    pub path: JsonPath,
+    pub test: Test,
+    pub value: String,
+}
+
+/// An event on the objects of one kind, and what is waited for before the run.
+#[derive(Clone, Debug)]
+pub(crate) struct Trigger {
+    /// What its records are stored under: its task and a digest. It stays as long as they mean the same.
+    pub key: String,
+    pub task: String,
+    pub event: Event,
+    pub target: Target,
+    pub name: Option<Regex>,
+    pub namespace: Option<Regex>,
+    pub selector: Selector,
+    pub matches: Vec<Match>,
+    /// Conditions by `type`, `status`, `reason`, and their greatest age as `ttl`.
+    pub conditions: Vec<Value>,
+    /// How long conditions, or the kubelets of an upgrade, are waited for.
+    pub timeout: Duration,
+    /// Testkube's `probeSpec`.
+    pub probes: Value,
+    pub delay: Duration,
+}
+
+pub(crate) fn digest(text: &str) -> String {
+    sha256::hex(text.as_bytes())[..20].to_owned()
+}
+
+pub(crate) fn plain(value: &Value) -> String {
+    value.as_str().map_or_else(|| json::to_string(value), str::to_owned)
+}
+
+/// Gives a field as kubectl prints it.
+pub(crate) fn text_at(path: &JsonPath, object: &Value) -> Option<String> {
+    path.all(object).iter().filter(|value| !value.is_null()).map(plain).reduce(|all, next| all + " " + &next)
+}
+
+/// Reads a text, or a number as one. `True` without quotes is refused: YAML does not keep how it was spelt.
+pub(crate) fn scalar(node: &Node<'_>) -> Read<String> {
+    match node.value {
+        Value::Map(_) | Value::List(_) => Err(node.error("this must be one word; put it in quotes")),
+        value if value.as_str().is_some() || value.as_i64().is_some() => Ok(plain(value)),
+        _ => Err(node.error("put this in quotes, or YAML may change it: 1.30 to 1.3, True to true")),
+    }
+}
+
+impl Trigger {
+    /// Makes one that takes every object and waits for nothing. `narrowed` is all else that its records depend on.
+    pub(crate) fn new(task: &str, event: Event, target: Target, narrowed: &Value) -> Self {
+        let Target { api_version, kind, namespace } = &target;
+        let narrowed = json::to_string(narrowed);
+        Self {
+            key: format!(
+                "{task} {}",
+                digest(&format!("{} {api_version} {kind} {namespace} {narrowed}", event.name))
+            ),
+            task: task.to_owned(),
+            event,
+            target,
+            name: None,
+            namespace: None,
+            selector: Selector::everything(),
+            matches: Vec::new(),
+            conditions: Vec::new(),
+            timeout: Duration::from_mins(10),
+            probes: Value::Null,
+            delay: Duration::ZERO,
+        }
+    }
+
+    pub(crate) fn is_upgrade(&self) -> bool {
+        self.event.name == UPGRADED.name
+    }
+
+    pub(crate) fn is_deletion(&self) -> bool {
+        self.event.name == DELETED.name
+    }
+
+    /// Tells whether an object gets a record. Labels do not decide that: an object that gets a label is not new.
+    pub(crate) fn covers(&self, object: &Value) -> bool {
+        let fits =
+            |pattern: &Option<Regex>, text| pattern.as_ref().is_none_or(|pattern| pattern.is_match(text));
+        // The pods of a run must not trigger the next.
+        let is_own =
+            object.labels().entries().any(|(label, _)| label.as_str().ends_with(".seaworthy.dev/run"));
+        !is_own && fits(&self.name, object.name()) && fits(&self.namespace, object.namespace())
+    }
+
+    /// Gives the digest of what the event looks at, followed by one for each match. So no value of a Secret is stored.
+    pub(crate) fn generation(&self, object: &Value, has_begun: bool) -> Option<String> {
+        let of = self.event.of_old.filter(|_| !has_begun).unwrap_or(self.event.of);
+        let own = digest(&json::to_string(&of(object)?));
+        let past =
+            |of: &Match| text_at(&of.path, object).filter(|_| of.test.needs_past()).map(|text| digest(&text));
+        Some(self.matches.iter().fold(own, |all, of| format!("{all} {}", past(of).unwrap_or_default())))
+    }
+
+    /// Tells whether an object is meant whose generation was `before`.
+    pub(crate) fn selects(&self, object: &Value, before: &str) -> bool {
+        let mut labels = object.labels().clone();
+        let kind = object.kind().to_lowercase();
+        for (label, text) in
+            [("kind", kind.as_str()), ("name", object.name()), ("namespace", object.namespace())]
+        {
+            labels.set(&[&format!("testkube.io/resource-{label}")], Value::from(text));
+        }
+        let mut past = before.split(' ').skip(1);
+        let holds = |of: &Match| {
+            let (now, before) = (text_at(&of.path, object), past.next().unwrap_or_default());
+            let (is_equal, has_changed) =
+                (now.as_ref() == Some(&of.value), now.as_deref().map(digest).unwrap_or_default() != before);
+            match of.test {
+                Test::Equals => is_equal,
+                Test::NotEquals => !is_equal,
+                Test::Exists => now.is_some(),
+                Test::NotExists => now.is_none(),
+                Test::Changed => has_changed,
+                Test::ChangedTo => has_changed && is_equal,
+                Test::ChangedFrom => has_changed && before == digest(&of.value),
+            }
+        };
+        self.selector.matches(&labels) && self.matches.iter().all(holds)
+    }
+
+    /// Tells whether the conditions hold. Those of an older generation do not count.
+    pub(crate) fn is_met(&self, object: &Value, now: Time) -> bool {
+        let is_current =
+            |of: &Value| of["observedGeneration"].as_i64().is_none_or(|seen| seen >= object.generation());
+        self.conditions.iter().all(|wanted| {
+            let found = object.condition(wanted["type"].str());
+            let updated = found["lastUpdateTime"].as_time().max(found["lastTransitionTime"].as_time());
+            let (age, age_max) =
+                (updated.map_or(0, |time| now.since(time).as_secs() as i64), wanted["ttl"].int());
+            found["status"] == wanted["status"]
+                && (wanted["reason"].str().is_empty() || found["reason"] == wanted["reason"])
+                && (age_max == 0 || age <= age_max)
+                && is_current(found)
+                && is_current(&object["status"])
+        })
+    }
+
+    /// Reads an entry of `triggers`, which is one trigger for each kind.
+    pub(crate) fn read(task: &str, node: &Node<'_>) -> Read<Vec<Self>> {
+        let mut fields = node.fields()?;
+        let event = fields.require("event")?.word_for("event", &EVENTS.map(|event| (event.name, event)))?;
+        let mut narrowed = node.value.clone();
+        for field in ["delay", "timeout"] {
+            narrowed.remove(&[field]);
+        }
+        let mut triggers = Vec::new();
+        for target in targets(event, &mut fields)? {
+            let mut trigger = Self::new(task, event, target, &narrowed);
+            if trigger.is_upgrade() {
+                (trigger.delay, trigger.timeout) = (Duration::from_mins(2), Duration::from_hours(1));
+            } else {
+                trigger.narrow(&mut fields)?;
+            }
+            trigger.delay = fields.or("delay", trigger.delay, Node::duration)?;
+            trigger.timeout = fields.or("timeout", trigger.timeout, Node::duration)?;
+            triggers.push(trigger);
+        }
+        fields.finish()?;
+        Ok(triggers)
+    }
+
+    fn narrow(&mut self, fields: &mut Fields<'_>) -> Read<()> {
+        self.name = fields.maybe("name", |node| {
+            let pattern = regex::escape(node.text()?).replace(r"\*", ".*");
+            Regex::new(&format!("^{pattern}$")).map_err(|error| node.error(error.to_string()))
+        })?;
+        self.selector = fields.or("selector", Selector::everything(), |node| {
+            Selector::parse(node.text()?).map_err(|error| node.error(error.to_string()))
+        })?;
+        if !self.is_deletion() {
+            for condition in fields.or("conditions", Vec::new(), Node::items)? {
+                let (name, status) = condition.text()?.split_once('=').unwrap_or((condition.text()?, "True"));
+                if !["True", "False", "Unknown"].contains(&status) {
+                    return Err(condition.error("write it as in Ready or Degraded=False"));
+                }
+                self.conditions.push(value!({"type": name, "status": status}));
+            }
+        }
+        if self.event.name == CHANGED.name {
+            let field = fields.require("field")?;
+            let path = JsonPath::parse(&format!(
+                ".{}",
+                field.text()?.trim_matches(['{', '}']).trim_start_matches('.')
+            ));
+            let path =
+                path.ok_or_else(|| field.error("this is no JSONPath; write it as in .status.phase"))?;
+            let (from, to) = (fields.maybe("from", scalar)?, fields.maybe("to", scalar)?);
+            // An object may have got there before it is first seen.
+            self.event.counts_first = to.is_some();
+            for (test, value) in
+                [(Test::Changed, Some(String::new())), (Test::ChangedFrom, from), (Test::ChangedTo, to)]
+            {
+                self.matches.extend(value.map(|value| Match { path: path.clone(), test, value }));
+            }
+        }
+        Ok(())
+    }
+}
+
+fn targets(event: Event, fields: &mut Fields<'_>) -> Read<Vec<Target>> {
+    if let [node @ (_, "Node")] = event.kinds {
+        return Ok(vec![Target::new(*node, "")]);
+    }
+    let namespace = fields.or("namespace", String::new(), crate::task::read_name)?;
+    if event.kinds.is_empty() {
+        let api_version = fields.require("apiVersion")?;
+        if !is_api_version(api_version.text()?) {
+            return Err(api_version.error("write it as a manifest does: v1, apps/v1"));
+        }
+        return Ok(vec![Target::new((api_version.text()?, fields.require("kind")?.text()?), &namespace)]);
+    }
+    let known: Vec<(&str, &str)> = event.kinds.iter().map(|(_, kind)| (*kind, *kind)).collect();
+    let only = fields.maybe("kind", |node| node.word_for("kind", &known))?;
+    // Secrets are read only where somebody asks for it.
+    let kinds = event.kinds.iter().filter(|(_, kind)| only.map_or(*kind != "Secret", |only| only == *kind));
+    Ok(kinds.map(|kind| Target::new(*kind, &namespace)).collect())
+}
+
+pub(crate) fn is_api_version(text: &str) -> bool {
+    let is_name = |part: &str| names::dns1123_subdomain_errors(part).is_empty();
+    text.split_once('/').map_or(text == "v1", |(group, version)| is_name(group) && is_name(version))
+}

@@ -1,0 +1,323 @@
+//! A simulated cluster with the engine in it.
+
+use daemon::{Chunks, Config, Engine, Host, Launch, Refused, Store, Surroundings};
+use futures::future::LocalBoxFuture;
+use futures::{StreamExt, future};
+use http_body_util::BodyExt;
+use object::{ObjectExt, Time, Value, json, yaml};
+use report::{Chapter, CheckResult, Draft, Finding, ObjectRef, Outcome, Report, Source};
+use rusqlite::Connection;
+use send_wrapper::SendWrapper;
+use simtest::{Program, Setup, Sim};
+use source::Outgoing;
+use std::cell::{Cell, OnceCell, RefCell};
+use std::collections::BTreeMap;
+use std::rc::{Rc, Weak};
+use std::time::Duration;
+
+/// What outlasts the program, and what a test sets of its surroundings.
+#[derive(Default)]
+pub struct Outside {
+    /// The command of each run that came to its end, with its words joined.
+    pub ran: RefCell<Vec<String>>,
+    pub workflows: RefCell<Vec<Value>>,
+    pub run_seconds: Cell<u64>,
+    /// The pods that runs find crashing.
+    pub sick: RefCell<Vec<&'static str>>,
+    pub is_blind: Cell<bool>,
+    pub sent: RefCell<Vec<Outgoing>>,
+    pub refuses: Cell<bool>,
+    pub watched: RefCell<Vec<String>>,
+    pub log: RefCell<Vec<String>>,
+    pub clock_ahead_seconds: Cell<i64>,
+    pub is_disk_full: Cell<bool>,
+    /// Whether each write kills the program twice: once before its commit, and once after.
+    pub kills_at_writes: Cell<bool>,
+    pub kills: Cell<u64>,
+    pub file: RefCell<String>,
+    pub testkube: RefCell<Vec<String>>,
+    reports: RefCell<BTreeMap<i64, Report>>,
+    program: OnceCell<Program>,
+    engine: RefCell<Weak<Engine>>,
+    is_dead: Cell<bool>,
+    is_dirty: Cell<bool>,
+}
+
+struct Simulated(kube::Client, Rc<Outside>);
+
+async fn ask(
+    client: &kube::Client,
+    request: http::request::Builder,
+    body: &Value,
+) -> Result<kube::client::Body, Refused> {
+    let body = if body.is_null() { Vec::new() } else { json::to_vec(body) };
+    let answer = client.send(request.body(body.into()).unwrap()).await.map_err(lost)?;
+    match answer.status().as_u16() {
+        200..300 => Ok(answer.into_body()),
+        code => Err(Refused { code, reason: read(answer.into_body()).await?["message"].str().to_owned() }),
+    }
+}
+
+fn lost(error: kube::Error) -> Refused {
+    Refused { code: 0, reason: error.to_string() }
+}
+
+async fn read(body: kube::client::Body) -> Result<Value, Refused> {
+    Ok(json::parse(&body.collect().await.map_err(lost)?.to_bytes()).unwrap_or_default())
+}
+
+impl Host for Simulated {
+    fn now(&self) -> Time {
+        Time::from_unix_seconds(source::clock().unix_seconds() + self.1.clock_ahead_seconds.get())
+    }
+
+    fn get<'a>(&'a self, path: &'a str) -> LocalBoxFuture<'a, Result<Value, Refused>> {
+        Box::pin(async move { read(ask(&self.0, http::Request::get(path), &Value::Null).await?).await })
+    }
+
+    fn watch<'a>(&'a self, path: &'a str) -> LocalBoxFuture<'a, Result<Chunks, Refused>> {
+        self.1.watched.borrow_mut().extend(path.split('?').next().map(str::to_owned));
+        Box::pin(async move {
+            let chunks = ask(&self.0, http::Request::get(path), &Value::Null).await?.into_data_stream();
+            Ok(chunks.scan((), |(), chunk| future::ready(chunk.ok())).boxed_local())
+        })
+    }
+
+    /// As on a machine, a run dies with the program and leaves its report if it has ended.
+    fn run(&self, launch: Launch) -> LocalBoxFuture<'_, Result<Report, String>> {
+        let outside = &self.1;
+        Box::pin(async move {
+            if let Some(report) = outside.reports.borrow().get(&launch.id) {
+                return Ok(report.clone());
+            }
+            tokio::select! {
+                biased;
+                why = launch.stop => return Err(why),
+                () = wait(outside.run_seconds.get().max(1)) => {}
+            }
+            outside.ran.borrow_mut().push(launch.command.join(" "));
+            outside.workflows.replace(launch.workflows);
+            if outside.is_blind.get() {
+                return Err("no answer".to_owned());
+            }
+            let finding = |name: &&str| {
+                Finding::new(
+                    "POD_CRASH_LOOP",
+                    Outcome::Fail,
+                    ObjectRef::new("v1", "Pod", "shop", name),
+                    "it crashes",
+                )
+            };
+            let check = CheckResult::new("pod-health", "compute", "")
+                .with_findings(outside.sick.borrow().iter().map(finding));
+            let mut draft = Draft::new("check", Source::default());
+            draft.chapters.push(Chapter::of_checks("check", "", [check]));
+            Ok(outside.reports.borrow_mut().entry(launch.id).or_insert(draft.conclude()).clone())
+        })
+    }
+
+    fn has_room(&self) -> Result<(), String> {
+        Ok(())
+    }
+
+    fn forget(&self, id: i64) {
+        self.1.reports.borrow_mut().remove(&id);
+    }
+
+    fn send(&self, request: Outgoing) -> LocalBoxFuture<'_, Result<u16, String>> {
+        Box::pin(async {
+            wait(1).await;
+            self.1.sent.borrow_mut().extend((!self.1.refuses.get()).then_some(request));
+            Ok(if self.1.refuses.get() { 503 } else { 200 })
+        })
+    }
+
+    fn say(&self, line: &str) {
+        self.1.log.borrow_mut().push(line.to_owned());
+    }
+}
+
+impl Outside {
+    /// Tells whether a commit fails.
+    fn at_commit(&self) -> bool {
+        if !self.is_dirty.take() {
+            return false;
+        }
+        if self.is_dead.get() || self.is_disk_full.get() {
+            return true;
+        }
+        if self.kills_at_writes.get() {
+            self.is_dead.set(true);
+            self.kills.update(|kills| kills + 1);
+            self.program.get().unwrap().crash(Duration::from_secs(2));
+        }
+        self.kills_at_writes.get() && self.kills.get() % 2 == 1
+    }
+}
+
+pub struct World {
+    pub sim: Sim,
+    user: kube::Client,
+    database: Rc<Connection>,
+    outside: Rc<Outside>,
+}
+
+impl std::ops::Deref for World {
+    type Target = Outside;
+
+    fn deref(&self) -> &Outside {
+        &self.outside
+    }
+}
+
+/// A cluster in which only the test writes.
+pub fn quiet() -> Setup {
+    Setup::new().time_limit(Duration::from_hours(24 * 8)).cluster(|config| {
+        (config.controller_managers, config.schedulers) = (0, 0);
+        (config.kubelets, config.provisioner, config.attacher) = (false, false, false);
+    })
+}
+
+pub async fn wait(seconds: u64) {
+    tokio::time::sleep(Duration::from_secs(seconds)).await;
+}
+
+pub fn deployment(name: &str, image: &str, replicas: u32) -> String {
+    format!(
+        "{{apiVersion: apps/v1, kind: Deployment, metadata: {{name: {name}, namespace: default}}, spec: {{replicas: {replicas},
+          selector: {{matchLabels: {{app: {name}}}}}, template: {{metadata: {{labels: {{app: {name}}}}},
+          spec: {{containers: [{{name: app, image: '{image}'}}]}}}}}}}}"
+    )
+}
+
+pub fn settings(name: &str, mode: &str) -> String {
+    format!(
+        "{{apiVersion: v1, kind: ConfigMap, metadata: {{name: {name}, namespace: default}}, data: {{mode: '{mode}'}}}}"
+    )
+}
+
+impl World {
+    pub fn new(sim: Sim) -> Self {
+        let (outside, mut database) = (Rc::<Outside>::default(), Connection::open_in_memory().unwrap());
+        let (writes, commits) = (SendWrapper::new(outside.clone()), SendWrapper::new(outside.clone()));
+        database.update_hook(Some(move |_, _: &str, _: &str, _| writes.is_dirty.set(true))).unwrap();
+        database.commit_hook(Some(move || commits.at_commit())).unwrap();
+        Self { user: sim.client("user"), sim, database: Rc::new(database), outside }
+    }
+
+    /// Starts the program with the fields of a file of tasks, and lets it make its first lists.
+    pub async fn serve(&self, file: &str) {
+        self.file.replace(file.to_owned());
+        let lasting = SendWrapper::new((self.outside.clone(), self.database.clone()));
+        let program = self.sim.start("seaworthy", move |client| {
+            let (outside, database) = (*lasting).clone();
+            outside.is_dead.set(false);
+            let text =
+                format!("{{apiVersion: seaworthy.dev/v1alpha1, kind: Tasks, {}}}", outside.file.borrow());
+            let surroundings = Surroundings { check: &Ok, look_up: &|_| Ok(redact::Secret::new("")) };
+            let mut config = Config::parse("tasks.yaml", &text, surroundings).unwrap();
+            config.testkube.namespaces = outside.testkube.borrow().clone();
+            let engine = Engine::new(
+                Rc::new(Simulated(client, outside.clone())),
+                Store::new(database).unwrap(),
+                config,
+            );
+            outside.engine.replace(Rc::downgrade(&engine));
+            SendWrapper::new(engine.run())
+        });
+        self.program.set(program).unwrap();
+        wait(5).await;
+    }
+
+    pub fn program(&self) -> &Program {
+        self.outside.program.get().unwrap()
+    }
+
+    /// Does something while the seed lets things go wrong for the program, and waits until it has caught up.
+    pub async fn under_faults(&self, work: impl Future<Output = ()>) {
+        future::join(self.sim.disturb(self.program(), Duration::from_secs(60)), work).await;
+        wait(600).await;
+    }
+
+    fn path(object: &Value) -> String {
+        let root = if object.api_version() == "v1" { "api" } else { "apis" };
+        let within = if object.namespace().is_empty() {
+            String::new()
+        } else {
+            format!("/namespaces/{}", object.namespace())
+        };
+        format!(
+            "/{root}/{}{within}/{}s/{}",
+            object.api_version(),
+            object.kind().to_lowercase(),
+            object.name()
+        )
+    }
+
+    pub async fn apply(&self, manifest: &str) {
+        let object = yaml::parse(manifest).unwrap();
+        let has_status = object.get("status").is_some() && object.api_version() == "v1";
+        for part in [""].into_iter().chain(has_status.then_some("/status")) {
+            let request =
+                http::Request::patch(format!("{}{part}?fieldManager=user&force=true", Self::path(&object)));
+            ask(&self.user, request.header("content-type", "application/apply-patch+yaml"), &object)
+                .await
+                .unwrap();
+        }
+    }
+
+    pub async fn delete(&self, manifest: &str) {
+        ask(&self.user, http::Request::delete(Self::path(&yaml::parse(manifest).unwrap())), &Value::Null)
+            .await
+            .unwrap();
+    }
+
+    pub async fn node(&self, name: &str, version: &str, ready: &str) {
+        let status = format!(
+            "{{nodeInfo: {{kubeletVersion: {version}}}, conditions: [{{type: Ready, status: '{ready}'}}]}}"
+        );
+        self.apply(&format!("{{apiVersion: v1, kind: Node, metadata: {{name: {name}}}, status: {status}}}"))
+            .await;
+    }
+
+    pub async fn version(&self) -> String {
+        loop {
+            // It may try a server that is down.
+            if let Ok(answer) = Simulated(self.user.clone(), self.outside.clone()).get("/version").await {
+                return answer["gitVersion"].str().to_owned();
+            }
+        }
+    }
+
+    pub async fn define(&self, group: &str, kind: &str) {
+        let plural = kind.to_lowercase() + "s";
+        let definition = format!(
+            "{{apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition, metadata: {{name: {plural}.{group}}},
+              spec: {{group: {group}, scope: Namespaced, names: {{plural: {plural}, kind: {kind}}}, versions: [{{name: v1, served: true,
+              storage: true, schema: {{openAPIV3Schema: {{type: object, x-kubernetes-preserve-unknown-fields: true}}}}}}]}}}}"
+        );
+        self.sim.define(yaml::parse(&definition).unwrap()).await;
+        wait(2).await;
+    }
+
+    /// Gives the commands that came to their end since this was last asked, sorted.
+    pub fn take_ran(&self) -> Vec<String> {
+        let mut ran = self.ran.take();
+        ran.sort();
+        ran
+    }
+
+    /// Gives why the runs of a task were made.
+    pub fn causes(&self, task: &str) -> Vec<String> {
+        let mut query = self.database.prepare("SELECT cause FROM runs WHERE task = ? ORDER BY id").unwrap();
+        query.query_map([task], |row| row.get(0)).unwrap().map(Result::unwrap).collect()
+    }
+
+    /// Gives the series of a metric without its name and without quotes.
+    pub fn metric(&self, name: &str) -> Vec<String> {
+        let text = self.engine.borrow().upgrade().unwrap().metrics().unwrap().replace('"', "");
+        text.lines()
+            .filter_map(|line| Some(line.strip_prefix("seaworthy_")?.strip_prefix(name)?.trim().to_owned()))
+            .collect()
+    }
+}

@@ -1,0 +1,141 @@
+//! A command of this machine, line by line, until it ends or must.
+
+use super::place::{Ended, Stop};
+use host::process::Child;
+use std::io::{BufRead, BufReader, Read};
+use std::os::unix::process::ExitStatusExt;
+use std::process::{Command, ExitStatus, Stdio};
+use std::sync::mpsc::{Receiver, RecvTimeoutError, sync_channel};
+use std::time::{Duration, Instant};
+
+/// The longest line; a longer one becomes several.
+const LINE_BYTES_MAX: u64 = 16 << 10;
+/// How long is waited for the last words of what has ended.
+const LAST_WORDS: Duration = Duration::from_millis(300);
+/// How many lines may wait to be told.
+const LINES_MAX: usize = 1024;
+const POLL: Duration = Duration::from_millis(10);
+
+/// What a command writes.
+pub(crate) struct Output;
+
+impl Output {
+    /// Runs a command to its end; `end` is called before its process group is killed.
+    pub(crate) fn run(
+        command: &mut Command,
+        say: &(dyn Fn(&str) + Sync),
+        stop: &Stop,
+        end: &dyn Fn(),
+    ) -> Ended {
+        let name = command.get_program().to_string_lossy().into_owned();
+        let spawned = std::io::pipe().and_then(|(reader, writer)| {
+            let child =
+                Child::spawn(command.stdin(Stdio::null()).stdout(writer.try_clone()?).stderr(writer))?;
+            // Or the pipe would never end.
+            command.stdout(Stdio::null()).stderr(Stdio::null());
+            Ok((child, reader))
+        });
+        let (mut child, reader) = match spawned {
+            Ok(spawned) => spawned,
+            Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ended::Lacks(vec![name]),
+            Err(error) => return Ended::Broken(format!("{name}: {error}")),
+        };
+        let lines = lines(reader);
+        let (mut stopped, mut is_open) = (None, true);
+        let status = loop {
+            if is_open {
+                match lines.recv_timeout(POLL) {
+                    Ok(line) => {
+                        say(&line);
+                        if stop.due().is_none() {
+                            continue;
+                        }
+                    }
+                    Err(RecvTimeoutError::Disconnected) => is_open = false,
+                    Err(RecvTimeoutError::Timeout) => {}
+                }
+            } else {
+                std::thread::sleep(POLL);
+            }
+            match child.try_wait() {
+                Ok(Some(status)) => break status,
+                Ok(None) => {}
+                Err(error) => return Ended::Broken(error.to_string()),
+            }
+            if stopped.is_none() {
+                stopped = stop.due();
+                if stopped.is_some() {
+                    end();
+                    child.kill();
+                }
+            }
+        };
+        // What it left running in the background ends with it, as in a container.
+        end();
+        child.kill();
+        let began = Instant::now();
+        while let Ok(line) = lines.recv_timeout(LAST_WORDS.saturating_sub(began.elapsed())) {
+            say(&line);
+        }
+        stopped.map_or_else(|| how(status), Ended::Stopped)
+    }
+}
+
+/// Tells how a process ended.
+pub(crate) fn how(status: ExitStatus) -> Ended {
+    status.signal().map_or_else(|| of_code(status.code().unwrap_or(-1)), killed)
+}
+
+/// Tells how a command ended, by its code. Shells and containers pass on by one above 128 that a signal was the cause.
+pub(crate) fn of_code(code: i32) -> Ended {
+    if [137, 143].contains(&code) { killed(code - 128) } else { Ended::Exited(code) }
+}
+
+fn killed(signal: i32) -> Ended {
+    Ended::Killed(match signal {
+        9 => "killed (signal 9): it needed more memory than there was, or somebody ended it".to_owned(),
+        signal => format!("killed by signal {signal}"),
+    })
+}
+
+/// Gives the program that a shell says it has not found.
+pub(crate) fn not_found(line: &str) -> Option<&str> {
+    let (shell, said) = line.split_once(": ")?;
+    let is_shell = ["sh", "bash", "dash", "ash"].contains(&shell.rsplit('/').next()?);
+    let said = said
+        .strip_suffix(": not found")
+        .or_else(|| said.strip_suffix(": command not found"))
+        .filter(|_| is_shell)?;
+    said.rsplit(": ").next()
+}
+
+fn lines(reader: impl Read + Send + 'static) -> Receiver<String> {
+    let (sender, receiver) = sync_channel(LINES_MAX);
+    std::thread::spawn(move || {
+        let mut reader = BufReader::new(reader);
+        loop {
+            let mut line = Vec::new();
+            match reader.by_ref().take(LINE_BYTES_MAX).read_until(b'\n', &mut line) {
+                Ok(1..) => {}
+                _ => return,
+            }
+            let line = String::from_utf8_lossy(&line);
+            if sender.send(line.trim_end_matches(['\n', '\r']).to_owned()).is_err() {
+                return;
+            }
+        }
+    });
+    receiver
+}
+
+#[cfg(test)]
+mod tests {
+    use super::not_found;
+
+    #[test]
+    fn shells_name_what_they_miss() {
+        let lines = ["sh: jq: not found", "/bin/sh: 1: jq: not found", "bash: line 2: jq: command not found"];
+        assert_eq!(lines.map(not_found), [Some("jq"); 3]);
+        assert_eq!(["Error: page: not found", "sh: 1: jq"].map(not_found), [None; 2]);
+    }
+}

@@ -1,0 +1,92 @@
+//! Plans of public workflows, compared with what their files say.
+
+use object::{Value, yaml};
+use std::path::{Path, PathBuf};
+use workflow::expression::{Names, text};
+use workflow::{Act, Library, Plan, Step};
+
+/// Gives what steps run, in their order, as their file has it.
+fn written(spec: &Value, found: &mut Vec<String>) {
+    let step = |step: &Value, found: &mut Vec<String>| {
+        step["setup"].items().iter().for_each(|inner| one(inner, found));
+        own(step, found);
+        step["steps"].items().iter().for_each(|inner| one(inner, found));
+    };
+    step(spec, found);
+    spec["after"].items().iter().for_each(|inner| one(inner, found));
+}
+
+fn own(step: &Value, found: &mut Vec<String>) {
+    let run = &step["run"];
+    if run.as_map().is_some() {
+        found.push(run["shell"].as_str().map_or_else(|| words(run), str::to_owned));
+    }
+    found.extend(step["shell"].as_str().map(str::to_owned));
+}
+
+fn one(step: &Value, found: &mut Vec<String>) {
+    step["setup"].items().iter().for_each(|inner| one(inner, found));
+    own(step, found);
+    step["steps"].items().iter().for_each(|inner| one(inner, found));
+}
+
+fn words(container: &Value) -> String {
+    let words = ["command", "args"].into_iter().flat_map(|field| container[field].items());
+    words.map(text).collect::<Vec<_>>().join(" ")
+}
+
+fn planned(steps: &[Step], found: &mut Vec<String>) {
+    for act in steps.iter().flat_map(|step| &step.acts) {
+        match act {
+            Act::Steps(inner) => planned(inner, found),
+            Act::Run(container) => {
+                found.push(container["shell"].as_str().map_or_else(|| words(container), str::to_owned))
+            }
+            _ => {}
+        }
+    }
+}
+
+fn files(folder: &Path, found: &mut Vec<PathBuf>) {
+    for entry in std::fs::read_dir(folder).expect("it is a folder").flatten() {
+        if entry.path().is_dir() {
+            files(&entry.path(), found);
+        } else {
+            found.push(entry.path());
+        }
+    }
+}
+
+#[test]
+fn plans_run_what_the_files_say_in_that_order() {
+    let folder =
+        Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../../shared").join("data").join("testkube");
+    if !folder.is_dir() {
+        drop(std::io::Write::write_all(
+            &mut std::io::stderr(),
+            b"public workflows: skipped, they are not here\n",
+        ));
+        return;
+    }
+    let mut paths = Vec::new();
+    files(&folder, &mut paths);
+    let mut compared = 0;
+    for path in paths.iter().filter(|path| path.extension().is_some_and(|extension| extension == "yaml")) {
+        let library = Library::read(std::slice::from_ref(path)).expect("it can be read");
+        for workflow in &library.workflows {
+            // What templates and expressions add cannot be read off the file.
+            let whole = yaml::to_string(&workflow.value["spec"]);
+            if whole.contains("{{") || whole.contains("use:") || whole.contains("template:") {
+                continue;
+            }
+            let plan = Plan::make(&library, workflow, &[], &Names::default());
+            let plan = plan.unwrap_or_else(|why| panic!("{}: {}: {why}", path.display(), workflow.name));
+            let (mut wanted, mut found) = (Vec::new(), Vec::new());
+            written(&workflow.value["spec"], &mut wanted);
+            planned(&plan.root, &mut found);
+            assert_eq!(found, wanted, "{}: {}", path.display(), workflow.name);
+            compared += 1;
+        }
+    }
+    assert!(compared > 50, "only {compared} were compared");
+}
