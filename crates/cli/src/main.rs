@@ -14,6 +14,7 @@ mod files;
 mod inputs;
 mod output;
 mod panics;
+mod runtime;
 mod sources;
 
 use std::process::ExitCode;

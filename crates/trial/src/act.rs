@@ -95,7 +95,7 @@ impl Stagehand {
                     self.failures.borrow_mut().push(format!("there is no Pod {namespace}/{pod}"));
                     return;
                 };
-                let node = pod["spec"]["nodeName"].str().to_owned();
+                let node = pod.node_name().to_owned();
                 self.lose(cluster, &node);
                 self.act(cluster, schema, &Deed::delete(&controlplane::kinds::NODES, "", &node));
                 cluster.add_node(next.clone());

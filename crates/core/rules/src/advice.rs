@@ -251,7 +251,7 @@ fn together(look: &mut Look<'_>, template: &Template<'_>, has_budget: bool) {
     let selector = Selector::from_label_selector(&workload["spec"]["selector"]);
     let Ok(selector) = selector else { return };
     let pods = look.facts().pods(workload.namespace(), &selector);
-    let node = pods.first().map_or("", |pod| pod["spec"]["nodeName"].str());
+    let node = pods.first().map_or("", |pod| pod.node_name());
     let is_alone =
         pods.len() < 2 || node.is_empty() || pods.iter().any(|pod| pod["spec"]["nodeName"] != node);
     if !is_alone && view.count("nodes") > 1 {

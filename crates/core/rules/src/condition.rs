@@ -7,7 +7,7 @@ use crate::words::cause;
 
 /// Gives a field of a condition as evidence.
 pub(crate) fn evidence(object: &Value, kind: &str, field: &str, expected: &str) -> Evidence {
-    let conditions = object["status"]["conditions"].items();
+    let conditions = object.conditions();
     let Some(index) = conditions.iter().position(|condition| condition["type"] == kind) else {
         return Evidence::new("/status/conditions", format!("no condition {kind}")).expected(expected);
     };

@@ -163,7 +163,7 @@ impl Tally {
                 object.owners().map(|it| Value::from(format!("{} {}", it.kind, self.names.stable(it.name))));
             reduced.set_or_omit(&["metadata", "ownerReferences"], owners.collect::<Value>());
             // Their order is that in which they came.
-            let conditions = reduced["status"]["conditions"].items().to_vec();
+            let conditions = reduced.conditions().to_vec();
             if !conditions.is_empty() && conditions.iter().all(|it| !it["type"].str().is_empty()) {
                 let by_type =
                     conditions.iter().fold(Value::map(), |all, it| all.with(&[it["type"].str()], it));

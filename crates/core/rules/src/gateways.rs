@@ -116,7 +116,7 @@ fn troubled(
     kinds: &[&str],
     pointer: &str,
 ) -> Option<(String, Evidence)> {
-    let conditions = part["status"]["conditions"].items().iter().chain(part["conditions"].items());
+    let conditions = part.conditions().iter().chain(part["conditions"].items());
     let wrong = conditions.filter(|condition| kinds.contains(&condition["type"].str()));
     let wrong = wrong.filter(|condition| {
         let is_old = condition["observedGeneration"].as_i64().is_some_and(|seen| seen < object.generation());

@@ -79,5 +79,5 @@ async fn pods_on(
 pub fn is_evicted_by_drain(pod: &Value) -> bool {
     pod.controller_of().is_none_or(|owner| owner.kind != "DaemonSet")
         && pod.annotation(MIRROR).is_none()
-        && !matches!(pod["status"]["phase"].str(), "Succeeded" | "Failed")
+        && !pod.is_finished()
 }

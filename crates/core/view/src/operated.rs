@@ -47,7 +47,7 @@ pub fn is_virtual_node(node: &Value) -> bool {
 /// Returns whether a pod exists for its node, although no DaemonSet owns it: its name or a label contains the node's name.
 /// Longhorn's instance managers and OpenShift's guard pods are such pods.
 pub fn is_per_node_pod(pod: &Value) -> bool {
-    let node = pod["spec"]["nodeName"].str();
+    let node = pod.node_name();
     let has_suffix = pod.name().strip_suffix(node).is_some_and(|rest| rest.ends_with('-'));
     let is_built_in = pod.controller_of().is_some_and(|owner| owner.api_version == "apps/v1");
     !node.is_empty()

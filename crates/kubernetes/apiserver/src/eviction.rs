@@ -181,7 +181,7 @@ fn revision_of(object: &Value) -> Option<Text> {
 
 /// Tells whether a pod is no loss: it has ended, has not started, or is on its way out.
 fn is_unprotected(pod: &Value) -> bool {
-    pod_is_finished(pod) || pod["status"]["phase"] == "Pending" || pod.is_deleting()
+    pod_is_finished(pod) || pod.phase() == "Pending" || pod.is_deleting()
 }
 
 fn being_processed(budget: &str) -> Refusal {
@@ -261,7 +261,7 @@ fn set_allowed_condition(budget: &mut Value, now: Time) {
         "type": "DisruptionAllowed", "status": "False", "reason": "InsufficientPods", "message": "",
         "observedGeneration": budget["status"]["observedGeneration"].clone(), "lastTransitionTime": now,
     });
-    let conditions = budget["status"]["conditions"].items();
+    let conditions = budget.conditions();
     let place = conditions.iter().position(|found| found["type"] == "DisruptionAllowed");
     let Some(place) = place else {
         budget.push(&["status", "conditions"], condition);

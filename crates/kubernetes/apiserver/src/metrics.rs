@@ -111,7 +111,7 @@ pub(crate) async fn answer(driver: &impl Driver, request: &Request) -> Option<Re
 fn by_node(measured: &[(Value, Value)]) -> BTreeMap<&str, (i64, i64)> {
     let mut uses: BTreeMap<&str, (i64, i64)> = BTreeMap::new();
     for (pod, containers) in measured {
-        let (cpu, memory) = uses.entry(pod["spec"]["nodeName"].str()).or_default();
+        let (cpu, memory) = uses.entry(pod.node_name()).or_default();
         for usage in containers.items().iter().map(|container| &container["usage"]) {
             *cpu += Quantity::of(&usage["cpu"]).unwrap_or_default().milli_value();
             *memory += Quantity::of(&usage["memory"]).unwrap_or_default().value();

@@ -51,7 +51,7 @@ impl<D: Driver> Call<'_, D> {
             return Ok(Response::text(204, ""));
         }
         let host = self.kubelet_of(&pod).await?;
-        if self.driver.reaches_kubelet(pod["spec"]["nodeName"].str()).await {
+        if self.driver.reaches_kubelet(pod.node_name()).await {
             let log = log_options(&pod, container, options, self.driver.now())?;
             return Ok(asked(&pod, container, Wants::Log(log)));
         }
@@ -73,7 +73,7 @@ impl<D: Driver> Call<'_, D> {
         }
         let host = self.kubelet_of(&pod).await?;
         let upgrade = self.request.upgrade.ok_or_else(|| Refusal::bad_request("Upgrade request required"))?;
-        if !container.is_empty() && self.driver.reaches_kubelet(pod["spec"]["nodeName"].str()).await {
+        if !container.is_empty() && self.driver.reaches_kubelet(pod.node_name()).await {
             return match upgrade {
                 Upgrade::Other => Err(Refusal::bad_request(
                     "containers of this simulated cluster are spoken with by WebSocket alone, with the protocol \
@@ -95,7 +95,7 @@ impl<D: Driver> Call<'_, D> {
 
     /// Finds where the kubelet of a pod's node should listen.
     async fn kubelet_of(&self, pod: &Value) -> Result<String, Refusal> {
-        let name = pod["spec"]["nodeName"].str();
+        let name = pod.node_name();
         let node = self.read_other(&GroupResource::new("", "nodes"), "", name, ReadAt::Latest).await?;
         // The real server speaks of the resource asked for, though it is the node that it does not find.
         let node = node.ok_or_else(|| Refusal::not_found(&self.storage, name))?;

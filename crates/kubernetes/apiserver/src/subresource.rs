@@ -107,7 +107,7 @@ impl<D: Driver> Call<'_, D> {
                 return refuse(format!("pod {name} is being deleted, cannot be assigned to a host"));
             }
             if !old["spec"]["nodeName"].is_empty() {
-                let assigned = old["spec"]["nodeName"].str();
+                let assigned = old.node_name();
                 return refuse(format!("pod {name} is already assigned to node {assigned:?}"));
             }
             if !old["spec"]["schedulingGates"].is_empty() {

@@ -36,6 +36,16 @@ pub trait ObjectExt {
     fn condition(&self, kind: &str) -> &Value;
     /// Gives `namespace/name`, or the name alone of a cluster-scoped object.
     fn full_name(&self) -> String;
+    /// Returns `status.phase`, or an empty string.
+    fn phase(&self) -> &str;
+    /// Returns `spec.nodeName`, or an empty string for a pod that is not scheduled.
+    fn node_name(&self) -> &str;
+    /// Returns whether a pod's phase is `Succeeded` or `Failed`.
+    fn is_finished(&self) -> bool {
+        matches!(self.phase(), "Succeeded" | "Failed")
+    }
+    /// Returns the items of `status.conditions`.
+    fn conditions(&self) -> &[Value];
 }
 
 /// One entry of `metadata.ownerReferences`, borrowed.
@@ -128,6 +138,18 @@ impl ObjectExt for Value {
     fn condition(&self, kind: &str) -> &Value {
         static ABSENT: Value = Value::Null;
         self["status"]["conditions"].items().iter().find(|c| c["type"] == kind).unwrap_or(&ABSENT)
+    }
+
+    fn phase(&self) -> &str {
+        self["status"]["phase"].str()
+    }
+
+    fn node_name(&self) -> &str {
+        self["spec"]["nodeName"].str()
+    }
+
+    fn conditions(&self) -> &[Value] {
+        self["status"]["conditions"].items()
     }
 
     fn full_name(&self) -> String {

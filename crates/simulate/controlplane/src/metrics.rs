@@ -57,7 +57,7 @@ impl Metrics {
             })
         };
         let is_known = pods.iter().any(|pod| load(pod).is_some() || given(pod).is_some());
-        let running: Vec<&Value> = pods.iter().filter(|pod| pod["status"]["phase"] == "Running").collect();
+        let running: Vec<&Value> = pods.iter().filter(|pod| pod.phase() == "Running").collect();
         let share = |pod: &Value| {
             let load = load(pod)?;
             let sharing = running.iter().filter(|other| other.label(&load.label.0) == Some(&load.label.1));

@@ -279,15 +279,15 @@ impl Provisioner {
     async fn delete(&self, name: &str) -> Result<(), DeleteError> {
         let Some(volume) = self.volumes.get("", name) else { return Ok(()) };
         let is_ours = volume.annotation(PROVISIONED_BY).is_some_and(|driver| self.is_installed(driver));
-        let is_wanted_gone = volume["status"]["phase"] == "Released"
-            && volume["spec"]["persistentVolumeReclaimPolicy"] == "Delete";
+        let is_wanted_gone =
+            volume.phase() == "Released" && volume["spec"]["persistentVolumeReclaimPolicy"] == "Delete";
         if !is_ours || !is_wanted_gone || (volume.is_deleting() && !volume.has_finalizer(FINALIZER)) {
             return Ok(());
         }
         let attachments = self.attachments.list();
         let is_its = |a: &&Value| a["spec"]["source"]["persistentVolumeName"] == name;
         if let Some(attachment) = attachments.iter().find(is_its) {
-            let node = attachment["spec"]["nodeName"].str().to_owned();
+            let node = attachment.node_name().to_owned();
             return Err(DeleteError::Attached { volume: name.to_owned(), node });
         }
         self.draw("volume-delete", name, self.config.delete).await;

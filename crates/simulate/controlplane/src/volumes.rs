@@ -54,7 +54,7 @@ pub(crate) fn mode_of(object: &Value) -> &str {
 
 /// Tells whether a phase is one from which a volume never comes back by itself.
 pub(crate) fn is_let_go(volume: &Value) -> bool {
-    matches!(volume["status"]["phase"].str(), "Released" | "Failed")
+    matches!(volume.phase(), "Released" | "Failed")
 }
 
 /// What the unique names of CSI volumes begin with (`pkg/volume/csi/csi_plugin.go`, `CSIPluginName`).

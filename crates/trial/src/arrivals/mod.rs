@@ -237,7 +237,7 @@ impl Installation {
             let (ready, all) = pods.get(&name).copied().unwrap_or_default();
             let desired = match object.kind() {
                 "DaemonSet" => stored["status"]["desiredNumberScheduled"].int(),
-                "Pod" => i64::from(stored["status"]["phase"] != "Succeeded"),
+                "Pod" => i64::from(stored.phase() != "Succeeded"),
                 _ => stored["spec"]["replicas"].int(),
             };
             let desired = all.max(desired.unsigned_abs() as usize);

@@ -69,22 +69,16 @@ impl LossyEviction {
         } else {
             ("UPGRADE_DATA_LOST", "use a PVC for data that must survive a drain")
         };
-        let title = format!("was evicted from Node {}: {}", self.pod["spec"]["nodeName"].str(), self.loss());
+        let title = format!("was evicted from Node {}: {}", self.pod.node_name(), self.loss());
         let finding = Finding::new(code, Outcome::Warn, self.reference(), title);
         // A StatefulSet's pod may lose its data on several nodes.
-        finding.about(["Pod", &self.pod.full_name(), self.pod["spec"]["nodeName"].str()]).remedy(remedy)
+        finding.about(["Pod", &self.pod.full_name(), self.pod.node_name()]).remedy(remedy)
     }
 }
 
 impl std::fmt::Display for LossyEviction {
     fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(
-            out,
-            "Pod {} on Node {}: {}",
-            self.pod.full_name(),
-            self.pod["spec"]["nodeName"].str(),
-            self.loss()
-        )
+        write!(out, "Pod {} on Node {}: {}", self.pod.full_name(), self.pod.node_name(), self.loss())
     }
 }
 

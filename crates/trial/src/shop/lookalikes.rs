@@ -117,7 +117,7 @@ fn job_tried_again(shop: &Shop) -> Lookalike {
         "the Job was tried again and is complete",
         acts,
         move |view| {
-            let failed = pods(view, namespace, name).filter(|pod| pod["status"]["phase"] == "Failed").count();
+            let failed = pods(view, namespace, name).filter(|pod| pod.phase() == "Failed").count();
             (failed > 0).then(|| format!("{failed} failed pods"))
         },
     )
@@ -138,7 +138,7 @@ fn claim_of_finished_job(shop: &Shop) -> Lookalike {
         move |view| {
             let pod = pods(view, namespace, name).next()?;
             let claim = view.get("persistentvolumeclaims", namespace, name)?;
-            let looks = pod["status"]["phase"] == "Succeeded" && claim["status"]["phase"] == "Bound";
+            let looks = pod.phase() == "Succeeded" && claim.phase() == "Bound";
             looks.then(|| "bound, and no running pod uses it".to_owned())
         },
     )
@@ -154,7 +154,7 @@ fn claim_waits(shop: &Shop) -> Lookalike {
         vec![Act::at(Duration::from_secs(6), Deed::Create(vec![made]))],
         move |view| {
             let claim = view.get("persistentvolumeclaims", namespace, name)?;
-            (claim["status"]["phase"] == "Pending").then(|| "pending since the beginning".to_owned())
+            (claim.phase() == "Pending").then(|| "pending since the beginning".to_owned())
         },
     )
 }
@@ -195,8 +195,7 @@ fn claim_of_no_replica(shop: &Shop) -> Lookalike {
         ],
         move |view| {
             let found = view.get("persistentvolumeclaims", namespace, &claim)?;
-            let is_idle =
-                found["status"]["phase"] == "Bound" && pods(view, namespace, &name).next().is_none();
+            let is_idle = found.phase() == "Bound" && pods(view, namespace, &name).next().is_none();
             is_idle.then(|| "bound, and no pod uses it".to_owned())
         },
     )
@@ -273,7 +272,7 @@ fn volume_in_stock(_: &Shop) -> Lookalike {
         vec![Act::at(Duration::from_secs(11), Deed::Create(vec![volume]))],
         move |view| {
             let volume = view.get("persistentvolumes", "", name)?;
-            (volume["status"]["phase"] == "Available").then(|| "a volume that no claim has".to_owned())
+            (volume.phase() == "Available").then(|| "a volume that no claim has".to_owned())
         },
     )
 }
@@ -318,7 +317,7 @@ fn config_optional(shop: &Shop) -> Lookalike {
         )],
         move |view| {
             let is_missing = view.get("configmaps", namespace, "overrides").is_none();
-            let runs = pods(view, namespace, &name).any(|pod| pod["status"]["phase"] == "Running");
+            let runs = pods(view, namespace, &name).any(|pod| pod.phase() == "Running");
             (is_missing && runs).then(|| "a ConfigMap that does not exist".to_owned())
         },
     )

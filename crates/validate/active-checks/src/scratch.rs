@@ -176,8 +176,7 @@ impl<'a> Scratch<'a> {
     /// Starts a pod that ends, and gives what it wrote. The error says why it did not end.
     pub(crate) async fn answer(&self, namespace: &str, pod: &Pod<'_>) -> Result<String, String> {
         self.start(namespace, pod).await?;
-        let has_ended =
-            |pod: &Value| matches!(pod["status"]["phase"].str(), "Succeeded" | "Failed").then_some(());
+        let has_ended = |pod: &Value| pod.is_finished().then_some(());
         self.wait((PODS, namespace, pod.name), has_ended).await.map_err(|pod| why(&pod))?;
         let log = self.connection.log(namespace, pod.name).await;
         log.map_err(|refusal| format!("what the pod wrote could not be read: {}", refusal.reason))
@@ -185,7 +184,7 @@ impl<'a> Scratch<'a> {
 
     /// Waits for the end of the only pod of this run, whatever its name, and gives what it wrote.
     pub(crate) async fn answer_of_any(&self, namespace: &str) -> Result<String, String> {
-        let has_ended = |pod: &Value| matches!(pod["status"]["phase"].str(), "Succeeded" | "Failed");
+        let has_ended = |pod: &Value| pod.is_finished();
         let began = Instant::now();
         loop {
             let pods = self.list(PODS, namespace).await?;
@@ -226,13 +225,13 @@ impl<'a> Scratch<'a> {
         let first = Pod::new("first", &["ask"]);
         self.start(&self.namespace, &first).await?;
         let is_known = |pod: &Value| {
-            let has_run = matches!(pod["status"]["phase"].str(), "Succeeded" | "Failed");
+            let has_run = pod.is_finished();
             (has_run || lacks_image(pod)).then(|| pod.clone())
         };
         let pod = self.wait((PODS, &self.namespace, first.name), is_known).await;
         let pod = pod.map_err(|pod| format!("no pod starts: {}", why(&pod)))?;
         let image = self.options.image;
-        match pod["status"]["phase"].str() {
+        match pod.phase() {
             "Succeeded" => Ok(()),
             "Failed" => Err(format!("the image {image} does not run: {}", why(&pod))),
             _ => Err(format!(

@@ -75,7 +75,7 @@ const EVENTS: [Event; 9] = [
         name: "claim-bound",
         words: "was bound",
         kinds: &[("v1", "PersistentVolumeClaim")],
-        of: |claim| (claim["status"]["phase"].str() == "Bound").then_some(Value::Null),
+        of: |claim| (claim.phase() == "Bound").then_some(Value::Null),
         of_old: None,
         counts_first: true,
     },

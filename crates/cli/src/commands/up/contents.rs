@@ -152,7 +152,7 @@ pub(super) fn owners_elsewhere(objects: &[&Value]) -> BTreeSet<Text> {
 pub(super) fn lacks_nodes(objects: &[&Value]) -> bool {
     let of_kind = |kind: &'static str| objects.iter().filter(move |object| object.kind() == kind);
     let nodes: BTreeSet<&str> = of_kind("Node").map(|node| node.name()).collect();
-    let mut used = of_kind("Pod").map(|pod| pod["spec"]["nodeName"].str());
+    let mut used = of_kind("Pod").map(|pod| pod.node_name());
     used.any(|node| !node.is_empty() && !nodes.contains(node))
 }
 

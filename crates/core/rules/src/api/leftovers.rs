@@ -32,7 +32,7 @@ fn namespace(look: &mut Look<'_>, namespace: &Value) {
     if waited.is_within(look.duration(&DELETION_WARN)) {
         return;
     }
-    let conditions = namespace["status"]["conditions"].items().iter();
+    let conditions = namespace.conditions().iter();
     // Those that name what remains say more than those that only say that something does.
     let mut told = conditions.filter(|condition| {
         condition["status"] == "True" && condition["type"] != "NamespaceContentRemaining"
@@ -42,7 +42,7 @@ fn namespace(look: &mut Look<'_>, namespace: &Value) {
     let title = format!("was deleted {}{}{said}", waited.ago(), if said.is_empty() { "" } else { ": " });
     let mut finding = look
         .finding("NAMESPACE_STUCK", namespace, title)
-        .evidence(Evidence::new("/status/phase", namespace["status"]["phase"].str()).expected("gone"));
+        .evidence(Evidence::new("/status/phase", namespace.phase()).expected("gone"));
     if !waited.has_reached(look.duration(&DELETION_FAIL)) {
         finding.outcome = Outcome::Warn;
     }

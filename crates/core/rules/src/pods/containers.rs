@@ -254,7 +254,7 @@ fn stuck_creating<'a>(look: &mut Look<'a>, pod: &'a Value, owner: &ObjectRef) ->
     let event = events::telling(look, pod, events::is_warning);
     let why = event.map_or(String::new(), |event| format!(": {}", cause(events::said(event))));
     let title = if containers(pod).is_empty() {
-        let node = pod["spec"]["nodeName"].str();
+        let node = pod.node_name();
         format!("bound to node {node}, whose kubelet has said nothing of it {}{why}", waited.lasted())
     } else {
         format!("its containers have been in creation {}{why}", waited.lasted())

@@ -161,7 +161,7 @@ fn leftovers<'a>(look: &mut Look<'a>, owner: &ObjectRef, pods: &[&'a Value]) -> 
 /// Tells whether a controller's failed pods have successors. Who gives files with nothing but the failed pod asks about
 /// that pod.
 fn is_replaced(look: &Look<'_>, owner: &ObjectRef) -> bool {
-    let is_live = |pod: &&Value| !matches!(pod["status"]["phase"].str(), "Succeeded" | "Failed");
+    let is_live = |pod: &&Value| !pod.is_finished();
     look.view().readable_in("pods", &owner.namespace).is_ok()
         || look.facts().controlled_by(&owner.namespace, &owner.kind, &owner.name).iter().any(is_live)
 }
@@ -171,7 +171,7 @@ fn is_replaced(look: &Look<'_>, owner: &ObjectRef) -> bool {
 fn rejected<'a>(look: &mut Look<'a>, controller: &ObjectRef, pods: &[&'a Value]) -> Vec<Symptom<'a>> {
     let view = look.view();
     let last = pods.iter().filter_map(|pod| container::created(pod)).max();
-    let is_newer = |pod: &&Value| pod["status"]["phase"] != "Failed" && container::created(pod) >= last;
+    let is_newer = |pod: &&Value| pod.phase() != "Failed" && container::created(pod) >= last;
     let Some(first) = pods.first() else { return Vec::new() };
     let is_over = look
         .facts()
@@ -187,7 +187,7 @@ fn rejected<'a>(look: &mut Look<'a>, controller: &ObjectRef, pods: &[&'a Value])
     }
     let owner = workload::of_pod(view, first);
     let symptom = |pod: &&'a Value| {
-        let node = pod["spec"]["nodeName"].str();
+        let node = pod.node_name();
         let title = format!("refused by the kubelet of node {node}: {}", ending(pod));
         Symptom::new(pod, "POD_REJECTED", Outcome::Fail, &owner, title)
             .since(ended_at(pod))

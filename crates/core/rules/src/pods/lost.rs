@@ -10,8 +10,8 @@ use crate::workload;
 
 /// Judges whether the pod's node still stands behind what its status says; all pods of a node are one finding.
 pub(super) fn judge<'a>(look: &mut Look<'a>, pod: &'a Value) -> Option<Symptom<'a>> {
-    let node_name = pod["spec"]["nodeName"].str();
-    let phase = pod["status"]["phase"].str();
+    let node_name = pod.node_name();
+    let phase = pod.phase();
     if node_name.is_empty() || matches!(phase, "Succeeded" | "Failed") {
         return None;
     }
@@ -109,7 +109,7 @@ pub(super) fn terminating<'a>(look: &mut Look<'a>, pod: &'a Value) -> Option<Sym
         .because("its name, volumes and devices are not free; a StatefulSet or a drain waits for it")
         .evidence(Evidence::new("/metadata/deletionTimestamp", due.rfc3339()).expected("gone by then"));
     Some(if finalizers.is_empty() {
-        let node = pod["spec"]["nodeName"].str();
+        let node = pod.node_name();
         symptom.command("describe pod", "").remedy(format!(
             "look into the kubelet and the runtime of node {node}: unmounts and kills that hang"
         ))

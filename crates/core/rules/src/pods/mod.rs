@@ -196,7 +196,7 @@ fn judge<'a>(
     if pod.is_deleting() {
         return symptoms.extend(lost::terminating(look, pod));
     }
-    match pod["status"]["phase"].str() {
+    match pod.phase() {
         "Succeeded" => return,
         "Failed" => return ended.add(pod),
         _ => {}
@@ -208,7 +208,7 @@ fn judge<'a>(
     if !missing.is_empty() {
         return symptoms.extend(missing);
     }
-    if pod["spec"]["nodeName"].str().is_empty() {
+    if pod.node_name().is_empty() {
         return symptoms.extend(schedule::judge(look, pod, owner));
     }
     let told = symptoms.len();

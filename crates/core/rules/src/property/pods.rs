@@ -14,7 +14,7 @@ pub fn is_ready(pod: &Value) -> bool {
 
 /// Tells whether a pod has finished for good.
 pub(crate) fn is_terminal(pod: &Value) -> bool {
-    matches!(pod["status"]["phase"].str(), "Succeeded" | "Failed")
+    pod.is_finished()
 }
 
 /// Gives the node a pod runs on or, for one of a DaemonSet that is not bound yet, is meant for.

@@ -241,7 +241,7 @@ fn nobody(look: &mut Look<'_>, service: &Value, changed: Option<Time>) -> Option
         return None;
     }
     let mut pods = look.facts().pods(namespace, &selector);
-    pods.retain(|pod| !matches!(pod["status"]["phase"].str(), "Succeeded" | "Failed"));
+    pods.retain(|pod| !pod.is_finished());
     if pods.is_empty() {
         return without_pods(look, service, &selector, changed, no_endpoints);
     }
@@ -287,7 +287,7 @@ fn readiness(pod: &Value) -> Evidence {
     if let Some(due) = pod["metadata"]["deletionTimestamp"].as_str() {
         return Evidence::new("/metadata/deletionTimestamp", due).expected("absent").on(object);
     }
-    let at = pod["status"]["conditions"].items().iter().position(|condition| condition["type"] == "Ready");
+    let at = pod.conditions().iter().position(|condition| condition["type"] == "Ready");
     let pointer = at.map_or("/status/conditions".to_owned(), |at| format!("/status/conditions/{at}/status"));
     let observed = pod.condition("Ready")["status"].as_str().unwrap_or("absent");
     let evidence = Evidence::new(pointer, observed).on(object);

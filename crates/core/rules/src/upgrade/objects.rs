@@ -176,8 +176,7 @@ fn only_node<'a>(look: &Look<'a>, webhook: &Value) -> Option<&'a str> {
     let namespace = service["namespace"].str();
     let service = look.view().get("services", namespace, service["name"].str())?;
     let pods = look.facts().pods(namespace, &Selector::from_map(&service["spec"]["selector"]));
-    let nodes: BTreeSet<&str> =
-        pods.iter().filter(|pod| is_ready(pod)).map(|pod| pod["spec"]["nodeName"].str()).collect();
+    let nodes: BTreeSet<&str> = pods.iter().filter(|pod| is_ready(pod)).map(|pod| pod.node_name()).collect();
     nodes.first().copied().filter(|_| nodes.len() == 1)
 }
 

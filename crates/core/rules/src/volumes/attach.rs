@@ -55,7 +55,7 @@ fn attach_failed(look: &mut Look<'_>, attachment: &Value, served: &Served<'_, '_
     if look.age(attachment).is_within(look.duration(&ATTACH_GRACE)) {
         return Vec::new();
     }
-    let node = attachment["spec"]["nodeName"].str();
+    let node = attachment.node_name();
     let volume = attachment["spec"]["source"]["persistentVolumeName"].str();
     let error = &attachment["status"]["attachError"];
     let waiting: Vec<&Value> = served
@@ -108,12 +108,12 @@ fn attach_failed(look: &mut Look<'_>, attachment: &Value, served: &Served<'_, '_
 }
 
 fn is_of_lost_node(look: &Look<'_>, attachment: &Value) -> bool {
-    look.lacks_node(attachment["spec"]["nodeName"].str())
+    look.lacks_node(attachment.node_name())
         && !look.age(attachment).is_within(look.duration(&LOST_NODE_GRACE))
 }
 
 fn lost_node(look: &mut Look<'_>, attachment: &Value, served: &Served<'_, '_>) {
-    let node = attachment["spec"]["nodeName"].str();
+    let node = attachment.node_name();
     let waiting: Vec<ObjectRef> =
         served.pods.iter().filter(|pod| is_waiting(pod)).map(|pod| ObjectRef::of(pod)).collect();
     let outcome = if waiting.is_empty() { Outcome::Warn } else { Outcome::Fail };
@@ -140,7 +140,7 @@ fn detach_failed(look: &mut Look<'_>, attachment: &Value, served: &Served<'_, '_
         return;
     }
     let claim = served.claim.as_ref().map_or("no claim".to_owned(), ToString::to_string);
-    let node = attachment["spec"]["nodeName"].str();
+    let node = attachment.node_name();
     let title = format!("the volume of {claim} has not been detached from node {node} {}", waited.lasted());
     let mut finding = Finding::new("VOLUME_DETACH_FAILED", Outcome::Warn, ObjectRef::of(attachment), title)
         .about(["VolumeAttachment", &claim, node])
@@ -183,14 +183,14 @@ pub(super) fn on_two_nodes<'a>(
         && modes.iter().all(|mode| matches!(mode.str(), "ReadWriteOnce" | "ReadWriteOncePod"));
     let pods = users.of_claim(claim);
     let nodes: BTreeSet<&str> =
-        pods.iter().map(|pod| pod["spec"]["nodeName"].str()).filter(|node| !node.is_empty()).collect();
+        pods.iter().map(|pod| pod.node_name()).filter(|node| !node.is_empty()).collect();
     if !is_for_one || nodes.len() < 2 {
         return;
     }
     let waiting: Vec<&Value> = pods
         .iter()
         .copied()
-        .filter(|pod| is_waiting(pod) && !pod["spec"]["nodeName"].str().is_empty() && !pod.is_deleting())
+        .filter(|pod| is_waiting(pod) && !pod.node_name().is_empty() && !pod.is_deleting())
         .filter(|pod| !look.age(pod).is_within(look.duration(&ATTACH_GRACE)))
         .collect();
     let Some(first) = waiting.first() else {
@@ -220,7 +220,7 @@ pub(super) fn on_two_nodes<'a>(
         .owned_by(workload::of_pod(look.view(), first))
         .affecting(refs)
         .affecting([ObjectRef::of(claim)])
-        .evidence(Evidence::new("/spec/nodeName", first["spec"]["nodeName"].str()))
+        .evidence(Evidence::new("/spec/nodeName", first.node_name()))
         .evidence(Evidence::new("/spec/accessModes", modes.join(", ")).on(ObjectRef::of(holder)))
         .because("a volume of one node cannot follow while the old pod lives; a rolling update so waits for ever")
         .remedy("use strategy Recreate for a Deployment with such a claim, or a StatefulSet, or a ReadWriteMany volume");

@@ -161,7 +161,7 @@ fn look(look: &mut Look<'_>) {
     if claims.is_empty() && volumes.is_empty() && attachments.is_empty() && (users.is_empty() || !has_run) {
         return look.skip_without("persistentvolumeclaims", "claims or volumes");
     }
-    let bound = claims.iter().filter(|claim| claim["status"]["phase"] == "Bound");
+    let bound = claims.iter().filter(|claim| claim.phase() == "Bound");
     if let Some(first) = bound.clone().next() {
         let so = || format!("the volumes of bound claims, as {}, were not judged", first.full_name());
         look.knows("persistentvolumes", "", so);
@@ -191,7 +191,7 @@ fn look(look: &mut Look<'_>) {
 }
 
 fn one_claim<'a>(look: &mut Look<'a>, claim: &'a Value, users: &Users<'a>) {
-    match claim["status"]["phase"].str() {
+    match claim.phase() {
         _ if claim.is_deleting() => deleting(look, claim, users),
         "Lost" => lost(look, claim, users),
         "Bound" if users.of_claim(claim).is_empty() => unused::judge(look, claim, users),

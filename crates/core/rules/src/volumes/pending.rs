@@ -33,7 +33,7 @@ pub(super) fn judge<'a>(look: &mut Look<'a>, claims: &[&'a Value], users: &Users
     let mut drivers = Drivers::default();
     let mut waiting: BTreeMap<(Reason, String), Vec<&Value>> = BTreeMap::new();
     for claim in claims {
-        let is_pending = claim["status"]["phase"] == "Pending" && !claim.is_deleting();
+        let is_pending = claim.phase() == "Pending" && !claim.is_deleting();
         if is_pending && let Some(reason) = reason(look, claim, users, &mut drivers) {
             waiting.entry((reason.clone(), shared(claim, &reason))).or_default().push(claim);
         }
@@ -134,7 +134,7 @@ fn of_class(
     }
     if class::waits_for_consumer(class) {
         let is_chosen = claim.annotation("volume.kubernetes.io/selected-node").is_some();
-        let is_bound = consumers.iter().any(|pod| !pod["spec"]["nodeName"].str().is_empty());
+        let is_bound = consumers.iter().any(|pod| !pod.node_name().is_empty());
         let since = consumers.iter().filter_map(|pod| pod["metadata"]["creationTimestamp"].as_time()).min();
         if !is_chosen && !is_bound || look.since(since).is_within(look.duration(&PENDING_GRACE)) {
             look.note(format!("Claim {}: pending until its pod has a node", claim.full_name()));
@@ -231,7 +231,7 @@ fn report(look: &mut Look<'_>, reason: &Reason, claims: &[&Value], users: &Users
             finding
         }
         Reason::NoNodeChosen => {
-            let bound = users.of_claim(first).iter().find(|pod| !pod["spec"]["nodeName"].str().is_empty());
+            let bound = users.of_claim(first).iter().find(|pod| !pod.node_name().is_empty());
             let pod = bound.map_or("its pod".to_owned(), |pod| ObjectRef::of(pod).to_string());
             finding(
                 "CLAIM_PENDING",

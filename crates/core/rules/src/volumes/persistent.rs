@@ -15,7 +15,7 @@ pub(super) fn judge<'a>(look: &mut Look<'a>, volumes: &[&'a Value], users: &User
     let mut released: BTreeMap<(&str, &str), Vec<(&Value, Time)>> = BTreeMap::new();
     for volume in volumes {
         policy(look, volume);
-        match volume["status"]["phase"].str() {
+        match volume.phase() {
             "Failed" => failed(look, volume),
             "Released" => {
                 let asked = volume["metadata"]["deletionTimestamp"].as_time();

@@ -147,9 +147,7 @@ fn lost_replica(look: &mut Look<'_>, claim: &Value, place: &Place<'_>) {
         return look.note(format!("Claim {}: {set} is about to change its pods", claim.full_name()));
     }
     let (what, mut outcome) = match pod {
-        Some(pod) if matches!(pod["status"]["phase"].str(), "Succeeded" | "Failed") => {
-            (format!("its pod {pod_name} has ended"), Outcome::Fail)
-        }
+        Some(pod) if pod.is_finished() => (format!("its pod {pod_name} has ended"), Outcome::Fail),
         Some(_) => (format!("its pod {pod_name} does not use it"), Outcome::Fail),
         None => (format!("its pod {pod_name} does not exist"), Outcome::Fail),
     };

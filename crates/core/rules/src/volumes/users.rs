@@ -84,7 +84,7 @@ impl<'a> Users<'a> {
 }
 
 fn has_ended(pod: &Value) -> bool {
-    matches!(pod["status"]["phase"].str(), "Succeeded" | "Failed")
+    pod.is_finished()
 }
 
 fn by_claim<'a>(pods: impl IntoIterator<Item = &'a Value>) -> ByClaim<'a> {
@@ -129,5 +129,5 @@ pub(super) fn is_waiting(pod: &Value) -> bool {
     };
     let lists = ["initContainerStatuses", "containerStatuses"];
     let mut statuses = lists.iter().flat_map(|list| pod["status"][*list].items());
-    pod["status"]["phase"] == "Pending" && !statuses.any(has_begun)
+    pod.phase() == "Pending" && !statuses.any(has_begun)
 }

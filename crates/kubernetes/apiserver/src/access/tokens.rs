@@ -131,7 +131,7 @@ impl<D: Driver> Call<'_, D> {
             return Err(Refusal::conflict(&GroupResource::new("", kind), name, &why));
         }
         claims.set(&[&kind.to_lowercase()], value!({"name": name, "uid": found.uid()}));
-        let node = found["spec"]["nodeName"].str();
+        let node = found.node_name();
         if kind == "Pod" && !node.is_empty() {
             let nodes = GroupResource::new("", "nodes");
             let found = self.read_other(&nodes, "", node, ReadAt::Any).await?.unwrap_or_default();

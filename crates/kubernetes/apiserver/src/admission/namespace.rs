@@ -38,7 +38,7 @@ impl<D: Driver> Call<'_, D> {
                 read.ok_or_else(|| Refusal::not_found(&namespaces, asked))?
             }
         };
-        if !found.is_deleting() && found["status"]["phase"] != "Terminating" {
+        if !found.is_deleting() && found.phase() != "Terminating" {
             return Ok(());
         }
         let why = format!("unable to create new content in namespace {asked} because it is being terminated");

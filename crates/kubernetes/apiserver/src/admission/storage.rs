@@ -84,7 +84,7 @@ impl<D: Driver> Call<'_, D> {
         if size(claim) <= size(ask.old) {
             return Ok(());
         }
-        if ask.old["status"]["phase"] != "Bound" {
+        if ask.old.phase() != "Bound" {
             return Err(self.forbidden(claim, "Only bound persistent volume claims can be expanded"));
         }
         let class_of = |claim: &Value| {

@@ -235,7 +235,7 @@ fn in_use(name: &str) -> String {
 /// Sets a condition of a definition, with the time at which its status changed last.
 fn set_condition(definition: &mut Value, name: &str, status: bool, reason: &str, message: &str, now: Time) {
     let status = if status { "True" } else { "False" };
-    let mut conditions: Vec<Value> = definition["status"]["conditions"].items().to_vec();
+    let mut conditions: Vec<Value> = definition.conditions().to_vec();
     let since: Text = now.rfc3339().into();
     let new = |since: Value| value!({"type": name, "status": status, "lastTransitionTime": since, "reason": reason, "message": message});
     match conditions.iter_mut().find(|condition| condition["type"] == *name) {

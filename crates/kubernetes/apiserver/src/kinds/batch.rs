@@ -312,8 +312,7 @@ fn template_change(new: &Value, old: &Value, errors: &mut Errors) {
     }
     let suspended = old["spec"]["suspend"].bool();
     let is_so = |condition: &Value| condition["type"] == "Suspended" && condition["status"] == "True";
-    let rests = suspended
-        && (old["status"]["startTime"].is_null() || old["status"]["conditions"].items().iter().any(is_so));
+    let rests = suspended && (old["status"]["startTime"].is_null() || old.conditions().iter().any(is_so));
     let mut expected = before.clone();
     if rests {
         for path in [

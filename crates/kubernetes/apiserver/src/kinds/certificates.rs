@@ -117,7 +117,7 @@ impl Strategy for SigningRequest {
 
 /// Counts the conditions of a type.
 fn count(request: &Value, kind: &str) -> usize {
-    request["status"]["conditions"].items().iter().filter(|condition| condition["type"] == kind).count()
+    request.conditions().iter().filter(|condition| condition["type"] == kind).count()
 }
 
 /// Judges what approvers write, who alone may add a decision; nobody takes one back.
@@ -276,7 +276,7 @@ impl Strategy for ApiService {
 
     fn validate_status(&self, new: &Value, _: &Value, errors: &mut Errors) {
         let at = STATUS.field("conditions");
-        for (place, condition) in new["status"]["conditions"].items().iter().enumerate() {
+        for (place, condition) in new.conditions().iter().enumerate() {
             let (status, allowed) = (&condition["status"], ["True", "False", "Unknown"]);
             if !allowed.contains(&status.str()) {
                 let at = at.index(place);

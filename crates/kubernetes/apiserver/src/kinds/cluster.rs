@@ -56,7 +56,7 @@ impl Strategy for Node {
         let lacks_time = |condition: &Value| {
             ["lastHeartbeatTime", "lastTransitionTime"].iter().any(|time| condition.get(time).is_none())
         };
-        if object["status"]["conditions"].items().iter().any(lacks_time) {
+        if object.conditions().iter().any(lacks_time) {
             each(object, &["status", "conditions"], |condition| {
                 default_to(condition, &["lastHeartbeatTime"], Value::Null);
                 default_to(condition, &["lastTransitionTime"], Value::Null);
@@ -206,7 +206,7 @@ impl Strategy for Namespace {
     }
 
     fn validate_status(&self, new: &Value, _: &Value, errors: &mut Errors) {
-        let phase = new["status"]["phase"].str();
+        let phase = new.phase();
         let (expected, is) = if new.is_deleting() { ("Terminating", "is not") } else { ("Active", "is") };
         if phase != expected {
             let fault = format!("may only be '{expected}' if `deletionTimestamp` {is} empty");

@@ -239,7 +239,7 @@ fn claim_change(new: &Value, old: &Value, errors: &mut Errors) {
         }
     }
     let size = ["resources", "requests", "storage"];
-    if new["status"]["phase"] == "Bound" {
+    if new.phase() == "Bound" {
         keep(&mut kept, before, &size);
         keep(&mut kept, before, &["volumeAttributesClassName"]);
     }

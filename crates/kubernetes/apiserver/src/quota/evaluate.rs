@@ -70,7 +70,7 @@ pub fn counts(resource: &GroupResource, name: &str) -> bool {
 /// Tells whether a pod uses anything: it has not ended, nor is it still there past the grace of its deletion
 /// (`QuotaV1Pod`).
 pub fn is_alive(pod: &Value, now: Time) -> bool {
-    if matches!(pod["status"]["phase"].str(), "Failed" | "Succeeded") {
+    if pod.is_finished() {
         return false;
     }
     let metadata = &pod["metadata"];

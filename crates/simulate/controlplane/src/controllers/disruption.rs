@@ -204,8 +204,7 @@ impl DisruptionController {
             "type": "DisruptionAllowed", "status": status, "reason": reason, "message": message,
             "observedGeneration": budget["status"]["observedGeneration"].int(), "lastTransitionTime": since,
         });
-        let others =
-            budget["status"]["conditions"].items().iter().filter(|c| c["type"] != "DisruptionAllowed");
+        let others = budget.conditions().iter().filter(|c| c["type"] != "DisruptionAllowed");
         let conditions: Vec<Value> = others.cloned().chain([condition]).collect();
         budget.set(&["status", "conditions"], conditions);
     }
@@ -243,7 +242,7 @@ impl DisruptionController {
             "lastTransitionTime": self.context.now(),
         });
         let mut next = pod;
-        let conditions = next["status"]["conditions"].items().iter();
+        let conditions = next.conditions().iter();
         let conditions: Vec<Value> = conditions
             .map(|c| if c["type"] == "DisruptionTarget" { cleared.clone() } else { c.clone() })
             .collect();

@@ -155,7 +155,7 @@ impl NamespaceController {
     }
 
     async fn show_phase(&self, namespace: &Value) -> Result<Value, ApiError> {
-        if !namespace.is_deleting() || namespace["status"]["phase"] == "Terminating" {
+        if !namespace.is_deleting() || namespace.phase() == "Terminating" {
             return Ok(namespace.clone());
         }
         let next = namespace.clone().with(&["status", "phase"], "Terminating");

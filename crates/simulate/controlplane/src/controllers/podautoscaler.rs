@@ -324,7 +324,7 @@ fn set_condition(autoscaler: &mut Value, kind: &str, on: bool, (reason, why): (&
     let condition = value!({
         "type": kind, "status": status, "lastTransitionTime": since, "reason": reason, "message": why,
     });
-    let mut conditions: Vec<Value> = autoscaler["status"]["conditions"].items().to_vec();
+    let mut conditions: Vec<Value> = autoscaler.conditions().to_vec();
     match conditions.iter_mut().find(|found| found["type"] == kind) {
         Some(found) => *found = condition,
         None => conditions.push(condition),

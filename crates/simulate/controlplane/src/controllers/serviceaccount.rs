@@ -84,7 +84,7 @@ async fn keep(
 impl Keeper {
     async fn sync(&self, name: Text) -> Result<(), ApiError> {
         let Some(namespace) = self.namespaces.get("", &name) else { return Ok(()) };
-        if namespace["status"]["phase"] != "Active" {
+        if namespace.phase() != "Active" {
             return Ok(());
         }
         let Some(held) = self.held.get(&name, self.wanted.name()) else {

@@ -51,7 +51,7 @@ pub(super) async fn run(context: ControllerContext) {
 
 /// Gives the condition by which a Job has ended.
 fn finish_of(job: &Value) -> Option<&Value> {
-    let conditions = job["status"]["conditions"].items().iter();
+    let conditions = job.conditions().iter();
     let mut ended = conditions.filter(|c| c["type"] == "Complete" || c["type"] == "Failed");
     ended.find(|condition| condition["status"] == "True")
 }

@@ -68,7 +68,7 @@ fn conditions(ctx: &Ctx, present: &Value, pressure: &Pressure) -> Value {
             "lastHeartbeatTime": &at, "lastTransitionTime": since,
         })
     });
-    let others = present["status"]["conditions"].items().iter();
+    let others = present.conditions().iter();
     let foreign = others.filter(|c| !wanted.iter().any(|(kind, ..)| c["type"] == *kind)).cloned();
     ours.into_iter().chain(foreign).collect()
 }

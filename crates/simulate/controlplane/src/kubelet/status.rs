@@ -65,10 +65,7 @@ pub(super) fn as_found(found: &Value, pod: &Value, wall: Time) -> Value {
         }
     };
     let mut status = Value::map();
-    status.set_or_omit(
-        &["conditions"],
-        pod["status"]["conditions"].items().iter().map(set_right).collect::<Value>(),
-    );
+    status.set_or_omit(&["conditions"], pod.conditions().iter().map(set_right).collect::<Value>());
     status
 }
 
@@ -126,8 +123,7 @@ pub(super) fn compute(report: &Report<'_>) -> Value {
         }
         condition
     });
-    let foreign =
-        pod["status"]["conditions"].items().iter().filter(|c| !OWNED.iter().any(|kind| c["type"] == *kind));
+    let foreign = pod.conditions().iter().filter(|c| !OWNED.iter().any(|kind| c["type"] == *kind));
     let mut status = value!({
         "phase": *phase, "startTime": report.start_time,
         "conditions": conditions.chain(foreign.cloned()).collect::<Value>(),

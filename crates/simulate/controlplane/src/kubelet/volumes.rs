@@ -92,7 +92,7 @@ impl Kubelet {
         let mut volumes = Vec::new();
         for name in claim_names(pod) {
             let claim = self.client.get(&CLAIMS, pod.namespace(), &name).await.ok()?;
-            if claim["status"]["phase"] != "Bound" {
+            if claim.phase() != "Bound" {
                 return None;
             }
             volumes.push(self.client.get(&VOLUMES, "", claim["spec"]["volumeName"].str()).await.ok()?);

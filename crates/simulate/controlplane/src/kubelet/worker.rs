@@ -385,7 +385,7 @@ impl Worker {
         }
         let is_frozen = |c: &Container| matches!(c.state, State::Frozen(..));
         if self.found.borrow().is_some() || self.is_adopted && containers.iter().any(is_frozen) {
-            return match self.pod.borrow()["status"]["phase"].str() {
+            return match self.pod.borrow().phase() {
                 "Running" => "Running",
                 "Succeeded" => "Succeeded",
                 "Failed" => "Failed",

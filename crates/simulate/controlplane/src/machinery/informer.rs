@@ -98,7 +98,7 @@ fn controller_uid(object: &Value) -> &str {
 }
 
 fn node_of(object: &Value) -> &str {
-    object["spec"]["nodeName"].str()
+    object.node_name()
 }
 
 fn is_nominated(object: &Value) -> bool {

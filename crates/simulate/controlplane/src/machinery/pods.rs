@@ -8,7 +8,7 @@ use std::time::Duration;
 
 /// Tells whether a pod has ended for good.
 pub fn is_pod_terminal(pod: &Value) -> bool {
-    matches!(pod["status"]["phase"].str(), "Succeeded" | "Failed")
+    pod.is_finished()
 }
 
 /// Tells whether a pod counts towards its owner's replicas (`IsPodActive`).
@@ -42,7 +42,7 @@ pub fn is_pod_available(pod: &Value, min_ready_s: i64, now: Time) -> bool {
 /// time, restarted most, youngest (`ActivePods`).
 pub fn by_deletion_order(a: &Value, b: &Value) -> Ordering {
     let is_bound = |pod: &Value| !pod["spec"]["nodeName"].is_empty();
-    let phase = |pod: &Value| match pod["status"]["phase"].str() {
+    let phase = |pod: &Value| match pod.phase() {
         "Pending" => 0,
         "Unknown" => 1,
         _ => 2,

@@ -157,7 +157,7 @@ impl Cache {
             return;
         }
         self.remove_pod(pod.uid());
-        let node: Text = pod["spec"]["nodeName"].str().into();
+        let node: Text = pod.node_name().into();
         let info = PodInfo::new(pod);
         if let Some(key) = &info.weight.labels {
             let new = || Labelled { labels: pod.labels().clone(), on_nodes: BTreeMap::new() };

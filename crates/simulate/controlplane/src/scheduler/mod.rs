@@ -150,7 +150,7 @@ impl Scheduler {
                 self.cache.borrow_mut().remove_pod(pod.uid());
                 self.queue.retry(|_, _| true);
             }
-        } else if !pod["spec"]["nodeName"].str().is_empty() {
+        } else if !pod.node_name().is_empty() {
             self.queue.remove(pod.uid());
             let is_new = !self.cache.borrow().has_pod(pod.uid());
             self.cache.borrow_mut().put_pod(pod);
@@ -520,7 +520,7 @@ impl Scheduler {
 
 /// Gives a pod's conditions with one of them replaced or added.
 fn with_condition(pod: &Value, condition: Value) -> Value {
-    let present = pod["status"]["conditions"].items();
+    let present = pod.conditions();
     let is_new = !present.iter().any(|c| c["type"] == condition["type"]);
     let replaced =
         present.iter().map(|c| if c["type"] == condition["type"] { condition.clone() } else { c.clone() });

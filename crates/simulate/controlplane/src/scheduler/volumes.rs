@@ -127,7 +127,7 @@ fn would_do(volume: &Value, claim: &Value) -> bool {
         holder.is_null() || (holder["name"] == claim.name() && holder["namespace"] == claim.namespace());
     is_free
         && !volume.is_deleting()
-        && matches!(volume["status"]["phase"].str(), "" | "Available")
+        && matches!(volume.phase(), "" | "Available")
         && volume["spec"]["storageClassName"].str() == claim["spec"]["storageClassName"].str()
         && capacity(volume) >= asked
         && claim["spec"]["accessModes"].items().iter().all(|mode| modes.contains(mode))

@@ -90,7 +90,7 @@ fn idempotent(result: Result<Value, ApiError>) -> Result<(), ApiError> {
 
 impl Controller {
     fn node_of(&self, pod: &Value) -> Value {
-        self.nodes.get("", pod["spec"]["nodeName"].str()).unwrap_or_default()
+        self.nodes.get("", pod.node_name()).unwrap_or_default()
     }
 
     fn is_cordoned(&self, pod: &Value) -> bool {

@@ -218,7 +218,7 @@ impl StandIns {
     fn learn_storage(&mut self, dump: &View) {
         const CLASSES: &str = "storageclasses.storage.k8s.io";
         let mut drivers = BTreeSet::new();
-        for volume in dump.list("persistentvolumes").filter(|volume| volume["status"]["phase"] == "Bound") {
+        for volume in dump.list("persistentvolumes").filter(|volume| volume.phase() == "Bound") {
             drivers.extend(volume["spec"]["csi"]["driver"].as_str());
             let class = dump.get(CLASSES, "", volume["spec"]["storageClassName"].str());
             drivers.extend(class.map(|class| class["provisioner"].str()));
@@ -260,7 +260,7 @@ fn is_custom(object: &Value) -> bool {
 }
 
 fn is_running(pod: &Value) -> bool {
-    pod["status"]["phase"] == "Running" && !pod.is_deleting()
+    pod.phase() == "Running" && !pod.is_deleting()
 }
 
 fn renewal(lease: &Value) -> Option<Time> {

@@ -174,7 +174,7 @@ impl Cluster {
         let state = self.world.snapshot();
         let initialized = |pod: &Value| {
             let mut pod = pod.clone();
-            if pod["status"]["phase"] == "Running" {
+            if pod.phase() == "Running" {
                 pod.remove(&["status", "initContainerStatuses"]);
             }
             pod

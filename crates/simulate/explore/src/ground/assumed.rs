@@ -38,8 +38,8 @@ pub(super) fn references(input: &View, objects: &[Value], users: &[Value]) -> Ve
     for user in users {
         let spec = &user["spec"];
         match user.kind() {
-            "PersistentVolume" if user["status"]["phase"] == "Bound" => assumed.claim_of(user),
-            "PersistentVolumeClaim" if user["status"]["phase"] == "Bound" => assumed.volume_of(user),
+            "PersistentVolume" if user.phase() == "Bound" => assumed.claim_of(user),
+            "PersistentVolumeClaim" if user.phase() == "Bound" => assumed.volume_of(user),
             "PersistentVolumeClaim" => assumed.storage_class(spec, has_default_class),
             "Pod" => {
                 assumed.pod_spec(user.namespace(), spec);

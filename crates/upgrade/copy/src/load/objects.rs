@@ -180,11 +180,11 @@ pub(super) fn left_out(view: &View, resource: &GroupResource, object: &Value) ->
         }
         "secrets" if object["type"] == "kubernetes.io/service-account-token" => Some("made by controllers"),
         "secrets" if object["type"] == "bootstrap.kubernetes.io/token" => Some("asked for by machines"),
-        "pods" if matches!(object["status"]["phase"].str(), "Succeeded" | "Failed") => Some("ended"),
+        "pods" if object.is_finished() => Some("ended"),
         "jobs.batch"
             if owner.is_some()
                 || !object["spec"]["suspend"].bool()
-                || !object["status"]["conditions"].items().iter().all(|it| it["type"] == "Suspended") =>
+                || !object.conditions().iter().all(|it| it["type"] == "Suspended") =>
         {
             Some("Jobs, which must not run twice")
         }

@@ -154,7 +154,7 @@ fn why_not_ready(pod: &Value) -> String {
     let why = match waiting {
         Some(reason) => reason,
         None if scheduled["status"] == "False" => scheduled["message"].str(),
-        None => pod["status"]["phase"].str(),
+        None => pod.phase(),
     };
     format!("Pod {}: {why}", pod.name())
 }

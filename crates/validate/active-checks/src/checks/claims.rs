@@ -117,7 +117,7 @@ fn mounted(pods: &[Value], claims: &[Value]) -> (BTreeMap<Place, Vec<String>>, V
         claims.iter().map(|claim| ((claim.namespace(), claim.name()), claim)).collect();
     let (mut places, mut left_out, mut seen) =
         (BTreeMap::<Place, Vec<String>>::new(), Vec::new(), Vec::new());
-    for pod in pods.iter().filter(|pod| pod["status"]["phase"] == "Running" && !pod.is_deleting()) {
+    for pod in pods.iter().filter(|pod| pod.phase() == "Running" && !pod.is_deleting()) {
         let namespace = pod.namespace();
         let named = pod["spec"]["volumes"].items().iter().filter_map(|volume| {
             let ephemeral = || {
@@ -126,8 +126,7 @@ fn mounted(pods: &[Value], claims: &[Value]) -> (BTreeMap<Place, Vec<String>>, V
             volume["persistentVolumeClaim"]["claimName"].as_str().map(str::to_owned).or_else(ephemeral)
         });
         for name in named {
-            let Some(claim) =
-                known.get(&(namespace, name.as_str())).filter(|claim| claim["status"]["phase"] == "Bound")
+            let Some(claim) = known.get(&(namespace, name.as_str())).filter(|claim| claim.phase() == "Bound")
             else {
                 continue;
             };
@@ -137,11 +136,8 @@ fn mounted(pods: &[Value], claims: &[Value]) -> (BTreeMap<Place, Vec<String>>, V
             } else if !seen.contains(&(namespace, name.clone())) {
                 seen.push((namespace, name.clone()));
                 let user = pod["spec"]["securityContext"]["runAsUser"].as_i64();
-                let place = (
-                    namespace.to_owned(),
-                    pod["spec"]["nodeName"].str().to_owned(),
-                    user.filter(|user| *user != 0),
-                );
+                let place =
+                    (namespace.to_owned(), pod.node_name().to_owned(), user.filter(|user| *user != 0));
                 places.entry(place).or_default().push(name);
             }
         }

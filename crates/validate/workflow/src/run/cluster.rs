@@ -172,12 +172,11 @@ impl Made {
                     .map_err(refused("pods could not be listed"))?;
                 let pod = list["items"].items().first();
                 if let Some(pod) =
-                    pod.filter(|pod| pod["status"]["phase"] == "Running" && !pod["status"]["podIP"].is_null())
+                    pod.filter(|pod| pod.phase() == "Running" && !pod["status"]["podIP"].is_null())
                 {
                     return Ok(pod.clone());
                 }
-                let has_ended =
-                    pod.is_some_and(|pod| matches!(pod["status"]["phase"].str(), "Failed" | "Succeeded"));
+                let has_ended = pod.is_some_and(|pod| pod.is_finished());
                 if has_ended || pod.is_some_and(lacks_image) || began.elapsed() > limit {
                     let none =
                         "its Job makes no pod: is there a quota, or a policy that forbids it?".to_owned();
@@ -297,7 +296,7 @@ impl InCluster {
                     ending.map_or_else(|| ended(&state["terminated"], task), |(why, _)| Ended::Stopped(why))
                 );
             }
-            if matches!(object["status"]["phase"].str(), "Failed" | "Succeeded") {
+            if object.is_finished() {
                 let is_late = object["status"]["reason"] == "DeadlineExceeded";
                 let why = format!("ended with its pod: {}", why(&object));
                 return Ok(if is_late { Ended::Stopped(super::Why::TimedOut) } else { Ended::Killed(why) });

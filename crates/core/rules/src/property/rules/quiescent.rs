@@ -42,7 +42,7 @@ fn is_node_heartbeat(change: &Change<'_>) -> bool {
         let mut node = node.clone();
         node.remove(&["metadata", "resourceVersion"]);
         node.remove(&["metadata", "managedFields"]);
-        let conditions = node["status"]["conditions"].items().iter().cloned().map(|mut condition| {
+        let conditions = node.conditions().iter().cloned().map(|mut condition| {
             condition.remove(&["lastHeartbeatTime"]);
             condition
         });

@@ -85,7 +85,7 @@ impl Judge for OneNodePerVolume {
         if !change.is_of(ATTACHMENTS) {
             return;
         }
-        let node = Text::from(change.object["spec"]["nodeName"].str());
+        let node = Text::from(change.object.node_name());
         if change.present().is_some_and(|attachment| attachment["status"]["attached"].bool()) {
             let Some(volume) = self.volume(change.object, change.after) else { return };
             let subject = Subject::of(volume);

@@ -52,7 +52,7 @@ impl DaemonSetController {
             Some(pods) => {
                 let mut running = Vec::new();
                 for pod in pods.iter().filter(staying) {
-                    match pod["status"]["phase"].str() {
+                    match pod.phase() {
                         "Failed"
                             if !self.context.has_bug("k8s-65240") && self.waits_to_delete(sync, node) => {}
                         "Failed" | "Succeeded" => plan.doomed.push(pod.clone()),

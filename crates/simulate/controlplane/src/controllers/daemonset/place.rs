@@ -50,7 +50,7 @@ pub(super) struct Placement {
 pub(super) fn placement(ds: &Value, node: &Value) -> Placement {
     let no = Placement { should_run: false, may_stay: false };
     let template = &ds["spec"]["template"];
-    let named = template["spec"]["nodeName"].str();
+    let named = template.node_name();
     if !named.is_empty() && named != node.name() {
         return no;
     }
@@ -102,7 +102,7 @@ pub(super) fn pod_for(ds: &Value, node: &str, hash: &str) -> Value {
 
 /// Gives the node that a pod is or will be on, none when its affinity names no single one.
 pub(super) fn target_node(pod: &Value) -> Option<&str> {
-    let bound = pod["spec"]["nodeName"].str();
+    let bound = pod.node_name();
     if !bound.is_empty() {
         return Some(bound);
     }

@@ -46,7 +46,7 @@ fn endpoint(pod: &Value, service: &Value, zone: &dyn Fn(&str) -> Option<String>)
         "conditions": {"ready": ready, "serving": serving, "terminating": terminating},
         "targetRef": {"kind": "Pod", "namespace": pod.namespace(), "name": pod.name(), "uid": pod.uid()},
     });
-    let node = pod["spec"]["nodeName"].str();
+    let node = pod.node_name();
     endpoint.set_or_omit(&["nodeName"], node);
     endpoint.set_or_omit(&["zone"], zone(node));
     if pod["spec"]["subdomain"] == service.name() {

@@ -45,7 +45,7 @@ pub(super) fn is_terminating(pod: &Value) -> bool {
 
 /// Tells whether a pod counts as failed; one that is being deleted does, unless the Job waits for it to end.
 pub(super) fn is_failed(job: &Value, pod: &Value) -> bool {
-    match pod["status"]["phase"].str() {
+    match pod.phase() {
         "Failed" => true,
         "Succeeded" => false,
         _ => pod.is_deleting() && !replaces_only_failed(job),

@@ -48,7 +48,7 @@ pub(super) fn judge(job: &Value, pod: &Value) -> Verdict {
 }
 
 fn matching_condition<'a>(pod: &'a Value, patterns: &Value) -> Option<&'a str> {
-    let conditions = pod["status"]["conditions"].items();
+    let conditions = pod.conditions();
     let fits = |condition: &&Value| {
         let same = |p: &Value| p["type"] == condition["type"] && p["status"] == condition["status"];
         patterns.items().iter().any(same)

@@ -32,7 +32,7 @@ pub(super) fn is_finished(job: &Value) -> bool {
 /// Sets a condition, unless it says just that already or would say for the first time that something is not so; tells
 /// whether that changed anything.
 pub(super) fn ensure_condition(job: &mut Value, wanted: Value) -> bool {
-    let mut conditions = job["status"]["conditions"].items().to_vec();
+    let mut conditions = job.conditions().to_vec();
     match conditions.iter_mut().find(|present| present["type"] == wanted["type"]) {
         Some(present) => {
             if ["status", "reason", "message"].iter().all(|field| present[*field] == wanted[*field]) {
@@ -125,7 +125,7 @@ impl State {
             let valid = pods.filter(|pod| !is_indexed(job) || valid_index_of(job, pod).is_some());
             valid.filter(|pod| ended(pod)).cloned().collect()
         };
-        let succeeded = fresh(&self.uncounted.succeeded, &|pod| pod["status"]["phase"] == "Succeeded");
+        let succeeded = fresh(&self.uncounted.succeeded, &|pod| pod.phase() == "Succeeded");
         let failed = fresh(&self.uncounted.failed, &|pod| is_failed(job, pod));
         let counting = failed.iter().filter(|pod| policy::judge(job, pod) != policy::Verdict::Ignore).count();
         let status = &job["status"];
@@ -146,7 +146,7 @@ impl State {
         let end = job["spec"]["completions"].int();
         self.counted_indexes = Intervals::parse(job["status"]["completedIndexes"].str(), end);
         let tracked = || self.pods.iter().filter(|pod| pod.has_finalizer(FINALIZER));
-        let done = tracked().filter(|pod| pod["status"]["phase"] == "Succeeded");
+        let done = tracked().filter(|pod| pod.phase() == "Succeeded");
         let fresh: Intervals = done.filter_map(|pod| valid_index_of(job, pod)).collect();
         self.succeeded_indexes = self.counted_indexes.union(&fresh);
         self.succeeded = self.succeeded_indexes.total();

@@ -184,7 +184,7 @@ fn has_too_many_restarts(job: &Value, pods: &[Value]) -> bool {
     if job["spec"]["template"]["spec"]["restartPolicy"] != "OnFailure" {
         return false;
     }
-    let going = pods.iter().filter(|pod| matches!(pod["status"]["phase"].str(), "Running" | "Pending"));
+    let going = pods.iter().filter(|pod| matches!(pod.phase(), "Running" | "Pending"));
     let containers = going.flat_map(|pod| {
         let status = &pod["status"];
         status["initContainerStatuses"].items().iter().chain(status["containerStatuses"].items())

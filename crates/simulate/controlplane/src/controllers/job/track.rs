@@ -147,7 +147,7 @@ fn list_ended(state: &mut State, counts_at_once: bool) -> Walk {
         let index = valid_index_of(&state.job, &pod);
         let fails_with_job = state.finished.is_some() && !state.ends_as("SuccessCriteriaMet");
         let was_failed = state.uncounted.failed.contains(pod.uid());
-        if pod["status"]["phase"] == "Succeeded" && !was_failed {
+        if pod.phase() == "Succeeded" && !was_failed {
             if is_indexed {
                 // The index is enough to count a success once.
                 if let Some(index) = index.filter(|index| !state.counted_indexes.has(*index)) {
@@ -180,7 +180,7 @@ fn list_ended(state: &mut State, counts_at_once: bool) -> Walk {
 
 /// Tells whether a pod needs its finalizer no longer, once its end is listed.
 fn may_be_released(state: &State, pod: &Value) -> bool {
-    if state.job.is_deleting() || state.finished.is_some() || pod["status"]["phase"] == "Succeeded" {
+    if state.job.is_deleting() || state.finished.is_some() || pod.phase() == "Succeeded" {
         return true;
     }
     if !is_failed(&state.job, pod) {

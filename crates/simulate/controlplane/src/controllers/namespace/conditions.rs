@@ -88,7 +88,7 @@ impl Findings {
             let condition = value!({
                 "type": kind, "status": status, "lastTransitionTime": since, "reason": reason, "message": message,
             });
-            let mut conditions = namespace["status"]["conditions"].items().to_vec();
+            let mut conditions = namespace.conditions().to_vec();
             match conditions.iter_mut().find(|one| one["type"] == kind) {
                 Some(place) => *place = condition,
                 None => conditions.push(condition),

@@ -63,7 +63,7 @@ impl Evictor {
         {
             return;
         }
-        if let Some(node) = self.nodes.get("", pod["spec"]["nodeName"].str()) {
+        if let Some(node) = self.nodes.get("", pod.node_name()) {
             self.consider(pod, &no_execute(&node));
         }
     }

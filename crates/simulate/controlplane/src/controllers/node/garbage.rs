@@ -47,7 +47,7 @@ impl Collector {
         let pods = self.pods.list();
         let has_room = self.collect_terminated(&pods).await;
         self.collect_orphaned(&pods).await;
-        let is_lost = |pod: &&Value| pod.is_deleting() && pod["spec"]["nodeName"].str().is_empty();
+        let is_lost = |pod: &&Value| pod.is_deleting() && pod.node_name().is_empty();
         let lost: Vec<&Value> = pods.iter().filter(is_lost).collect();
         let is_clean = lost.is_empty() && self.missing.is_empty() && has_room;
         self.clean_at = is_clean.then_some(changes);
@@ -73,8 +73,7 @@ impl Collector {
     /// say so too (kubernetes#82365).
     async fn collect_orphaned(&mut self, pods: &[Value]) {
         let now = self.context.sim().now();
-        let used: BTreeSet<&str> =
-            pods.iter().map(|pod| pod["spec"]["nodeName"].str()).filter(|n| !n.is_empty()).collect();
+        let used: BTreeSet<&str> = pods.iter().map(|pod| pod.node_name()).filter(|n| !n.is_empty()).collect();
         self.missing.retain(|name, _| used.contains(name.as_str()) && self.nodes.get("", name).is_none());
         for name in used.iter().filter(|name| self.nodes.get("", name).is_none()) {
             self.missing.entry((*name).to_owned()).or_insert(now);

@@ -32,9 +32,9 @@ pub(super) fn group(
     let (mut ready, mut unready, mut missing) = (0, Names::new(), Names::new());
     for pod in pods {
         let name: Text = pod.name().into();
-        if pod.is_deleting() || pod["status"]["phase"] == "Failed" {
+        if pod.is_deleting() || pod.phase() == "Failed" {
             uses.remove(&name);
-        } else if pod["status"]["phase"] == "Pending" {
+        } else if pod.phase() == "Pending" {
             unready.insert(name);
         } else if !uses.contains_key(&name) {
             missing.insert(name);

@@ -9,12 +9,10 @@ use std::collections::BTreeMap;
 pub(super) fn pods_to_delete(pods: &[Value], related: &[Value], count: usize, now: Time) -> Vec<Value> {
     let mut on_node: BTreeMap<&str, usize> = BTreeMap::new();
     for pod in related.iter().filter(|pod| is_pod_active(pod)) {
-        *on_node.entry(pod["spec"]["nodeName"].str()).or_default() += 1;
+        *on_node.entry(pod.node_name()).or_default() += 1;
     }
-    let mut ranked: Vec<(&Value, usize)> = pods
-        .iter()
-        .map(|pod| (pod, on_node.get(pod["spec"]["nodeName"].str()).copied().unwrap_or(0)))
-        .collect();
+    let mut ranked: Vec<(&Value, usize)> =
+        pods.iter().map(|pod| (pod, on_node.get(pod.node_name()).copied().unwrap_or(0))).collect();
     if count < ranked.len() {
         ranked.sort_by(|a, b| compare(*a, *b, now));
     }
@@ -23,8 +21,8 @@ pub(super) fn pods_to_delete(pods: &[Value], related: &[Value], count: usize, no
 
 /// Orders two pods: the one that is `Less` goes first.
 fn compare((a, rank_a): (&Value, usize), (b, rank_b): (&Value, usize), now: Time) -> Ordering {
-    let unassigned = |pod: &Value| !pod["spec"]["nodeName"].str().is_empty();
-    let phase = |pod: &Value| match pod["status"]["phase"].str() {
+    let unassigned = |pod: &Value| !pod.node_name().is_empty();
+    let phase = |pod: &Value| match pod.phase() {
         "Pending" => 0,
         "Unknown" => 1,
         _ => 2,

@@ -52,7 +52,7 @@ pub(super) fn revision_of(pod: &Value) -> &str {
 
 /// Tells whether the API server knows the pod.
 pub(super) fn is_created(pod: &Value) -> bool {
-    !pod["status"]["phase"].str().is_empty()
+    !pod.phase().is_empty()
 }
 
 /// Tells whether a pod has the name and the label of a member.

@@ -152,7 +152,7 @@ impl StatefulSetController {
                 return Ok(Next::Stop);
             }
         }
-        if pod["status"]["phase"] == "Pending" {
+        if pod.phase() == "Pending" {
             self.create_missing_claims(step.set, pod).await?;
         }
         let is_well = !pod.is_deleting() && is_running_and_ready(pod) && step.is_available(pod);

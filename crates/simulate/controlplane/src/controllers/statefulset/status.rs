@@ -6,7 +6,7 @@ use object::{ObjectExt, Time, Value, value};
 
 /// Tells whether a pod runs and is ready.
 pub(super) fn is_running_and_ready(pod: &Value) -> bool {
-    pod["status"]["phase"] == "Running" && is_pod_ready(pod)
+    pod.phase() == "Running" && is_pod_ready(pod)
 }
 
 /// Tells whether a pod cannot be counted on: it is not available, or is going.

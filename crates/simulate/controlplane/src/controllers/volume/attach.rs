@@ -111,7 +111,7 @@ impl Controller {
 
     /// Wants the volumes of a pod that has a node, or no longer wants them (`ProcessPodVolumes`).
     fn process_pod(&self, pod: &Value, is_wanted: bool) {
-        let node: Text = pod["spec"]["nodeName"].str().into();
+        let node: Text = pod.node_name().into();
         if node.is_empty() || !self.desired.borrow().has_node(&node) {
             return;
         }
@@ -130,7 +130,7 @@ impl Controller {
     fn volumes_of(&self, pod: &Value) -> Vec<Value> {
         let find = |name: String| {
             let claim = self.claims.get(pod.namespace(), &name)?;
-            if claim["status"]["phase"] != "Bound" {
+            if claim.phase() != "Bound" {
                 return None;
             }
             let volume = self.volumes.get("", claim["spec"]["volumeName"].str())?;
@@ -148,7 +148,7 @@ impl Controller {
     /// Looks again at the pods of a claim that may have been bound meanwhile.
     fn claim_changed(&self, key: &ObjectKey) {
         let Some(claim) = self.claims.get_key(key) else { return };
-        if claim["status"]["phase"] != "Bound" || claim["spec"]["volumeName"].str().is_empty() {
+        if claim.phase() != "Bound" || claim["spec"]["volumeName"].str().is_empty() {
             return;
         }
         for pod in self.pods.list_in(&key.namespace) {
@@ -198,7 +198,7 @@ impl Controller {
             self.manage(&node);
         }
         for attachment in self.attachments.list() {
-            let node: Text = attachment["spec"]["nodeName"].str().into();
+            let node: Text = attachment.node_name().into();
             let volume = attachment["spec"]["source"]["persistentVolumeName"].str();
             let Some(volume) = self.volumes.get("", volume) else { continue };
             let Some(name) = self.attachable_name(&volume) else { continue };
@@ -212,7 +212,7 @@ impl Controller {
     fn populate_desired(&self) {
         for pod in self.pods.list() {
             self.process_pod(&pod, !is_pod_terminal(&pod));
-            let node: Text = pod["spec"]["nodeName"].str().into();
+            let node: Text = pod.node_name().into();
             for volume in self.volumes_of(&pod) {
                 let Some(name) = self.attachable_name(&volume) else { continue };
                 if self.actual.borrow().state(&name, &node) == State::Attached {

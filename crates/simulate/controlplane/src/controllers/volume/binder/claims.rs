@@ -81,7 +81,7 @@ impl Binder {
         });
         match ours {
             Some(volume) => self.bind(&volume, claim).await?,
-            None if claim["status"]["phase"] == "Lost" => {}
+            None if claim.phase() == "Lost" => {}
             None => {
                 self.update_claim_status(claim, "Lost", None).await?;
             }

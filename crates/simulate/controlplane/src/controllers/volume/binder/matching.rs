@@ -37,7 +37,7 @@ fn is_free_for(volume: &Value, claim: &Value) -> bool {
         selector.is_null()
             || Selector::from_label_selector(selector).is_ok_and(|s| s.matches(volume.labels()))
     };
-    volume["status"]["phase"] == "Available" && class_of(volume) == class_of(claim) && is_selected()
+    volume.phase() == "Available" && class_of(volume) == class_of(claim) && is_selected()
 }
 
 /// Tells whether a volume that a claim asks for by name is what it asks for (`checkVolumeSatisfyClaim`).

@@ -62,7 +62,7 @@ fn is_shut_down(pod: &Value) -> bool {
 /// Tells whether a pod uses a claim. One without a node does not: no kubelet will start it once the claim is being
 /// deleted.
 fn uses(pod: &Value, claim: &Value) -> bool {
-    if pod["spec"]["nodeName"].str().is_empty() || pod.namespace() != claim.namespace() {
+    if pod.node_name().is_empty() || pod.namespace() != claim.namespace() {
         return false;
     }
     pod["spec"]["volumes"].items().iter().any(|volume| {
@@ -104,7 +104,7 @@ impl Protection {
 
     /// Looks at a pod's claims, unless the pod goes on using them.
     fn enqueue_claims(&self, pod: &Value, is_gone: bool) {
-        let has_node = !pod["spec"]["nodeName"].str().is_empty();
+        let has_node = !pod.node_name().is_empty();
         if !is_gone && has_node && !is_pod_terminal(pod) && !is_shut_down(pod) {
             return;
         }

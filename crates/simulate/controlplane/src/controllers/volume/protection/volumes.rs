@@ -35,7 +35,7 @@ pub(in crate::controllers) async fn run(context: ControllerContext) {
 }
 
 async fn protect(client: &Client, volume: &Value) -> Result<(), ApiError> {
-    let next = if may_lose(volume, FINALIZER) && volume["status"]["phase"] != "Bound" {
+    let next = if may_lose(volume, FINALIZER) && volume.phase() != "Bound" {
         without_finalizer(volume, FINALIZER)
     } else if needs(volume, FINALIZER) {
         with_finalizer(volume, FINALIZER)
