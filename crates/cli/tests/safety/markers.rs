@@ -191,7 +191,7 @@ fn no_command_repeats_a_secret() {
         check(&format!("simulate {bug}/scenario.yaml --seeds 2 --format {format}"));
     }
     check(&format!("replay {bug}")).exits(1);
-    cli.write("operator.yaml", &format!("{}\n---\n{OPERATOR}", manifests()));
+    cli.write("operator.yaml", format!("{manifests}\n---\n{OPERATOR}"));
     cli.write(
         "sample.yaml",
         "{apiVersion: v1, kind: Secret, metadata: {name: b}, stringData: {a: Stored1Sample}}",

@@ -95,8 +95,8 @@ const _FIELDS_AND_VARIANTS: () = {
     fields!(controlplane::Costs: cores request object commit cache_event client_event conversion);
     fields!(controlplane::StorageConfig: installed reach create delete attach detach attach_failure_ppm
         detach_failure_ppm);
-    fields!(controlplane::EtcdTimes: write_min write_max);
-    fields!(controlplane::DataPlaneConfig: ingress_controllers node_proxies dns_servers);
+    let _ = |it: ClusterConfig| (it.etcd.write_min, it.etcd.write_max);
+    fields!(controlplane::dataplane::DataPlaneConfig: ingress_controllers node_proxies dns_servers);
     fields!(controlplane::Mutants: expectations_never_expire one_lag_for_all_informers jobs_count_at_once
         deployments_name_at_random stale_syncs_wait);
     fields!(controlplane::Reorder: ordering within seed only);
@@ -154,7 +154,7 @@ const _METHODS: () = {
         OLDEST_SUPPORTED ALL OLDEST LATEST parse from_minor index minor next);
     members!(sim::Config: with_seed);
     members!(sim::Instant: START NEVER from_nanos from_secs as_nanos as_secs_f64 since elapsed);
-    members!(controlplane::DataPlaneConfig: whole);
+    members!(controlplane::dataplane::DataPlaneConfig: whole);
     members!(controlplane::Programs: host set is_empty names remembering others);
     members!(apiserver::ServerOptions: for_models);
     members!(store::Snapshot: empty empty_at revision insert len is_empty resources iter owned_by on_node
