@@ -47,6 +47,7 @@ mod helm;
 mod loaded;
 mod record;
 pub mod redact;
+#[path = "../../host/src/tls.rs"]
 pub mod tls;
 
 pub use cluster::{

@@ -6,17 +6,26 @@
 //! read as `v1`, which holds the same objects as `events.k8s.io`; so are the kinds of the old group `extensions` in
 //! the groups they moved to.
 
+#[path = "../../../host/src/http/connect.rs"]
 mod dial;
 mod discovery;
+#[path = "../../../kubeclient/src/streams.rs"]
 mod exec;
+#[path = "../../../kubeclient/src/kubeconfig.rs"]
 mod kubeconfig;
 mod list;
+#[path = "../../../kubeclient/src/auth.rs"]
 mod login;
+#[path = "../../../host/src/http/client.rs"]
 mod outgoing;
+#[path = "../../../kubeclient/src/exec_plugin.rs"]
 mod plugin;
+#[path = "../../../host/src/http/proxy.rs"]
 mod proxy;
+#[path = "../../../kubeclient/src/client.rs"]
 mod server;
 mod stored;
+#[path = "../../../host/src/url.rs"]
 mod url;
 
 pub use dial::reason;
