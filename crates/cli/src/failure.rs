@@ -1,5 +1,7 @@
 //! What ends a run: every error becomes one of three kinds, a message and what would help, in this one place.
 
+use host::tls::HandshakeError;
+use kubeclient::{ConnectError, OpenError};
 use report::{Problem, ProblemKind};
 use source::SourceError;
 
@@ -46,43 +48,58 @@ impl From<explore::RunError> for Failure {
 
 impl From<SourceError> for Failure {
     fn from(error: SourceError) -> Self {
-        let (kind, hints) = judge(&error);
-        Self { kind, message: error.to_string(), hints }
+        let (kind, hint) = classify(&error);
+        Self { kind, message: error.to_string(), hints: hint.into_iter().collect() }
     }
 }
 
-/// Tells whether the command was wrong or the source, and what would help.
-fn judge(error: &SourceError) -> (ProblemKind, Vec<String>) {
+impl From<OpenError> for Failure {
+    fn from(error: OpenError) -> Self {
+        SourceError::Open(error).into()
+    }
+}
+
+/// Returns whether the command line or the source is at fault, and a hint.
+fn classify(error: &SourceError) -> (ProblemKind, Option<String>) {
     use ProblemKind::{CouldNotLook, Usage};
     let (kind, hint) = match error {
-        SourceError::NoSuchPath { .. } => (Usage, String::new()),
-        SourceError::Unreadable { .. } => (CouldNotLook, String::new()),
+        SourceError::NoSuchPath { .. } | SourceError::Open(OpenError::NoSuchFile { .. }) => {
+            return (Usage, None);
+        }
+        SourceError::Unreadable { .. } | SourceError::Open(OpenError::Credentials { .. }) => {
+            return (CouldNotLook, None);
+        }
+        SourceError::Open(
+            OpenError::NoSuchContext { known, .. } | OpenError::NoCurrentContext { known, .. },
+        ) => {
+            return (Usage, Some(contexts(known)));
+        }
+        SourceError::Open(OpenError::Proxy { context, source, .. }) => {
+            return (CouldNotLook, Some(unreachable(context, Some(&**source))));
+        }
+        SourceError::Unreachable { context, source, .. } => {
+            return (CouldNotLook, Some(unreachable(context, source.connect_error())));
+        }
         SourceError::Empty { .. } => (
             CouldNotLook,
-            "give a folder or file with .json, .yaml or .yml manifests, or the output of kubectl get -A -o json"
-                .to_owned(),
+            "give a folder or file with .json, .yaml or .yml manifests, or the output of kubectl get -A -o json",
         ),
-        SourceError::TooLarge { .. } => (CouldNotLook, "split it, or give one part of it".to_owned()),
-        SourceError::NoKubeconfig { .. } => (
-            Usage,
-            "name one by --kubeconfig or KUBECONFIG, or look at files by --manifests".to_owned(),
-        ),
-        SourceError::Kubeconfig { .. } => (Usage, "kubectl config view shows what kubectl makes of it".to_owned()),
-        SourceError::NoSuchContext { known, .. } | SourceError::NoCurrentContext { known, .. } => {
-            (Usage, contexts(known))
+        SourceError::TooLarge { .. } => (CouldNotLook, "split it, or give one part of it"),
+        SourceError::Open(OpenError::NoKubeconfig { .. }) => {
+            (Usage, "name one by --kubeconfig or KUBECONFIG, or look at files by --manifests")
         }
-        SourceError::Credentials { .. } => (CouldNotLook, String::new()),
-        SourceError::Unreachable { context, reason, .. } => (CouldNotLook, unreachable(context, reason)),
-        SourceError::Refused { code: 401, .. } => {
-            (CouldNotLook, "the credentials are not accepted: log in again, or choose another --context".to_owned())
+        SourceError::Open(OpenError::Kubeconfig { .. }) => {
+            (Usage, "kubectl config view shows what kubectl makes of it")
         }
-        SourceError::Refused { .. } => {
-            (CouldNotLook, "the user needs the role system:discovery, which all users have by default".to_owned())
+        SourceError::Discovery { source, .. } if source.code() == Some(401) => {
+            (CouldNotLook, "the credentials are not accepted: log in again, or choose another --context")
         }
-        SourceError::NoSuchNamespace { .. } => (CouldNotLook, "names of namespaces are case-sensitive".to_owned()),
-        _ => (CouldNotLook, String::new()),
+        SourceError::Discovery { .. } => {
+            (CouldNotLook, "the user needs the role system:discovery, which all users have by default")
+        }
+        SourceError::NoSuchNamespace { .. } => (CouldNotLook, "names of namespaces are case-sensitive"),
     };
-    (kind, Some(hint).filter(|hint| !hint.is_empty()).into_iter().collect())
+    (kind, Some(hint.to_owned()))
 }
 
 fn contexts(known: &[String]) -> String {
@@ -92,20 +109,28 @@ fn contexts(known: &[String]) -> String {
     }
 }
 
-/// What helps where the reason has these words, the first that fits.
-const CAUSES: [(&str, &str); 9] = [
-    ("speak TLS", "the kubeconfig's server may have to begin with http://."),
-    ("the proxy", "proxy-url in the kubeconfig, HTTPS_PROXY and NO_PROXY say which proxy is used."),
-    ("proxy", "is the variable meant for this?"),
-    ("refused", "nothing listens there: is the cluster up, and a VPN or tunnel it needs?"),
-    ("dns", "its name is not known here: is it spelt right, and is a VPN it needs up?"),
-    ("not trusted", "does the kubeconfig hold this cluster's certificate authority?"),
-    ("its certificate is for", "tls-server-name in the kubeconfig says which name to expect."),
-    ("certificate", "is this machine's clock right, and was the certificate renewed?"),
-    ("", "is it up, and reachable from here?"),
-];
-
-fn unreachable(context: &str, reason: &str) -> String {
-    let cause = CAUSES.iter().find(|(words, _)| reason.contains(words)).map_or("", |(_, cause)| cause);
+/// Returns the hint for an API server that does not respond.
+fn unreachable(context: &str, error: Option<&ConnectError>) -> String {
+    use ConnectError::{Dns, InvalidProxyVariable, InvalidServerName, Proxy, Refused, Tls};
+    use HandshakeError::{
+        Alert, Expired, InvalidCertificate, NotTls, NotYetValid, UnknownAuthority, WrongName,
+    };
+    let cause = match error {
+        Some(error) if matches!(error.root_cause(), Tls(NotTls)) => {
+            "the kubeconfig's server may have to begin with http://."
+        }
+        Some(Proxy { .. }) => {
+            "proxy-url in the kubeconfig, HTTPS_PROXY and NO_PROXY say which proxy is used."
+        }
+        Some(InvalidProxyVariable { .. }) => "is the variable meant for this?",
+        Some(Refused) => "nothing listens there: is the cluster up, and a VPN or tunnel it needs?",
+        Some(Dns { .. }) => "its name is not known here: is it spelt right, and is a VPN it needs up?",
+        Some(Tls(UnknownAuthority)) => "does the kubeconfig hold this cluster's certificate authority?",
+        Some(Tls(WrongName { .. })) => "tls-server-name in the kubeconfig says which name to expect.",
+        Some(InvalidServerName | Tls(Alert(_) | Expired(_) | NotYetValid(_) | InvalidCertificate(_))) => {
+            "is this machine's clock right, and was the certificate renewed?"
+        }
+        _ => "is it up, and reachable from here?",
+    };
     format!("{cause} kubectl --context {} version asks the same server", redact::shell_word(context))
 }

@@ -3,9 +3,10 @@
 use crate::console::Console;
 use crate::failure::Failure;
 use clap::Args;
+use kubeclient::{Client, ClientConfig};
 use object::{GoDuration, Time};
 use report::{CheckResult, Draft, Problem, ProblemKind, Unread};
-use source::{Access, Loaded, NowFrom, Options, Origin, Progress, SourceError};
+use source::{Loaded, NowFrom, Options, Origin, Progress, SourceError};
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -136,13 +137,18 @@ impl SourceArgs {
 
     /// Reads the source, with the options that the command line does not say.
     pub(crate) fn read(&self, console: &Console, options: &Options<'_>) -> Result<Loaded, Failure> {
-        self.read_by(source::read_cluster, console, options)
+        let read_cluster = |config: &ClientConfig, options: &Options<'_>| {
+            crate::runtime::block_on(async {
+                source::read_cluster(&Client::open(config).await?, options).await
+            })
+        };
+        self.read_by(read_cluster, console, options)
     }
 
     /// Does the same, and reads a live cluster in a way of its own.
     pub(crate) fn read_by(
         &self,
-        read_cluster: fn(&Access, &Options<'_>) -> Result<Loaded, SourceError>,
+        read_cluster: impl FnOnce(&ClientConfig, &Options<'_>) -> Result<Loaded, SourceError>,
         console: &Console,
         options: &Options<'_>,
     ) -> Result<Loaded, Failure> {
@@ -163,16 +169,16 @@ impl SourceArgs {
     }
 
     /// Gives how the live cluster is reached, unless files were given.
-    pub(crate) fn live(&self) -> Option<Access> {
+    pub(crate) fn live(&self) -> Option<ClientConfig> {
         self.manifests.is_empty().then(|| self.access())
     }
 
-    pub(crate) fn access(&self) -> Access {
+    pub(crate) fn access(&self) -> ClientConfig {
         let kubeconfigs = match &self.kubeconfig {
             Some(path) => vec![path.clone()],
             None => kubeconfigs(std::env::var_os("KUBECONFIG"), home()),
         };
-        Access {
+        ClientConfig {
             kubeconfigs,
             all_must_exist: self.kubeconfig.is_some(),
             context: self.context.clone(),

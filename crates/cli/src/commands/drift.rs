@@ -114,10 +114,12 @@ fn merge(
             .map(|(at, resource, object)| (at, (resource, object)))
             .unzip();
     let mut refused: BTreeMap<String, usize> = BTreeMap::new();
-    for (at, answer) in places.into_iter().zip(source::apply_dry(access, &objects)?) {
+    let client = crate::runtime::block_on(kubeclient::Client::open(access))?;
+    for (at, answer) in places.into_iter().zip(crate::runtime::block_on(source::apply_dry(&client, &objects)))
+    {
         match answer {
             Ok(merged) => declared[at].merged = Some(merged),
-            Err(why) => *refused.entry(why).or_default() += 1,
+            Err(why) => *refused.entry(why.to_string()).or_default() += 1,
         }
     }
     let all: usize = refused.values().sum();

@@ -263,7 +263,10 @@ pub(super) fn fetch(place: &Kept, source: &SourceArgs) -> Result<Vec<u8>, String
         Kept::File(path) => files::read(Path::new(path), FILE_BYTES_MAX)
             .map(String::into_bytes)
             .map_err(|failure| failure.message),
-        Kept::Secret { namespace, name, key } => source::read_secret(&source.access(), namespace, name, key),
+        Kept::Secret { namespace, name, key } => {
+            crate::runtime::block_on(source::read_secret(&source.access(), namespace, name, key))
+                .map_err(|error| error.to_string())
+        }
     }
 }
 

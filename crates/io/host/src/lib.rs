@@ -1,6 +1,18 @@
-//! Files and child processes, as every command uses them.
+//! Access to the host that all commands share: files, child processes, signals, the clock, TLS and HTTP.
 //!
-//! This crate must never know what a file holds or why a program runs.
+//! This crate knows nothing about the Kubernetes API, the contents of a file, or why a program runs. It builds no tokio
+//! runtime; its async functions run on the caller's.
+//!
+//! # Invariants
+//!
+//! - No error or log event contains a credential. The password, path and query of a URL passed to [`http::Client`] count
+//!   as credentials.
+//! - An HTTP request that is not idempotent is sent at most once.
 
+pub mod clock;
 pub mod files;
+pub mod http;
 pub mod process;
+pub mod shutdown;
+pub mod tls;
+pub mod url;

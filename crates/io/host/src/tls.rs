@@ -1,4 +1,4 @@
-//! TLS as Go's `crypto/tls` and `crypto/x509` do it: which servers are trusted, who we are, and why it failed.
+//! TLS client configuration that verifies servers as Go's `crypto/tls` and `crypto/x509` do, and typed handshake errors.
 
 use object::Time;
 use rustls::client::WebPkiServerVerifier;
@@ -8,54 +8,70 @@ use rustls::crypto::{CryptoProvider, verify_tls12_signature, verify_tls13_signat
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
 use rustls::server::ParsedCertificate;
-use rustls::{CertificateError, ClientConfig, DigitallySignedStruct, Error, RootCertStore, SignatureScheme};
+use rustls::{
+    AlertDescription, CertificateError, ClientConfig, DigitallySignedStruct, Error, RootCertStore,
+    SignatureScheme,
+};
 use std::sync::Arc;
 use x509_cert::der::Decode;
 
-/// Which servers are trusted.
-#[derive(Clone, Default)]
+/// Which server certificates are trusted.
+#[derive(Clone, Debug, Default)]
 pub struct Trust {
-    /// Certificates in PEM; without any, those that the system trusts.
-    pub authorities: Option<Vec<u8>>,
-    /// Whether any server is.
-    pub anybody: bool,
+    /// Certificate authorities in PEM. `None` uses the system's.
+    pub ca_bundle: Option<Vec<u8>>,
+    /// Accepts any certificate.
+    pub insecure_skip_verify: bool,
 }
 
-/// A certificate and its key, both in PEM.
+/// A client certificate and its private key, both in PEM.
 #[derive(Clone, PartialEq, Eq)]
-pub struct Pair {
-    /// The certificate, with the chain behind it.
+pub struct ClientCertificate {
+    /// The leaf certificate, followed by its chain.
     pub certificate: Vec<u8>,
-    /// Its key.
     pub key: Vec<u8>,
 }
 
-/// Makes the client's side of TLS.
-///
-/// # Errors
-/// When certificates or the key are none; the text holds nothing of them.
-pub fn client(trust: &Trust, pair: Option<&Pair>) -> Result<Arc<ClientConfig>, String> {
+/// Why TLS cannot be configured. No variant contains key material.
+#[derive(Clone, Debug, thiserror::Error)]
+pub enum TlsConfigError {
+    #[error(transparent)]
+    ProtocolVersions(Error),
+    #[error("what was given as the certificate authority holds no certificate")]
+    EmptyCaBundle,
+    #[error("this system's list of authorities holds no certificate")]
+    NoSystemRoots,
+    #[error("the client certificate is none: it needs a PEM block CERTIFICATE")]
+    InvalidCertificate,
+    #[error("the client key is none: it needs a PEM block PRIVATE KEY")]
+    InvalidKey,
+    #[error("the client key does not belong to the client certificate")]
+    KeyMismatch,
+    #[error("the client certificate and key cannot be used: {0}")]
+    UnusableCertificate(#[source] Error),
+}
+
+/// Builds a TLS client configuration for HTTP/1.1.
+pub fn client(
+    trust: &Trust,
+    identity: Option<&ClientCertificate>,
+) -> Result<Arc<ClientConfig>, TlsConfigError> {
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let verifier = Arc::new(Verifier::new(trust, &provider)?);
     let client = ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions();
-    let client = client.map_err(|error| error.to_string())?;
+    let client = client.map_err(TlsConfigError::ProtocolVersions)?;
     let client = client.dangerous().with_custom_certificate_verifier(verifier);
-    let mut client = match pair {
+    let mut client = match identity {
         None => client.with_no_client_auth(),
-        Some(pair) => {
-            let chain = certificates(&pair.certificate);
+        Some(identity) => {
+            let chain = certificates(&identity.certificate);
             if chain.is_empty() {
-                return Err("the client certificate is none: it needs a PEM block CERTIFICATE".to_owned());
+                return Err(TlsConfigError::InvalidCertificate);
             }
-            let key = PrivateKeyDer::from_pem_slice(&pair.key);
-            let key =
-                key.map_err(|_| "the client key is none: it needs a PEM block PRIVATE KEY".to_owned())?;
-            let client = client.with_client_auth_cert(chain, key);
-            client.map_err(|error| match error {
-                Error::InconsistentKeys(_) => {
-                    "the client key does not belong to the client certificate".to_owned()
-                }
-                other => format!("the client certificate and key cannot be used: {other}"),
+            let key = PrivateKeyDer::from_pem_slice(&identity.key).map_err(|_| TlsConfigError::InvalidKey)?;
+            client.with_client_auth_cert(chain, key).map_err(|error| match error {
+                Error::InconsistentKeys(_) => TlsConfigError::KeyMismatch,
+                other => TlsConfigError::UnusableCertificate(other),
             })?
         }
     };
@@ -67,7 +83,7 @@ fn certificates(pem: &[u8]) -> Vec<CertificateDer<'static>> {
     CertificateDer::pem_slice_iter(pem).filter_map(Result::ok).collect()
 }
 
-/// Gives the time until which a certificate in PEM is valid.
+/// Returns the expiry time of the first certificate in a PEM bundle.
 pub fn valid_until(pem: &[u8]) -> Option<Time> {
     let (_, until) = validity(certificates(pem).first()?).ok()?;
     Some(time(until))
@@ -85,32 +101,31 @@ fn time(time: UnixTime) -> Time {
     Time::from_unix_seconds(i64::try_from(time.as_secs()).unwrap_or(i64::MAX))
 }
 
-/// Accepts what WebPKI does, and a certificate that is itself among the trusted.
+/// Accepts what WebPKI accepts, and also a server certificate that is itself in the CA bundle.
 ///
-/// That is what many clusters of one machine have: a server that is its own authority, which Go accepts and WebPKI
-/// does not.
+/// Many single-node clusters serve such a self-signed certificate. Go accepts it and WebPKI does not.
 #[derive(Debug)]
 struct Verifier {
     trusted: Vec<CertificateDer<'static>>,
-    /// None if any server is trusted.
+    /// `None` if verification is skipped.
     chains: Option<Arc<WebPkiServerVerifier>>,
     provider: Arc<CryptoProvider>,
 }
 
 impl Verifier {
-    fn new(trust: &Trust, provider: &Arc<CryptoProvider>) -> Result<Self, String> {
+    fn new(trust: &Trust, provider: &Arc<CryptoProvider>) -> Result<Self, TlsConfigError> {
         let provider = provider.clone();
-        if trust.anybody {
+        if trust.insecure_skip_verify {
             return Ok(Self { trusted: Vec::new(), chains: None, provider });
         }
-        let (trusted, whose) = match &trust.authorities {
-            Some(pem) => (certificates(pem), "what was given as the certificate authority"),
-            None => (rustls_native_certs::load_native_certs().certs, "this system's list of authorities"),
+        let (trusted, if_empty) = match &trust.ca_bundle {
+            Some(pem) => (certificates(pem), TlsConfigError::EmptyCaBundle),
+            None => (rustls_native_certs::load_native_certs().certs, TlsConfigError::NoSystemRoots),
         };
         let mut roots = RootCertStore::empty();
         roots.add_parsable_certificates(trusted.iter().cloned());
         let chains = WebPkiServerVerifier::builder_with_provider(Arc::new(roots), provider.clone()).build();
-        let chains = chains.map_err(|_| format!("{whose} holds no certificate"))?;
+        let chains = chains.map_err(|_| if_empty)?;
         Ok(Self { trusted, chains: Some(chains), provider })
     }
 }
@@ -125,7 +140,7 @@ impl ServerCertVerifier for Verifier {
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
         let Some(chains) = &self.chains else { return Ok(ServerCertVerified::assertion()) };
-        // Go looks at dates and names before it looks for an authority.
+        // Go checks the dates and names before the chain.
         let (from, until) = validity(certificate)?;
         if now < from {
             return Err(CertificateError::NotValidYetContext { time: now, not_before: from }.into());
@@ -139,7 +154,7 @@ impl ServerCertVerifier for Verifier {
         }
         let verified = chains.verify_server_cert(certificate, intermediates, name, ocsp, now);
         verified.map_err(|error| match error {
-            // WebPKI takes no authority for a server, and says so before it looks for whoever signed it.
+            // WebPKI rejects a CA certificate used as a leaf before it checks the issuer.
             Error::InvalidCertificate(CertificateError::Other(_)) => CertificateError::UnknownIssuer.into(),
             other => other,
         })
@@ -170,41 +185,55 @@ impl ServerCertVerifier for Verifier {
     }
 }
 
-/// Says why TLS failed, if that was it.
-pub fn words(error: &Error) -> String {
-    let Error::InvalidCertificate(why) = error else {
-        return match error {
-            // A server without TLS answers the handshake in plain text.
-            Error::InvalidMessage(_) => "it does not speak TLS: is it http, not https?".to_owned(),
-            Error::AlertReceived(alert) => {
-                format!(
-                    "it ended the TLS handshake ({alert:?}), as it does with a client certificate it does not accept"
-                )
-            }
-            other => format!("TLS failed: {other}"),
+/// Why a TLS handshake or session failed.
+#[derive(Clone, Debug, thiserror::Error)]
+pub enum HandshakeError {
+    /// The server responded in plain text.
+    #[error("it does not speak TLS: is it http, not https?")]
+    NotTls,
+    /// The server sent an alert, usually because it rejects the client certificate.
+    #[error("it ended the TLS handshake ({0:?}), as it does with a client certificate it does not accept")]
+    Alert(AlertDescription),
+    #[error("its certificate is signed by an authority that is not trusted")]
+    UnknownAuthority,
+    #[error("its certificate expired at {}", .0.rfc3339())]
+    Expired(Time),
+    #[error("its certificate is not valid before {}", .0.rfc3339())]
+    NotYetValid(Time),
+    #[error("its certificate is for {}, not for {expected}", name_list(.presented))]
+    WrongName { expected: String, presented: Vec<String> },
+    #[error("its certificate cannot be used: {0}")]
+    InvalidCertificate(CertificateError),
+    #[error("TLS failed: {0}")]
+    Protocol(#[source] Error),
+}
+
+impl From<&Error> for HandshakeError {
+    fn from(error: &Error) -> Self {
+        let cause = match error {
+            Error::InvalidCertificate(cause) => cause,
+            Error::InvalidMessage(_) => return Self::NotTls,
+            Error::AlertReceived(alert) => return Self::Alert(*alert),
+            other => return Self::Protocol(other.clone()),
         };
-    };
-    match why {
-        // Another authority of the same name is as unknown.
-        CertificateError::UnknownIssuer | CertificateError::BadSignature => {
-            "its certificate is signed by an authority that is not trusted".to_owned()
+        match cause {
+            // A bad signature means a different CA with the same name.
+            CertificateError::UnknownIssuer | CertificateError::BadSignature => Self::UnknownAuthority,
+            CertificateError::ExpiredContext { not_after, .. } => Self::Expired(time(*not_after)),
+            CertificateError::NotValidYetContext { not_before, .. } => Self::NotYetValid(time(*not_before)),
+            CertificateError::NotValidForNameContext { expected, presented } => {
+                // rustls formats them as `DnsName("a.io")` and `IpAddress(10.0.0.1)`.
+                let names = presented.iter().map(|name| {
+                    let inner = name.split_once('(').map_or(name.as_str(), |(_, inner)| inner);
+                    inner.trim_end_matches(')').trim_matches('"').to_owned()
+                });
+                Self::WrongName { expected: expected.to_str().into_owned(), presented: names.collect() }
+            }
+            other => Self::InvalidCertificate(other.clone()),
         }
-        CertificateError::ExpiredContext { not_after, .. } => {
-            format!("its certificate expired at {}", time(*not_after).rfc3339())
-        }
-        CertificateError::NotValidYetContext { not_before, .. } => {
-            format!("its certificate is not valid before {}", time(*not_before).rfc3339())
-        }
-        CertificateError::NotValidForNameContext { expected, presented } => {
-            // They come as `DnsName("a.io")` and `IpAddress(10.0.0.1)`.
-            let names = presented.iter().map(|name| {
-                let inner = name.split_once('(').map_or(name.as_str(), |(_, inner)| inner);
-                inner.trim_end_matches(')').trim_matches('"')
-            });
-            let names: Vec<&str> = names.collect();
-            let names = if names.is_empty() { "no name at all".to_owned() } else { names.join(", ") };
-            format!("its certificate is for {names}, not for {}", expected.to_str())
-        }
-        other => format!("its certificate cannot be used: {other}"),
     }
+}
+
+fn name_list(names: &[String]) -> String {
+    if names.is_empty() { "no name at all".to_owned() } else { names.join(", ") }
 }

@@ -1,60 +1,64 @@
-//! Addresses of servers and proxies, of which no password is ever shown.
+//! URLs of servers and proxies, and percent coding.
 
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 use std::fmt;
+use url::Host;
 
-/// An address as kubeconfigs and environments write it.
+/// Everything but the unreserved characters of RFC 3986, §2.3.
+const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
+
+/// The URL of a server or proxy. `Display` and `Debug` omit the user name and password.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Url {
-    /// The scheme, in lower case.
+    /// In lower case.
     pub scheme: String,
-    /// The name and password that stand before the host.
+    /// The user name and password, percent-decoded.
     pub login: Option<(String, String)>,
-    /// The host, an IPv6 address without its brackets.
+    /// An IPv6 address has no brackets.
     pub host: String,
-    /// The port, if it is written.
+    /// The port if the URL states one, even if it is the scheme's default.
     pub port: Option<u16>,
-    /// The path without a slash at its end; a query is left out, as client-go does.
+    /// Without a trailing slash. The query is dropped, as in client-go.
     pub path: String,
 }
 
 impl Url {
-    /// Reads an address that says its scheme and host.
+    /// Parses an absolute URL with a host. There is no error value, because the text may contain a password.
     pub fn parse(text: &str) -> Option<Self> {
         let (scheme, rest) = text.trim().split_once("://")?;
-        let rest = rest.split(['?', '#']).next()?;
-        let (authority, path) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
-        let (login, place) = match authority.rsplit_once('@') {
-            Some((login, place)) => (Some(login.split_once(':').unwrap_or((login, ""))), place),
-            None => (None, authority),
+        // For `http` and `https` the WHATWG parser drops default ports and rewrites hosts (`0x7f.1`), which Go does not.
+        // It does neither for a scheme that it does not know.
+        let url = url::Url::parse(&format!("generic://{rest}")).ok()?;
+        let host = match url.host()? {
+            Host::Domain(name) => unescape(name),
+            Host::Ipv4(address) => address.to_string(),
+            Host::Ipv6(address) => address.to_string(),
         };
-        let (host, port) = match place.strip_prefix('[') {
-            Some(address) => address.split_once(']')?,
-            None => place.split_at(place.find(':').unwrap_or(place.len())),
-        };
-        let port = match port.strip_prefix(':') {
-            Some("") => None,
-            Some(port) => Some(port.parse().ok()?),
-            None if port.is_empty() => None,
-            None => return None,
-        };
-        let is_host = |letter: char| letter.is_alphanumeric() || "-._:%".contains(letter);
-        let is_right = !scheme.is_empty() && !host.is_empty() && host.chars().all(is_host);
-        is_right.then(|| Self {
+        let is_host = |character: char| character.is_alphanumeric() || "-._:".contains(character);
+        let is_valid = !scheme.is_empty() && !host.is_empty() && host.chars().all(is_host);
+        let has_login = !url.username().is_empty() || url.password().is_some();
+        is_valid.then(|| Self {
             scheme: scheme.to_lowercase(),
-            login: login.map(|(name, password)| (unescape(name), unescape(password))),
-            host: host.to_owned(),
-            port,
-            path: path.trim_end_matches('/').to_owned(),
+            login: has_login
+                .then(|| (unescape(url.username()), unescape(url.password().unwrap_or_default()))),
+            host,
+            port: url.port(),
+            path: url.path().trim_end_matches('/').to_owned(),
         })
     }
 
-    /// Tells whether what goes there is encrypted.
-    pub(super) fn is_secure(&self) -> bool {
+    /// Returns whether the scheme is `http` or `https`.
+    pub fn is_http(&self) -> bool {
+        matches!(self.scheme.as_str(), "http" | "https")
+    }
+
+    /// Returns whether the scheme is `https`.
+    pub fn is_secure(&self) -> bool {
         self.scheme == "https"
     }
 
-    /// Gives the port, that of the scheme if none is written.
-    pub(super) fn port(&self) -> u16 {
+    /// Returns the port, or the scheme's default.
+    pub fn port(&self) -> u16 {
         self.port.unwrap_or(match self.scheme.as_str() {
             "https" => 443,
             "socks5" | "socks5h" => 1080,
@@ -62,13 +66,13 @@ impl Url {
         })
     }
 
-    /// Gives host and port as a `CONNECT` names them.
-    pub(super) fn place(&self) -> String {
+    /// Returns `host:port`, as in a `CONNECT` request.
+    pub fn host_port(&self) -> String {
         format!("{}:{}", self.bracketed(), self.port())
     }
 
-    /// Gives the host, and the port if it is written, as the header `Host` has them.
-    pub(super) fn authority(&self) -> String {
+    /// Returns the value of the `Host` header.
+    pub fn authority(&self) -> String {
         let port = self.port.map(|port| format!(":{port}")).unwrap_or_default();
         format!("{}{port}", self.bracketed())
     }
@@ -90,18 +94,14 @@ impl fmt::Debug for Url {
     }
 }
 
-/// Replaces `%` and two digits by the byte they stand for.
+/// Percent-encodes a path segment or a query value.
+pub fn escape(text: &str) -> String {
+    utf8_percent_encode(text, RESERVED).to_string()
+}
+
+/// Percent-decodes a text. Malformed escapes are kept, and invalid UTF-8 becomes U+FFFD.
 pub fn unescape(text: &str) -> String {
-    let mut bytes = Vec::with_capacity(text.len());
-    let mut rest = text.as_bytes();
-    while let Some((first, after)) = rest.split_first() {
-        let digits = after.get(..2).and_then(|digits| std::str::from_utf8(digits).ok());
-        let escaped =
-            digits.filter(|_| *first == b'%').and_then(|digits| u8::from_str_radix(digits, 16).ok());
-        bytes.push(escaped.unwrap_or(*first));
-        rest = if escaped.is_some() { &after[2..] } else { after };
-    }
-    String::from_utf8_lossy(&bytes).into_owned()
+    percent_decode_str(text).decode_utf8_lossy().into_owned()
 }
 
 #[cfg(test)]
@@ -110,7 +110,7 @@ mod tests {
 
     fn check(text: &str, shown: &str, place: &str) {
         let url = Url::parse(text).unwrap_or_else(|| panic!("{text} is an address"));
-        assert_eq!((url.to_string().as_str(), url.place().as_str()), (shown, place));
+        assert_eq!((url.to_string().as_str(), url.host_port().as_str()), (shown, place));
     }
 
     #[test]
@@ -120,6 +120,7 @@ mod tests {
         check("https://a.io/k8s/clusters/c-1/?x=y", "https://a.io/k8s/clusters/c-1", "a.io:443");
         check("https://[::1]:6443/a", "https://[::1]:6443/a", "[::1]:6443");
         check("http://[fd00::1]", "http://[fd00::1]", "[fd00::1]:80");
+        check("https://A.io:443", "https://A.io:443", "A.io:443");
         check("socks5://127.0.0.1", "socks5://127.0.0.1", "127.0.0.1:1080");
     }
 

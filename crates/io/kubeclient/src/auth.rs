@@ -1,11 +1,12 @@
-//! Who we are to a server: what each request and each connection shows, obtained once and renewed when it runs out.
+//! Authentication: the `Authorization` header and client certificate, cached until they expire.
 
-use super::dial::basic;
-use super::kubeconfig::{Credentials, User};
-use super::url::Url;
-use crate::gather::clock;
-use crate::redact::decode;
-use crate::tls::{self, Pair, Trust};
+use crate::error::{CredentialError, CredentialProblem};
+use crate::kubeconfig::{Credentials, User};
+use base64ct::{Base64UrlUnpadded, Encoding};
+use host::clock::now;
+use host::http::basic_auth;
+use host::tls::{self, ClientCertificate, Trust};
+use host::url::Url;
 use http::HeaderValue;
 use object::{Time, json};
 use rustls::ClientConfig;
@@ -13,133 +14,137 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::Mutex;
 
-/// How long a token that was read from a file counts (`NewCachedFileTokenSource` in client-go's `transport`).
+/// How long a token from a file is cached (`NewCachedFileTokenSource` in client-go's `transport`).
 const TOKEN_FILE_PERIOD: Duration = Duration::from_mins(1);
 
-/// What a server is shown.
+/// The credentials that are presented to the server.
 #[derive(Clone)]
 pub(super) struct Identity {
     pub authorization: Option<HeaderValue>,
     pub tls: Option<Arc<ClientConfig>>,
-    pair: Option<Pair>,
-    until: Option<Time>,
+    certificate: Option<ClientCertificate>,
+    expiry: Option<Time>,
 }
 
-/// The user of a kubeconfig on a server.
-pub(super) struct Login {
+/// Obtains and renews the credentials of a kubeconfig user.
+pub(super) struct Authenticator {
     user: User,
     server: Url,
-    /// None where no connection needs TLS.
+    /// `None` if neither the server nor its proxy uses TLS.
     trust: Option<Trust>,
-    held: Mutex<Option<Identity>>,
+    cached: Mutex<Option<Identity>>,
 }
 
-impl Login {
+impl Authenticator {
     pub(super) fn new(user: User, server: &Url, trust: Option<Trust>) -> Self {
-        Self { user, server: server.clone(), trust, held: Mutex::new(None) }
+        Self { user, server: server.clone(), trust, cached: Mutex::new(None) }
     }
 
-    /// Gives what to show now. Only one request at a time obtains it, the others wait for that.
-    pub(super) async fn identity(&self) -> Result<Identity, String> {
-        let mut held = self.held.lock().await;
+    /// Returns the current credentials. One request at a time renews them, while the others wait.
+    pub(super) async fn identity(&self) -> Result<Identity, CredentialError> {
+        let mut cached = self.cached.lock().await;
         if let Some(identity) =
-            held.as_ref().filter(|identity| identity.until.is_none_or(|until| clock() < until))
+            cached.as_ref().filter(|identity| identity.expiry.is_none_or(|expiry| now() < expiry))
         {
             return Ok(identity.clone());
         }
-        let identity = self.obtain(held.as_ref()).await?;
-        *held = Some(identity.clone());
+        let identity = self.obtain(cached.as_ref()).await?;
+        *cached = Some(identity.clone());
         Ok(identity)
     }
 
-    /// Runs a plugin again whose credentials were not accepted; tells whether there are others now.
-    pub(super) async fn renew(&self, refused: &Identity) -> bool {
+    /// Runs the credential plugin again after a 401. Returns whether there are different credentials now.
+    pub(super) async fn renew(&self, rejected: &Identity) -> bool {
         if !matches!(self.user.credentials, Credentials::Plugin(_)) || !self.server.is_secure() {
             return false;
         }
-        let mut held = self.held.lock().await;
-        let is_same =
-            |held: &Identity| held.authorization == refused.authorization && held.pair == refused.pair;
-        if held.as_ref().is_some_and(is_same) {
-            match self.obtain(held.as_ref()).await {
-                Ok(identity) => *held = Some(identity),
+        let mut cached = self.cached.lock().await;
+        let is_same = |cached: &Identity| {
+            cached.authorization == rejected.authorization && cached.certificate == rejected.certificate
+        };
+        if cached.as_ref().is_some_and(is_same) {
+            match self.obtain(cached.as_ref()).await {
+                Ok(identity) => *cached = Some(identity),
                 Err(_) => return false,
             }
         }
-        !held.as_ref().is_some_and(is_same)
+        !cached.as_ref().is_some_and(is_same)
     }
 
-    async fn obtain(&self, former: Option<&Identity>) -> Result<Identity, String> {
-        let (mut authorization, mut pair, mut until) = (String::new(), self.user.pair.clone(), None);
+    async fn obtain(&self, former: Option<&Identity>) -> Result<Identity, CredentialError> {
+        let (mut authorization, mut certificate, mut expiry) =
+            (String::new(), self.user.certificate.clone(), None);
         match &self.user.credentials {
-            // As kubectl, nothing that proves who we are goes over a line that others may read
+            // Like kubectl, send no credentials without TLS
             // (`DirectClientConfig.ClientConfig` in client-go).
-            _ if !self.server.is_secure() => pair = None,
+            _ if !self.server.is_secure() => certificate = None,
             Credentials::None => {}
             Credentials::Token(token) => authorization = format!("Bearer {}", token.expose().trim()),
-            Credentials::Password(name, password) => authorization = basic(name, password.expose()),
-            Credentials::TokenFile(path, otherwise) => {
+            Credentials::Password(name, password) => authorization = basic_auth(name, password.expose()),
+            Credentials::TokenFile(path, fallback) => {
                 let token = std::fs::read_to_string(path).map(|token| token.trim().to_owned());
                 let token = match token {
-                    Ok(token) if !token.is_empty() => ::redact::Secret::new(&token),
-                    _ if !otherwise.expose().is_empty() => otherwise.clone(),
-                    Ok(_) => return Err(format!("the tokenFile {} is empty", path.display())),
-                    Err(error) => return Err(format!("the tokenFile {}: {error}", path.display())),
+                    Ok(token) if !token.is_empty() => redact::Secret::new(&token),
+                    _ if !fallback.expose().is_empty() => fallback.clone(),
+                    Ok(_) => return Err(CredentialError::EmptyTokenFile { path: path.clone() }),
+                    Err(error) => {
+                        return Err(CredentialError::UnreadableTokenFile {
+                            path: path.clone(),
+                            source: Arc::new(error),
+                        });
+                    }
                 };
                 authorization = format!("Bearer {}", token.expose());
-                until = Some(clock() + TOKEN_FILE_PERIOD);
+                expiry = Some(now() + TOKEN_FILE_PERIOD);
             }
             Credentials::Plugin(plugin) => {
-                let given = plugin.run().await?;
-                if !given.token.expose().is_empty() {
-                    authorization = format!("Bearer {}", given.token.expose());
+                let output = plugin.run().await?;
+                if !output.token.expose().is_empty() {
+                    authorization = format!("Bearer {}", output.token.expose());
                 }
-                (pair, until) = (pair.or(given.pair), given.until);
+                (certificate, expiry) = (certificate.or(output.certificate), output.expiry);
             }
         }
         if let Some((name, password)) = self.server.login.as_ref().filter(|_| authorization.is_empty()) {
-            authorization = basic(name, password);
+            authorization = basic_auth(name, password);
         }
         let authorization = Some(authorization).filter(|text| !text.is_empty()).map(|text| {
             let header = HeaderValue::from_str(&text).map(|mut header| {
                 header.set_sensitive(true);
                 header
             });
-            header
-                .map_err(|_| "the token holds characters that no token has, such as a line break".to_owned())
+            header.map_err(|_| CredentialError::InvalidToken)
         });
         let tls = match (former, &self.trust) {
             (_, None) => None,
-            (Some(former), _) if former.pair == pair => former.tls.clone(),
-            (_, Some(trust)) => Some(tls::client(trust, pair.as_ref())?),
+            (Some(former), _) if former.certificate == certificate => former.tls.clone(),
+            (_, Some(trust)) => Some(tls::client(trust, certificate.as_ref())?),
         };
-        Ok(Identity { authorization: authorization.transpose()?, tls, pair, until })
+        Ok(Identity { authorization: authorization.transpose()?, tls, certificate, expiry })
     }
 
-    /// Says what is known to be amiss with our credentials, for who is refused.
-    pub(super) async fn flaw(&self) -> Option<String> {
-        let is_nobody = matches!(self.user.credentials, Credentials::None) && self.user.pair.is_none();
+    /// Returns a known reason why the server may reject the credentials.
+    pub(super) async fn problem(&self) -> Option<CredentialProblem> {
         if !self.server.is_secure() {
-            let why =
-                "over plain http no credentials are sent: the kubeconfig's server should begin with https://";
-            return (!is_nobody).then(|| why.to_owned());
+            let is_anonymous =
+                matches!(self.user.credentials, Credentials::None) && self.user.certificate.is_none();
+            return (!is_anonymous).then_some(CredentialProblem::PlainHttp);
         }
-        let held = self.held.lock().await;
-        let identity = held.as_ref()?;
+        let cached = self.cached.lock().await;
+        let identity = cached.as_ref()?;
         let bearer =
             identity.authorization.as_ref().and_then(|header| header.to_str().ok()?.strip_prefix("Bearer "));
-        let certificate = identity.pair.as_ref().and_then(|pair| tls::valid_until(&pair.certificate));
-        let ends = [("client certificate", certificate), ("token", bearer.and_then(token_valid_until))];
-        ends.into_iter().find_map(|(what, until)| {
-            let until = until.filter(|until| *until < clock())?;
-            Some(format!("the {what} expired at {}", until.rfc3339()))
-        })
+        let certificate_expiry =
+            identity.certificate.as_ref().and_then(|client| tls::valid_until(&client.certificate));
+        let is_past = |expiry: &Time| *expiry < now();
+        let certificate = certificate_expiry.filter(is_past).map(CredentialProblem::CertificateExpired);
+        certificate
+            .or_else(|| bearer.and_then(token_expiry).filter(is_past).map(CredentialProblem::TokenExpired))
     }
 }
 
-/// Gives the time until which a token is valid, if it is a JSON Web Token that says so.
-fn token_valid_until(token: &str) -> Option<Time> {
-    let claims = token.split('.').nth(1)?.replace('-', "+").replace('_', "/");
-    let claims = json::parse(&decode(&claims)?).ok()?;
-    claims["exp"].as_i64().map(Time::from_unix_seconds)
+/// Returns the `exp` claim if the token is a JSON Web Token.
+fn token_expiry(token: &str) -> Option<Time> {
+    let claims = Base64UrlUnpadded::decode_vec(token.split('.').nth(1)?.trim_end_matches('=')).ok()?;
+    json::parse(&claims).ok()?["exp"].as_i64().map(Time::from_unix_seconds)
 }

@@ -1,1 +1,33 @@
-//! A Kubernetes API client.
+//! A Kubernetes API client that connects the way kubectl does.
+//!
+//! [`Client::open`] reads the kubeconfig and obtains credentials. [`Client::get`], [`Client::list`], [`Client::create`],
+//! [`Client::patch`] and [`Client::delete`] send one request to a path (see [`path_of`]); [`Client::request`] takes a
+//! [`Request`] with a [`Retry`] policy. [`wait`] polls until a deadline. Objects are untyped [`object::Value`] trees.
+//!
+//! The client is `Send + Sync` and runs on the caller's tokio runtime.
+//!
+//! # Invariants
+//!
+//! - A write is sent at most once, unless the caller marks it [`Request::idempotent`].
+//! - No error or log event contains a credential, and the user's credentials are never sent without TLS.
+
+mod auth;
+mod client;
+mod error;
+mod exec_plugin;
+mod kubeconfig;
+mod request;
+mod retry;
+mod streams;
+
+pub use client::{Client, RESPONSE_BYTES_MAX};
+pub use error::{
+    CredentialError, CredentialProblem, KubeconfigEntryError, KubeconfigError, OpenError, PluginConfigError,
+    PluginError, RequestError,
+};
+pub use host::http::{ConnectError, HttpError, Method};
+pub use host::url::escape;
+pub use kubeconfig::ClientConfig;
+pub use request::{APPLY_PATCH, JSON, JSON_PATCH, MERGE_PATCH, Request, STRATEGIC_MERGE_PATCH, path_of};
+pub use retry::{Retry, wait};
+pub use streams::{BodyStream, Container};

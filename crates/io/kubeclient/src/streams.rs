@@ -1,138 +1,147 @@
-//! Commands in running containers, and what containers write, as `kubectl exec` and `kubectl logs --follow` have them.
+//! Streaming requests: watches, container logs and `exec`.
 
-use super::server::{Refusal, Sender};
-use super::{Connection, list};
+use crate::client::{Client, RESPONSE_BYTES_MAX, status_error};
+use crate::error::RequestError;
 use futures::{SinkExt, StreamExt};
-use http::Response;
-use http_body_util::BodyExt;
-use hyper::body::{Bytes, Incoming};
+use host::http::{Bytes, StreamingResponse};
+use host::url::escape;
+use http::header;
 use object::json;
 use std::io::{Read, Write};
+use std::sync::Arc;
 use tokio_tungstenite::tungstenite::protocol::Message;
 
-/// How much is sent in one message.
+/// The size of one WebSocket message with input.
 const MESSAGE_BYTES: usize = 32 << 10;
-/// How much of what a command complains is kept.
-const COMPLAINT_BYTES_MAX: usize = 16 << 10;
+/// How much of a command's stderr is kept.
+const STDERR_BYTES_MAX: usize = 16 << 10;
 
-/// The streams of a command, by the numbers with which their messages begin (`remotecommand` in Kubernetes).
-const INPUT: u8 = 0;
-const OUTPUT: u8 = 1;
-const COMPLAINT: u8 = 2;
-const END: u8 = 3;
-/// Says that a stream has ended; known to `v5.channel.k8s.io`.
+/// The channel numbers that start each message (`remotecommand` in Kubernetes).
+const STDIN: u8 = 0;
+const STDOUT: u8 = 1;
+const STDERR: u8 = 2;
+const STATUS: u8 = 3;
+/// Closes a channel. Only `v5.channel.k8s.io` supports it.
 const CLOSE: u8 = 255;
 
 /// A container of a pod.
 #[derive(Clone, Copy, Debug)]
 pub struct Container<'a> {
-    /// The pod's namespace.
     pub namespace: &'a str,
-    /// The pod's name.
     pub pod: &'a str,
-    /// The container's own name.
     pub name: &'a str,
 }
 
 impl Container<'_> {
-    fn path(&self, what: &str) -> String {
-        let [namespace, pod, name] = [self.namespace, self.pod, self.name].map(list::escape);
-        format!("/api/v1/namespaces/{namespace}/pods/{pod}/{what}?container={name}")
+    fn path(&self, subresource: &str) -> String {
+        let [namespace, pod, name] = [self.namespace, self.pod, self.name].map(escape);
+        format!("/api/v1/namespaces/{namespace}/pods/{pod}/{subresource}?container={name}")
     }
 }
 
-/// What a container writes or a watch tells, as long as somebody reads it.
-pub struct Log {
-    /// It ends with its sender.
-    _sender: Sender,
-    answer: Response<Incoming>,
+/// The body of a watch or of a followed log. Dropping it closes the connection.
+pub struct BodyStream(StreamingResponse);
+
+impl BodyStream {
+    /// Returns the next bytes, or `None` when the stream ends or breaks. This is cancel-safe.
+    pub async fn next(&mut self) -> Option<Bytes> {
+        self.0.chunk().await.ok()?
+    }
 }
 
-impl Log {
-    /// Gives the next bytes, and nothing at the end.
-    pub async fn next(&mut self) -> Option<Bytes> {
-        loop {
-            let frame = self.answer.body_mut().frame().await?.ok()?;
-            if let Ok(bytes) = frame.into_data() {
-                return Some(bytes);
-            }
+impl Client {
+    /// Starts a watch. `path` includes the query with `watch=true`.
+    pub async fn watch(&self, path: &str) -> Result<BodyStream, RequestError> {
+        let mut response = self.open_stream(path).await?;
+        if response.status.is_success() {
+            return Ok(BodyStream(response));
+        }
+        let body = response.read(RESPONSE_BYTES_MAX).await?;
+        Err(status_error(response.status, &body, None, None))
+    }
+
+    /// Starts a streaming GET request. Returns `None` if the server responds with an error or compresses the body.
+    pub async fn try_stream(&self, path: &str) -> Result<Option<BodyStream>, RequestError> {
+        let response = self.open_stream(path).await?;
+        let is_usable =
+            response.status.is_success() && !response.headers.contains_key(header::CONTENT_ENCODING);
+        Ok(is_usable.then_some(BodyStream(response)))
+    }
+
+    /// Reads the log of a pod that has one container.
+    pub async fn log(&self, namespace: &str, pod: &str) -> Result<String, RequestError> {
+        let path = format!("/api/v1/namespaces/{}/pods/{}/log", escape(namespace), escape(pod));
+        match self.try_stream(&path).await? {
+            Some(mut log) => Ok(String::from_utf8_lossy(&log.0.read(RESPONSE_BYTES_MAX).await?).into_owned()),
+            // An ordinary request renews credentials, follows redirects and reports the server's error.
+            None => self.get(&path).await.map(|response| response.to_string()),
         }
     }
-}
 
-impl Connection {
-    /// Begins a watch.
-    ///
-    /// # Errors
-    /// [`Refusal`] when the server refuses, or no answer arrives.
-    pub async fn watch(&self, path: &str) -> Result<Log, Refusal> {
-        self.0.open_or_refuse(path).await.map(|(sender, answer)| Log { _sender: sender, answer })
+    /// Follows a container's log with timestamps, from `since` (RFC 3339) unless that is empty. Returns `None` if the
+    /// container has not started.
+    pub async fn follow(
+        &self,
+        container: Container<'_>,
+        since: &str,
+    ) -> Result<Option<BodyStream>, RequestError> {
+        let since = if since.is_empty() { String::new() } else { format!("&sinceTime={}", escape(since)) };
+        self.try_stream(&format!("{}&follow=true&timestamps=true{since}", container.path("log"))).await
     }
 
-    /// Begins to read what a container writes, each line with its time, from a time on; gives nothing where it has not started.
+    /// Runs a command in a container. All of `input` is sent first, and then the command's stdout is copied to `output`.
     ///
     /// # Errors
-    /// [`Refusal`] when no answer arrives.
-    pub async fn follow(&self, container: Container<'_>, since: &str) -> Result<Option<Log>, Refusal> {
-        let since =
-            if since.is_empty() { String::new() } else { format!("&sinceTime={}", list::escape(since)) };
-        let opened =
-            self.0.open(&format!("{}&follow=true&timestamps=true{since}", container.path("log"))).await?;
-        Ok(opened.map(|(sender, answer)| Log { _sender: sender, answer }))
-    }
-
-    /// Runs a command in a container: `input` is read to its end and given to it, and what it writes goes to `output`.
-    ///
-    /// # Errors
-    /// [`Refusal`] when it cannot be run, ends otherwise than with code 0, or one of both ends breaks off: in the words of the command,
-    /// if it had any.
+    /// [`RequestError::CommandFailed`] if the command exits with a code other than 0.
     pub async fn exec(
         &self,
         container: Container<'_>,
-        words: &[&str],
+        command: &[&str],
         input: &mut dyn Read,
         output: &mut dyn Write,
-    ) -> Result<(), Refusal> {
-        let words: String = words.iter().map(|word| format!("&command={}", list::escape(word))).collect();
-        let path = format!("{}&stdin=true&stdout=true&stderr=true{words}", container.path("exec"));
-        let opening = self.0.open_socket(&path, "v5.channel.k8s.io, v4.channel.k8s.io");
-        let opened = tokio::time::timeout(self.0.request_timeout, opening).await;
-        let (mut socket, protocol) = opened.unwrap_or_else(|_| Err(self.0.late()))?;
-        let lost =
-            |error: &dyn std::fmt::Display| Refusal::silence(format!("the connection was lost: {error}"));
-        let mut buffer = vec![INPUT; MESSAGE_BYTES];
+    ) -> Result<(), RequestError> {
+        let command: String = command.iter().map(|word| format!("&command={}", escape(word))).collect();
+        let path = format!("{}&stdin=true&stdout=true&stderr=true{command}", container.path("exec"));
+        let opening = self.open_websocket(&path, "v5.channel.k8s.io, v4.channel.k8s.io");
+        let (mut socket, protocol) = self.within_timeout(opening).await?;
+        let mut buffer = vec![STDIN; MESSAGE_BYTES];
         loop {
-            let length = input.read(&mut buffer[1..]).map_err(|error| lost(&error))?;
+            let length = input.read(&mut buffer[1..]).map_err(interrupted)?;
             if length == 0 {
                 break;
             }
-            socket.send(Message::binary(buffer[..=length].to_vec())).await.map_err(|error| lost(&error))?;
+            socket.send(Message::binary(buffer[..=length].to_vec())).await.map_err(interrupted)?;
         }
         if protocol.starts_with("v5") {
-            socket.send(Message::binary(vec![CLOSE, INPUT])).await.map_err(|error| lost(&error))?;
+            socket.send(Message::binary(vec![CLOSE, STDIN])).await.map_err(interrupted)?;
         }
-        let mut complaint = Vec::new();
+        let mut stderr = Vec::new();
         while let Some(message) = socket.next().await {
-            let message = message.map_err(|error| lost(&error))?;
+            let message = message.map_err(interrupted)?;
             let Message::Binary(bytes) = message else { continue };
             match bytes.split_first() {
-                Some((&OUTPUT, bytes)) => output.write_all(bytes).map_err(|error| lost(&error))?,
-                Some((&COMPLAINT, bytes)) => {
-                    let left = COMPLAINT_BYTES_MAX.saturating_sub(complaint.len());
-                    complaint.extend_from_slice(&bytes[..bytes.len().min(left)]);
+                Some((&STDOUT, bytes)) => output.write_all(bytes).map_err(interrupted)?,
+                Some((&STDERR, bytes)) => {
+                    let left = STDERR_BYTES_MAX.saturating_sub(stderr.len());
+                    stderr.extend_from_slice(&bytes[..bytes.len().min(left)]);
                 }
-                Some((&END, bytes)) => {
+                Some((&STATUS, bytes)) => {
                     let status = json::parse(bytes).unwrap_or_default();
                     if status["status"] == "Success" {
                         return Ok(());
                     }
-                    let said = String::from_utf8_lossy(&complaint);
-                    let said = if said.trim().is_empty() { status["message"].str() } else { said.trim() };
-                    return Err(Refusal::silence(said));
+                    let stderr = String::from_utf8_lossy(&stderr);
+                    let message =
+                        if stderr.trim().is_empty() { status["message"].str() } else { stderr.trim() };
+                    return Err(RequestError::CommandFailed { message: message.to_owned() });
                 }
                 _ => {}
             }
         }
-        Err(Refusal::silence("the connection was closed before the command had ended"))
+        Err(RequestError::ExecClosed)
     }
+}
+
+fn interrupted(error: impl std::error::Error + Send + Sync + 'static) -> RequestError {
+    RequestError::ExecInterrupted(Arc::new(error))
 }

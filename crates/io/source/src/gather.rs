@@ -13,12 +13,11 @@ pub(crate) use manifests::is_stored;
 use crate::cores::by_parts;
 use crate::helm::keep_manifests;
 use crate::redact::redact;
-use crate::{Loaded, NowFrom, Objects, Options, Origin, PlacedObject, Record, SourceError, Trouble};
+use crate::{LoadProblem, Loaded, NowFrom, Objects, Options, Origin, PlacedObject, Record, SourceError};
 use batch::{Given, Place};
 use kinds::Kinds;
 use object::{GroupVersion, ObjectExt, Text, Time, Value};
 use std::collections::HashMap;
-use std::time::SystemTime;
 use view::{Problem, Unread, View, latest_time, mend_times, newest_time};
 use whole::{Coverage, Whole};
 
@@ -127,14 +126,14 @@ pub(crate) fn objects(mut batch: Batch) -> Objects {
     Objects { objects, newest, troubles: sorted(troubles), notes, record }
 }
 
-fn sorted(mut troubles: Vec<Trouble>) -> Vec<Trouble> {
+fn sorted(mut troubles: Vec<LoadProblem>) -> Vec<LoadProblem> {
     troubles.sort_by(|a, b| (&a.file, a.document, a.item).cmp(&(&b.file, b.document, b.item)));
     let folded = fold_alike(troubles);
-    let of_file = |troubles: &[Trouble]| {
-        let more = troubles.get(TROUBLES_PER_FILE_MAX).map(|next| Trouble {
+    let of_file = |troubles: &[LoadProblem]| {
+        let more = troubles.get(TROUBLES_PER_FILE_MAX).map(|next| LoadProblem {
             file: next.file.clone(),
             message: format!("{} more errors are not shown", troubles.len() - TROUBLES_PER_FILE_MAX),
-            ..Trouble::default()
+            ..LoadProblem::default()
         });
         troubles.iter().take(TROUBLES_PER_FILE_MAX).cloned().chain(more).collect::<Vec<_>>()
     };
@@ -167,7 +166,7 @@ struct Gathering<'a> {
     not_for_clusters: Vec<String>,
     renewed: Vec<String>,
     unnamed: Vec<String>,
-    conflicts: Vec<Trouble>,
+    conflicts: Vec<LoadProblem>,
 }
 
 impl<'a> Gathering<'a> {
@@ -175,7 +174,7 @@ impl<'a> Gathering<'a> {
         mut objects: Vec<Given>,
         files: &'a [batch::FileName],
         Form { is_raw, secrets }: Form,
-        troubles: &mut Vec<Trouble>,
+        troubles: &mut Vec<LoadProblem>,
     ) -> Self {
         by_parts(&mut objects, |part| part.iter().for_each(|given| ::redact::learn(&given.object)));
         crate::redact::keep_names_visible(objects.iter().map(|given| &given.object));
@@ -213,7 +212,7 @@ impl<'a> Gathering<'a> {
         notes.into_iter().flatten().collect()
     }
 
-    fn add(&mut self, mut given: Given) -> Result<(), Trouble> {
+    fn add(&mut self, mut given: Given) -> Result<(), LoadProblem> {
         let object = &mut given.object;
         if kindless::is_for_kustomize(object) {
             self.not_for_clusters.push(self.files[given.place.file].name.clone());
@@ -359,29 +358,23 @@ fn moment(at: Option<Time>, kept: &mut [Given]) -> (Time, Time, NowFrom) {
     match newest.into_iter().flatten().max() {
         Some(newest) => match latest_time(objects(), newest) {
             Some(latest) => (newest, latest, NowFrom::Renewals),
-            None => (newest, clock(), NowFrom::Objects),
+            None => (newest, host::clock::now(), NowFrom::Objects),
         },
-        None => (clock(), clock(), NowFrom::Clock),
+        None => (host::clock::now(), host::clock::now(), NowFrom::Clock),
     }
 }
 
-/// Gives this machine's time, whole seconds.
-pub fn clock() -> Time {
-    let since = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
-    Time::from_unix_seconds(i64::try_from(since.as_secs()).unwrap_or_default())
-}
-
 /// Says what the view itself would not take.
-fn refused(problem: &Problem, places: &[Place], files: &[batch::FileName]) -> Trouble {
+fn refused(problem: &Problem, places: &[Place], files: &[batch::FileName]) -> LoadProblem {
     match problem {
         Problem::NotAnObject { position, reason } => places[*position].trouble(files, reason.clone()),
-        other => Trouble { message: other.to_string(), ..Trouble::default() },
+        other => LoadProblem { message: other.to_string(), ..LoadProblem::default() },
     }
 }
 
 /// Tells once what is wrong with many items of one List alike.
-fn fold_alike(troubles: Vec<Trouble>) -> Vec<Trouble> {
-    let mut folded: Vec<(Trouble, usize)> = Vec::new();
+fn fold_alike(troubles: Vec<LoadProblem>) -> Vec<LoadProblem> {
+    let mut folded: Vec<(LoadProblem, usize)> = Vec::new();
     for trouble in troubles {
         match folded.last_mut() {
             Some((first, more))

@@ -1,7 +1,7 @@
 //! Where views come from: a live cluster, a file, a folder or a stream of manifests and dumps.
 //!
 //! Every source gives the same: a [`Loaded`] with its [`view::View`], the origin of its "now", and everything that
-//! could not be read, named. Nothing is lost in silence: one broken document among a thousand is a [`Trouble`] that
+//! could not be read, named. Nothing is lost in silence: one broken document among a thousand is a [`LoadProblem`] that
 //! says file, document, line and column, and the other 999 are loaded.
 //!
 //! ```
@@ -47,17 +47,15 @@ mod helm;
 mod loaded;
 mod record;
 pub mod redact;
-#[path = "../../host/src/tls.rs"]
-pub mod tls;
+mod transition; // TRANSITION
 
 pub use cluster::{
-    Access, BYTES_PER_ANSWER_MAX, Connection, Container, Log, OBJECTS_MAX, Outgoing, PAGE_OBJECTS, Refusal,
-    Url, apply_dry, data_of, escape, path_of, read_cluster, read_data, read_secret, reason, unescape,
+    DataError, OBJECTS_MAX, PAGE_OBJECTS, apply_dry, data_of, read_cluster, read_data, read_secret,
 };
 pub use error::SourceError;
 pub use files::{
     FILE_BYTES_MAX, FILES_MAX, TOTAL_BYTES_MAX, read_objects, read_path, read_paths, read_stream, read_text,
 };
-pub use gather::clock;
-pub use loaded::{CUSTOM, Loaded, NowFrom, Objects, Options, Origin, PlacedObject, Progress, Trouble};
+pub use loaded::{CUSTOM, LoadProblem, Loaded, NowFrom, Objects, Options, Origin, PlacedObject, Progress};
 pub use record::{PLACEHOLDER_ANNOTATION, RECORD_FORMAT, RECORD_PATH, ReadList, Record, UnreadList};
+pub use transition::*; // TRANSITION

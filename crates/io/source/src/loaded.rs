@@ -90,7 +90,7 @@ pub struct Loaded {
     /// Secrets are masked.
     pub manifests: Vec<PlacedObject>,
     /// What was given and could not be read or understood: of it, nothing was judged.
-    pub troubles: Vec<Trouble>,
+    pub troubles: Vec<LoadProblem>,
     /// What the user may want to know, one sentence each; nothing was lost by it.
     pub notes: Vec<String>,
     /// What a copy says of itself, or what one of a live cluster would say.
@@ -105,7 +105,7 @@ pub struct Objects {
     /// The newest time in them: they were written no earlier than that.
     pub newest: Option<Time>,
     /// What was given and could not be read or understood.
-    pub troubles: Vec<Trouble>,
+    pub troubles: Vec<LoadProblem>,
     /// What the user may want to know, one sentence each; nothing was lost by it.
     pub notes: Vec<String>,
     /// What a copy says of itself.
@@ -174,7 +174,7 @@ impl fmt::Display for NowFrom {
 
 /// Something that was given and could not be read or understood.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Trouble {
+pub struct LoadProblem {
     /// The file, `stdin` for a stream.
     pub file: String,
     /// The document within the file, from 1.
@@ -189,7 +189,7 @@ pub struct Trouble {
     pub message: String,
 }
 
-impl fmt::Display for Trouble {
+impl fmt::Display for LoadProblem {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.file)?;
         if let Some(line) = self.line {

@@ -1,7 +1,8 @@
 //! Live clusters, played by a server on the loopback.
 
+use kubeclient::{Client, ClientConfig, OpenError};
 use object::{ObjectExt, Value, json, value};
-use source::{Access, Loaded, NowFrom, Options, Origin, Progress, SourceError, read_cluster};
+use source::{Loaded, NowFrom, Options, Origin, Progress, SourceError};
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 use testkit::{HttpReply, HttpRequest, HttpServer, Scratch};
@@ -69,13 +70,13 @@ fn server(
     })
 }
 
-fn access(folder: &Scratch, url: &str) -> Access {
+fn access(folder: &Scratch, url: &str) -> ClientConfig {
     let text = format!(
         "{{kind: Config, apiVersion: v1, current-context: play, \
          contexts: [{{name: play, context: {{cluster: c, user: u}}}}, {{name: other, context: {{cluster: c}}}}], \
          clusters: [{{name: c, cluster: {{server: '{url}'}}}}], users: [{{name: u, user: {{token: t}}}}]}}"
     );
-    Access {
+    ClientConfig {
         kubeconfigs: vec![folder.write("kubeconfig", text)],
         all_must_exist: true,
         context: None,
@@ -94,6 +95,11 @@ fn unread(loaded: &Loaded) -> Vec<String> {
 
 fn lists_of(server: &HttpServer, path: &str) -> usize {
     server.requests().iter().filter(|request| request.path() == path).count()
+}
+
+fn read_cluster(config: &ClientConfig, options: &Options<'_>) -> Result<Loaded, SourceError> {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
+    runtime.block_on(async { source::read_cluster(&Client::open(config).await?, options).await })
 }
 
 #[test]
@@ -365,7 +371,7 @@ fn what_is_too_slow_is_unread_and_the_rest_is_read() {
     access.request_timeout = Duration::from_secs(1);
     let loaded =
         read_cluster(&access, &Options::default()).expect_err("the kubeconfig is gone with its folder");
-    assert!(matches!(loaded, SourceError::NoSuchPath { .. }));
+    assert!(matches!(loaded, SourceError::Open(OpenError::NoSuchFile { .. })));
     let folder = Scratch::new();
     access.kubeconfigs = self::access(&folder, &server.url()).kubeconfigs;
     let loaded = read_cluster(&access, &Options::default()).unwrap();
@@ -394,7 +400,7 @@ fn credentials_that_are_not_accepted_end_the_reading() {
     let server = HttpServer::start(|_| refuse(401, "Unauthorized"));
     let folder = Scratch::new();
     let error = read_cluster(&access(&folder, &server.url()), &Options::default()).unwrap_err();
-    assert!(matches!(error, SourceError::Refused { code: 401, .. }), "{error}");
+    assert!(matches!(&error, SourceError::Discovery { source, .. } if source.code() == Some(401)), "{error}");
 }
 
 #[test]
@@ -414,19 +420,22 @@ fn a_server_that_is_not_there_is_named() {
 fn kubeconfigs_that_cannot_be_used_say_why() {
     let folder = Scratch::new();
     let good = access(&folder, "http://127.0.0.1:9");
-    let error = |access: &Access| read_cluster(access, &Options::default()).unwrap_err();
+    let error = |access: &ClientConfig| read_cluster(access, &Options::default()).unwrap_err();
 
-    let other = Access { context: Some("staging".to_owned()), ..good.clone() };
-    assert!(matches!(error(&other), SourceError::NoSuchContext { known, .. } if known == ["play", "other"]));
+    let other = ClientConfig { context: Some("staging".to_owned()), ..good.clone() };
+    assert!(
+        matches!(error(&other), SourceError::Open(OpenError::NoSuchContext { known, .. }) if known == ["play", "other"])
+    );
 
-    let missing = Access { kubeconfigs: vec![folder.path().join("nothing")], ..good.clone() };
-    assert!(matches!(error(&missing), SourceError::NoSuchPath { .. }));
-    let optional = Access { all_must_exist: false, ..missing };
-    assert!(matches!(error(&optional), SourceError::NoKubeconfig { .. }));
+    let missing = ClientConfig { kubeconfigs: vec![folder.path().join("nothing")], ..good.clone() };
+    assert!(matches!(error(&missing), SourceError::Open(OpenError::NoSuchFile { .. })));
+    let optional = ClientConfig { all_must_exist: false, ..missing };
+    assert!(matches!(error(&optional), SourceError::Open(OpenError::NoKubeconfig { .. })));
 
-    let broken = Access { kubeconfigs: vec![folder.write("broken", "clusters: [{name")], ..good.clone() };
-    assert!(matches!(error(&broken), SourceError::Kubeconfig { .. }));
+    let broken =
+        ClientConfig { kubeconfigs: vec![folder.write("broken", "clusters: [{name")], ..good.clone() };
+    assert!(matches!(error(&broken), SourceError::Open(OpenError::Kubeconfig { .. })));
 
-    let empty = Access { kubeconfigs: vec![folder.write("empty", "kind: Config")], ..good };
-    assert!(matches!(error(&empty), SourceError::NoCurrentContext { .. }));
+    let empty = ClientConfig { kubeconfigs: vec![folder.write("empty", "kind: Config")], ..good };
+    assert!(matches!(error(&empty), SourceError::Open(OpenError::NoCurrentContext { .. })));
 }

@@ -157,7 +157,11 @@ pub fn serve(config: Config, options: &Options) -> Result<(), String> {
 async fn run(config: Config, options: &Options) -> Result<(), String> {
     let Options { access, listen, say, .. } = options;
     let cluster = match Connection::open(access).await {
-        Err(source::SourceError::NoKubeconfig { .. }) if !config.watches() && !access.all_must_exist => None,
+        Err(source::SourceError::Open(source::OpenError::NoKubeconfig { .. }))
+            if !config.watches() && !access.all_must_exist =>
+        {
+            None
+        }
         opened => {
             Some(opened.map_err(|error| format!("{error}; name the cluster by --kubeconfig and --context"))?)
         }

@@ -257,9 +257,9 @@ impl RunArgs {
         Arc::new(move |kind, name, key| {
             let own = given.iter().find(|object| object.kind() == kind && object.name() == name);
             let resource = if kind == "Secret" { "secrets" } else { "configmaps" };
-            let data = own
-                .map(source::data_of)
-                .or_else(|| source::read_data(&access, resource, &namespace, name).ok())?;
+            let data = own.map(source::data_of).or_else(|| {
+                crate::runtime::block_on(source::read_data(&access, resource, &namespace, name)).ok()
+            })?;
             let text = |value: &Vec<u8>| String::from_utf8_lossy(value).into_owned();
             if kind == "Secret" && key.is_empty() {
                 // A whole Secret also holds user names and ports, which must stay readable.

@@ -1,21 +1,19 @@
-//! Which proxy leads to a server: `HTTPS_PROXY`, `HTTP_PROXY` and `NO_PROXY` as Go reads them.
+//! Proxy selection from `HTTPS_PROXY`, `HTTP_PROXY` and `NO_PROXY`.
 //!
-//! The rules are those of `golang.org/x/net/http/httpproxy`, which kubectl goes by.
+//! The rules are those of `golang.org/x/net/http/httpproxy`, which kubectl uses.
 
-use super::url::Url;
+use super::error::ConnectError;
+use crate::url::Url;
 use std::net::IpAddr;
 
-/// The schemes of proxies that can be spoken to.
+/// The supported proxy schemes.
 const SCHEMES: [&str; 4] = ["http", "https", "socks5", "socks5h"];
 
-/// Gives the proxy that the environment names for a server, if there is one.
-///
-/// # Errors
-/// When a variable names something that is no proxy; the text does not repeat its value, which may hold a password.
+/// Returns the proxy that the environment selects for a server.
 pub(super) fn from_environment(
     server: &Url,
     variable: &dyn Fn(&str) -> Option<String>,
-) -> Result<Option<Url>, String> {
+) -> Result<Option<Url>, ConnectError> {
     let set = |names: [&'static str; 2]| {
         let found = names.into_iter().find_map(|name| Some((name, variable(name)?)));
         found.filter(|(_, value)| !value.trim().is_empty())
@@ -30,11 +28,11 @@ pub(super) fn from_environment(
     let proxy = Url::parse(&value).or_else(|| Url::parse(&format!("http://{value}")));
     match proxy.filter(|proxy| SCHEMES.contains(&proxy.scheme.as_str())) {
         Some(proxy) => Ok(Some(proxy)),
-        None => Err(format!("{name} names no proxy: write it as in http://proxy.example.com:3128")),
+        None => Err(ConnectError::InvalidProxyVariable { name }),
     }
 }
 
-/// Tells whether a server is reached without the proxy of the environment.
+/// Returns whether a server bypasses the proxy.
 fn is_direct(host: &str, port: u16, exceptions: &str) -> bool {
     let host = host.to_lowercase();
     let address: Option<IpAddr> = host.parse().ok();
@@ -44,7 +42,7 @@ fn is_direct(host: &str, port: u16, exceptions: &str) -> bool {
     exceptions.split(',').any(|rule| matches(rule.trim().to_lowercase().as_str(), &host, address, port))
 }
 
-/// Tells whether one entry of `NO_PROXY` speaks of a server.
+/// Returns whether one entry of `NO_PROXY` matches a server.
 fn matches(rule: &str, host: &str, address: Option<IpAddr>, port: u16) -> bool {
     if rule == "*" {
         return true;
@@ -61,7 +59,7 @@ fn matches(rule: &str, host: &str, address: Option<IpAddr>, port: u16) -> bool {
         (Ok(named), Some(address)) => named.to_canonical() == address.to_canonical(),
         (Ok(_), None) | (Err(_), Some(_)) => false,
         (Err(_), None) => match name.strip_prefix("*.").or_else(|| name.strip_prefix('.')) {
-            // With a dot before it the domain itself is not meant.
+            // A leading dot matches subdomains only.
             Some(domain) => host.strip_suffix(domain).is_some_and(|before| before.ends_with('.')),
             None => host.strip_suffix(name).is_some_and(|before| before.is_empty() || before.ends_with('.')),
         },
@@ -79,7 +77,7 @@ fn split_port(rule: &str) -> (&str, Option<&str>) {
     }
 }
 
-/// Tells whether an address lies in a network of so many leading bits.
+/// Returns whether an address is in the CIDR range `network/bits`.
 fn contains(network: IpAddr, bits: u32, address: IpAddr) -> bool {
     let number = |address: IpAddr| match address.to_canonical() {
         IpAddr::V4(address) => (32_u32, u128::from(address.to_bits())),
@@ -101,7 +99,8 @@ mod tests {
         let variable = |name: &str| {
             environment.iter().find(|(known, _)| *known == name).map(|(_, value)| (*value).to_owned())
         };
-        let proxy = from_environment(&Url::parse(server).unwrap(), &variable)?;
+        let proxy =
+            from_environment(&Url::parse(server).unwrap(), &variable).map_err(|error| error.to_string())?;
         Ok(proxy.map(|proxy| proxy.to_string()).unwrap_or_default())
     }
 

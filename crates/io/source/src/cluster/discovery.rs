@@ -1,10 +1,11 @@
 //! What an API server serves, in both forms in which it says so.
 
-use super::server::{Refusal, Server};
 use crate::gather::kinds::built_in;
 use crate::{Options, SourceError};
 use futures::StreamExt;
 use futures::stream;
+use host::tls::HandshakeError;
+use kubeclient::{Client, ConnectError, JSON, Request, RequestError, Retry};
 use object::{GroupResource, Text, Value};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
@@ -26,7 +27,7 @@ pub(super) struct Resource {
     pub kind: String,
     pub namespaced: bool,
     /// Whether another server may answer for it: one that an APIService names.
-    pub is_foreign: bool,
+    pub is_extension: bool,
     /// Whether its objects are kept, and not made for each answer.
     pub is_stored: bool,
 }
@@ -54,10 +55,48 @@ impl Resource {
 /// How many groups are asked for at the same time.
 const GROUPS_AT_ONCE: usize = 6;
 
-/// Asks the server what it serves of what is wanted.
-pub(super) async fn discover(server: &Server, options: &Options<'_>) -> Result<Discovered, SourceError> {
+/// Requests `/version`, which also shows whether the server is reachable. Returns `None` if the user may not read it.
+pub(super) async fn version(client: &Client) -> Result<Option<String>, SourceError> {
+    let error = match get(client, "/version", JSON, false).await {
+        Ok(response) => return Ok(response["gitVersion"].as_str().map(str::to_owned)),
+        Err(error) => error,
+    };
+    match error.code() {
+        Some(401) => Err(discovery_error(client, error)),
+        Some(_) => Ok(None),
+        None => {
+            let cause = error.connect_error().map(ConnectError::root_cause);
+            let is_alert = matches!(cause, Some(ConnectError::Tls(HandshakeError::Alert(_))));
+            Err(SourceError::Unreachable {
+                server: client.server(),
+                context: client.context().to_owned(),
+                source: Box::new(error),
+                credential_problem: if is_alert { client.credential_problem().await } else { None },
+            })
+        }
+    }
+}
+
+/// Sends a GET request with client-go's retries. A 503 of an extension API is not retried, because its aggregated API
+/// server may stay down.
+pub(super) async fn get(
+    client: &Client,
+    path: &str,
+    accept: &'static str,
+    is_extension: bool,
+) -> Result<Value, RequestError> {
+    let retry = if is_extension {
+        Retry::CLIENT_GO.when(|error| error.invites_retry() && error.code() != Some(503))
+    } else {
+        Retry::CLIENT_GO
+    };
+    client.request(Request::get(path).accept(accept).retry(retry)).await
+}
+
+/// Discovers the resources of the requested API groups.
+pub(super) async fn discover(client: &Client, options: &Options<'_>) -> Result<Discovered, SourceError> {
     let mut found = Found::default();
-    let core = server.get("/api", ACCEPT, false).await.map_err(|refusal| refused(server, refusal))?;
+    let core = get(client, "/api", ACCEPT, false).await.map_err(|error| discovery_error(client, error))?;
     let mut places: Vec<(String, String, String)> = Vec::new();
     match core["kind"].str() {
         "APIGroupDiscoveryList" => found.add_aggregated(&core),
@@ -69,9 +108,9 @@ pub(super) async fn discover(server: &Server, options: &Options<'_>) -> Result<D
         }
     }
     // Who may read the core group but none of the others still sees pods.
-    match server.get("/apis", ACCEPT, false).await {
-        Err(refusal) if refusal.code == 401 || refusal.code == 0 => return Err(refused(server, refusal)),
-        Err(refusal) => found.lose(None, &refusal.reason),
+    match get(client, "/apis", ACCEPT, false).await {
+        Err(error) if matches!(error.code(), None | Some(401)) => return Err(discovery_error(client, error)),
+        Err(error) => found.lose(None, &error.to_string()),
         Ok(groups) if groups["kind"] == "APIGroupDiscoveryList" => found.add_aggregated(&groups),
         Ok(groups) => {
             for group in groups["groups"].items().iter().filter(|group| options.wants_of(group["name"].str()))
@@ -84,28 +123,30 @@ pub(super) async fn discover(server: &Server, options: &Options<'_>) -> Result<D
             }
         }
     }
-    let asked = places.iter().map(|(group, _, path)| server.get(path, "application/json", is_foreign(group)));
+    let asked = places.iter().map(|(group, _, path)| get(client, path, JSON, is_extension(group)));
     let answers: Vec<_> = stream::iter(asked).buffered(GROUPS_AT_ONCE).collect().await;
     for ((group, version, path), answer) in places.iter().zip(answers) {
         match answer {
             Ok(list) => found.add_list(group, version, &list),
-            Err(refusal) => found.lose(Some(group), &format!("{path}: {}", refusal.reason)),
+            Err(error) => found.lose(Some(group), &format!("{path}: {error}")),
         }
     }
     Ok(found.finish())
 }
 
 /// Tells whether a server of its own may answer for a group, which may be out of order while all others are well.
-fn is_foreign(group: &str) -> bool {
+fn is_extension(group: &str) -> bool {
     static OWN: LazyLock<BTreeSet<Text>> =
         LazyLock::new(|| built_in().map(|resource| resource.group).collect());
     !OWN.contains(group)
 }
 
-fn refused(server: &Server, refusal: Refusal) -> SourceError {
-    let (address, context) = (server.address.clone(), server.context.clone());
-    let Refusal { code, reason, .. } = refusal;
-    SourceError::Refused { server: address, context, reason, code }
+fn discovery_error(client: &Client, error: RequestError) -> SourceError {
+    SourceError::Discovery {
+        server: client.server(),
+        context: client.context().to_owned(),
+        source: Box::new(error),
+    }
 }
 
 /// Gives the versions of a group in the older form, the preferred one first.
@@ -170,9 +211,17 @@ impl Found {
         if can_be_listed && !plural.contains('/') && !kind.is_empty() {
             let (group, version) = (group.to_owned(), version.to_owned());
             let (plural, kind) = (plural.to_owned(), kind.to_owned());
-            let is_foreign = is_foreign(&group);
+            let is_extension = is_extension(&group);
             let is_stored = verbs.items().iter().any(|verb| *verb == "create");
-            self.resources.push(Resource { group, version, plural, kind, namespaced, is_foreign, is_stored });
+            self.resources.push(Resource {
+                group,
+                version,
+                plural,
+                kind,
+                namespaced,
+                is_extension,
+                is_stored,
+            });
         }
     }
 

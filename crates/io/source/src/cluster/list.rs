@@ -1,13 +1,13 @@
 //! Listing: page by page, resource by resource, and namespace by namespace where only some may be read.
 
-use super::discovery::{Discovered, Resource};
-use super::server::{Refusal, Server};
-use super::{is_namespace, names, stored};
+use super::discovery::{self, Discovered, Resource};
+use super::{is_namespace, names, watch_list};
 use crate::helm::keep_manifests;
 use crate::redact::{redact, redact_for_copy};
 use crate::{Options, Progress, ReadList, SourceError};
 use futures::StreamExt;
 use futures::stream;
+use kubeclient::{Client, JSON, RequestError, escape, path_of};
 use object::{GroupResource, GroupVersionResource, ObjectExt, Value};
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
@@ -35,6 +35,27 @@ const SINGLE_LISTS_MAX: usize = 2_000;
 /// Custom resources of which there are more than this are not glanced at.
 const GLANCED_MAX: usize = 100;
 
+/// Why a list is incomplete.
+#[derive(Clone, Debug, thiserror::Error)]
+enum ListError {
+    #[error(transparent)]
+    Request(#[from] RequestError),
+    #[error("not asked for: the API server had stopped answering")]
+    Skipped,
+    #[error("the answer is no list")]
+    NotAList,
+    #[error("more than {} objects in all", OBJECTS_MAX)]
+    TooManyObjects,
+    #[error("the API server gave the same page twice")]
+    RepeatedPage,
+}
+
+impl ListError {
+    fn has_code(&self, code: u16) -> bool {
+        matches!(self, Self::Request(error) if error.code() == Some(code))
+    }
+}
+
 /// What was listed.
 #[derive(Debug, Default)]
 pub(super) struct Listed {
@@ -49,7 +70,7 @@ pub(super) struct Listed {
 
 /// Reads lists, and tells how far it is.
 pub(super) struct Reader<'a> {
-    server: &'a Server,
+    client: &'a Client,
     options: &'a Options<'a>,
     total: usize,
     objects: Cell<usize>,
@@ -59,7 +80,7 @@ pub(super) struct Reader<'a> {
     /// Whether the server may stream lists.
     streams: Cell<bool>,
     /// Groups behind which a server of their own is out of order, with what it answered.
-    down: RefCell<BTreeMap<String, Refusal>>,
+    down: RefCell<BTreeMap<String, ListError>>,
 }
 
 /// One list: what was read of it, and why there is no more.
@@ -67,16 +88,16 @@ struct Outcome<'a> {
     resource: &'a Resource,
     namespace: Option<String>,
     objects: Vec<Value>,
-    refusal: Option<Refusal>,
+    error: Option<ListError>,
     revision: String,
     is_stored_form: bool,
 }
 
 impl<'a> Reader<'a> {
-    pub(super) fn new(server: &'a Server, options: &'a Options<'a>) -> Self {
+    pub(super) fn new(client: &'a Client, options: &'a Options<'a>) -> Self {
         let (objects, done, silences) = (Cell::new(0), Cell::new(0), Cell::new(0));
         let (streams, down) = (Cell::new(true), RefCell::default());
-        Self { server, options, total: 0, objects, done, silences, streams, down }
+        Self { client, options, total: 0, objects, done, silences, streams, down }
     }
 
     /// Lists what was asked for of what there is.
@@ -88,13 +109,13 @@ impl<'a> Reader<'a> {
         };
         let mut wanted: Vec<&Resource> = discovered.resources.iter().filter(is_wanted).collect();
         // What other servers answer for comes last, so that nothing waits for one that does not.
-        wanted.sort_by_key(|resource| resource.is_foreign);
+        wanted.sort_by_key(|resource| resource.is_extension);
         self.total = wanted.len();
         if let (Some(namespace), Some(namespaces)) = (self.options.namespace, namespaces) {
             let outcome = self.list(namespaces, None).await;
-            if outcome.refusal.is_none() && outcome.objects.is_empty() {
+            if outcome.error.is_none() && outcome.objects.is_empty() {
                 // Nothing in it would look like everything being well.
-                let place = format!("context {}", self.server.context);
+                let place = format!("context {}", self.client.context());
                 return Err(SourceError::NoSuchNamespace { namespace: namespace.to_owned(), place });
             }
             let before = wanted.len();
@@ -108,7 +129,7 @@ impl<'a> Reader<'a> {
         let lists = wanted.into_iter().map(|resource| self.list(resource, within(resource)));
         let outcomes: Vec<Outcome<'_>> = stream::iter(lists).buffer_unordered(LISTS_AT_ONCE).collect().await;
         let is_narrower = |outcome: &Outcome<'_>| {
-            let is_forbidden = outcome.refusal.as_ref().is_some_and(|refusal| refusal.code == 403);
+            let is_forbidden = outcome.error.as_ref().is_some_and(|error| error.has_code(403));
             is_forbidden && outcome.resource.namespaced && self.options.namespace.is_none()
         };
         let (refused, read): (Vec<_>, Vec<_>) = outcomes.into_iter().partition(is_narrower);
@@ -132,7 +153,7 @@ impl<'a> Reader<'a> {
         }
         let is_in_passing = |resource: &&Resource| {
             let is_read = self.options.wants(&resource.name()) || listed.named.contains(&resource.name());
-            self.options.glances() && resource.is_foreign && !is_read
+            self.options.glances() && resource.is_extension && !is_read
         };
         let in_passing = discovered.resources.iter().filter(is_in_passing);
         let glances = in_passing.map(|resource| self.glance(resource, within(resource)));
@@ -167,7 +188,7 @@ impl<'a> Reader<'a> {
             let lists = namespaces.iter().map(|namespace| self.list(resource, Some(namespace.clone())));
             let single: Vec<Outcome<'_>> =
                 stream::iter(lists).buffer_unordered(LISTS_AT_ONCE).collect().await;
-            if single.iter().all(|outcome| outcome.refusal.is_some() && outcome.objects.is_empty()) {
+            if single.iter().all(|outcome| outcome.error.is_some() && outcome.objects.is_empty()) {
                 // Nowhere is one fact, not as many as there are namespaces.
                 listed.add(outcome);
             } else {
@@ -185,7 +206,7 @@ impl<'a> Reader<'a> {
         let path = self.path(resource, namespace.as_deref());
         let (objects, revision) = (Vec::new(), String::new());
         let mut outcome =
-            Outcome { resource, namespace, objects, refusal: None, revision, is_stored_form: false };
+            Outcome { resource, namespace, objects, error: None, revision, is_stored_form: false };
         if let Some((objects, revision)) = self.stream(&path).await {
             self.objects.set(self.objects.get() + objects.len());
             (outcome.objects, outcome.revision) = (self.kept(objects), revision);
@@ -198,12 +219,12 @@ impl<'a> Reader<'a> {
             self.objects.set(self.objects.get() - outcome.objects.len());
             outcome.objects.clear();
             let read = self.pages(&path, resource, page_objects, &mut outcome.objects).await;
-            (outcome.revision, outcome.refusal) = match read {
+            (outcome.revision, outcome.error) = match read {
                 Ok(revision) => (revision, None),
-                Err(refusal) => (String::new(), Some(refusal)),
+                Err(error) => (String::new(), Some(error)),
             };
             // The first page cannot expire; who says so means something else.
-            let has_expired = outcome.refusal.as_ref().is_some_and(|refusal| refusal.code == 410);
+            let has_expired = outcome.error.as_ref().is_some_and(|error| error.has_code(410));
             if !has_expired || outcome.objects.is_empty() {
                 break;
             }
@@ -218,7 +239,7 @@ impl<'a> Reader<'a> {
         if !self.options.stored_form || !self.streams.get() {
             return None;
         }
-        let streamed = stored::stream(self.server, path).await;
+        let streamed = watch_list::read(self.client, path).await;
         // Who lets one of them hang lets all hang.
         self.streams.set(streamed.is_ok() && self.streams.get());
         streamed.ok().flatten()
@@ -232,22 +253,22 @@ impl<'a> Reader<'a> {
     }
 
     /// Asks for one page, unless it is known that nobody answers.
-    async fn page(&self, path: &str, resource: &Resource) -> Result<Value, Refusal> {
-        if let Some(refusal) = self.down.borrow().get(&resource.group) {
-            return Err(refusal.clone());
+    async fn page(&self, path: &str, resource: &Resource) -> Result<Value, ListError> {
+        if let Some(error) = self.down.borrow().get(&resource.group) {
+            return Err(error.clone());
         }
         if self.silences.get() >= SILENCES_MAX {
-            return Err(Refusal::silence("not asked for: the API server had stopped answering"));
+            return Err(ListError::Skipped);
         }
-        let answer = self.server.get(path, "application/json", resource.is_foreign).await;
-        let code = answer.as_ref().err().map(|refusal| refusal.code);
+        let answer = discovery::get(self.client, path, JSON, resource.is_extension).await;
+        let code = answer.as_ref().err().map(RequestError::code);
         match &answer {
-            Err(refusal) if resource.is_foreign && [0, 503].contains(&refusal.code) => {
-                self.down.borrow_mut().insert(resource.group.clone(), refusal.clone());
+            Err(error) if resource.is_extension && matches!(error.code(), None | Some(503)) => {
+                self.down.borrow_mut().insert(resource.group.clone(), error.clone().into());
             }
-            _ => self.silences.set(if code == Some(0) { self.silences.get() + 1 } else { 0 }),
+            _ => self.silences.set(if code == Some(None) { self.silences.get() + 1 } else { 0 }),
         }
-        answer
+        Ok(answer?)
     }
 
     async fn pages(
@@ -256,7 +277,7 @@ impl<'a> Reader<'a> {
         resource: &Resource,
         page_objects: Option<usize>,
         objects: &mut Vec<Value>,
-    ) -> Result<String, Refusal> {
+    ) -> Result<String, ListError> {
         let mut token = String::new();
         loop {
             let mut page = path.to_owned();
@@ -272,17 +293,17 @@ impl<'a> Reader<'a> {
             }
             let answer = self.page(&page, resource).await?;
             if answer["items"].as_list().is_none() && !answer["items"].is_null() {
-                return Err(Refusal::silence("the answer is no list"));
+                return Err(ListError::NotAList);
             }
             objects.extend(self.kept(items(&answer, resource)));
             self.objects.set(self.objects.get() + answer["items"].items().len());
             if self.objects.get() > OBJECTS_MAX {
-                return Err(Refusal::silence(format!("more than {OBJECTS_MAX} objects in all")));
+                return Err(ListError::TooManyObjects);
             }
             match answer["metadata"]["continue"].str() {
                 "" => return Ok(answer["metadata"]["resourceVersion"].str().to_owned()),
                 same if same == token => {
-                    return Err(Refusal::silence("the API server gave the same page twice"));
+                    return Err(ListError::RepeatedPage);
                 }
                 next => next.clone_into(&mut token),
             }
@@ -319,16 +340,6 @@ impl<'a> Reader<'a> {
     }
 }
 
-/// Gives the path of a resource, or of one of its objects; `namespace` is empty for all, and for what is in none.
-pub fn path_of(resource: &GroupVersionResource, namespace: &str, name: Option<&str>) -> String {
-    let GroupVersionResource { group, version, resource } = resource;
-    let root = if group.is_empty() { format!("/api/{version}") } else { format!("/apis/{group}/{version}") };
-    let place = |at: &str, name: &str| {
-        if name.is_empty() { String::new() } else { format!("/{at}{}", escape(name)) }
-    };
-    format!("{root}{}/{resource}{}", place("namespaces/", namespace), place("", name.unwrap_or_default()))
-}
-
 /// Gives the objects of a page, each with what only the list says of it.
 fn items(page: &Value, resource: &Resource) -> Vec<Value> {
     let (api_version, kind) = (Value::from(resource.api_version()), Value::from(&resource.kind));
@@ -363,11 +374,11 @@ impl Listed {
     }
 
     fn add(&mut self, outcome: Outcome<'_>) {
-        if let Some(refusal) = outcome.refusal {
+        if let Some(error) = outcome.error {
             let read = outcome.objects.len();
             let reason = match read {
-                0 => refusal.reason,
-                _ => format!("{} after {read} objects", refusal.reason),
+                0 => error.to_string(),
+                _ => format!("{error} after {read} objects"),
             };
             self.unread.push(Unread::new(&outcome.resource.name(), outcome.namespace.as_deref(), &reason));
         } else {
@@ -381,17 +392,4 @@ impl Listed {
         }
         self.objects.extend(outcome.objects);
     }
-}
-
-/// Escapes what may not stand in a path or query (RFC 3986, §2.3).
-pub fn escape(text: &str) -> String {
-    let mut escaped = String::with_capacity(text.len());
-    for byte in text.bytes() {
-        if byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'.' | b'_' | b'~') {
-            escaped.push(char::from(byte));
-        } else {
-            escaped.push_str(&format!("%{byte:02X}"));
-        }
-    }
-    escaped
 }

@@ -1,223 +1,138 @@
-//! A live cluster, read through its API with nothing but list rights, and reached as kubectl reaches it.
+//! Reads a live cluster into a view. It needs only the `list` verb.
 //!
-//! Discovery says what there is; every resource that is wanted and can be listed is listed in pages. What is refused, cut off or
-//! too slow is recorded as unread with the reason, resource by resource, and where only some namespaces may be read,
-//! namespace by namespace. A resource that several versions serve is read once, in the most stable of them. Events are
-//! read as `v1`, which holds the same objects as `events.k8s.io`; so are the kinds of the old group `extensions` in
-//! the groups they moved to.
+//! API discovery finds the resources, and each requested resource that supports `list` is read in pages. A list that is
+//! forbidden, truncated or too slow is recorded as unread with the reason: per resource, and per namespace if RBAC allows
+//! only some namespaces. A resource with several versions is read once, in the most stable one. Events are read from `v1`,
+//! which has the same objects as `events.k8s.io`, and the kinds of the old `extensions` group from the groups that
+//! replaced it.
 
-#[path = "../../../host/src/http/connect.rs"]
-mod dial;
 mod discovery;
-#[path = "../../../kubeclient/src/streams.rs"]
-mod exec;
-#[path = "../../../kubeclient/src/kubeconfig.rs"]
-mod kubeconfig;
 mod list;
-#[path = "../../../kubeclient/src/auth.rs"]
-mod login;
-#[path = "../../../host/src/http/client.rs"]
-mod outgoing;
-#[path = "../../../kubeclient/src/exec_plugin.rs"]
-mod plugin;
-#[path = "../../../host/src/http/proxy.rs"]
-mod proxy;
-#[path = "../../../kubeclient/src/client.rs"]
-mod server;
-mod stored;
-#[path = "../../../host/src/url.rs"]
-mod url;
+mod watch_list;
 
-pub use dial::reason;
-pub use exec::{Container, Log};
-pub use list::{OBJECTS_MAX, PAGE_OBJECTS, escape, path_of};
-pub use outgoing::Outgoing;
-pub use server::{BYTES_PER_ANSWER_MAX, Refusal};
-pub use url::{Url, unescape};
+pub use list::{OBJECTS_MAX, PAGE_OBJECTS};
 
-use crate::gather::clock;
 use crate::gather::kinds::built_in;
 use crate::redact::redact;
-use crate::{Loaded, NowFrom, Options, Origin, RECORD_FORMAT, Record, SourceError, Trouble};
+use crate::{LoadProblem, Loaded, NowFrom, Options, Origin, RECORD_FORMAT, Record, SourceError};
 use base64ct::{Base64, Encoding};
 use discovery::{Discovered, Resource};
 use futures::{StreamExt, stream};
+use kubeclient::{
+    APPLY_PATCH, Client, ClientConfig, Method, OpenError, Request, RequestError, Retry, escape, path_of,
+};
 use list::{LISTS_AT_ONCE, Listed, Reader};
 use object::{GroupResource, GroupVersionResource, ObjectExt, Time, Value};
-use server::Server;
 use std::collections::BTreeSet;
-use std::path::PathBuf;
 use std::time::Duration;
 use view::{Plurals, Unread, View, newest_time};
 
-/// Times in objects may run ahead of the API server's clock by this much before it is said.
+/// How far timestamps in objects may be ahead of the API server's clock before a note reports it.
 const SKEW_MAX: Duration = Duration::from_mins(5);
 
-/// How a cluster is reached.
-#[derive(Clone, Debug)]
-pub struct Access {
-    /// The kubeconfigs; of values that several of them set, the first counts.
-    pub kubeconfigs: Vec<PathBuf>,
-    /// Whether each of them must exist, as one given on the command line must.
-    pub all_must_exist: bool,
-    /// The context, instead of the kubeconfig's current one.
-    pub context: Option<String>,
-    /// Whether to use a pod's own service account when there is no kubeconfig.
-    pub in_cluster: bool,
-    /// How long one request may take.
-    pub request_timeout: Duration,
-}
-
-/// What is said of resources that nobody asked for.
+/// The reason recorded for resources that were not requested.
 const UNWANTED: &str = "it was not asked for";
 
-/// Reads the objects of a cluster, as far as they may be listed and [`Options::resources`] names them.
-///
-/// # Errors
-/// When the kubeconfig is unusable, or the API server cannot be reached or does not say what it serves. What could not
-/// be listed is no error but in [`View::unread`].
-pub fn read_cluster(access: &Access, options: &Options<'_>) -> Result<Loaded, SourceError> {
-    runtime()?.block_on(async { Connection::open(access).await?.read(options).await })
-}
-
-/// A live cluster, for who stays with it and changes it.
-pub struct Connection(Server);
-
-impl Connection {
-    /// Obtains credentials; the server hears nothing yet.
-    ///
-    /// # Errors
-    /// When the kubeconfig is unusable.
-    pub async fn open(access: &Access) -> Result<Self, SourceError> {
-        Ok(Self(Server::connect(kubeconfig::target(access)?, access.request_timeout).await?))
-    }
-
-    /// Gives the name of the kubeconfig's context.
-    pub fn context(&self) -> &str {
-        &self.0.context
-    }
-
-    /// Reads the objects as [`read_cluster`] does.
-    ///
-    /// # Errors
-    /// When the API server cannot be reached or does not say what it serves.
-    pub async fn read(&self, options: &Options<'_>) -> Result<Loaded, SourceError> {
-        read(&self.0, options).await
-    }
-
-    /// Makes one request, once; a body comes with its media type.
-    ///
-    /// # Errors
-    /// [`Refusal`] when the server refuses, or no answer arrives.
-    pub async fn send(
-        &self,
-        method: http::Method,
-        path: &str,
-        body: Option<(&'static str, &Value)>,
-    ) -> Result<Value, Refusal> {
-        self.0.send(method, path, body).await
-    }
-
-    /// Reads what a pod's only container has written.
-    ///
-    /// # Errors
-    /// [`Refusal`] when the server refuses, or no answer arrives.
-    pub async fn log(&self, namespace: &str, pod: &str) -> Result<String, Refusal> {
-        let path = format!("/api/v1/namespaces/{}/pods/{}/log", list::escape(namespace), list::escape(pod));
-        match self.0.open(&path).await? {
-            Some((_sender, answer)) => Ok(String::from_utf8_lossy(&server::read(answer).await?).into_owned()),
-            // Asked again, it says why.
-            None => self.0.send(http::Method::GET, &path, None).await.map(|answer| answer.to_string()),
-        }
-    }
-}
-
-/// Asks the API server what objects would be if these were applied to them, as their declarer wants them. Nothing is stored
-/// (`dryRun=All`). Where the server refuses, the answer says why.
-///
-/// # Errors
-/// When the kubeconfig is unusable, or the API server cannot be reached.
-pub fn apply_dry(
-    access: &Access,
+/// Runs a server-side apply with `dryRun=All` for each object, and returns the redacted results in order.
+pub async fn apply_dry(
+    client: &Client,
     objects: &[(GroupVersionResource, Value)],
-) -> Result<Vec<Result<Value, String>>, SourceError> {
-    runtime()?.block_on(async {
-        let server = Server::connect(kubeconfig::target(access)?, access.request_timeout).await?;
-        let ask = async |(resource, object): &(GroupVersionResource, Value)| {
-            let path = list::path_of(resource, object.namespace(), Some(object.name()));
-            let answer = server.apply_dry(&path, object).await;
-            answer.map(|mut answer| {
-                redact(&mut answer);
-                answer
-            })
-        };
-        let asked = stream::iter(objects).map(ask).buffered(LISTS_AT_ONCE);
-        Ok(asked.map(|answer| answer.map_err(|refusal| refusal.reason)).collect().await)
-    })
+) -> Vec<Result<Value, RequestError>> {
+    let apply = async |(resource, object): &(GroupVersionResource, Value)| {
+        let path = path_of(resource, object.namespace(), Some(object.name()));
+        let request =
+            Request::new(Method::PATCH, &format!("{path}?dryRun=All&fieldManager=seaworthy&force=true"));
+        let result =
+            client.request(request.body(APPLY_PATCH, object).idempotent().retry(Retry::CLIENT_GO)).await;
+        result.map(|mut merged| {
+            redact(&mut merged);
+            merged
+        })
+    };
+    stream::iter(objects).map(apply).buffered(LISTS_AT_ONCE).collect().await
 }
 
-/// Reads one value of a Secret. What it holds stands in no error.
-///
-/// # Errors
-/// When the cluster does not give it.
-pub fn read_secret(access: &Access, namespace: &str, name: &str, key: &str) -> Result<Vec<u8>, String> {
-    let value = read_data(access, "secrets", namespace, name)?.into_iter().find(|(known, _)| known == key);
-    value.map(|(_, value)| value).ok_or_else(|| format!("Secret {namespace}/{name} has no key {key}"))
+/// Why the data of a Secret or ConfigMap could not be read. `object` is `RESOURCE NAMESPACE/NAME`. No variant contains a value.
+#[derive(Debug, thiserror::Error)]
+pub enum DataError {
+    #[error("{object}: {source}")]
+    Open { object: String, source: OpenError },
+    #[error("{object}: {source}")]
+    Request { object: String, source: Box<RequestError> },
+    #[error("Secret {namespace}/{name} has no key {key}")]
+    NoSuchKey { namespace: String, name: String, key: String },
 }
 
-/// Reads all values of a Secret or ConfigMap (`secrets`, `configmaps`). What they are stands in no error.
-///
-/// # Errors
-/// When the cluster does not give them.
-pub fn read_data(
-    access: &Access,
+/// Reads one value of a Secret.
+pub async fn read_secret(
+    config: &ClientConfig,
+    namespace: &str,
+    name: &str,
+    key: &str,
+) -> Result<Vec<u8>, DataError> {
+    let entry =
+        read_data(config, "secrets", namespace, name).await?.into_iter().find(|(known, _)| known == key);
+    let missing = || DataError::NoSuchKey {
+        namespace: namespace.to_owned(),
+        name: name.to_owned(),
+        key: key.to_owned(),
+    };
+    entry.map(|(_, value)| value).ok_or_else(missing)
+}
+
+/// Reads all values of a Secret or ConfigMap. `resource` is `secrets` or `configmaps`.
+pub async fn read_data(
+    config: &ClientConfig,
     resource: &str,
     namespace: &str,
     name: &str,
-) -> Result<Vec<(String, Vec<u8>)>, String> {
-    let path = format!("/api/v1/namespaces/{}/{resource}/{}", list::escape(namespace), list::escape(name));
-    let asked = runtime().map_err(|error| error.to_string())?.block_on(async {
-        let connection = Connection::open(access).await.map_err(|error| error.to_string())?;
-        connection.send(http::Method::GET, &path, None).await.map_err(|refusal| refusal.reason)
-    });
-    let object = asked.map_err(|reason| format!("{resource} {namespace}/{name}: {reason}"))?;
-    Ok(data_of(&object))
+) -> Result<Vec<(String, Vec<u8>)>, DataError> {
+    let object = || format!("{resource} {namespace}/{name}");
+    let client = Client::open(config).await.map_err(|source| DataError::Open { object: object(), source })?;
+    let result =
+        client.get(&format!("/api/v1/namespaces/{}/{resource}/{}", escape(namespace), escape(name))).await;
+    Ok(data_of(&result.map_err(|source| DataError::Request { object: object(), source: Box::new(source) })?))
 }
 
-/// Gives what a Secret or ConfigMap holds.
+/// Returns the decoded entries of a Secret or ConfigMap.
 pub fn data_of(object: &Value) -> Vec<(String, Vec<u8>)> {
-    let is_packed = object.kind() == "Secret";
-    let entries = |field: &str, is_packed: bool| {
+    let is_base64 = object.kind() == "Secret";
+    let entries = |field: &str, is_base64: bool| {
         let entries =
             object[field].entries().map(|(key, value)| (key.as_str().to_owned(), value.str().to_owned()));
-        let unpack = |(key, text): (String, String)| {
-            let value = if is_packed { Base64::decode_vec(&text).ok()? } else { text.into_bytes() };
+        let decode = |(key, text): (String, String)| {
+            let value = if is_base64 { Base64::decode_vec(&text).ok()? } else { text.into_bytes() };
             Some((key, value))
         };
-        entries.filter_map(unpack).collect::<Vec<_>>()
+        entries.filter_map(decode).collect::<Vec<_>>()
     };
-    [entries("data", is_packed), entries("binaryData", true), entries("stringData", false)].concat()
+    [entries("data", is_base64), entries("binaryData", true), entries("stringData", false)].concat()
 }
 
-fn runtime() -> Result<tokio::runtime::Runtime, SourceError> {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-    runtime.map_err(|reason| SourceError::Unreadable { path: PathBuf::from("network"), reason })
-}
-
-async fn read(server: &Server, options: &Options<'_>) -> Result<Loaded, SourceError> {
-    let version = server.version().await?;
-    let discovered = discovery::discover(server, options).await?;
-    let mut listed = Reader::new(server, options).list_all(&discovered).await?;
+/// Reads the objects of a cluster that [`Options::resources`] selects and RBAC allows to be listed.
+///
+/// # Errors
+/// If the API server is unreachable or discovery fails. A list that fails is recorded in [`View::unread`] instead.
+pub async fn read_cluster(client: &Client, options: &Options<'_>) -> Result<Loaded, SourceError> {
+    let version = discovery::version(client).await?;
+    let discovered = discovery::discover(client, options).await?;
+    let mut listed = Reader::new(client, options).list_all(&discovered).await?;
+    tracing::debug!(
+        context = client.context(),
+        objects = listed.objects.len(),
+        unread = listed.unread.len(),
+        "cluster listed"
+    );
     let mut unserved = std::mem::take(&mut listed.unread);
     let mut lists = std::mem::take(&mut listed.lists);
     lists.sort();
     let named = std::mem::take(&mut listed.named);
-    // Lists end in any order; what is told of them does not depend on it.
+    // Lists finish in any order, which must not affect the output.
     unserved.sort();
-    let mut loaded = finish(listed, server, &discovered, options);
+    let mut loaded = finish(listed, client, &discovered, options);
     loaded.record = Some(Record {
         format: RECORD_FORMAT,
-        taken: server.date().unwrap_or(loaded.view.now()).rfc3339(),
+        taken: client.server_time().unwrap_or(loaded.view.now()).rfc3339(),
         kubernetes_version: version.clone().unwrap_or_default(),
         secrets: options.secrets,
         namespace: options.namespace.map(str::to_owned),
@@ -228,7 +143,7 @@ async fn read(server: &Server, options: &Options<'_>) -> Result<Loaded, SourceEr
     let served = discovered.resources.iter().map(Resource::name);
     let is_unwanted = |resource: &GroupResource| !options.wants(resource) && !named.contains(resource);
     let unwanted: BTreeSet<GroupResource> = built_in().chain(served).filter(is_unwanted).collect();
-    // Nobody knows whether there are any, and nobody asked, so this is no news for a report.
+    // These are unknown, but they were not requested, so reports do not mention them.
     let unwanted = unwanted.iter().map(|resource| Unread::not_given(resource, UNWANTED, BTreeSet::new()));
     let lost = discovered.unread.into_iter().filter(|unread| options.wants(&unread.resource));
     Ok(with_facts(loaded, version, lost.chain(unserved).chain(unwanted)))
@@ -246,12 +161,12 @@ fn with_facts(mut loaded: Loaded, version: Option<String>, unread: impl Iterator
     loaded
 }
 
-fn finish(listed: Listed, server: &Server, discovered: &Discovered, options: &Options<'_>) -> Loaded {
+fn finish(listed: Listed, client: &Client, discovered: &Discovered, options: &Options<'_>) -> Loaded {
     let Listed { objects, mut notes, .. } = listed;
     crate::redact::keep_names_visible(objects.iter());
     let newest = newest_time(&objects);
-    let (now, now_from) = now(options.at, server.date(), newest);
-    if let (Some(date), Some(newest)) = (server.date(), newest)
+    let (now, now_from) = now(options.at, client.server_time(), newest);
+    if let (Some(date), Some(newest)) = (client.server_time(), newest)
         && newest.since(date) > SKEW_MAX
     {
         let (ahead, newest) = (newest.since(date).as_secs(), newest.rfc3339());
@@ -263,29 +178,32 @@ fn finish(listed: Listed, server: &Server, discovered: &Discovered, options: &Op
         plurals.with(&resource.group, &resource.kind, &resource.plural)
     });
     let count = objects.len();
-    let mut view = View::from_objects_with(objects, now, plurals).with_source(&server.context);
+    let mut view = View::from_objects_with(objects, now, plurals).with_source(client.context());
     if let Some(namespace) = options.namespace {
         view = view.with_namespace(namespace);
     }
-    let trouble = |message: String| Trouble { file: server.context.clone(), message, ..Trouble::default() };
+    let trouble = |message: String| LoadProblem {
+        file: client.context().to_owned(),
+        message,
+        ..LoadProblem::default()
+    };
     let troubles = view.problems().iter().map(|problem| trouble(problem.to_string())).collect();
-    let origin = Origin::Cluster { context: server.context.clone(), server: server.address.clone() };
+    let origin = Origin::Cluster { context: client.context().to_owned(), server: client.server() };
     Loaded { view, origin, now_from, objects: count, manifests: Vec::new(), troubles, notes, record: None }
 }
 
 fn now(at: Option<Time>, date: Option<Time>, newest: Option<Time>) -> (Time, NowFrom) {
-    let told = at.map(|at| (at, NowFrom::Caller));
-    let told = told.or_else(|| date.map(|date| (date, NowFrom::Server)));
-    let told = told.or_else(|| newest.map(|newest| (newest, NowFrom::Objects)));
-    told.unwrap_or_else(|| (clock(), NowFrom::Clock))
+    let known = at.map(|at| (at, NowFrom::Caller));
+    let known = known.or_else(|| date.map(|date| (date, NowFrom::Server)));
+    let known = known.or_else(|| newest.map(|newest| (newest, NowFrom::Objects)));
+    known.unwrap_or_else(|| (host::clock::now(), NowFrom::Clock))
 }
 
-/// Tells whether a resource is the namespaces themselves.
+/// Returns whether a resource is `namespaces`.
 fn is_namespace(resource: &GroupResource) -> bool {
     resource.group.is_empty() && &*resource.resource == "namespaces"
 }
 
-/// Gives the names of the namespaces among some objects.
 fn names(objects: &[Value]) -> Vec<String> {
-    objects.iter().map(|object| object["metadata"]["name"].str().to_owned()).collect()
+    objects.iter().map(|object| object.name().to_owned()).collect()
 }

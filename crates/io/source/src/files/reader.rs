@@ -8,7 +8,7 @@ use super::{FILE_BYTES_MAX, FILES_MAX, Report, STDIN, STREAM, TOTAL_BYTES_MAX};
 use super::{around, json, strangers, walk, yaml};
 use crate::gather::{Batch, Document};
 use crate::record::RECORD_BYTES_MAX;
-use crate::{Progress, RECORD_PATH, Record, SourceError, Trouble};
+use crate::{LoadProblem, Progress, RECORD_PATH, Record, SourceError};
 use object::Value;
 use std::io::{self, ErrorKind, Read};
 use std::path::{Path, PathBuf};
@@ -285,7 +285,7 @@ impl Reader<'_> {
     }
 
     fn trouble(&mut self, named: &Named, message: String) {
-        self.batch.troubles.push(Trouble { file: named.name.clone(), message, ..Trouble::default() });
+        self.batch.troubles.push(LoadProblem { file: named.name.clone(), message, ..LoadProblem::default() });
     }
 
     fn finish(mut self, paths: &[PathBuf]) -> Result<Batch, SourceError> {

@@ -1,7 +1,7 @@
 //! Helm charts, Kustomize overlays and Flux repositories. Their files are not manifests until a tool has rendered them, so
 //! each gets one line that says how, instead of an error for every template and patch.
 
-use crate::Trouble;
+use crate::LoadProblem;
 use crate::gather::{Batch, is_stored};
 use object::{ObjectExt, Value, yaml};
 use std::collections::BTreeSet;
@@ -119,7 +119,7 @@ impl Unrendered {
 /// Finds Flux objects that never were in a cluster, and gives the paths that only Flux can render.
 ///
 /// A single file with such objects may well be rendered output. It is read as it is, with a note.
-fn flux(batch: &mut Batch, paths: &[PathBuf], troubles: &mut Vec<Trouble>) -> Vec<PathBuf> {
+fn flux(batch: &mut Batch, paths: &[PathBuf], troubles: &mut Vec<LoadProblem>) -> Vec<PathBuf> {
     let is_flux = |object: &Value| {
         matches!(object.kind(), "Kustomization" | "HelmRelease")
             && object.api_version().contains(".toolkit.fluxcd.io/")
@@ -149,10 +149,10 @@ fn flux(batch: &mut Batch, paths: &[PathBuf], troubles: &mut Vec<Trouble>) -> Ve
     vec![root.clone()]
 }
 
-fn trouble(file: &str, what: &str, others: usize, command: &str) -> Trouble {
+fn trouble(file: &str, what: &str, others: usize, command: &str) -> LoadProblem {
     let others = if others == 0 { String::new() } else { format!(" (the first of {})", others + 1) };
     let message = format!("this is {what}{others}; render it first: {command}");
-    Trouble { file: file.to_owned(), message, ..Trouble::default() }
+    LoadProblem { file: file.to_owned(), message, ..LoadProblem::default() }
 }
 
 fn shown(path: &Path) -> String {

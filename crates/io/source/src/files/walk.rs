@@ -1,7 +1,7 @@
 //! Finding the files of a folder.
 
 use super::FILES_MAX;
-use crate::{SourceError, Trouble};
+use crate::{LoadProblem, SourceError};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
@@ -14,7 +14,7 @@ pub(super) struct Walked {
     /// The files, in the order of their names.
     pub files: Vec<PathBuf>,
     /// What could not be looked into.
-    pub troubles: Vec<Trouble>,
+    pub troubles: Vec<LoadProblem>,
 }
 
 /// Finds the files in a folder and in the folders within, in the order of their names.
@@ -80,7 +80,7 @@ impl Walk<'_> {
 
     fn trouble(&mut self, path: &Path, message: String) {
         let file = path.display().to_string();
-        self.found.troubles.push(Trouble { file, message, ..Trouble::default() });
+        self.found.troubles.push(LoadProblem { file, message, ..LoadProblem::default() });
     }
 }
 

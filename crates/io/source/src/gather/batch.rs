@@ -2,7 +2,7 @@
 
 use super::{count_note, is_stored, kindless, listed, named};
 use crate::error::skipped_note;
-use crate::{Record, Trouble};
+use crate::{LoadProblem, Record};
 use object::{ObjectExt, Value};
 use std::collections::BTreeSet;
 use view::inherit_kind;
@@ -17,7 +17,7 @@ pub(crate) struct Batch {
     pub objects: Vec<Given>,
     /// The Lists, of which an empty one says that there is nothing.
     pub lists: Vec<SeenList>,
-    pub troubles: Vec<Trouble>,
+    pub troubles: Vec<LoadProblem>,
     /// The kinds of what could not be read, as far as they can be told.
     pub broken: Vec<Lost>,
     /// Files that were skipped because of their names.
@@ -219,7 +219,7 @@ impl File<'_> {
         let file = self.batch.files[self.number].name.clone();
         self.batch.objects.truncate(self.before.objects);
         self.batch.troubles.truncate(self.before.troubles);
-        self.batch.troubles.push(Trouble { file, message, ..Trouble::default() });
+        self.batch.troubles.push(LoadProblem { file, message, ..LoadProblem::default() });
     }
 
     /// Drops the objects and Lists that were read from it so far.
@@ -271,7 +271,7 @@ impl File<'_> {
     /// Counts a document that cannot be read, and whose kinds, each an `apiVersion` and a `kind`, may be known.
     pub(crate) fn broken(&mut self, fault: Fault, kinds: &[(String, String)]) {
         self.documents += 1;
-        let trouble = Trouble {
+        let trouble = LoadProblem {
             file: self.batch.files[self.number].name.clone(),
             document: Some(self.documents),
             item: None,
@@ -369,8 +369,8 @@ fn kind_of(value: &Value) -> (String, String) {
 
 impl Place {
     /// Says what is wrong at this place.
-    pub(crate) fn trouble(&self, files: &[FileName], message: String) -> Trouble {
-        Trouble {
+    pub(crate) fn trouble(&self, files: &[FileName], message: String) -> LoadProblem {
+        LoadProblem {
             file: files[self.file].name.clone(),
             document: Some(self.document),
             item: self.item,

@@ -1,0 +1,265 @@
+//! The errors of this crate. They may name a kubeconfig field, but never contain a credential.
+
+use crate::exec_plugin::API_VERSIONS;
+use host::http::{ConnectError, HttpError, StatusCode};
+use host::tls::TlsConfigError;
+use object::{Time, Value};
+use std::io;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// Why a request failed.
+#[derive(Clone, Debug, thiserror::Error)]
+pub enum RequestError {
+    /// The server responded with an error status.
+    #[error("{}", describe_status(*.code, .message, .credential_problem.as_ref()))]
+    Status {
+        code: u16,
+        /// The message of the `Status` object, or the redacted start of any other body.
+        message: String,
+        /// The body if it is JSON, normally a `Status` object.
+        status: Value,
+        credential_problem: Option<CredentialProblem>,
+        retry_after: Option<Duration>,
+    },
+    /// No complete response arrived, so the server may or may not have processed the request.
+    #[error(transparent)]
+    Http(#[from] HttpError),
+    /// Expired credentials could not be renewed.
+    #[error(transparent)]
+    Credentials(#[from] CredentialError),
+    /// A successful response is not JSON, so it probably comes from a proxy. `message` is the parser's.
+    #[error("the answer is no JSON: {message}")]
+    NotJson { message: String },
+    #[error("it redirects to {url}: if that is the API server, write its address into the kubeconfig")]
+    RedirectToOtherScheme { url: String },
+    #[error(transparent)]
+    WebSocketHandshake(Arc<tokio_tungstenite::tungstenite::Error>),
+    /// The WebSocket, or the local input or output, failed during `exec`.
+    #[error("the connection was lost: {0}")]
+    ExecInterrupted(#[source] Arc<dyn std::error::Error + Send + Sync>),
+    #[error("the connection was closed before the command had ended")]
+    ExecClosed,
+    /// The command of `exec` failed. `message` is its stderr, or else the kubelet's message.
+    #[error("{message}")]
+    CommandFailed { message: String },
+}
+
+impl From<ConnectError> for RequestError {
+    fn from(error: ConnectError) -> Self {
+        Self::Http(error.into())
+    }
+}
+
+impl RequestError {
+    /// Returns the HTTP status code if the server responded with an error status.
+    pub fn code(&self) -> Option<u16> {
+        match self {
+            Self::Status { code, .. } => Some(*code),
+            _ => None,
+        }
+    }
+
+    /// Returns the `Status` object if the server responded with an error status.
+    pub fn status(&self) -> Option<&Value> {
+        match self {
+            Self::Status { status, .. } => Some(status),
+            _ => None,
+        }
+    }
+
+    /// Returns the cause if the connection failed.
+    pub fn connect_error(&self) -> Option<&ConnectError> {
+        match self {
+            Self::Http(HttpError::Connect(error)) => Some(error),
+            _ => None,
+        }
+    }
+
+    /// Returns whether the failure may pass by itself: no response, 429 or 5xx.
+    pub fn is_transient(&self) -> bool {
+        matches!(self.code(), None | Some(429 | 500..))
+    }
+
+    /// Returns whether client-go would retry: the server sent `Retry-After`, or closed the connection.
+    pub fn invites_retry(&self) -> bool {
+        self.retry_after().is_some()
+            || matches!(self.connect_error().map(ConnectError::root_cause), Some(ConnectError::Closed))
+    }
+
+    pub(crate) fn retry_after(&self) -> Option<Duration> {
+        match self {
+            Self::Status { retry_after, .. } => *retry_after,
+            _ => None,
+        }
+    }
+}
+
+fn describe_status(code: u16, message: &str, problem: Option<&CredentialProblem>) -> String {
+    let name =
+        StatusCode::from_u16(code).ok().and_then(|status| status.canonical_reason()).unwrap_or("refused");
+    let problem = problem.map(ToString::to_string).unwrap_or_default();
+    let parts: Vec<&str> =
+        [message.trim(), problem.as_str()].into_iter().filter(|part| !part.is_empty()).collect();
+    let colon = if parts.is_empty() { "" } else { ": " };
+    format!("{} ({code}){colon}{}", name.to_lowercase(), parts.join("; "))
+}
+
+/// A known reason why the server may have rejected the credentials.
+#[derive(Clone, Copy, Debug, thiserror::Error)]
+pub enum CredentialProblem {
+    #[error("over plain http no credentials are sent: the kubeconfig's server should begin with https://")]
+    PlainHttp,
+    #[error("the client certificate expired at {}", .0.rfc3339())]
+    CertificateExpired(Time),
+    #[error("the token expired at {}", .0.rfc3339())]
+    TokenExpired(Time),
+}
+
+/// Why a [`Client`](crate::Client) could not be created.
+#[derive(Debug, thiserror::Error)]
+pub enum OpenError {
+    /// A kubeconfig that was named explicitly does not exist.
+    #[error("{path}: no such file or directory")]
+    NoSuchFile { path: PathBuf },
+    /// There is no kubeconfig, and no service account of a pod.
+    #[error("no kubeconfig: {} does not exist", path_list(.searched))]
+    NoKubeconfig { searched: Vec<PathBuf> },
+    #[error("kubeconfig {path}: {source}")]
+    Kubeconfig { path: PathBuf, source: Box<KubeconfigError> },
+    /// `paths` lists the kubeconfigs, and `known` their contexts.
+    #[error("kubeconfig {paths} has no context {context}")]
+    NoSuchContext { paths: String, context: String, known: Vec<String> },
+    #[error("kubeconfig {paths} sets no current context")]
+    NoCurrentContext { paths: String, known: Vec<String> },
+    #[error("no credentials for {server}: {source}")]
+    Credentials { server: String, source: Box<CredentialError> },
+    /// A proxy variable is invalid.
+    #[error("the API server {server} of context {context} does not answer: {source}")]
+    Proxy { server: String, context: String, source: Box<ConnectError> },
+}
+
+fn path_list(paths: &[PathBuf]) -> String {
+    let paths: Vec<String> = paths.iter().map(|path| path.display().to_string()).collect();
+    if paths.is_empty() { "its path".to_owned() } else { paths.join(", ") }
+}
+
+/// What is wrong with a kubeconfig file. `kind` is `cluster`, `user` or `context`.
+#[derive(Debug, thiserror::Error)]
+pub enum KubeconfigError {
+    #[error("it cannot be read: {0}")]
+    Unreadable(#[source] io::Error),
+    #[error("it is no text")]
+    NotText,
+    /// The parser's message is omitted, because it may quote a secret.
+    #[error("line {line} column {column}: this is no YAML")]
+    NotYaml { line: usize, column: usize },
+    #[error("it is no kubeconfig: it should hold clusters, users and contexts")]
+    NotAMap,
+    #[error("it has the {kind} {name} twice")]
+    Duplicate { kind: &'static str, name: String },
+    #[error("KUBERNETES_SERVICE_HOST and _PORT are no address")]
+    InvalidServiceAddress,
+    #[error("the {kind} {name} {source}")]
+    Entry { kind: &'static str, name: String, source: KubeconfigEntryError },
+}
+
+/// What is wrong with one cluster, user or context of a kubeconfig.
+#[derive(Debug, thiserror::Error)]
+pub enum KubeconfigEntryError {
+    #[error("names the {kind} {name:?}, and there is none")]
+    DanglingReference { kind: &'static str, name: String },
+    #[error("has a server that is no address: write it as in https://10.0.0.1:6443")]
+    InvalidServer,
+    #[error("has a proxy-url that does not begin with http://, https:// or socks5://")]
+    InvalidProxyUrl,
+    #[error("has a certificate authority and insecure-skip-tls-verify: only one is possible")]
+    CaWithSkipVerify,
+    #[error("has a {field} that is no text: put it in quotes")]
+    NotAString { field: String },
+    #[error("has a {field} that is neither true nor false")]
+    NotABoolean { field: &'static str },
+    #[error("has {field} that are no list of texts")]
+    NotAStringList { field: &'static str },
+    #[error("has a {field}-data that is no base64")]
+    NotBase64 { field: &'static str },
+    #[error("names the {field} {path}: {source}")]
+    UnreadableFile { field: &'static str, path: PathBuf, source: io::Error },
+    #[error("has a client-certificate without its client-key")]
+    MissingClientKey,
+    #[error("has a token and a password: only one is possible")]
+    TokenWithPassword,
+    #[error("has a credential plugin: {0}")]
+    Plugin(#[source] PluginConfigError),
+    #[error("has no id-token of its auth-provider yet: kubectl gets one, run any command of it")]
+    MissingIdToken,
+    #[error(
+        "has the auth-provider {name}, which Kubernetes 1.26 removed: the credential plugin {plugin} took its place"
+    )]
+    RemovedProvider { name: &'static str, plugin: &'static str },
+    #[error("has the auth-provider {name:?}, which does not exist")]
+    UnknownProvider { name: String },
+    #[error("has as-groups, as-uid or as-user-extra, but not as")]
+    ImpersonationWithoutUser,
+}
+
+/// What is wrong with the `exec` section of a user.
+#[derive(Debug, thiserror::Error)]
+pub enum PluginConfigError {
+    #[error("exec.command is missing")]
+    MissingCommand,
+    #[error("exec.apiVersion is {version:?} and must be {}: a newer plugin writes it so", API_VERSIONS.join(" or "))]
+    UnsupportedVersion { version: String },
+    #[error("exec.interactiveMode must be Never, IfAvailable or Always")]
+    InvalidInteractiveMode,
+}
+
+/// Why credentials could not be obtained.
+#[derive(Clone, Debug, thiserror::Error)]
+pub enum CredentialError {
+    #[error("the tokenFile {path} is empty")]
+    EmptyTokenFile { path: PathBuf },
+    #[error("the tokenFile {path}: {source}")]
+    UnreadableTokenFile { path: PathBuf, source: Arc<io::Error> },
+    #[error("the token holds characters that no token has, such as a line break")]
+    InvalidToken,
+    #[error(transparent)]
+    InvalidImpersonation(HttpError),
+    #[error(transparent)]
+    Tls(#[from] TlsConfigError),
+    #[error("the credential plugin {command} {source}")]
+    Plugin { command: String, source: PluginError },
+    /// The thread that ran the plugin panicked or was cancelled.
+    #[error("the credential plugin {command}: {source}")]
+    PluginTask { command: String, source: Arc<tokio::task::JoinError> },
+}
+
+const STDERR_HINT: &str = "what it says is shown by kubectl, and here on a terminal";
+
+/// Why a credential plugin returned no credential.
+#[derive(Clone, Debug, thiserror::Error)]
+pub enum PluginError {
+    #[error("wants to ask something, and there is no terminal")]
+    NoTerminal,
+    /// `hint` is the kubeconfig's `installHint`.
+    #[error("is not installed: {}", if .hint.is_empty() { "install it, or add its folder to PATH" } else { .hint.as_str() })]
+    NotInstalled { hint: String },
+    #[error("could not be started: {0}")]
+    Spawn(#[source] Arc<io::Error>),
+    #[error("failed with exit code {code}: {}", STDERR_HINT)]
+    ExitCode { code: i32 },
+    #[error("was ended by a signal: {}", STDERR_HINT)]
+    Signal,
+    /// Waiting for it failed or timed out.
+    #[error("{source}: {}", STDERR_HINT)]
+    Wait { source: Arc<io::Error> },
+    #[error("printed something else than an ExecCredential")]
+    NotAnExecCredential,
+    #[error("does not answer in the version {expected} that the kubeconfig says")]
+    WrongVersion { expected: String },
+    #[error("gave a certificate or a key, but not both")]
+    IncompleteCertificate,
+    #[error("gave neither a token nor a certificate")]
+    NoCredential,
+}
