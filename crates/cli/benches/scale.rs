@@ -7,8 +7,8 @@
 
 mod cluster;
 
-use explore::{Campaign, Ground, Keep, ScenarioFile, Settings, run_on};
 use object::{ObjectExt, Time, Value, json, value};
+use scenario::{Campaign, InitialState, RecordOptions, ScenarioFile, Settings, run_on};
 use schema::KubernetesVersion;
 use std::num::NonZeroUsize;
 use std::process::{Command, Stdio};
@@ -89,7 +89,7 @@ fn measure(case: &str, pods: usize, nodes: usize) {
         _ => cluster::cluster(pods, nodes).collect(),
     };
     let view = View::from_objects(objects, now);
-    let (ground, _) = Ground::of(&view, KubernetesVersion::V1_36);
+    let (ground, _) = InitialState::of(&view, KubernetesVersion::V1_36);
     drop(view);
     let length = match case {
         // The ReplicaSet controller may create 20 pods a second.
@@ -106,7 +106,7 @@ fn measure(case: &str, pods: usize, nodes: usize) {
     let file = ScenarioFile::parse("scale.yaml", &json::to_string(&plan), &|path| Err(path.to_owned()));
     let file = file.expect("the plan is a scenario");
     let start = Instant::now();
-    let run = run_on(&ground, &file, &Settings::default(), 1, &Keep::default()).expect("it runs");
+    let run = run_on(&ground, &file, &Settings::default(), 1, &RecordOptions::default()).expect("it runs");
     let seconds = start.elapsed().as_secs_f64();
     assert!(run.result.broken_off.is_none(), "{:?}", run.result.broken_off);
     let is_ready = |pod: &&Value| pod.condition("Ready")["status"] == "True";
@@ -128,7 +128,7 @@ fn measure(case: &str, pods: usize, nodes: usize) {
 }
 
 /// Says who wrote most, if `SCALE_WRITERS` is set.
-fn writers(writes: &[explore::Writes]) {
+fn writers(writes: &[scenario::Writes]) {
     let mut writes: Vec<_> = writes.iter().collect();
     writes.sort_by_key(|of| std::cmp::Reverse(of.count));
     for of in writes.iter().take(12) {

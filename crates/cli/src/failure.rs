@@ -40,8 +40,8 @@ impl Failure {
     }
 }
 
-impl From<explore::RunError> for Failure {
-    fn from(error: explore::RunError) -> Self {
+impl From<scenario::RunError> for Failure {
+    fn from(error: scenario::RunError) -> Self {
         Self::usage(error.to_string())
     }
 }

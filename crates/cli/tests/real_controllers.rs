@@ -59,8 +59,8 @@ fn models_and_real_controllers_end_alike_in_every_scenario() {
     let mut differ = Vec::new();
     // Those in the corpus's folder are about one release or one switch of a model.
     let is_general =
-        |name: &&str| explore::library::scenario(name).is_some_and(|it| !it.file().contains("corpus/"));
-    for name in explore::library::names().filter(is_general) {
+        |name: &&str| scenario::library::scenario(name).is_some_and(|it| !it.file().contains("corpus/"));
+    for name in scenario::library::names().filter(is_general) {
         let ran = with_programs().run(["simulate", name, "--twin", "--component", MANAGER, "--seeds", "3"]);
         println!("{}", ran.stdout);
         if ran.code != Some(0) {

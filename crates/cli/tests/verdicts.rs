@@ -1,7 +1,7 @@
 //! The verdicts of `trial` and `rehearse` on small clusters, each with one trait of real ones.
 
-use explore::for_each;
 use report::Finding;
+use scenario::for_each;
 use std::collections::BTreeSet;
 use std::fmt::Write;
 use std::path::{Path, PathBuf};

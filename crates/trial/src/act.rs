@@ -4,8 +4,8 @@
 
 use controlplane::behaviour::{self, Behaviour};
 use controlplane::{Cluster, NodeConfig};
-use explore::User;
 use object::{GroupVersionResource, ObjectExt, Value};
+use scenario::User;
 use schema::Schema;
 use sim::CrashKind;
 use std::cell::RefCell;

@@ -2,9 +2,9 @@
 //! compared with a control run.
 
 use crate::simulation::{self, SimulationError};
-use explore::{Ground, Keep, ScenarioBuilder, Settings};
 use object::{GroupVersionResource, ObjectExt, Selector, Value};
 use report::{Chapter, Evidence, Finding, ObjectRef, Outcome, Table};
+use scenario::{InitialState, RecordOptions, ScenarioBuilder, Settings};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use steps::{Action, Step, Target};
@@ -37,7 +37,7 @@ struct Loss {
 struct Skipped(&'static str);
 
 /// Simulates the losses, and reports the workloads that do not recover.
-pub(crate) fn judge(chapter: &mut Chapter, ground: &Ground, seed: u64) {
+pub(crate) fn judge(chapter: &mut Chapter, ground: &InitialState, seed: u64) {
     let before = ground.view();
     let movable = movable(&before);
     let nodes: Vec<&Value> = before.list("nodes").filter(|node| !is_virtual_node(node)).collect();
@@ -60,8 +60,14 @@ pub(crate) fn judge(chapter: &mut Chapter, ground: &Ground, seed: u64) {
     }
     let scenarios: Vec<ScenarioBuilder> =
         losses.iter().map(|(_, loss)| loss.scenario.clone()).chain([scenario()]).collect();
-    let mut ends = explore::for_each(&scenarios, |scenario| -> Result<View, SimulationError> {
-        let run = simulation::play(ground, scenario.clone(), &Settings::default(), seed, &Keep::default())?;
+    let mut ends = scenario::for_each(&scenarios, |scenario| -> Result<View, SimulationError> {
+        let run = simulation::play(
+            ground,
+            scenario.clone(),
+            &Settings::default(),
+            seed,
+            &RecordOptions::default(),
+        )?;
         Ok(ground.after(&run).view())
     });
     let control = match ends.pop().expect("the control run is the last") {

@@ -1,9 +1,11 @@
 //! What every simulated part of a trial shares: the copy, its runs, and the comparison with a control run.
 
-use explore::{Ground, Keep, Run, RunError, ScenarioBuilder, ScenarioError, Settings, run_on};
 use object::{ObjectExt, Value};
 use report::{Chapter, CheckResult, Finding, ObjectRef, Outcome, Table};
 use rules::Parameters;
+use scenario::{
+    InitialState, RecordOptions, Run, RunError, ScenarioBuilder, ScenarioError, Settings, run_on,
+};
 use schema::KubernetesVersion;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -62,8 +64,8 @@ pub(crate) fn version_of(view: &View) -> (KubernetesVersion, Option<String>) {
 ///
 /// # Errors
 /// [`SimulationError`] if the input is manifests, and they could not be brought up.
-pub fn ground(view: &View, seed: u64) -> Result<Ground, SimulationError> {
-    running(Ground::of(view, version_of(view).0).0, seed)
+pub fn ground(view: &View, seed: u64) -> Result<InitialState, SimulationError> {
+    running(InitialState::of(view, version_of(view).0).0, seed)
 }
 
 /// Returns whether there are workloads and no pod is on a node: manifests, or an export of a few kinds.
@@ -74,17 +76,17 @@ pub(crate) fn needs_bring_up(objects: &[Value]) -> bool {
 }
 
 /// Lets the controllers create the pods of a copy that has none.
-pub(crate) fn running(ground: Ground, seed: u64) -> Result<Ground, SimulationError> {
+pub(crate) fn running(ground: InitialState, seed: u64) -> Result<InitialState, SimulationError> {
     if needs_bring_up(ground.objects()) { idle(&ground, BRING_UP, seed) } else { Ok(ground) }
 }
 
 /// Runs a scenario on a copy.
 pub(crate) fn play(
-    ground: &Ground,
+    ground: &InitialState,
     scenario: ScenarioBuilder,
     settings: &Settings,
     seed: u64,
-    keep: &Keep,
+    keep: &RecordOptions,
 ) -> Result<Run, SimulationError> {
     let mut run = run_on(ground, &scenario.version(ground.version()).build()?, settings, seed, keep)?;
     run.result.broken_off.take().map_or(Ok(run), |why| Err(SimulationError::Aborted(why)))
@@ -94,9 +96,9 @@ pub(crate) fn play(
 ///
 /// # Errors
 /// [`SimulationError`] if the run is aborted.
-pub fn idle(ground: &Ground, length: Duration, seed: u64) -> Result<Ground, SimulationError> {
+pub fn idle(ground: &InitialState, length: Duration, seed: u64) -> Result<InitialState, SimulationError> {
     let scenario = ScenarioBuilder::new("control", "Nothing is changed").run_length(length);
-    Ok(ground.after(&play(ground, scenario, &Settings::default(), seed, &Keep::default())?))
+    Ok(ground.after(&play(ground, scenario, &Settings::default(), seed, &RecordOptions::default())?))
 }
 
 /// Returns the findings of all checks.
@@ -126,7 +128,7 @@ pub(crate) fn new_failures(unchanged: &[&View], changed: &View) -> Vec<Finding> 
 }
 
 /// Returns whether a finding is about an object that is not in the input.
-pub(crate) fn is_about_assumed(ground: &Ground, finding: &Finding) -> bool {
+pub(crate) fn is_about_assumed(ground: &InitialState, finding: &Finding) -> bool {
     ground.is_assumed(&finding.object.kind, &finding.object.namespace, &finding.object.name)
 }
 
@@ -153,7 +155,7 @@ pub(crate) fn part(name: &str, description: &str) -> CheckResult {
 }
 
 /// Lists the stand-ins of a copy, and the objects that were assumed to exist.
-pub(crate) fn describe_stand_ins(chapter: &mut Chapter, ground: &Ground) {
+pub(crate) fn describe_stand_ins(chapter: &mut Chapter, ground: &InitialState) {
     let mut table = Table::new(STAND_INS, ["for", "in the simulation"]);
     for (stand_in, subjects) in ground.stand_ins().used() {
         table.row([some_of(subjects.iter()), stand_in.description().to_owned()]);

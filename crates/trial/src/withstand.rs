@@ -7,12 +7,14 @@ use crate::losses;
 use crate::rehearse::Release;
 use crate::simulation::{self, SimulationError};
 use controlplane::{Component, Programs};
-use explore::{Course, FindingKind, Ground, Keep, LeftOut, RunResult, ScenarioFile, Settings, run_on};
 use object::{ObjectExt, Value};
 use report::{
     Chapter, Chart, ChartKind, Evidence, Figure, Finding, Goal, ObjectRef, Outcome, Standing, Table,
 };
 use rules::property::Outcome as Held;
+use scenario::{
+    Course, FindingKind, InitialState, LeftOut, RecordOptions, RunResult, ScenarioFile, Settings, run_on,
+};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use view::View;
@@ -71,7 +73,7 @@ pub fn withstand(view: &View, whose: Whose, seed: u64, managers: Managers<'_>) -
     chapter.errors.extend(simulation::read_errors(view));
     let (version, substitution) = simulation::version_of(view);
     chapter.prose.extend(substitution);
-    let (ground, left) = Ground::of(view, version);
+    let (ground, left) = InitialState::of(view, version);
     let count = ground.objects().len();
     chapter
         .prose
@@ -128,7 +130,7 @@ pub fn withstand(view: &View, whose: Whose, seed: u64, managers: Managers<'_>) -
 /// Doubles a ReplicaSet while the watch of pods is stalled. Returns the reason if this cluster does not allow that.
 fn stall_watch(
     chapter: &mut Chapter,
-    ground: &Ground,
+    ground: &InitialState,
     whose: Whose,
     seed: u64,
     managers: Managers<'_>,
@@ -208,7 +210,7 @@ fn subject(objects: &[Value]) -> Option<Subject<'_>> {
 
 /// Plays it with the gate off, then on.
 fn play(
-    ground: &Ground,
+    ground: &InitialState,
     subject: &Subject<'_>,
     seed: u64,
     manager: Option<&RealManager>,
@@ -222,7 +224,7 @@ fn play(
         ("scaled", subject.scaled.name.clone()),
         ("replicas", (2 * subject.replicas).to_string()),
     ];
-    let keep = Keep::default();
+    let keep = RecordOptions::default();
     let mut programs = Programs::default();
     if let Some(manager) = manager {
         programs.set(Component::ControllerManager.name(), Some(manager.program.clone()));
@@ -237,7 +239,7 @@ fn play(
         let run = run_on(ground, &file, &settings, seed, &keep)?;
         Ok(Played { result: run.result, courses: run.courses })
     };
-    let mut runs = explore::for_each(&[false, true], |gate| run(*gate)).into_iter();
+    let mut runs = scenario::for_each(&[false, true], |gate| run(*gate)).into_iter();
     let mut next = || runs.next().expect("each gate has its run");
     Ok([next()?, next()?])
 }

@@ -1,8 +1,8 @@
 //! What a copy of a cluster loses for good, and what does not come back.
 
-use explore::{Ground, Keep, ScenarioFile, Settings, run_on};
 use object::{Time, Value};
 use report::Chapter;
+use scenario::{InitialState, RecordOptions, ScenarioFile, Settings, run_on};
 use schema::KubernetesVersion;
 use trial::{Whose, withstand};
 use view::View;
@@ -17,9 +17,9 @@ fn objects(manifests: &str) -> Vec<Value> {
 /// Brings manifests up, adds others to what there is then, and plays the second chapter on it.
 fn lose(manifests: &str, late: &str) -> Chapter {
     let view = View::from_objects(objects(manifests), Time::parse("2026-03-02T12:00:00Z").expect("a time"));
-    let ground = Ground::of(&view, KubernetesVersion::V1_36).0;
+    let ground = InitialState::of(&view, KubernetesVersion::V1_36).0;
     let file = ScenarioFile::parse("up.yaml", BRING_UP, &|path| Err(path.to_owned())).expect("a scenario");
-    let up = run_on(&ground, &file, &Settings::default(), 1, &Keep::default()).expect("a run");
+    let up = run_on(&ground, &file, &Settings::default(), 1, &RecordOptions::default()).expect("a run");
     let now = view.now() + up.result.virtual_time;
     let there = up.state.iter().map(|(_, object)| object.clone()).chain(objects(late));
     let chapter = withstand(&View::from_objects(there, now), Whose::Users, 1, &|_| None);

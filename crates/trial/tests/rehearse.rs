@@ -430,7 +430,7 @@ fn an_old_cluster_is_upgraded_through_each_minor_version() {
     assert_eq!(steps, ["1.31 false", "1.32 true", "1.33 true"]);
     let text = format!(
         "apiVersion: {}\nkind: UpgradePlan\nfrom: 1.29\nsteps: [{{upgrade: apiServers, to: 1.30}}]\n",
-        explore::API_VERSION
+        scenario::API_VERSION
     );
     assert_eq!(Plan::parse("plan.yaml", &text).unwrap().steps[0].to.to_string(), "1.30");
 }

@@ -2,9 +2,9 @@
 
 use apiserver::{ApiError, PatchType, Request};
 use controlplane::{Cluster, ClusterConfig, NodeConfig, World, kinds};
-use explore::User;
 use object::{Time, Value, value};
 use report::Chapter;
+use scenario::User;
 use schema::KubernetesVersion;
 use std::cell::RefCell;
 use std::rc::Rc;

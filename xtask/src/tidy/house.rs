@@ -189,7 +189,7 @@ pub(crate) const OUTSIDE_WORLD: &[(&str, &str)] = &[
 
 /// Modules of core crates that are edges themselves: the file, the one thing it may name, and why.
 pub(crate) const EDGE_MODULES: &[(&str, &str, &str)] = &[(
-    "crates/simulate/explore/src/campaign.rs",
+    "crates/simulate/scenario/src/campaign.rs",
     "std::thread",
     "the runner of many seeds uses all cores; each run is one thread and knows nothing of the others",
 )];

@@ -7,7 +7,7 @@ use crate::failure::Failure;
 use crate::output::print;
 use clap::Args;
 use explore::search::{Options, Progress, STRATEGIES, Search};
-use explore::{FindingKind, Keep, RunResult, ScenarioFile, Settings, for_each, library};
+use scenario::{FindingKind, RecordOptions, RunResult, ScenarioFile, Settings, for_each, library};
 use std::ops::Range;
 use std::time::{Duration, Instant};
 
@@ -53,7 +53,7 @@ pub(super) fn run(args: &CorpusArgs, console: &Console) -> Result<Answer, Failur
     let names =
         library::corpus().filter(|name| args.names.is_empty() || args.names.iter().any(|it| it == name));
     for file in names.filter_map(library::scenario) {
-        let scenario = file.resolve(&Settings::default()).map_err(explore::RunError::from)?;
+        let scenario = file.resolve(&Settings::default()).map_err(scenario::RunError::from)?;
         let program = scenario.topology.components.values().next();
         if args.models && program.is_some() {
             continue;
@@ -86,7 +86,7 @@ pub(super) fn run(args: &CorpusArgs, console: &Console) -> Result<Answer, Failur
                 let seeds: Vec<u64> = seeds.clone().take(100_000).collect();
                 for (settings, is_right) in both.iter().zip([fails, holds]) {
                     let runs = for_each(&seeds, |seed| {
-                        explore::run(&file, settings, *seed, &Keep::default())
+                        scenario::run(&file, settings, *seed, &RecordOptions::default())
                             .map(|run| usize::from(is_right(&run.result)))
                     });
                     let right = runs.into_iter().sum::<Result<usize, _>>()?;

@@ -5,7 +5,7 @@ mod folder;
 mod job;
 mod target;
 
-use super::scenario::Changes;
+use super::scenario_input::Changes;
 use super::{Answer, programs};
 use crate::args::EXIT_CODES;
 use crate::console::Console;

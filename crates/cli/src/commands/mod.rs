@@ -17,7 +17,7 @@ mod probe;
 mod programs;
 mod rehearse;
 mod replay;
-mod scenario;
+mod scenario_input;
 mod serve;
 mod simulate;
 mod steps;

@@ -4,7 +4,7 @@ use crate::console::Console;
 use crate::failure::Failure;
 use clap::ValueEnum;
 use controlplane::{Component, KUBERNETES, is_known_gate};
-use explore::{GuestCommand, MODEL, ProgramPlace, ScenarioFile, Settings, Topology};
+use scenario::{GuestCommand, MODEL, ProgramPlace, ScenarioFile, Settings, Topology};
 use schema::KubernetesVersion;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -33,7 +33,7 @@ pub(crate) fn load(file: &ScenarioFile, settings: &mut Settings, console: &Conso
         }
     }
     if !scenario.topology.components.is_empty() || !settings.programs.is_empty() {
-        explore::check(file, settings).map_err(|error| Failure::usage(error.to_string()))?;
+        scenario::check(file, settings).map_err(|error| Failure::usage(error.to_string()))?;
     }
     let mut programs = Programs::default();
     for (process, what) in &scenario.topology.components {

@@ -2,14 +2,14 @@
 
 use super::Answer;
 use super::programs;
-use super::scenario::find_run;
+use super::scenario_input::find_run;
 use super::simulate;
 use crate::args::EXIT_CODES;
 use crate::console::Console;
 use crate::failure::Failure;
 use crate::output::{Format, OutputArgs};
 use clap::Args;
-use explore::{CampaignResult, FindingKind, ReplayError, TraceFilter, replay};
+use scenario::{CampaignResult, FindingKind, ReplayError, TraceFilter, replay};
 use sim::TraceLevel;
 use std::fmt::Write as _;
 
@@ -66,7 +66,7 @@ pub(super) fn run(args: &ReplayArgs, console: &Console) -> Result<Answer, Failur
     })?;
     // A bug may also be a program that fails, or a step that never ends.
     let is_bug = std::path::Path::new(&args.key).exists();
-    let fails = |it: &&explore::Finding| {
+    let fails = |it: &&scenario::Finding| {
         matches!(it.kind, FindingKind::BrokenOff | FindingKind::ProgramFailed)
             || (is_bug && it.kind == FindingKind::StepFailed)
     };

@@ -10,7 +10,7 @@ pub(super) use words::changes;
 
 use super::Answer;
 use super::programs;
-use super::scenario::{Changes, read};
+use super::scenario_input::{Changes, read};
 use crate::args::EXIT_CODES;
 use crate::console::Console;
 use crate::failure::Failure;
@@ -18,9 +18,9 @@ use crate::output::{Format, OutputArgs};
 use crate::sources::parse_duration;
 use chapter::{Told, replay};
 use clap::Args;
-use explore::{Campaign, CampaignResult, Keep, Past, RunResult, ScenarioFile, Settings};
 use report::{Draft, Report, Source};
 use rules::property::Outcome;
+use scenario::{Campaign, CampaignResult, Past, RecordOptions, RunResult, ScenarioFile, Settings};
 use std::fmt::Write as _;
 use std::num::NonZeroUsize;
 use std::ops::Range;
@@ -150,13 +150,13 @@ pub(super) fn report(
     settings: &Settings,
     result: &CampaignResult,
 ) -> Result<Report, Failure> {
-    let refused = |error: explore::RunError| Failure::usage(error.to_string());
+    let refused = |error: scenario::RunError| Failure::usage(error.to_string());
     let scenario = file.resolve(settings).map_err(|error| Failure::usage(error.to_string()))?;
     let mut chapter = Told { scenario: &scenario, settings, file: own, result }.chapter();
     let telling = result.violated().next().or(result.runs.first()).filter(|run| !run.is_timed_out());
     if let Some(telling) = telling {
-        let run =
-            explore::run(file, &telling.key.settings, telling.seed, &Keep::default()).map_err(refused)?;
+        let run = scenario::run(file, &telling.key.settings, telling.seed, &RecordOptions::default())
+            .map_err(refused)?;
         chapter.charts.extend(charts::over_time(&run).into_iter().chain(charts::waits(&run)));
     }
     chapter.charts.extend(charts::by_seed(&scenario, result));
@@ -171,7 +171,7 @@ pub(super) fn report(
 fn first_found(result: &CampaignResult) -> Option<&RunResult> {
     result.violated().next().or_else(|| {
         let first = result.findings.first()?;
-        let is_it = |found: &explore::Finding| (found.kind, &found.subject) == (first.kind, &first.subject);
+        let is_it = |found: &scenario::Finding| (found.kind, &found.subject) == (first.kind, &first.subject);
         result.runs.iter().find(|run| run.findings.iter().any(is_it))
     })
 }

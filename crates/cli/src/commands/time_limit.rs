@@ -2,8 +2,8 @@
 
 use crate::sources::parse_duration;
 use clap::Args;
-use explore::{Settings, Watch};
 use indicatif::ProgressBar;
+use scenario::{Settings, Watch};
 use std::time::{Duration, Instant};
 
 /// The limit of runs with a program of the user's own. Kubernetes's controllers and their models take long only where the

@@ -1,34 +1,7 @@
-//! Scenario files and what is done with them: runs, campaigns over many seeds, replay.
-//!
-//! A [`ScenarioFile`] says what a cluster is made of, what is done to it, what goes wrong, and what must hold. With a
-//! seed it becomes a [`run()`]: a function of the two and of the [`Settings`], on any machine the same. A
-//! [`Campaign`] runs many seeds on all cores; a [`Key`] names one run in a word, and [`replay()`] proves it.
-//!
-//! This crate must never know how results are shown, and, [`campaign`](Campaign) aside, nothing of threads.
+//! Searches for faults that break a scenario, shrinks what it finds, and explains each failure.
 
-mod campaign;
-mod ground;
-mod history;
-mod key;
-pub mod library;
-mod plan;
-mod replay;
-mod run;
-mod scenario;
 pub mod search;
 pub mod story;
-mod twin;
 
-pub use campaign::{Campaign, CampaignResult, SEEDS_MAX, for_each, for_each_on};
-pub use ground::{Ground, LeftOut, LostField};
-pub use history::{Beliefs, Happening, History};
-pub use key::{Key, KeyError};
-pub use plan::PlannedFault;
-pub use replay::{ReplayError, TraceFilter, prove, replay, replay_keeping};
-pub use run::{
-    Answers, Course, FaultReport, Figure, Finding, FindingKind, Keep, Run, RunError, RunResult, Silence,
-    StepEnd, User, Writes, check, run, run_on, set_up,
-};
-pub use scenario::*;
-pub use steps::defined;
-pub use twin::{Twins, WritesOfBoth};
+pub use scenario::*; // TRANSITION
+pub use scenario::{InitialState as Ground, RecordOptions as Keep}; // TRANSITION

@@ -6,10 +6,10 @@ mod requests;
 
 use crate::losses::count;
 use crate::simulation::{self, SimulationError, concerned, some_of, version_of};
-use explore::{Ground, Keep, ScenarioBuilder, Settings};
 use object::{GroupVersionResource, ObjectExt, Value, value};
 use report::{Chapter, Finding, ObjectRef, Outcome, Table, plural};
 use requests::{CRD, Fate, Kinds};
+use scenario::{InitialState, RecordOptions, ScenarioBuilder, Settings};
 use schema::Schema;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -168,7 +168,7 @@ impl Installation {
     }
 
     /// Sends the manifests to a copy, and returns the copy a while later.
-    fn apply(&mut self, ground: &Ground, seed: u64) -> Result<Ground, SimulationError> {
+    fn apply(&mut self, ground: &InitialState, seed: u64) -> Result<InitialState, SimulationError> {
         let key = |object: &Value| (object.kind().to_owned(), object.full_name());
         let existing: BTreeSet<_> = ground.objects().iter().map(key).collect();
         let send = |(resource, object): &(GroupVersionResource, Value)| {
@@ -185,7 +185,7 @@ impl Installation {
         let length = BEGIN + OBSERVE + 2 * Step::PATIENCE * steps.len().min(10_000) as u32;
         let scenario =
             ScenarioBuilder::new("arrival", "New manifests are applied").run_length(length).steps(steps);
-        let keep = Keep { after_steps: Some(OBSERVE), ..Keep::default() };
+        let keep = RecordOptions { after_steps: Some(OBSERVE), ..RecordOptions::default() };
         let mut run = simulation::play(ground, scenario, &Settings::default(), seed, &keep)?;
         run.steps.remove(first);
         let mut rejected_groups = BTreeSet::new();

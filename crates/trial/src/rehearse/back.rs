@@ -5,9 +5,9 @@ use super::findings::{Baseline, no_way_back, undo_failed};
 use super::plan::written;
 use super::{PlanStep, Release, words};
 use crate::simulation::SimulationError;
-use explore::Silence;
 use object::{Value, value};
 use report::{Finding, Table};
+use scenario::Silence;
 use std::time::Duration;
 
 /// How long etcd is away while it is restored.

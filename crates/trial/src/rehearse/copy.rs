@@ -5,9 +5,9 @@ use super::{Plan, Release};
 use crate::simulation::{self, SimulationError};
 use crate::withstand::RealManager;
 use controlplane::{Component, Programs};
-use explore::{Ground, Keep, LeftOut, LostField, Run, ScenarioBuilder, Settings};
 use object::{Value, value};
 use rules::property::Violation;
+use scenario::{InitialState, LeftOut, LostField, RecordOptions, Run, ScenarioBuilder, Settings};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use view::View;
@@ -26,7 +26,7 @@ const DELAY_MAX: Duration = Duration::from_secs(3600);
 /// A copy at one point of the upgrade.
 #[derive(Clone)]
 pub(super) struct ClusterCopy {
-    pub(super) ground: Ground,
+    pub(super) ground: InitialState,
     /// The release of its API servers.
     pub(super) apis: Release,
     /// The release of its controllers.
@@ -75,7 +75,7 @@ impl ClusterCopy {
 impl Player<'_> {
     /// Does something for each of several things, on as many cores as there are for it.
     pub(super) fn each<I: Sync, T: Send>(&self, items: &[I], work: impl Fn(&I) -> T + Sync) -> Vec<T> {
-        if self.is_alone { explore::for_each(items, work) } else { items.iter().map(work).collect() }
+        if self.is_alone { scenario::for_each(items, work) } else { items.iter().map(work).collect() }
     }
 
     /// Watches a copy for as long as the plan says.
@@ -149,7 +149,7 @@ impl Player<'_> {
             None => {}
         }
         let after_steps = (!steps.is_empty()).then_some(self.settle);
-        let keep = Keep { silences: true, after_steps, ..Keep::default() };
+        let keep = RecordOptions { silences: true, after_steps, ..RecordOptions::default() };
         simulation::play(&copy.ground, scenario, &settings, self.seed, &keep)
     }
 }

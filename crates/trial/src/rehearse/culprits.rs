@@ -16,7 +16,7 @@ const ALWAYS: [&str; 2] = ["Namespace", "Node"];
 
 impl Player<'_> {
     /// Gives the objects that a component needs to end by itself as it did; none if it does not do so soon.
-    pub(super) fn culprits(&self, copy: &ClusterCopy, failure: &explore::Finding) -> Vec<ObjectRef> {
+    pub(super) fn culprits(&self, copy: &ClusterCopy, failure: &scenario::Finding) -> Vec<ObjectRef> {
         let why = last_words(&failure.message);
         let objects = copy.ground.objects().iter().filter(|object| !ALWAYS.contains(&object.kind()));
         let objects: Vec<ObjectRef> = objects.map(ObjectRef::of).collect();

@@ -2,10 +2,10 @@
 
 use super::copy::{KEPT, UNDISTURBED, Unread, violations};
 use super::{PlanStep, Release, words};
-use explore::{FindingKind, LostField, Run, Silence};
 use object::{ObjectExt, Selector, Value};
 use report::{Evidence, Finding, ObjectRef, Outcome};
 use rules::property::{Subject, Violation, is_ready};
+use scenario::{FindingKind, LostField, Run, Silence};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use view::{Plurals, View};
@@ -39,8 +39,8 @@ impl Baseline {
     }
 
     /// Gives the programs that ended, and did not before.
-    pub(super) fn new_failures<'r>(&self, run: &'r Run) -> Vec<&'r explore::Finding> {
-        let is_new = |of: &&explore::Finding| !self.0.contains(&format!("{:?} {}", of.kind, of.subject));
+    pub(super) fn new_failures<'r>(&self, run: &'r Run) -> Vec<&'r scenario::Finding> {
+        let is_new = |of: &&scenario::Finding| !self.0.contains(&format!("{:?} {}", of.kind, of.subject));
         failures(run).filter(is_new).collect()
     }
 
@@ -56,7 +56,7 @@ pub(super) fn service(silence: &Silence) -> ObjectRef {
 }
 
 /// Gives the programs that ended by themselves in a run.
-pub(super) fn failures(run: &Run) -> impl Iterator<Item = &explore::Finding> {
+pub(super) fn failures(run: &Run) -> impl Iterator<Item = &scenario::Finding> {
     run.result.findings.iter().filter(|finding| finding.kind == FindingKind::ProgramFailed)
 }
 
@@ -69,7 +69,11 @@ pub(super) fn last_words(message: &str) -> &str {
 }
 
 /// Says that a program of the new release does not bear what is there.
-pub(super) fn program_failed(failure: &explore::Finding, culprits: Vec<ObjectRef>, release: &str) -> Finding {
+pub(super) fn program_failed(
+    failure: &scenario::Finding,
+    culprits: Vec<ObjectRef>,
+    release: &str,
+) -> Finding {
     let name = failure.subject.trim_end_matches(|c: char| c == '-' || c.is_ascii_digit());
     let component = ObjectRef::new("", "Component", "", name);
     let named: Vec<String> = culprits.iter().map(ToString::to_string).collect();

@@ -69,7 +69,7 @@ pub fn rehearse(
     let copy = ClusterCopy { ground, apis: plan.from, components: plan.from };
     let seeds: Vec<u64> = seeds.collect();
     let settle = copy::settle(view);
-    let runs = explore::for_each(&seeds, |seed| {
+    let runs = scenario::for_each(&seeds, |seed| {
         let player = Player { plan, managers: &managers, seed: *seed, settle, is_alone: seeds.len() == 1 };
         Rehearsal::new(view, player, say).run(copy.clone())
     });

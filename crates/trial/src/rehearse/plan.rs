@@ -259,7 +259,7 @@ impl Plan {
             None => value!({"name": test.name.as_str(), "steps": test.steps.clone()}),
         };
         let mut plan = value!({
-            "apiVersion": explore::API_VERSION, "kind": KIND,
+            "apiVersion": scenario::API_VERSION, "kind": KIND,
             "from": self.from.to_string(), "soak": written(self.soak), "drainTimeout": written(self.drain_timeout),
             "commandTimeout": written(self.command_timeout),
             "unmanagedPods": if self.stops_for_unmanaged_pods { "stop" } else { "evict" },
@@ -485,7 +485,7 @@ fn read_steps(node: &Node<'_>, from: Release) -> Read<Vec<PlanStep>> {
         };
         let (steps, back) = (addon_steps("steps")?, addon_steps("back")?);
         let faults = fields.get("faults");
-        faults.as_ref().map_or(Ok(()), explore::check_faults)?;
+        faults.as_ref().map_or(Ok(()), scenario::check_faults)?;
         let run = fields.maybe("run", command)?;
         fields.finish()?;
         if part == Part::AddOns && steps.is_empty() && run.is_none() {

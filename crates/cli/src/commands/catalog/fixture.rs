@@ -2,9 +2,9 @@
 
 use super::{Folder, roles};
 use ::workflow::{Library, Written};
-use explore::ScenarioBuilder;
 use host::process::Child;
 use object::{Value, value, yaml};
+use scenario::ScenarioBuilder;
 use schema::KubernetesVersion;
 use std::io::{Read, Write};
 use std::net::TcpListener;

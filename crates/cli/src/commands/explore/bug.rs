@@ -1,15 +1,15 @@
 //! The folder of one bug: what a maintainer needs to understand it, see it, and keep it away.
 
 use super::folder::{Folder, SCENARIO};
-use crate::commands::scenario;
+use crate::commands::scenario_input;
 use crate::failure::Failure;
 use crate::files;
 use controlplane::Received;
 use explore::search::{Bug, Symptom};
 use explore::story::{Act, Story, clock, describe};
-use explore::{Happening, Keep, Run, RunRule, Settings};
 use object::{ObjectExt, Value, value};
 use report::write::{BugPage, LaneRow};
+use scenario::{Happening, RecordOptions, Run, RunRule, Settings};
 use std::path::Path;
 
 pub(super) const STORY: &str = "bug.md";
@@ -53,18 +53,18 @@ pub(super) fn write(folder: &Folder, path: &Path, bug: &Bug) -> Result<(), Failu
     let put = |name: &str, text: &str| files::write_private(&path.join(name), text);
     let text = folder.text(&bug.scenario, &|module| files::relative(module, path));
     put(SCENARIO, &text)?;
-    let file = scenario::parse(SCENARIO, &text)?;
-    let scenario = file.resolve(&folder.settings).map_err(explore::RunError::from)?;
+    let file = scenario_input::parse(SCENARIO, &text)?;
+    let scenario = file.resolve(&folder.settings).map_err(scenario::RunError::from)?;
     let without = scenario.faults.iter().map(|plan| plan.name.clone()).collect();
-    let keep = Keep { history: true, ..Keep::default() };
-    let faultless = explore::run(&file, &Settings { without, ..folder.settings.clone() }, bug.seed, &keep)?;
-    let run = explore::run(
+    let keep = RecordOptions { history: true, ..RecordOptions::default() };
+    let faultless = scenario::run(&file, &Settings { without, ..folder.settings.clone() }, bug.seed, &keep)?;
+    let run = scenario::run(
         &file,
         &folder.settings,
         bug.seed,
-        &Keep { faultless: faultless.tally.clone(), ..keep },
+        &RecordOptions { faultless: faultless.tally.clone(), ..keep },
     )?;
-    put(scenario::KEY_FILE, &format!("{}\n", run.result.key))?;
+    put(scenario_input::KEY_FILE, &format!("{}\n", run.result.key))?;
     let Some(symptom) = Symptom::all(&run, &bug.scenario).into_iter().min_by_key(|it| it.key != bug.symptom)
     else {
         return put(

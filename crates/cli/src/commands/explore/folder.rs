@@ -5,9 +5,9 @@ use crate::failure::Failure;
 use crate::files::{self, quoted};
 use controlplane::KUBERNETES;
 use explore::search::{BUGS_MAX, Progress};
-use explore::{GuestCommand, ScenarioFile, Settings, scenario_text};
 use object::{ObjectExt, Value};
 use report::{Chapter, CheckResult, Draft, Finding, Looked, ObjectRef, Outcome, Report, Table, plural};
+use scenario::{GuestCommand, ScenarioFile, Settings, scenario_text};
 use std::fs::File;
 use std::path::{Path, PathBuf};
 
@@ -158,7 +158,7 @@ impl Folder {
                 bug.damage.to_string(),
             ];
             table.row([(at + 1).to_string(), bug.strategy.clone()].into_iter().chain(numbers));
-            let object = ObjectRef::new(explore::API_VERSION, "Scenario", "", bug.scenario.name());
+            let object = ObjectRef::new(scenario::API_VERSION, "Scenario", "", bug.scenario.name());
             let change = &bug.scenario["faults"][0]["changeField"];
             let cause = change["field"].as_str().map_or(String::new(), |field| {
                 format!(" when {field} of {} {} changes", change["kind"].str(), change["name"].str())

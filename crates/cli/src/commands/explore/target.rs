@@ -2,12 +2,12 @@
 
 use super::ExploreArgs;
 use crate::commands::programs::simulated_as;
-use crate::commands::scenario;
+use crate::commands::scenario_input;
 use crate::console::Console;
 use crate::failure::Failure;
 use explore::search::workload;
-use explore::{GuestCommand, ScenarioBuilder, ScenarioFile};
 use report::{Draft, Source};
+use scenario::{GuestCommand, ScenarioBuilder, ScenarioFile};
 
 /// Gives the scenario, and whether its steps are made up.
 pub(super) fn read(
@@ -23,7 +23,7 @@ pub(super) fn read(
     draft.source = Source::new("simulation", args.target.clone().unwrap_or_default());
     let written = match (&args.target, args.source.is_given() || args.source.narrows().is_some()) {
         (Some(target), false) if is_operator => of_operator(args, target, &mut draft.notes)?,
-        (Some(target), false) => return Ok((scenario::read(target)?, false)),
+        (Some(target), false) => return Ok((scenario_input::read(target)?, false)),
         (None, true) if args.source.is_given() => of_cluster(args, draft, console)?,
         _ => {
             return Err(Failure::usage("name one thing to search").hint(

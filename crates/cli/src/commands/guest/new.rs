@@ -2,12 +2,12 @@
 
 use super::manifests;
 use super::operator::{DEFINITION, Operator};
-use crate::commands::{Answer, scenario};
+use crate::commands::{Answer, scenario_input};
 use crate::failure::Failure;
 use crate::files;
 use clap::Args;
-use explore::ScenarioBuilder;
 use object::{ObjectExt, Value, value, yaml};
+use scenario::ScenarioBuilder;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -68,7 +68,7 @@ pub(super) fn run(args: &NewArgs) -> Result<Answer, Failure> {
     }
     files::write_private(&beside, &yaml::to_string_all(&objects))?;
     files::write_private(&args.out, &(scenario.to_text() + &example_property(&samples)))?;
-    scenario::read(&out).map_err(|failure| {
+    scenario_input::read(&out).map_err(|failure| {
         failure
             .hint(format!("{out} and {} are written, and do not run until that is mended", beside.display()))
     })?;
@@ -130,7 +130,7 @@ fn place(samples: &mut [Value], namespace: &str, objects: &mut Vec<Value>) {
 fn sample(args: &NewArgs, all: &[Value], notes: &mut Vec<String>) -> Result<Value, Failure> {
     let given = manifests::read_folder(&args.manifests.join("samples"), &mut Vec::new())?;
     let candidates = all.iter().filter(|object| object.kind() == DEFINITION).filter_map(|definition| {
-        let served = explore::defined(definition);
+        let served = scenario::defined(definition);
         let sample = served.iter().find_map(|resource| {
             given
                 .iter()

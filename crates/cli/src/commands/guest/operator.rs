@@ -81,7 +81,7 @@ impl<'a> Operator<'a> {
 
     /// Names its processes.
     pub(super) fn processes(&self) -> Vec<String> {
-        match self.deployment["spec"]["replicas"].int().min(explore::REPLICAS_MAX.into()) {
+        match self.deployment["spec"]["replicas"].int().min(scenario::REPLICAS_MAX.into()) {
             ..=1 => vec![self.name.clone()],
             replicas => (0..replicas).map(|number| format!("{}-{number}", self.name)).collect(),
         }

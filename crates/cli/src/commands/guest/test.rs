@@ -1,6 +1,6 @@
 //! `seaworthy guest test`: the tests of a Go package, inside the simulation.
 
-use crate::commands::scenario::{manifests, read};
+use crate::commands::scenario_input::{manifests, read};
 use crate::commands::simulate::seeds;
 use crate::commands::time_limit::TimeLimit;
 use crate::commands::{Answer, programs};
@@ -8,9 +8,9 @@ use crate::console::Console;
 use crate::failure::Failure;
 use clap::Args;
 use controlplane::{Hosting, Placeholder};
-use explore::{Campaign, FindingKind, RunResult, ScenarioBuilder, ScenarioFile, Settings};
 use guest::go::Program;
 use guest::{Container, Library, Loaded};
+use scenario::{Campaign, FindingKind, RunResult, ScenarioBuilder, ScenarioFile, Settings};
 use std::num::NonZeroUsize;
 use std::ops::Range;
 use std::path::Path;

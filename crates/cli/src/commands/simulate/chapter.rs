@@ -1,9 +1,9 @@
 //! A campaign as a chapter of a report: a check for each property and each fault, figures, charts, failing seeds.
 
 use super::words::{changes, demand, minutes, share};
-use explore::{CampaignResult, FaultReport, FindingKind, RunResult, Scenario, Settings};
 use report::{Chapter, CheckResult, Evidence, Figure, Finding, Looked, ObjectRef, Table};
 use rules::property::{Outcome, Verdict, Violation};
+use scenario::{CampaignResult, FaultReport, FindingKind, RunResult, Scenario, Settings};
 use std::collections::BTreeSet;
 
 /// This many failing seeds are told with their evidence and command; all are counted.
@@ -124,7 +124,7 @@ impl Told<'_> {
     }
 
     /// Judges a property over all runs: what is violated in many of them is one finding.
-    fn property(&self, property: &explore::PropertySpec) -> CheckResult {
+    fn property(&self, property: &scenario::PropertySpec) -> CheckResult {
         let verdicts: Vec<&Verdict> =
             self.result.runs.iter().filter_map(|run| run.verdict(&property.name)).collect();
         let evaluations: u64 = verdicts.iter().map(|verdict| verdict.evaluations).sum();
@@ -136,7 +136,7 @@ impl Told<'_> {
             .with_findings(self.findings_about(&property.name))
     }
 
-    fn violation(&self, property: &explore::PropertySpec) -> Option<Finding> {
+    fn violation(&self, property: &scenario::PropertySpec) -> Option<Finding> {
         let failing: Vec<(&RunResult, &Violation)> = self
             .result
             .runs
@@ -201,7 +201,7 @@ impl Told<'_> {
     }
 
     /// Gives what a run or the campaign says beside violations.
-    fn finding(&self, finding: &explore::Finding) -> Finding {
+    fn finding(&self, finding: &scenario::Finding) -> Finding {
         let (code, why) = match finding.kind {
             FindingKind::BrokenOff => ("RUN_BROKEN_OFF", "what would have come after is not known"),
             FindingKind::NeverReached => {

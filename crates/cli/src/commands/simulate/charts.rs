@@ -1,7 +1,7 @@
 //! Charts of a campaign: one run over its virtual time, and figures that differ from seed to seed.
 
-use explore::{CampaignResult, Run, Scenario};
 use report::{Chart, ChartKind};
+use scenario::{CampaignResult, Run, Scenario};
 use std::collections::BTreeSet;
 
 /// Beyond so many runs a figure is drawn as a line: bars would be thinner than a pixel.

@@ -4,9 +4,9 @@ use super::{SimulateArgs, chapter::Told, charts};
 use crate::commands::{Answer, programs};
 use crate::console::Console;
 use crate::failure::Failure;
-use explore::{Campaign, CampaignResult, Keep, Settings};
 use object::GoDuration;
 use report::{Chapter, Chart, ChartKind, Draft, Source, Table};
+use scenario::{Campaign, CampaignResult, RecordOptions, Settings};
 
 /// The most values of one curve.
 const POINTS_MAX: usize = 50;
@@ -67,7 +67,7 @@ pub(super) fn run(
         (Draft::new("simulate", Source::new("simulation", file.name())), Vec::new());
     let mut curves = Chapter::new("curves", &format!("{} over {axis}", file.name()));
     for (text, _, settings) in &points {
-        let scenario = file.resolve(settings).map_err(explore::RunError::from)?;
+        let scenario = file.resolve(settings).map_err(scenario::RunError::from)?;
         let result = Campaign { settings: settings.clone(), ..campaign.clone() }.run(&|_| bar.inc(1))?;
         let mut told = Told { scenario: &scenario, settings, file: own, result: &result }.chapter();
         told.checks.iter_mut().for_each(|check| check.name = format!("{} at {text}", check.name));
@@ -105,7 +105,8 @@ pub(super) fn run(
     if let Some((text, _, settings)) =
         points.last().filter(|_| args.output.format() == crate::output::Format::Html)
     {
-        let mut waits = charts::waits(&explore::run(file, settings, args.seeds.start, &Keep::default())?);
+        let mut waits =
+            charts::waits(&scenario::run(file, settings, args.seeds.start, &RecordOptions::default())?);
         if let Some(chart) = &mut waits {
             chart.title += &format!(" at {axis} = {text}");
         }

@@ -3,8 +3,8 @@
 use crate::commands::Answer;
 use crate::failure::Failure;
 use crate::output::Format;
-use explore::{Campaign, MODEL, ScenarioFile, Twins};
 use indicatif::ProgressBar;
+use scenario::{Campaign, MODEL, ScenarioFile, Twins};
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 

@@ -1,13 +1,15 @@
 //! Words for what a simulation is told with.
 
-use explore::{PropertySpec, Settings};
 use rules::property::Kind;
+use scenario::{PropertySpec, Settings};
 use std::time::Duration;
 
 /// Says what a property demands, and when.
 pub(super) fn demand(property: &PropertySpec) -> String {
-    let of_run =
-        explore::RUN_RULES.iter().find(|(name, _)| *name == property.rule).map_or("", |(_, summary)| summary);
+    let of_run = scenario::RUN_RULES
+        .iter()
+        .find(|(name, _)| *name == property.rule)
+        .map_or("", |(_, summary)| summary);
     let summary = rules::property::definition(&property.rule).map_or(of_run, |definition| definition.summary);
     let when = match property.kind {
         Kind::Always => "after every commit".to_owned(),

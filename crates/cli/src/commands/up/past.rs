@@ -1,14 +1,14 @@
 //! `seaworthy up --run`: a run that is over, served at any of its moments.
 
-use crate::commands::{programs, scenario};
+use crate::commands::{programs, scenario_input};
 use crate::console::Console;
 use crate::failure::Failure;
 use crate::output::{complain, print};
 use clap::Args;
 use explore::story::{clock, describe};
-use explore::{History, Keep, RunResult};
 use object::{GoDuration, ObjectExt, Time, name_fits};
 use rules::likeness::is_sign_of_life;
+use scenario::{History, RecordOptions, RunResult};
 use schema::{KubernetesVersion, Schema};
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -70,11 +70,15 @@ impl Past {
         file: Option<&str>,
         console: &Console,
     ) -> Result<Self, Failure> {
-        let (mut key, file) = scenario::find_run(key, file)?;
+        let (mut key, file) = scenario_input::find_run(key, file)?;
         programs::load(&file, &mut key.settings, console)?;
-        let version = file.resolve(&key.settings).map_err(explore::RunError::from)?.version;
+        let version = file.resolve(&key.settings).map_err(scenario::RunError::from)?.version;
         sim::quiet_panics();
-        let run = explore::replay_keeping(&file, &key, &Keep { history: true, ..Keep::default() });
+        let run = scenario::replay_keeping(
+            &file,
+            &key,
+            &RecordOptions { history: true, ..RecordOptions::default() },
+        );
         let run = run.map_err(|error| Failure::usage(error.to_string()))?;
         let (history, mut result) = (run.history.expect("it was kept"), run.result);
         if let Some((at, _)) = history.entries.last().filter(|_| !history.is_whole()) {

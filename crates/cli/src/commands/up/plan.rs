@@ -3,12 +3,12 @@
 use super::contents::{Contents, lacks_nodes, owners_elsewhere};
 use super::{Clock, Component, UpArgs, manifests};
 use crate::commands::programs::simulated_as;
-use crate::commands::scenario::read;
+use crate::commands::scenario_input::read;
 use crate::failure::Failure;
 use apiserver::{ServerOptions, TokenTable, User};
 use controlplane::{Cluster, ClusterConfig, NodeConfig, StandIns};
-use explore::{ScenarioFile, Settings};
 use object::{GroupVersionKind, ObjectExt, Time, Value, value};
+use scenario::{ScenarioFile, Settings};
 use schema::{ClusterVersion, KubernetesVersion, Schema};
 use sim::{Limits, LinkConfig};
 use sim_server::{Authority, Kept, ServeError, StateFolder};
@@ -162,7 +162,7 @@ impl Plan {
         let revision = self.state.as_ref().map_or(0, Snapshot::revision);
         let seed = self.seed.wrapping_add(revision << 32);
         if let Some(file) = self.scenario.clone() {
-            let made = explore::set_up(&file, &Settings::default(), seed, |config| self.complete(config));
+            let made = scenario::set_up(&file, &Settings::default(), seed, |config| self.complete(config));
             return made.map_err(|error| ServeError::Make(error.to_string()));
         }
         let mut sim = sim::Config::with_seed(seed);

@@ -1,12 +1,12 @@
 //! The states that a run reached: which controller wrote to an object in which phase, how old its cache was, and which faults
 //! were in force.
 
-use crate::history::Happening;
-use crate::run::Run;
 use apiserver::{WatchEventKind, WatchFilter};
 use controlplane::Received;
 use object::ObjectExt;
 use rules::likeness::is_sign_of_life;
+use scenario::Happening;
+use scenario::Run;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use store::{Event, EventKind};

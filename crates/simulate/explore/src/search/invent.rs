@@ -1,11 +1,11 @@
 //! Inventing faults at the events of a run. Each is something that a real cluster may do to a client.
 
 use super::coverage::phase;
-use crate::history::History;
-use crate::scenario::rewrite::span;
-use crate::scenario::trigger::write_trigger;
 use controlplane::{Received, SPARE_SERVER, Trigger};
 use object::{FieldPath, ObjectExt, Text, Value, value};
+use scenario::History;
+use scenario::rewrite::span;
+use scenario::write_trigger;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::time::Duration;

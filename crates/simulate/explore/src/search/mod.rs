@@ -15,14 +15,14 @@ pub use invent::fault_names;
 pub use progress::{Bug, Progress, Score};
 pub use symptom::Symptom;
 
-use crate::campaign::for_each_on;
-use crate::run::{Keep, Run, RunError, run};
-use crate::scenario::rewrite::with_faults;
-use crate::scenario::{ScenarioFile, Settings};
 use invent::{Dice, Moments};
 use object::Value;
 use progress::Fork;
 use rules::faultless::Tally;
+use scenario::for_each_on;
+use scenario::rewrite::with_faults;
+use scenario::{RecordOptions, Run, RunError, run};
+use scenario::{ScenarioFile, Settings};
 use std::collections::BTreeMap;
 use std::num::NonZeroUsize;
 use std::sync::Arc;
@@ -118,8 +118,11 @@ impl Search {
         seed: u64,
         baseline: Option<&Baseline>,
     ) -> Result<(Run, Vec<Symptom>), RunError> {
-        let keep =
-            Keep { history: true, faultless: baseline.and_then(|it| it.tally.clone()), ..Keep::default() };
+        let keep = RecordOptions {
+            history: true,
+            faultless: baseline.and_then(|it| it.tally.clone()),
+            ..RecordOptions::default()
+        };
         let run = run(&self.file.saying(written.clone()), &self.settings, seed, &keep)?;
         let mut symptoms = Symptom::all(&run, &written);
         symptoms.retain(|it| !(self.options.only_properties && it.key.starts_with(symptom::STEP)));

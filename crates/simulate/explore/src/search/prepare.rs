@@ -1,14 +1,15 @@
 //! Making a scenario fit for a search: room for faults, steps that outlast them, and a judge.
 
 use super::{Options, STRATEGIES, Search, fault_names, shrink};
-use crate::campaign::for_each_on;
-use crate::run::{Run, RunError};
-use crate::scenario::rewrite::{span, stop_faults_at};
-use crate::scenario::run_rule::write_mask;
-use crate::scenario::{Scenario, ScenarioError, ScenarioFile, Settings, unknown};
 use controlplane::Component;
+use document::unknown;
 use object::{Value, value};
 use rules::faultless::{Hides, Mask, RULE};
+use scenario::for_each_on;
+use scenario::rewrite::{span, stop_faults_at};
+use scenario::write_mask;
+use scenario::{Run, RunError};
+use scenario::{Scenario, ScenarioError, ScenarioFile, Settings};
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -25,7 +26,7 @@ impl Search {
     /// # Errors
     /// [`RunError`] when it cannot be run, or the options name a process that it does not have.
     pub fn new(file: &ScenarioFile, settings: &Settings, mut options: Options) -> Result<Self, RunError> {
-        crate::check(file, settings)?;
+        scenario::check(file, settings)?;
         if options.strategies.is_empty() {
             options.strategies = STRATEGIES.map(str::to_owned).into();
         }

@@ -3,9 +3,9 @@
 //! Choices are keyed, so that taking one thing out leaves the others as they were.
 
 use super::{Baseline, Bug, Hit, Search};
-use crate::run::{FaultReport, Run};
-use crate::scenario::rewrite::{span, with_faults};
 use object::{FieldPath, GoDuration, ObjectExt, Value, value};
+use scenario::rewrite::{span, with_faults};
+use scenario::{FaultReport, Run};
 use std::collections::BTreeSet;
 use std::time::Duration;
 

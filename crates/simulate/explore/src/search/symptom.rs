@@ -1,8 +1,8 @@
 //! What makes a run invalid, and what leaves it unknown.
 
-use crate::run::{FindingKind, Run};
 use object::Value;
 use rules::property::{KindName, Outcome, Subject};
+use scenario::{FindingKind, Run};
 use std::time::Duration;
 
 /// What the keys of steps begin with.

@@ -1,8 +1,8 @@
 //! Steps for targets that come without any: an operator, or a cluster.
 
-use crate::ground::Ground;
-use crate::scenario::ScenarioBuilder;
 use object::{FieldPath, ObjectExt, Value, value};
+use scenario::InitialState;
+use scenario::ScenarioBuilder;
 use std::collections::BTreeSet;
 
 /// The name of the step without which an operator has nothing to do.
@@ -53,7 +53,7 @@ pub fn of_samples(samples: &[Value]) -> Value {
 }
 
 /// Gives a scenario of a cluster in which the largest workloads are rolled out, and scaled up and down.
-pub fn of_cluster(ground: &Ground) -> ScenarioBuilder {
+pub fn of_cluster(ground: &InitialState) -> ScenarioBuilder {
     let mut steps = Vec::new();
     for kind in ["Deployment", "StatefulSet", "DaemonSet"] {
         let size =

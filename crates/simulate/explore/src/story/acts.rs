@@ -1,10 +1,10 @@
 //! What processes did in a run, in words, and which of it another run lacks.
 
-use crate::history::{Happening, History};
 use controlplane::{LOAD_AGENT, Received};
 use object::{FieldPath, ObjectExt, Value};
 use rules::faultless::shown;
 use rules::likeness::{Invented, is_sign_of_life};
+use scenario::{Happening, History};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use store::{Event, EventKind};

@@ -5,12 +5,12 @@ mod acts;
 pub(crate) use acts::changed_fields;
 pub use acts::{Act, describe};
 
-use crate::history::History;
-use crate::run::{FaultReport, Run};
-use crate::scenario::Scenario;
 use crate::search::Symptom;
 use acts::{acts, differing, mark_extra, name_of, named, value_of};
 use object::{ObjectExt, Value};
+use scenario::History;
+use scenario::Scenario;
+use scenario::{FaultReport, Run};
 use std::collections::BTreeSet;
 use std::time::Duration;
 

@@ -1,9 +1,9 @@
 //! What clients notice while something is done: Services without a ready pod, and an API that does not answer.
 
-use explore::{Answers, Silence};
 use futures_util::future::{Either, select};
 use object::{GroupVersionResource, ObjectExt, Text, Value};
 use rules::property::is_ready;
+use scenario::{Answers, Silence};
 use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::pin::pin;

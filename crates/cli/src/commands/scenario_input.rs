@@ -1,0 +1,129 @@
+//! What `simulate` and `replay` share: finding a scenario, and what is changed about it.
+
+use crate::failure::Failure;
+use crate::files;
+use clap::Args;
+use scenario::{Key, ScenarioFile, Settings, library};
+use std::path::Path;
+
+/// The largest scenario file that is read.
+const BYTES_MAX: u64 = 16 << 20;
+
+/// What is changed about a scenario.
+#[derive(Args, Debug)]
+#[command(next_help_heading = "Changes")]
+pub(crate) struct Changes {
+    /// Set a feature gate; may be given several times
+    #[arg(long, value_name = "NAME=BOOL")]
+    gate: Vec<String>,
+
+    /// Set a parameter of the scenario; may be given several times
+    #[arg(long, value_name = "NAME=VALUE")]
+    param: Vec<String>,
+
+    /// Make a process or a component a program or a model: scheduler=guest:kubernetes@1.36.3,
+    /// my-operator=guest:operator.wasm; may be given several times
+    #[arg(long, value_name = "NAME=WHAT")]
+    component: Vec<String>,
+
+    /// Leave out a fault, by its name; may be given several times
+    #[arg(long, value_name = "FAULT")]
+    without: Vec<String>,
+
+    /// Run a scenario of the corpus with its fix, and any other without its topology.bugs
+    #[arg(long)]
+    fixed: bool,
+
+    /// Have the same seed without faults judge each run: the rule same-as-faultless
+    #[arg(long)]
+    faultless: bool,
+}
+
+impl Changes {
+    /// Gives them as settings of a run.
+    pub(crate) fn settings(&self, file: &ScenarioFile) -> Result<Settings, Failure> {
+        let mut settings = if self.fixed { library::fix(file) } else { Settings::default() };
+        settings.faultless = self.faultless;
+        for gate in &self.gate {
+            let (name, value) = pair("--gate", gate, "NAME=BOOL")?;
+            let on = value
+                .parse::<bool>()
+                .map_err(|_| Failure::usage(format!("--gate {gate}: {value:?} is neither true nor false")))?;
+            settings.gates.insert(name.to_owned(), on);
+        }
+        for param in &self.param {
+            let (name, value) = pair("--param", param, "NAME=VALUE")?;
+            settings.parameters.insert(name.to_owned(), value.to_owned());
+        }
+        for component in &self.component {
+            let (name, what) = pair("--component", component, "NAME=guest:kubernetes@1.36.3")?;
+            settings.components.insert(name.to_owned(), what.to_owned());
+        }
+        settings.without.extend(self.without.iter().cloned());
+        Ok(settings)
+    }
+}
+
+fn pair<'a>(option: &str, text: &'a str, form: &str) -> Result<(&'a str, &'a str), Failure> {
+    text.split_once('=')
+        .ok_or_else(|| Failure::usage(format!("{option} {text}: no value")).hint(format!("write {form}")))
+}
+
+/// Reads a scenario: a file, or one that comes with Seaworthy, by its name.
+pub(crate) fn read(name: &str) -> Result<ScenarioFile, Failure> {
+    let path = Path::new(name);
+    if !path.exists() {
+        return library::scenario(name).ok_or_else(|| {
+            let known: Vec<&str> = library::names()
+                .filter(|name| library::corpus().all(|it| it != *name) || *name == "k8s-129795")
+                .collect();
+            Failure::usage(format!("there is no file and no scenario {name}")).hint(format!(
+                "the scenarios that come with Seaworthy are {}, and those that seaworthy corpus lists",
+                known.join(", ")
+            ))
+        });
+    }
+    let text = files::read(path, BYTES_MAX)?;
+    // The scenario of a search holds the objects of a cluster.
+    redact::learn(&object::yaml::parse(&text).unwrap_or_default());
+    let folder = path.parent().unwrap_or(Path::new(".")).to_owned();
+    let load = |beside: &str| manifests(&folder.join(beside));
+    ScenarioFile::parse(name, &text, &load)
+        .map_err(|error| Failure::usage(error.to_string()).hint("scenarios/README.md describes the format"))
+}
+
+/// Reads a file of objects, or all that lie in a folder, in the order of their names.
+pub(crate) fn manifests(path: &Path) -> Result<String, String> {
+    let read = |path: &Path| files::read(path, BYTES_MAX).map_err(|failure| failure.message);
+    let Ok(entries) = std::fs::read_dir(path) else { return read(path) };
+    let mut paths: Vec<_> = entries.filter_map(|entry| Some(entry.ok()?.path())).collect();
+    paths.sort();
+    let is_manifest = |path: &&std::path::PathBuf| {
+        let is_kustomization = path.file_stem().is_some_and(|stem| stem == "kustomization");
+        !is_kustomization
+            && path.extension().is_some_and(|end| ["yaml", "yml", "json"].iter().any(|known| end == *known))
+    };
+    let texts = paths.iter().filter(is_manifest).map(|path| read(path));
+    Ok(texts.collect::<Result<Vec<_>, _>>()?.join("\n---\n"))
+}
+
+/// Reads a scenario that stands alone.
+pub(crate) fn parse(name: &str, text: &str) -> Result<ScenarioFile, Failure> {
+    ScenarioFile::parse(name, text, &|path| Err(format!("there is no file {path}")))
+        .map_err(|error| Failure::usage(error.to_string()))
+}
+
+/// The file of a bug's folder that holds its key.
+pub(crate) const KEY_FILE: &str = "replay.key";
+
+/// Finds a run by its key, or by the folder of a bug; `file` names its scenario.
+pub(crate) fn find_run(key: &str, file: Option<&str>) -> Result<(Key, ScenarioFile), Failure> {
+    let path = if Path::new(key).is_dir() { Path::new(key).join(KEY_FILE) } else { key.into() };
+    let is_kept = path.ends_with(KEY_FILE);
+    let text = if is_kept { files::read(&path, BYTES_MAX)? } else { key.to_owned() };
+    let key = Key::parse(text.trim())
+        .map_err(|error| Failure::usage(error.to_string()).hint("simulate prints the keys of its runs"))?;
+    let beside = path.with_file_name("scenario.yaml").display().to_string();
+    let file = read(file.unwrap_or(if is_kept { &beside } else { &key.scenario }))?;
+    Ok((key, file))
+}

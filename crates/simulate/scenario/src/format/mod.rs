@@ -1,0 +1,46 @@
+//! Scenario files: what a cluster is made of, what is done to it, what goes wrong, and what must hold.
+//!
+//! A file is read strictly: an unknown field is an error that names its place and the field that was probably meant.
+//! `${…}` in a text stands for a parameter or a sum of parameters, so that one file describes many runs.
+
+mod behaviour;
+mod builder;
+mod components;
+mod costs;
+mod expression;
+pub(crate) mod fault;
+mod fault_kind;
+mod figure;
+mod file;
+mod model;
+mod read;
+mod references;
+pub mod rewrite;
+pub(crate) mod run_rule;
+mod setup;
+mod substitute;
+mod topology;
+pub(crate) mod trigger;
+
+pub use builder::ScenarioBuilder;
+pub use components::REPLICAS_MAX;
+pub use components::{GuestCommand, MODEL};
+pub use document::DocumentError as ScenarioError;
+pub(crate) use document::unknown;
+pub use expression::Scalar;
+pub use fault::{Alternative, Draw, FaultPlan, Plan, check_faults};
+pub use fault_kind::{Backup, FaultKind};
+pub use figure::{FIGURES, LoadFigure};
+pub use file::{Parameter, Past, ScenarioFile, Settings, Timekeeper, Watch};
+pub use model::{
+    BehaviourRule, Deadlines, Expectation, FigureKind, FigureSpec, Owner, ProgramPlace, PropertySpec,
+    Scenario, Topology,
+};
+pub use rewrite::scenario_text;
+pub use run_rule::{RUN_RULES, RunRule, write_mask};
+pub(crate) use setup::Maker;
+pub use trigger::{Triggers, write_trigger};
+
+/// The version of the format.
+pub const API_VERSION: &str = document::API_VERSION;
+pub use steps::Loader;

@@ -1,0 +1,96 @@
+//! Rules that judge a run as a whole, where the others judge its states.
+
+use super::trigger::read_field;
+use document::{Fields, Node, Read};
+use object::Value;
+use rules::faultless::{self, Hides, Mask};
+
+/// The rule that wants queues to be short again.
+pub(crate) const LEAVES_OVERLOAD: &str = "leaves-overload";
+const FIGURE_AT_MOST: &str = "figure-at-most";
+
+/// The rules: the name of each, and what it says.
+pub const RUN_RULES: [(&str, &str); 3] = [
+    (faultless::RULE, "the run ends as the same seed does without faults, and creates and deletes as much"),
+    (LEAVES_OVERLOAD, "no queue holds more than a second of work any more, and no server is at its limit"),
+    (FIGURE_AT_MOST, "the `figure` comes to no more than `max`"),
+];
+
+/// Such a rule with its parameters.
+#[derive(Clone, Debug, PartialEq)]
+pub enum RunRule {
+    /// The run is like the one without faults, but for what is masked.
+    Faultless(Vec<Mask>),
+    /// The queues are short again.
+    LeavesOverload,
+    /// A figure stays within a bound.
+    FigureAtMost(String, f64),
+}
+
+/// Reads the parameters of such a rule; nothing if it is another.
+pub(super) fn read_run_rule(rule: &str, property: &mut Fields<'_>) -> Read<Option<RunRule>> {
+    if RUN_RULES.iter().all(|(name, _)| *name != rule) {
+        return Ok(None);
+    }
+    let none = Value::map();
+    let node = property.get("parameters").unwrap_or_else(|| property.node().clone());
+    let node = if property.node().value["parameters"].is_null() {
+        Node { document: node.document, value: &none, pointer: node.pointer }
+    } else {
+        node
+    };
+    let mut fields = node.fields()?;
+    let rule = match rule {
+        LEAVES_OVERLOAD => RunRule::LeavesOverload,
+        FIGURE_AT_MOST => RunRule::FigureAtMost(
+            fields.require("figure")?.text()?.to_owned(),
+            fields.require("max")?.number()?,
+        ),
+        _ => RunRule::Faultless(
+            fields.or("masks", Vec::new(), |node| node.items()?.iter().map(read_mask).collect())?,
+        ),
+    };
+    fields.finish()?;
+    Ok(Some(rule))
+}
+
+fn read_mask(node: &Node<'_>) -> Read<Mask> {
+    let mut fields = node.fields()?;
+    let is_any = fields.maybe("counts", |node| node.word(&[("any", true), ("fewer", false)]))?;
+    let hides = match (fields.maybe("field", read_field)?, is_any) {
+        (Some(_), Some(_)) => return Err(node.error("a mask has either field or counts; write two")),
+        (Some(field), None) => Hides::Field(field),
+        (None, Some(true)) => Hides::Counts,
+        (None, Some(false)) => Hides::Fewer,
+        (None, None) => Hides::Object,
+    };
+    let mask = Mask {
+        kind: fields.text("kind")?,
+        namespace: fields.text("namespace")?,
+        name: fields.text("name")?,
+        hides,
+    };
+    fields.finish()?;
+    if mask.hides == Hides::Object
+        && [&mask.kind, &mask.namespace, &mask.name].iter().all(|it| matches!(it.as_str(), "" | "*"))
+    {
+        return Err(node.error("this mask hides everything; name a kind, a field or counts"));
+    }
+    Ok(mask)
+}
+
+pub fn write_mask(mask: &Mask) -> Value {
+    let hides = match &mask.hides {
+        Hides::Object => ("field", String::new()),
+        Hides::Field(field) => ("field", field.to_string()),
+        Hides::Counts => ("counts", "any".to_owned()),
+        Hides::Fewer => ("counts", "fewer".to_owned()),
+    };
+    let mut written = Value::map();
+    for (key, text) in
+        [("kind", &mask.kind), ("namespace", &mask.namespace), ("name", &mask.name), (hides.0, &hides.1)]
+    {
+        written.set_or_omit(&[key], text);
+    }
+    written
+}

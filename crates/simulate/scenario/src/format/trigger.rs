@@ -1,0 +1,105 @@
+//! The events with which faults begin and end, as files write them.
+
+use super::fault::FaultPlan;
+use controlplane::Trigger;
+use document::{Fields, Node, Read};
+use object::{FieldPath, Value, value};
+use store::EventKind;
+
+const EVENTS: [(&str, EventKind); 3] =
+    [("created", EventKind::Created), ("updated", EventKind::Updated), ("deleted", EventKind::Deleted)];
+/// The most keys of a field's path.
+const DEPTH_MAX: usize = 100;
+
+/// The events of one fault.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Triggers {
+    /// The event with which it begins.
+    pub when: Option<Trigger>,
+    /// The fault from whose beginning on such events count.
+    pub after: Option<String>,
+    /// The event with which it ends.
+    pub until: Option<Trigger>,
+}
+
+impl Triggers {
+    /// Gives the processes that they name.
+    pub(crate) fn processes(&self) -> impl Iterator<Item = &str> {
+        let named = self.when.iter().chain(&self.until).flat_map(|trigger| [&*trigger.by, &*trigger.seen_by]);
+        named.filter(|name| !name.is_empty())
+    }
+}
+
+/// Reads the events of a fault that stands after others.
+pub(super) fn read_triggers(fields: &mut Fields<'_>, earlier: &[FaultPlan]) -> Read<Triggers> {
+    let (mut triggers, written) = (Triggers::default(), fields.node().value);
+    if let Some(when) = fields.get("when") {
+        if !written["at"].is_null() {
+            return Err(when.error("either at or when, not both"));
+        }
+        let mut fields = when.fields()?;
+        triggers.after = fields.maybe("after", |node| match node.text()? {
+            name if earlier.iter().any(|plan| plan.name == name) => Ok(name.to_owned()),
+            name => Err(node.error(format!("no fault above this one is named {name:?}"))),
+        })?;
+        triggers.when = Some(read_trigger(fields)?);
+    }
+    if written["until"].as_map().is_some() {
+        triggers.until = Some(read_trigger(fields.require("until")?.fields()?)?);
+    }
+    Ok(triggers)
+}
+
+fn read_trigger(mut fields: Fields<'_>) -> Read<Trigger> {
+    let node = fields.node().clone();
+    // Null is a value here: the field is not there.
+    let [from, to] =
+        ["from", "to"].map(|name| fields.get(name).map(|it| it.value).or(node.value.get(name)).cloned());
+    let trigger = Trigger {
+        kind: fields.require("kind")?.text()?.to_owned(),
+        namespace: fields.text("namespace")?,
+        name: fields.text("name")?,
+        event: fields.maybe("event", |node| node.word_for("event", &EVENTS))?,
+        field: fields.maybe("field", read_field)?,
+        from,
+        to,
+        by: fields.text("by")?,
+        answered: fields.or("answered", false, Node::bool)?,
+        seen_by: fields.text("seenBy")?,
+        nth: fields.or("nth", 1, |node| node.int(1, 1_000_000_000))?.unsigned_abs(),
+    };
+    fields.finish()?;
+    if trigger.field.is_none() && (trigger.from.is_some() || trigger.to.is_some()) {
+        return Err(node.error("from and to are values of a field; add field"));
+    }
+    if trigger.answered && (trigger.by.is_empty() || !trigger.seen_by.is_empty()) {
+        return Err(node.error("answered is about the writer: it needs by, and goes without seenBy"));
+    }
+    Ok(trigger)
+}
+
+pub(super) fn read_field(node: &Node<'_>) -> Read<FieldPath> {
+    let field = FieldPath::parse(node.text()?);
+    if field.0.is_empty()
+        || field.0.len() > DEPTH_MAX
+        || node.text()?.contains('[')
+        || node.text()?.starts_with('/')
+    {
+        return Err(node.error("a field is written as in spec.containers.0.image"));
+    }
+    Ok(field)
+}
+
+/// Writes the event of a commit.
+pub fn write_trigger(trigger: &Trigger) -> Value {
+    let event = EVENTS.iter().find(|(_, kind)| Some(*kind) == trigger.event).map(|(word, _)| *word);
+    let all = value!({
+        "kind": &trigger.kind, "namespace": &trigger.namespace, "name": &trigger.name, "event": event,
+        "field": trigger.field.as_ref().map(ToString::to_string), "by": &trigger.by,
+        "nth": (trigger.nth > 1).then_some(trigger.nth),
+    });
+    all.entries()
+        .filter(|(_, value)| !value.is_empty())
+        .map(|(key, value)| (key.clone(), value.clone()))
+        .collect()
+}

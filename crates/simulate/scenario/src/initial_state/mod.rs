@@ -1,0 +1,397 @@
+//! A cluster that is there, as the ground a scenario is played on.
+
+mod addresses;
+mod assumed;
+
+pub(crate) use assumed::DRIVER as ASSUMED_DRIVER;
+
+use crate::format::Maker;
+use crate::run::Run;
+use controlplane::{ClusterConfig, StandIns};
+use object::{ObjectExt, Text, Time, Value};
+use schema::{KubernetesVersion, Schema};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use view::View;
+
+/// The objects of a cluster, its moment and its version.
+#[derive(Clone, Debug)]
+pub struct InitialState {
+    objects: Vec<Value>,
+    now: Time,
+    version: KubernetesVersion,
+    /// The releases of its API servers.
+    apiservers: Vec<KubernetesVersion>,
+    /// The release of its other components.
+    components: KubernetesVersion,
+    origin: Arc<Origin>,
+}
+
+/// What is learned from the input once, and holds for every later state of the copy.
+#[derive(Clone, Debug)]
+struct Origin {
+    input: View,
+    stand_ins: Arc<StandIns>,
+    /// Objects that are not simulated, such as custom resources. Checks see them unchanged.
+    inert: Vec<Value>,
+    /// The kinds, namespaces and names of the objects that were assumed to exist.
+    assumed: BTreeSet<(String, String, String)>,
+    without_controllers: Vec<&'static str>,
+}
+
+/// Objects that could not be taken along.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct LeftOut {
+    /// What they are, as in `BGPPeer (crd.projectcalico.org/v1)`.
+    pub what: String,
+    /// Why they were left out.
+    pub why: String,
+    /// How many.
+    pub count: usize,
+}
+
+/// A field that an API server does not know: it drops it with the next change of the object.
+#[derive(Clone, Debug, PartialEq)]
+pub struct LostField {
+    /// The kind whose field it is.
+    pub kind: String,
+    /// The field, as in `spec.template.spec.resources`.
+    pub field: String,
+    /// The objects that have it.
+    pub objects: Vec<Value>,
+}
+
+impl InitialState {
+    /// Copies what a view holds, and returns what no API server of this version would store.
+    ///
+    /// Objects that were in a cluster are taken as they were stored there; other manifests are created now. What they need and
+    /// the view does not list is assumed to exist, and what does not run in the simulator gets a stand-in.
+    pub fn of(view: &View, version: KubernetesVersion) -> (Self, Vec<LeftOut>) {
+        let mut maker = Maker::new(version, view.now());
+        let given: Vec<Value> = view.snapshot().iter().map(|(_, object)| object.clone()).collect();
+        let mut assumed = assumed::references(view, &given, &given);
+        let (mut objects, inert, left) = take_all(&mut maker, assumed.iter().chain(&given));
+        let surroundings = [assumed::namespaces(&objects), assumed::nodes(&objects, version)].concat();
+        objects.extend(take_all(&mut maker, surroundings.iter()).0);
+        assumed.extend(surroundings);
+        separate_uids(&mut objects);
+        addresses::replace_redacted(&mut objects);
+        let stand_ins = Arc::new(StandIns::learn(view, &mut objects));
+        let without_controllers = blind(view, &objects);
+        let assumed = assumed.iter().map(identity).collect();
+        let origin = Arc::new(Origin { input: view.clone(), stand_ins, inert, assumed, without_controllers });
+        (
+            Self {
+                objects,
+                now: view.now(),
+                version,
+                apiservers: vec![version],
+                components: version,
+                origin,
+            },
+            left,
+        )
+    }
+
+    /// Returns the copy with what new objects may rely on: the built-in roles, and whatever they refer to that the input does
+    /// not rule out.
+    #[must_use]
+    pub fn prepared_for(mut self, new: &[Value]) -> Self {
+        let all = [self.objects.as_slice(), new].concat();
+        let known: BTreeSet<_> = all.iter().map(identity).collect();
+        let is_role = |object: &Value| object.kind().ends_with("Role") && !known.contains(&identity(object));
+        // A namespace that does not exist yet contains nothing but the new objects.
+        let input = &self.origin.input;
+        let is_new = |object: &&Value| {
+            object.kind() == "Namespace"
+                && input.readable("namespaces").is_ok()
+                && input.namespace().is_none()
+                && !self
+                    .objects
+                    .iter()
+                    .any(|of| of.namespace() == object.name() || identity(of) == identity(object))
+        };
+        let namespaces: Vec<Text> =
+            new.iter().filter(is_new).map(|namespace| namespace.name().into()).collect();
+        if !namespaces.is_empty() {
+            let unread = input.unread().iter().cloned().map(|mut unread| {
+                unread.given_in.extend(namespaces.iter().cloned());
+                unread
+            });
+            let input = unread.fold(View::new(input.snapshot().clone(), input.now()), View::with_unread);
+            Arc::make_mut(&mut self.origin).input = input;
+        }
+        let mut assumed = assumed::references(&self.origin.input, &all, new);
+        assumed.extend(apiserver::initial_objects(self.now).into_iter().filter(is_role));
+        self.objects.extend(take_all(&mut Maker::new(self.version, self.now), assumed.iter()).0);
+        Arc::make_mut(&mut self.origin).assumed.extend(assumed.iter().map(identity));
+        self
+    }
+
+    /// Returns the copy with the surge nodes that GKE, EKS, AKS and Karpenter add when these nodes are drained, wave by wave.
+    #[must_use]
+    pub fn with_surge_nodes(mut self, waves: &[&[String]]) -> Self {
+        let nodes = assumed::surge_nodes(&self.objects, waves);
+        self.objects.extend(take_all(&mut Maker::new(self.version, self.now), nodes.iter()).0);
+        Arc::make_mut(&mut self.origin).assumed.extend(nodes.iter().map(identity));
+        self
+    }
+
+    /// Gives the cluster as a run on it left it: what its API servers have stored needs no second look.
+    #[must_use]
+    pub fn after(&self, run: &Run) -> Self {
+        let now = self.now + run.result.virtual_time;
+        Self {
+            objects: run.state.iter().map(|(_, object)| self.origin.stand_ins.at(object, now)).collect(),
+            now,
+            apiservers: self.apiservers.clone(),
+            origin: self.origin.clone(),
+            ..*self
+        }
+    }
+
+    /// Gives the cluster with the API of another release, and what that would not store.
+    pub fn at(&self, version: KubernetesVersion) -> (Self, Vec<LeftOut>) {
+        let (objects, _, left) = take_all(&mut Maker::new(version, self.now), self.objects.iter());
+        let (apiservers, origin) = (vec![version], self.origin.clone());
+        (Self { objects, now: self.now, version, apiservers, components: version, origin }, left)
+    }
+
+    /// Adapts the configuration of a simulated cluster to this copy.
+    pub(crate) fn configure(&self, config: &mut ClusterConfig) {
+        config.nodes_rest = config.programs.is_empty();
+        config.api_versions = self.apiservers.clone();
+        config.api.assumes_service_accounts = false;
+        config.without_controllers.extend(self.without_controllers().iter().map(ToString::to_string));
+        self.origin.stand_ins.configure(config);
+        config.storage.installed.push(assumed::DRIVER.to_owned());
+    }
+
+    /// Gives the fields that an API server of another release would drop. What a status lacks is written again.
+    pub fn fields_lost_at(&self, version: KubernetesVersion) -> Vec<LostField> {
+        let maker = Maker::new(version, self.now);
+        let mut lost: BTreeMap<(&str, String), Vec<Value>> = BTreeMap::new();
+        for object in &self.objects {
+            let fields = maker.unknown_fields(object).into_iter();
+            for field in fields.filter(|field| !field.starts_with("status")) {
+                lost.entry((object.kind(), field)).or_default().push(object.clone());
+            }
+        }
+        let lost = lost.into_iter();
+        lost.map(|((kind, field), objects)| LostField { kind: kind.to_owned(), field, objects }).collect()
+    }
+
+    /// Gives the cluster as it stands amid an upgrade, or a rollback: with API servers of several releases, of which its
+    /// own is the newest, and other components of another one.
+    #[must_use]
+    pub fn amid(mut self, apiservers: &[KubernetesVersion], components: KubernetesVersion) -> Self {
+        self.apiservers = apiservers.to_vec();
+        self.components = components;
+        self
+    }
+
+    /// Gives the cluster with some of its objects.
+    #[must_use]
+    pub fn only(&self, is_kept: impl Fn(&Value) -> bool) -> Self {
+        let mut some = self.clone();
+        some.objects.retain(|object| is_kept(object));
+        some
+    }
+
+    /// Gives the cluster with kubelets of a release on some nodes.
+    #[must_use]
+    pub fn with_kubelets(mut self, version: KubernetesVersion, nodes: &[&str]) -> Self {
+        let release = Schema::for_version(version).patch_version();
+        let is_meant = |object: &&mut Value| object.kind() == "Node" && nodes.contains(&object.name());
+        for node in self.objects.iter_mut().filter(is_meant) {
+            node.set(&["status", "nodeInfo", "kubeletVersion"], release);
+        }
+        self
+    }
+
+    /// Gives how many nodes were made, because none was given.
+    pub fn made_nodes(&self) -> usize {
+        self.origin.assumed.iter().filter(|(kind, ..)| kind == "Node").count()
+    }
+
+    /// Returns whether an object was assumed to exist, and is not in the input.
+    pub fn is_assumed(&self, kind: &str, namespace: &str, name: &str) -> bool {
+        self.origin.assumed.contains(&(kind.to_owned(), namespace.to_owned(), name.to_owned()))
+    }
+
+    /// Returns the kind and the name of every object that was assumed to exist.
+    pub fn assumed(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.origin.assumed.iter().map(|(kind, _, name)| (kind.as_str(), name.as_str()))
+    }
+
+    /// Returns the stand-ins.
+    pub fn stand_ins(&self) -> &Arc<StandIns> {
+        &self.origin.stand_ins
+    }
+
+    /// Gives the controllers that must not run, because they would treat an object that was not read as deleted.
+    pub fn without_controllers(&self) -> &[&'static str] {
+        &self.origin.without_controllers
+    }
+
+    /// Returns the copy as checks see it. What the input does not cover is unknown here, too.
+    pub fn view(&self) -> View {
+        let Origin { input, inert, .. } = &*self.origin;
+        let mut view = View::from_objects(self.objects.iter().chain(inert).cloned(), self.now);
+        if let Some(namespace) = input.namespace() {
+            view = view.with_namespace(namespace);
+        }
+        let view = input.unread().iter().cloned().fold(view, View::with_unread);
+        view.with_kubernetes_version(&self.version.to_string())
+    }
+
+    /// Gives the objects.
+    pub fn objects(&self) -> &[Value] {
+        &self.objects
+    }
+
+    /// Gives the moment at which its clock stands.
+    pub fn now(&self) -> Time {
+        self.now
+    }
+
+    /// Gives the releases of its API servers.
+    pub fn apiservers(&self) -> &[KubernetesVersion] {
+        &self.apiservers
+    }
+
+    /// Gives the release of its other components.
+    pub fn components(&self) -> KubernetesVersion {
+        self.components
+    }
+
+    /// Gives the Kubernetes version: that of its newest API server.
+    pub fn version(&self) -> KubernetesVersion {
+        self.version
+    }
+}
+
+fn identity(object: &Value) -> (String, String, String) {
+    (object.kind().to_owned(), object.namespace().to_owned(), object.name().to_owned())
+}
+
+/// Returns objects as an API server stores them, the objects that it would not store, and why not.
+fn take_all<'a>(
+    maker: &mut Maker,
+    given: impl Iterator<Item = &'a Value>,
+) -> (Vec<Value>, Vec<Value>, Vec<LeftOut>) {
+    let mut left: BTreeMap<(String, String), usize> = BTreeMap::new();
+    let (mut objects, mut rejected) = (Vec::new(), Vec::new());
+    let mut nameless = BTreeSet::new();
+    let mut waiting: Vec<&Value> = given.collect();
+    // What needs an object that comes after it, such as a priority class, is refused at first.
+    for is_last in [false, true] {
+        for given in std::mem::take(&mut waiting) {
+            match maker.take(given.clone()) {
+                Ok(object) => {
+                    if given.uid().is_empty() {
+                        nameless.insert(object.uid().to_owned());
+                    }
+                    objects.push(object);
+                }
+                Err(_) if !is_last => waiting.push(given),
+                Err(why) => {
+                    let what = format!("{} ({})", given.kind(), given.api_version());
+                    *left.entry((what, why)).or_default() += 1;
+                    rejected.push(given.clone());
+                }
+            }
+        }
+    }
+    link(&mut objects, &nameless);
+    (objects, rejected, left.into_iter().map(|((what, why), count)| LeftOut { what, why, count }).collect())
+}
+
+/// Finds the controllers that delete what belongs to something that is gone, where it may only not have been given.
+fn blind(view: &View, objects: &[Value]) -> Vec<&'static str> {
+    let known: BTreeSet<&str> = objects.iter().map(ObjectExt::uid).collect();
+    let mut blind = Vec::new();
+    // Custom resources are not taken along, and a file may hold some objects of a kind and not others.
+    if objects.iter().any(|object| object.owners().any(|owner| !known.contains(owner.uid))) {
+        blind.push("garbage-collector-controller");
+    }
+    if view.readable("nodes").is_err() {
+        blind.push("pod-garbage-collector-controller");
+    }
+    blind
+}
+
+/// Gives an object that was copied by hand its own uid. Two owners with one uid would update each other's objects forever.
+fn separate_uids(objects: &mut [Value]) {
+    let references = objects.iter().flat_map(|object| object.owners());
+    let named: BTreeSet<(&str, &str)> = references.map(|owner| (owner.uid, owner.name)).collect();
+    let is_named = |object: &Value| named.contains(&(object.uid(), object.name()));
+    let owners: BTreeSet<&str> =
+        objects.iter().filter(|object| is_named(object)).map(ObjectExt::uid).collect();
+    let is_copy = |at: &usize| owners.contains(objects[*at].uid()) && !is_named(&objects[*at]);
+    for at in (0..objects.len()).filter(is_copy).collect::<Vec<usize>>() {
+        let uid = format!("{}-{at}", objects[at].uid());
+        objects[at].set(&["metadata", "uid"], uid);
+    }
+}
+
+/// Has references find owners that came without their uid, by the name.
+fn link(objects: &mut [Value], nameless: &BTreeSet<String>) {
+    if nameless.is_empty() {
+        return;
+    }
+    let key = |kind: &str, namespace: &str, name: &str| format!("{kind} {namespace}/{name}");
+    let by_name: BTreeMap<String, String> = objects
+        .iter()
+        .filter(|object| nameless.contains(object.uid()))
+        .map(|object| (key(object.kind(), object.namespace(), object.name()), object.uid().to_owned()))
+        .collect();
+    for object in objects.iter_mut().filter(|object| object.owners().next().is_some()) {
+        let namespace = object.namespace().to_owned();
+        let uid_of = |owner: &Value| {
+            let named =
+                |namespace: &str| by_name.get(&key(owner["kind"].str(), namespace, owner["name"].str()));
+            named(&namespace).or_else(|| named(""))
+        };
+        let owners = object["metadata"]["ownerReferences"].items();
+        let linked: Vec<Value> = owners
+            .iter()
+            .map(|owner| {
+                uid_of(owner).map_or_else(|| owner.clone(), |uid| owner.clone().with(&["uid"], uid.as_str()))
+            })
+            .collect();
+        if linked != owners {
+            object.set(&["metadata", "ownerReferences"], linked);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use object::value;
+
+    #[test]
+    fn what_no_api_server_stores_is_left_out_for_one_reason() {
+        let status =
+            |name: &str| value!({"apiVersion": "v1", "kind": "ComponentStatus", "metadata": {"name": name}});
+        let view = View::from_objects([status("etcd-0"), status("scheduler")], Time::from_unix_seconds(0));
+        let (_, left) = InitialState::of(&view, KubernetesVersion::V1_36);
+        let told: Vec<(&str, usize)> = left.iter().map(|left| (&*left.what, left.count)).collect();
+        assert_eq!(told, [("ComponentStatus (v1)", 2)]);
+    }
+
+    #[test]
+    fn namespaces_are_taken_wherever_they_stand_and_made_where_none_is_given() {
+        let object = |kind: &str, namespace: &str, name: &str| value!({"apiVersion": "v1", "kind": kind, "metadata": {"namespace": namespace, "name": name}});
+        let given = value!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "shop", "labels": {"team": "web"}}});
+        // Resources come in the order of their names, so the ConfigMap stands before its namespace.
+        let objects = [object("ConfigMap", "shop", "a"), object("ConfigMap", "bank", "b"), given];
+        let view = View::from_objects(objects, Time::from_unix_seconds(0));
+        let (ground, left) = InitialState::of(&view, KubernetesVersion::V1_36);
+        assert!(left.is_empty(), "{left:?}");
+        let namespaces = ground.objects().iter().filter(|object| object.kind() == "Namespace");
+        let told: Vec<_> = namespaces.map(|object| (object.name(), object.label("team"))).collect();
+        assert_eq!(told, [("shop", Some("web")), ("bank", None)]);
+    }
+}

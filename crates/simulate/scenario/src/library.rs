@@ -1,0 +1,111 @@
+//! The scenarios that come with Seaworthy, by the name of their upstream issue.
+
+use crate::format::{ScenarioFile, Settings};
+use crate::key::Key;
+
+macro_rules! files {
+    ($($path:literal $fix:literal,)*) => {
+        &[$(($path, $fix, include_str!(concat!("../../../../scenarios/", $path, ".yaml")))),*]
+    };
+}
+
+/// The files. Those of the corpus fail as they are written, and have their fix here, as a key says it.
+const FILES: &[(&str, &str, &str)] = files![
+    "k8s-107457" "set.bump=1000000",
+    "etcd-restored-endpoints" "",
+    "k8s-120328" "set.forceDetach=false",
+    "k8s-121793" "gate.NodeControllerLeaseCircuitBreaker=true",
+    "k8s-129795" "gate.StaleControllerConsistencyReplicaSet=true",
+    "k8s-129795-missed-add" "",
+    "k8s-134937" "gate.StaleControllerConsistencyDaemonSet=true",
+    "k8s-125761" "",
+    "kep-5647-backoff" "",
+    "node-cut-off" "",
+    "rolling-update" "",
+    "control-plane-storm" "",
+    "retry-storm" "",
+    "corpus/k8s-10147" "with.fix",
+    "corpus/k8s-24200" "with.fix",
+    "corpus/k8s-37365" "with.fix",
+    "corpus/k8s-37957" "with.fix",
+    "corpus/k8s-38418" "with.fix",
+    "corpus/k8s-42649" "with.fix",
+    "corpus/k8s-49314" "with.fix",
+    "corpus/k8s-59848" "gate.WatchListClient=true",
+    "corpus/k8s-65094" "with.fix",
+    "corpus/k8s-65200" "with.fix",
+    "corpus/k8s-65240" "with.fix",
+    "corpus/k8s-67662" "with.fix",
+    "corpus/k8s-69376" "with.fix",
+    "corpus/k8s-71349" "with.fix",
+    "corpus/k8s-72155" "with.fix",
+    "corpus/k8s-72320" "set.policy=AlwaysAllow",
+    "corpus/k8s-76703" "with.fix",
+    "corpus/k8s-80475" "with.fix",
+    "corpus/k8s-86015" "with.fix",
+    "corpus/k8s-90217" "set.timeout=3",
+    "corpus/k8s-91073" "with.fix",
+    "corpus/k8s-93374" "with.fix",
+    "corpus/k8s-94086" "with.fix",
+    "corpus/k8s-108645" "with.fix",
+    "corpus/k8s-109485" "with.fix",
+    "corpus/k8s-114603" "with.fix",
+    "corpus/k8s-120649" "with.fix",
+    "corpus/k8s-128798" "component.controller-manager=guest%3akubernetes%401.37.1",
+    "corpus/k8s-129664" "component.controller-manager=guest%3akubernetes%401.36.3",
+    "corpus/k8s-130103" "with.fix",
+    "corpus/k8s-133313" "component.controller-manager=guest%3akubernetes%401.37.1",
+    "corpus/k8s-134773" "gate.StatefulSetSemanticRevisionComparison=true",
+    "corpus/k8s-135325" "component.scheduler=guest%3akubernetes%401.36.3",
+    "corpus/k8s-135394" "component.scheduler=guest%3akubernetes%401.36.3",
+    "corpus/k8s-136450" "component.controller-manager=guest%3akubernetes%401.36.3%20--controllers%3dresourceclaim-controller",
+    "corpus/k8s-136502" "component.controller-manager=guest%3akubernetes%401.36.3",
+    "corpus/k8s-136833" "component.controller-manager=guest%3akubernetes%401.37.1",
+    "corpus/k8s-136920" "component.controller-manager=guest%3akubernetes%401.37.1",
+    "corpus/k8s-136950" "gate.ConcurrentWatchObjectDecode=true",
+    "corpus/k8s-137210" "gate.StaleControllerConsistencyJob=true",
+    "corpus/k8s-137254" "gate.StaleControllerConsistencyStatefulSet=true",
+    "corpus/k8s-137409" "gate.MaxUnavailableStatefulSet=false",
+    "corpus/k8s-138294" "component.controller-manager=guest%3akubernetes%401.37.1",
+    "corpus/k8s-138408" "component.controller-manager=guest%3akubernetes%401.37.1%20--controllers%3dresourceclaim-controller",
+    "corpus/k8s-138735" "component.controller-manager=guest%3akubernetes%401.36.3",
+    "corpus/k8s-139161" "component.scheduler=guest%3akubernetes%401.37.1",
+    "corpus/k8s-139457" "component.controller-manager=guest%3akubernetes%401.36.3",
+    "corpus/k8s-140637" "component.scheduler=guest%3akubernetes%401.37.1",
+    "corpus/k8s-141290" "component.controller-manager=guest%3akubernetes%401.37.2%20--controllers%3ddevice-taint-eviction-controller",
+    "corpus/k8s-141346" "component.controller-manager=guest%3akubernetes%401.37.1",
+    "corpus/k8s-142142" "component.controller-manager=guest%3akubernetes%401.37.2",
+    "corpus/kep-6268" "gate.WatchCacheStallResume=true",
+];
+
+fn name_of(path: &str) -> &str {
+    path.trim_start_matches("corpus/")
+}
+
+/// Gives the names of all scenarios.
+pub fn names() -> impl Iterator<Item = &'static str> {
+    FILES.iter().map(|(path, ..)| name_of(path))
+}
+
+/// Gives the names of the historical failures that have a fix.
+pub fn corpus() -> impl Iterator<Item = &'static str> {
+    FILES.iter().filter(|(_, fix, _)| !fix.is_empty()).map(|(path, ..)| name_of(path))
+}
+
+/// Gives the settings that mend a scenario: those of the corpus for its name, or models without its bugs.
+pub fn fix(file: &ScenarioFile) -> Settings {
+    let known = FILES.iter().find(|(path, fix, _)| name_of(path) == file.name() && !fix.is_empty());
+    let fix = known.map_or("with.fix", |(_, fix, _)| fix);
+    Key::parse(&format!("fix@0+{fix}")).expect("a test reads them all").settings
+}
+
+/// Gives a scenario by its name.
+///
+/// # Panics
+/// When the file is wrong, which a test rules out.
+pub fn scenario(name: &str) -> Option<ScenarioFile> {
+    let (path, _, text) = FILES.iter().find(|(path, ..)| name_of(path) == name)?;
+    let no_files = |path: &str| Err(format!("{path}: scenarios of the library name no files"));
+    let file = ScenarioFile::parse(&format!("scenarios/{path}.yaml"), text, &no_files);
+    Some(file.unwrap_or_else(|error| panic!("the library is wrong: {error}")))
+}

@@ -1,0 +1,105 @@
+//! The cluster that a scenario describes.
+
+use super::RecordOptions;
+use crate::format::{BehaviourRule, Scenario, Settings};
+use controlplane::{Cluster, ClusterConfig, StandIns};
+use object::{ObjectExt, Time};
+use sim::{Control, Instant};
+use std::sync::Arc;
+use steps::Action;
+
+pub(super) fn cluster_config(
+    scenario: &Scenario,
+    settings: &Settings,
+    seed: u64,
+    keep: &RecordOptions,
+) -> ClusterConfig {
+    let topology = &scenario.topology;
+    let mut sim = sim::Config::with_seed(settings.past.map_or(seed, |past| past.seed));
+    sim.overrides = settings.overrides.clone();
+    sim.strategy = topology.strategy;
+    sim.keep_trace = keep.trace;
+    sim.limits.trace_entries_max = keep.trace_entries_max;
+    if let Some(start) = scenario.start_time {
+        start_at(&mut sim, start);
+    }
+    let mut config = ClusterConfig::new(scenario.version, sim);
+    let mut kinds = scenario.faults.iter().flat_map(|plan| plan.kinds());
+    config.spare_apiserver = kinds.any(|kind| kind.processes().contains(&controlplane::SPARE_SERVER));
+    config.costs = topology.costs;
+    config.bugs = topology.bugs.iter().cloned().collect();
+    config.without_controllers = topology.without_controllers.clone();
+    config.nodes_rest = topology.nodes_rest && settings.programs.is_empty();
+    config.gates = scenario.gates.clone();
+    config.apiservers = topology.apiservers;
+    config.controller_managers = topology.controller_managers;
+    config.leader_elect = topology.leader_elect;
+    config.schedulers = topology.schedulers;
+    config.kubelets = topology.kubelets;
+    config.nodes = topology.nodes.clone();
+    config.provisioner = topology.provisioner;
+    config.attacher = topology.attacher;
+    config.force_detach = topology.force_detach;
+    (config.etcd.write_min, config.etcd.write_max) = topology.etcd_write;
+    config.objects = scenario.objects.clone();
+    config.mutants = controlplane::Mutants { stale_syncs_wait: topology.stale_retry, ..topology.mutants };
+    config.controllers = topology.controllers.clone();
+    if !has_kind(scenario, "ReplicationController") {
+        config.without_controllers.push(controlplane::controllers::REPLICATION.to_owned());
+    }
+    config.programs = settings.programs.clone();
+    // Operators apply on the server's side, which goes by who manages which fields.
+    config.api.tracks_managed_fields = config.programs.others().next().is_some();
+    config
+}
+
+/// Learns stand-ins from the objects of a scenario that asks for them.
+pub(super) fn stand_ins(scenario: &Scenario, config: &mut ClusterConfig) -> Option<Arc<StandIns>> {
+    scenario.topology.stand_ins.then(|| {
+        let now = Time::from_nanos(config.sim.epoch_unix_ns);
+        let stand_ins = StandIns::learn_from_objects(&mut config.objects, now);
+        stand_ins.configure(config);
+        config.storage.installed.push(crate::initial_state::ASSUMED_DRIVER.to_owned());
+        Arc::new(stand_ins)
+    })
+}
+
+/// Has a run begin at the moment of a cluster that is there.
+pub(super) fn start_at(sim: &mut sim::Config, now: Time) {
+    sim.epoch_unix_ns = now.as_nanos();
+    // Uids follow from the seed: a cluster that came of a run must not go on with the same ones.
+    sim.seed = sim.seed.wrapping_add((now.as_nanos() as u64) << 8);
+}
+
+pub(super) fn start_load(scenario: &Scenario, control: &Control) {
+    if let Some(traffic) = &scenario.topology.load {
+        traffic.start(control, controlplane::LOAD_AGENT);
+    }
+}
+
+/// Tells whether objects of a kind are there from the beginning, or are created by a step.
+fn has_kind(scenario: &Scenario, kind: &str) -> bool {
+    let created = scenario.steps.iter().flat_map(|step| match &step.action {
+        Action::Create(objects) | Action::Apply(objects) => objects.as_slice(),
+        _ => &[],
+    });
+    let sent = scenario.steps.iter().filter_map(|step| match &step.action {
+        Action::Send(request) => request.body.as_ref(),
+        _ => None,
+    });
+    scenario
+        .objects
+        .iter()
+        .chain(created.map(|(_, object)| object))
+        .chain(sent)
+        .any(|object| object.kind() == kind)
+}
+
+/// Says what the programs in containers do, from the beginning or from a later time on.
+pub(super) fn set_behaviours(cluster: &Cluster, rules: &[BehaviourRule]) {
+    for rule in rules {
+        let (world, target, behaviour) = (cluster.world.clone(), rule.target.clone(), rule.behaviour.clone());
+        let begin = move || world.behave(target.clone(), behaviour.clone());
+        if rule.at.is_zero() { begin() } else { cluster.sim.at(Instant::START + rule.at, move |_| begin()) }
+    }
+}

@@ -1,0 +1,67 @@
+//! What is not as it should be in a run, beside violations.
+
+use super::workload::Progress;
+use super::{Finding, FindingKind, RunResult, figures};
+use crate::format::Scenario;
+use controlplane::Gates;
+use rules::property::Outcome;
+
+/// Tells of a program that ended as none should, with the end of its log.
+pub(super) fn failure(failure: &controlplane::Failure) -> Finding {
+    let controlplane::Failure { process, at, why, log, .. } = failure;
+    let log: String = log.iter().map(|line| format!("\n  | {line}")).collect();
+    let message = format!("{process}, {:.1} s into the run: {why}{log}", at.elapsed().as_secs_f64());
+    Finding { kind: FindingKind::ProgramFailed, subject: process.clone(), message }
+}
+
+/// Gives everything that is not as it should be, beside violations.
+pub(super) fn findings(scenario: &Scenario, result: &RunResult, log: &[Progress]) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    let mut add = |kind: FindingKind, subject: &str, message: String| {
+        findings.push(Finding { kind, subject: subject.to_owned(), message });
+    };
+    if let Some(why) = &result.broken_off {
+        add(FindingKind::BrokenOff, &scenario.name, format!("the run was broken off: {why}"));
+    }
+    for verdict in &result.verdicts {
+        let name = &verdict.property;
+        match verdict.outcome {
+            Outcome::NeverReached => {
+                let times = verdict.evaluations;
+                let message =
+                    format!("property {name} was judged {times} times and never applied: it proves nothing");
+                add(FindingKind::NeverReached, name, message);
+            }
+            Outcome::Undecided => {
+                let message = format!("the run ended before property {name} was decided");
+                add(FindingKind::Undecided, name, message);
+            }
+            Outcome::Held | Outcome::Violated | Outcome::DidNotHappen => {}
+        }
+    }
+    for fault in result.faults.iter().filter(|fault| fault.fired == 0) {
+        let has_event =
+            scenario.faults.iter().any(|plan| plan.name == fault.plan && plan.triggers.when.is_some());
+        let why = if fault.is_waiting && has_event {
+            ", since its event did not come before faultsStop"
+        } else {
+            ""
+        };
+        let message = format!("fault {} ({}) never mattered{why}: it proves nothing", fault.name, fault.kind);
+        add(FindingKind::NeverFired, &fault.name, message);
+    }
+    for (step, progress) in scenario.steps.iter().zip(log) {
+        if let Some(failure) = &progress.failure {
+            add(FindingKind::StepFailed, &step.name, format!("{}: {failure}", step.name));
+        } else if progress.over_at.is_none() {
+            let message = format!("{} was not finished when the run ended", step.name);
+            add(FindingKind::StepFailed, &step.name, message);
+        }
+    }
+    let mut gates = Gates::of(scenario.version);
+    for (name, on) in &scenario.gates {
+        gates.set(name, *on).expect("the cluster was made with these gates");
+    }
+    findings.extend(figures::compare(&scenario.expectations, &gates, result));
+    findings
+}

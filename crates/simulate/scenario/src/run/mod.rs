@@ -1,0 +1,574 @@
+//! One run: a scenario and a seed become a cluster, what is done to it, and what is said of it.
+
+mod answers;
+mod check;
+mod config;
+mod figures;
+mod findings;
+mod inject;
+mod live;
+mod result;
+mod watchdog;
+mod whole;
+mod workload;
+
+pub use answers::Silence;
+pub use figures::Course;
+pub use live::set_up;
+pub use result::{FaultReport, Figure, Finding, FindingKind, RunResult, Writes};
+
+use crate::format::{Deadlines, PropertySpec, RunRule, Scenario, ScenarioError, ScenarioFile, Settings};
+use crate::history::History;
+use crate::initial_state::InitialState;
+use crate::key::Key;
+use crate::plan;
+pub use answers::Answers;
+pub use check::check;
+use check::check_names;
+use config::{cluster_config, set_behaviours, start_at, start_load};
+use controlplane::{Cluster, ClusterError, HotLoop, HotLoops};
+use figures::Figures;
+use findings::{failure, findings};
+use inject::Injector;
+use object::Time;
+use rules::faultless::{Difference, Tally};
+use rules::property::{Commit, Fact, Monitor, Verdict};
+use sim::{Control, Instant, TraceLevel};
+use std::cell::{Cell, RefCell};
+use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
+use std::sync::Arc;
+use std::time::Duration;
+use steps::Step;
+use view::View;
+use watchdog::Watchdog;
+pub use workload::User;
+use workload::{Faults, Log, Progress, Script};
+
+/// How often it is looked whether a run may end before its time.
+const STRIDE: Duration = Duration::from_secs(10);
+
+/// How much of a run is kept for looking at.
+#[derive(Clone, Debug)]
+pub struct RecordOptions {
+    /// Which entries of the trace.
+    pub trace: TraceLevel,
+    /// How many entries, the newest.
+    pub trace_entries_max: usize,
+    /// Whether the silences of Services are.
+    pub silences: bool,
+    /// How long the run goes on after its last step, where it need not last as long as the scenario says.
+    pub after_steps: Option<Duration>,
+    /// Whether its history is, and its tally.
+    pub history: bool,
+    /// The tally of the run without faults, if that was made before.
+    pub faultless: Option<Arc<Tally>>,
+}
+
+impl Default for RecordOptions {
+    fn default() -> Self {
+        Self {
+            trace: TraceLevel::Off,
+            trace_entries_max: 0,
+            silences: false,
+            after_steps: None,
+            history: false,
+            faultless: None,
+        }
+    }
+}
+
+/// A run that came to its end.
+pub struct Run {
+    /// What it gives.
+    pub result: RunResult,
+    /// What happened, as far as it was kept.
+    pub trace: sim::Trace,
+    /// The choices that were made, as far as the kernel records them.
+    pub choices: Vec<sim::Choice>,
+    /// How the figures that count live pods went up and down.
+    pub courses: Vec<Course>,
+    /// What there is in the end.
+    pub state: store::Snapshot,
+    /// How the steps ended, in the order of the scenario.
+    pub steps: Vec<StepEnd>,
+    /// Which Services had nobody to answer for a while, if that was to be kept.
+    pub silences: Vec<Silence>,
+    /// How long work waited in each kind of queue.
+    pub waits: Vec<Course>,
+    /// Every commit and what clients saw, if that was to be kept.
+    pub history: Option<History>,
+    /// What it created, deleted and left, if its history was kept or a property needs it.
+    pub tally: Option<Arc<Tally>>,
+    /// How it differs from the run without faults, if a property asks.
+    pub differences: Vec<Difference>,
+}
+
+/// How a step ended.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct StepEnd {
+    /// The step.
+    pub name: String,
+    /// When it was over, since the run began; nothing if it was not.
+    pub at: Option<Duration>,
+    /// What went wrong.
+    pub failure: Option<String>,
+}
+
+/// A run cannot be made.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum RunError {
+    /// The scenario is wrong.
+    #[error(transparent)]
+    Scenario(#[from] ScenarioError),
+    /// The cluster cannot be made.
+    #[error("{file}: {why}")]
+    Cluster {
+        /// The scenario's file.
+        file: String,
+        /// What is wrong.
+        why: ClusterError,
+    },
+    /// A process is to be a program that was not given.
+    #[error("{file}: {process} is to be {what}, which was not loaded")]
+    Program {
+        /// The scenario's file.
+        file: String,
+        /// The process, or the component.
+        process: String,
+        /// What the scenario says it is.
+        what: String,
+    },
+    /// A fault names a process that does not exist.
+    #[error("{file}: fault {fault:?}: {message}")]
+    Process {
+        /// The scenario's file.
+        file: String,
+        /// The fault.
+        fault: String,
+        /// What is wrong.
+        message: String,
+    },
+    /// A fault that is to be left out does not exist.
+    #[error("{file}: {message}")]
+    Without {
+        /// The scenario's file.
+        file: String,
+        /// What is wrong.
+        message: String,
+    },
+}
+
+/// Runs a scenario file once.
+///
+/// # Errors
+/// [`RunError`] when the run cannot be made; whatever goes wrong within it is part of its result.
+pub fn run(
+    file: &ScenarioFile,
+    settings: &Settings,
+    seed: u64,
+    keep: &RecordOptions,
+) -> Result<Run, RunError> {
+    play(file, file.resolve(settings)?, None, settings, seed, keep)
+}
+
+/// Runs a scenario file once on a cluster that is there: its objects stand before those of the scenario, its clock and
+/// its Kubernetes version hold. The key of such a run names the scenario only, and does not give it again.
+///
+/// # Errors
+/// As [`run()`].
+pub fn run_on(
+    ground: &InitialState,
+    file: &ScenarioFile,
+    settings: &Settings,
+    seed: u64,
+    keep: &RecordOptions,
+) -> Result<Run, RunError> {
+    let mut scenario = file.resolve(settings)?;
+    scenario.version = ground.components();
+    scenario.objects = ground.objects().iter().cloned().chain(scenario.objects).collect();
+    play(file, scenario, Some(ground), settings, seed, keep)
+}
+
+fn play(
+    file: &ScenarioFile,
+    scenario: Scenario,
+    ground: Option<&InitialState>,
+    settings: &Settings,
+    seed: u64,
+    keep: &RecordOptions,
+) -> Result<Run, RunError> {
+    let mut stage = Stage::set(file, &scenario, ground, settings, seed, keep)?;
+    let broken_off = stage.play();
+    let mut faultless = keep.faultless.clone();
+    if faultless.is_none() && is_compared(&scenario) && broken_off.is_none() && stage.has_struck() {
+        let without = scenario.faults.iter().map(|plan| plan.name.clone()).collect();
+        let keep = RecordOptions { after_steps: keep.after_steps, ..RecordOptions::default() };
+        let twin =
+            play(file, scenario.clone(), ground, &Settings { without, ..settings.clone() }, seed, &keep)?;
+        faultless = twin.tally.filter(|_| twin.result.broken_off.is_none());
+    }
+    Ok(stage.finish(Key::new(file, seed, settings), broken_off, faultless.as_deref()))
+}
+
+/// Tells whether the run without faults is a judge.
+fn is_compared(scenario: &Scenario) -> bool {
+    scenario.properties.iter().any(|property| matches!(property.of_run, Some(RunRule::Faultless(_))))
+}
+
+/// A run with everything in place.
+struct Stage<'a> {
+    scenario: &'a Scenario,
+    cluster: Cluster,
+    epoch: Time,
+    monitor: Rc<RefCell<Monitor>>,
+    figures: Rc<RefCell<Figures>>,
+    answers: Option<Rc<RefCell<Answers>>>,
+    tally: Option<Rc<RefCell<Tally>>>,
+    history: Option<Rc<RefCell<History>>>,
+    commits: Rc<Cell<u64>>,
+    injector: Injector,
+    log: Log,
+    /// What keeps the run from getting anywhere.
+    hot_loop: Rc<RefCell<Option<HotLoop>>>,
+    seed: u64,
+    watchdog: Watchdog,
+    /// When the run goes on by a seed of its own, if it shares its past, and that seed.
+    fork: Option<(Duration, u64)>,
+    after_steps: Option<Duration>,
+}
+
+impl<'a> Stage<'a> {
+    fn set(
+        file: &ScenarioFile,
+        scenario: &'a Scenario,
+        ground: Option<&InitialState>,
+        settings: &Settings,
+        seed: u64,
+        keep: &RecordOptions,
+    ) -> Result<Self, RunError> {
+        let mut config = cluster_config(scenario, settings, seed, keep);
+        for (process, what) in &scenario.topology.components {
+            if what != crate::format::MODEL && !settings.programs.names(process) {
+                let (file, process, what) = (file.file().to_owned(), process.clone(), what.clone());
+                return Err(RunError::Program { file, process, what });
+            }
+        }
+        if let Some(ground) = ground {
+            start_at(&mut config.sim, ground.now());
+            ground.configure(&mut config);
+        }
+        let epoch = Time::from_nanos(config.sim.epoch_unix_ns);
+        let stand_ins = ground
+            .map(|ground| ground.stand_ins().clone())
+            .or_else(|| config::stand_ins(scenario, &mut config));
+        let in_file = |why| RunError::Cluster { file: file.file().to_owned(), why };
+        let mut cluster = Cluster::new(config).map_err(in_file)?;
+        if let Some(stand_ins) = stand_ins {
+            cluster.start_stand_ins(stand_ins);
+        }
+        let waiting = Faults::default();
+        let log = start_users(&mut cluster, &scenario.steps, &waiting);
+        set_behaviours(&cluster, &scenario.behaviours);
+        let control = cluster.sim.control().clone();
+
+        let state = cluster.world.snapshot();
+        let monitor =
+            Rc::new(RefCell::new(Monitor::new(scenario.properties.iter().filter_map(PropertySpec::make))));
+        monitor.borrow_mut().begin(&View::new(state.clone(), epoch));
+        let measured = Figures::begin(&scenario.figures, &state, ground.is_none());
+        let figures = Rc::new(RefCell::new(measured));
+        let commits = Rc::new(Cell::new(0));
+        observe(&cluster, &monitor, &figures, &commits);
+        let answers = keep.silences.then(|| {
+            let answers = Rc::new(RefCell::new(Answers::begin(&state)));
+            let observer = answers.clone();
+            cluster.world.observe(Box::new(move |commit| observer.borrow_mut().observe(commit)));
+            answers
+        });
+        let history = keep.history.then(|| History::follow(&cluster.world, epoch));
+        let tally = (keep.history || is_compared(scenario)).then(|| {
+            let tally = Rc::new(RefCell::new(Tally::begin(&state)));
+            let observer = tally.clone();
+            cluster.world.observe(Box::new(move |commit| {
+                observer.borrow_mut().observe(commit.at.elapsed(), &commit.events)
+            }));
+            tally
+        });
+        start_load(scenario, &control);
+        check::check_triggers(file, scenario, &control)?;
+        let hot_loop = watch_for_loops(&cluster, &scenario.steps);
+
+        let choose = |site: &'static str, entity: &str, n: u64| control.choose(site, entity, n);
+        let faults = plan::draw(&scenario.faults, &settings.without, scenario.deadlines.faults_stop, &choose);
+        check_names(
+            file,
+            scenario,
+            settings,
+            faults.iter().map(|fault| (&fault.name, fault.kind.clone())),
+            &control,
+        )?;
+        let (judge, measure, world) = (monitor.clone(), figures.clone(), cluster.world.clone());
+        let (heard, kept) = (answers.clone(), history.clone());
+        let on_restore = Rc::new(move |control: &Control| {
+            let (state, at) = (world.snapshot(), control.now().elapsed());
+            judge.borrow_mut().begin_anew(at, &View::new(state.clone(), epoch + at));
+            measure.borrow_mut().begin_anew(at, &state);
+            if let Some(history) = &kept {
+                history.borrow_mut().push(at, crate::Happening::Restore(state.clone()));
+            }
+            if let Some(answers) = &heard {
+                *answers.borrow_mut() = Answers::begin(&state);
+            }
+        });
+        let injector = Injector::schedule(&control, &cluster.world, faults, on_restore);
+        let _ = waiting.set((injector.clone(), control.clone()));
+        let fork = settings.past.map(|past| (past.until, seed));
+        Ok(Self {
+            scenario,
+            cluster,
+            epoch,
+            monitor,
+            figures,
+            answers,
+            tally,
+            history,
+            commits,
+            injector,
+            log,
+            hot_loop,
+            seed,
+            watchdog: Watchdog::new(&settings.watch, seed),
+            fork,
+            after_steps: keep.after_steps,
+        })
+    }
+
+    /// Runs to the end; gives what broke it off.
+    fn play(&mut self) -> Option<String> {
+        let Deadlines { faults_stop, run_length } = self.scenario.deadlines;
+        if let Some(broken_off) = self.advance(faults_stop) {
+            return Some(broken_off);
+        }
+        self.monitor.borrow_mut().faults_stopped(faults_stop);
+        if let Some(rest) = self.after_steps {
+            while self.cluster.sim.now().elapsed() < run_length && !self.has_rested(rest) {
+                let until = self.cluster.sim.now().elapsed() + STRIDE;
+                if let Some(broken_off) = self.advance(until.min(run_length)) {
+                    return Some(broken_off);
+                }
+            }
+            return None;
+        }
+        loop {
+            let next = self.monitor.borrow().next_deadline().filter(|at| *at <= run_length);
+            if let Some(broken_off) = self.advance(next.unwrap_or(run_length)) {
+                return Some(broken_off);
+            }
+            let (at, view) = self.now();
+            self.monitor.borrow_mut().pass_time(at, &view);
+            next?;
+        }
+    }
+
+    /// Tells whether all steps have been over for a while.
+    fn has_rested(&self, rest: Duration) -> bool {
+        let now = self.cluster.sim.now().elapsed();
+        self.log.borrow().iter().all(|step| step.over_at.is_some_and(|at| at + rest <= now))
+    }
+
+    /// Runs up to a time; gives what broke the run off.
+    fn advance(&mut self, until: Duration) -> Option<String> {
+        if let Some((at, seed)) = self.fork.take_if(|(at, _)| *at <= until) {
+            if let Some(broken_off) = self.advance(at) {
+                return Some(broken_off);
+            }
+            self.cluster.sim.control().branch(seed);
+        }
+        let length = self.scenario.deadlines.run_length;
+        let mut at = self.cluster.sim.now().elapsed();
+        while at + watchdog::EVERY < until {
+            if let Some(why) = self.watchdog.look(&self.cluster.world, at, length) {
+                return Some(why);
+            }
+            at += watchdog::EVERY;
+            if self.cluster.sim.run_until(Instant::START + at) != sim::Outcome::TimeReached {
+                break;
+            }
+        }
+        match self.cluster.sim.run_until(Instant::START + until) {
+            sim::Outcome::TimeReached => None,
+            other => {
+                let seed = self.seed;
+                let hot_loop = self.hot_loop.borrow();
+                let why =
+                    hot_loop.as_ref().map_or(other.to_string(), |found| format!("{found} (seed {seed})"));
+                Some(why + &self.cluster.world.describe_programs())
+            }
+        }
+    }
+
+    fn now(&self) -> (Duration, View) {
+        let at = self.cluster.sim.now().elapsed();
+        (at, View::new(self.cluster.world.snapshot(), self.epoch + at))
+    }
+
+    fn has_struck(&self) -> bool {
+        self.injector.fired(self.cluster.sim.control()).iter().any(|fault| fault.fired > 0)
+    }
+
+    fn finish(self, mut key: Key, broken_off: Option<String>, faultless: Option<&Tally>) -> Run {
+        let (at, view) = self.now();
+        let mut verdicts = self.monitor.replace(Monitor::new([])).finish(at, &view);
+        let (world, Scenario { properties, deadlines, .. }) = (&self.cluster.world, self.scenario);
+        let tally = self.tally.as_ref().map(|tally| Arc::new(tally.take().finish(at, view.snapshot())));
+        let mut differences = Vec::new();
+        for property in properties {
+            verdicts.push(match (&property.of_run, tally.as_ref().zip(faultless)) {
+                (None, _) => continue,
+                _ if broken_off.is_some() => whole::undecided(property),
+                (Some(RunRule::FigureAtMost(..)), _) => continue,
+                (Some(RunRule::LeavesOverload), _) => {
+                    whole::leaves_overload(property, world, deadlines.faults_stop)
+                }
+                (Some(RunRule::Faultless(_)), _) if !self.has_struck() => {
+                    Verdict::of_run(&property.name, None)
+                }
+                (Some(RunRule::Faultless(_)), None) => whole::undecided(property),
+                (Some(RunRule::Faultless(masks)), Some((tally, faultless))) => {
+                    differences = tally.differences(faultless, masks);
+                    tally.verdict(&property.name, &differences)
+                }
+            });
+        }
+        let figures = self.figures.borrow().finish(
+            world,
+            &view,
+            &verdicts,
+            crate::Deadlines { run_length: at, ..*deadlines },
+        );
+        let bounds = properties.iter().filter(|_| broken_off.is_none());
+        verdicts.extend(bounds.filter_map(|property| whole::bound(property, world, at, &figures)));
+        verdicts
+            .sort_by_key(|verdict| properties.iter().position(|property| property.name == verdict.property));
+        let courses = self.figures.borrow().courses();
+        let control = self.cluster.sim.control();
+        key.trace_hash = (!self.watchdog.is_given_up).then(|| control.trace_hash());
+        let mut result = RunResult {
+            seed: key.seed,
+            key,
+            trace_hash: control.trace_hash(),
+            broken_off,
+            virtual_time: at,
+            events: control.events(),
+            commits: self.commits.get(),
+            verdicts,
+            figures,
+            faults: self.injector.fired(control),
+            writes: writes(&self.cluster),
+            findings: Vec::new(),
+        };
+        result.findings = findings(self.scenario, &result, &self.log.borrow());
+        result.findings.extend(self.cluster.world.failures.borrow().iter().map(failure));
+        let unfinished =
+            self.cluster.world.unfinished.take().into_iter().filter(|_| result.broken_off.is_none());
+        result.findings.extend(unfinished.map(|process| {
+            let busy = self.cluster.world.describe_programs();
+            let message = format!(
+                "{process} had not ended when the run did, after {} s (deadlines.runLength){busy}",
+                at.as_secs()
+            );
+            Finding { kind: FindingKind::ProgramFailed, subject: process, message }
+        }));
+        let state = self.cluster.world.snapshot();
+        let log = self.log.borrow();
+        let steps = self.scenario.steps.iter().zip(log.iter()).map(|(step, progress)| StepEnd {
+            name: step.name.clone(),
+            at: progress.over_at,
+            failure: progress.failure.clone(),
+        });
+        let steps = steps.collect();
+        let silences = self.answers.map_or(Vec::new(), |answers| answers.take().finish(at));
+        let (waits, history) = (whole::waits(world), self.history.map(|history| history.borrow_mut().take()));
+        Run {
+            result,
+            trace: control.trace(),
+            choices: control.choices(),
+            courses,
+            state,
+            steps,
+            silences,
+            waits,
+            history,
+            tally,
+            differences,
+        }
+    }
+}
+
+/// Makes a process of each actor, which does its steps.
+fn start_users(cluster: &mut Cluster, steps: &[Step], faults: &Faults) -> Log {
+    let log: Log = Rc::new(RefCell::new(vec![Progress::default(); steps.len()]));
+    let mut actors: BTreeMap<&str, Vec<(usize, Step)>> = BTreeMap::new();
+    for (index, step) in steps.iter().enumerate() {
+        actors.entry(&step.actor).or_default().push((index, step.clone()));
+    }
+    for (actor, steps) in actors {
+        let (world, faults) = (cluster.world.clone(), faults.clone());
+        let script = Script { steps: steps.into(), log: log.clone(), world, faults };
+        cluster.user(actor, move |ctx, client| script.clone().run(ctx, client));
+    }
+    log
+}
+
+/// Lets properties and figures follow every commit.
+fn observe(
+    cluster: &Cluster,
+    monitor: &Rc<RefCell<Monitor>>,
+    figures: &Rc<RefCell<Figures>>,
+    commits: &Rc<Cell<u64>>,
+) {
+    let (judge, figures, commits) = (monitor.clone(), figures.clone(), commits.clone());
+    cluster.world.observe(Box::new(move |commit| {
+        commits.set(commits.get() + 1);
+        figures.borrow_mut().observe(commit);
+        judge.borrow_mut().commit(&Commit {
+            at: commit.at.elapsed(),
+            now: commit.wall,
+            writer: &commit.user_agent,
+            events: &commit.events,
+            after: &commit.after,
+        });
+    }));
+    let judge = monitor.clone();
+    cluster.world.observe_unknown_creates(Box::new(move |at, resource, object| {
+        let resource = resource.group_resource();
+        judge.borrow_mut().learn(at.elapsed(), &Fact::CreateOutcomeUnknown { resource: &resource, object });
+    }));
+}
+
+/// Ends the run once a component answers its own writes for ever. What the steps of a scenario write is meant.
+fn watch_for_loops(cluster: &Cluster, steps: &[Step]) -> Rc<RefCell<Option<HotLoop>>> {
+    let actors: BTreeSet<String> =
+        steps.iter().map(|step| step.actor.clone()).chain([controlplane::LOAD_AGENT.to_owned()]).collect();
+    let (found, control) = (Rc::new(RefCell::new(None)), cluster.sim.control().clone());
+    let (telling, mut loops) = (found.clone(), HotLoops::default());
+    cluster.world.observe(Box::new(move |commit| {
+        if let Some(hot_loop) = loops.observe(commit).filter(|found| !actors.contains(&*found.component)) {
+            telling.borrow_mut().get_or_insert(hot_loop);
+            control.stop();
+        }
+    }));
+    found
+}
+
+fn writes(cluster: &Cluster) -> Vec<Writes> {
+    let counted = cluster.world.writes().into_iter();
+    counted
+        .map(|((user_agent, resource), count)| Writes {
+            user_agent: user_agent.to_string(),
+            resource: resource.to_string(),
+            count,
+        })
+        .collect()
+}

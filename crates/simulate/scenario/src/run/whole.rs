@@ -1,0 +1,105 @@
+//! What is said of a run as a whole: how it compares with the one without faults, and how it bore its load.
+
+use super::{Course, Figure};
+use crate::format::{Deadlines, LoadFigure, PropertySpec, RunRule};
+use controlplane::{OVERLOADED, Queue, World};
+use object::Value;
+use rules::property::{Kind, Outcome, Subject, Verdict, Violation};
+use std::time::Duration;
+
+/// Queues must have been short for so long before a deadline: one that is overloaded may be short for a moment.
+const CALM: Duration = Duration::from_secs(10);
+
+fn queue_name(queue: Queue) -> &'static str {
+    match queue {
+        Queue::Server => "API server",
+        Queue::Etcd => "etcd",
+        Queue::Cache => "watch cache",
+        Queue::Client => "client",
+    }
+}
+
+/// Gives the queue that was overloaded last, and until when.
+fn last_overload(world: &World) -> Option<(Duration, Queue)> {
+    world.work.meters.borrow().iter().map(|(queue, meter)| (meter.overloaded_until, *queue)).max()
+}
+
+/// Gives how long after the faults the queues were short again; nothing if not within some time.
+fn recovery(world: &World, faults_stop: Duration, within: Duration) -> Option<Duration> {
+    let took = last_overload(world)?.0.saturating_sub(faults_stop);
+    (took + CALM.min(within / 2) < within).then_some(took)
+}
+
+pub(super) fn measure(figure: LoadFigure, world: &World, deadlines: Deadlines) -> Option<f64> {
+    let (meters, Deadlines { faults_stop, run_length }) = (world.work.meters.borrow(), deadlines);
+    let count =
+        |what| world.counters().get(&(controlplane::LOAD_AGENT.into(), what)).map(|count| *count as f64);
+    let value = match figure {
+        LoadFigure::Length(queue) => meters.get(&queue)?.length_max as f64,
+        LoadFigure::Wait => meters.values().flat_map(|meter| meter.waits.values()).max()?.as_secs_f64(),
+        LoadFigure::Recovery => {
+            recovery(world, faults_stop, run_length.saturating_sub(faults_stop))?.as_secs_f64()
+        }
+        LoadFigure::Amplification => count("load_sent")? / count("load_wanted")?,
+    };
+    Some((value * 1000.0).round() / 1000.0)
+}
+
+/// Gives the longest wait of each second, for each kind of queue.
+pub(super) fn waits(world: &World) -> Vec<Course> {
+    let meters = world.work.meters.borrow();
+    let courses = meters.iter().map(|(queue, meter)| {
+        let mut points = Vec::new();
+        for (second, wait) in &meter.waits {
+            points.push((Duration::from_secs(*second), wait.as_secs_f64()));
+            // Where nothing more enters, the queue runs empty.
+            let empty = second + 1 + wait.as_secs();
+            points.extend(
+                meter
+                    .waits
+                    .range(second + 1..=empty)
+                    .next()
+                    .is_none()
+                    .then_some((Duration::from_secs(empty), 0.0)),
+            );
+        }
+        Course { figure: queue_name(*queue).to_owned(), points }
+    });
+    courses.collect()
+}
+
+fn violation(world: &World, at: Duration, observed: String, allowed: String) -> Violation {
+    let (revision, object) = (world.snapshot().revision(), Subject::of(&Value::Null));
+    Violation { at, revision, object, observed, allowed, evidence: Vec::new() }
+}
+
+pub(super) fn undecided(property: &PropertySpec) -> Verdict {
+    Verdict { outcome: Outcome::Undecided, ..Verdict::of_run(&property.name, None) }
+}
+
+pub(super) fn leaves_overload(property: &PropertySpec, world: &World, faults_stop: Duration) -> Verdict {
+    let Kind::Eventually { within } = property.kind else { return undecided(property) };
+    let recovered_after = recovery(world, faults_stop, within);
+    let judged = last_overload(world).map(|(until, queue)| {
+        let (name, after) = (queue_name(queue), until.saturating_sub(faults_stop).min(within).as_secs());
+        let observed = format!("the {name} queue is still overloaded {after} s after the faults stopped");
+        let allowed = format!("{} s of work in a queue, and no refusals", OVERLOADED.as_secs());
+        recovered_after.is_none().then(|| violation(world, faults_stop + within, observed, allowed))
+    });
+    Verdict { recovered_after, ..Verdict::of_run(&property.name, judged) }
+}
+
+/// Judges a bound of a figure; nothing for other rules.
+pub(super) fn bound(
+    property: &PropertySpec,
+    world: &World,
+    end: Duration,
+    figures: &[Figure],
+) -> Option<Verdict> {
+    let Some(RunRule::FigureAtMost(name, max)) = &property.of_run else { return None };
+    let value = figures.iter().find(|figure| figure.name == *name).and_then(|figure| figure.value);
+    let judged = value.map(|value| {
+        (value > *max).then(|| violation(world, end, format!("{name} is {value}"), format!("at most {max}")))
+    });
+    Some(Verdict::of_run(&property.name, judged))
+}

@@ -1,0 +1,204 @@
+//! Kinds that definitions bring, everywhere in a scenario.
+
+use crate::{run, scenario};
+use controlplane::{Place, Program, Question, Replied, SERVING};
+use rules::property::Outcome;
+use scenario::{FindingKind, ScenarioFile};
+use std::pin::Pin;
+use std::sync::Arc;
+
+/// A definition, and an object of its kind that stands before it.
+const SHIPS: &str = r"
+topology: {controllers: [garbage-collector-controller], schedulers: 0, kubelets: false, provisioner: false}
+objects:
+- {apiVersion: sea.example/v1, kind: Ship, metadata: {name: old}, spec: {masts: 3}}
+- apiVersion: apiextensions.k8s.io/v1
+  kind: CustomResourceDefinition
+  metadata: {name: ships.sea.example}
+  spec:
+    group: sea.example
+    names: {kind: Ship, plural: ships}
+    scope: Namespaced
+    versions:
+    - name: v1
+      served: true
+      storage: true
+      subresources: {status: {}}
+      schema:
+        openAPIV3Schema:
+          type: object
+          properties:
+            spec: {type: object, properties: {masts: {type: integer, default: 1}}}
+            status: {type: object, properties: {phase: {type: string}}}
+steps:
+- create: {apiVersion: sea.example/v1, kind: Ship, metadata: {name: new}, spec: {}}
+- patch: {kind: Ship, name: new, subresource: status, merge: {status: {phase: AtSea}}}
+- waitFor: {kind: Ship, name: new, field: status.phase, equals: AtSea}
+- delete: {kind: Ship, name: old}
+deadlines: {faultsStop: 10s, liveness: 1m}
+properties:
+- {name: masts, rule: holds, parameters: {kind: Ship, expression: object.spec.masts >= 1}}
+- {name: at-sea, rule: holds, kind: eventually, parameters: {kind: Ship, expression: object.status.phase == 'AtSea'}}
+- {name: small, rule: holds, parameters: {kind: Ship, name: old, expression: object.spec.masts < 3}}
+- {name: boats, rule: holds, parameters: {kind: Ship, name: boat, expression: 'true'}}
+figures:
+- {name: masts, value: {kind: Ship, name: new, expression: object.spec.masts}}
+- {name: ships, writes: {resource: ships.sea.example, verb: create}}
+expect: [{figures: {masts: 1, ships: 1}}]
+";
+
+#[test]
+fn custom_kinds_are_created_changed_awaited_measured_and_judged() {
+    let result = run(SHIPS, 1).result;
+    let outcome = |name: &str| result.verdict(name).map(|verdict| verdict.outcome);
+    assert_eq!(outcome("masts"), Some(Outcome::Held));
+    assert_eq!(outcome("at-sea"), Some(Outcome::Held));
+    assert_eq!(outcome("small"), Some(Outcome::Violated));
+    assert_eq!(outcome("boats"), Some(Outcome::NeverReached), "it was never put to the test");
+    assert_eq!((result.figure("masts"), result.figure("ships")), (Some(1.0), Some(1.0)));
+    let failed = result.findings_of(FindingKind::StepFailed).next();
+    assert!(failed.is_none(), "{failed:?}");
+}
+
+#[test]
+fn what_is_wrong_about_custom_kinds_is_told_with_what_to_do() {
+    let refused = |body: &str| {
+        let text =
+            format!("apiVersion: seaworthy.dev/v1alpha1\nkind: Scenario\nmetadata: {{name: test}}\n{body}");
+        let load = |path: &str| match path {
+            "crds" => Ok("kind: ConfigMap\n".to_owned()),
+            _ => Err(format!("{path} could not be read")),
+        };
+        ScenarioFile::parse("test.yaml", &text, &load).expect_err("it is wrong").to_string()
+    };
+    let check = |body: &str, expected: &str| {
+        let said = refused(body);
+        assert!(said.contains(expected), "{said}");
+    };
+    check(
+        "steps: [{create: {apiVersion: sea.example/v1, kind: Ship, metadata: {name: a}}}]",
+        "has no kind Ship in sea.example/v1; a custom one needs its definition, under crds or objects",
+    );
+    check("crds: crds", "crds takes definitions of custom resources, and here is ConfigMap");
+    check("crds: [nowhere]", "nowhere could not be read");
+    let holds = |parameters: &str| format!("properties: [{{rule: holds, parameters: {parameters}}}]");
+    check(&holds("{kind: Pot, expression: 'true'}"), "there is no kind \"Pot\"; did you mean \"Pod\"?");
+    check(
+        "figures: [{name: a, value: {kind: Frigate, expression: '1'}}]",
+        "a custom one needs its definition",
+    );
+    let program =
+        |more: &str| format!("topology: {{components: {{a: {{program: 'guest:a.wasm', {more}}}}}}}");
+    check(&program("account: a/b"), "a runs as a/b, and there is no such ServiceAccount");
+    check(&program("env: {A=B: c}"), "\"A=B\" is no name of a variable");
+    check(&holds("{kind: Ship}"), "holds needs the parameter expression");
+    check(&holds("{kind: Ship, expression: object.spec.}"), "Syntax error");
+    check(&holds("{kind: Ship, expression: 1 + 1}"), "it is neither true nor false");
+}
+
+#[test]
+fn programs_are_named_so_that_nobody_takes_them_for_others() {
+    let text = "topology: {components: {user: 'guest:a.wasm'}}\nsteps: [{sleep: 1s}]";
+    let text =
+        format!("apiVersion: seaworthy.dev/v1alpha1\nkind: Scenario\nmetadata: {{name: test}}\n{text}");
+    let error =
+        ScenarioFile::parse("test.yaml", &text, &|_| Err(String::new())).expect_err("both are called user");
+    assert!(error.to_string().contains("user is a program of this file and does a step"), "{error}");
+    let taken = scenario("topology: {components: {etcd: 'guest:a.wasm'}}");
+    let error = scenario::check(&taken, &scenario::Settings::default()).expect_err("etcd is there already");
+    assert!(error.to_string().contains("give the program another name"), "{error}");
+}
+
+#[test]
+fn a_program_of_the_command_line_is_not_called_like_who_does_the_steps() {
+    let components = [("user".to_owned(), "guest:a.wasm".to_owned())].into();
+    let refused =
+        scenario("steps: [{sleep: 1s}]").resolve(&scenario::Settings { components, ..Default::default() });
+    assert!(refused.expect_err("both are called user").to_string().contains("give the program another name"));
+}
+
+#[test]
+fn each_replica_has_its_variables_put_in() {
+    let file = scenario(
+        "topology: {components: {a: {program: 'guest:a.wasm', replicas: 2, env: {POD: $(HOSTNAME)}, \
+         args: ['--id=$(POD) x', $$(POD), $(NONE)]}}}",
+    );
+    let places = file.resolve(&scenario::Settings::default()).expect("it is right").topology.places;
+    assert_eq!(places["a-1"].args, ["--id=a-1 x", "$(POD)", "$(NONE)"]);
+}
+
+#[test]
+fn an_owner_in_no_namespace_is_judged_when_what_it_owns_changes() {
+    let body = r"
+topology: {controllers: []}
+objects: [{apiVersion: v1, kind: Namespace, metadata: {name: dock, uid: u}}]
+steps:
+- create:
+    apiVersion: v1
+    kind: ConfigMap
+    metadata: {name: a, ownerReferences: [{apiVersion: v1, kind: Namespace, name: dock, uid: u}]}
+- delete: {kind: ConfigMap, name: a}
+properties: [{rule: holds, parameters: {kind: Namespace, expression: owned.size() == 0}}]
+";
+    assert!(run(body, 1).result.is_violated());
+}
+
+/// A program that allows whatever it is asked.
+struct Yes;
+
+impl Program for Yes {
+    fn run(&self, ctx: sim::Ctx, _: Place) -> Pin<Box<dyn Future<Output = ()>>> {
+        Box::pin(async move {
+            let listener = ctx.listen(SERVING);
+            loop {
+                let connection = listener.accept().await;
+                let question: Question = connection.recv().await.expect("a question").take();
+                let uid =
+                    object::json::parse(question.body.as_bytes()).expect("JSON")["request"]["uid"].clone();
+                let answer = object::value!({
+                    "apiVersion": "admission.k8s.io/v1", "kind": "AdmissionReview",
+                    "response": {"uid": uid, "allowed": true},
+                });
+                connection.send(Replied(200, answer.to_string()), "webhook").expect("it waits");
+            }
+        })
+    }
+
+    fn remembering(&self, _: sim::Instant) -> Option<Arc<dyn Program>> {
+        None
+    }
+}
+
+#[test]
+fn a_webhook_is_answered_by_whichever_replica_runs() {
+    let file = scenario(
+        r"
+topology:
+  components: {hooks: {program: 'guest:hooks.wasm', replicas: 2, service: default/hooks}}
+objects:
+- {apiVersion: v1, kind: Service, metadata: {name: hooks}, spec: {ports: [{port: 443}]}}
+- apiVersion: admissionregistration.k8s.io/v1
+  kind: ValidatingWebhookConfiguration
+  metadata: {name: hooks}
+  webhooks:
+  - name: maps.sea.example
+    admissionReviewVersions: [v1]
+    sideEffects: None
+    clientConfig: {service: {namespace: default, name: hooks}}
+    rules: [{apiGroups: [''], apiVersions: [v1], operations: [CREATE], resources: [configmaps]}]
+- {apiVersion: v1, kind: ConfigMap, metadata: {name: from-before-the-webhook-runs}}
+faults: [{name: down, at: 5s, until: 5m, crash: {process: hooks-0}}]
+steps: [{at: 20s, create: {apiVersion: v1, kind: ConfigMap, metadata: {name: a}}}]
+properties: [{rule: no-orphans}]
+",
+    );
+    let mut settings = scenario::Settings::default();
+    for (process, place) in file.resolve(&settings).expect("it is right").topology.places {
+        settings.programs.set(&process, Some(Arc::new(Yes)));
+        settings.programs.host(&process, place.hosting);
+    }
+    let run =
+        scenario::run(&file, &settings, 1, &scenario::RecordOptions::default()).expect("it can be made");
+    assert_eq!(run.steps[0].failure, None);
+    assert!(run.state.get("configmaps", "default", "a").is_some());
+}

@@ -1,0 +1,31 @@
+//! Scenarios that say themselves all there is to say of them.
+
+use scenario::{RecordOptions, Settings, library, run};
+
+/// Runs a scenario with each setting of its matrix, and fails if anything comes out that it does not say.
+fn check(name: &str) {
+    let file = library::scenario(name).expect("the library has it");
+    let settings = if file.matrix().is_empty() { vec![Settings::default()] } else { file.matrix().to_vec() };
+    for settings in &settings {
+        for seed in 0..3 {
+            let result = run(&file, settings, seed, &RecordOptions::default()).unwrap().result;
+            assert!(result.findings.is_empty(), "{settings:?}, seed {seed}: {:?}", result.findings);
+            assert!(!result.is_violated(), "{settings:?}, seed {seed}: {:?}", result.verdicts);
+        }
+    }
+}
+
+#[test]
+fn a_stale_controller_that_backs_off_leaves_its_user_waiting() {
+    check("kep-5647-backoff");
+}
+
+#[test]
+fn a_jump_of_the_clock_and_a_change_of_leaders_make_no_pod_twice() {
+    check("k8s-125761");
+}
+
+#[test]
+fn a_rolling_update_ends_and_nobody_writes_any_more() {
+    check("rolling-update");
+}
