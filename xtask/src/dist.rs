@@ -8,7 +8,7 @@ mod libraries;
 mod notices;
 mod tree;
 
-use crate::{Failure, root, steps, test::cargo_here};
+use crate::{Failure, root, steps};
 use object::Time;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -86,7 +86,7 @@ fn build(folder: &Path) -> Result<PathBuf, Failure> {
     let home = home.ok_or_else(|| Failure::new("nothing says where cargo's home is", "set CARGO_HOME"))?;
     let renamed = [(home, "cargo"), (root(), "seaworthy")]
         .map(|(folder, name)| format!("--remap-path-prefix={}={name}", folder.display()));
-    let mut command = cargo_here(&["build", "--release", "--locked", "--package", "seaworthy"]);
+    let mut command = steps::cargo(&["build", "--release", "--locked", "--package", "seaworthy"]);
     // Flags given so are added to those of .cargo/config.toml; variables would replace them all.
     command.env_remove("RUSTFLAGS").env_remove("CARGO_ENCODED_RUSTFLAGS");
     command.arg("--config").arg(format!("build.rustflags={renamed:?}")).arg("--target-dir").arg(folder);

@@ -2,7 +2,7 @@
 //!
 //! They are no part of `cargo xtask test`: building them takes Go, and longer than everything else together.
 
-use crate::test::cargo_here;
+use crate::test::{Nextest, Summary};
 use crate::{Failure, steps};
 
 /// The last release before KEP-5647's gates, and the one of the recordings.
@@ -14,7 +14,7 @@ pub(crate) const FEATURES: &str = "seaworthy/real-controllers,seaworthy-guest/re
 /// Builds each release that is not there, then runs the tests; with arguments, builds those anew and no more.
 pub(crate) fn run(arguments: &[String]) -> Result<(), Failure> {
     let seaworthy = |arguments: &[&str]| {
-        let mut command = cargo_here(&["run", "--release", "--locked", "-p", "seaworthy", "--", "guest"]);
+        let mut command = steps::cargo(&["run", "--release", "--locked", "-p", "seaworthy", "--", "guest"]);
         command.args(arguments);
         command
     };
@@ -30,8 +30,14 @@ pub(crate) fn run(arguments: &[String]) -> Result<(), Failure> {
     if !arguments.is_empty() {
         return Ok(());
     }
-    let mut tests =
-        cargo_here(&["test", "--workspace", "--locked", "--no-fail-fast", "--features", FEATURES]);
-    tests.args(["--test", "real_controllers", "--test", "real_histories", "--test", "operators"]);
-    steps::run(&mut tests, "cargo test … --test NAME -- --nocapture shows how the two differ")
+    let filter = "binary(/^real_/) | (binary_id(seaworthy::external) & test(/^go_operators::/))";
+    let mut summary = Summary::default();
+    let outcome =
+        Nextest::find_or_install()?.run("guests", &["--features", FEATURES, "-E", filter], &mut summary);
+    println!(
+        "{summary}
+{}",
+        summary.counts()
+    );
+    outcome
 }

@@ -35,18 +35,28 @@ pub(crate) struct Failure {
     pub says: String,
     /// The command or the edit that mends it; empty where the output above already says so.
     pub mend: String,
+    /// A line for standard output that must follow the error message.
+    last_line: Option<String>,
 }
 
 impl Failure {
     /// Says what went wrong and how to mend it.
     pub(crate) fn new(says: impl Into<String>, mend: impl Into<String>) -> Self {
-        Self { says: says.into(), mend: mend.into() }
+        Self { says: says.into(), mend: mend.into(), last_line: None }
+    }
+
+    pub(crate) fn with_last_line(self, line: String) -> Self {
+        Self { last_line: Some(line), ..self }
     }
 }
 
 /// Every command, in the order in which the help shows them.
 const COMMANDS: &[Command] = &[
-    Command { name: "test", about: "format, lints, tidy and all tests: what CI runs", run: test::run },
+    Command {
+        name: "test",
+        about: "format, lints, tidy and all tests, as in CI; --quick skips external servers and tools",
+        run: test::run,
+    },
     Command {
         name: "tidy",
         about: "the rules of the house that no compiler knows (docs/HACKING.md)",
@@ -111,6 +121,9 @@ fn main() -> ExitCode {
             eprintln!("\nxtask {name}: {}", failure.says);
             if !failure.mend.is_empty() {
                 eprintln!("  to mend it: {}", failure.mend);
+            }
+            if let Some(line) = failure.last_line {
+                println!("\n{line}");
             }
             ExitCode::FAILURE
         }

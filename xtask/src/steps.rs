@@ -1,7 +1,8 @@
 //! Steps of a longer command: a header before each, its duration after it, and a stop at the first failure.
 
-use crate::Failure;
-use std::process::Command;
+use crate::{Failure, root};
+use std::ffi::OsStr;
+use std::process::{Command, Output};
 use std::time::{Duration, Instant};
 
 /// Runs steps one after another and remembers how long each took.
@@ -12,11 +13,11 @@ pub(crate) struct Steps {
 
 impl Steps {
     /// Runs one step under a header.
-    pub(crate) fn step(
+    pub(crate) fn step<T>(
         &mut self,
         title: &'static str,
-        work: impl FnOnce() -> Result<(), Failure>,
-    ) -> Result<(), Failure> {
+        work: impl FnOnce() -> Result<T, Failure>,
+    ) -> Result<T, Failure> {
         println!("\n==> {title}");
         let started = Instant::now();
         let outcome = work();
@@ -38,6 +39,32 @@ impl Steps {
     }
 }
 
+/// Returns a cargo command that runs in the workspace root.
+pub(crate) fn cargo(arguments: &[&str]) -> Command {
+    let mut command = in_workspace(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
+    command.args(arguments);
+    command
+}
+
+/// Returns a command that runs in the workspace root.
+pub(crate) fn in_workspace(program: impl AsRef<OsStr>) -> Command {
+    let mut command = Command::new(program);
+    command.current_dir(root());
+    // `cargo run` sets these for xtask. The build script of ring reads them, so passing them on would rebuild ring and
+    // everything that depends on it.
+    let is_about_xtask = |name: &str| name.starts_with("CARGO_MANIFEST_") || name.starts_with("CARGO_PKG_");
+    for (name, _) in std::env::vars_os().filter(|(name, _)| name.to_str().is_some_and(is_about_xtask)) {
+        command.env_remove(name);
+    }
+    command
+}
+
+/// Runs a program and returns its output, whatever its exit status.
+pub(crate) fn output(command: &mut Command) -> Result<Output, Failure> {
+    let shown = show(command);
+    command.output().map_err(|error| Failure::new(format!("`{shown}` could not be started: {error}"), ""))
+}
+
 /// Runs a program with its output on the terminal; on failure says what to do about it.
 pub(crate) fn run(command: &mut Command, mend: &str) -> Result<(), Failure> {
     let shown = show(command);
@@ -52,9 +79,7 @@ pub(crate) fn run(command: &mut Command, mend: &str) -> Result<(), Failure> {
 /// Runs a program and gives what it wrote to its standard output.
 pub(crate) fn capture(command: &mut Command) -> Result<String, Failure> {
     let shown = show(command);
-    let output = command
-        .output()
-        .map_err(|error| Failure::new(format!("`{shown}` could not be started: {error}"), ""))?;
+    let output = output(command)?;
     if !output.status.success() {
         let stderr = String::from_utf8_lossy(&output.stderr);
         return Err(Failure::new(format!("`{shown}` ended with {}: {}", output.status, stderr.trim()), ""));

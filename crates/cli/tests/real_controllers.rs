@@ -1,12 +1,9 @@
 //! Kubernetes's own controllers in the scenarios that come with Seaworthy, beside the models. `cargo xtask guests` builds
 //! them and runs this.
 
-#[expect(dead_code, reason = "other tests of the binary use the rest")]
-mod common;
-#[path = "common/figures.rs"]
+#[path = "it/figures.rs"]
 mod figures;
 
-use common::{cli, json};
 use figures::figure;
 use std::time::Duration;
 use testkit::Cli;
@@ -17,7 +14,9 @@ const MANAGER: &str = "controller-manager=guest:kubernetes@1.36.3";
 fn with_programs() -> Cli {
     let cache = std::env::var("XDG_CACHE_HOME");
     let cache = cache.unwrap_or_else(|_| format!("{}/.cache", std::env::var("HOME").expect("a home")));
-    cli().with_env("XDG_CACHE_HOME", &cache).with_timeout(Duration::from_secs(1800))
+    Cli::new(env!("CARGO_BIN_EXE_seaworthy"))
+        .with_env("XDG_CACHE_HOME", &cache)
+        .with_timeout(Duration::from_secs(1800))
 }
 
 #[test]
@@ -28,7 +27,7 @@ fn the_real_replicaset_controller_creates_pods_again_and_its_gate_cures_it() {
         let once = || with_programs().run(ask.into_iter().chain(["--gate", &gate])).exits(code).to_owned();
         let text = once();
         assert_eq!(once(), text, "a fresh process gives the same, byte for byte");
-        let result = json(&text);
+        let result: serde_json::Value = serde_json::from_str(&text).expect("JSON");
         let runs = result["runs"].as_array().expect("runs");
         assert_eq!(runs.len(), 20);
         for run in runs {

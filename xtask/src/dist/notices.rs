@@ -1,7 +1,7 @@
 //! The licences of what is built into the binary, whose texts must go where the binary goes.
 
 use super::{Failure, Release, read};
-use crate::{steps, test::cargo_here};
+use crate::steps;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
@@ -14,7 +14,7 @@ const AUTHORITIES: &str = "webpki-root-certs";
 /// Lists every package in the binary, and in the image, with its licence, then each text with the packages it comes from.
 pub(super) fn of(release: &Release) -> Result<String, Failure> {
     let tree = steps::capture(
-        cargo_here(&["tree", "--locked", "--edges=normal,no-proc-macro", "--prefix=none", "--format={p}"])
+        steps::cargo(&["tree", "--locked", "--edges=normal,no-proc-macro", "--prefix=none", "--format={p}"])
             .args(["--package=seaworthy", "--target", &release.target]),
     )?;
     let built_in: BTreeSet<(&str, &str)> = tree
@@ -23,7 +23,8 @@ pub(super) fn of(release: &Release) -> Result<String, Failure> {
         .map(|(name, rest)| (name, rest.split(' ').next().unwrap_or(rest)))
         .collect();
     let metadata = steps::capture(
-        cargo_here(&["metadata", "--locked", "--format-version=1", "--filter-platform"]).arg(&release.target),
+        steps::cargo(&["metadata", "--locked", "--format-version=1", "--filter-platform"])
+            .arg(&release.target),
     )?;
     let metadata: serde_json::Value = serde_json::from_str(&metadata)
         .map_err(|error| Failure::new(format!("cargo metadata gave no JSON: {error}"), ""))?;

@@ -4,15 +4,11 @@
 //! run against any cluster. Clients come from their package registries, once, into the user's cache. Where that cannot
 //! be done, or a tool is not there, a test says that it is skipped, and why.
 
-#![cfg(unix)]
-
-#[path = "common/packages.rs"]
-mod packages;
-
-use packages::{cache, installed, skipped, tool};
+use crate::common::cli;
+use crate::tools::{install_once, python_with, run_tool, system_program};
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use testkit::{Cli, Running, expect_file};
+use testkit::{Cli, Running, Unavailable, cache_directory, expect_file};
 
 const PYTHON_CLIENT: &str = "kubernetes==37.0.3";
 /// The last major version that runs on Node.js 20.
@@ -32,10 +28,6 @@ fn up<'a>(cli: &'a Cli, arguments: &[&str]) -> Running<'a> {
     running
 }
 
-fn seaworthy() -> Cli {
-    Cli::new(env!("CARGO_BIN_EXE_seaworthy"))
-}
-
 /// Puts a client into a closed world in which it finds the cluster.
 fn client(program: &Path, cluster: &Cli) -> Cli {
     let kubeconfig = cluster.folder().join("ship.yaml");
@@ -52,21 +44,14 @@ fn sees(client: &Cli, arguments: &[&str], expected: &str) {
 
 #[test]
 fn the_python_client_sees_a_real_cluster() {
-    let ready = installed(PYTHON_CLIENT, |folder| {
-        tool(folder, &["python3", "-m", "venv", "."])?;
-        tool(
-            folder,
-            &["bin/python", "-m", "pip", "install", "-q", "--disable-pip-version-check", PYTHON_CLIENT],
-        )
-    });
-    let folder = match ready {
-        Ok(folder) => folder,
-        Err(reason) => return skipped("the_python_client_sees_a_real_cluster", &reason),
+    let python = match python_with(PYTHON_CLIENT, &[PYTHON_CLIENT]) {
+        Ok(python) => python,
+        Err(missing) => return missing.skip(),
     };
-    let cluster = seaworthy();
+    let cluster = cli();
     let running = up(&cluster, &[]);
     let script = scripts().join("client.py").display().to_string();
-    sees(&client(&folder.join("bin/python"), &cluster), &["-W", "ignore", &script], "client.py.out");
+    sees(&client(&python, &cluster), &["-W", "ignore", &script], "client.py.out");
     running.end().exits(0);
 }
 
@@ -85,9 +70,9 @@ fn clients_that_verify_strictly_trust_the_server() {
     let python = Command::new("python3").args(["-c", "import sys; print(sys.executable)"]).output();
     let python = match python {
         Ok(found) => String::from_utf8_lossy(&found.stdout).trim().to_owned(),
-        Err(error) => return skipped("clients_that_verify_strictly_trust_the_server", &error.to_string()),
+        Err(error) => return testkit::skip(format!("python3 cannot be started: {error}")),
     };
-    let cluster = seaworthy();
+    let cluster = cli();
     let running = up(&cluster, &["--nodes", "0"]);
     let client = Cli::new(python);
     client.write("ship.yaml", cluster.read("ship.yaml"));
@@ -98,12 +83,13 @@ fn clients_that_verify_strictly_trust_the_server() {
 #[test]
 fn controllers_made_with_client_go_see_a_real_cluster() {
     let source = scripts().join("go");
-    if let Err(reason) = tool(&source, &["go", "mod", "download"]) {
-        return skipped("controllers_made_with_client_go_see_a_real_cluster", &reason);
+    let download = |_| run_tool(&source, &["go", "mod", "download"]).map_err(Unavailable::Required);
+    if let Err(missing) = system_program("go").and_then(download) {
+        return missing.skip();
     }
-    let cluster = seaworthy();
+    let cluster = cli();
     let program = cluster.folder().join("client");
-    tool(&source, &["go", "build", "-o", &program.display().to_string(), "."]).expect("it is built");
+    run_tool(&source, &["go", "build", "-o", &program.display().to_string(), "."]).expect("it is built");
     let running = up(&cluster, &[]);
     sees(&client(&program, &cluster), &[], "go/main.go.out");
     running.end().exits(0);
@@ -111,19 +97,14 @@ fn controllers_made_with_client_go_see_a_real_cluster() {
 
 #[test]
 fn an_operator_made_with_kube_rs_sees_a_real_cluster() {
-    let test = "an_operator_made_with_kube_rs_sees_a_real_cluster";
     let source = scripts().join("operator");
-    if let Err(reason) = tool(&source, &["cargo", "fetch", "--locked"]) {
-        return skipped(test, &reason);
+    if let Err(reason) = run_tool(&source, &["cargo", "fetch", "--locked"]) {
+        return Unavailable::Required(reason).skip();
     }
-    let built = match cache() {
-        Ok(cache) => cache.join("clients/kube-rs").display().to_string(),
-        Err(reason) => return skipped(test, &reason),
-    };
-    // Cargo sets this variable for each test, and ring, with all that uses it, is built anew when it changes.
+    let built = cache_directory().join("clients/kube-rs").display().to_string();
     let cargo = ["env", "-u", "CARGO_MANIFEST_DIR", "cargo", "build", "--locked", "--target-dir", &built];
-    tool(&source, &cargo).expect("it is built");
-    let cluster = seaworthy();
+    run_tool(&source, &cargo).expect("it is built");
+    let cluster = cli();
     let program = cluster.folder().join("operator");
     std::fs::copy(Path::new(&built).join("debug/operator"), &program).expect("the program");
     let running = up(&cluster, &["--nodes", "0"]);
@@ -133,18 +114,16 @@ fn an_operator_made_with_kube_rs_sees_a_real_cluster() {
 
 #[test]
 fn the_javascript_informer_sees_a_real_cluster() {
-    let ready = installed(NODE_CLIENT, |folder| {
-        tool(folder, &["npm", "install", "--silent", "--no-audit", "--no-fund", "--prefix", ".", NODE_CLIENT])
-    });
-    let node = Command::new("node").args(["-p", "process.execPath"]).output();
-    let (folder, node) = match (ready, node) {
-        (Ok(folder), Ok(node)) => (folder, String::from_utf8_lossy(&node.stdout).trim().to_owned()),
-        (Err(reason), _) => return skipped("the_javascript_informer_sees_a_real_cluster", &reason),
-        (_, Err(error)) => {
-            return skipped("the_javascript_informer_sees_a_real_cluster", &format!("node: {error}"));
-        }
+    let install = ["npm", "install", "--silent", "--no-audit", "--no-fund", "--prefix", ".", NODE_CLIENT];
+    let installed =
+        system_program("npm").and_then(|_| install_once(NODE_CLIENT, |folder| run_tool(folder, &install)));
+    let folder = match installed {
+        Ok(folder) => folder,
+        Err(missing) => return missing.skip(),
     };
-    let cluster = seaworthy();
+    let node = Command::new("node").args(["-p", "process.execPath"]).output().expect("npm comes with node");
+    let node = String::from_utf8_lossy(&node.stdout).trim().to_owned();
+    let cluster = cli();
     let running = up(&cluster, &[]);
     let client = client(Path::new(&node), &cluster);
     // Modules are looked for beside the script.
@@ -158,13 +137,11 @@ fn the_javascript_informer_sees_a_real_cluster() {
 
 #[test]
 fn upstreams_own_controllers_and_scheduler_roll_out_a_deployment() {
-    let test = "upstreams_own_controllers_and_scheduler_roll_out_a_deployment";
-    let programs = match cache().map(|cache| cache.join(UPSTREAM)) {
-        Ok(programs) if programs.join("kube-scheduler").is_file() => programs,
-        Ok(_) => return skipped(test, "`cargo xtask reference` has not built upstream's programs"),
-        Err(reason) => return skipped(test, &reason),
-    };
-    let cluster = seaworthy();
+    let programs = cache_directory().join(UPSTREAM);
+    if !programs.join("kube-scheduler").is_file() {
+        return testkit::skip("needs the upstream control plane: `cargo xtask reference` builds it");
+    }
+    let cluster = cli();
     let running = up(&cluster, &["--without", "controllers,scheduler"]);
     let [manager, scheduler, kubectl] = ["kube-controller-manager", "kube-scheduler", "kubectl"]
         .map(|name| client(&programs.join(name), &cluster));

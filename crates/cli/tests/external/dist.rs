@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use testkit::{Cli, Scratch};
+use testkit::Scratch;
 
 /// Who runs the program in containers, as the image says.
 const USER: &str = "65532:65532";
@@ -17,20 +17,14 @@ fn tool(folder: &Path, words: &[&str]) -> String {
 }
 
 /// Packs the binary under test into a folder, and gives the paths of the tarball and of the image.
-fn pack(folder: &Path) -> [PathBuf; 2] {
+fn pack(xtask: &str, folder: &Path) -> [PathBuf; 2] {
     std::fs::create_dir(folder).expect("a folder");
     // As a release has it: what is for debuggers would be packed for longer than everything else.
     tool(folder, &["strip", "-o", "seaworthy", env!("CARGO_BIN_EXE_seaworthy")]);
-    let checkout = concat!(env!("CARGO_MANIFEST_DIR"), "/../..");
-    let mut words: Vec<String> = vec!["env".into()];
-    // Cargo says in variables what it tests, and some packages are built anew when they change.
-    let of_a_package = |name: &String| name.starts_with("CARGO_MANIFEST_") || name.starts_with("CARGO_PKG_");
-    let names = std::env::vars_os().filter_map(|(name, _)| name.into_string().ok()).filter(of_a_package);
-    words.extend(names.map(|name| format!("--unset={name}")));
-    words.extend(["cargo", "run", "-q", "--locked", "-p", "xtask", "--", "dist"].map(str::to_owned));
-    words.extend(["--out".into(), folder.display().to_string()]);
-    words.extend(["--binary".into(), folder.join("seaworthy").display().to_string()]);
-    tool(Path::new(checkout), &words.iter().map(String::as_str).collect::<Vec<_>>());
+    // xtask finds the checkout through this variable, which is set to the package under test.
+    let manifest = concat!("CARGO_MANIFEST_DIR=", env!("CARGO_MANIFEST_DIR"), "/../../xtask");
+    let (out, binary) = (folder.display().to_string(), folder.join("seaworthy").display().to_string());
+    tool(folder, &["env", manifest, xtask, "dist", "--out", &out, "--binary", &binary]);
     [".tar.gz", ".oci.tar"].map(|extension| {
         let files = std::fs::read_dir(folder).expect("it is there").map(|file| file.expect("a file").path());
         let mut found = files.filter(|path| path.display().to_string().ends_with(extension));
@@ -40,8 +34,11 @@ fn pack(folder: &Path) -> [PathBuf; 2] {
 
 #[test]
 fn a_release_is_whole_and_runs_without_the_checkout() {
+    let Ok(xtask) = std::env::var("SEAWORTHY_TEST_XTASK") else {
+        return testkit::skip("needs the xtask binary: run it through `cargo xtask test`");
+    };
     let scratch = Scratch::new();
-    let [tarball, image] = pack(&scratch.path().join("release"));
+    let [tarball, image] = pack(&xtask, &scratch.path().join("release"));
     for packed in [&tarball, &image] {
         let digest = packed.with_extension(format!("{}.sha256", packed.extension().expect("one").display()));
         tool(&scratch.path().join("release"), &["sha256sum", "--check", &digest.display().to_string()]);
@@ -96,22 +93,4 @@ fn from_the_image(scratch: &Scratch, image: &Path) {
 fn assert_proven(ran: &std::process::Output) {
     let text = String::from_utf8_lossy(&ran.stdout);
     assert!(ran.status.success() && text.contains("PROVEN (exit 0)"), "{ran:?}");
-}
-
-#[test]
-fn bash_completes_commands_and_their_options() {
-    let script = Cli::new(env!("CARGO_BIN_EXE_seaworthy")).run(["completions", "bash"]).exits(0).to_owned();
-    let bash = Cli::new("/bin/bash");
-    bash.write("seaworthy.bash", script);
-    let completes = |words: &[&str]| {
-        let (line, last) = (words.join(" "), words.last().expect("a word"));
-        let ask = format!(
-            "source seaworthy.bash; COMP_WORDS=({line}); COMP_CWORD={}; _seaworthy seaworthy '{last}' ''; \
-             echo ${{COMPREPLY[@]}}",
-            words.len() - 1
-        );
-        bash.run(["-c", &ask]).exits(0).trim().to_owned()
-    };
-    assert_eq!(completes(&["seaworthy", "tri"]), "trial");
-    assert_eq!(completes(&["seaworthy", "check", "--mani"]), "--manifests");
 }

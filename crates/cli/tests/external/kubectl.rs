@@ -1,24 +1,22 @@
 //! The real kubectl against `seaworthy up`: whole sessions, each output that of a real cluster.
 //!
 //! A session is a file: lines `$ COMMAND` (`> ` goes on with the command), then what it answered. They were recorded on
-//! Kubernetes 1.36.3, and are again by `KUBECTL_CLUSTER=KUBECONFIG UPDATE_EXPECT=1 cargo test -p seaworthy --test kubectl`
+//! Kubernetes 1.36.3, and are again by `KUBECTL_CLUSTER=KUBECONFIG UPDATE_EXPECT=1 cargo test -p seaworthy --test external kubectl::`
 //! with the kubeconfig of a fresh control plane without nodes (`cargo xtask reference`).
 //!
-//! `cargo xtask reference` also builds the kubectl. Without it each test says that it was skipped. One session is also
-//! played with every kubectl beside the one in `PATH`, old and new, for users have any of them.
+//! The sessions run with the newest kubectl that [`kubectls`] finds. `any-version.txt` runs with all of them.
+//! Older versions print a few things differently. A comment `# Since kubectl 1.N` before a command means that an older
+//! kubectl runs the command, but its output is not compared.
 
-#![cfg(unix)]
-
-#[path = "common/kubectl.rs"]
-mod programs;
-
-use programs::{built, say};
-use std::path::{Path, PathBuf};
+use crate::tools::{Kubectl, kubectls};
+use regex::Regex;
+use std::path::Path;
 use std::sync::LazyLock;
 use std::time::Duration;
-
-use regex::Regex;
 use testkit::{Cli, Running};
+
+/// The oldest kubectl that the sessions, other than `any-version.txt`, are known to pass with.
+const MINOR_MIN: u32 = 33;
 
 /// What sessions may use besides kubectl: `says TEXT COMMAND…` repeats a command until its output holds the text, for
 /// controllers take their time.
@@ -77,21 +75,20 @@ fn normalise(output: &str) -> String {
 
 /// Plays a session again and compares all of it.
 fn replay(name: &str, arguments: &[&str]) {
-    match built() {
-        Some(kubectl) => replay_with(&kubectl, name, arguments),
-        None => {
-            say(&format!(
-                "kubectl {name}: skipped, there is no kubectl; cargo xtask reference builds it with Go"
-            ));
-        }
+    match kubectls() {
+        Ok(found) => match found.last().filter(|kubectl| kubectl.minor >= MINOR_MIN) {
+            Some(kubectl) => replay_with(kubectl, name, arguments),
+            None => testkit::skip(format!("needs kubectl 1.{MINOR_MIN} or newer")),
+        },
+        Err(missing) => missing.skip(),
     }
 }
 
-fn replay_with(kubectl: &Path, name: &str, arguments: &[&str]) {
+fn replay_with(kubectl: &Kubectl, name: &str, arguments: &[&str]) {
     let shell = Cli::new("/bin/bash");
     let programs = shell.folder().with_file_name("programs");
     std::fs::create_dir(&programs).expect("a folder for programs");
-    std::os::unix::fs::symlink(kubectl, programs.join("kubectl")).expect("a link to kubectl");
+    std::os::unix::fs::symlink(&kubectl.path, programs.join("kubectl")).expect("a link to kubectl");
     let shell = shell
         .with_env("PATH", &format!("{}:/usr/local/bin:/usr/bin:/bin", programs.display()))
         .with_env("KUBECONFIG", "config")
@@ -112,27 +109,23 @@ fn replay_with(kubectl: &Path, name: &str, arguments: &[&str]) {
     let path = format!("tests/kubectl/{name}.txt");
     let session =
         std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(&path)).expect("the session");
-    testkit::expect_file(env!("CARGO_MANIFEST_DIR"), &path, &play(&shell, &session));
+    testkit::expect_file(env!("CARGO_MANIFEST_DIR"), &path, &play(&shell, &session, kubectl.minor));
 }
 
-/// Gives the version that a kubectl says it has, for example `v1.33.1`.
-fn version_of(kubectl: &Path) -> String {
-    let said = Cli::new(kubectl).run(["version", "--client", "--output=json"]);
-    let version = said.stdout.split('"').skip_while(|word| *word != "gitVersion").nth(2);
-    version.unwrap_or_else(|| panic!("{}: {}", kubectl.display(), said.transcript())).to_owned()
-}
-
-/// Runs the commands of a session and writes it anew.
-fn play(shell: &Cli, session: &str) -> String {
+/// Runs the commands of a session with kubectl 1.`minor`, and returns the session with their output.
+fn play(shell: &Cli, session: &str, minor: u32) -> String {
+    // kubectl 1.34 added the namespace to this message.
+    let deleted_from = Regex::new(r"deleted from \S+ namespace").expect("a valid pattern");
     let mut written = String::new();
     let mut lines = session.lines().peekable();
-    let mut is_after_gap = true;
+    let mut minor_min = 0;
     while let Some(line) = lines.next() {
-        // Output may begin like a comment, but not after an empty line.
-        let may_be_comment = std::mem::replace(&mut is_after_gap, line.is_empty());
         let Some(command) = line.strip_prefix("$ ") else {
-            if line.starts_with("# ") && may_be_comment {
+            if line.starts_with("# ") {
                 written.push_str(&format!("{line}\n"));
+            }
+            if let Some(since) = line.strip_prefix("# Since kubectl 1.") {
+                minor_min = since.parse().expect("a minor version");
             }
             continue;
         };
@@ -140,11 +133,22 @@ fn play(shell: &Cli, session: &str) -> String {
         while let Some(more) = lines.next_if(|line| line.starts_with("> ")) {
             command.push_str(&format!("\n{}", &more[2..]));
         }
-        let ran = shell.run(["-c", &format!("{SHELL}exec 2>&1\n{command}")]);
-        let output = normalise(&ran.transcript());
+        let mut recorded = String::new();
+        // Output may begin like a comment, but not after an empty line.
+        let is_output = |line: &str, before: &str| {
+            let is_after_gap = before == "\n" || before.ends_with("\n\n");
+            !(line.starts_with("$ ") || is_after_gap && line.starts_with("# "))
+        };
+        while let Some(line) = lines.next_if(|line| is_output(line, &recorded)) {
+            recorded.push_str(&format!("{line}\n"));
+        }
+        let recorded = recorded.trim_end_matches('\n');
+        let output = normalise(&shell.run(["-c", &format!("{SHELL}exec 2>&1\n{command}")]).transcript());
         let output = output.trim_end_matches('\n');
-        written.push_str(&format!("$ {}\n", command.replace('\n', "\n> ")));
-        written.push_str(if output.is_empty() { "" } else { output });
+        let is_known_difference = minor < std::mem::take(&mut minor_min)
+            || (minor < 34 && output == deleted_from.replace_all(recorded, "deleted"));
+        let output = if is_known_difference { recorded } else { output };
+        written.push_str(&format!("$ {}\n{output}", command.replace('\n', "\n> ")));
         written.push_str(if output.is_empty() { "\n" } else { "\n\n" });
     }
     written
@@ -227,38 +231,30 @@ fn it_waits() {
 
 #[test]
 fn it_looks_into_containers() {
-    // Older ones speak with containers by SPDY.
-    let speaks = |kubectl: &PathBuf| {
-        let version = version_of(kubectl);
-        version.split('.').nth(1).and_then(|minor| minor.parse::<u32>().ok()).is_some_and(|minor| minor >= 31)
+    let kubectl = match kubectls() {
+        Ok(mut found) => found.pop().expect("at least one kubectl"),
+        Err(missing) => return missing.skip(),
     };
-    match programs::all().into_iter().rfind(speaks) {
-        Some(kubectl) => {
-            let scenario = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/kubectl/containers.yaml");
-            replay_with(&kubectl, "containers", &["--scenario", scenario]);
-        }
-        None => say("it_looks_into_containers: skipped, there is no kubectl of 1.31 or newer in PATH"),
+    if kubectl.minor < 31 {
+        return testkit::skip("needs kubectl 1.31 or newer: older ones use SPDY for exec");
     }
+    let scenario = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/kubectl/containers.yaml");
+    replay_with(&kubectl, "containers", &["--scenario", scenario]);
 }
 
 #[test]
 fn every_version_is_served_alike() {
-    let kubectls = programs::all();
-    if kubectls.is_empty() {
-        return say("every_version_is_served_alike: skipped, there is no kubectl in PATH");
-    }
-    let begin = |kubectl: PathBuf| {
-        (
-            version_of(&kubectl),
-            std::thread::spawn(move || replay_with(&kubectl, "any-version", &["--nodes", "2"])),
-        )
+    let kubectls = match kubectls() {
+        Ok(found) => found,
+        Err(missing) => return missing.skip(),
     };
-    let sessions: Vec<_> = kubectls.into_iter().map(begin).collect();
-    let played: Vec<(String, bool)> =
-        sessions.into_iter().map(|(version, session)| (version, session.join().is_ok())).collect();
-    let versions = |alike: bool| -> Vec<&str> {
-        played.iter().filter(|(_, was)| *was == alike).map(|(version, _)| version.as_str()).collect()
+    let start = |kubectl: Kubectl| {
+        (kubectl.minor, std::thread::spawn(move || replay_with(&kubectl, "any-version", &["--nodes", "2"])))
     };
-    say(&format!("kubectl {} were played with", versions(true).join(", ")));
-    assert_eq!(versions(false), [""; 0], "these differ");
+    let sessions: Vec<_> = kubectls.into_iter().map(start).collect();
+    let failed: Vec<u32> = sessions
+        .into_iter()
+        .filter_map(|(minor, session)| session.join().is_err().then_some(minor))
+        .collect();
+    assert!(failed.is_empty(), "the output differs with these minor versions of kubectl: {failed:?}");
 }

@@ -1,96 +1,11 @@
-//! `seaworthy probe` against real servers, healthy and sick. What it says of each stands in `probe/`, sickness by sickness.
-//!
-//! Where a server cannot be had, a test says that it is skipped, and why.
+//! `seaworthy probe` against real servers, healthy and unhealthy. The expected results are in `tests/probe`.
 
-#![cfg(unix)]
-
-#[path = "common/packages.rs"]
-mod packages;
-mod servers;
-
-use packages::skipped;
-use regex::Regex;
-use servers::{Kafka, PASSWORD, Postgres, Server, folder, free_port, issue};
+use crate::common::probe::{PASSWORD, Said};
+use crate::servers::{self, Kafka, Postgres, Server, folder, issue};
 use std::io::{Read, Write};
 use std::net::{TcpListener, TcpStream};
 use std::path::Path;
-use testkit::{Cli, HttpReply, HttpServer, expect_file};
-
-/// What is said of one server, sickness by sickness.
-struct Said {
-    cli: Cli,
-    text: String,
-}
-
-impl Said {
-    fn new() -> Self {
-        let cli = Cli::new(env!("CARGO_BIN_EXE_seaworthy"));
-        let cli = cli.with_env("GOOD", PASSWORD).with_env("BAD", "wrong-horse");
-        Self { cli, text: String::new() }
-    }
-
-    /// Waits until a server is well.
-    fn wait(&self, words: &[&str]) {
-        let is_well = || self.cli.run([&["probe"], words].concat()).code == Some(0);
-        assert!((0..300).any(|_| is_well() || {
-            std::thread::sleep(std::time::Duration::from_millis(100));
-            false
-        }));
-    }
-
-    /// Asks, and notes the answer without what differs from run to run.
-    fn note(&mut self, sickness: &str, words: &[&str]) {
-        let ran = self.cli.run([&["probe", "--format", "json"], words].concat());
-        assert!(!ran.stdout.contains("horse"), "a password is shown:\n{}", ran.stdout);
-        let report: serde_json::Value = serde_json::from_str(&ran.stdout)
-            .unwrap_or_else(|error| panic!("{sickness}: {error}\n{}", ran.transcript()));
-        let list = |value: &serde_json::Value| value.as_array().cloned().unwrap_or_default();
-        let text = |value: &serde_json::Value| value.as_str().unwrap_or_default().to_owned();
-        let mut lines = Vec::new();
-        let errors = list(&report["chapters"][0]["errors"]);
-        lines.extend(errors.iter().map(|error| format!("error {}", text(error))));
-        for check in list(&report["chapters"][0]["checks"]) {
-            let found = list(&check["findings"]);
-            lines.extend(found.iter().map(|finding| {
-                format!(
-                    "{} {}: {}",
-                    text(&finding["outcome"]),
-                    text(&finding["code"]),
-                    text(&finding["title"])
-                )
-            }));
-            let errors = list(&check["errors"]);
-            lines.extend(errors.iter().map(|error| format!("error {}", text(error))));
-            if found.is_empty() && errors.is_empty() {
-                let tables = list(&report["chapters"][0]["tables"]);
-                let said = tables.iter().filter(|table| table["title"] == "What they say of themselves");
-                let mut rows = said.flat_map(|table| list(&table["rows"]));
-                let row = rows.find(|row| row[0] == check["name"]).unwrap_or_default();
-                lines.push(format!("{}: {}", text(&check["outcome"]), text(&row[1])));
-            }
-        }
-        lines.extend(
-            list(&report["problems"]).iter().map(|problem| format!("error {}", text(&problem["message"]))),
-        );
-        let version = Regex::new(r"\b\d+(\.\d+)+([-+~][^\s,]+)?( \([^)]*\))?").expect("it is right");
-        let date = Regex::new(r"\d{4}-\d\d-\d\dT[\d:]+Z").expect("it is right");
-        let share = Regex::new(r"\d+ % (longer|of)").expect("it is right");
-        let node = Regex::new(r"\bn\d+@localhost").expect("it is right");
-        let port = Regex::new(r"127\.0\.0\.1:\d+").expect("it is right");
-        self.text.push_str(&format!("{sickness}\n"));
-        for line in lines {
-            let line = port.replace_all(&line, "HOST");
-            let line = date.replace_all(&line, "DATE");
-            let line = node.replace_all(&line, "NODE");
-            let line = share.replace_all(&line, "N % $1");
-            self.text.push_str(&format!("  {}\n", version.replace_all(&line, "N")));
-        }
-    }
-
-    fn is(self, file: &str) {
-        expect_file(env!("CARGO_MANIFEST_DIR"), &format!("tests/probe/{file}.txt"), &self.text);
-    }
-}
+use testkit::{Cli, free_port, poll};
 
 fn at(scheme: &str, server: &Server, rest: &str) -> String {
     format!("{scheme}@127.0.0.1:{}{rest}", server.port)
@@ -107,7 +22,7 @@ fn path(path: &Path) -> String {
 fn postgresql_says_how_it_is() {
     let postgres = match Postgres::find() {
         Ok(postgres) => postgres,
-        Err(reason) => return skipped("postgresql_says_how_it_is", &reason),
+        Err(missing) => return missing.skip(),
     };
     let (mut said, folder) = (Said::new(), folder());
     let expired = issue(folder.path(), "localhost", -3);
@@ -153,7 +68,7 @@ fn postgresql_says_how_it_is() {
 
     let replica = postgres.replica(folder.path(), &primary);
     let plain = format!("{db}?sslmode=disable&replicas=1");
-    said.wait(&[&plain, GOOD[0], GOOD[1]]);
+    poll(|| said.cli.run(["probe", &plain, GOOD[0], GOOD[1]]), |ran| ran.code == Some(0));
     said.note("followed by a replica", &[&plain, GOOD[0], GOOD[1]]);
     let second = at("postgres://app", &replica, "/postgres?sslmode=disable");
     said.note("the replica", &[&second, GOOD[0], GOOD[1]]);
@@ -180,7 +95,7 @@ fn mariadb_says_how_it_is() {
     let (mut said, folder) = (Said::new(), folder());
     let server = match servers::mariadb(folder.path(), &["--max-connections=10"]) {
         Ok(server) => server,
-        Err(reason) => return skipped("mariadb_says_how_it_is", &reason),
+        Err(missing) => return missing.skip(),
     };
     let db = at("mysql://root", &server, "/mysql");
     said.note("healthy", &[&db, GOOD[0], GOOD[1]]);
@@ -226,7 +141,7 @@ fn redis_says_how_it_is() {
     let secret = ["--requirepass", PASSWORD, "--masterauth", PASSWORD];
     let master = match servers::redis(folder.path(), &[&secret[..], &["--maxclients", "10"]].concat()) {
         Ok(server) => server,
-        Err(reason) => return skipped("redis_says_how_it_is", &reason),
+        Err(missing) => return missing.skip(),
     };
     let cache = |server: &Server, rest: &str| format!("redis://127.0.0.1:{}{rest}", server.port);
     said.note("healthy", &[&cache(&master, ""), GOOD[0], GOOD[1]]);
@@ -269,7 +184,7 @@ fn rabbitmq_says_how_it_is() {
     let (mut said, folder) = (Said::new(), folder());
     let (server, management) = match servers::rabbitmq(folder.path(), "") {
         Ok(started) => started,
-        Err(reason) => return skipped("rabbitmq_says_how_it_is", &reason),
+        Err(missing) => return missing.skip(),
     };
     let queue = at("amqp://app", &server, "");
     said.note("healthy", &[&format!("{queue}?management={management}"), GOOD[0], GOOD[1]]);
@@ -312,7 +227,7 @@ fn nats_says_how_it_is() {
     );
     let server = match servers::nats(folder.path(), &settings) {
         Ok(server) => server,
-        Err(reason) => return skipped("nats_says_how_it_is", &reason),
+        Err(missing) => return missing.skip(),
     };
     let bus = at("nats://app", &server, "");
     said.note("healthy", &[&format!("{bus}?monitoring={monitoring}"), GOOD[0], GOOD[1]]);
@@ -335,7 +250,7 @@ fn nginx_says_how_it_is() {
         location /status { stub_status; }";
     let server = match servers::nginx(folder.path(), locations, None) {
         Ok(server) => server,
-        Err(reason) => return skipped("nginx_says_how_it_is", &reason),
+        Err(missing) => return missing.skip(),
     };
     let site = |path: &str| format!("http://127.0.0.1:{}{path}", server.port);
     said.note("healthy", &[&site("/health"), "--query", "/status/ready", "--expect", "true"]);
@@ -380,7 +295,7 @@ fn full() -> (std::net::SocketAddr, (TcpListener, Vec<TcpStream>)) {
 fn kafka_says_how_it_is() {
     let kafka = match Kafka::find() {
         Ok(kafka) => kafka,
-        Err(reason) => return skipped("kafka_says_how_it_is", &reason),
+        Err(missing) => return missing.skip(),
     };
     let (mut said, folder) = (Said::new(), folder());
     let mut brokers = kafka.brokers(folder.path(), 2, "broker.session.timeout.ms=3000");
@@ -412,7 +327,7 @@ fn an_object_store_says_how_it_is() {
     let (mut said, folder) = (Said::new(), folder());
     let server = match servers::s3(folder.path()) {
         Ok(server) => server,
-        Err(reason) => return skipped("an_object_store_says_how_it_is", &reason),
+        Err(missing) => return missing.skip(),
     };
     let store = at("s3://KEY", &server, "/backups");
     said.note("no such bucket", &[&store, GOOD[0], GOOD[1]]);
@@ -432,7 +347,7 @@ fn a_grpc_server_says_how_it_is() {
     let (mut said, folder) = (Said::new(), folder());
     let server = match servers::grpc(folder.path()) {
         Ok(server) => server,
-        Err(reason) => return skipped("a_grpc_server_says_how_it_is", &reason),
+        Err(missing) => return missing.skip(),
     };
     let shop = format!("grpc://127.0.0.1:{}", server.port);
     said.note("healthy", &[&shop]);
@@ -447,7 +362,7 @@ fn a_name_server_says_how_it_is() {
     let (mut said, folder) = (Said::new(), folder());
     let server = match servers::dns(folder.path()) {
         Ok(server) => server,
-        Err(reason) => return skipped("a_name_server_says_how_it_is", &reason),
+        Err(missing) => return missing.skip(),
     };
     let name = |name: &str| format!("dns://127.0.0.1:{}/{name}", server.port);
     said.note("healthy", &[&name("db.shop"), "--expect", "10.0.0.7"]);
@@ -458,165 +373,12 @@ fn a_name_server_says_how_it_is() {
     said.is("dns");
 }
 
-#[test]
-fn an_interface_keeps_to_its_document_or_not() {
-    const DOCUMENT: &str = r#"{"openapi": "3.0.0", "info": {"title": "shop", "version": "1"}, "paths": {"/orders": {"get": {
-        "responses": {"200": {"content": {"application/json": {"schema": {"type": "array", "items": {
-            "type": "object", "required": ["id"], "properties": {"id": {"type": "integer"}}}}}}}}}},
-        "/orders/{id}": {"get": {"parameters": [{"name": "id", "in": "path", "required": true, "schema": {"type": "integer"}}],
-            "responses": {"200": {}}}}}}"#;
-    let server = HttpServer::start(|request| match request.path() {
-        "/openapi.json" => HttpReply::json(200, DOCUMENT),
-        "/changed.json" => {
-            HttpReply::json(200, DOCUMENT.replace("integer", "string").replace("/orders/", "/order/"))
-        }
-        "/orders" => HttpReply::json(200, r#"[{"id": 7}, {"id": 8}]"#),
-        _ => HttpReply::json(404, "{}"),
-    });
-    let mut said = Said::new();
-    said.cli.write("contract.json", DOCUMENT);
-    let shop = |name: &str| format!("openapi:{}/{name}", server.url());
-    said.note(
-        "it keeps to its document and to the contract",
-        &[&shop("openapi.json"), "--contract", "contract.json"],
-    );
-    said.note("it changed", &[&shop("changed.json"), "--contract", "contract.json"]);
-    said.note("no document", &[&shop("orders")]);
-    said.is("openapi");
-    let asked = server.requests();
-    assert!(asked.iter().all(|request| !request.path().contains('{')), "nobody knows an order's number");
-}
-
-#[test]
-fn a_port_that_accepts_and_says_nothing_is_found_out_by_every_protocol() {
-    let listener = TcpListener::bind("127.0.0.1:0").expect("loopback has a free port");
-    let port = listener.local_addr().expect("it is bound").port();
-    let mut said = Said::new();
-    for scheme in [
-        "postgres",
-        "mysql",
-        "redis",
-        "kafka",
-        "amqp",
-        "nats",
-        "http",
-        "https",
-        "grpc",
-        "tls",
-        "rediss",
-        "openapi:http",
-        "tcp",
-    ] {
-        said.note(scheme, &[&format!("{scheme}://127.0.0.1:{port}"), "--timeout", "300ms"]);
-    }
-    said.note("s3", &[&format!("s3://127.0.0.1:{port}/bucket"), "--timeout", "300ms"]);
-    said.is("silent");
-    drop(listener);
-}
-
-#[test]
-fn mistakes_are_refused_before_anything_is_asked() {
-    let said = |cli: &Cli, words: &[&str]| {
-        let ran = cli.run([&["probe"], words].concat());
-        assert_eq!(ran.code, Some(2), "{}", ran.transcript());
-        assert!(!ran.transcript().contains("horse"), "{}", ran.transcript());
-        ran.stderr
-    };
-    let cli = Cli::new(env!("CARGO_BIN_EXE_seaworthy"));
-    let check = |words: &[&str], expected: &str| {
-        let said = said(&cli, words);
-        assert!(said.contains(expected), "{words:?}: {said}");
-    };
-    check(&[], "nothing to ask");
-    check(&["postgras://db"], "did you mean \"postgres\"?");
-    check(&["postgres://app:wrong-horse@db"], "postgres://app@db: a password in an address is seen by all");
-    check(
-        &["redis://cache", "--password", "wrong-horse"],
-        "env:NAME, file:PATH or secret:NAMESPACE/NAME/KEY",
-    );
-    check(&["redis://cache", "--password", "env:NOWHERE"], "the variable NOWHERE is not set");
-    check(&["tcp://db"], "db needs a port, as in tcp://db:PORT");
-    check(&["http://a", "--contract", "x"], "x could not be read");
-    cli.write(
-        "probes.yaml",
-        "apiVersion: seaworthy.dev/v1alpha1\nkind: Probes\nprobes:\n- url: tcp://db:1\n  pasword: x\n",
-    );
-    check(
-        &["--targets-from", "probes.yaml"],
-        "probes.yaml:5:3: unknown field \"pasword\" in probes; did you mean \"password\"?",
-    );
-    check(&["http://a", "--load", "0"], "requests a second");
-    check(&["http://a", "--against", "http://b"], "--load");
-}
-
-#[test]
-fn services_name_what_is_asked_of_them() {
-    let server = HttpServer::start(|_| HttpReply::json(200, "{\"ready\": true}"));
-    let port = server.url().rsplit(':').next().expect("a port").to_owned();
-    let cli = Cli::new(env!("CARGO_BIN_EXE_seaworthy"));
-    let service = format!(
-        "apiVersion: v1\nkind: ServiceList\nitems:\n- metadata: {{name: web, namespace: shop, annotations: {{\
-         probe.seaworthy.dev/url: 'http:///health', probe.seaworthy.dev/query: /ready, probe.seaworthy.dev/expect: 'true'}}}}\n  \
-         spec: {{ports: [{{port: {port}}}]}}\n- metadata: {{name: other, namespace: shop}}\n"
-    );
-    cli.write("services.yaml", service);
-    let ran = cli.run(["probe", "--services", "-f", "services.yaml", "--connect-to", "127.0.0.1"]);
-    assert_eq!(ran.code, Some(0), "{}", ran.transcript());
-    assert!(ran.stdout.contains(&format!("http://web.shop.svc:{port}/health")), "{}", ran.stdout);
-    assert_eq!(server.requests()[0].header("host"), Some(format!("web.shop.svc:{port}").as_str()));
-}
-
-#[test]
-fn a_load_is_compared_with_an_earlier_one() {
-    let server = HttpServer::start(|_| HttpReply::json(200, "{}"));
-    let cli = Cli::new(env!("CARGO_BIN_EXE_seaworthy"));
-    let url = server.url();
-    let load = ["probe", &url, "--load", "300", "--for", "3s"];
-    let ran = cli.run([&load[..], &["-o", "now.json"]].concat());
-    assert_eq!(ran.code, Some(0), "{}", ran.transcript());
-    let mut report: serde_json::Value = serde_json::from_str(&cli.read("now.json")).expect("JSON");
-    assert!(server.requests().len() > 800, "{} requests came", server.requests().len());
-    // As if it had been a hundred times as fast before.
-    for series in report["chapters"][1]["charts"][0]["series"].as_array_mut().expect("a chart") {
-        for point in series["points"].as_array_mut().expect("points") {
-            point[1] = (point[1].as_f64().expect("a time") / 100.0).into();
-        }
-    }
-    cli.write("before.json", report.to_string());
-    let ran = cli.run([&load[..], &["--against", "before.json"]].concat());
-    assert_eq!(ran.code, Some(1), "{}", ran.transcript());
-    assert!(ran.stdout.contains("SERVER_SLOWER"), "{}", ran.stdout);
-    let ran = cli.run(["probe", &url, "--load", "200", "--for", "1s", "--against", "before.json"]);
-    assert!(ran.stdout.contains("that cannot be compared"), "{}", ran.transcript());
-}
-
-#[test]
-fn every_accelerator_computes_what_it_must_or_is_told_of() {
-    let (mut said, folder) = (Said::new(), folder());
-    let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/servers/cuda.c");
-    let library = folder.path().join("libcuda.so.1");
-    let mut build = std::process::Command::new("cc");
-    build.args(["-O2", "-shared", "-fPIC", "-o"]).arg(&library).arg(source).arg("-lm");
-    assert!(build.status().expect("Rust itself needs a C compiler").success());
-    said.note("no driver", &["gpu"]);
-    said.cli = said.cli.with_env("LD_LIBRARY_PATH", &path(folder.path()));
-    said.note("no device", &["gpu"]);
-    said.cli = said.cli.with_env("DEVICES", "3");
-    said.note("healthy", &["gpu"]);
-    said.note("one is missing", &["gpu?devices=4"]);
-    for sick in ["wrong:1", "hangs:0", "gone:2", "slow:1"] {
-        said.cli = said.cli.with_env("SICK", sick);
-        said.note(sick, &["gpu", "--timeout", "3s"]);
-    }
-    said.is("gpu");
-}
-
 /// A primary is killed and its replica takes over while `seaworthy steps` writes.
 #[test]
 fn writes_survive_a_failover_or_are_missed() {
     let postgres = match Postgres::find() {
         Ok(postgres) => postgres,
-        Err(why) => return skipped("writes_survive_a_failover_or_are_missed", &why),
+        Err(missing) => return missing.skip(),
     };
     let folder = folder();
     let primary = postgres.primary(folder.path(), &["synchronous_standby_names=*"]);

@@ -1,7 +1,5 @@
 //! `seaworthy check --active` on a simulated cluster.
 
-#![cfg(unix)]
-
 use testkit::{Cli, Running};
 
 fn seaworthy() -> Cli {

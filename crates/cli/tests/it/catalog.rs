@@ -1,7 +1,5 @@
 //! `seaworthy catalog`: every entry sees what is wrong with a cluster, and only that, with no more rights than its roles give.
 
-#![cfg(unix)]
-
 use std::fmt::Write as _;
 use std::path::Path;
 use std::time::Duration;
@@ -47,7 +45,7 @@ fn the_index_and_the_page_name_every_entry() {
     );
     let mut page = String::from(
         "# Workflows that come with Seaworthy\n\nThose that `seaworthy catalog run NAME` runs, and Testkube as well. Written by the tests of \
-         `crates/cli`;\n`UPDATE_EXPECT=1 cargo test -p seaworthy --test catalog` writes it anew.\n\n\
+         `crates/cli`;\n`UPDATE_EXPECT=1 cargo test -p seaworthy --test it catalog::` writes it anew.\n\n\
          | entry | layer | stage | proves that |\n|---|---|---|---|\n",
     );
     let mut index = Vec::new();

@@ -1,8 +1,7 @@
 //! `seaworthy check` as a user meets it: arguments, sources, formats, exit codes, and that nothing is lost.
 
-mod common;
-
-use common::{FakeCluster, cli, json};
+use crate::common::cli;
+use crate::support::{FakeCluster, json, kubeconfig, well_formed};
 use std::path::Path;
 use testkit::Cli;
 
@@ -115,7 +114,7 @@ fn what_is_not_understood_is_said_and_is_usage() {
 #[test]
 fn a_cluster_that_cannot_be_reached_is_named_with_what_to_do() {
     let cli = cli();
-    cli.write("config", common::kubeconfig("http://127.0.0.1:9"));
+    cli.write("config", kubeconfig("http://127.0.0.1:9"));
     let said = ["http://127.0.0.1:9", "context play", "refused", "hint:", "kubectl --context play version"];
     check_refused(&cli, &["check", "--kubeconfig", "config"], 3, &said);
     let known = ["no context staging", "choose one by --context; it has play, other"];
@@ -140,7 +139,7 @@ fn a_cluster_that_cannot_be_reached_is_named_with_what_to_do() {
 fn kubeconfigs_are_found_where_kubectl_finds_them() {
     let cluster = FakeCluster::start();
     let cli = cli().with_env("KUBECONFIG", "absent:config");
-    cli.write("config", common::kubeconfig(&cluster.url()));
+    cli.write("config", kubeconfig(&cluster.url()));
     let ran = cli.run(["check", "--only", "pod-health"]);
     assert!(ran.exits(1).contains("context play"), "{}", ran.stdout);
 }
@@ -391,7 +390,7 @@ fn reports_are_written_in_every_format() {
     assert_eq!(report["verdict"]["exit_code"], 1);
 
     let junit = run(&["--format", "junit"]);
-    common::well_formed(junit.exits(1));
+    well_formed(junit.exits(1));
     assert!(
         junit.stdout.contains("<testcase name=\"pod-health\"") && junit.stdout.contains("POD_CRASH_LOOP")
     );
@@ -565,7 +564,7 @@ fn the_list_of_checks_says_what_can_be_set() {
 fn a_live_cluster_is_read_page_by_page_and_what_is_refused_is_an_error() {
     let cluster = FakeCluster::start();
     let cli = cli();
-    cli.write("config", common::kubeconfig(&cluster.url()));
+    cli.write("config", kubeconfig(&cluster.url()));
     let report = json(cli.run(["check", "--kubeconfig", "config", "--format", "json"]).exits(1));
     assert_eq!(report["source"]["kind"], "context");
     assert_eq!(report["source"]["kubernetes_version"], "v1.36.3");

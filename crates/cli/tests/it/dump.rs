@@ -1,21 +1,13 @@
 //! `seaworthy up` on what was exported from a cluster: everything is there as it was, and stays so.
 
+use crate::common::cli;
+use crate::support::json;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::{Path, PathBuf};
-use std::time::Duration;
+use std::path::Path;
 use testkit::{Cli, Running};
 
-const DUMP: &str = include_str!("fixtures/ship-dump.yaml");
-
-fn cli() -> Cli {
-    Cli::new(env!("CARGO_BIN_EXE_seaworthy"))
-}
-
-#[track_caller]
-fn json(text: &str) -> Value {
-    serde_json::from_str(text).unwrap_or_else(|error| panic!("no JSON, {error}:\n{text}"))
-}
+const DUMP: &str = include_str!("../fixtures/ship-dump.yaml");
 
 fn up<'a>(cli: &'a Cli, arguments: &[&str]) -> Running<'a> {
     let own = ["up", "--listen", "127.0.0.1:0", "--kubeconfig", "ship.yaml"];
@@ -62,7 +54,7 @@ fn a_folder_of_the_first_release_opens_whole() {
     assert!(cli.read("ship.yaml").contains(&token), "the token holds");
     assert_eq!(cli.read("state/ca.crt"), authority, "clients go on trusting it");
     let after = held(&cli, "state");
-    let missing: Vec<_> = before.keys().filter(|key| !after.contains_key(key)).collect();
+    let missing: Vec<_> = before.keys().filter(|key| !after.contains_key(*key)).collect();
     assert!(before.len() > 200 && missing.is_empty(), "{missing:?}");
     let uids = |held: &BTreeMap<(String, String), Value>| -> Vec<Value> {
         let pods = held.iter().filter(|((resource, _), _)| resource == "pods");
@@ -82,12 +74,10 @@ fn what_was_exported_is_there_as_it_was_and_stays_so() {
     let restarts = |held: &BTreeMap<_, Value>| {
         held[&crashing]["status"]["containerStatuses"][0]["restartCount"].as_i64()
     };
-    for _ in 0..600 {
-        if cli.folder().join("state/changes").is_file() && restarts(&held(&cli, "state")) > Some(40) {
-            break;
-        }
-        std::thread::sleep(Duration::from_millis(100));
-    }
+    testkit::poll(
+        || cli.folder().join("state/changes").is_file().then(|| restarts(&held(&cli, "state"))).flatten(),
+        |count| *count > Some(40),
+    );
     let ended = running.end();
     assert!(ended.exits(0).contains("2 nodes"), "{}", ended.transcript());
     let note = "note: 2 objects were left out, for no API server would store them here: 1 ComponentStatus (v1), \
@@ -134,24 +124,23 @@ fn findings(report: &Value) -> BTreeSet<String> {
 
 #[test]
 fn a_check_of_the_copy_finds_what_a_check_of_the_dump_finds() {
-    let beside = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../shared");
-    let harbor = beside.join("data").join("harbor");
     let cli = cli();
-    let dump: PathBuf = if harbor.is_dir() {
-        harbor
-    } else {
-        drop(std::io::Write::write_all(
-            &mut std::io::stderr(),
-            b"harbor: skipped, a small dump takes its place\n",
-        ));
-        cli.write("dump.yaml", DUMP)
-    };
+    assert_same_findings(&cli, &cli.write("dump.yaml", DUMP));
+}
+
+#[test]
+fn a_check_of_a_large_copy_finds_what_a_check_of_its_dump_finds() {
+    let Some(harbor) = testkit::shared_data("harbor") else { return };
+    assert_same_findings(&cli(), &harbor);
+}
+
+fn assert_same_findings(cli: &Cli, dump: &Path) {
     let dump = dump.to_str().expect("a path of text");
     let check = |arguments: &[&str]| {
         let ran = cli.run([&["check", "--format", "json"], arguments].concat());
         json(&ran.stdout)
     };
-    let running = up(&cli, &["--manifests", dump]);
+    let running = up(cli, &["--manifests", dump]);
     let (of_dump, of_copy) = (check(&["--manifests", dump]), check(&["--kubeconfig", "ship.yaml"]));
     assert!(!findings(&of_dump).is_empty(), "{of_dump}");
     assert_eq!(findings(&of_copy), findings(&of_dump));

@@ -1,9 +1,7 @@
 //! From a search to a bug's folder, and back into its past.
 
-#[expect(dead_code, reason = "other tests of the binary use the rest")]
-mod common;
-
-use common::json;
+use crate::common;
+use crate::support::json;
 use object::yaml;
 use std::time::Duration;
 use testkit::Cli;
@@ -171,7 +169,7 @@ fn the_corpus_fails_broken_holds_fixed_and_is_listed() {
     assert!(run(&cli, "corpus --models --seeds 2", 0).matches("| 2 of 2 | 2 of 2 |").count() >= 39);
     assert!(run(&cli, "corpus k8s-142142 --seeds 1", 3).contains("guest build kubernetes@1.37.1"));
     assert!(
-        include_str!("../../../scenarios/CORPUS.md").contains(&run(&cli, "corpus", 0)),
+        include_str!("../../../../scenarios/CORPUS.md").contains(&run(&cli, "corpus", 0)),
         "paste what it prints"
     );
 }

@@ -1,12 +1,8 @@
 //! `seaworthy simulate` and `seaworthy replay`, as a user runs them.
 
-#[expect(dead_code, reason = "other tests of the binary use the rest")]
-mod common;
-#[path = "common/figures.rs"]
-mod figures;
-
-use common::{cli, json, well_formed};
-use figures::figure;
+use crate::common::cli;
+use crate::figures::figure;
+use crate::support::{json, well_formed};
 
 const GATE: &str = "StaleControllerConsistencyReplicaSet";
 
@@ -120,7 +116,7 @@ fn what_never_happened_is_a_failed_case() {
 #[test]
 fn the_command_that_replays_names_the_file_of_a_scenario_of_ones_own() {
     let cli = cli();
-    let scenario = include_str!("../../../scenarios/k8s-129795.yaml");
+    let scenario = include_str!("../../../../scenarios/k8s-129795.yaml");
     cli.write("mine.yaml", scenario.replace("name: k8s-129795", "name: mine"));
     let ran = cli.run(["simulate", "mine.yaml", "--seeds", "1", "--param", "replicas=5"]);
     let text = ran.exits(1).to_owned();

@@ -1,7 +1,5 @@
 //! `seaworthy steps`: what a cluster is told to do, step by step.
 
-#![cfg(unix)]
-
 use testkit::{Cli, Running};
 
 fn seaworthy() -> Cli {

@@ -1,18 +1,13 @@
-//! What the tests of the binary share.
+//! A fake API server and other helpers for the tests of `check`, `trial` and `simulate`.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use testkit::{Cli, HttpReply, HttpRequest, HttpServer};
+use testkit::{HttpReply, HttpRequest, HttpServer};
 
-/// The binary in a closed world.
-pub fn cli() -> Cli {
-    Cli::new(env!("CARGO_BIN_EXE_seaworthy"))
-}
-
-/// Reads a text that must be JSON.
+/// Parses text that must be JSON.
 #[track_caller]
 pub fn json(text: &str) -> serde_json::Value {
-    serde_json::from_str(text).unwrap_or_else(|error| panic!("no JSON, {error}:\n{text}"))
+    serde_json::from_str(text).unwrap_or_else(|error| panic!("not JSON, {error}:\n{text}"))
 }
 
 /// A kubeconfig with two contexts, the current one being `play`.

@@ -1,8 +1,7 @@
 //! `seaworthy trial` and `seaworthy rehearse`, as a user runs them.
 
-mod common;
-
-use common::{FakeCluster, cli, json, kubeconfig, well_formed};
+use crate::common::cli;
+use crate::support::{FakeCluster, json, kubeconfig, well_formed};
 use std::collections::BTreeSet;
 
 fn chapter<'a>(report: &'a serde_json::Value, id: &str) -> &'a serde_json::Value {
@@ -64,7 +63,7 @@ fn a_fault_that_is_left_out_is_not_found() {
 #[test]
 fn a_cluster_that_is_there_is_validated_and_tried_on_a_copy() {
     let cli = cli();
-    cli.write("dump/all.yaml", include_str!("fixtures/small-cluster.yaml"));
+    cli.write("dump/all.yaml", include_str!("../fixtures/small-cluster.yaml"));
     // Most kinds are missing from the dump, so that the checks could not look at everything; findings count before.
     let report = json(cli.run(["trial", "-f", "dump", "--format", "json"]).exits(1));
     let found = chapter(&report, "validate")["checks"][0]["findings"][0]["code"].as_str();
@@ -119,7 +118,7 @@ spec:
 #[test]
 fn what_was_not_exported_is_not_taken_for_gone() {
     // Neither the Deployment nor the node was exported: the pods' owner's owner and their node are missing.
-    let whole = include_str!("fixtures/small-cluster.yaml");
+    let whole = include_str!("../fixtures/small-cluster.yaml");
     let is_kept =
         |document: &&str| !document.contains("kind: Deployment\n") && !document.contains("kind: Node\n");
     let part: Vec<&str> = whole.split("---\n").filter(is_kept).collect();
@@ -190,7 +189,7 @@ fn bad_input_is_told_and_leaves_nothing_that_looks_like_a_result() {
 #[test]
 fn an_upgrade_is_rehearsed_by_a_plan_that_can_be_edited() {
     let cli = cli();
-    cli.write("dump/all.yaml", include_str!("fixtures/small-cluster.yaml"));
+    cli.write("dump/all.yaml", include_str!("../fixtures/small-cluster.yaml"));
     let source = ["--manifests", "dump", "--at", "2026-01-31T09:30:00Z"];
     let with = |arguments: &[&'static str]| [&["rehearse"], arguments, &source[..]].concat();
     let plan = cli.run(with(&["--from", "1.35", "--to", "1.36.3", "--plan-only"])).exits(0).to_owned();
@@ -241,7 +240,7 @@ fn causes(cli: &testkit::Cli) -> BTreeSet<String> {
 #[test]
 fn causes_of_failed_upgrades_are_found_and_what_is_like_them_is_left_alone() {
     let cli = cli();
-    cli.write("dump/all.json", include_str!("fixtures/upgrade-causes.json"));
+    cli.write("dump/all.json", include_str!("../fixtures/upgrade-causes.json"));
     let found = causes(&cli);
     let wanted = [
         "LABEL_GONE reflectors",

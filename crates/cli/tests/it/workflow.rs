@@ -1,44 +1,7 @@
 //! `seaworthy workflow`: steps run as Testkube's documentation says, and what could not run is never passed.
 
-#![cfg(unix)]
-
-use serde_json::Value;
+use crate::common::workflow::{cli, expect, run};
 use std::path::{Path, PathBuf};
-use testkit::{Cli, Ran};
-
-/// The binary in a closed world, in which steps find the programs of this machine.
-fn cli() -> Cli {
-    Cli::new(env!("CARGO_BIN_EXE_seaworthy"))
-        .with_env("PATH", &std::env::var("PATH").expect("there is a PATH"))
-}
-
-/// Writes a workflow with these lines of its specification, and runs it.
-fn run(cli: &Cli, spec: &str, more: &[&str]) -> (Ran, Value) {
-    let head = "apiVersion: testworkflows.testkube.io/v1\nkind: TestWorkflow\nmetadata: {name: own}\nspec:\n";
-    cli.write("own.yaml", head.to_owned() + spec);
-    let ran = cli.run([&["workflow", "run", "own.yaml", "--format", "json"], more].concat());
-    let report = serde_json::from_str(&ran.stdout)
-        .unwrap_or_else(|error| panic!("no JSON, {error}:\n{}", ran.transcript()));
-    (ran, report)
-}
-
-/// Gives how each step ended, by its name.
-fn steps(report: &Value) -> Vec<(String, String)> {
-    let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
-    let checks = report["chapters"]
-        .as_array()
-        .into_iter()
-        .flatten()
-        .flat_map(|chapter| chapter["checks"].as_array().into_iter().flatten());
-    checks.map(|check| (text(&check["name"]), text(&check["outcome"]))).collect()
-}
-
-#[track_caller]
-fn expect(report: &Value, wanted: &[(&str, &str)]) {
-    let wanted: Vec<_> =
-        wanted.iter().map(|(name, outcome)| ((*name).to_owned(), (*outcome).to_owned())).collect();
-    assert_eq!(steps(report), wanted, "{report:#}");
-}
 
 #[test]
 fn steps_share_their_files_and_leave_artifacts() {
@@ -141,41 +104,6 @@ fn a_step_whose_time_is_up_ends_with_all_that_it_started() {
 }
 
 #[test]
-fn services_answer_and_copies_run_at_once() {
-    let cli = cli();
-    let port = std::net::TcpListener::bind("127.0.0.1:0")
-        .and_then(|it| it.local_addr())
-        .expect("a free port")
-        .port();
-    let spec = format!(
-        r#"
-  services:
-    web:
-      image: python:3
-      command: [python3, -m, http.server, "{port}", --bind, 127.0.0.1]
-      readinessProbe: {{httpGet: {{path: /, port: {port}}}}}
-  steps:
-  - name: asks
-    shell: curl -fsS http://{{{{ services.web.0.ip }}}}:{port}/ > /dev/null
-  - name: copies
-    parallel:
-      matrix: {{size: [s, m]}}
-      count: 2
-      description: "{{{{ matrix.size }}}} {{{{ shardIndex }}}}"
-      fetch: [{{from: /data/done}}]
-      shell: mkdir /data/done && touch "/data/done/{{{{ matrix.size }}}}{{{{ shardIndex }}}}"
-  - name: counts
-    shell: test "$(ls /data/done | tr '\n' ' ')" = "m0 m1 s0 s1 "
-"#
-    );
-    let (ran, report) = run(&cli, &spec, &[]);
-    assert_eq!(ran.code, Some(0), "{}", ran.transcript());
-    let names: Vec<String> =
-        steps(&report).into_iter().map(|(name, _)| name.chars().take(12).collect()).collect();
-    assert_eq!(names, ["asks", "copies / s 0", "copies / s 1", "copies / m 0", "copies / m 1", "counts"]);
-}
-
-#[test]
 fn mistakes_are_told_on_all_levels_with_their_places() {
     let cli = cli();
     let file = "apiVersion: testworkflows.testkube.io/v1
@@ -206,15 +134,8 @@ spec:
 /// Public workflows of Testkube's own tests, those that need a shell and nothing else.
 #[test]
 fn public_workflows_end_as_their_authors_say() {
-    let shared = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../shared").join("data").join("testkube");
-    let folder: PathBuf = shared.join("test/special-cases");
-    if !folder.is_dir() {
-        drop(std::io::Write::write_all(
-            &mut std::io::stderr(),
-            b"public workflows: skipped, they are not here\n",
-        ));
-        return;
-    }
+    let Some(shared) = testkit::shared_data("testkube") else { return };
+    let folder = shared.join("test/special-cases");
     let cli = cli();
     let path = |path: PathBuf| path.display().to_string();
     let (good, bad) =
@@ -246,79 +167,6 @@ fn public_workflows_end_as_their_authors_say() {
     }
 }
 
-/// A place for podman's images in the test's own folder, with one image.
-fn podman(cli: Cli) -> Result<Cli, String> {
-    let folder = cli.folder();
-    let limits = "[containers]\ndefault_ulimits = [\"nofile=1024:1024\", \"nproc=1024:1024\"]\n\
-        [engine]\nruntime = \"runc\"\ncgroup_manager = \"cgroupfs\"\nevents_logger = \"file\"\n";
-    let storage = format!(
-        "[storage]\ndriver = \"vfs\"\ngraphroot = \"{0}/images\"\nrunroot = \"{0}/running\"\n",
-        folder.display()
-    );
-    let configs = [
-        ("CONTAINERS_CONF", "containers.conf", limits.to_owned()),
-        ("CONTAINERS_STORAGE_CONF", "storage.conf", storage),
-    ];
-    let configs =
-        configs.map(|(variable, file, text)| (variable, cli.write(file, text).display().to_string()));
-    let root = folder.join("root");
-    std::fs::create_dir_all(root.join("bin")).map_err(|error| error.to_string())?;
-    std::fs::copy("/bin/busybox", root.join("bin/busybox")).map_err(|error| format!("busybox: {error}"))?;
-    for name in ["sh", "cat", "id", "sleep", "mkdir", "test", "env"] {
-        std::os::unix::fs::symlink("busybox", root.join("bin").join(name))
-            .map_err(|error| error.to_string())?;
-    }
-    let pack =
-        "tar -C root -c . | podman import - busybox:1 && podman run --rm busybox:1 /bin/sh -c 'echo works'";
-    let ran = std::process::Command::new("sh")
-        .args(["-c", pack])
-        .current_dir(&folder)
-        .envs(configs.clone())
-        .output();
-    let ran = ran.map_err(|error| error.to_string())?;
-    if !String::from_utf8_lossy(&ran.stdout).contains("works") {
-        return Err(String::from_utf8_lossy(&ran.stderr)
-            .lines()
-            .last()
-            .unwrap_or("podman says nothing")
-            .to_owned());
-    }
-    Ok(configs.into_iter().fold(cli, |cli, (name, value)| cli.with_env(name, &value)))
-}
-
-#[test]
-fn containers_end_as_processes_do() {
-    let cli = match podman(cli()) {
-        Ok(cli) => cli,
-        Err(why) => {
-            let line = format!("containers: skipped, podman runs none here: {why}\n");
-            drop(std::io::Write::write_all(&mut std::io::stderr(), line.as_bytes()));
-            return;
-        }
-    };
-    let spec = r#"
-  content: {files: [{path: /data/in.txt, content: ahoy}]}
-  container: {env: [{name: SHIP, value: "a b"}]}
-  steps:
-  - {name: reads, shell: 'test "$(cat /data/in.txt) $SHIP" = "ahoy a b"; echo 1 > /data/out.txt'}
-  - {name: is somebody, run: {image: "busybox:1", securityContext: {runAsUser: 7}, command: [sh, -c], args: ['test "$(id -u)" = 7']}}
-  - {name: is too slow, negative: true, timeout: 1s, shell: sleep 60}
-  - {name: lacks a tool, optional: true, shell: no-such-tool || true}
-  - {artifacts: {workingDir: /data, paths: [out.txt]}}
-"#;
-    let (ran, report) = run(&cli, spec, &["--runner", "container", "--artifacts", "kept"]);
-    assert_eq!(ran.code, Some(3), "{}", ran.transcript());
-    let wanted = [
-        ("reads", "pass"),
-        ("is somebody", "pass"),
-        ("is too slow", "pass"),
-        ("lacks a tool", "error"),
-        ("save artifacts", "pass"),
-    ];
-    expect(&report, &wanted);
-    assert!(cli.folder().join("kept/own-1/out.txt").exists());
-}
-
 #[test]
 fn runs_of_one_group_wait_for_each_other_or_end_each_other() {
     let cli = cli();
@@ -330,10 +178,10 @@ fn runs_of_one_group_wait_for_each_other_or_end_each_other() {
         );
         cli.write(&format!("{name}.yaml"), text);
     };
-    file("first", "", "touch began; sleep 60");
+    file("first", "", &format!("echo yes > {}/began; sleep 60", cli.folder().display()));
     file("late", ", cancelInProgress: true", "\"true\"");
-    let first = cli.begin(["workflow", "run", "first.yaml"]);
-    std::thread::sleep(std::time::Duration::from_secs(1));
+    let mut first = cli.begin(["workflow", "run", "first.yaml"]);
+    first.writes("began");
     let ran = cli.run(["workflow", "run", "late.yaml"]);
     assert_eq!(ran.code, Some(0), "{}", ran.transcript());
     let ran = first.end();
@@ -371,35 +219,4 @@ fn a_repository_is_fetched_and_secrets_are_not_shown() {
         "{}",
         ran.transcript()
     );
-}
-
-/// A cluster with real containers, which has this program as `seaworthy:0.1.0` and a shell as `busybox:1`.
-const CLUSTER: &str = "SEAWORTHY_TEST_CLUSTER";
-
-#[test]
-fn a_cluster_ends_steps_as_processes_do() {
-    let Ok(kubeconfig) = std::env::var(CLUSTER) else {
-        let line = format!("a cluster with real containers: skipped, {CLUSTER} names no kubeconfig\n");
-        drop(std::io::Write::write_all(&mut std::io::stderr(), line.as_bytes()));
-        return;
-    };
-    let cli = cli();
-    let spec = r#"
-  content: {files: [{path: /www/index.html, content: ahoy}]}
-  container: {env: [{name: SHIP, value: "a b"}]}
-  services:
-    web: {image: "busybox:1", command: [httpd, -f, -p, "8080", -h, /data], content: {files: [{path: /data/x, content: oak}]}, readinessProbe: {httpGet: {path: /x, port: 8080}}}
-  steps:
-  - {name: reads, shell: 'test "$(cat /www/index.html) $SHIP $(wget -qO- http://{{ services.web.0.ip }}:8080/x)" = "ahoy a b oak"; echo 1 > /data/out.txt'}
-  - {name: is too slow, negative: true, timeout: 2s, shell: sleep 600}
-  - {name: lacks a tool, optional: true, shell: no-such-tool || true}
-  - {name: copies, parallel: {count: 2, transfer: [{from: /data}], shell: 'test -e /data/out.txt'}}
-  - {artifacts: {workingDir: /data, paths: [out.txt]}}
-"#;
-    let (ran, report) =
-        run(&cli, spec, &["--runner", "cluster", "--kubeconfig", &kubeconfig, "--artifacts", "kept"]);
-    assert_eq!(ran.code, Some(3), "{}", ran.transcript());
-    let outcomes: Vec<String> = steps(&report).into_iter().map(|(_, outcome)| outcome).collect();
-    assert_eq!(outcomes, ["pass", "pass", "error", "pass", "pass", "pass"], "{}", ran.transcript());
-    assert!(cli.folder().join("kept/own-1/out.txt").exists());
 }

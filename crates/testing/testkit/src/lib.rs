@@ -16,14 +16,20 @@
 //!
 //! This crate must never know what the product does: it depends on none of its crates, so that all of them can use it.
 
+mod cache;
 mod cli;
 mod datadriven;
 mod difference;
 mod http;
+mod poll;
 mod scratch;
+mod skip;
 
+pub use cache::{cache_directory, free_port, lock_cache_entry};
 pub use cli::{Cli, Ran, Running};
 pub use datadriven::{Case, DataFile, each_file, each_text, expect_file, shows};
 pub use difference::difference;
 pub use http::{Accepted, HttpReply, HttpRequest, HttpServer, Wire};
+pub use poll::poll;
 pub use scratch::Scratch;
+pub use skip::{Unavailable, find_tool, shared_data, skip, with_tools};

@@ -4,17 +4,14 @@
 //! `table.txt` holds the result. What kubectl does stands there as it was recorded by `UPDATE_EXPECT=1` with the newest
 //! one found, and is compared wherever there is one. Every secret here is called `hunter2`, and none is ever shown.
 
-#![cfg(unix)]
-
-#[path = "../common/kubectl.rs"]
-mod kubectl;
 mod network;
 
+use crate::tools::kubectls;
 use base64ct::{Base64, Base64UrlUnpadded, Encoding};
 use network::{Authority, Pair, Proxy, cluster, http, plain, self_signed, socks, tls};
 use object::json;
 use std::os::unix::fs::PermissionsExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use testkit::{Cli, HttpRequest, HttpServer};
 
 /// A plugin that notes what it is told and gives what the test wants.
@@ -446,14 +443,15 @@ fn recorded(table: &str, form: &Form) -> String {
     theirs.map(|(theirs, _)| theirs.to_owned()).unwrap_or_default()
 }
 
+/// Returns the newest kubectl, or records a skip.
+fn newest_kubectl() -> Option<PathBuf> {
+    kubectls().map_err(|missing| missing.skip()).ok()?.pop().map(|kubectl| kubectl.path)
+}
+
 #[test]
 fn what_kubectl_reaches_is_reached_in_the_same_way() {
-    let kubectl = kubectl::all().pop();
-    if kubectl.is_none() {
-        kubectl::say(
-            "the comparison with kubectl: skipped, there is none; cargo xtask reference builds it with Go",
-        );
-    }
+    // Without kubectl our side is still compared with the table, but the test counts as skipped.
+    let kubectl = newest_kubectl();
     let name = "tests/access/table.txt";
     let table = std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(name)).unwrap_or_default();
     let rows = |forms: Vec<Form>| {
@@ -489,12 +487,10 @@ fn a_pod_asks_as_its_service_account() {
         Cli::new("/bin/sh").with_env("PATH", "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin");
     let may = "unshare --mount --map-root-user sh -c 'mount -t tmpfs tmpfs /var/run' 2>&1";
     if shell.run(["-c", may]).code != Some(0) {
-        return kubectl::say(
-            "a_pod_asks_as_its_service_account: skipped, this system gives no mount namespace",
-        );
+        return testkit::skip("needs a mount namespace: run as root, or enable user namespaces");
     }
     let mut programs = vec![(seaworthy().to_owned(), "check --only pod-health")];
-    programs.extend(kubectl::all().pop().map(|kubectl| (kubectl, "version -o json")));
+    programs.extend(newest_kubectl().map(|kubectl| (kubectl, "version -o json")));
     for (program, arguments) in programs {
         let before = world.servers[0].requests().len();
         let script = format!(

@@ -1,11 +1,12 @@
 //! The page in Chromium, by WebDriver. The page forbids scripts; those here only read what is shown.
 
-use crate::process::{Server, free_port, program};
-use crate::{ADMIN, BROKEN, Cluster, INGRESS, READER, Served, cli, curl, eventually, parsed, with_tools};
+use super::{ADMIN, BROKEN, Cluster, INGRESS, READER, Served, cli, curl, parsed};
+use crate::servers::Server;
+use crate::tools::debian_program;
 use object::{Value, json, value};
 use std::os::unix::fs::MetadataExt;
 use std::process::Command;
-use testkit::Cli;
+use testkit::{Cli, Unavailable, free_port, poll, with_tools};
 
 const TAB: &str = "\u{e004}";
 const ENTER: &str = "\u{e007}";
@@ -16,8 +17,8 @@ struct Browser {
 }
 
 impl Browser {
-    fn start(cli: &Cli) -> Result<Self, String> {
-        let (port, mut command) = (free_port(), Command::new(program(&["chromedriver"])?));
+    fn start(cli: &Cli) -> Result<Self, Unavailable> {
+        let (port, mut command) = (free_port(), Command::new(debian_program(&["chromedriver"])?));
         let driver = Server::start(command.arg(format!("--port={port}")), &cli.folder(), port);
         let profile = format!("--user-data-dir={}", cli.folder().join("profile").display());
         let options = "--headless --disable-gpu --disable-quic --disable-dev-shm-usage --disable-background-networking \
@@ -48,7 +49,7 @@ impl Browser {
 
     #[track_caller]
     fn shows(&self, words: &str) -> String {
-        eventually(|| self.read("document.body.innerText").str().to_owned(), |text| text.contains(words))
+        poll(|| self.read("document.body.innerText").str().to_owned(), |text| text.contains(words))
     }
 
     fn press(&self, keys: &str) {
@@ -65,12 +66,12 @@ impl Browser {
             self.press(TAB);
             self.read("(it => it.ariaLabel ?? it.innerText)(document.activeElement)")
         };
-        eventually(next, |focus| focus.str().starts_with(words));
+        poll(next, |focus| focus.str().starts_with(words));
         self.press(ENTER);
     }
 
     fn log_in(&self, token: &str) {
-        eventually(|| self.read("document.activeElement.name"), |name| name.str() == "token");
+        poll(|| self.read("document.activeElement.name"), |name| name.str() == "token");
         self.press(&format!("{token}{ENTER}"));
     }
 

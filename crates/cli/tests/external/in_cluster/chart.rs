@@ -1,23 +1,17 @@
 //! The chart, as Helm renders and installs it.
 
-use crate::process::program;
-use crate::{BROKEN, Cluster, INGRESS, cli, eventually, packages, with_tools};
+use super::{BROKEN, Cluster, INGRESS, cli};
+use crate::tools::conda_program;
 use object::{ObjectExt, Value, yaml};
 use std::process::Command;
 use std::sync::atomic::{AtomicBool, Ordering};
-use testkit::{Cli, HttpReply, HttpServer};
+use testkit::{Cli, HttpReply, HttpServer, Unavailable, poll, with_tools};
 
 const CHART: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../chart");
 
 /// Runs Helm, which comes from conda-forge where it is not installed; gives what it wrote, or what it complained of.
-fn helm(cli: &Cli, words: &[&str]) -> Result<Result<String, String>, String> {
-    let install =
-        ["micromamba", "create", "--yes", "--prefix", "./own", "--channel", "conda-forge", "kubernetes-helm"];
-    let installed = |_| {
-        packages::installed("helm", |folder| packages::tool(folder, &install))
-            .map(|at| at.join("own/bin/helm"))
-    };
-    let mut command = Command::new(program(&["helm"]).or_else(installed)?);
+fn helm(cli: &Cli, words: &[&str]) -> Result<Result<String, String>, Unavailable> {
+    let mut command = Command::new(conda_program("helm", "kubernetes-helm")?);
     command
         .args(words)
         .args(["--namespace=seaworthy", "--kubeconfig=ship.yaml"])
@@ -28,7 +22,7 @@ fn helm(cli: &Cli, words: &[&str]) -> Result<Result<String, String>, String> {
     Ok(if ran.status.success() { Ok(text(ran.stdout)) } else { Err(text(ran.stderr)) })
 }
 
-pub fn render(cli: &Cli, values: &str) -> Result<Vec<Value>, String> {
+pub fn render(cli: &Cli, values: &str) -> Result<Vec<Value>, Unavailable> {
     let once = || {
         helm(cli, &["template", "seaworthy", CHART, "--kube-version=1.36.0", "--set", values])
             .map(Result::unwrap)
@@ -101,7 +95,7 @@ fn define(cluster: &Cluster<'_>, (group, version, kind): (&str, &str, &str)) {
             &definition,
         );
     }
-    eventually(
+    poll(
         || cluster.ask("GET", &format!("/apis/{group}/{version}")),
         |served| served["resources"].items().len() == 2,
     );
@@ -162,7 +156,7 @@ fn reports_follow_the_findings_and_nothing_is_left_after_upgrade_and_uninstall()
         for path in
             core.iter().chain(&roles).chain(&[newer.to_owned(), newer.replace("/reports", "/clusterreports")])
         {
-            eventually(
+            poll(
                 || cluster.names(path),
                 |names| !names.iter().any(|name| name.rsplit('/').next().unwrap().contains("seaworthy")),
             );

@@ -3,17 +3,12 @@
 mod browser;
 mod chart;
 mod monitoring;
-#[path = "../common/packages.rs"]
-mod packages;
-#[path = "../servers/process.rs"]
-mod process;
 mod serve;
 
 use object::{ObjectExt, Value, json, yaml};
-use process::free_port;
 use std::process::Command;
-use std::time::{Duration, Instant};
-use testkit::{Cli, Running};
+use std::time::Duration;
+use testkit::{Cli, Running, free_port, poll};
 
 const READER: &str = "the-token-of-a-reader";
 const ADMIN: &str = "the-token-of-an-admin";
@@ -30,13 +25,6 @@ fn cli() -> Cli {
         .with_env("ADMIN", ADMIN)
         .with_env("PATH", "/usr/bin:/bin")
         .with_env("KUBECONFIG", "ship.yaml")
-}
-
-/// Runs a test, or says what it lacks.
-fn with_tools(test: impl FnOnce() -> Result<(), String>) {
-    if let Err(why) = test() {
-        packages::skipped(std::thread::current().name().unwrap_or_default(), &why);
-    }
 }
 
 /// Gives the status and the body of an answer.
@@ -60,20 +48,6 @@ fn curl(url: &str, options: &[&str]) -> (u16, String) {
 
 fn parsed(text: &str) -> Value {
     json::parse(text.as_bytes()).unwrap_or_default()
-}
-
-/// Waits until what is seen is as wanted, and gives it.
-#[track_caller]
-fn eventually<T: std::fmt::Debug>(look: impl Fn() -> T, is_wanted: impl Fn(&T) -> bool) -> T {
-    let began = Instant::now();
-    loop {
-        let seen = look();
-        if is_wanted(&seen) {
-            return seen;
-        }
-        assert!(began.elapsed() < Duration::from_secs(120), "it stays {seen:?}");
-        std::thread::sleep(Duration::from_millis(200));
-    }
 }
 
 /// A simulated cluster. `ship.yaml` leads to it as an admin, `chart.yaml` as the chart's service account.
@@ -159,6 +133,6 @@ impl<'a> Served<'a> {
 
     #[track_caller]
     fn shows(&self, path: &str, words: &str) -> String {
-        eventually(|| self.get(path).1, |text| text.contains(words))
+        poll(|| self.get(path).1, |text| text.contains(words))
     }
 }

@@ -1,11 +1,12 @@
 //! Every query of the dashboard and of the alerts, asked of a Prometheus that scrapes the real metrics.
 
-use crate::chart::{arguments, of_kind, render};
-use crate::process::{Server, free_port, program};
-use crate::{BROKEN, Cluster, INGRESS, Served, cli, curl, eventually, packages, parsed, with_tools};
+use super::chart::{arguments, of_kind, render};
+use super::{BROKEN, Cluster, INGRESS, Served, cli, curl, parsed};
+use crate::servers::Server;
+use crate::tools::{debian_program, run_tool};
 use object::{Value, yaml};
 use std::process::Command;
-use testkit::Cli;
+use testkit::{Cli, Unavailable, free_port, poll, with_tools};
 
 const VALUES: &str =
     "clusterName=eu/1,prometheusRule.enabled=true,grafanaDashboard.enabled=true,check.reports=false";
@@ -17,7 +18,7 @@ struct Prometheus {
 
 impl Prometheus {
     /// Starts one with the chart's rules, which it refuses if they are wrong.
-    fn start(cli: &Cli, objects: Vec<Value>, target: &str, labels: &str) -> Result<Self, String> {
+    fn start(cli: &Cli, objects: Vec<Value>, target: &str, labels: &str) -> Result<Self, Unavailable> {
         cli.write("rules.yaml", yaml::to_string(&of_kind(&objects, "PrometheusRule")["spec"]));
         let target =
             format!("{{targets: ['{}'], labels: {{{labels}}}}}", target.trim_start_matches("http://"));
@@ -25,7 +26,7 @@ impl Prometheus {
             "{{job_name: other, honor_labels: true, scrape_interval: 1s, static_configs: [{target}]}}"
         );
         cli.write("prometheus.yml", format!("{{rule_files: [rules.yaml], scrape_configs: [{scrape}]}}"));
-        let (port, mut command) = (free_port(), Command::new(program(&["prometheus"])?));
+        let (port, mut command) = (free_port(), Command::new(debian_program(&["prometheus"])?));
         command.args([
             "--config.file=prometheus.yml",
             "--storage.tsdb.path=series",
@@ -45,7 +46,7 @@ impl Prometheus {
             );
             (query, parsed(&curl(&url, &["--data-urlencode", &format!("query={query}")]).1))
         };
-        eventually(ask, |(_, answer)| {
+        poll(ask, |(_, answer)| {
             answer["status"].str() == "success" && answer["data"]["result"].is_empty() != has_series
         });
     }
@@ -93,15 +94,14 @@ impl Prometheus {
 
 fn lint(cli: &Cli, url: &str) {
     cli.write("metrics.txt", curl(&format!("{url}/metrics"), &[]).1);
-    packages::tool(&cli.folder(), &["sh", "-c", "grep seaworthy_ metrics.txt | promtool check metrics"])
-        .unwrap();
+    run_tool(&cli.folder(), &["sh", "-c", "grep seaworthy_ metrics.txt | promtool check metrics"]).unwrap();
 }
 
 #[test]
 fn what_the_cronjob_pushes_answers_every_query() {
     with_tools(|| {
         let (cli, port) = (cli(), free_port());
-        let mut command = Command::new(program(&["prometheus-pushgateway", "pushgateway"])?);
+        let mut command = Command::new(debian_program(&["prometheus-pushgateway", "pushgateway"])?);
         let gateway = Server::start(
             command.args(["--persistence.file=", &format!("--web.listen-address=127.0.0.1:{port}")]),
             &cli.folder(),

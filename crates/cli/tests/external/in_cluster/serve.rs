@@ -1,10 +1,10 @@
 //! The server as a process.
 
-use crate::{ADMIN, BROKEN, Cluster, INGRESS, READER, Served, cli, curl, eventually, parsed, write_tasks};
+use super::{ADMIN, BROKEN, Cluster, INGRESS, READER, Served, cli, curl, parsed, write_tasks};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
-use testkit::{HttpReply, HttpServer};
+use testkit::{HttpReply, HttpServer, poll};
 
 #[test]
 fn a_break_and_its_repair_reach_the_page_the_metrics_and_the_webhook() {
@@ -29,7 +29,7 @@ fn a_break_and_its_repair_reach_the_page_the_metrics_and_the_webhook() {
     let served = Served::start(&cli, &tasks);
     served.shows("/findings?state=gone", "Ingress default/shop");
     assert!(!served.get("/metrics").1.contains("seaworthy_findings{"));
-    let requests = eventually(|| receiver.requests(), |requests| requests.len() == 2);
+    let requests = poll(|| receiver.requests(), |requests| requests.len() == 2);
     for (request, (event, change)) in requests.iter().zip([("created", "new"), ("deleted", "gone")]) {
         let message = parsed(&request.body);
         assert_eq!(request.target, "/hook/?key=secret");
@@ -57,7 +57,7 @@ fn a_run_that_outlives_a_killed_server_is_not_made_twice_and_one_that_was_ended_
             target.url()
         );
         let served = Served::start(&cli, &tasks);
-        eventually(|| target.requests().len(), |count| *count == 1);
+        poll(|| target.requests().len(), |count| *count == 1);
         if is_killed {
             drop(served)
         } else {
@@ -82,9 +82,9 @@ fn a_run_that_is_stopped_takes_its_programs_along() {
         Served::start(&cli, "tasks: [{name: t, run: [steps, steps.yaml], schedule: '@every 1h'}]");
     let path = format!("/proc/{}/cmdline", served.running.writes("pid").trim());
     let command = || std::fs::read_to_string(&path).unwrap_or_default();
-    eventually(command, |command| command.starts_with("sleep"));
+    poll(command, |command| command.starts_with("sleep"));
     assert_eq!(curl(&format!("{}/runs/1/stop", served.url), &["-XPOST", "--oauth2-bearer", ADMIN]).0, 303);
-    eventually(command, String::is_empty);
+    poll(command, String::is_empty);
 }
 
 #[test]
@@ -212,7 +212,7 @@ fn mistakes_in_the_file_are_told_with_their_place() {
 #[test]
 fn the_file_of_the_manual_can_be_used() {
     let cli = cli().with_env("SLACK_URL", "https://receiver.test");
-    let manual = include_str!("../../../../docs/IN-CLUSTER.md");
+    let manual = include_str!("../../../../../docs/IN-CLUSTER.md");
     cli.write(
         "tasks.yaml",
         manual

@@ -1,14 +1,11 @@
 //! How each kind of server is started.
 
-use super::{Certificate, Server, free_port, program, run, wait_for};
-use crate::packages::{installed, tool};
-use std::os::unix::fs::MetadataExt;
+use super::{Certificate, Server, run, wait_for};
+use crate::common::probe::PASSWORD;
+use crate::tools::{debian_program, install_once, is_root, missing_debian_package, python_with, run_tool};
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::time::Duration;
-
-/// The password of every server.
-pub const PASSWORD: &str = "correct-horse";
+use testkit::{Unavailable, free_port, poll};
 
 const KAFKA: &str = "4.1.1";
 const PYTHON: [&str; 3] = ["moto[server]==5.2.7", "grpcio==1.86.0", "grpcio-health-checking==1.86.0"];
@@ -21,15 +18,16 @@ fn text(path: &Path) -> String {
 pub struct Postgres(PathBuf);
 
 impl Postgres {
-    pub fn find() -> Result<Self, String> {
-        let versions = std::fs::read_dir("/usr/lib/postgresql").map_err(|_| "postgresql is not installed")?;
+    pub fn find() -> Result<Self, Unavailable> {
+        let versions =
+            std::fs::read_dir("/usr/lib/postgresql").map_err(|_| missing_debian_package("postgresql"))?;
         let newest = versions.flatten().map(|entry| entry.path().join("bin")).max();
-        newest.map(Self).ok_or_else(|| "postgresql is not installed".to_owned())
+        newest.map(Self).ok_or_else(|| missing_debian_package("postgresql"))
     }
 
     fn command(&self, name: &str) -> Command {
         let program = self.0.join(name);
-        if std::fs::metadata("/proc/self").is_ok_and(|own| own.uid() != 0) {
+        if !is_root() {
             return Command::new(program);
         }
         let mut command = Command::new("setpriv");
@@ -80,9 +78,7 @@ impl Postgres {
             ask.args(["-q", "-h", "127.0.0.1", "-p", &port.to_string()]).current_dir("/");
             ask.status().is_ok_and(|status| status.success())
         };
-        while !is_ready() {
-            std::thread::sleep(Duration::from_millis(50));
-        }
+        poll(is_ready, |is_ready| *is_ready);
         server
     }
 
@@ -103,9 +99,7 @@ impl Postgres {
             command.args(["-h", "127.0.0.1", "-U", "app", "-d", "postgres", "-p", &port, "-c", &first]);
             command.args(["-c", "select pg_sleep(600)"]).env("PGPASSWORD", PASSWORD);
             let client = Server::start(&mut command, folder, server.port);
-            while !held.exists() {
-                std::thread::sleep(Duration::from_millis(10));
-            }
+            poll(|| held.exists(), |exists| *exists);
             client
         };
         (0..count).map(hold).collect()
@@ -113,8 +107,8 @@ impl Postgres {
 }
 
 /// MariaDB with the user `root`.
-pub fn mariadb(folder: &Path, settings: &[&str]) -> Result<Server, String> {
-    let (server, install) = (program(&["mariadbd"])?, program(&["mariadb-install-db"])?);
+pub fn mariadb(folder: &Path, settings: &[&str]) -> Result<Server, Unavailable> {
+    let (server, install) = (debian_program(&["mariadbd"])?, debian_program(&["mariadb-install-db"])?);
     let (port, data) = (free_port(), folder.join("data"));
     let place = format!("--datadir={}", text(&data));
     let first = folder.join("first.sql");
@@ -133,19 +127,20 @@ pub fn mariadb(folder: &Path, settings: &[&str]) -> Result<Server, String> {
     Ok(Server::start(&mut command, folder, port))
 }
 
-pub fn redis(folder: &Path, settings: &[&str]) -> Result<Server, String> {
+pub fn redis(folder: &Path, settings: &[&str]) -> Result<Server, Unavailable> {
     let port = free_port();
-    let mut command = Command::new(program(&["redis-server", "valkey-server"])?);
+    let mut command = Command::new(debian_program(&["redis-server", "valkey-server"])?);
     command.args(["--bind", "127.0.0.1", "--save", "", "--port", &port.to_string()]).args(settings);
     Ok(Server::start(&mut command, folder, port))
 }
 
 /// RabbitMQ with its management API, whose port is the second.
-pub fn rabbitmq(folder: &Path, settings: &str) -> Result<(Server, u16), String> {
-    program(&["rabbitmq-server"])?;
-    let scripts = std::fs::read_dir("/usr/lib/rabbitmq/lib").map_err(|error| error.to_string())?;
+pub fn rabbitmq(folder: &Path, settings: &str) -> Result<(Server, u16), Unavailable> {
+    debian_program(&["rabbitmq-server"])?;
     let scripts =
-        scripts.flatten().map(|entry| entry.path().join("sbin")).max().ok_or("it has no scripts")?;
+        std::fs::read_dir("/usr/lib/rabbitmq/lib").map_err(|_| missing_debian_package("rabbitmq-server"))?;
+    let scripts =
+        scripts.flatten().map(|entry| entry.path().join("sbin")).max().expect("RabbitMQ has scripts");
     let [port, management, distribution, names] = std::array::from_fn(|_| free_port());
     let config = format!(
         "listeners.tcp.1 = 127.0.0.1:{port}\nmanagement.tcp.ip = 127.0.0.1\nmanagement.tcp.port = {management}\n\
@@ -177,16 +172,20 @@ pub fn rabbitmq(folder: &Path, settings: &str) -> Result<(Server, u16), String> 
     Ok((server, management))
 }
 
-pub fn nats(folder: &Path, settings: &str) -> Result<Server, String> {
+pub fn nats(folder: &Path, settings: &str) -> Result<Server, Unavailable> {
     let port = free_port();
     let config = folder.join(format!("{port}.conf"));
     std::fs::write(&config, format!("listen: \"127.0.0.1:{port}\"\n{settings}\n")).expect("written");
-    let mut command = Command::new(program(&["nats-server"])?);
+    let mut command = Command::new(debian_program(&["nats-server"])?);
     Ok(Server::start(command.arg("-c").arg(config), folder, port))
 }
 
 /// nginx with some locations, over TLS if it gets a certificate.
-pub fn nginx(folder: &Path, locations: &str, certificate: Option<&Certificate>) -> Result<Server, String> {
+pub fn nginx(
+    folder: &Path,
+    locations: &str,
+    certificate: Option<&Certificate>,
+) -> Result<Server, Unavailable> {
     let port = free_port();
     let tls = certificate.map_or(String::new(), |certificate| {
         let (certificate, key) = (text(&certificate.certificate), text(&certificate.key));
@@ -201,7 +200,7 @@ pub fn nginx(folder: &Path, locations: &str, certificate: Option<&Certificate>) 
         temporary.concat()
     );
     std::fs::write(folder.join(format!("{port}.conf")), config).expect("the folder can be written");
-    let mut command = Command::new(program(&["nginx"])?);
+    let mut command = Command::new(debian_program(&["nginx"])?);
     command.arg("-p").arg(folder).args(["-c", &format!("{port}.conf")]);
     Ok(Server::start(&mut command, folder, port))
 }
@@ -210,21 +209,23 @@ pub fn nginx(folder: &Path, locations: &str, certificate: Option<&Certificate>) 
 pub struct Kafka(PathBuf);
 
 impl Kafka {
-    pub fn find() -> Result<Self, String> {
+    pub fn find() -> Result<Self, Unavailable> {
         let artifact = |name: &str| {
             format!(
                 "<dependency><groupId>org.apache.kafka</groupId><artifactId>{name}</artifactId><version>{KAFKA}</version></dependency>"
             )
         };
-        let folder = installed(&format!("kafka-{KAFKA}"), |folder| {
+        debian_program(&["java"])?;
+        debian_program(&["mvn"])?;
+        let folder = install_once(&format!("kafka-{KAFKA}"), |folder| {
             let project = format!(
                 "<project><modelVersion>4.0.0</modelVersion><groupId>x</groupId><artifactId>x</artifactId><version>1</version>\
                  <dependencies>{}{}</dependencies></project>",
                 artifact("kafka_2.13"),
                 artifact("kafka-tools")
             );
-            std::fs::write(folder.join("pom.xml"), project).map_err(|error| error.to_string())?;
-            tool(folder, &["mvn", "-q", "-B", "dependency:copy-dependencies", "-DoutputDirectory=libs"])
+            std::fs::write(folder.join("pom.xml"), project).expect("the directory is writable");
+            run_tool(folder, &["mvn", "-q", "-B", "dependency:copy-dependencies", "-DoutputDirectory=libs"])
         });
         folder.map(Self)
     }
@@ -280,26 +281,16 @@ impl Kafka {
     }
 }
 
-/// Gives a Python that knows moto and gRPC.
-fn python() -> Result<PathBuf, String> {
-    let folder = installed("servers-1", |folder| {
-        tool(folder, &["python3", "-m", "venv", "."])?;
-        let install = ["bin/python", "-m", "pip", "install", "-q", "--disable-pip-version-check"];
-        tool(folder, &[&install[..], &PYTHON].concat())
-    })?;
-    Ok(folder.join("bin/python"))
-}
-
 /// moto, which answers as S3 does.
-pub fn s3(folder: &Path) -> Result<Server, String> {
+pub fn s3(folder: &Path) -> Result<Server, Unavailable> {
     let port = free_port();
-    let mut command = Command::new(python()?);
+    let mut command = Command::new(python_with("servers-1", &PYTHON)?);
     command.args(["-m", "moto.server", "-H", "127.0.0.1", "-p", &port.to_string()]);
     Ok(Server::start(&mut command, folder, port))
 }
 
 /// A gRPC server of which the service `shop.Orders` serves, and `shop.Stock` does not.
-pub fn grpc(folder: &Path) -> Result<Server, String> {
+pub fn grpc(folder: &Path) -> Result<Server, Unavailable> {
     const SCRIPT: &str = "\
 import sys, grpc
 from concurrent import futures
@@ -314,14 +305,14 @@ server.start()
 server.wait_for_termination()
 ";
     let port = free_port();
-    let mut command = Command::new(python()?);
+    let mut command = Command::new(python_with("servers-1", &PYTHON)?);
     Ok(Server::start(command.args(["-c", SCRIPT, &port.to_string()]), folder, port))
 }
 
 /// dnsmasq, which knows `db.shop` and nothing else.
-pub fn dns(folder: &Path) -> Result<Server, String> {
+pub fn dns(folder: &Path) -> Result<Server, Unavailable> {
     let port = free_port();
-    let mut command = Command::new(program(&["dnsmasq"])?);
+    let mut command = Command::new(debian_program(&["dnsmasq"])?);
     command.args([
         "--keep-in-foreground",
         "--no-resolv",

@@ -9,9 +9,9 @@ mod process;
 
 pub use certificates::{Certificate, issue};
 pub use kinds::*;
-pub use process::{Server, free_port};
+pub use process::Server;
 
-use process::{program, wait_for};
+use process::wait_for;
 use std::process::{Command, Stdio};
 use testkit::Scratch;
 

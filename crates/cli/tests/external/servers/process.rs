@@ -1,19 +1,13 @@
 //! A server as a process of the test.
 
-use std::net::{TcpListener, TcpStream};
+use std::net::TcpStream;
 use std::os::unix::process::CommandExt;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
 /// A server may take this long until it accepts connections; those in Java and Erlang take some seconds on a busy machine.
 const START_MAX: Duration = Duration::from_secs(120);
-
-/// Gives a port that nobody listens on.
-pub fn free_port() -> u16 {
-    let listener = TcpListener::bind("127.0.0.1:0").expect("loopback has a free port");
-    listener.local_addr().expect("it is bound").port()
-}
 
 /// Waits until a port accepts connections; `look` may give up before.
 pub fn wait_for(port: u16, mut look: impl FnMut()) {
@@ -73,12 +67,4 @@ impl Drop for Server {
     fn drop(&mut self) {
         self.end();
     }
-}
-
-/// Finds a program of a package.
-pub fn program(names: &[&str]) -> Result<PathBuf, String> {
-    let path = std::env::var_os("PATH").unwrap_or_default();
-    let folders = || std::env::split_paths(&path).chain(["/usr/sbin".into(), "/usr/local/sbin".into()]);
-    let mut found = names.iter().flat_map(|name| folders().map(move |folder| folder.join(name)));
-    found.find(|path| path.is_file()).ok_or_else(|| format!("{} is not installed", names[0]))
 }

@@ -1,6 +1,6 @@
 //! Cleanup deletes only what the run created.
 
-use crate::{cli, run, steps, up};
+use super::{cli, run, steps, up};
 use object::{Value, yaml};
 
 /// Returns the objects that all fixtures of a catalog entry share: its CRDs, and something to work on.

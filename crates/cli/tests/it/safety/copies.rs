@@ -1,6 +1,6 @@
 //! A copy is harmless to the cluster that it was taken from, and `load` says when it does not work.
 
-use crate::{archive, cli, parsed, run, up};
+use super::{archive, cli, parsed, run, up};
 
 const NAMES: &str = "{apiVersion: seaworthy.dev/v1alpha1, kind: Names, names: [{from: prod, to: stage}]}";
 
@@ -69,7 +69,7 @@ fn load_fails_for_a_workload_that_does_not_become_ready() {
     let production = up(&cli, &workloads.concat(), &[]);
     run(&cli, "copy take -o copy.tgz").exits(0);
     drop(production);
-    let _staging = up(&cli, crate::OTHER_CLUSTER, &["--nodes=1", "--speed=10x"]);
+    let _staging = up(&cli, super::OTHER_CLUSTER, &["--nodes=1", "--speed=10x"]);
     let loaded = run(&cli, "copy load copy.tgz --context seaworthy --timeout 5s");
     for expected in [
         "1 of 4 workloads are ready",

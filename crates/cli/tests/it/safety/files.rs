@@ -1,6 +1,6 @@
 //! No good file is lost.
 
-use crate::{cli, failing_pod, parsed, run};
+use super::{cli, failing_pod, parsed, run};
 
 #[test]
 fn a_report_does_not_overwrite_its_input() {

@@ -1,6 +1,6 @@
 //! Input past a limit is refused, and a command past its time limit is killed.
 
-use crate::{cli, failing_pod, run, up};
+use super::{cli, failing_pod, run, up};
 
 #[test]
 fn a_duplicate_key_among_waivers_is_an_error() {

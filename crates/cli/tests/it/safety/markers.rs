@@ -1,16 +1,16 @@
 //! A different marker stands in each place that a secret can come from. No command may repeat one.
 
-use crate::{FORMATS, cli, failing_pod, run, up};
+use super::{FORMATS, cli, failing_pod, run, up};
 use base64ct::{Base64, Base64Unpadded, Encoding};
 use object::{json, value};
 use regex::bytes::Regex;
 use std::collections::BTreeSet;
 use std::io::{Read, Write};
-use std::net::{TcpListener, TcpStream};
+use std::net::TcpStream;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
-use testkit::{Cli, HttpReply, HttpServer};
+use testkit::{Cli, HttpReply, HttpServer, free_port};
 
 const STORED: &str = "Stored1";
 const SHOWN: &str = "Shown1";
@@ -108,10 +108,6 @@ fn files_below(path: &Path) -> Vec<PathBuf> {
     entries.flat_map(|entry| files_below(&entry.unwrap().path())).collect()
 }
 
-fn free_port() -> u16 {
-    TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port()
-}
-
 #[test]
 fn the_search_finds_markers_that_are_there() {
     assert_eq!(find(manifests().as_bytes(), STORED, 5).len(), 11);
@@ -203,7 +199,7 @@ fn no_command_repeats_a_secret() {
     assert_eq!(Vec::from_iter(kept), ["Stored1Mounted", "Stored1Sample"], "--secrets keeps the values");
     serve(&cli, &echo);
     assert_clean("up", cluster.end().transcript().as_bytes(), &[STORED, SHOWN]);
-    let _other = up(&cli, crate::OTHER_CLUSTER, &[]);
+    let _other = up(&cli, super::OTHER_CLUSTER, &[]);
     assert!(check("copy load out/taken.tgz --context seaworthy").exits(0).contains("COPY_SECRETS_REDACTED"));
 
     for path in files_below(&cli.folder().join("out")) {

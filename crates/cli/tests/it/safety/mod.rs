@@ -1,7 +1,5 @@
 //! No command leaks a secret, destroys what it did not create, or reports success over damage.
 
-#![cfg(unix)]
-
 mod cleanup;
 mod copies;
 mod files;

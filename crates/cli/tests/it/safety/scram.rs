@@ -1,6 +1,6 @@
 //! A server that begins SCRAM must finish it. No real server can be configured not to.
 
-use crate::{cli, run};
+use super::{cli, run};
 use std::io::{Read, Write};
 use std::net::TcpListener;
 

@@ -1,6 +1,6 @@
 //! Text from a cluster stays text, and a secret that differs is still reported.
 
-use crate::{FORMATS, cli, failing_pod, run};
+use super::{FORMATS, cli, failing_pod, run};
 
 #[test]
 fn control_characters_reach_no_format() {

@@ -1,7 +1,5 @@
 //! Webhooks on this machine, asked by `seaworthy up` as a real API server asks them.
 
-#![cfg(unix)]
-
 mod https;
 
 use base64ct::{Base64, Encoding};

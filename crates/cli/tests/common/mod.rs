@@ -1,0 +1,11 @@
+//! Helpers that both test binaries use.
+
+pub mod probe;
+pub mod workflow;
+
+use testkit::Cli;
+
+/// Returns the binary under test in an isolated environment.
+pub fn cli() -> Cli {
+    Cli::new(env!("CARGO_BIN_EXE_seaworthy"))
+}

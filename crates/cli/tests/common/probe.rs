@@ -1,0 +1,74 @@
+//! Runs `seaworthy probe` and compares its results with the snapshots in `tests/probe`.
+
+use regex::Regex;
+use testkit::{Cli, expect_file};
+
+/// The password of every test server.
+pub const PASSWORD: &str = "correct-horse";
+
+/// What is said of one server, sickness by sickness.
+pub struct Said {
+    pub cli: Cli,
+    text: String,
+}
+
+impl Said {
+    pub fn new() -> Self {
+        let cli = Cli::new(env!("CARGO_BIN_EXE_seaworthy"));
+        let cli = cli.with_env("GOOD", PASSWORD).with_env("BAD", "wrong-horse");
+        Self { cli, text: String::new() }
+    }
+
+    /// Asks, and notes the answer without what differs from run to run.
+    pub fn note(&mut self, sickness: &str, words: &[&str]) {
+        let ran = self.cli.run([&["probe", "--format", "json"], words].concat());
+        assert!(!ran.stdout.contains("horse"), "a password is shown:\n{}", ran.stdout);
+        let report: serde_json::Value = serde_json::from_str(&ran.stdout)
+            .unwrap_or_else(|error| panic!("{sickness}: {error}\n{}", ran.transcript()));
+        let list = |value: &serde_json::Value| value.as_array().cloned().unwrap_or_default();
+        let text = |value: &serde_json::Value| value.as_str().unwrap_or_default().to_owned();
+        let mut lines = Vec::new();
+        let errors = list(&report["chapters"][0]["errors"]);
+        lines.extend(errors.iter().map(|error| format!("error {}", text(error))));
+        for check in list(&report["chapters"][0]["checks"]) {
+            let found = list(&check["findings"]);
+            lines.extend(found.iter().map(|finding| {
+                format!(
+                    "{} {}: {}",
+                    text(&finding["outcome"]),
+                    text(&finding["code"]),
+                    text(&finding["title"])
+                )
+            }));
+            let errors = list(&check["errors"]);
+            lines.extend(errors.iter().map(|error| format!("error {}", text(error))));
+            if found.is_empty() && errors.is_empty() {
+                let tables = list(&report["chapters"][0]["tables"]);
+                let said = tables.iter().filter(|table| table["title"] == "What they say of themselves");
+                let mut rows = said.flat_map(|table| list(&table["rows"]));
+                let row = rows.find(|row| row[0] == check["name"]).unwrap_or_default();
+                lines.push(format!("{}: {}", text(&check["outcome"]), text(&row[1])));
+            }
+        }
+        lines.extend(
+            list(&report["problems"]).iter().map(|problem| format!("error {}", text(&problem["message"]))),
+        );
+        let version = Regex::new(r"\b\d+(\.\d+)+([-+~][^\s,]+)?( \([^)]*\))?").expect("it is right");
+        let date = Regex::new(r"\d{4}-\d\d-\d\dT[\d:]+Z").expect("it is right");
+        let share = Regex::new(r"\d+ % (longer|of)").expect("it is right");
+        let node = Regex::new(r"\bn\d+@localhost").expect("it is right");
+        let port = Regex::new(r"127\.0\.0\.1:\d+").expect("it is right");
+        self.text.push_str(&format!("{sickness}\n"));
+        for line in lines {
+            let line = port.replace_all(&line, "HOST");
+            let line = date.replace_all(&line, "DATE");
+            let line = node.replace_all(&line, "NODE");
+            let line = share.replace_all(&line, "N % $1");
+            self.text.push_str(&format!("  {}\n", version.replace_all(&line, "N")));
+        }
+    }
+
+    pub fn is(self, file: &str) {
+        expect_file(env!("CARGO_MANIFEST_DIR"), &format!("tests/probe/{file}.txt"), &self.text);
+    }
+}

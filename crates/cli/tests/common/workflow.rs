@@ -1,0 +1,38 @@
+//! Runs a workflow and reads the outcomes of its steps.
+
+use serde_json::Value;
+use testkit::{Cli, Ran};
+
+/// The binary in a closed world, in which steps find the programs of this machine.
+pub fn cli() -> Cli {
+    Cli::new(env!("CARGO_BIN_EXE_seaworthy"))
+        .with_env("PATH", &std::env::var("PATH").expect("there is a PATH"))
+}
+
+/// Writes a workflow with these lines of its specification, and runs it.
+pub fn run(cli: &Cli, spec: &str, more: &[&str]) -> (Ran, Value) {
+    let head = "apiVersion: testworkflows.testkube.io/v1\nkind: TestWorkflow\nmetadata: {name: own}\nspec:\n";
+    cli.write("own.yaml", head.to_owned() + spec);
+    let ran = cli.run([&["workflow", "run", "own.yaml", "--format", "json"], more].concat());
+    let report = serde_json::from_str(&ran.stdout)
+        .unwrap_or_else(|error| panic!("no JSON, {error}:\n{}", ran.transcript()));
+    (ran, report)
+}
+
+/// Gives how each step ended, by its name.
+pub fn steps(report: &Value) -> Vec<(String, String)> {
+    let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
+    let checks = report["chapters"]
+        .as_array()
+        .into_iter()
+        .flatten()
+        .flat_map(|chapter| chapter["checks"].as_array().into_iter().flatten());
+    checks.map(|check| (text(&check["name"]), text(&check["outcome"]))).collect()
+}
+
+#[track_caller]
+pub fn expect(report: &Value, wanted: &[(&str, &str)]) {
+    let wanted: Vec<_> =
+        wanted.iter().map(|(name, outcome)| ((*name).to_owned(), (*outcome).to_owned())).collect();
+    assert_eq!(steps(report), wanted, "{report:#}");
+}

@@ -1,0 +1,128 @@
+//! `seaworthy guest` with Go and kubectl: from the source of an operator to a finding.
+
+use crate::common::cli;
+use crate::tools::{kubectls, system_program};
+use object::yaml;
+use std::process::Command;
+use std::time::Duration;
+use testkit::Cli;
+
+const CONFIG: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../examples/go-operator/config");
+const MANAGER: &str = include_str!("../fixtures/operator-manager.yaml");
+const DEFINITION: &str =
+    include_str!("../../../../examples/go-operator/config/crd/bases/data.example_databases.yaml");
+
+/// Returns the binary with Go and its caches, or records a skip if Go is not installed.
+fn cli_with_go() -> Option<Cli> {
+    let go = system_program("go").map_err(|missing| missing.skip()).ok()?;
+    let names = ["GOCACHE", "GOMODCACHE", "GOPROXY", "GOSUMDB"];
+    let values = Command::new(go).arg("env").args(names).output().expect("go starts").stdout;
+    let values = String::from_utf8_lossy(&values);
+    let path = std::env::var("PATH").expect("PATH is set");
+    let cli = cli().with_env("PATH", &path).with_timeout(Duration::from_secs(1200));
+    Some(names.iter().zip(values.lines()).fold(cli, |cli, (name, value)| cli.with_env(name, value)))
+}
+
+#[test]
+fn a_kustomization_is_built() {
+    let kubectl = match kubectls() {
+        Ok(mut found) => found.pop().expect("at least one kubectl"),
+        Err(missing) => return missing.skip(),
+    };
+    let cli = cli();
+    let directory = cli.folder().with_file_name("bin");
+    std::fs::create_dir(&directory).expect("a directory");
+    std::os::unix::fs::symlink(kubectl.path, directory.join("kubectl")).expect("a symlink");
+    let cli = cli.with_env("PATH", &directory.display().to_string());
+    cli.write("config/default/all.yaml", format!("{MANAGER}{DEFINITION}"));
+    cli.write(
+        "config/default/kustomization.yaml",
+        "{namespace: ships, namePrefix: ships-, resources: [all.yaml]}",
+    );
+    cli.run(["guest", "new"]).exits(0);
+    let scenario = yaml::parse(&cli.read("scenario.yaml")).unwrap();
+    assert_eq!(scenario["topology"]["components"]["ships"]["env"]["WATCH_NAMESPACE"], "ships");
+}
+
+#[test]
+fn tests_that_do_not_end_have_not_passed() {
+    let Some(cli) = cli_with_go() else { return };
+    cli.write("go.mod", "module sleeper\ngo 1.24\n");
+    cli.write(
+        "a_test.go",
+        "package sleeper\nimport (\"testing\"; \"time\")\nfunc TestSleep(*testing.T) { time.Sleep(5 * time.Minute) }\n",
+    );
+    cli.write("short.yaml", "{apiVersion: seaworthy.dev/v1alpha1, kind: Scenario, metadata: {name: short}}");
+    assert!(cli.run(["guest", "test", "--seeds", "1"]).exits(0).starts_with("ok"));
+    let ran = cli.run(["guest", "test", "--seeds", "1", "--scenario", "short.yaml"]);
+    assert!(ran.exits(1).contains("go-test had not ended when the run did"));
+}
+
+#[test]
+fn the_example_has_its_bug_found_and_its_cure_proven() {
+    if !cfg!(feature = "real-controllers") {
+        return testkit::skip("too slow for every run: `cargo xtask guests` runs it");
+    }
+    let Some(cli) = cli_with_go() else { return };
+    assert!(
+        Command::new("cp")
+            .args(["-R", &format!("{CONFIG}/../.")])
+            .arg(cli.folder())
+            .status()
+            .unwrap()
+            .success()
+    );
+    cli.run(["guest", "build", "./cmd", "-o", "databases.wasm"]).exits(0);
+    let late = ["simulate", "late.yaml", "--seeds", "20"];
+    assert!(cli.run(late).exits(1).contains("set-up-once at"));
+    cli.run(late.into_iter().chain(["--component", "databases=guest:databases.wasm --set-up-once"])).exits(0);
+    let tests = ["guest", "test", "./internal/controller", "--seeds", "5"];
+    cli.run(tests).exits(0);
+    assert!(
+        cli.run(tests.into_iter().chain(["--scenario", "late-tests.yaml"]))
+            .exits(1)
+            .contains("one database was set up")
+    );
+}
+
+#[test]
+fn a_vendored_module_has_its_gap_closed_and_a_program_that_keeps_failing_is_told_once() {
+    let Some(cli) = cli_with_go() else { return };
+    // A stand-in of our own with the one call that does not compile for WASI.
+    let module = "github.com/sirupsen/logrus";
+    cli.write("go.mod", format!("module failing\ngo 1.24\nrequire {module} v1.9.3\n"));
+    cli.write("vendor/modules.txt", format!("# {module} v1.9.3\n## explicit\n{module}\n"));
+    cli.write(
+        &format!("vendor/{module}/terminal_check_notappengine.go"),
+        "package logrus\nimport \"os\"\nfunc Is(v *os.File) bool { return isTerminal(int(v.Fd())) }\n",
+    );
+    let main = "func main() { println(\"terminal:\", logrus.Is(os.Stdout)); os.Exit(1) }";
+    cli.write("main.go", format!("package main\nimport (\"os\"; \"{module}\")\n{main}\n"));
+    cli.write("short.yaml", "{apiVersion: seaworthy.dev/v1alpha1, kind: Scenario, metadata: {name: short}}");
+    cli.run(["guest", "build", "-o", "a.wasm"]).exits(0);
+    let ran = cli.run(["simulate", "short.yaml", "--seeds", "3", "--component", "a=guest:a.wasm"]);
+    let said = ran.exits(1);
+    assert!(said.contains("(in 3 of 3 runs") && said.matches("terminal: false").count() == 1, "{said}");
+    assert!(cli.run(["guest", "test"]).transcript().contains("the package . has no tests"));
+}
+
+#[test]
+fn four_operators_fail_broken_and_hold_correct_without_a_property_of_their_own() {
+    if !cfg!(feature = "real-controllers") {
+        return testkit::skip("too slow for every run: `cargo xtask guests` runs it");
+    }
+    let Some(cli) = cli_with_go() else { return };
+    let copied = Command::new("cp")
+        .args(["-R", &format!("{CONFIG}/../../four-operators/.")])
+        .arg(cli.folder())
+        .status();
+    assert!(copied.unwrap().success());
+    cli.run(["guest", "build", ".", "-o", "operators.wasm"]).exits(0);
+    for name in ["claims", "claims-missed", "proxy", "resize", "tls"] {
+        let line = format!("simulate {name}.yaml --seeds 3");
+        assert!(cli.run(line.split(' ')).exits(1).contains("3 with a violation"));
+        cli.run(format!("{line} --param correct=true").split(' ')).exits(0);
+    }
+    cli.run("explore tls.yaml --blind --faults crash --runs 32 -o found".split(' ')).exits(1);
+    assert!(cli.run(["replay", "found/1-secret-missing-at-the-end"]).exits(1).contains("as the key says"));
+}

@@ -1,0 +1,19 @@
+//! Tests of the `seaworthy` binary against real servers, clients and tools.
+//!
+//! `cargo xtask test --quick` skips this binary. [`tools`] finds or installs what a test needs.
+
+#![cfg(unix)]
+
+#[path = "../common/mod.rs"]
+mod common;
+
+mod access;
+mod clients;
+mod dist;
+mod go_operators;
+mod in_cluster;
+mod kubectl;
+mod probe;
+mod servers;
+mod tools;
+mod workflow;

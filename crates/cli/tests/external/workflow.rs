@@ -1,0 +1,140 @@
+//! `seaworthy workflow` with services, containers and a real cluster.
+
+use crate::common::workflow::{cli, expect, run, steps};
+use crate::tools::{debian_program, system_program};
+use testkit::{Cli, Unavailable, free_port};
+
+/// Names the kubeconfig of a real cluster that has the images `seaworthy:0.1.0` and `busybox:1`.
+const CLUSTER: &str = "SEAWORTHY_TEST_CLUSTER";
+
+#[test]
+fn services_answer_and_copies_run_at_once() {
+    if let Err(missing) = system_program("python3").and_then(|_| debian_program(&["curl"])) {
+        return missing.skip();
+    }
+    let (cli, port) = (cli(), free_port());
+    let spec = format!(
+        r#"
+  services:
+    web:
+      image: python:3
+      command: [python3, -m, http.server, "{port}", --bind, 127.0.0.1]
+      readinessProbe: {{httpGet: {{path: /, port: {port}}}}}
+  steps:
+  - name: asks
+    shell: curl -fsS http://{{{{ services.web.0.ip }}}}:{port}/ > /dev/null
+  - name: copies
+    parallel:
+      matrix: {{size: [s, m]}}
+      count: 2
+      description: "{{{{ matrix.size }}}} {{{{ shardIndex }}}}"
+      fetch: [{{from: /data/done}}]
+      shell: mkdir /data/done && touch "/data/done/{{{{ matrix.size }}}}{{{{ shardIndex }}}}"
+  - name: counts
+    shell: test "$(ls /data/done | tr '\n' ' ')" = "m0 m1 s0 s1 "
+"#
+    );
+    let (ran, report) = run(&cli, &spec, &[]);
+    assert_eq!(ran.code, Some(0), "{}", ran.transcript());
+    let names: Vec<String> =
+        steps(&report).into_iter().map(|(name, _)| name.chars().take(12).collect()).collect();
+    assert_eq!(names, ["asks", "copies / s 0", "copies / s 1", "copies / m 0", "copies / m 1", "counts"]);
+}
+
+/// A place for podman's images in the test's own folder, with one image.
+fn podman(cli: Cli) -> Result<Cli, Unavailable> {
+    debian_program(&["podman"])?;
+    let busybox = debian_program(&["busybox"])?;
+    let folder = cli.folder();
+    let limits = "[containers]\ndefault_ulimits = [\"nofile=1024:1024\", \"nproc=1024:1024\"]\n\
+        [engine]\nruntime = \"runc\"\ncgroup_manager = \"cgroupfs\"\nevents_logger = \"file\"\n";
+    let storage = format!(
+        "[storage]\ndriver = \"vfs\"\ngraphroot = \"{0}/images\"\nrunroot = \"{0}/running\"\n",
+        folder.display()
+    );
+    let configs = [
+        ("CONTAINERS_CONF", "containers.conf", limits.to_owned()),
+        ("CONTAINERS_STORAGE_CONF", "storage.conf", storage),
+    ];
+    let configs =
+        configs.map(|(variable, file, text)| (variable, cli.write(file, text).display().to_string()));
+    let root = folder.join("root");
+    std::fs::create_dir_all(root.join("bin")).expect("a directory");
+    std::fs::copy(busybox, root.join("bin/busybox")).expect("a copy of busybox");
+    for name in ["sh", "cat", "id", "sleep", "mkdir", "test", "env"] {
+        std::os::unix::fs::symlink("busybox", root.join("bin").join(name)).expect("a symlink");
+    }
+    let pack =
+        "tar -C root -c . | podman import - busybox:1 && podman run --rm busybox:1 /bin/sh -c 'echo works'";
+    let ran = std::process::Command::new("sh")
+        .args(["-c", pack])
+        .current_dir(&folder)
+        .envs(configs.clone())
+        .output();
+    let ran = ran.expect("a shell");
+    if !String::from_utf8_lossy(&ran.stdout).contains("works") {
+        let stderr = String::from_utf8_lossy(&ran.stderr);
+        let error = stderr.lines().last().unwrap_or("no error message");
+        return Err(Unavailable::Optional(format!(
+            "podman cannot run containers here (it may need root): {error}"
+        )));
+    }
+    Ok(configs.into_iter().fold(cli, |cli, (name, value)| cli.with_env(name, &value)))
+}
+
+#[test]
+fn containers_end_as_processes_do() {
+    let cli = match podman(cli()) {
+        Ok(cli) => cli,
+        Err(missing) => return missing.skip(),
+    };
+    let spec = r#"
+  content: {files: [{path: /data/in.txt, content: ahoy}]}
+  container: {env: [{name: SHIP, value: "a b"}]}
+  steps:
+  - {name: reads, shell: 'test "$(cat /data/in.txt) $SHIP" = "ahoy a b"; echo 1 > /data/out.txt'}
+  - {name: is somebody, run: {image: "busybox:1", securityContext: {runAsUser: 7}, command: [sh, -c], args: ['test "$(id -u)" = 7']}}
+  - {name: is too slow, negative: true, timeout: 1s, shell: sleep 60}
+  - {name: lacks a tool, optional: true, shell: no-such-tool || true}
+  - {artifacts: {workingDir: /data, paths: [out.txt]}}
+"#;
+    let (ran, report) = run(&cli, spec, &["--runner", "container", "--artifacts", "kept"]);
+    assert_eq!(ran.code, Some(3), "{}", ran.transcript());
+    let wanted = [
+        ("reads", "pass"),
+        ("is somebody", "pass"),
+        ("is too slow", "pass"),
+        ("lacks a tool", "error"),
+        ("save artifacts", "pass"),
+    ];
+    expect(&report, &wanted);
+    assert!(cli.folder().join("kept/own-1/out.txt").exists());
+}
+
+#[test]
+fn a_cluster_ends_steps_as_processes_do() {
+    let Ok(kubeconfig) = std::env::var(CLUSTER) else {
+        return testkit::skip(format!(
+            "needs a cluster with real containers: set {CLUSTER} to its kubeconfig"
+        ));
+    };
+    let cli = cli();
+    let spec = r#"
+  content: {files: [{path: /www/index.html, content: ahoy}]}
+  container: {env: [{name: SHIP, value: "a b"}]}
+  services:
+    web: {image: "busybox:1", command: [httpd, -f, -p, "8080", -h, /data], content: {files: [{path: /data/x, content: oak}]}, readinessProbe: {httpGet: {path: /x, port: 8080}}}
+  steps:
+  - {name: reads, shell: 'test "$(cat /www/index.html) $SHIP $(wget -qO- http://{{ services.web.0.ip }}:8080/x)" = "ahoy a b oak"; echo 1 > /data/out.txt'}
+  - {name: is too slow, negative: true, timeout: 2s, shell: sleep 600}
+  - {name: lacks a tool, optional: true, shell: no-such-tool || true}
+  - {name: copies, parallel: {count: 2, transfer: [{from: /data}], shell: 'test -e /data/out.txt'}}
+  - {artifacts: {workingDir: /data, paths: [out.txt]}}
+"#;
+    let (ran, report) =
+        run(&cli, spec, &["--runner", "cluster", "--kubeconfig", &kubeconfig, "--artifacts", "kept"]);
+    assert_eq!(ran.code, Some(3), "{}", ran.transcript());
+    let outcomes: Vec<String> = steps(&report).into_iter().map(|(_, outcome)| outcome).collect();
+    assert_eq!(outcomes, ["pass", "pass", "error", "pass", "pass", "pass"], "{}", ran.transcript());
+    assert!(cli.folder().join("kept/own-1/out.txt").exists());
+}

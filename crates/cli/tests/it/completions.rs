@@ -1,0 +1,21 @@
+//! `seaworthy completions`.
+
+use testkit::Cli;
+
+#[test]
+fn bash_completes_commands_and_their_options() {
+    let script = Cli::new(env!("CARGO_BIN_EXE_seaworthy")).run(["completions", "bash"]).exits(0).to_owned();
+    let bash = Cli::new("/bin/bash");
+    bash.write("seaworthy.bash", script);
+    let completes = |words: &[&str]| {
+        let (line, last) = (words.join(" "), words.last().expect("a word"));
+        let ask = format!(
+            "source seaworthy.bash; COMP_WORDS=({line}); COMP_CWORD={}; _seaworthy seaworthy '{last}' ''; \
+             echo ${{COMPREPLY[@]}}",
+            words.len() - 1
+        );
+        bash.run(["-c", &ask]).exits(0).trim().to_owned()
+    };
+    assert_eq!(completes(&["seaworthy", "tri"]), "trial");
+    assert_eq!(completes(&["seaworthy", "check", "--mani"]), "--manifests");
+}

@@ -1,0 +1,159 @@
+//! `seaworthy probe` against fake servers. The tests with real servers are in `external/probe.rs`.
+
+use crate::common::probe::Said;
+use std::net::TcpListener;
+use std::path::Path;
+use testkit::{Cli, HttpReply, HttpServer, Scratch};
+
+#[test]
+fn an_interface_keeps_to_its_document_or_not() {
+    const DOCUMENT: &str = r#"{"openapi": "3.0.0", "info": {"title": "shop", "version": "1"}, "paths": {"/orders": {"get": {
+        "responses": {"200": {"content": {"application/json": {"schema": {"type": "array", "items": {
+            "type": "object", "required": ["id"], "properties": {"id": {"type": "integer"}}}}}}}}}},
+        "/orders/{id}": {"get": {"parameters": [{"name": "id", "in": "path", "required": true, "schema": {"type": "integer"}}],
+            "responses": {"200": {}}}}}}"#;
+    let server = HttpServer::start(|request| match request.path() {
+        "/openapi.json" => HttpReply::json(200, DOCUMENT),
+        "/changed.json" => {
+            HttpReply::json(200, DOCUMENT.replace("integer", "string").replace("/orders/", "/order/"))
+        }
+        "/orders" => HttpReply::json(200, r#"[{"id": 7}, {"id": 8}]"#),
+        _ => HttpReply::json(404, "{}"),
+    });
+    let mut said = Said::new();
+    said.cli.write("contract.json", DOCUMENT);
+    let shop = |name: &str| format!("openapi:{}/{name}", server.url());
+    said.note(
+        "it keeps to its document and to the contract",
+        &[&shop("openapi.json"), "--contract", "contract.json"],
+    );
+    said.note("it changed", &[&shop("changed.json"), "--contract", "contract.json"]);
+    said.note("no document", &[&shop("orders")]);
+    said.is("openapi");
+    let asked = server.requests();
+    assert!(asked.iter().all(|request| !request.path().contains('{')), "nobody knows an order's number");
+}
+
+#[test]
+fn a_port_that_accepts_and_says_nothing_is_found_out_by_every_protocol() {
+    let listener = TcpListener::bind("127.0.0.1:0").expect("loopback has a free port");
+    let port = listener.local_addr().expect("it is bound").port();
+    let mut said = Said::new();
+    for scheme in [
+        "postgres",
+        "mysql",
+        "redis",
+        "kafka",
+        "amqp",
+        "nats",
+        "http",
+        "https",
+        "grpc",
+        "tls",
+        "rediss",
+        "openapi:http",
+        "tcp",
+    ] {
+        said.note(scheme, &[&format!("{scheme}://127.0.0.1:{port}"), "--timeout", "300ms"]);
+    }
+    said.note("s3", &[&format!("s3://127.0.0.1:{port}/bucket"), "--timeout", "300ms"]);
+    said.is("silent");
+    drop(listener);
+}
+
+#[test]
+fn mistakes_are_refused_before_anything_is_asked() {
+    let said = |cli: &Cli, words: &[&str]| {
+        let ran = cli.run([&["probe"], words].concat());
+        assert_eq!(ran.code, Some(2), "{}", ran.transcript());
+        assert!(!ran.transcript().contains("horse"), "{}", ran.transcript());
+        ran.stderr
+    };
+    let cli = Cli::new(env!("CARGO_BIN_EXE_seaworthy"));
+    let check = |words: &[&str], expected: &str| {
+        let said = said(&cli, words);
+        assert!(said.contains(expected), "{words:?}: {said}");
+    };
+    check(&[], "nothing to ask");
+    check(&["postgras://db"], "did you mean \"postgres\"?");
+    check(&["postgres://app:wrong-horse@db"], "postgres://app@db: a password in an address is seen by all");
+    check(
+        &["redis://cache", "--password", "wrong-horse"],
+        "env:NAME, file:PATH or secret:NAMESPACE/NAME/KEY",
+    );
+    check(&["redis://cache", "--password", "env:NOWHERE"], "the variable NOWHERE is not set");
+    check(&["tcp://db"], "db needs a port, as in tcp://db:PORT");
+    check(&["http://a", "--contract", "x"], "x could not be read");
+    cli.write(
+        "probes.yaml",
+        "apiVersion: seaworthy.dev/v1alpha1\nkind: Probes\nprobes:\n- url: tcp://db:1\n  pasword: x\n",
+    );
+    check(
+        &["--targets-from", "probes.yaml"],
+        "probes.yaml:5:3: unknown field \"pasword\" in probes; did you mean \"password\"?",
+    );
+    check(&["http://a", "--load", "0"], "requests a second");
+    check(&["http://a", "--against", "http://b"], "--load");
+}
+
+#[test]
+fn services_name_what_is_asked_of_them() {
+    let server = HttpServer::start(|_| HttpReply::json(200, "{\"ready\": true}"));
+    let port = server.url().rsplit(':').next().expect("a port").to_owned();
+    let cli = Cli::new(env!("CARGO_BIN_EXE_seaworthy"));
+    let service = format!(
+        "apiVersion: v1\nkind: ServiceList\nitems:\n- metadata: {{name: web, namespace: shop, annotations: {{\
+         probe.seaworthy.dev/url: 'http:///health', probe.seaworthy.dev/query: /ready, probe.seaworthy.dev/expect: 'true'}}}}\n  \
+         spec: {{ports: [{{port: {port}}}]}}\n- metadata: {{name: other, namespace: shop}}\n"
+    );
+    cli.write("services.yaml", service);
+    let ran = cli.run(["probe", "--services", "-f", "services.yaml", "--connect-to", "127.0.0.1"]);
+    assert_eq!(ran.code, Some(0), "{}", ran.transcript());
+    assert!(ran.stdout.contains(&format!("http://web.shop.svc:{port}/health")), "{}", ran.stdout);
+    assert_eq!(server.requests()[0].header("host"), Some(format!("web.shop.svc:{port}").as_str()));
+}
+
+#[test]
+fn a_load_is_compared_with_an_earlier_one() {
+    let server = HttpServer::start(|_| HttpReply::json(200, "{}"));
+    let cli = Cli::new(env!("CARGO_BIN_EXE_seaworthy"));
+    let url = server.url();
+    let load = ["probe", &url, "--load", "300", "--for", "3s"];
+    let ran = cli.run([&load[..], &["-o", "now.json"]].concat());
+    assert_eq!(ran.code, Some(0), "{}", ran.transcript());
+    let mut report: serde_json::Value = serde_json::from_str(&cli.read("now.json")).expect("JSON");
+    assert!(server.requests().len() > 800, "{} requests came", server.requests().len());
+    // As if it had been a hundred times as fast before.
+    for series in report["chapters"][1]["charts"][0]["series"].as_array_mut().expect("a chart") {
+        for point in series["points"].as_array_mut().expect("points") {
+            point[1] = (point[1].as_f64().expect("a time") / 100.0).into();
+        }
+    }
+    cli.write("before.json", report.to_string());
+    let ran = cli.run([&load[..], &["--against", "before.json"]].concat());
+    assert_eq!(ran.code, Some(1), "{}", ran.transcript());
+    assert!(ran.stdout.contains("SERVER_SLOWER"), "{}", ran.stdout);
+    let ran = cli.run(["probe", &url, "--load", "200", "--for", "1s", "--against", "before.json"]);
+    assert!(ran.stdout.contains("that cannot be compared"), "{}", ran.transcript());
+}
+
+#[test]
+fn every_accelerator_computes_what_it_must_or_is_told_of() {
+    let (mut said, folder) = (Said::new(), Scratch::new());
+    let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/cuda.c");
+    let library = folder.path().join("libcuda.so.1");
+    let mut build = std::process::Command::new("cc");
+    build.args(["-O2", "-shared", "-fPIC", "-o"]).arg(&library).arg(source).arg("-lm");
+    assert!(build.status().expect("Rust itself needs a C compiler").success());
+    said.note("no driver", &["gpu"]);
+    said.cli = said.cli.with_env("LD_LIBRARY_PATH", &folder.path().display().to_string());
+    said.note("no device", &["gpu"]);
+    said.cli = said.cli.with_env("DEVICES", "3");
+    said.note("healthy", &["gpu"]);
+    said.note("one is missing", &["gpu?devices=4"]);
+    for sick in ["wrong:1", "hangs:0", "gone:2", "slow:1"] {
+        said.cli = said.cli.with_env("SICK", sick);
+        said.note(sick, &["gpu", "--timeout", "3s"]);
+    }
+    said.is("gpu");
+}

@@ -1,0 +1,57 @@
+//! Runs cargo-nextest with the settings in `.config/nextest.toml`.
+
+use super::{Summary, tools};
+use crate::{Failure, root, steps};
+use std::path::PathBuf;
+use std::process::Command;
+
+pub(crate) struct Nextest {
+    program: PathBuf,
+}
+
+impl Nextest {
+    pub(crate) fn find_or_install() -> Result<Self, Failure> {
+        Ok(Self { program: tools::cargo_plugin("cargo-nextest")? })
+    }
+
+    fn command(&self, subcommand: &str) -> Command {
+        let mut command = steps::in_workspace(&self.program);
+        command.args(["nextest", subcommand, "--workspace", "--locked"]);
+        command
+    }
+
+    /// Runs the tests of the workspace with a nextest profile, and adds the results to `summary`.
+    pub(crate) fn run(
+        &self,
+        profile: &str,
+        arguments: &[&str],
+        summary: &mut Summary,
+    ) -> Result<(), Failure> {
+        let directory = root().join("target/nextest").join(profile);
+        let (junit, skips) = (directory.join("junit.xml"), directory.join("skips.tsv"));
+        let io_failure = |error| Failure::new(format!("cannot prepare the test run: {error}"), "");
+        std::fs::create_dir_all(&directory)
+            .and_then(|()| std::fs::write(&junit, ""))
+            .and_then(|()| std::fs::write(&skips, ""))
+            .map_err(io_failure)?;
+        let mut command = self.command("run");
+        command.args(["--profile", profile]).args(arguments);
+        command.env("SEAWORTHY_TEST_SKIPS", &skips);
+        command.env("SEAWORTHY_TEST_XTASK", std::env::current_exe().map_err(io_failure)?);
+        if profile == "default" && std::env::var_os("NEXTEST_TEST_THREADS").is_none() {
+            let cores = std::thread::available_parallelism().map_or(1, usize::from);
+            command.env("NEXTEST_TEST_THREADS", (2 * cores).to_string());
+        }
+        let outcome = steps::run(&mut command, "`cargo test -p PACKAGE NAME` runs one test");
+        let read = |path| std::fs::read_to_string(path).map_err(io_failure);
+        summary.add_nextest(&read(&junit)?, &read(&skips)?);
+        outcome
+    }
+
+    /// Returns the tests that match a filterset, each as `BINARY TEST`.
+    pub(super) fn list(&self, filter: &str) -> Result<Vec<String>, Failure> {
+        let listed =
+            steps::capture(self.command("list").args(["--message-format", "oneline", "-E", filter]))?;
+        Ok(listed.lines().map(str::to_owned).collect())
+    }
+}
