@@ -176,7 +176,7 @@ impl TypedValueParser for Named {
     }
 
     fn possible_values(&self) -> Option<Box<dyn Iterator<Item = PossibleValue> + '_>> {
-        let codes = |check: &'static Check| check.rules.iter().map(|rule| rule.code);
+        let codes = |check: &'static Check| check.rules.iter().map(|rule| rule.code.as_str());
         let names = rules::ALL.iter().flat_map(move |check| std::iter::once(check.name).chain(codes(check)));
         Some(Box::new(names.map(PossibleValue::new)))
     }
@@ -314,8 +314,8 @@ fn names(args: &CheckArgs, wanted: &[&'static Check]) -> Vec<&'static str> {
         if is_whole(check) && args.stage.is_empty() {
             return vec![check.name];
         }
-        let rules = check.rules.iter().filter(|rule| is_whole(check) || is_named(rule.code));
-        rules.filter(|rule| is_due(check, rule)).map(|rule| rule.code).collect()
+        let rules = check.rules.iter().filter(|rule| is_whole(check) || is_named(rule.code.as_str()));
+        rules.filter(|rule| is_due(check, rule)).map(|rule| rule.code.as_str()).collect()
     };
     wanted.iter().flat_map(of_check).collect()
 }

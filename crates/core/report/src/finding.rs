@@ -179,7 +179,8 @@ pub struct Finding {
 
 impl Finding {
     /// Makes a finding whose subject is the object itself; [`Finding::about`] gives it a steadier one.
-    pub fn new(code: &str, outcome: Outcome, object: ObjectRef, title: impl Into<String>) -> Self {
+    pub fn new(code: impl AsRef<str>, outcome: Outcome, object: ObjectRef, title: impl Into<String>) -> Self {
+        let code = code.as_ref();
         let subject = object.to_string();
         Self {
             identity: identity(code, &subject),

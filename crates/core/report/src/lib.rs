@@ -25,16 +25,21 @@
 //! This crate must never know where objects come from, what a check looks for, or what time it is.
 
 mod chapter;
+mod code;
+pub mod duration;
 mod figure;
 mod finding;
 mod model;
 mod outcome;
+mod rule;
 mod verdict;
 pub mod write;
 
 pub use chapter::{Chapter, CheckResult, Looked, NotGiven, plural};
+pub use code::{Code, Family};
 pub use figure::{Chart, ChartKind, Figure, Goal, Mark, Series, Table};
 pub use finding::{Evidence, Finding, ObjectRef, Standing};
 pub use model::{Draft, Report, SCHEMA_VERSION, Source, Tool, Unread};
 pub use outcome::Outcome;
+pub use rule::Rule;
 pub use verdict::{Counts, Judgement, Problem, ProblemKind, Verdict};

@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 
 use object::{ObjectExt, Selector, Value};
-use report::{Evidence, ObjectRef};
+use report::{Rule, Code, Evidence, ObjectRef};
 use view::View;
 
-use crate::catalogue::{Check, Layer, Rule, Stage};
+use crate::catalogue::{Check, Layer, Stage};
 use crate::look::Look;
 use crate::settings::BINDINGS;
 use crate::words::listed;
@@ -29,71 +29,55 @@ pub(crate) const CHECK: Check = Check {
     ],
     explains: &[],
     rules: &[
-        Rule::warns("BINDING_FOR_NOBODY", "a binding gives a role to accounts of which none exists")
+        Rule::new(Code::BINDING_FOR_NOBODY)
             .see("reference/access-authn-authz/rbac")
             .drift()
             .matters("whoever creates such an account gets its rights", &["delete the binding"]),
-        Rule::warns("CONTAINER_MAY_BE_ROOT", "a container may run as root")
-            .see("concepts/security/pod-security-standards")
-            .matters(
-                "who breaks out of it is root on the node",
-                &["set runAsNonRoot: true in its securityContext"],
-            ),
-        Rule::warns("CONTAINER_NO_LIMIT", "a container may use all memory of its node")
+        Rule::new(Code::CONTAINER_MAY_BE_ROOT).see("concepts/security/pod-security-standards").matters(
+            "who breaks out of it is root on the node",
+            &["set runAsNonRoot: true in its securityContext"],
+        ),
+        Rule::new(Code::CONTAINER_NO_LIMIT)
             .see("concepts/configuration/manage-resources-containers")
             .matters(
                 "a leak in it takes other pods of the node down",
                 &["set resources.limits.memory to what it needs at most"],
             ),
-        Rule::warns("CONTAINER_NO_READINESS", "a container is never asked whether it is ready")
-            .see("concepts/workloads/pods/probes")
-            .matters(
-                "it gets requests before it can answer them, at every roll-out",
-                &["give it a readinessProbe"],
-            ),
-        Rule::warns("CONTAINER_NO_REQUESTS", "a container does not say what it needs")
+        Rule::new(Code::CONTAINER_NO_READINESS).see("concepts/workloads/pods/probes").matters(
+            "it gets requests before it can answer them, at every roll-out",
+            &["give it a readinessProbe"],
+        ),
+        Rule::new(Code::CONTAINER_NO_REQUESTS)
             .see("concepts/configuration/manage-resources-containers")
             .matters(
                 "the scheduler may put it where there is no room, and it is the first to be evicted",
                 &["set resources.requests for cpu and memory"],
             ),
-        Rule::warns("CONTAINER_PRIVILEGED", "a container may do on its node what it likes")
-            .see("concepts/security/pod-security-standards")
-            .matters(
-                "who breaks into it owns the node",
-                &["take privileged away, and add the capabilities it needs"],
-            ),
-        Rule::warns("IMAGE_MAY_CHANGE", "an image is named by a tag that moves")
-            .see("concepts/containers/images")
-            .matters(
-                "two pods of the same workload may run different programs, and nobody can go back",
-                &["name a version, or a digest"],
-            ),
-        Rule::warns("POD_DEFAULT_ACCOUNT", "pods carry the token of their namespace's default account")
-            .see("concepts/security/service-accounts")
-            .matters(
-                "whatever that account may do, all of them may",
-                &["give them an account of their own, or set automountServiceAccountToken: false"],
-            ),
-        Rule::warns("POD_SHARES_HOST", "pods see the network or the processes of their node")
-            .see("concepts/security/pod-security-standards")
-            .matters(
-                "network policies do not hold for them, and they can reach what only the node should",
-                &["take hostNetwork, hostPID and hostIPC away"],
-            ),
-        Rule::warns("PROBES_ALIKE", "a container is killed when it should only get no requests")
-            .see("concepts/workloads/pods/probes")
-            .matters(
-                "under load all pods are restarted one after another",
-                &["let the livenessProbe ask something that only a restart can mend, or take it away"],
-            ),
-        Rule::warns("WORKLOAD_NO_BUDGET", "no disruption budget protects a workload")
-            .see("concepts/workloads/pods/disruptions")
-            .matters(
-                "a drain of several nodes may take all its pods at once",
-                &["create a PodDisruptionBudget with maxUnavailable: 1"],
-            ),
-        Rule::warns("WORKLOAD_ON_ONE_NODE", "all pods of a workload run on one node")
+        Rule::new(Code::CONTAINER_PRIVILEGED).see("concepts/security/pod-security-standards").matters(
+            "who breaks into it owns the node",
+            &["take privileged away, and add the capabilities it needs"],
+        ),
+        Rule::new(Code::IMAGE_MAY_CHANGE).see("concepts/containers/images").matters(
+            "two pods of the same workload may run different programs, and nobody can go back",
+            &["name a version, or a digest"],
+        ),
+        Rule::new(Code::POD_DEFAULT_ACCOUNT).see("concepts/security/service-accounts").matters(
+            "whatever that account may do, all of them may",
+            &["give them an account of their own, or set automountServiceAccountToken: false"],
+        ),
+        Rule::new(Code::POD_SHARES_HOST).see("concepts/security/pod-security-standards").matters(
+            "network policies do not hold for them, and they can reach what only the node should",
+            &["take hostNetwork, hostPID and hostIPC away"],
+        ),
+        Rule::new(Code::PROBES_ALIKE).see("concepts/workloads/pods/probes").matters(
+            "under load all pods are restarted one after another",
+            &["let the livenessProbe ask something that only a restart can mend, or take it away"],
+        ),
+        Rule::new(Code::WORKLOAD_NO_BUDGET).see("concepts/workloads/pods/disruptions").matters(
+            "a drain of several nodes may take all its pods at once",
+            &["create a PodDisruptionBudget with maxUnavailable: 1"],
+        ),
+        Rule::new(Code::WORKLOAD_ON_ONE_NODE)
             .see("concepts/scheduling-eviction/topology-spread-constraints")
             .matters(
                 "the loss of this node is the loss of all",
@@ -107,25 +91,30 @@ pub(crate) const CHECK: Check = Check {
 type Concerns = fn(container: &Value, pod: &Value) -> bool;
 
 /// What is looked for in each container: the code, where it stands, when, and what the finding says.
-const OF_CONTAINERS: &[(&str, &str, Concerns, &str)] = &[
-    ("CONTAINER_MAY_BE_ROOT", "securityContext/runAsNonRoot", may_be_root, "may run as root"),
+const OF_CONTAINERS: &[(Code, &str, Concerns, &str)] = &[
+    (Code::CONTAINER_MAY_BE_ROOT, "securityContext/runAsNonRoot", may_be_root, "may run as root"),
     (
-        "CONTAINER_NO_LIMIT",
+        Code::CONTAINER_NO_LIMIT,
         "resources/limits/memory",
         |c, _| c["resources"]["limits"]["memory"].is_null(),
         "may use all memory of the node",
     ),
-    ("CONTAINER_NO_READINESS", "readinessProbe", |c, _| c["readinessProbe"].is_null(), "no readinessProbe"),
-    ("CONTAINER_NO_REQUESTS", "resources/requests", asks_for_nothing, "no requests for cpu and memory"),
     (
-        "CONTAINER_PRIVILEGED",
+        Code::CONTAINER_NO_READINESS,
+        "readinessProbe",
+        |c, _| c["readinessProbe"].is_null(),
+        "no readinessProbe",
+    ),
+    (Code::CONTAINER_NO_REQUESTS, "resources/requests", asks_for_nothing, "no requests for cpu and memory"),
+    (
+        Code::CONTAINER_PRIVILEGED,
         "securityContext/privileged",
         |c, _| c["securityContext"]["privileged"].bool(),
         "privileged",
     ),
-    ("IMAGE_MAY_CHANGE", "image", |c, _| may_change(c["image"].str()), "the image's tag moves"),
+    (Code::IMAGE_MAY_CHANGE, "image", |c, _| may_change(c["image"].str()), "the image's tag moves"),
     (
-        "PROBES_ALIKE",
+        Code::PROBES_ALIKE,
         "livenessProbe",
         has_probes_alike,
         "the livenessProbe asks what the readinessProbe asks",
@@ -189,7 +178,7 @@ fn containers(look: &mut Look<'_>, template: &Template<'_>) {
     let containers = template.spec["containers"].items();
     let runs_to_an_end = matches!(template.workload.kind(), "CronJob" | "Job");
     for (code, place, concerns, says) in OF_CONTAINERS {
-        if runs_to_an_end && *code == "CONTAINER_NO_READINESS" {
+        if runs_to_an_end && *code == Code::CONTAINER_NO_READINESS {
             continue;
         }
         let concerned =
@@ -203,7 +192,8 @@ fn containers(look: &mut Look<'_>, template: &Template<'_>) {
         let observed = if at.is_null() { "absent".to_owned() } else { object::json::to_string(at) };
         let noun = if names.len() == 1 { "container" } else { "containers" };
         let title = format!("{says}: {noun} {}", listed(&names));
-        let finding = look.finding(code, template.workload, title).evidence(Evidence::new(pointer, observed));
+        let finding =
+            look.finding(*code, template.workload, title).evidence(Evidence::new(pointer, observed));
         look.find(finding);
     }
 }
@@ -216,13 +206,13 @@ fn pods(look: &mut Look<'_>, template: &Template<'_>) {
         let evidence =
             Evidence::new(format!("{}/spec/{first}", template.pointer()), "true").expected("absent");
         let title = format!("its pods have {}", listed(&shared));
-        look.find(look.finding("POD_SHARES_HOST", template.workload, title).evidence(evidence));
+        look.find(look.finding(Code::POD_SHARES_HOST, template.workload, title).evidence(evidence));
     }
     let is_default = matches!(spec["serviceAccountName"].str(), "" | "default");
     if is_default && spec["automountServiceAccountToken"].as_bool() != Some(false) {
         let evidence = Evidence::new(format!("{}/spec/serviceAccountName", template.pointer()), "default");
         let title = "its pods carry the token of the account default";
-        look.find(look.finding("POD_DEFAULT_ACCOUNT", template.workload, title).evidence(evidence));
+        look.find(look.finding(Code::POD_DEFAULT_ACCOUNT, template.workload, title).evidence(evidence));
     }
 }
 
@@ -246,7 +236,7 @@ fn together(look: &mut Look<'_>, template: &Template<'_>, has_budget: bool) {
     if look.has_all_in("poddisruptionbudgets.policy", workload.namespace()) && !has_budget {
         let title = format!("no disruption budget selects its {replicas} pods");
         let evidence = Evidence::new("/spec/replicas", replicas.to_string());
-        look.find(look.finding("WORKLOAD_NO_BUDGET", workload, title).evidence(evidence));
+        look.find(look.finding(Code::WORKLOAD_NO_BUDGET, workload, title).evidence(evidence));
     }
     let selector = Selector::from_label_selector(&workload["spec"]["selector"]);
     let Ok(selector) = selector else { return };
@@ -257,7 +247,7 @@ fn together(look: &mut Look<'_>, template: &Template<'_>, has_budget: bool) {
     if !is_alone && view.count("nodes") > 1 {
         let title = format!("all its {} pods run on node {node}", pods.len());
         let evidence = Evidence::new("/spec/nodeName", node).on(ObjectRef::of(pods[0]));
-        look.find(look.finding("WORKLOAD_ON_ONE_NODE", workload, title).evidence(evidence));
+        look.find(look.finding(Code::WORKLOAD_ON_ONE_NODE, workload, title).evidence(evidence));
     }
 }
 
@@ -279,5 +269,5 @@ fn binding(look: &mut Look<'_>, binding: &Value) {
     let title =
         format!("gives {} to {}, which do not exist", binding["roleRef"]["name"].str(), listed(&names));
     let evidence = Evidence::new("/subjects", listed(&names)).expected("accounts that exist");
-    look.find(look.finding("BINDING_FOR_NOBODY", binding, title).evidence(evidence));
+    look.find(look.finding(Code::BINDING_FOR_NOBODY, binding, title).evidence(evidence));
 }

@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use object::{Key, ObjectExt, Quantity, Value};
-use report::{Evidence, ObjectRef};
+use report::{Rule, Code, Evidence, ObjectRef};
 use view::View;
 use view::placement::{Resources, matches_node, requests, tolerated};
 
 use crate::Parameter;
-use crate::catalogue::{Check, Layer, Rule, Stage};
+use crate::catalogue::{Check, Layer, Stage};
 use crate::facts::Facts;
 use crate::look::Look;
 use crate::property::is_live;
@@ -35,31 +35,24 @@ pub(crate) const CHECK: Check = Check {
     ],
     explains: &[],
     rules: &[
-        Rule::warns("NODE_ADDRESSES_LOW", "a node has nearly no addresses left for pods").drift().matters(
+        Rule::new(Code::NODE_ADDRESSES_LOW).drift().matters(
             "pods that are scheduled there do not start",
             &["give nodes larger ranges, or let fewer pods run on each"],
         ),
-        Rule::warns("NODE_LOSS_NO_ROOM", "if a node is lost, the others have no room for its pods")
-            .matters("some of what runs there does not come back", ADD),
-        Rule::warns("NODE_VOLUMES_FULL", "a node holds nearly as many volumes as its driver can attach")
-            .see("concepts/storage/storage-limits")
-            .matters(
-                "pods with volumes find no place there, whatever room there is",
-                &["add a node, or choose a kind of machine that can hold more"],
-            ),
-        Rule::warns("QUOTA_NEARLY_FULL", "a namespace has nearly used up its quota")
-            .see("concepts/policy/resource-quotas")
-            .drift()
-            .matters(
-                "the next roll-out or scaling finds no room, and no pod tells of it",
-                &["kubectl -n {namespace} describe quota {name}", "raise the quota, or scale something down"],
-            ),
-        Rule::warns("ROLLOUT_NO_ROOM", "a roll-out would stand still, for no node has room for one pod more")
-            .matters(
-                "the new pod must run before an old one goes, and it will wait for ever",
-                &["add a node", "or let maxUnavailable be 1, so that an old pod goes first"],
-            ),
-        Rule::warns("SERVICE_ADDRESSES_LOW", "nearly no addresses are left for Services")
+        Rule::new(Code::NODE_LOSS_NO_ROOM).matters("some of what runs there does not come back", ADD),
+        Rule::new(Code::NODE_VOLUMES_FULL).see("concepts/storage/storage-limits").matters(
+            "pods with volumes find no place there, whatever room there is",
+            &["add a node, or choose a kind of machine that can hold more"],
+        ),
+        Rule::new(Code::QUOTA_NEARLY_FULL).see("concepts/policy/resource-quotas").drift().matters(
+            "the next roll-out or scaling finds no room, and no pod tells of it",
+            &["kubectl -n {namespace} describe quota {name}", "raise the quota, or scale something down"],
+        ),
+        Rule::new(Code::ROLLOUT_NO_ROOM).matters(
+            "the new pod must run before an old one goes, and it will wait for ever",
+            &["add a node", "or let maxUnavailable be 1, so that an old pod goes first"],
+        ),
+        Rule::new(Code::SERVICE_ADDRESSES_LOW)
             .see("concepts/services-networking/cluster-ip-allocation")
             .drift()
             .matters(
@@ -67,7 +60,7 @@ pub(crate) const CHECK: Check = Check {
                 &["add a ServiceCIDR with another range: \
                  https://kubernetes.io/docs/tasks/network/extend-service-ip-ranges/"],
             ),
-        Rule::warns("ZONE_LOSS_NO_ROOM", "if a zone is lost, the others have no room for its pods")
+        Rule::new(Code::ZONE_LOSS_NO_ROOM)
             .see("concepts/scheduling-eviction/topology-spread-constraints")
             .matters("some of what runs there does not come back", ADD),
     ],
@@ -177,7 +170,7 @@ fn losses(look: &mut Look<'_>, rooms: &[Room<'_>]) {
     if let Some((worst, what)) = worst_loss(rooms, &by_node) {
         let title = format!("if it is lost, {what}");
         let evidence = Evidence::new("/status/allocatable", "too little on the other nodes");
-        let finding = look.finding("NODE_LOSS_NO_ROOM", worst[0].node, title).about(["nodes"]);
+        let finding = look.finding(Code::NODE_LOSS_NO_ROOM, worst[0].node, title).about(["nodes"]);
         return look.find(finding.evidence(evidence));
     }
     let by_zone: Vec<Vec<&Room<'_>>> = zones.into_values().collect();
@@ -185,7 +178,7 @@ fn losses(look: &mut Look<'_>, rooms: &[Room<'_>]) {
         let zone = worst[0].node.label(ZONE).unwrap_or_default();
         let title = format!("if zone {zone} is lost with its {}, {what}", plural(worst.len() as u64, "node"));
         let finding = look
-            .finding("ZONE_LOSS_NO_ROOM", worst[0].node, title)
+            .finding(Code::ZONE_LOSS_NO_ROOM, worst[0].node, title)
             .about(["zones"])
             .affecting(worst.iter().map(|room| ObjectRef::of(room.node)))
             .evidence(Evidence::new(format!("/metadata/labels/{}", ZONE.replace('/', "~1")), zone));
@@ -272,7 +265,7 @@ fn rollouts(look: &mut Look<'_>, rooms: &[Room<'_>]) -> bool {
     };
     let title = format!("no node has room for one pod more, which asks for {}{more}", listed(&asked));
     let finding = look
-        .finding("ROLLOUT_NO_ROOM", largest, title)
+        .finding(Code::ROLLOUT_NO_ROOM, largest, title)
         .about(["roll-outs"])
         .affecting(stuck.iter().map(|(_, deployment)| ObjectRef::of(deployment)))
         .evidence(Evidence::new("/spec/strategy/rollingUpdate/maxUnavailable", "rounds down to 0"));
@@ -309,7 +302,7 @@ fn quota(look: &mut Look<'_>, quota: &Value) {
         return;
     }
     let finding = look
-        .finding("QUOTA_NEARLY_FULL", quota, format!("nearly used up: {}", listed(&full)))
+        .finding(Code::QUOTA_NEARLY_FULL, quota, format!("nearly used up: {}", listed(&full)))
         .evidence(Evidence::new("/status/used", full[0].clone()).expected("less"));
     look.find(finding);
 }
@@ -339,7 +332,7 @@ fn addresses(look: &mut Look<'_>, node: &Value) {
     }
     let title = format!("{used} of {usable} addresses for its pods are taken");
     let finding = look
-        .finding("NODE_ADDRESSES_LOW", node, title)
+        .finding(Code::NODE_ADDRESSES_LOW, node, title)
         .evidence(Evidence::new("/spec/podCIDR", cidr).expected("a larger range"));
     look.find(finding);
 }
@@ -360,7 +353,7 @@ fn service_addresses(look: &mut Look<'_>) {
     }
     let title = format!("{used} of {size} addresses for Services are taken");
     let finding = look
-        .finding("SERVICE_ADDRESSES_LOW", last, title)
+        .finding(Code::SERVICE_ADDRESSES_LOW, last, title)
         .evidence(Evidence::new("/spec/cidrs", size.to_string()).expected("more"));
     look.find(finding);
 }
@@ -384,7 +377,7 @@ fn volumes(look: &mut Look<'_>) {
             let title = format!("{held} of at most {most} volumes of {name} are attached to it");
             let evidence = Evidence::new(format!("/spec/drivers/{at}/allocatable/count"), most.to_string());
             let finding = look
-                .finding_on("NODE_VOLUMES_FULL", on, title)
+                .finding_on(Code::NODE_VOLUMES_FULL, on, title)
                 .about(["Node", node.name(), name])
                 .evidence(evidence.on(ObjectRef::of(node)));
             look.find(finding);

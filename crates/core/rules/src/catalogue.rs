@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
-use report::{CheckResult, Finding, ObjectRef, Outcome};
+use report::{CheckResult, Code, Finding, ObjectRef, Rule};
 use view::View;
 
 use crate::facts::Facts;
@@ -75,74 +75,6 @@ impl Stage {
     }
 }
 
-/// One rule: the code of its findings, what they say, why it matters and what to do.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Rule {
-    /// The code, which lasts.
-    pub code: &'static str,
-    /// What a finding says, in a few words.
-    pub meaning: &'static str,
-    /// How bad it is at the worst.
-    pub outcome: Outcome,
-    /// The page that says what holds, where it is not that of its check.
-    source: &'static str,
-    /// Whether it tells of drift, whatever the other rules of its check are for.
-    pub is_drift: bool,
-    /// Why it matters; empty where that depends on what was found.
-    pub why: &'static str,
-    /// What to do, step by step. `{name}` and `{namespace}` stand for those of the object.
-    pub remedy: &'static [&'static str],
-    /// The codes of what follows from it for the objects it concerns: those findings are left to this one.
-    pub explains: &'static [&'static str],
-}
-
-impl Rule {
-    /// A rule that fails.
-    pub(crate) const fn fails(code: &'static str, meaning: &'static str) -> Self {
-        Self {
-            code,
-            meaning,
-            outcome: Outcome::Fail,
-            source: "",
-            is_drift: false,
-            why: "",
-            remedy: &[],
-            explains: &[],
-        }
-    }
-
-    /// A rule that never does worse than to warn.
-    pub(crate) const fn warns(code: &'static str, meaning: &'static str) -> Self {
-        let mut rule = Self::fails(code, meaning);
-        rule.outcome = Outcome::Warn;
-        rule
-    }
-
-    /// Names the page that says what holds: of Kubernetes's documentation, or a whole address.
-    pub(crate) const fn see(mut self, page: &'static str) -> Self {
-        self.source = page;
-        self
-    }
-
-    /// Says that it tells of drift.
-    pub(crate) const fn drift(mut self) -> Self {
-        self.is_drift = true;
-        self
-    }
-
-    /// Says why it matters and what to do.
-    pub(crate) const fn matters(mut self, why: &'static str, remedy: &'static [&'static str]) -> Self {
-        (self.why, self.remedy) = (why, remedy);
-        self
-    }
-
-    /// Says what follows from it.
-    pub(crate) const fn explains(mut self, codes: &'static [&'static str]) -> Self {
-        self.explains = codes;
-        self
-    }
-}
-
 /// One check: a family of rules that are judged together, what it needs, and how it looks.
 pub struct Check {
     /// The stable name, as in `pod-health`.
@@ -160,7 +92,7 @@ pub struct Check {
     /// The resources it reads; a source that offers all of them gives it the whole picture.
     pub reads: &'static [&'static str],
     /// The codes of other checks that any of its findings explains for the objects it concerns.
-    pub explains: &'static [&'static str],
+    pub explains: &'static [Code],
     /// Its rules, by code.
     pub rules: &'static [Rule],
     pub(crate) look: fn(&mut Look<'_>),
@@ -211,7 +143,7 @@ impl Check {
 
     /// Gives its rule of a code.
     pub fn rule(&self, code: &str) -> Option<&'static Rule> {
-        self.rules.iter().find(|rule| rule.code == code)
+        self.rules.iter().find(|rule| rule.code.as_str() == code)
     }
 }
 
@@ -284,7 +216,7 @@ fn explain(results: &mut [CheckResult]) {
         for code in rule.explains.iter().chain(check.explains) {
             let concerned = finding.affected.iter().chain([&finding.object]).chain(&finding.owner);
             let concerned = concerned.map(|object| (object.clone(), check.name));
-            explained.entry(code).or_default().extend(concerned);
+            explained.entry(code.as_str()).or_default().extend(concerned);
         }
     }
     for result in results {

@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 
 use object::{Key, ObjectExt, Quantity, Value};
-use report::{Evidence, ObjectRef};
+use report::{Rule, Code, Evidence, ObjectRef};
 use view::placement::{matches_node, requests};
 
 use crate::Parameter;
-use crate::catalogue::{Check, Layer, Rule, Stage};
+use crate::catalogue::{Check, Layer, Stage};
 use crate::look::Look;
 use crate::words::listed;
 use crate::workload;
@@ -28,46 +28,44 @@ pub(crate) const CHECK: Check = Check {
     ],
     explains: &[],
     rules: &[
-        Rule::fails("DEVICES_LOST", "a node has devices that cannot be used").matters(
+        Rule::new(Code::DEVICES_LOST).matters(
             "pods that need them wait, and what is paid for stands idle",
             &[
                 "kubectl describe node {name}",
                 "look into the device plugin's log and the driver on this node",
             ],
         ),
-        Rule::fails("DEVICES_NOT_ADVERTISED", "a node has fewer devices than were discovered on it").matters(
+        Rule::new(Code::DEVICES_NOT_ADVERTISED).matters(
             "pods that need them wait, and what is paid for stands idle",
             &["kubectl describe node {name}", "see that the device plugin runs on this node"],
         ),
-        Rule::fails("DEVICES_SCATTERED", "enough devices are free for a pod, but not on one node")
+        Rule::new(Code::DEVICES_SCATTERED)
             .matters(
                 "the pod waits although what it needs stands idle",
                 &["move pods that hold few devices together, so that one node becomes free"],
             )
-            .explains(&["POD_UNSCHEDULABLE"]),
-        Rule::warns("DEVICE_DRIVERS_DIFFER", "nodes with the same device have different drivers")
-            .drift()
-            .matters(
-                "a job that runs on several of them fails or is slowed down",
-                &[
-                    "kubectl get nodes -L nvidia.com/cuda.driver-version.full",
-                    "finish the upgrade of the drivers",
-                ],
-            ),
-        Rule::fails("DEVICE_LAYOUT_FAILED", "the layout of a node's GPUs could not be applied").matters(
+            .explains(&[Code::POD_UNSCHEDULABLE]),
+        Rule::new(Code::DEVICE_DRIVERS_DIFFER).drift().matters(
+            "a job that runs on several of them fails or is slowed down",
+            &[
+                "kubectl get nodes -L nvidia.com/cuda.driver-version.full",
+                "finish the upgrade of the drivers",
+            ],
+        ),
+        Rule::new(Code::DEVICE_LAYOUT_FAILED).matters(
             "its GPUs are not shared as asked for",
             &["kubectl describe node {name}", "read the log of mig-manager there"],
         ),
-        Rule::fails("DEVICE_OPERATOR_NOT_READY", "NVIDIA's operator has not set up all nodes")
+        Rule::new(Code::DEVICE_OPERATOR_NOT_READY)
             .matters("GPUs of some nodes cannot be used", &["kubectl describe clusterpolicy {name}"]),
-        Rule::fails("DEVICE_POOL_INCOMPLETE", "a driver has told only a part of its devices")
+        Rule::new(Code::DEVICE_POOL_INCOMPLETE)
             .see("concepts/scheduling-eviction/dynamic-resource-allocation")
             .matters("no claim is given any of them", &["read the log of the driver on that node"]),
-        Rule::fails("DEVICE_UNHEALTHY", "a pod runs with a device that is unhealthy").matters(
+        Rule::new(Code::DEVICE_UNHEALTHY).matters(
             "its work may be wrong or hang",
             &["kubectl -n {namespace} describe pod {name}", "move it to another node and repair the device"],
         ),
-        Rule::fails("RESOURCE_CLAIM_WAITING", "a pod waits for devices that nobody allocates")
+        Rule::new(Code::RESOURCE_CLAIM_WAITING)
             .see("concepts/scheduling-eviction/dynamic-resource-allocation")
             .matters(
                 "the pod does not start",
@@ -113,7 +111,8 @@ fn look(look: &mut Look<'_>) {
         if state == "notReady" && !look.age(policy).is_within(look.duration(&GRACE)) {
             let evidence = Evidence::new("/status/state", state).expected("ready");
             look.find(
-                look.finding("DEVICE_OPERATOR_NOT_READY", policy, "its state is notReady").evidence(evidence),
+                look.finding(Code::DEVICE_OPERATOR_NOT_READY, policy, "its state is notReady")
+                    .evidence(evidence),
             );
         }
     }
@@ -147,7 +146,7 @@ fn lost(look: &mut Look<'_>, node: &Value) {
             let title = format!("{} of {there} {name} cannot be used", there.saturating_sub(usable));
             let pointer = format!("/status/allocatable/{}", name.replace('/', "~1"));
             let finding = look
-                .finding("DEVICES_LOST", node, title)
+                .finding(Code::DEVICES_LOST, node, title)
                 .about(["Node", node.name(), name])
                 .evidence(Evidence::new(pointer, usable.to_string()).expected(there.to_string()));
             look.find(finding);
@@ -172,7 +171,7 @@ fn not_advertised(look: &mut Look<'_>, node: &Value) {
         let title = format!("{found} GPUs were found on it, and {there} {name} are there for pods");
         let evidence =
             Evidence::new(format!("/metadata/labels/{}", label.replace('/', "~1")), found.to_string());
-        look.find(look.finding("DEVICES_NOT_ADVERTISED", node, title).evidence(evidence));
+        look.find(look.finding(Code::DEVICES_NOT_ADVERTISED, node, title).evidence(evidence));
     }
 }
 
@@ -182,7 +181,7 @@ fn layout(look: &mut Look<'_>, node: &Value) {
         let evidence =
             Evidence::new("/metadata/labels/nvidia.com~1mig.config.state", "failed").expected("success");
         let title = format!("the layout {wanted} of its GPUs could not be applied");
-        look.find(look.finding("DEVICE_LAYOUT_FAILED", node, title).evidence(evidence));
+        look.find(look.finding(Code::DEVICE_LAYOUT_FAILED, node, title).evidence(evidence));
     }
 }
 
@@ -201,7 +200,7 @@ fn drivers(look: &mut Look<'_>, nodes: &[&Value]) {
             drivers.iter().map(|(driver, nodes)| format!("{driver} on {}", nodes.len())).collect();
         let title = format!("nodes with {product} have different drivers: {}", listed(&told));
         let finding = look
-            .finding("DEVICE_DRIVERS_DIFFER", fewest[0], title)
+            .finding(Code::DEVICE_DRIVERS_DIFFER, fewest[0], title)
             .about(["nodes with", product])
             .affecting(fewest.iter().map(|node| ObjectRef::of(node)));
         look.find(finding);
@@ -221,7 +220,7 @@ fn unhealthy(look: &mut Look<'_>, pod: &Value) {
             );
             let evidence =
                 Evidence::new("/status/containerStatuses", "health: Unhealthy").expected("Healthy");
-            look.find(look.finding("DEVICE_UNHEALTHY", pod, title).evidence(evidence));
+            look.find(look.finding(Code::DEVICE_UNHEALTHY, pod, title).evidence(evidence));
         }
     }
 }
@@ -257,7 +256,7 @@ fn scattered(look: &mut Look<'_>, nodes: &[&Value]) {
             let title =
                 format!("waits for {wanted} {name}: {all} are free, but no more than {most} on one node");
             let finding = look
-                .finding("DEVICES_SCATTERED", pod, title)
+                .finding(Code::DEVICES_SCATTERED, pod, title)
                 .owned_by(workload::of_pod(view, pod))
                 .evidence(Evidence::new("/spec/containers", format!("{wanted} {name}")));
             look.find(finding);
@@ -275,7 +274,11 @@ fn waiting(look: &mut Look<'_>, claim: &Value) {
         return;
     }
     let finding = look
-        .finding("RESOURCE_CLAIM_WAITING", claim, format!("has waited for its devices {}", waited.lasted()))
+        .finding(
+            Code::RESOURCE_CLAIM_WAITING,
+            claim,
+            format!("has waited for its devices {}", waited.lasted()),
+        )
         .affecting(pod.map(ObjectRef::of))
         .evidence(Evidence::new("/spec/devices", "not allocated").expected("allocated"));
     look.find(finding);
@@ -298,7 +301,7 @@ fn pools(look: &mut Look<'_>) {
         }
         let title = format!("{driver} has told {there} of {wanted} slices of pool {pool}");
         let evidence = Evidence::new("/spec/pool/resourceSliceCount", wanted.to_string());
-        let finding = look.finding("DEVICE_POOL_INCOMPLETE", newest, title).about(["pool", driver, pool]);
+        let finding = look.finding(Code::DEVICE_POOL_INCOMPLETE, newest, title).about(["pool", driver, pool]);
         look.find(finding.evidence(evidence));
     }
 }

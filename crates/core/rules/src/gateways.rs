@@ -1,9 +1,9 @@
 //! Gateway health: every Gateway is set up, and every route of one ends at a Service that has the port.
 
 use object::{ObjectExt, Value};
-use report::{Evidence, ObjectRef};
+use report::{Rule, Code, Evidence, ObjectRef};
 
-use crate::catalogue::{Check, Layer, Rule, Stage};
+use crate::catalogue::{Check, Layer, Stage};
 use crate::look::{Look, Lookup};
 use crate::{Parameter, condition};
 
@@ -28,39 +28,34 @@ pub(crate) const CHECK: Check = Check {
     ],
     explains: &[],
     rules: &[
-        Rule::fails("GATEWAY_CLASS_MISSING", "a Gateway's class does not exist").matters(
+        Rule::new(Code::GATEWAY_CLASS_MISSING).matters(
             "no controller sets the Gateway up",
             &["kubectl get gatewayclasses", "correct spec.gatewayClassName"],
         ),
-        Rule::fails("GATEWAY_CLASS_REFUSED", "no controller accepts a GatewayClass")
+        Rule::new(Code::GATEWAY_CLASS_REFUSED)
             .matters("no Gateway of this class works", &["kubectl describe gatewayclass {name}"])
-            .explains(&["GATEWAY_NOT_PROGRAMMED"]),
-        Rule::fails("GATEWAY_GRANT_MISSING", "a route leads into another namespace, which does not allow it")
-            .matters(
-                "the route answers with an error",
-                &["create a ReferenceGrant in the namespace of the Service"],
-            ),
-        Rule::fails("GATEWAY_LISTENER_BROKEN", "a listener of a Gateway does not work")
+            .explains(&[Code::GATEWAY_NOT_PROGRAMMED]),
+        Rule::new(Code::GATEWAY_GRANT_MISSING).matters(
+            "the route answers with an error",
+            &["create a ReferenceGrant in the namespace of the Service"],
+        ),
+        Rule::new(Code::GATEWAY_LISTENER_BROKEN)
             .matters("nobody is served on its port", &["kubectl -n {namespace} describe gateway {name}"]),
-        Rule::fails("GATEWAY_NOT_PROGRAMMED", "a Gateway is not set up")
+        Rule::new(Code::GATEWAY_NOT_PROGRAMMED)
             .matters("nobody is served by it", &["kubectl -n {namespace} describe gateway {name}"]),
-        Rule::fails("GATEWAY_PARENT_MISSING", "a route's Gateway does not exist").matters(
+        Rule::new(Code::GATEWAY_PARENT_MISSING).matters(
             "the route is served by nobody",
             &["kubectl get gateways -A", "correct spec.parentRefs"],
         ),
-        Rule::fails("GATEWAY_PORT_MISSING", "the Service behind a route does not have the port").matters(
+        Rule::new(Code::GATEWAY_PORT_MISSING).matters(
             "the route answers with an error",
             &["correct the port in the route, or add it to the Service"],
         ),
-        Rule::fails(
-            "GATEWAY_ROUTE_REFUSED",
-            "a Gateway does not take a route, or cannot resolve what it names",
-        )
-        .matters(
+        Rule::new(Code::GATEWAY_ROUTE_REFUSED).matters(
             "the route is served by nobody, or with an error",
             &["kubectl describe the route: its status says more"],
         ),
-        Rule::fails("GATEWAY_SERVICE_MISSING", "the Service behind a route does not exist").matters(
+        Rule::new(Code::GATEWAY_SERVICE_MISSING).matters(
             "the route answers with an error, always",
             &["correct the backend's name, bring the Service back, or take the rule away"],
         ),
@@ -91,7 +86,7 @@ fn look(look: &mut Look<'_>) {
     }
     for class in classes {
         if let Some((what, evidence)) = troubled(look, class, class, &["Accepted"], "/status") {
-            look.find(look.finding("GATEWAY_CLASS_REFUSED", class, what).evidence(evidence));
+            look.find(look.finding(Code::GATEWAY_CLASS_REFUSED, class, what).evidence(evidence));
         }
     }
     for gateway in gateways {
@@ -145,11 +140,11 @@ fn gateway(look: &mut Look<'_>, gateway: &Value) {
     if look.view().get(CLASSES, "", class).is_none() && knows_all(look, CLASSES) {
         let evidence = Evidence::new("/spec/gatewayClassName", class).expected("a class that exists");
         let title = format!("its class {class} does not exist");
-        return look.find(look.finding("GATEWAY_CLASS_MISSING", gateway, title).evidence(evidence));
+        return look.find(look.finding(Code::GATEWAY_CLASS_MISSING, gateway, title).evidence(evidence));
     }
     if let Some((what, evidence)) = troubled(look, gateway, gateway, &["Accepted", "Programmed"], "/status") {
         let class = ObjectRef::new("gateway.networking.k8s.io/v1", "GatewayClass", "", class);
-        let finding = look.finding("GATEWAY_NOT_PROGRAMMED", gateway, what).affecting([class]);
+        let finding = look.finding(Code::GATEWAY_NOT_PROGRAMMED, gateway, what).affecting([class]);
         return look.find(finding.evidence(evidence));
     }
     for (at, listener) in gateway["status"]["listeners"].items().iter().enumerate() {
@@ -159,7 +154,7 @@ fn gateway(look: &mut Look<'_>, gateway: &Value) {
         {
             let name = listener["name"].str();
             let finding = look
-                .finding("GATEWAY_LISTENER_BROKEN", gateway, format!("listener {name}: {what}"))
+                .finding(Code::GATEWAY_LISTENER_BROKEN, gateway, format!("listener {name}: {what}"))
                 .about(["Gateway", gateway.namespace(), gateway.name(), name])
                 .evidence(evidence);
             look.find(finding);
@@ -186,7 +181,7 @@ fn route(look: &mut Look<'_>, route: &Value) {
         if let Some((what, evidence)) = told.filter(|_| !is_explained) {
             let gateway = parent["parentRef"]["name"].str();
             let finding = look
-                .finding("GATEWAY_ROUTE_REFUSED", route, format!("at Gateway {gateway}: {what}"))
+                .finding(Code::GATEWAY_ROUTE_REFUSED, route, format!("at Gateway {gateway}: {what}"))
                 .about([route.kind(), route.namespace(), route.name(), gateway])
                 .evidence(evidence);
             look.find(finding);
@@ -203,7 +198,7 @@ fn parent_exists(look: &mut Look<'_>, route: &Value, parent: &Value) {
     }
     let title = format!("its Gateway {namespace}/{name} does not exist");
     let evidence = Evidence::new("/spec/parentRefs", name).expected("a Gateway that exists");
-    look.find(look.finding("GATEWAY_PARENT_MISSING", route, title).evidence(evidence));
+    look.find(look.finding(Code::GATEWAY_PARENT_MISSING, route, title).evidence(evidence));
 }
 
 /// Judges one backend; tells whether it is as it should be.
@@ -219,7 +214,7 @@ fn backend_answers(look: &mut Look<'_>, route: &Value, backend: &Value, pointer:
     let (code, title, expected) = match look.get("services", namespace, name, so) {
         Lookup::Unknown => return true,
         Lookup::Absent => (
-            "GATEWAY_SERVICE_MISSING",
+            Code::GATEWAY_SERVICE_MISSING,
             format!("Service {name} does not exist"),
             "a Service that exists".to_owned(),
         ),
@@ -229,14 +224,14 @@ fn backend_answers(look: &mut Look<'_>, route: &Value, backend: &Value, pointer:
                 let has: Vec<String> = ports.iter().map(|port| port["port"].int().to_string()).collect();
                 let title =
                     format!("Service {name} has no port {port}; it has {}", crate::words::listed(&has));
-                ("GATEWAY_PORT_MISSING", title, format!("one of {}", has.join(", ")))
+                (Code::GATEWAY_PORT_MISSING, title, format!("one of {}", has.join(", ")))
             } else if namespace != route.namespace()
                 && knows_all(look, GRANTS)
                 && !is_granted(look, route, &service)
             {
                 let title =
                     format!("no ReferenceGrant of namespace {namespace} lets it lead to Service {name}");
-                ("GATEWAY_GRANT_MISSING", title, "a ReferenceGrant".to_owned())
+                (Code::GATEWAY_GRANT_MISSING, title, "a ReferenceGrant".to_owned())
             } else {
                 return true;
             }

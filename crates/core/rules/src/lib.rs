@@ -58,7 +58,8 @@ mod words;
 mod workload;
 mod workloads;
 
-pub use catalogue::{ALL, Check, Layer, Rule, Stage, find, find_rule, run_all};
+pub use catalogue::{ALL, Check, Layer, Stage, find, find_rule, run_all};
 pub use parameters::{Arguments, Parameter, ParameterError, ParameterType, Parameters};
+pub use report::Rule;
 pub use upgrade::{ClusterVersion, cluster_version, guards_pods, needs_releases, release_of};
 pub use workload::of_pod as workload_of;

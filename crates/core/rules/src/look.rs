@@ -5,7 +5,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use object::{Time, Value};
-use report::{CheckResult, Finding, Looked, NotGiven, ObjectRef};
+use report::{CheckResult, Code, Finding, Looked, NotGiven, ObjectRef};
 use view::{Unread, View};
 
 use crate::age::Age;
@@ -149,25 +149,15 @@ impl<'a> Look<'a> {
     }
 
     /// Begins a finding with what its rule says of all its findings: how bad it is, why it matters, what to do.
-    pub(crate) fn finding(&self, code: &str, object: &Value, title: impl Into<String>) -> Finding {
+    pub(crate) fn finding(&self, code: Code, object: &Value, title: impl Into<String>) -> Finding {
         self.finding_on(code, ObjectRef::of(object), title)
     }
 
     /// Begins a finding on an object that may not have been given itself.
-    pub(crate) fn finding_on(&self, code: &str, object: ObjectRef, title: impl Into<String>) -> Finding {
+    pub(crate) fn finding_on(&self, code: Code, object: ObjectRef, title: impl Into<String>) -> Finding {
         let rule =
             self.rules.iter().find(|rule| rule.code == code).expect("a check finds what its rules name");
-        let (name, namespace) = (redact::name_argument(&object.name), redact::shell_word(&object.namespace));
-        // One pass: a name may itself contain `{namespace}`.
-        let fill = |step: &&str| {
-            let parts: Vec<String> =
-                step.split("{name}").map(|part| part.replace("{namespace}", &namespace)).collect();
-            parts.join(&name)
-        };
-        let remedy: Vec<String> = rule.remedy.iter().map(fill).collect();
-        let mut finding = Finding::new(code, rule.outcome, object, title).because(rule.why);
-        finding.remedy = remedy;
-        finding
+        rule.finding(object, title)
     }
 
     /// Tells whether it has found something so far.

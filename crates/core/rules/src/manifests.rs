@@ -3,7 +3,9 @@
 //! A view does not keep objects as they were written, and this crate has no API server. So the rule is declared here, and
 //! the caller that has both evaluates it: see `trial::validate_manifests`.
 
-use crate::catalogue::{Check, Layer, Rule, Stage};
+use crate::catalogue::{Check, Layer, Stage};
+use report::Rule;
+use report::Code;
 
 /// The check of manifests. [`run_all`](crate::run_all) can only skip it.
 pub const CHECK: Check = Check {
@@ -15,7 +17,7 @@ pub const CHECK: Check = Check {
     parameters: &[],
     reads: &["customresourcedefinitions.apiextensions.k8s.io"],
     explains: &[],
-    rules: &[Rule::fails("MANIFEST_INVALID", "the API server would reject a manifest").matters(
+    rules: &[Rule::new(Code::MANIFEST_INVALID).matters(
         "kubectl apply fails for this object, and the objects applied with it may be left without it",
         &[],
     )],

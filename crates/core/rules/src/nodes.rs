@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use object::{ObjectExt, Time, Value};
-use report::{Evidence, ObjectRef};
+use report::{Rule, Code, Evidence, ObjectRef};
 
-use crate::catalogue::{Check, Layer, Rule, Stage};
+use crate::catalogue::{Check, Layer, Stage};
 use crate::look::Look;
 use crate::words::listed;
 use crate::{Parameter, condition};
@@ -20,81 +20,74 @@ pub(crate) const CHECK: Check = Check {
     reads: &["nodes", "pods", "leases.coordination.k8s.io"],
     explains: &[],
     rules: &[
-        Rule::warns("NODE_CORDONED", "a node takes no new pods, and has not for long").drift().matters(
+        Rule::new(Code::NODE_CORDONED).drift().matters(
             "its room is paid for and missing when another node fails",
             &["kubectl uncordon {name}"],
         ),
-        Rule::fails("NODE_DISK_PRESSURE", "a node is short of disk")
+        Rule::new(Code::NODE_DISK_PRESSURE)
             .see("concepts/scheduling-eviction/node-pressure-eviction")
             .matters(
                 "its kubelet evicts pods and takes no new ones",
                 &["kubectl describe node {name}", "free space on the node, or give it a larger disk"],
             ),
-        Rule::warns("NODE_FULL", "a node runs nearly as many pods as it may").matters(
+        Rule::new(Code::NODE_FULL).matters(
             "no more fit there, whatever room they need",
             &["raise maxPods of its kubelet and the addresses of its pods, or add a node"],
         ),
-        Rule::fails("NODE_KUBELET_TOO_NEW", "a kubelet is newer than its API server")
+        Rule::new(Code::NODE_KUBELET_TOO_NEW)
             .see("https://kubernetes.io/releases/version-skew-policy/")
             .matters(
                 "Kubernetes does not support it: the kubelet may use what the server does not know",
                 &["upgrade the API server first: https://kubernetes.io/releases/version-skew-policy/"],
             ),
-        Rule::fails("NODE_KUBELET_TOO_OLD", "a kubelet is more than three minor versions behind")
+        Rule::new(Code::NODE_KUBELET_TOO_OLD)
             .see("https://kubernetes.io/releases/version-skew-policy/")
             .matters(
                 "Kubernetes does not support it, and the next upgrade of the API server may lose the node",
                 &["upgrade the node: https://kubernetes.io/releases/version-skew-policy/"],
             ),
-        Rule::fails("NODE_MEMORY_PRESSURE", "a node is short of memory")
+        Rule::new(Code::NODE_MEMORY_PRESSURE)
             .see("concepts/scheduling-eviction/node-pressure-eviction")
             .matters(
                 "its kubelet evicts pods that use more than they asked for",
                 &["kubectl describe node {name}", "find what uses the memory, or add a node"],
             ),
-        Rule::fails("NODE_NETWORK_UNAVAILABLE", "a node's network for pods is not set up").matters(
+        Rule::new(Code::NODE_NETWORK_UNAVAILABLE).matters(
             "pods on it reach nobody, and no new ones come",
             &["kubectl describe node {name}", "look at the network plugin's pod on this node"],
         ),
-        Rule::fails("NODE_NOT_READY", "a kubelet says that its node is not ready").matters(
+        Rule::new(Code::NODE_NOT_READY).matters(
             "its pods are taken away, and no new ones come",
             &["kubectl describe node {name}", "look into the kubelet and the runtime of the node"],
         ),
-        Rule::fails("NODE_PID_PRESSURE", "a node is short of process ids")
+        Rule::new(Code::NODE_PID_PRESSURE)
             .see("concepts/scheduling-eviction/node-pressure-eviction")
             .matters(
                 "processes on it fail to start others, the node's own included",
                 &["kubectl describe node {name}", "find the pod that starts so many"],
             ),
-        Rule::fails(
-            "NODE_PROBLEM",
-            "a node's kernel, disk or runtime is broken, as node-problem-detector sees it",
-        )
-        .see("tasks/debug/debug-cluster/monitor-node-health")
-        .matters(
+        Rule::new(Code::NODE_PROBLEM).see("tasks/debug/debug-cluster/monitor-node-health").matters(
             "what runs there may hang or lose data",
             &["kubectl describe node {name}", "repair or replace the node"],
         ),
-        Rule::warns("NODE_POOL_MIXED", "nodes of one pool run different systems").drift().matters(
+        Rule::new(Code::NODE_POOL_MIXED).drift().matters(
             "what works on one of them may fail on the next",
             &["finish the upgrade of the pool, or replace the nodes that were left out"],
         ),
-        Rule::warns("NODE_RESTARTS_SERVICES", "a node's kubelet or runtime is restarted again and again")
+        Rule::new(Code::NODE_RESTARTS_SERVICES)
             .see("tasks/debug/debug-cluster/monitor-node-health")
             .matters("each time its pods are unwatched for a while", &["kubectl describe node {name}"]),
-        Rule::fails("NODE_SILENT", "nothing is heard of a node").matters(
+        Rule::new(Code::NODE_SILENT).matters(
             "nobody knows what runs there, and its volumes stay held",
             &[
                 "kubectl describe node {name}",
                 "bring the machine back, or delete the Node if it is surely off",
             ],
         ),
-        Rule::fails("NODE_UNINITIALIZED", "no cloud controller has set a node up")
-            .see("concepts/architecture/cloud-controller")
-            .matters(
-                "no ordinary pod is scheduled there",
-                &["see that the cloud-controller-manager runs and may read the node's instance"],
-            ),
+        Rule::new(Code::NODE_UNINITIALIZED).see("concepts/architecture/cloud-controller").matters(
+            "no ordinary pod is scheduled there",
+            &["see that the cloud-controller-manager runs and may read the node's instance"],
+        ),
     ],
     look,
 };
@@ -112,21 +105,21 @@ const CORDON_WARN: Parameter =
 /// Conditions whose `True` means trouble: those of kubelets, of clouds, and of node-problem-detector's configurations.
 ///
 /// Types that are not here are not judged: of some, `True` is good.
-const TROUBLES: &[(&str, &str, &str)] = &[
-    ("DiskPressure", "NODE_DISK_PRESSURE", "disk pressure"),
-    ("MemoryPressure", "NODE_MEMORY_PRESSURE", "memory pressure"),
-    ("PIDPressure", "NODE_PID_PRESSURE", "too many processes"),
-    ("NetworkUnavailable", "NODE_NETWORK_UNAVAILABLE", "no network for pods"),
-    ("ContainerRuntimeUnhealthy", "NODE_PROBLEM", "its container runtime is unhealthy"),
-    ("CorruptDockerOverlay2", "NODE_PROBLEM", "Docker's overlay2 is corrupt"),
-    ("KernelDeadlock", "NODE_PROBLEM", "its kernel hangs"),
-    ("KubeletUnhealthy", "NODE_PROBLEM", "its kubelet is unhealthy"),
-    ("NTPProblem", "NODE_PROBLEM", "its clock is not kept"),
-    ("ReadonlyFilesystem", "NODE_PROBLEM", "a filesystem has become read-only"),
-    ("XfsShutdown", "NODE_PROBLEM", "an XFS filesystem has shut down"),
-    ("FrequentContainerdRestart", "NODE_RESTARTS_SERVICES", "containerd is restarted again and again"),
-    ("FrequentDockerRestart", "NODE_RESTARTS_SERVICES", "Docker is restarted again and again"),
-    ("FrequentKubeletRestart", "NODE_RESTARTS_SERVICES", "its kubelet is restarted again and again"),
+const TROUBLES: &[(&str, Code, &str)] = &[
+    ("DiskPressure", Code::NODE_DISK_PRESSURE, "disk pressure"),
+    ("MemoryPressure", Code::NODE_MEMORY_PRESSURE, "memory pressure"),
+    ("PIDPressure", Code::NODE_PID_PRESSURE, "too many processes"),
+    ("NetworkUnavailable", Code::NODE_NETWORK_UNAVAILABLE, "no network for pods"),
+    ("ContainerRuntimeUnhealthy", Code::NODE_PROBLEM, "its container runtime is unhealthy"),
+    ("CorruptDockerOverlay2", Code::NODE_PROBLEM, "Docker's overlay2 is corrupt"),
+    ("KernelDeadlock", Code::NODE_PROBLEM, "its kernel hangs"),
+    ("KubeletUnhealthy", Code::NODE_PROBLEM, "its kubelet is unhealthy"),
+    ("NTPProblem", Code::NODE_PROBLEM, "its clock is not kept"),
+    ("ReadonlyFilesystem", Code::NODE_PROBLEM, "a filesystem has become read-only"),
+    ("XfsShutdown", Code::NODE_PROBLEM, "an XFS filesystem has shut down"),
+    ("FrequentContainerdRestart", Code::NODE_RESTARTS_SERVICES, "containerd is restarted again and again"),
+    ("FrequentDockerRestart", Code::NODE_RESTARTS_SERVICES, "Docker is restarted again and again"),
+    ("FrequentKubeletRestart", Code::NODE_RESTARTS_SERVICES, "its kubelet is restarted again and again"),
 ];
 
 /// Taints of a node that is about to go by design.
@@ -216,7 +209,7 @@ fn pools(look: &mut Look<'_>, nodes: &[&Value]) {
             values.iter().map(|(value, nodes)| format!("{value} on {}", nodes.len())).collect();
         let finding = look
             .finding(
-                "NODE_POOL_MIXED",
+                Code::NODE_POOL_MIXED,
                 fewest[0],
                 format!("pool {pool} has different {what}: {}", listed(&told)),
             )
@@ -241,9 +234,9 @@ fn readiness(look: &mut Look<'_>, node: &Value, heard: Option<Time>) {
         return look.note(format!("Node {}: not ready only {}", node.name(), lasted.lasted()));
     }
     let (code, what) = match ready["status"].str() {
-        "False" => ("NODE_NOT_READY", "not ready"),
-        "" => ("NODE_SILENT", "its kubelet has never said that it is ready"),
-        _ => ("NODE_SILENT", "silent"),
+        "False" => (Code::NODE_NOT_READY, "not ready"),
+        "" => (Code::NODE_SILENT, "its kubelet has never said that it is ready"),
+        _ => (Code::NODE_SILENT, "silent"),
     };
     let why = condition::said(ready);
     let why = if why.is_empty() { why } else { format!(": {why}") };
@@ -269,7 +262,7 @@ fn lease(look: &mut Look<'_>, node: &Value, heard: Option<Time>) {
         look.since(renewed).ago()
     );
     let evidence = Evidence::new("/spec/renewTime", renewed.rfc3339()).expected(format!("about {last}"));
-    let finding = look.finding("NODE_SILENT", node, title).evidence(evidence.on(ObjectRef::of(lease)));
+    let finding = look.finding(Code::NODE_SILENT, node, title).evidence(evidence.on(ObjectRef::of(lease)));
     look.find(finding.remedy("see that the controller manager runs: it should have noticed"));
 }
 
@@ -287,7 +280,7 @@ fn troubles(look: &mut Look<'_>, node: &Value) {
         let said = condition::said(condition);
         let title = format!("{what} {}{}{said}", lasted.lasted(), if said.is_empty() { "" } else { ": " });
         let finding = look
-            .finding(code, node, title)
+            .finding(*code, node, title)
             .about(["Node", node.name(), kind])
             .evidence(condition::evidence(node, kind, "status", "False"));
         look.find(finding);
@@ -304,7 +297,7 @@ fn cordoned(look: &mut Look<'_>, node: &Value) {
         return look.note(format!("Node {}: cordoned {}", node.name(), lasted.lasted()));
     }
     let finding = look
-        .finding("NODE_CORDONED", node, format!("has been cordoned {}", lasted.lasted()))
+        .finding(Code::NODE_CORDONED, node, format!("has been cordoned {}", lasted.lasted()))
         .evidence(Evidence::new("/spec/unschedulable", "true").expected("absent"));
     look.find(finding);
 }
@@ -317,7 +310,7 @@ fn uninitialized(look: &mut Look<'_>, node: &Value) {
     }
     let title = format!("joined {} and no cloud controller has set it up", age.ago());
     let finding = look
-        .finding("NODE_UNINITIALIZED", node, title)
+        .finding(Code::NODE_UNINITIALIZED, node, title)
         .evidence(Evidence::new("/spec/taints", TAINT).expected("absent"));
     look.find(finding);
 }
@@ -331,7 +324,7 @@ fn full(look: &mut Look<'_>, node: &Value) {
         return;
     }
     let finding = look
-        .finding("NODE_FULL", node, format!("runs {pods} pods, and {room} are the most"))
+        .finding(Code::NODE_FULL, node, format!("runs {pods} pods, and {room} are the most"))
         .evidence(Evidence::new("/status/allocatable/pods", room.to_string()));
     look.find(finding);
 }
@@ -352,14 +345,14 @@ fn version(look: &mut Look<'_>, node: &Value, server: Option<u64>, newest: Optio
     let (code, title, expected) = if server.is_some_and(|server| own > server) {
         let title =
             format!("its kubelet {runs} is newer than the API server, 1.{}", server.unwrap_or_default());
-        ("NODE_KUBELET_TOO_NEW", title, format!("1.{newest} or older"))
+        (Code::NODE_KUBELET_TOO_NEW, title, format!("1.{newest} or older"))
     } else if newest.saturating_sub(own) > BEHIND_MAX {
         let behind = newest - own;
         let title = format!(
             "its kubelet {runs} is {behind} minor versions behind the API server, which is at least 1.{newest}; \
              {BEHIND_MAX} are supported"
         );
-        ("NODE_KUBELET_TOO_OLD", title, format!("1.{} or later", newest - BEHIND_MAX))
+        (Code::NODE_KUBELET_TOO_OLD, title, format!("1.{} or later", newest - BEHIND_MAX))
     } else {
         return;
     };

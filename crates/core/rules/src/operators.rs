@@ -3,10 +3,10 @@
 //! They all say it alike, by a condition; so a row names the resource, the condition and the status that means trouble.
 
 use object::{ObjectExt, Value};
-use report::Evidence;
+use report::{Rule, Code, Evidence};
 use view::View;
 
-use crate::catalogue::{Check, Layer, Rule, Stage};
+use crate::catalogue::{Check, Layer, Stage};
 use crate::look::Look;
 use crate::{Parameter, condition};
 
@@ -20,43 +20,39 @@ pub(crate) const CHECK: Check = Check {
     reads: RESOURCES,
     explains: &[],
     rules: &[
-        Rule::fails("ALERTING_NOT_READY", "Prometheus or Alertmanager does not run as asked for")
-            .matters("whatever breaks now, nobody is told", DESCRIBE),
-        Rule::fails("APPLICATION_DEGRADED", "Argo CD finds an application degraded").matters(
+        Rule::new(Code::ALERTING_NOT_READY).matters("whatever breaks now, nobody is told", DESCRIBE),
+        Rule::new(Code::APPLICATION_DEGRADED).matters(
             "a part of what was deployed does not work",
             &["kubectl -n {namespace} describe application {name}"],
         ),
-        Rule::fails("BACKUP_FAILED", "Velero's newest backup of a schedule failed").matters(
+        Rule::new(Code::BACKUP_FAILED).matters(
             "what is lost now cannot be brought back as it was",
             &["velero -n {namespace} backup describe {name}"],
         ),
-        Rule::fails("BACKUP_LOCATION_UNAVAILABLE", "Velero cannot reach where it keeps backups").matters(
+        Rule::new(Code::BACKUP_LOCATION_UNAVAILABLE).matters(
             "no backup is made, and none can be restored",
             &["velero -n {namespace} backup-location get {name}"],
         ),
-        Rule::fails("CERTIFICATE_NOT_READY", "cert-manager cannot issue or renew a certificate").matters(
+        Rule::new(Code::CERTIFICATE_NOT_READY).matters(
             "whoever uses it has none, or one that expires",
             &["kubectl -n {namespace} describe certificate {name}"],
         ),
-        Rule::fails("DATABASE_NOT_READY", "a database that an operator runs is not ready")
-            .matters("what stores its data there fails", DESCRIBE),
-        Rule::fails("INFERENCE_NOT_READY", "a model is not served")
+        Rule::new(Code::DATABASE_NOT_READY).matters("what stores its data there fails", DESCRIBE),
+        Rule::new(Code::INFERENCE_NOT_READY)
             .matters("requests to it fail", &["kubectl -n {namespace} describe inferenceservice {name}"]),
-        Rule::fails("ISSUER_NOT_READY", "cert-manager cannot use an issuer").matters(
+        Rule::new(Code::ISSUER_NOT_READY).matters(
             "no certificate of it is issued or renewed",
             &["kubectl -n {namespace} describe issuer {name}"],
         ),
-        Rule::fails("MACHINE_NOT_READY", "a machine that was ordered has not joined as a node")
-            .matters("pods wait for its room", DESCRIBE),
-        Rule::fails("OPERATOR_DEGRADED", "a part of the platform is degraded, as its operator says")
+        Rule::new(Code::MACHINE_NOT_READY).matters("pods wait for its room", DESCRIBE),
+        Rule::new(Code::OPERATOR_DEGRADED)
             .matters("what depends on it may fail, and the platform cannot be upgraded", DESCRIBE),
-        Rule::fails("RELEASE_NOT_READY", "Flux cannot bring the cluster to what is declared")
+        Rule::new(Code::RELEASE_NOT_READY)
             .matters("the cluster runs something else than what its repository says", DESCRIBE),
-        Rule::fails("SCALER_NOT_READY", "KEDA cannot scale a workload")
+        Rule::new(Code::SCALER_NOT_READY)
             .matters("the number of replicas stays as it is, whatever the load", DESCRIBE),
-        Rule::fails("SECRET_NOT_SYNCED", "a secret cannot be read from where it is kept")
-            .matters("whoever uses it has none, or an old one", DESCRIBE),
-        Rule::fails("SNAPSHOT_FAILED", "a snapshot of a volume failed")
+        Rule::new(Code::SECRET_NOT_SYNCED).matters("whoever uses it has none, or an old one", DESCRIBE),
+        Rule::new(Code::SNAPSHOT_FAILED)
             .matters("it cannot be restored", &["kubectl -n {namespace} describe volumesnapshot {name}"]),
     ],
     look,
@@ -68,46 +64,46 @@ const GRACE: Parameter =
     Parameter::duration("grace", "10m", "how long an object may be in another state than asked for");
 
 /// A condition that tells of trouble: the resource, the condition, the status, the code.
-type Row = (&'static str, &'static str, &'static str, &'static str);
+type Row = (&'static str, &'static str, &'static str, Code);
 
 const ROWS: &[Row] = &[
-    ("alertmanagers.monitoring.coreos.com", "Available", "False", "ALERTING_NOT_READY"),
-    ("prometheuses.monitoring.coreos.com", "Available", "False", "ALERTING_NOT_READY"),
-    ("certificates.cert-manager.io", "Ready", "False", "CERTIFICATE_NOT_READY"),
-    ("issuers.cert-manager.io", "Ready", "False", "ISSUER_NOT_READY"),
-    ("clusterissuers.cert-manager.io", "Ready", "False", "ISSUER_NOT_READY"),
-    ("clusters.postgresql.cnpg.io", "Ready", "False", "DATABASE_NOT_READY"),
-    ("kafkas.kafka.strimzi.io", "Ready", "False", "DATABASE_NOT_READY"),
-    ("rabbitmqclusters.rabbitmq.com", "AllReplicasReady", "False", "DATABASE_NOT_READY"),
-    ("inferenceservices.serving.kserve.io", "Ready", "False", "INFERENCE_NOT_READY"),
-    ("nodeclaims.karpenter.sh", "Registered", "False", "MACHINE_NOT_READY"),
-    ("machines.cluster.x-k8s.io", "Ready", "False", "MACHINE_NOT_READY"),
-    ("clusteroperators.config.openshift.io", "Available", "False", "OPERATOR_DEGRADED"),
-    ("clusteroperators.config.openshift.io", "Degraded", "True", "OPERATOR_DEGRADED"),
-    ("machineconfigpools.machineconfiguration.openshift.io", "Degraded", "True", "OPERATOR_DEGRADED"),
-    ("helmreleases.helm.toolkit.fluxcd.io", "Ready", "False", "RELEASE_NOT_READY"),
-    ("kustomizations.kustomize.toolkit.fluxcd.io", "Ready", "False", "RELEASE_NOT_READY"),
-    ("gitrepositories.source.toolkit.fluxcd.io", "Ready", "False", "RELEASE_NOT_READY"),
-    ("scaledobjects.keda.sh", "Ready", "False", "SCALER_NOT_READY"),
-    ("externalsecrets.external-secrets.io", "Ready", "False", "SECRET_NOT_SYNCED"),
-    ("secretstores.external-secrets.io", "Ready", "False", "SECRET_NOT_SYNCED"),
-    ("clustersecretstores.external-secrets.io", "Ready", "False", "SECRET_NOT_SYNCED"),
+    ("alertmanagers.monitoring.coreos.com", "Available", "False", Code::ALERTING_NOT_READY),
+    ("prometheuses.monitoring.coreos.com", "Available", "False", Code::ALERTING_NOT_READY),
+    ("certificates.cert-manager.io", "Ready", "False", Code::CERTIFICATE_NOT_READY),
+    ("issuers.cert-manager.io", "Ready", "False", Code::ISSUER_NOT_READY),
+    ("clusterissuers.cert-manager.io", "Ready", "False", Code::ISSUER_NOT_READY),
+    ("clusters.postgresql.cnpg.io", "Ready", "False", Code::DATABASE_NOT_READY),
+    ("kafkas.kafka.strimzi.io", "Ready", "False", Code::DATABASE_NOT_READY),
+    ("rabbitmqclusters.rabbitmq.com", "AllReplicasReady", "False", Code::DATABASE_NOT_READY),
+    ("inferenceservices.serving.kserve.io", "Ready", "False", Code::INFERENCE_NOT_READY),
+    ("nodeclaims.karpenter.sh", "Registered", "False", Code::MACHINE_NOT_READY),
+    ("machines.cluster.x-k8s.io", "Ready", "False", Code::MACHINE_NOT_READY),
+    ("clusteroperators.config.openshift.io", "Available", "False", Code::OPERATOR_DEGRADED),
+    ("clusteroperators.config.openshift.io", "Degraded", "True", Code::OPERATOR_DEGRADED),
+    ("machineconfigpools.machineconfiguration.openshift.io", "Degraded", "True", Code::OPERATOR_DEGRADED),
+    ("helmreleases.helm.toolkit.fluxcd.io", "Ready", "False", Code::RELEASE_NOT_READY),
+    ("kustomizations.kustomize.toolkit.fluxcd.io", "Ready", "False", Code::RELEASE_NOT_READY),
+    ("gitrepositories.source.toolkit.fluxcd.io", "Ready", "False", Code::RELEASE_NOT_READY),
+    ("scaledobjects.keda.sh", "Ready", "False", Code::SCALER_NOT_READY),
+    ("externalsecrets.external-secrets.io", "Ready", "False", Code::SECRET_NOT_SYNCED),
+    ("secretstores.external-secrets.io", "Ready", "False", Code::SECRET_NOT_SYNCED),
+    ("clustersecretstores.external-secrets.io", "Ready", "False", Code::SECRET_NOT_SYNCED),
 ];
 
 /// A field that tells of trouble: the resource, the path, the values, the code.
-const FIELDS: &[(&str, &[&str], &[&str], &str)] = &[
-    ("applications.argoproj.io", &["status", "health", "status"], &["Degraded"], "APPLICATION_DEGRADED"),
+const FIELDS: &[(&str, &[&str], &[&str], Code)] = &[
+    ("applications.argoproj.io", &["status", "health", "status"], &["Degraded"], Code::APPLICATION_DEGRADED),
     (
         "backupstoragelocations.velero.io",
         &["status", "phase"],
         &["Unavailable"],
-        "BACKUP_LOCATION_UNAVAILABLE",
+        Code::BACKUP_LOCATION_UNAVAILABLE,
     ),
     (
         "backups.velero.io",
         &["status", "phase"],
         &["Failed", "PartiallyFailed", "FailedValidation"],
-        "BACKUP_FAILED",
+        Code::BACKUP_FAILED,
     ),
 ];
 
@@ -147,7 +143,7 @@ fn look(look: &mut Look<'_>) {
     }
     for (resource, kind, wrong, code) in ROWS {
         for object in look.view().list(*resource).filter(|object| !object.is_deleting()) {
-            judge(look, object, kind, wrong, code);
+            judge(look, object, kind, wrong, *code);
         }
     }
     for (resource, path, wrong, code) in FIELDS {
@@ -159,7 +155,7 @@ fn look(look: &mut Look<'_>) {
                 let said = if message.is_empty() { object["status"]["failureReason"].str() } else { message };
                 let title = format!("{}{}{said}", value.str(), if said.is_empty() { "" } else { ": " });
                 let evidence = Evidence::new(format!("/{}", path.join("/")), value.str());
-                look.find(look.finding(code, object, title).evidence(evidence));
+                look.find(look.finding(*code, object, title).evidence(evidence));
             }
         }
     }
@@ -168,12 +164,12 @@ fn look(look: &mut Look<'_>) {
         if !error.is_empty() && !snapshot["status"]["readyToUse"].bool() {
             let said = error["message"].as_str().unwrap_or("no reason is given");
             let evidence = Evidence::new("/status/error/message", said).expected("absent");
-            look.find(look.finding("SNAPSHOT_FAILED", snapshot, said).evidence(evidence));
+            look.find(look.finding(Code::SNAPSHOT_FAILED, snapshot, said).evidence(evidence));
         }
     }
 }
 
-fn judge(look: &mut Look<'_>, object: &Value, kind: &str, wrong: &str, code: &str) {
+fn judge(look: &mut Look<'_>, object: &Value, kind: &str, wrong: &str, code: Code) {
     let condition = object.condition(kind);
     let is_old = condition["observedGeneration"].as_i64().is_some_and(|seen| seen < object.generation());
     if condition["status"] != wrong || is_old || object["spec"]["suspend"].bool() {

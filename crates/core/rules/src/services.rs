@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use object::{ObjectExt, Selector, Value};
-use report::{Evidence, ObjectRef};
+use report::{Rule, Code, Evidence, ObjectRef};
 
 use crate::Parameter;
-use crate::catalogue::{Check, Layer, Rule, Stage};
+use crate::catalogue::{Check, Layer, Stage};
 use crate::condition;
 use crate::look::Look;
 use crate::property::is_live;
@@ -30,20 +30,20 @@ pub(crate) const CHECK: Check = Check {
     ],
     explains: &[],
     rules: &[
-        Rule::warns("POLICY_BLOCKS_NAMES", "a network policy keeps pods from asking for names")
+        Rule::new(Code::POLICY_BLOCKS_NAMES)
         .see("concepts/services-networking/network-policies")
         .matters(
             "nothing that they call by name can be reached",
             &["allow egress to port 53, UDP and TCP, of the cluster's DNS"],
         ),
-        Rule::warns("POLICY_SELECTS_NOTHING", "a network policy selects no pod and no workload")
+        Rule::new(Code::POLICY_SELECTS_NOTHING)
         .see("concepts/services-networking/network-policies")
         .drift()
         .matters(
             "whom it should protect is open to all",
             &["compare its podSelector with the labels of the pods it is for", "or delete it"],
         ),
-        Rule::fails("SERVICE_ENDPOINTS_STALE", "pods that have long been ready are no endpoints of their Service")
+        Rule::new(Code::SERVICE_ENDPOINTS_STALE)
         .matters(
             "whoever calls it gets fewer pods than there are, or pods that are gone",
             &[
@@ -51,7 +51,7 @@ pub(crate) const CHECK: Check = Check {
                 "kubectl -n {namespace} get endpointslices -l kubernetes.io/service-name={name}",
             ],
         ),
-        Rule::fails("SERVICE_NO_ADDRESS", "a load balancer has no address")
+        Rule::new(Code::SERVICE_NO_ADDRESS)
         .see("concepts/services-networking/service")
         .matters(
             "nobody outside the cluster reaches the Service",
@@ -61,19 +61,16 @@ pub(crate) const CHECK: Check = Check {
                  own",
             ],
         ),
-        Rule::fails("SERVICE_NO_ENDPOINTS", "a Service has ready pods, and no endpoints").matters(
+        Rule::new(Code::SERVICE_NO_ENDPOINTS).matters(
         "whoever calls it is refused",
         &["see that the endpointslice controller of the controller manager runs and keeps up"],
     ),
-        Rule::fails(
-        "SERVICE_PORT_UNSERVED",
-        "pods are ready, but none has the port that a Service names",
-    )
+        Rule::new(Code::SERVICE_PORT_UNSERVED)
     .matters(
         "whoever calls this port is refused",
         &["name the port in the containers of the pods, or correct targetPort in the Service"],
     ),
-        Rule::warns("SERVICE_SELECTS_NOTHING", "a Service selects no pod and no workload")
+        Rule::new(Code::SERVICE_SELECTS_NOTHING)
         .drift()
         .matters(
             "whoever calls it is refused",
@@ -118,7 +115,7 @@ fn address(look: &mut Look<'_>, service: &Value) {
         return;
     }
     let finding = look
-        .finding("SERVICE_NO_ADDRESS", service, format!("has waited for an address {}", waited.lasted()))
+        .finding(Code::SERVICE_NO_ADDRESS, service, format!("has waited for an address {}", waited.lasted()))
         .evidence(Evidence::new("/status/loadBalancer", "empty").expected("an address"));
     look.find(finding);
 }
@@ -136,7 +133,7 @@ fn leads_somewhere(look: &mut Look<'_>, service: &Value) {
                 let number = port["port"].int();
                 let title = format!("port {number} leads to port {target} of its pods, which none has");
                 let finding = look
-                    .finding("SERVICE_PORT_UNSERVED", service, title)
+                    .finding(Code::SERVICE_PORT_UNSERVED, service, title)
                     .evidence(Evidence::new("/spec/ports", format!("{number} → {target}")));
                 look.find(finding);
             }
@@ -166,7 +163,7 @@ fn left_out(look: &mut Look<'_>, service: &Value) {
     let title = format!("leaves out {}", plural(missing.len() as u64, "ready pod"));
     let known: Vec<&str> = endpoints.into_iter().collect();
     let finding = look
-        .finding("SERVICE_ENDPOINTS_STALE", service, title)
+        .finding(Code::SERVICE_ENDPOINTS_STALE, service, title)
         .affecting(missing.into_iter().map(ObjectRef::of))
         .evidence(Evidence::new("endpoints", listed(&known)));
     look.find(finding);
@@ -183,7 +180,7 @@ fn nobody(look: &mut Look<'_>, service: &Value) {
     if ready > 0 {
         let title = format!("has no endpoint, although it selects {}", plural(ready, "ready pod"));
         let evidence = Evidence::new("/spec/selector", selected);
-        return look.find(look.finding("SERVICE_NO_ENDPOINTS", service, title).evidence(evidence));
+        return look.find(look.finding(Code::SERVICE_NO_ENDPOINTS, service, title).evidence(evidence));
     }
     let name = service.full_name();
     if !pods.is_empty() {
@@ -201,7 +198,7 @@ fn nobody(look: &mut Look<'_>, service: &Value) {
         return;
     }
     let finding = look
-        .finding("SERVICE_SELECTS_NOTHING", service, "its selector matches no pod and no workload")
+        .finding(Code::SERVICE_SELECTS_NOTHING, service, "its selector matches no pod and no workload")
         .evidence(Evidence::new("/spec/selector", selected).expected("labels of pods"));
     look.find(finding);
 }
@@ -220,7 +217,7 @@ fn selects_somebody(look: &mut Look<'_>, policy: &Value) {
         return;
     }
     let finding = look
-        .finding("POLICY_SELECTS_NOTHING", policy, "its podSelector matches no pod and no workload")
+        .finding(Code::POLICY_SELECTS_NOTHING, policy, "its podSelector matches no pod and no workload")
         .evidence(Evidence::new("/spec/podSelector", object::json::to_string(selector)));
     look.find(finding);
 }
@@ -258,7 +255,7 @@ fn names(look: &mut Look<'_>, namespace: &str) {
         }
         let title = format!("keeps Pod {pod} from asking for names: no rule lets it reach port 53");
         let finding = look
-            .finding("POLICY_BLOCKS_NAMES", first, title)
+            .finding(Code::POLICY_BLOCKS_NAMES, first, title)
             .evidence(Evidence::new("/spec/policyTypes", "Egress").expected("a rule for port 53"));
         look.find(finding);
     }

@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use object::{ObjectExt, Value};
-use report::Evidence;
+use report::{Rule, Code, Evidence};
 
-use crate::catalogue::{Check, Layer, Rule, Stage};
+use crate::catalogue::{Check, Layer, Stage};
 use crate::look::{Look, Lookup};
 use crate::words::listed;
 use crate::workload::{self, Template, WITH_TEMPLATES, with_templates};
@@ -34,41 +34,36 @@ pub(crate) const CHECK: Check = Check {
     ],
     explains: &[],
     rules: &[
-        Rule::warns("ACCOUNT_MISSING", "a workload's service account does not exist")
+        Rule::new(Code::ACCOUNT_MISSING)
             .see("concepts/security/service-accounts")
             .matters("no new pod of it is made", &["create the account, or correct serviceAccountName"]),
-        Rule::warns("BINDING_ROLE_MISSING", "a binding gives a role that does not exist")
-            .see("reference/access-authn-authz/rbac")
-            .drift()
-            .matters(
-                "whoever is bound has fewer rights than meant, and whoever creates the role gives them more",
-                &["create the role, or delete the binding"],
-            ),
-        Rule::warns("CONFIG_EDITED", "a ConfigMap differs from what was last applied").drift().matters(
+        Rule::new(Code::BINDING_ROLE_MISSING).see("reference/access-authn-authz/rbac").drift().matters(
+            "whoever is bound has fewer rights than meant, and whoever creates the role gives them more",
+            &["create the role, or delete the binding"],
+        ),
+        Rule::new(Code::CONFIG_EDITED).drift().matters(
             "the next kubectl apply or release undoes it without a word",
             &["kubectl -n {namespace} get configmap {name} -o yaml", "put the change where the rest is kept"],
         ),
-        Rule::warns("CONFIG_MAP_MISSING", "a workload reads a ConfigMap that does not exist")
+        Rule::new(Code::CONFIG_MAP_MISSING)
             .matters(NEXT, &["create it, or correct the name in the template"]),
-        Rule::warns("LABEL_GONE", "nodes are selected by a label that Kubernetes does not set any more")
+        Rule::new(Code::LABEL_GONE)
             .see("reference/labels-annotations-taints")
             .drift()
             .matters("it selects no node, so whatever it is for does nothing", &["use the label of today"]),
-        Rule::warns("PRIORITY_CLASS_MISSING", "a workload's priority class does not exist")
+        Rule::new(Code::PRIORITY_CLASS_MISSING)
             .see("concepts/scheduling-eviction/pod-priority-preemption")
             .matters("no new pod of it is made", &["create the class, or correct priorityClassName"]),
-        Rule::warns("PULL_SECRET_MISSING", "a workload's pull secret does not exist")
-            .see("concepts/containers/images")
-            .matters(
-                "images that need it cannot be pulled on another node",
-                &["create it, or take it out of the template"],
-            ),
-        Rule::warns("RUNTIME_CLASS_MISSING", "a workload's runtime class does not exist")
+        Rule::new(Code::PULL_SECRET_MISSING).see("concepts/containers/images").matters(
+            "images that need it cannot be pulled on another node",
+            &["create it, or take it out of the template"],
+        ),
+        Rule::new(Code::RUNTIME_CLASS_MISSING)
             .matters("no new pod of it is made", &["create the class, or correct runtimeClassName"]),
-        Rule::warns("SECRET_MISSING", "a workload reads a Secret that does not exist")
+        Rule::new(Code::SECRET_MISSING)
             .see("concepts/configuration/secret")
             .matters(NEXT, &["create it, or correct the name in the template"]),
-        Rule::warns("STATEFULSET_SERVICE_MISSING", "a StatefulSet's Service does not exist")
+        Rule::new(Code::STATEFULSET_SERVICE_MISSING)
             .see("concepts/workloads/controllers/statefulset")
             .matters(
                 "its pods have no names by which they find each other",
@@ -84,23 +79,23 @@ const NEXT: &str = "pods that run go on; the next one does not start";
 /// A name in a pod's spec: its path, the resource, whether that lies in the pod's namespace, the code.
 ///
 /// `*` stands for each item of a list. A reference beside which `optional: true` stands may lead nowhere.
-const NAMES: &[(&str, &str, bool, &str)] = &[
-    ("serviceAccountName", "serviceaccounts", true, "ACCOUNT_MISSING"),
-    ("priorityClassName", "priorityclasses.scheduling.k8s.io", false, "PRIORITY_CLASS_MISSING"),
-    ("runtimeClassName", "runtimeclasses.node.k8s.io", false, "RUNTIME_CLASS_MISSING"),
-    ("imagePullSecrets.*.name", "secrets", true, "PULL_SECRET_MISSING"),
-    ("volumes.*.configMap.name", "configmaps", true, "CONFIG_MAP_MISSING"),
-    ("volumes.*.projected.sources.*.configMap.name", "configmaps", true, "CONFIG_MAP_MISSING"),
-    ("containers.*.envFrom.*.configMapRef.name", "configmaps", true, "CONFIG_MAP_MISSING"),
-    ("containers.*.env.*.valueFrom.configMapKeyRef.name", "configmaps", true, "CONFIG_MAP_MISSING"),
-    ("initContainers.*.envFrom.*.configMapRef.name", "configmaps", true, "CONFIG_MAP_MISSING"),
-    ("initContainers.*.env.*.valueFrom.configMapKeyRef.name", "configmaps", true, "CONFIG_MAP_MISSING"),
-    ("volumes.*.secret.secretName", "secrets", true, "SECRET_MISSING"),
-    ("volumes.*.projected.sources.*.secret.name", "secrets", true, "SECRET_MISSING"),
-    ("containers.*.envFrom.*.secretRef.name", "secrets", true, "SECRET_MISSING"),
-    ("containers.*.env.*.valueFrom.secretKeyRef.name", "secrets", true, "SECRET_MISSING"),
-    ("initContainers.*.envFrom.*.secretRef.name", "secrets", true, "SECRET_MISSING"),
-    ("initContainers.*.env.*.valueFrom.secretKeyRef.name", "secrets", true, "SECRET_MISSING"),
+const NAMES: &[(&str, &str, bool, Code)] = &[
+    ("serviceAccountName", "serviceaccounts", true, Code::ACCOUNT_MISSING),
+    ("priorityClassName", "priorityclasses.scheduling.k8s.io", false, Code::PRIORITY_CLASS_MISSING),
+    ("runtimeClassName", "runtimeclasses.node.k8s.io", false, Code::RUNTIME_CLASS_MISSING),
+    ("imagePullSecrets.*.name", "secrets", true, Code::PULL_SECRET_MISSING),
+    ("volumes.*.configMap.name", "configmaps", true, Code::CONFIG_MAP_MISSING),
+    ("volumes.*.projected.sources.*.configMap.name", "configmaps", true, Code::CONFIG_MAP_MISSING),
+    ("containers.*.envFrom.*.configMapRef.name", "configmaps", true, Code::CONFIG_MAP_MISSING),
+    ("containers.*.env.*.valueFrom.configMapKeyRef.name", "configmaps", true, Code::CONFIG_MAP_MISSING),
+    ("initContainers.*.envFrom.*.configMapRef.name", "configmaps", true, Code::CONFIG_MAP_MISSING),
+    ("initContainers.*.env.*.valueFrom.configMapKeyRef.name", "configmaps", true, Code::CONFIG_MAP_MISSING),
+    ("volumes.*.secret.secretName", "secrets", true, Code::SECRET_MISSING),
+    ("volumes.*.projected.sources.*.secret.name", "secrets", true, Code::SECRET_MISSING),
+    ("containers.*.envFrom.*.secretRef.name", "secrets", true, Code::SECRET_MISSING),
+    ("containers.*.env.*.valueFrom.secretKeyRef.name", "secrets", true, Code::SECRET_MISSING),
+    ("initContainers.*.envFrom.*.secretRef.name", "secrets", true, Code::SECRET_MISSING),
+    ("initContainers.*.env.*.valueFrom.secretKeyRef.name", "secrets", true, Code::SECRET_MISSING),
 ];
 
 /// Labels of nodes that are gone, with those of today (kubernetes.io, Well-Known Labels; KEP-2067).
@@ -170,7 +165,7 @@ fn references(look: &mut Look<'_>, template: &Template<'_>) {
     if workload.is_deleting() || template.wants == workload::Wants::Ended {
         return;
     }
-    let mut missing: BTreeMap<(&str, &str), String> = BTreeMap::new();
+    let mut missing: BTreeMap<(Code, &str), String> = BTreeMap::new();
     for (path, resource, is_namespaced, code) in NAMES {
         let mut found = Vec::new();
         follow(template.spec, path, &format!("{}/spec", template.pointer()), &mut found);
@@ -182,7 +177,7 @@ fn references(look: &mut Look<'_>, template: &Template<'_>) {
                 format!("whether what {} {} names exists is unknown", workload.kind(), workload.full_name())
             };
             if !is_fine && matches!(look.get(resource, namespace, name, so), Lookup::Absent) {
-                missing.insert((code, name), pointer);
+                missing.insert((*code, name), pointer);
             }
         }
     }
@@ -190,7 +185,7 @@ fn references(look: &mut Look<'_>, template: &Template<'_>) {
     if let Some(service) = of_set.filter(|_| workload.kind() == "StatefulSet") {
         let so = || format!("whether the Service of StatefulSet {} exists is unknown", workload.full_name());
         if matches!(look.get("services", workload.namespace(), service, so), Lookup::Absent) {
-            missing.insert(("STATEFULSET_SERVICE_MISSING", service), "/spec/serviceName".to_owned());
+            missing.insert((Code::STATEFULSET_SERVICE_MISSING, service), "/spec/serviceName".to_owned());
         }
     }
     for ((code, name), path) in missing {
@@ -215,7 +210,7 @@ fn edited(look: &mut Look<'_>, config: &Value) {
     }
     let finding = look
         .finding(
-            "CONFIG_EDITED",
+            Code::CONFIG_EDITED,
             config,
             format!("differs from what was last applied in {}", listed(&changed)),
         )
@@ -237,7 +232,11 @@ fn role(look: &mut Look<'_>, binding: &Value) {
     let so = || format!("whether {kind} {name}, which a binding gives, exists is unknown");
     if matches!(look.get(resource, namespace, name, so), Lookup::Absent) {
         let finding = look
-            .finding("BINDING_ROLE_MISSING", binding, format!("gives {kind} {name}, which does not exist"))
+            .finding(
+                Code::BINDING_ROLE_MISSING,
+                binding,
+                format!("gives {kind} {name}, which does not exist"),
+            )
             .evidence(Evidence::new("/roleRef/name", name).expected("a role that exists"));
         look.find(finding);
     }
@@ -264,7 +263,7 @@ fn labels(look: &mut Look<'_>) {
             }
             let finding = look
                 .finding(
-                    "LABEL_GONE",
+                    Code::LABEL_GONE,
                     object,
                     format!("selects nodes by {label}, which none carries; it is {today} today"),
                 )

@@ -1,18 +1,6 @@
 //! Words for people: spans of time, counts, lists.
 
-use std::time::Duration;
-
-/// Says how long, roughly: `4 minutes`, `25 days`.
-pub(crate) fn span(duration: Duration) -> String {
-    let seconds = duration.as_secs();
-    let (count, unit) = match seconds {
-        0..=119 => (seconds, "second"),
-        120..=7_199 => (seconds / 60, "minute"),
-        7_200..=172_799 => (seconds / 3_600, "hour"),
-        _ => (seconds / 86_400, "day"),
-    };
-    plural(count, unit)
-}
+pub(crate) use report::duration::approximate as span;
 
 /// Longer causes are cut where they say least: in the middle, between who complains and what is wrong.
 const CAUSE_MAX: usize = 260;
@@ -58,15 +46,6 @@ pub(crate) fn listed<T: AsRef<str>>(words: &[T]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn spans_read_well() {
-        let said = [1, 119, 120, 7_199, 7_200, 172_799, 172_800].map(|s| span(Duration::from_secs(s)));
-        assert_eq!(
-            said,
-            ["1 second", "119 seconds", "2 minutes", "119 minutes", "2 hours", "47 hours", "2 days"]
-        );
-    }
 
     #[test]
     fn of_a_long_cause_beginning_and_end_are_kept() {

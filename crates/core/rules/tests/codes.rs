@@ -44,7 +44,7 @@ fn document() -> String {
         page.push_str("| finding | at worst | at | says |\n|---|---|---|---|\n");
         for rule in check.rules {
             let stages: Vec<&str> = check.stages_of(rule).iter().map(|stage| stage.as_str()).collect();
-            let (code, outcome, meaning) = (rule.code, rule.outcome, rule.meaning);
+            let (code, outcome, meaning) = (rule.code, rule.code.outcome(), rule.code.meaning());
             let (stages, source) = (stages.join(", "), check.source_of(rule));
             let _ = writeln!(page, "| [`{code}`]({source}) | {outcome} | {stages} | {meaning} |");
         }
@@ -62,9 +62,9 @@ fn document() -> String {
 
 #[test]
 fn what_a_rule_explains_exists_and_does_not_explain_it_in_turn() {
-    let explained = |code: &str| -> Vec<&str> {
-        let (check, rule) =
-            rules::find_rule(code).unwrap_or_else(|| panic!("{code} is explained and does not exist"));
+    let explained = |code: report::Code| -> Vec<report::Code> {
+        let (check, rule) = rules::find_rule(code.as_str())
+            .unwrap_or_else(|| panic!("{code} is explained and does not exist"));
         check.explains.iter().chain(rule.explains).copied().collect()
     };
     for rule in ALL.iter().flat_map(|check| check.rules) {

@@ -115,7 +115,7 @@ fn each_check_says_what_the_fixtures_expect_and_each_code_is_shown() {
             let results = run(case, &view, before.take().as_ref());
             let worse = results.iter().flat_map(|result| &result.findings).filter(|finding| {
                 let (_, rule) = rules::find_rule(&finding.code).expect("a rule has the code");
-                finding.outcome > rule.outcome
+                finding.outcome > rule.code.outcome()
             });
             understated.extend(worse.map(|finding| finding.code.clone()));
             shown.extend(
@@ -131,9 +131,9 @@ fn each_check_says_what_the_fixtures_expect_and_each_code_is_shown() {
     });
     assert!(understated.is_empty(), "findings do worse than their rules say: {understated:?}");
     // Manifests are validated by an API server, which the tests of the command line have.
-    shown.extend(rules::manifests::CHECK.rules.iter().map(|rule| rule.code.to_owned()));
+    shown.extend(rules::manifests::CHECK.rules.iter().map(|rule| rule.code.to_string()));
     let declared: BTreeSet<String> =
-        rules::ALL.iter().flat_map(|check| check.rules).map(|rule| rule.code.to_owned()).collect();
+        rules::ALL.iter().flat_map(|check| check.rules).map(|rule| rule.code.to_string()).collect();
     let difference: Vec<&String> = declared.symmetric_difference(&shown).collect();
     assert!(difference.is_empty(), "declared but never shown, or shown but not declared: {difference:?}");
 }

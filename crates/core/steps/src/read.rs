@@ -283,7 +283,7 @@ fn read_rule(node: &Node<'_>) -> Read<String> {
     }
     let known = rules::ALL
         .iter()
-        .flat_map(|check| [check.name].into_iter().chain(check.rules.iter().map(|rule| rule.code)));
+        .flat_map(|check| [check.name].into_iter().chain(check.rules.iter().map(|rule| rule.code.as_str())));
     let known: Vec<&str> = known.collect();
     let meant = document::nearest(name, &known).map(|meant| format!("; did you mean {meant:?}?"));
     Err(node.error(format!("the catalogue has no check and no rule {name:?}{}", meant.unwrap_or_default())))

@@ -88,9 +88,9 @@ fn of(action: &Action) -> Vec<Right> {
         }
         Action::Check { rules, .. } => {
             let checks = rules::ALL.iter().filter(|check| {
-                rules
-                    .iter()
-                    .any(|wanted| check.name == wanted || check.rules.iter().any(|rule| rule.code == wanted))
+                rules.iter().any(|wanted| {
+                    check.name == wanted || check.rules.iter().any(|rule| rule.code.as_str() == wanted)
+                })
             });
             checks
                 .flat_map(|check| check.reads)

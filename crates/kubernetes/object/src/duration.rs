@@ -74,6 +74,12 @@ impl GoDuration {
         signed.map(|nanos| Self { nanos }).ok_or_else(invalid)
     }
 
+    /// Parses a timeout, a delay or an interval. A negative duration is invalid.
+    pub fn parse_non_negative(text: &str) -> Result<Duration, DurationError> {
+        let nanos = u64::try_from(Self::parse(text)?.nanos);
+        nanos.map(Duration::from_nanos).map_err(|_| DurationError::Invalid(text.to_owned()))
+    }
+
     /// Gives the nanoseconds.
     pub const fn as_nanos(self) -> i64 {
         self.nanos

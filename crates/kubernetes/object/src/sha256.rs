@@ -86,7 +86,7 @@ fn compress(state: [u32; 8], block: &[u8]) -> [u32; 8] {
 
 #[cfg(test)]
 mod tests {
-    use super::hex;
+    use super::sha256_hex;
 
     #[test]
     fn digests_are_those_of_the_standard() {

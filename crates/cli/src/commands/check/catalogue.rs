@@ -30,7 +30,7 @@ fn text(checks: &[&Check]) -> String {
             let name = format!("{}.{}", check.name, parameter.name);
             let _ = writeln!(text, "  {name}={}\n      {}", parameter.default, parameter.meaning);
         }
-        let codes: Vec<&str> = check.rules.iter().map(|rule| rule.code).collect();
+        let codes: Vec<&str> = check.rules.iter().map(|rule| rule.code.as_str()).collect();
         let _ = writeln!(text, "  finds {}\n", codes.join(", "));
     }
     text
@@ -47,10 +47,11 @@ fn entry(check: &Check) -> Value {
     let stages =
         |rule: &Rule| -> Vec<&str> { check.stages_of(rule).iter().map(|stage| stage.as_str()).collect() };
     let code = |rule: &Rule| {
-        let outcome = rule.outcome.to_string();
+        let outcome = rule.code.outcome().to_string();
+        let explains: Vec<&str> = rule.explains.iter().map(|code| code.as_str()).collect();
         json!({
-            "name": rule.code, "meaning": rule.meaning, "outcome": outcome, "stages": stages(rule), "why": rule.why,
-            "remedy": rule.remedy, "explains": rule.explains, "source": check.source_of(rule),
+            "name": rule.code.as_str(), "meaning": rule.code.meaning(), "outcome": outcome, "stages": stages(rule), "why": rule.why,
+            "remedy": rule.remedy, "explains": explains, "source": check.source_of(rule),
         })
     };
     let codes: Vec<Value> = check.rules.iter().map(code).collect();

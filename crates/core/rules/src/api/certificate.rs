@@ -2,7 +2,7 @@
 
 use base64ct::{Base64, Encoding};
 use object::Value;
-use report::{Evidence, ObjectRef};
+use report::{Code, Evidence, ObjectRef};
 
 use super::EXPIRY_WARN;
 use crate::look::Look;
@@ -15,9 +15,9 @@ pub(super) fn judge(look: &mut Look<'_>, object: &Value, what: &str, (bundle, po
     let Ok(read) = certificate::read(&pem) else { return };
     let until = read.not_after;
     let (code, title) = if until < look.latest() {
-        ("API_CERTIFICATE_EXPIRED", format!("{what}: its caBundle expired at {until}"))
+        (Code::API_CERTIFICATE_EXPIRED, format!("{what}: its caBundle expired at {until}"))
     } else if until < look.now() + look.duration(&EXPIRY_WARN) {
-        ("API_CERTIFICATE_EXPIRES_SOON", format!("{what}: its caBundle expires at {until}"))
+        (Code::API_CERTIFICATE_EXPIRES_SOON, format!("{what}: its caBundle expires at {until}"))
     } else {
         return;
     };

@@ -1,7 +1,7 @@
 //! Extensions of the API: aggregated APIs and custom resources.
 
 use object::{ObjectExt, Value};
-use report::{Evidence, ObjectRef};
+use report::{Code, Evidence, ObjectRef};
 
 use super::webhooks::unanswered;
 use super::{GRACE, certificate};
@@ -22,7 +22,7 @@ pub(super) fn judge(look: &mut Look<'_>) {
         if let Some(why) = unanswered(look, definition, &webhook["service"]) {
             let title = format!("objects in another version cannot be converted: {why}");
             let evidence = Evidence::new("/spec/conversion/webhook/clientConfig/service", why);
-            look.find(look.finding("DEFINITION_REFUSED", definition, title).evidence(evidence));
+            look.find(look.finding(Code::DEFINITION_REFUSED, definition, title).evidence(evidence));
         }
     }
 }
@@ -45,7 +45,7 @@ fn aggregated(look: &mut Look<'_>, service: &Value) {
     });
     let title = format!("does not answer {}: {}", lasted.lasted(), condition::said(condition));
     let finding = look
-        .finding("API_UNAVAILABLE", service, title)
+        .finding(Code::API_UNAVAILABLE, service, title)
         .affecting(namespaces.chain(autoscalers).map(ObjectRef::of))
         .evidence(condition::evidence(service, "Available", "status", "True"));
     look.find(finding);
@@ -58,7 +58,7 @@ fn definition(look: &mut Look<'_>, definition: &Value) {
         if condition["status"] == "False" && !lasted.is_within(look.duration(&GRACE)) {
             let title = format!("not served {}: {}", lasted.lasted(), condition::said(condition));
             let evidence = condition::evidence(definition, kind, "status", "True");
-            return look.find(look.finding("DEFINITION_REFUSED", definition, title).evidence(evidence));
+            return look.find(look.finding(Code::DEFINITION_REFUSED, definition, title).evidence(evidence));
         }
     }
     let versions = definition["spec"]["versions"].items();
@@ -71,6 +71,6 @@ fn definition(look: &mut Look<'_>, definition: &Value) {
             "/status/storedVersions",
             object::json::to_string(&definition["status"]["storedVersions"]),
         );
-        look.find(look.finding("DEFINITION_VERSION_LOST", definition, title).evidence(evidence));
+        look.find(look.finding(Code::DEFINITION_VERSION_LOST, definition, title).evidence(evidence));
     }
 }

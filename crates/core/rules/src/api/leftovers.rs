@@ -1,7 +1,7 @@
 //! What hangs: namespaces in deletion, requests for certificates that nobody answers, leases that nobody renews.
 
 use object::{ObjectExt, Value};
-use report::{Evidence, Outcome};
+use report::{Code, Evidence, Outcome};
 
 use super::{DELETION_FAIL, DELETION_WARN};
 use crate::condition;
@@ -41,7 +41,7 @@ fn namespace(look: &mut Look<'_>, namespace: &Value) {
     let said = condition::said(told);
     let title = format!("was deleted {}{}{said}", waited.ago(), if said.is_empty() { "" } else { ": " });
     let mut finding = look
-        .finding("NAMESPACE_STUCK", namespace, title)
+        .finding(Code::NAMESPACE_STUCK, namespace, title)
         .evidence(Evidence::new("/status/phase", namespace.phase()).expected("gone"));
     if !waited.has_reached(look.duration(&DELETION_FAIL)) {
         finding.outcome = Outcome::Warn;
@@ -59,7 +59,7 @@ fn request(look: &mut Look<'_>, request: &Value) {
     }
     let title = format!("{} has waited {} for an answer", request["spec"]["username"].str(), waited.lasted());
     let finding = look
-        .finding("SIGNING_REQUEST_PENDING", request, title)
+        .finding(Code::SIGNING_REQUEST_PENDING, request, title)
         .evidence(Evidence::new("/spec/signerName", signer).expected("Approved or Denied"));
     look.find(finding);
 }
@@ -74,7 +74,7 @@ fn leader(look: &mut Look<'_>, lease: &Value) {
     }
     let title = format!("its lease was renewed {} for the last time", look.since(renewed).ago());
     let finding = look
-        .finding("CONTROLLER_SILENT", lease, title)
+        .finding(Code::CONTROLLER_SILENT, lease, title)
         .evidence(Evidence::new("/spec/renewTime", renewed.rfc3339()).expected(format!("about {last}")));
     look.find(finding);
 }

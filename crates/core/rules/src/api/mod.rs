@@ -6,8 +6,10 @@ mod leftovers;
 mod webhooks;
 
 use crate::Parameter;
-use crate::catalogue::{Check, Layer, Rule, Stage};
+use crate::catalogue::{Check, Layer, Stage};
+use report::Rule;
 use crate::look::Look;
+use report::Code;
 
 pub(crate) const CHECK: Check = Check {
     name: "api-health",
@@ -30,43 +32,34 @@ pub(crate) const CHECK: Check = Check {
     ],
     explains: &[],
     rules: &[
-        Rule::warns(
-            "API_CERTIFICATE_EXPIRES_SOON",
-            "the certificate by which an extension of the API is trusted expires soon",
-        )
+        Rule::new(Code::API_CERTIFICATE_EXPIRES_SOON)
         .drift()
         .matters(CERTIFICATE, RENEW),
-        Rule::fails(
-            "API_CERTIFICATE_EXPIRED",
-            "the certificate by which an extension of the API is trusted has expired",
-        )
+        Rule::new(Code::API_CERTIFICATE_EXPIRED)
         .matters(CERTIFICATE, RENEW),
-        Rule::fails("API_UNAVAILABLE", "an aggregated API does not answer")
+        Rule::new(Code::API_UNAVAILABLE)
             .see("concepts/extend-kubernetes/api-extension/apiserver-aggregation")
             .matters(
                 "what it serves is missing, and no namespace can be deleted while it is",
                 &["kubectl describe apiservice {name}", "bring its Service back, or delete the APIService"],
             )
-            .explains(&["AUTOSCALER_NO_METRICS", "NAMESPACE_STUCK"]),
-        Rule::fails("CONTROLLER_SILENT", "no controller manager or scheduler holds its lease")
+            .explains(&[Code::AUTOSCALER_NO_METRICS, Code::NAMESPACE_STUCK]),
+        Rule::new(Code::CONTROLLER_SILENT)
             .see("concepts/architecture/leases")
             .matters(
                 "nothing is created, scheduled or repaired any more",
                 &["see that the component runs, and read its log"],
             ),
-        Rule::fails("DEFINITION_REFUSED", "a custom resource is not served")
+        Rule::new(Code::DEFINITION_REFUSED)
             .see("concepts/extend-kubernetes/api-extension/custom-resources")
             .matters("its objects can be neither read nor written", &["kubectl describe crd {name}"]),
-        Rule::fails(
-            "DEFINITION_VERSION_LOST",
-            "objects may be stored in a version that is not served any more",
-        )
+        Rule::new(Code::DEFINITION_VERSION_LOST)
         .see("tasks/extend-kubernetes/custom-resources/custom-resource-definition-versioning")
         .matters(
             "they cannot be read, and the definition cannot be upgraded",
             &["serve the version again, write every object anew, then take it out of status.storedVersions"],
         ),
-        Rule::fails("NAMESPACE_STUCK", "a namespace was deleted and is still there")
+        Rule::new(Code::NAMESPACE_STUCK)
             .see("concepts/overview/working-with-objects/finalizers")
             .matters(
                 "nothing can be created in it, and its name is taken",
@@ -75,19 +68,19 @@ pub(crate) const CHECK: Check = Check {
                     "see that the controllers of the finalizers named there run",
                 ],
             ),
-        Rule::warns("SIGNING_REQUEST_PENDING", "nobody has approved or denied a request for a certificate")
+        Rule::new(Code::SIGNING_REQUEST_PENDING)
             .see("reference/access-authn-authz/certificate-signing-requests")
             .matters(
                 "a node may not join, or its logs cannot be read",
                 &["kubectl describe csr {name}", "kubectl certificate approve {name}"],
             ),
-        Rule::fails("WEBHOOK_DOWN", "a webhook that must be asked has nobody who answers")
+        Rule::new(Code::WEBHOOK_DOWN)
             .matters(
                 "the API server refuses every request that it is to be asked about",
                 &["bring its Service back, or delete the configuration until it runs"],
             )
-            .explains(&["WORKLOAD_WEBHOOK_DOWN"]),
-        Rule::warns("WEBHOOK_IDLE", "a webhook that may fail has nobody who answers").drift().matters(
+            .explains(&[Code::WORKLOAD_WEBHOOK_DOWN]),
+        Rule::new(Code::WEBHOOK_IDLE).drift().matters(
             "what it should check or change goes through as it is, after a timeout",
             &["bring its Service back, or delete the configuration"],
         ),

@@ -1,7 +1,7 @@
 //! Webhooks: whoever is asked before an object is stored must be there.
 
 use object::{ObjectExt, Value};
-use report::{Evidence, ObjectRef};
+use report::{Code, Evidence, ObjectRef};
 
 use super::{GRACE, certificate};
 use crate::look::{Look, Lookup};
@@ -58,7 +58,7 @@ fn down(look: &mut Look<'_>, configuration: &Value, at: usize, webhook: &Value, 
     let (name, client) = (webhook["name"].str(), &webhook["clientConfig"]["service"]);
     // What `admissionregistration.k8s.io/v1` takes for left out.
     let is_needed = webhook["failurePolicy"].as_str().unwrap_or("Fail") == "Fail";
-    let code = if is_needed { "WEBHOOK_DOWN" } else { "WEBHOOK_IDLE" };
+    let code = if is_needed { Code::WEBHOOK_DOWN } else { Code::WEBHOOK_IDLE };
     let service = ObjectRef::new("v1", "Service", client["namespace"].str(), client["name"].str());
     let refused = refused::find(look).into_iter().filter(|refused| refused.message.contains(name));
     let refused: Vec<ObjectRef> = refused.map(|refused| refused.workload).collect();

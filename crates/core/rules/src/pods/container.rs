@@ -1,7 +1,7 @@
 //! The containers of a pod, each with its status and its role.
 
 use object::{ObjectExt, Time, Value};
-use report::{ObjectRef, Outcome};
+use report::{Code, ObjectRef, Outcome};
 
 use super::symptom::Symptom;
 use crate::age::Age;
@@ -28,7 +28,7 @@ pub(super) struct Place<'p, 'a> {
 
 impl<'a> Place<'_, 'a> {
     /// Begins to tell what the container shows.
-    pub(super) fn symptom(&self, code: &'static str, outcome: Outcome, title: String) -> Symptom<'a> {
+    pub(super) fn symptom(&self, code: Code, outcome: Outcome, title: String) -> Symptom<'a> {
         Symptom::new(self.pod, code, outcome, self.owner, title).subject(self.subject())
     }
 

@@ -1,7 +1,7 @@
 //! Pods on a node: containers that wait, that do not become ready, that are restarted.
 
 use object::{ObjectExt, Value};
-use report::{Evidence, ObjectRef, Outcome};
+use report::{Code, Evidence, ObjectRef, Outcome};
 
 use super::container::{Container, Place, Role, containers, unready, unready_since};
 use super::restarts;
@@ -11,7 +11,7 @@ use crate::events;
 use crate::look::Look;
 use crate::words::{cause, listed};
 
-pub(crate) const STUCK_CREATING: &str = "POD_STUCK_CREATING";
+pub(crate) const STUCK_CREATING: Code = Code::POD_STUCK_CREATING;
 
 /// Reasons that name the image. The first two do not go away by waiting.
 const IMAGE_REASONS: [&str; 7] = [
@@ -90,9 +90,9 @@ fn waiting<'a>(look: &mut Look<'a>, place: Place<'_, 'a>) -> Option<Symptom<'a>>
         return None;
     }
     let code = match reason {
-        _ if is_image => "POD_IMAGE_PULL",
-        _ if START_REASONS.contains(&reason) => "POD_START_ERROR",
-        _ => "POD_WAITING",
+        _ if is_image => Code::POD_IMAGE_PULL,
+        _ if START_REASONS.contains(&reason) => Code::POD_START_ERROR,
+        _ => Code::POD_WAITING,
     };
     let message = container.waiting()["message"].str();
     let image = container.spec["image"].str();
@@ -147,7 +147,7 @@ fn not_ready<'a>(look: &mut Look<'a>, place: Place<'_, 'a>) -> Option<Symptom<'a
     let probe = if container.status["started"] == false { "startupProbe" } else { "readinessProbe" };
     let observed = &container.spec[probe];
     let mut symptom = place
-        .symptom("POD_NOT_READY", Outcome::Fail, title)
+        .symptom(Code::POD_NOT_READY, Outcome::Fail, title)
         .since(since)
         .because("Services send it nothing, and a roll-out or a drain waits for it")
         .evidence(Evidence::new(container.pointer("ready"), "false").expected("true"))
@@ -190,7 +190,7 @@ fn not_restarted<'a>(look: &mut Look<'a>, place: Place<'_, 'a>) -> Option<Sympto
         format!("{} ended {} ({how}) and is not started again: {why_not}", place.subject(), ended.ago());
     Some(
         place
-            .symptom("POD_NOT_READY", Outcome::Fail, title)
+            .symptom(Code::POD_NOT_READY, Outcome::Fail, title)
             .since(since)
             .because("the pod counts as running, and a part of it does nothing")
             .evidence(
@@ -219,7 +219,7 @@ fn stuck_init<'a>(look: &mut Look<'a>, place: Place<'_, 'a>) -> Option<Symptom<'
     }
     let title = format!("{} has run {} and the pod waits for it", place.subject(), ran.lasted());
     Some(
-        place.symptom("POD_INIT_STUCK", Outcome::Fail, title)
+        place.symptom(Code::POD_INIT_STUCK, Outcome::Fail, title)
             .since(started)
             .because("the pod's own containers start only after it; it likely waits for something that does not come")
             .evidence(
@@ -296,9 +296,9 @@ fn gates<'a>(
     let open: Vec<&str> = gates.filter(is_open).collect();
     let lasted = waited.lasted();
     let (code, title) = if open.is_empty() {
-        ("POD_NOT_READY", format!("not ready {lasted} although every container is"))
+        (Code::POD_NOT_READY, format!("not ready {lasted} although every container is"))
     } else {
-        ("POD_READINESS_GATE", format!("not ready {lasted}: gate {} is not met", listed(&open)))
+        (Code::POD_READINESS_GATE, format!("not ready {lasted}: gate {} is not met", listed(&open)))
     };
     let evidence = open.iter().map(|gate| condition_evidence(pod, gate, "status", "True"));
     let mut symptom = Symptom::new(pod, code, Outcome::Fail, owner, title)

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use object::{ObjectExt, Time, Value};
-use report::{Evidence, ObjectRef, Outcome};
+use report::{Code, Evidence, ObjectRef, Outcome};
 
 use super::symptom::Symptom;
 use super::{ENDED_WINDOW, RESTARTS_FAIL, RESTARTS_WINDOW, condition_evidence, container};
@@ -103,7 +103,7 @@ fn of_job<'a>(look: &mut Look<'a>, namespace: &str, name: &str, pods: &[&'a Valu
     let paused = if is_paused { "; its CronJob is suspended" } else { "" };
     let symptom = |pod: &&'a Value| {
         let title = format!("Job {name} failed, {}: {}{paused}", failed["reason"].str(), ending(pod));
-        Symptom::new(pod, "POD_JOB_FAILED", outcome, &owner, title)
+        Symptom::new(pod, Code::POD_JOB_FAILED, outcome, &owner, title)
             .since(since)
             .because("the work was not done, and the Job does not try again")
             .evidence(condition_evidence(job, "Failed", "message", "Complete").on(ObjectRef::of(job)))
@@ -144,7 +144,7 @@ fn leftovers<'a>(look: &mut Look<'a>, owner: &ObjectRef, pods: &[&'a Value]) -> 
     }
     let symptom = |pod: &&'a Value| {
         let title = format!("fails again and again, replaced each time: {}", ending(pod));
-        let mut symptom = Symptom::new(pod, "POD_FAILS_REPEATEDLY", Outcome::Warn, &owner, title)
+        let mut symptom = Symptom::new(pod, Code::POD_FAILS_REPEATEDLY, Outcome::Warn, &owner, title)
             .since(ended_at(pod))
             .because("each replacement meets the same end; the workload is short of replicas and the API is kept busy")
             .command("describe pod", "");
@@ -189,7 +189,7 @@ fn rejected<'a>(look: &mut Look<'a>, controller: &ObjectRef, pods: &[&'a Value])
     let symptom = |pod: &&'a Value| {
         let node = pod.node_name();
         let title = format!("refused by the kubelet of node {node}: {}", ending(pod));
-        Symptom::new(pod, "POD_REJECTED", Outcome::Fail, &owner, title)
+        Symptom::new(pod, Code::POD_REJECTED, Outcome::Fail, &owner, title)
             .since(ended_at(pod))
             .because("the scheduler counts on what the node has no more; each new pod meets the same end")
             .evidence(Evidence::new("/status/reason", pod["status"]["reason"].str()).expected("absent"))
@@ -214,14 +214,14 @@ fn alone<'a>(look: &mut Look<'a>, pod: &'a Value) -> Symptom<'a> {
             // Among all pods of a cluster it is one of many; given alone, it is what somebody asks about.
             let is_alone = look.view().readable_in("pods", pod.namespace()).is_err();
             let outcome = if is_alone { severity(look, since) } else { Outcome::Warn };
-            Symptom::new(pod, "POD_FAILED", outcome, &owner, title)
+            Symptom::new(pod, Code::POD_FAILED, outcome, &owner, title)
                 .because("what it did may not be done any more: what its controller does about it shows only there")
                 .command("describe pod", "")
                 .remedy(format!("look at what {kind} {name} says of it"))
         }
         None => {
             let title = format!("failed and nobody replaces it: {}", ending(pod));
-            Symptom::new(pod, "POD_FAILED", severity(look, since), &owner, title)
+            Symptom::new(pod, Code::POD_FAILED, severity(look, since), &owner, title)
                 .because("it has no controller that would start another, so what it did is not done any more")
                 .command("describe pod", "")
                 .remedy("delete it if it is of no use, or let a controller run it")

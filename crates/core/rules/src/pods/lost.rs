@@ -1,7 +1,7 @@
 //! Pods whose node is gone or silent, and pods that do not finish terminating.
 
 use object::{ObjectExt, Time, Value};
-use report::{Evidence, ObjectRef, Outcome};
+use report::{Code, Evidence, ObjectRef, Outcome};
 
 use super::symptom::Symptom;
 use super::{NODE_GRACE, TERMINATING_FAIL, TERMINATING_WARN, condition_evidence, container};
@@ -30,7 +30,7 @@ pub(super) fn judge<'a>(look: &mut Look<'a>, pod: &'a Value) -> Option<Symptom<'
             let since = container::unready_since(pod).max(last_seen(look, node_name));
             let title = format!("bound to node {node_name}, which does not exist");
             let evidence = Evidence::new("/spec/nodeName", node_name).expected("a node that exists");
-            ("POD_NODE_GONE", title, since, evidence)
+            (Code::POD_NODE_GONE, title, since, evidence)
         }
         Some(node) if is_silent(node) || is_unready(node) && pod.condition("Ready")["status"] == "False" => {
             let since = node.condition("Ready")["lastTransitionTime"].as_time();
@@ -40,7 +40,7 @@ pub(super) fn judge<'a>(look: &mut Look<'a>, pod: &'a Value) -> Option<Symptom<'
                 format!("its node {node_name} is not ready, and takes the pod with it")
             };
             let evidence = condition_evidence(node, "Ready", "status", "True").on(node_ref());
-            ("POD_NODE_LOST", title, since, evidence)
+            (Code::POD_NODE_LOST, title, since, evidence)
         }
         _ if is_lost_by_itself => {
             let title = format!("in an unknown state: its node {node_name} has been silent");
@@ -49,7 +49,7 @@ pub(super) fn judge<'a>(look: &mut Look<'a>, pod: &'a Value) -> Option<Symptom<'
             } else {
                 Evidence::new("/status/reason", "NodeLost").expected("absent")
             };
-            ("POD_NODE_LOST", title, container::unready_since(pod), evidence)
+            (Code::POD_NODE_LOST, title, container::unready_since(pod), evidence)
         }
         _ => return None,
     };
@@ -104,7 +104,7 @@ pub(super) fn terminating<'a>(look: &mut Look<'a>, pod: &'a Value) -> Option<Sym
     };
     let title = format!("terminating past its grace period {}, {held}", late.lasted());
     let owner = workload::of_pod(look.view(), pod);
-    let symptom = Symptom::new(pod, "POD_TERMINATING_STUCK", outcome, &owner, title)
+    let symptom = Symptom::new(pod, Code::POD_TERMINATING_STUCK, outcome, &owner, title)
         .since(Some(due))
         .because("its name, volumes and devices are not free; a StatefulSet or a drain waits for it")
         .evidence(Evidence::new("/metadata/deletionTimestamp", due.rfc3339()).expected("gone by then"));

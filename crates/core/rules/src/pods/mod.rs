@@ -15,9 +15,9 @@ mod schedule;
 mod symptom;
 
 use object::{ObjectExt, Value};
-use report::ObjectRef;
+use report::{Rule, Code, ObjectRef};
 
-use crate::catalogue::{Check, Layer, Rule, Stage};
+use crate::catalogue::{Check, Layer, Stage};
 use crate::condition::evidence as condition_evidence;
 use crate::look::Look;
 use crate::words::plural;
@@ -58,51 +58,37 @@ pub(crate) const CHECK: Check = Check {
         "events",
     ],
     explains: &[
-        "CONFIG_MAP_MISSING",
-        "JOB_FAILED",
-        "NODE_NOT_READY",
-        "NODE_SILENT",
-        "PULL_SECRET_MISSING",
-        "SECRET_MISSING",
-        "WORKLOAD_MISCOUNTED",
-        "WORKLOAD_ROLLOUT_STUCK",
-        "WORKLOAD_UNAVAILABLE",
+        Code::CONFIG_MAP_MISSING,
+        Code::JOB_FAILED,
+        Code::NODE_NOT_READY,
+        Code::NODE_SILENT,
+        Code::PULL_SECRET_MISSING,
+        Code::SECRET_MISSING,
+        Code::WORKLOAD_MISCOUNTED,
+        Code::WORKLOAD_ROLLOUT_STUCK,
+        Code::WORKLOAD_UNAVAILABLE,
     ],
     rules: &[
-        Rule::fails("POD_CONFIG_MISSING", "a ConfigMap, a Secret or a key that the pod reads does not exist"),
-        Rule::fails("POD_CRASH_LOOP", "a container ends again and again")
-            .see("concepts/workloads/pods/pod-lifecycle"),
-        Rule::fails("POD_FAILED", "a pod failed and nobody replaces it")
-            .see("tasks/debug/debug-application/determine-reason-pod-failure"),
-        Rule::warns("POD_FAILS_REPEATEDLY", "a controller's pods fail as soon as they are made"),
-        Rule::fails("POD_IMAGE_PULL", "an image cannot be pulled").see("concepts/containers/images"),
-        Rule::fails("POD_INIT_STUCK", "an init container runs on and on")
-            .see("tasks/debug/debug-application/debug-init-containers"),
-        Rule::fails("POD_JOB_FAILED", "a Job gave up").see("concepts/workloads/controllers/job"),
-        Rule::fails("POD_NODE_GONE", "the pod's node does not exist").see("concepts/architecture/nodes"),
-        Rule::fails("POD_NODE_LOST", "the pod's node is silent or not ready")
-            .see("concepts/architecture/nodes"),
-        Rule::fails(
-            "POD_NOT_READY",
-            "a container runs and does not become ready, or has ended and is not started again",
-        )
-        .see("concepts/workloads/pods/probes"),
-        Rule::fails("POD_NOT_SCHEDULED", "no scheduler has looked at the pod, or the scheduler fails at it"),
-        Rule::fails("POD_OOM_KILLED", "a container was killed for want of memory, even if it runs now")
-            .see("concepts/configuration/manage-resources-containers"),
-        Rule::fails("POD_READINESS_GATE", "every container is ready, a readiness gate is not met")
-            .see("concepts/workloads/pods/pod-lifecycle"),
-        Rule::fails(
-            "POD_REJECTED",
-            "kubelets refuse the pods that a controller makes: a device or a resource is gone",
-        ),
-        Rule::warns("POD_RESTARTS", "a container was restarted lately, too seldom to be a loop"),
-        Rule::fails("POD_START_ERROR", "the runtime cannot make or start a container"),
-        Rule::fails("POD_STUCK_CREATING", "containers are in creation for too long"),
-        Rule::fails("POD_TERMINATING_STUCK", "the pod terminates long past its grace period")
-            .see("concepts/workloads/pods/pod-lifecycle"),
-        Rule::fails("POD_UNSCHEDULABLE", "no node fits").see("concepts/scheduling-eviction/assign-pod-node"),
-        Rule::fails("POD_WAITING", "a container waits for a reason that is none of the known ones"),
+        Rule::new(Code::POD_CONFIG_MISSING),
+        Rule::new(Code::POD_CRASH_LOOP).see("concepts/workloads/pods/pod-lifecycle"),
+        Rule::new(Code::POD_FAILED).see("tasks/debug/debug-application/determine-reason-pod-failure"),
+        Rule::new(Code::POD_FAILS_REPEATEDLY),
+        Rule::new(Code::POD_IMAGE_PULL).see("concepts/containers/images"),
+        Rule::new(Code::POD_INIT_STUCK).see("tasks/debug/debug-application/debug-init-containers"),
+        Rule::new(Code::POD_JOB_FAILED).see("concepts/workloads/controllers/job"),
+        Rule::new(Code::POD_NODE_GONE).see("concepts/architecture/nodes"),
+        Rule::new(Code::POD_NODE_LOST).see("concepts/architecture/nodes"),
+        Rule::new(Code::POD_NOT_READY).see("concepts/workloads/pods/probes"),
+        Rule::new(Code::POD_NOT_SCHEDULED),
+        Rule::new(Code::POD_OOM_KILLED).see("concepts/configuration/manage-resources-containers"),
+        Rule::new(Code::POD_READINESS_GATE).see("concepts/workloads/pods/pod-lifecycle"),
+        Rule::new(Code::POD_REJECTED),
+        Rule::new(Code::POD_RESTARTS),
+        Rule::new(Code::POD_START_ERROR),
+        Rule::new(Code::POD_STUCK_CREATING),
+        Rule::new(Code::POD_TERMINATING_STUCK).see("concepts/workloads/pods/pod-lifecycle"),
+        Rule::new(Code::POD_UNSCHEDULABLE).see("concepts/scheduling-eviction/assign-pod-node"),
+        Rule::new(Code::POD_WAITING),
     ],
     look,
 };
@@ -149,7 +135,7 @@ const ENDED_WINDOW: Parameter =
     Parameter::duration("ended-window", "1d", "how long ago a pod or Job that failed still fails, not warns");
 
 /// Findings that a volume may explain.
-pub(crate) const WAITS_FOR_VOLUME: &[&str] =
+pub(crate) const WAITS_FOR_VOLUME: &[Code] =
     &[containers::STUCK_CREATING, schedule::UNSCHEDULABLE, schedule::NOT_SCHEDULED];
 
 fn look(look: &mut Look<'_>) {

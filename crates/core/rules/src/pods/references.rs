@@ -1,7 +1,7 @@
 //! ConfigMaps and Secrets that a pod reads: they must exist and hold the keys, or the pod does not start (again).
 
 use object::{ObjectExt, Value};
-use report::{Evidence, ObjectRef, Outcome};
+use report::{Code, Evidence, ObjectRef, Outcome};
 
 use super::START_GRACE;
 use super::container;
@@ -84,7 +84,7 @@ fn symptom<'a>(
     } else {
         "its containers cannot be created without it"
     };
-    let mut symptom = Symptom::new(pod, "POD_CONFIG_MISSING", Outcome::Fail, owner, title)
+    let mut symptom = Symptom::new(pod, Code::POD_CONFIG_MISSING, Outcome::Fail, owner, title)
         .subject(format!("{} {}", reference.kind(), reference.name))
         .because(why)
         .evidence(Evidence::new(reference.pointer.clone(), reference.name))

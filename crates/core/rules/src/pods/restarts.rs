@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use object::{ObjectExt, Time, Value};
-use report::{Evidence, Outcome};
+use report::{Code, Evidence, Outcome};
 
 use super::container::{Container, Place, Role, containers, unready, unready_since};
 use super::probes;
@@ -139,7 +139,7 @@ fn out_of_memory<'a>(
         plural(history.total, "restart")
     );
     let mut symptom = place
-        .symptom("POD_OOM_KILLED", outcome, title)
+        .symptom(Code::POD_OOM_KILLED, outcome, title)
         .since(history.finished)
         .because("each kill drops the requests in flight; between kills the pod looks healthy");
     symptom.evidence = history.evidence(container);
@@ -202,7 +202,7 @@ fn loop_symptom<'a>(look: &Look<'a>, place: Place<'_, 'a>, title: String) -> Sym
     let killed = probe
         .map_or(String::new(), |event| format!("; killed by its kubelet: {}", cause(events::said(event))));
     let mut symptom = place
-        .symptom("POD_CRASH_LOOP", Outcome::Fail, format!("{title}{killed}"))
+        .symptom(Code::POD_CRASH_LOOP, Outcome::Fail, format!("{title}{killed}"))
         .because("it does its work only in the moments between two crashes, if at all");
     if !container.waiting_reason().is_empty() {
         let pointer = container.pointer("state/waiting/reason");
@@ -267,7 +267,7 @@ pub(super) fn judge_rate<'a>(look: &mut Look<'a>, place: Place<'_, 'a>) -> Optio
         history.total
     );
     let mut symptom = place
-        .symptom("POD_RESTARTS", Outcome::Warn, title)
+        .symptom(Code::POD_RESTARTS, Outcome::Warn, title)
         .since(history.finished)
         .because(if container.role == Role::Init {
             "the pod's own containers start only after it has succeeded"

@@ -1,15 +1,15 @@
 //! Pods that no node was found for.
 
 use object::{ObjectExt, Value};
-use report::{Evidence, ObjectRef, Outcome};
+use report::{Code, Evidence, ObjectRef, Outcome};
 
 use super::symptom::Symptom;
 use super::{NOT_READY_GRACE, SCHEDULING_GRACE, condition_evidence, container};
 use crate::events;
 use crate::look::Look;
 
-pub(crate) const UNSCHEDULABLE: &str = "POD_UNSCHEDULABLE";
-pub(crate) const NOT_SCHEDULED: &str = "POD_NOT_SCHEDULED";
+pub(crate) const UNSCHEDULABLE: Code = Code::POD_UNSCHEDULABLE;
+pub(crate) const NOT_SCHEDULED: Code = Code::POD_NOT_SCHEDULED;
 
 /// Judges a pod without a node.
 pub(super) fn judge<'a>(look: &mut Look<'a>, pod: &'a Value, owner: &ObjectRef) -> Option<Symptom<'a>> {

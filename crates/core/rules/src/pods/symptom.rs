@@ -4,14 +4,14 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use object::{ObjectExt, Time, Value};
-use report::{Evidence, Finding, ObjectRef, Outcome};
+use report::{Code, Evidence, Finding, ObjectRef, Outcome};
 
 use crate::words::plural;
 
 /// What one pod shows.
 pub(super) struct Symptom<'a> {
     pub(super) pod: &'a Value,
-    pub(super) code: &'static str,
+    pub(super) code: Code,
     pub(super) outcome: Outcome,
     /// The workload or node at which pods alike are gathered.
     pub(super) owner: ObjectRef,
@@ -27,7 +27,7 @@ pub(super) struct Symptom<'a> {
 impl<'a> Symptom<'a> {
     pub(super) fn new(
         pod: &'a Value,
-        code: &'static str,
+        code: Code,
         outcome: Outcome,
         owner: &ObjectRef,
         title: String,
@@ -83,7 +83,7 @@ impl<'a> Symptom<'a> {
 }
 
 /// What makes symptoms one finding: owner, code and subject.
-type Key = (ObjectRef, &'static str, String);
+type Key = (ObjectRef, Code, String);
 
 /// Makes one finding of all pods of an owner that show the same; the worst of them, then the first, speaks for all.
 pub(super) fn group(symptoms: Vec<Symptom<'_>>) -> Vec<Finding> {
@@ -98,9 +98,11 @@ pub(super) fn group(symptoms: Vec<Symptom<'_>>) -> Vec<Finding> {
 
 /// Containers that end again and again are seen in different phases: one backs off while another was restarted just now.
 fn join_phases(groups: &mut BTreeMap<Key, Vec<Symptom<'_>>>) {
-    let restarted: Vec<Key> = groups.keys().filter(|(_, code, _)| *code == "POD_RESTARTS").cloned().collect();
+    let restarted: Vec<Key> =
+        groups.keys().filter(|(_, code, _)| *code == Code::POD_RESTARTS).cloned().collect();
     for key in restarted {
-        let ends = ["POD_CRASH_LOOP", "POD_OOM_KILLED"].map(|code| (key.0.clone(), code, key.2.clone()));
+        let ends =
+            [Code::POD_CRASH_LOOP, Code::POD_OOM_KILLED].map(|code| (key.0.clone(), code, key.2.clone()));
         if let Some(same) = ends.into_iter().find(|ends| groups.contains_key(ends)) {
             let more = groups.remove(&key).unwrap_or_default();
             groups.entry(same).or_default().extend(more);
@@ -108,7 +110,7 @@ fn join_phases(groups: &mut BTreeMap<Key, Vec<Symptom<'_>>>) {
     }
 }
 
-fn finding(code: &str, mut group: Vec<Symptom<'_>>) -> Option<Finding> {
+fn finding(code: Code, mut group: Vec<Symptom<'_>>) -> Option<Finding> {
     group.sort_by_key(|symptom| (symptom.code != code, Reverse(symptom.outcome), symptom.pod.name()));
     let count = group.len() as u64;
     let mut pods: Vec<ObjectRef> = group.iter().map(|symptom| ObjectRef::of(symptom.pod)).collect();

@@ -248,8 +248,8 @@ static CODES: LazyLock<Vec<Definition>> = LazyLock::new(|| {
         let own = [NAMESPACE, NAME, EVERY];
         let parameters: &[Parameter] = check.parameters.iter().copied().chain(own).collect::<Vec<_>>().leak();
         check.rules.iter().map(move |rule| Definition {
-            name: rule.code,
-            summary: rule.meaning,
+            name: rule.code.as_str(),
+            summary: rule.code.meaning(),
             kind: KindName::Never,
             parameters,
             make: |definition, arguments| Box::new(rules::Found::new(definition.name, arguments)),

@@ -1,7 +1,7 @@
 //! The routes of an Ingress and what each leads to.
 
 use object::{GroupResource, ObjectExt, Value, value};
-use report::{Evidence, ObjectRef, Outcome};
+use report::{Code, Evidence, ObjectRef, Outcome};
 use view::Plurals;
 
 use super::service::Services;
@@ -108,7 +108,7 @@ fn resource_backend(look: &mut Look<'_>, namespace: &str, backend: &Value) -> Op
     let object = ObjectRef::new("", kind, namespace, name);
     let title = format!("{kind} {name} does not exist");
     Some(
-        Problem::new("ROUTE_RESOURCE_MISSING", Outcome::Fail, object.to_string(), title)
+        Problem::new(Code::ROUTE_RESOURCE_MISSING, Outcome::Fail, object.to_string(), title)
             .evidence(Evidence::new("", "absent").expected("present").on(object.clone()))
             .because("the route has nothing to answer from")
             .remedy(format!(

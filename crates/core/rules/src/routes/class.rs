@@ -1,7 +1,7 @@
 //! The class of an Ingress: without a class nobody may serve it.
 
 use object::{ObjectExt, Value};
-use report::{Evidence, ObjectRef, Outcome};
+use report::{Code, Evidence, ObjectRef, Outcome};
 
 use super::{Place, Problem, Problems};
 use crate::look::{Look, Lookup};
@@ -30,7 +30,7 @@ pub(super) fn judge<'a>(look: &mut Look<'a>, ingress: &'a Value, problems: &mut 
     if matches!(look.get("ingressclasses.networking.k8s.io", "", name, so), Lookup::Absent) {
         let class = ObjectRef::new("networking.k8s.io/v1", "IngressClass", "", name);
         let title = format!("IngressClass {name} does not exist");
-        let problem = Problem::new("ROUTE_CLASS_MISSING", Outcome::Fail, class.to_string(), title)
+        let problem = Problem::new(Code::ROUTE_CLASS_MISSING, Outcome::Fail, class.to_string(), title)
             .evidence(Evidence::new("", "absent").expected("present").on(class.clone()))
             .because("no controller takes the Ingress for its own, so no route of it is served")
             .remedy("kubectl get ingressclasses")
@@ -53,7 +53,7 @@ fn first<'a>(look: &Look<'a>, ingress: &'a Value) -> &'a Value {
 
 fn no_class(ingress: &Value) -> Problem {
     Problem::new(
-        "ROUTE_NO_CLASS",
+        Code::ROUTE_NO_CLASS,
         Outcome::Warn,
         ObjectRef::of(ingress).to_string(),
         "it names no class, and no IngressClass is the default".to_owned(),

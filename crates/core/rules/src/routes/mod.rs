@@ -15,10 +15,10 @@ mod tls;
 use std::collections::BTreeMap;
 
 use object::{ObjectExt, Value};
-use report::{Evidence, Finding, ObjectRef, Outcome};
+use report::{Rule, Code, Evidence, Finding, ObjectRef, Outcome};
 
 use crate::Parameter;
-use crate::catalogue::{Check, Layer, Rule, Stage};
+use crate::catalogue::{Check, Layer, Stage};
 use crate::gateways::GATEWAYS;
 use crate::look::Look;
 use crate::words::listed;
@@ -43,27 +43,27 @@ pub(crate) const CHECK: Check = Check {
         "customresourcedefinitions.apiextensions.k8s.io",
     ],
     explains: &[
-        "GATEWAY_LISTENER_BROKEN",
-        "SERVICE_NO_ENDPOINTS",
-        "SERVICE_PORT_UNSERVED",
-        "SERVICE_SELECTS_NOTHING",
+        Code::GATEWAY_LISTENER_BROKEN,
+        Code::SERVICE_NO_ENDPOINTS,
+        Code::SERVICE_PORT_UNSERVED,
+        Code::SERVICE_SELECTS_NOTHING,
     ],
     rules: &[
-        Rule::fails("ROUTE_CLASS_MISSING", "the Ingress's class does not exist"),
-        Rule::warns("ROUTE_NO_CLASS", "the Ingress names no class and there is no default"),
-        Rule::fails("ROUTE_NO_ENDPOINTS", "nobody ready stands behind the Service"),
-        Rule::fails("ROUTE_PORT_MISSING", "the Service does not have the port"),
-        Rule::fails("ROUTE_PORT_UNSERVED", "pods are ready, but none has the port"),
-        Rule::fails("ROUTE_RESOURCE_MISSING", "the resource that is to answer does not exist"),
-        Rule::warns("ROUTE_SCALED_TO_ZERO", "the workload behind the route is scaled to zero").drift(),
-        Rule::fails("ROUTE_SERVICE_MISSING", "the Service does not exist"),
-        Rule::fails("ROUTE_TLS_EXPIRED", "the certificate has expired"),
-        Rule::warns("ROUTE_TLS_EXPIRES_SOON", "the certificate expires soon for how long it lives").drift(),
-        Rule::fails("ROUTE_TLS_HOST_MISMATCH", "the certificate does not hold for the host"),
-        Rule::fails("ROUTE_TLS_INVALID", "the Secret holds no certificate or no key"),
-        Rule::fails("ROUTE_TLS_NOT_YET_VALID", "the certificate is not valid yet"),
-        Rule::fails("ROUTE_TLS_SECRET_MISSING", "the Secret does not exist"),
-        Rule::warns("ROUTE_TLS_TYPE", "the Secret is not of type kubernetes.io/tls"),
+        Rule::new(Code::ROUTE_CLASS_MISSING),
+        Rule::new(Code::ROUTE_NO_CLASS),
+        Rule::new(Code::ROUTE_NO_ENDPOINTS),
+        Rule::new(Code::ROUTE_PORT_MISSING),
+        Rule::new(Code::ROUTE_PORT_UNSERVED),
+        Rule::new(Code::ROUTE_RESOURCE_MISSING),
+        Rule::new(Code::ROUTE_SCALED_TO_ZERO).drift(),
+        Rule::new(Code::ROUTE_SERVICE_MISSING),
+        Rule::new(Code::ROUTE_TLS_EXPIRED),
+        Rule::new(Code::ROUTE_TLS_EXPIRES_SOON).drift(),
+        Rule::new(Code::ROUTE_TLS_HOST_MISMATCH),
+        Rule::new(Code::ROUTE_TLS_INVALID),
+        Rule::new(Code::ROUTE_TLS_NOT_YET_VALID),
+        Rule::new(Code::ROUTE_TLS_SECRET_MISSING),
+        Rule::new(Code::ROUTE_TLS_TYPE),
     ],
     look,
 };
@@ -84,7 +84,7 @@ const EXPIRY_WARN: Parameter =
 /// What is wrong behind a route; routes with the same problem are one finding.
 #[derive(Clone)]
 struct Problem {
-    code: &'static str,
+    code: Code,
     outcome: Outcome,
     /// What survives between runs, as in `Service shop/gone`.
     subject: String,
@@ -98,7 +98,7 @@ struct Problem {
 }
 
 impl Problem {
-    fn new(code: &'static str, outcome: Outcome, subject: String, title: String) -> Self {
+    fn new(code: Code, outcome: Outcome, subject: String, title: String) -> Self {
         Self {
             code,
             outcome,
@@ -142,7 +142,7 @@ struct Place<'a> {
 /// Problems with the places where they show.
 #[derive(Default)]
 struct Problems<'a> {
-    found: BTreeMap<(&'static str, String), (Problem, Vec<Place<'a>>)>,
+    found: BTreeMap<(Code, String), (Problem, Vec<Place<'a>>)>,
 }
 
 impl<'a> Problems<'a> {

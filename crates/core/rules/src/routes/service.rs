@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use object::{ObjectExt, Selector, Time, Value};
-use report::{Evidence, ObjectRef, Outcome};
+use report::{Code, Evidence, ObjectRef, Outcome};
 
 use super::endpoints::{self, Behind};
 use super::{ENDPOINT_GRACE, Problem};
@@ -68,7 +68,7 @@ fn command(service: &ObjectRef, verb: &str) -> String {
 fn missing(namespace: &str, name: &str) -> Problem {
     let service = ObjectRef::new("v1", "Service", namespace, name);
     Problem::new(
-        "ROUTE_SERVICE_MISSING",
+        Code::ROUTE_SERVICE_MISSING,
         Outcome::Fail,
         service.to_string(),
         format!("Service {name} does not exist"),
@@ -117,7 +117,7 @@ fn inside(target: &str) -> Option<(&str, &str)> {
 fn leads_nowhere(service: &Value, target: &str, name: &str, namespace: &str) -> Problem {
     let (object, missing) = (ObjectRef::of(service), ObjectRef::new("v1", "Service", namespace, name));
     let title = format!("Service {} leads to {target}, and there is no {missing}", object.name);
-    Problem::new("ROUTE_SERVICE_MISSING", Outcome::Fail, object.to_string(), title)
+    Problem::new(Code::ROUTE_SERVICE_MISSING, Outcome::Fail, object.to_string(), title)
         .evidence(Evidence::new("/spec/externalName", target).on(object.clone()))
         .evidence(Evidence::new("", "absent").expected("present").on(missing))
         .because("the name cannot be resolved, so the route answers with an error")
@@ -140,7 +140,7 @@ fn port_missing(service: &Value, wanted: &Value, ports: &[Value]) -> Problem {
         .collect();
     let has = if has.is_empty() { "none".to_owned() } else { listed(&has) };
     let title = format!("Service {} has no port {asked}; it has {has}", object.name);
-    Problem::new("ROUTE_PORT_MISSING", Outcome::Fail, format!("{object} port {asked}"), title)
+    Problem::new(Code::ROUTE_PORT_MISSING, Outcome::Fail, format!("{object} port {asked}"), title)
         .evidence(Evidence::new("/spec/ports", has).expected(format!("port {asked}")).on(object.clone()))
         .because("the Ingress controller cannot build the route and answers with an error")
         .remedy(command(&object, "describe"))
@@ -156,7 +156,7 @@ fn behind_port(look: &mut Look<'_>, service: &Value, port: &Value) -> Option<Pro
         Behind::NotServing(count) => Some(not_serving(&object, count)),
         Behind::Terminating(count) => Some(
             Problem::new(
-                "ROUTE_NO_ENDPOINTS",
+                Code::ROUTE_NO_ENDPOINTS,
                 Outcome::Warn,
                 object.to_string(),
                 format!(
@@ -179,7 +179,7 @@ fn not_serving(object: &ObjectRef, count: u64) -> Problem {
         if count == 1 { "the one endpoint".to_owned() } else { format!("all {count} endpoints") },
         if count == 1 { format!("{} is", object.name) } else { format!("{} are", object.name) },
     );
-    Problem::new("ROUTE_NO_ENDPOINTS", Outcome::Warn, object.to_string(), title)
+    Problem::new(Code::ROUTE_NO_ENDPOINTS, Outcome::Warn, object.to_string(), title)
         .evidence(
             Evidence::new("/spec/publishNotReadyAddresses", "true")
                 .expected("endpoints that serve")
@@ -201,7 +201,7 @@ fn unserved(service: &Value, port: &Value) -> Problem {
     };
     let number = port["port"].int();
     let title = format!("pods behind Service {} are ready, but none has port {target}", object.name);
-    Problem::new("ROUTE_PORT_UNSERVED", Outcome::Fail, format!("{object} port {number}"), title)
+    Problem::new(Code::ROUTE_PORT_UNSERVED, Outcome::Fail, format!("{object} port {number}"), title)
         .evidence(Evidence::new("/spec/ports", format!("{number} → {target}")).on(object.clone()))
         .because("the Service has endpoints, but not for this port")
         .remedy("name the port in the containers of the pods, or correct targetPort in the Service")
@@ -213,7 +213,7 @@ fn unserved_by_hand(object: &ObjectRef, port: &Value) -> Problem {
     let (number, name) = (port["port"].int(), port["name"].str());
     let wanted = if name.is_empty() { "without a name".to_owned() } else { format!("named {name}") };
     let title = format!("the endpoints given to Service {} have no port {wanted}", object.name);
-    Problem::new("ROUTE_PORT_UNSERVED", Outcome::Fail, format!("{object} port {number}"), title)
+    Problem::new(Code::ROUTE_PORT_UNSERVED, Outcome::Fail, format!("{object} port {number}"), title)
         .evidence(Evidence::new("/spec/ports", format!("{number}, {wanted}")).on(object.clone()))
         .because("endpoints and Service are joined by the name of the port, and these are not")
         .remedy("name the port in the EndpointSlice or Endpoints as the Service does")
@@ -226,7 +226,7 @@ fn nobody(look: &mut Look<'_>, service: &Value, changed: Option<Time>) -> Option
     let namespace = service.namespace();
     let selector = &service["spec"]["selector"];
     let no_endpoints = |outcome, title: String| {
-        Problem::new("ROUTE_NO_ENDPOINTS", outcome, object.to_string(), title)
+        Problem::new(Code::ROUTE_NO_ENDPOINTS, outcome, object.to_string(), title)
             .because("there is nobody to answer; the Ingress controller answers with 503")
             .remedy(command(&object, "describe"))
             .behind(object.clone())
@@ -322,7 +322,7 @@ fn without_pods(
         let title = format!("nobody answers, for {workload} {}", first.wants.words());
         let service = ObjectRef::of(service);
         return Some(
-            Problem::new("ROUTE_SCALED_TO_ZERO", Outcome::Warn, service.to_string(), title)
+            Problem::new(Code::ROUTE_SCALED_TO_ZERO, Outcome::Warn, service.to_string(), title)
                 .evidence(evidence)
                 .evidence(wants_nothing(first.workload, first.wants).on(workload.clone()))
                 .because("it looks intended, but whoever follows the route gets an error")

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use base64ct::{Base64, Encoding};
 use object::{ObjectExt, Value};
-use report::{Evidence, ObjectRef, Outcome};
+use report::{Code, Evidence, ObjectRef, Outcome};
 
 use super::certificate::{self, Certificate, Unreadable};
 use super::{EXPIRY_WARN, ISSUE_GRACE, Place, Problem, Problems};
@@ -80,7 +80,7 @@ fn of_secret(look: &mut Look<'_>, namespace: &str, name: &str, uses: &[Use<'_>])
             .behind(object.clone())
     };
     let invalid = |title: String, evidence: Evidence| {
-        problem("ROUTE_TLS_INVALID", Outcome::Fail, title)
+        problem(Code::ROUTE_TLS_INVALID, Outcome::Fail, title)
             .evidence(evidence.on(object.clone()))
             .remedy(format!("kubectl -n {} get secret {} -o jsonpath='{{.data.tls\\.crt}}' | base64 -d | openssl x509 -noout -text", redact::shell_word(namespace), redact::name_argument(name)))
             .remedy("put a certificate and its key into the Secret, or have an issuer do it")
@@ -131,7 +131,7 @@ fn of_certificate(
     certificate: &Certificate,
     uses: &[Use<'_>],
     secret: &ObjectRef,
-    problem: impl Fn(&'static str, Outcome, String) -> Problem,
+    problem: impl Fn(Code, Outcome, String) -> Problem,
 ) -> Option<Problem> {
     // Files may be old: what has run out by the latest moment at which they can have been read has run out.
     let (latest, name) = (look.latest(), &secret.name);
@@ -141,7 +141,7 @@ fn of_certificate(
     if latest >= until {
         let title = format!("the certificate in Secret {name} expired {}", look.since(until).ago());
         return Some(
-            problem("ROUTE_TLS_EXPIRED", Outcome::Fail, title)
+            problem(Code::ROUTE_TLS_EXPIRED, Outcome::Fail, title)
                 .evidence(validity.expected("valid now"))
                 .remedy(renew),
         );
@@ -150,7 +150,7 @@ fn of_certificate(
     if latest < from {
         let title = format!("the certificate in Secret {name} is not valid before {from}");
         return Some(
-            problem("ROUTE_TLS_NOT_YET_VALID", Outcome::Fail, title)
+            problem(Code::ROUTE_TLS_NOT_YET_VALID, Outcome::Fail, title)
                 .evidence(validity)
                 .remedy("compare the clocks of the issuer and the cluster"),
         );
@@ -165,7 +165,7 @@ fn of_certificate(
                 .expected(listed(&uncovered))
                 .on(secret.clone());
             return Some(
-                problem("ROUTE_TLS_HOST_MISMATCH", Outcome::Fail, title)
+                problem(Code::ROUTE_TLS_HOST_MISMATCH, Outcome::Fail, title)
                     .evidence(evidence)
                     .remedy("have it issued for these hosts too"),
             );
@@ -177,19 +177,19 @@ fn of_certificate(
     let warn: Duration = look.duration(&EXPIRY_WARN).min(third);
     (left < warn).then(|| {
         let title = format!("the certificate in Secret {name} expires in {}", span(left));
-        problem("ROUTE_TLS_EXPIRES_SOON", Outcome::Warn, title).evidence(validity).remedy(renew)
+        problem(Code::ROUTE_TLS_EXPIRES_SOON, Outcome::Warn, title).evidence(validity).remedy(renew)
     })
 }
 
 fn of_type(
     object: &ObjectRef,
     secret: &Value,
-    problem: impl Fn(&'static str, Outcome, String) -> Problem,
+    problem: impl Fn(Code, Outcome, String) -> Problem,
 ) -> Option<Problem> {
     let kind = secret["type"].as_str().unwrap_or("Opaque");
     (kind != "kubernetes.io/tls").then(|| {
         let title = format!("Secret {} is of type {kind}, not kubernetes.io/tls", secret.name());
-        problem("ROUTE_TLS_TYPE", Outcome::Warn, title)
+        problem(Code::ROUTE_TLS_TYPE, Outcome::Warn, title)
             .evidence(Evidence::new("/type", kind).expected("kubernetes.io/tls").on(object.clone()))
             .because("some Ingress controllers refuse it, and nothing makes sure that both keys stay")
             .remedy("make the Secret anew with type kubernetes.io/tls; a Secret's type cannot be changed")
@@ -206,7 +206,7 @@ fn missing(look: &Look<'_>, namespace: &str, name: &str, uses: &[Use<'_>]) -> Pr
     let is_being_issued = uses.iter().all(|of_route| has_issuer(of_route) && is_young(of_route));
     let outcome = if is_being_issued { Outcome::Warn } else { Outcome::Fail };
     let title = format!("Secret {name} does not exist");
-    Problem::new("ROUTE_TLS_SECRET_MISSING", outcome, object.to_string(), title)
+    Problem::new(Code::ROUTE_TLS_SECRET_MISSING, outcome, object.to_string(), title)
         .evidence(Evidence::new("", "absent").expected("present").on(object.clone()))
         .because("browsers are shown the controller's own certificate, or the connection fails")
         .remedy(format!(

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use object::{ObjectExt, json};
-use report::{Evidence, ObjectRef};
+use report::{Code, Evidence, ObjectRef};
 use schema::{KubernetesVersion, Schema, split_api_version};
 
 use super::Upgrade;
@@ -51,7 +51,7 @@ pub(super) fn judge(look: &mut Look<'_>, upgrade: Upgrade) {
             listed(&named)
         );
         let Some(object) = clients.values().next().cloned() else { continue };
-        let finding = look.finding_on("UPGRADE_API_REMOVED", object, title);
+        let finding = look.finding_on(Code::UPGRADE_API_REMOVED, object, title);
         let affected: BTreeSet<ObjectRef> = clients.into_values().collect();
         look.find(finding.about([api_version.as_str(), kind.as_str()]).affecting(affected));
     }
@@ -59,7 +59,8 @@ pub(super) fn judge(look: &mut Look<'_>, upgrade: Upgrade) {
         let count = plural(objects.len() as u64, "object");
         let title = format!("{count} of {api_version} {kind} cannot be read by {}", upgrade.to);
         let evidence = Evidence::new("/apiVersion", api_version.as_str());
-        let finding = look.finding_on("UPGRADE_OBJECTS_LOST", objects[0].clone(), title).evidence(evidence);
+        let finding =
+            look.finding_on(Code::UPGRADE_OBJECTS_LOST, objects[0].clone(), title).evidence(evidence);
         look.find(finding.about([api_version.as_str(), kind.as_str()]).affecting(objects));
     }
 }

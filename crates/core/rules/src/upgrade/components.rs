@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use object::{Value, yaml};
-use report::Evidence;
+use report::{Code, Evidence};
 use schema::{feature_gate, is_feature_gate};
 
 use super::{Upgrade, is_static};
@@ -55,7 +55,7 @@ pub(super) fn judge(look: &mut Look<'_>, upgrade: Upgrade) {
             format!("its kubelet 1.{own} is too old for {}, which takes 1.{oldest} and later", upgrade.to);
         let evidence = Evidence::new("/status/nodeInfo/kubeletVersion", version)
             .expected(format!("1.{oldest} or later"));
-        let finding = look.finding("UPGRADE_KUBELET_TOO_OLD", node, title).evidence(evidence);
+        let finding = look.finding(Code::UPGRADE_KUBELET_TOO_OLD, node, title).evidence(evidence);
         look.find(finding);
     }
 }
@@ -79,7 +79,7 @@ fn refused(
             Some(_) => continue,
         };
         let evidence = Evidence::new("featureGates", format!("{name}={on}"));
-        let finding = look.finding("UPGRADE_GATE_REFUSED", object, title).evidence(evidence);
+        let finding = look.finding(Code::UPGRADE_GATE_REFUSED, object, title).evidence(evidence);
         look.find(finding.about([component, name]));
     }
 }

@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use object::ObjectExt;
-use report::{Evidence, ObjectRef};
+use report::{Code, Evidence, ObjectRef};
 use schema::{ClusterVersion, Schema, split_api_version};
 
 use super::Upgrade;
@@ -38,7 +38,7 @@ pub(super) fn judge(look: &mut Look<'_>, upgrade: Upgrade) {
         let kinds: Vec<&str> = gone.keys().map(String::as_str).collect();
         let title = format!("holds {}, which {} does not serve", listed(&kinds), upgrade.to);
         let release = ObjectRef::new("helm.sh/v3", "Release", secret.namespace(), name);
-        let mut finding = look.finding_on("UPGRADE_RELEASE_BROKEN", release, title);
+        let mut finding = look.finding_on(Code::UPGRADE_RELEASE_BROKEN, release, title);
         for (kind, names) in &gone {
             finding = finding.evidence(Evidence::new(kind.as_str(), listed(names)).on(ObjectRef::of(secret)));
         }

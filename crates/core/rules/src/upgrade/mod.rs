@@ -12,10 +12,12 @@ pub use objects::guards_pods;
 pub use schema::ClusterVersion;
 
 use object::{ObjectExt, Value};
+use report::Code;
 use schema::{KubernetesVersion, VersionError};
 use view::View;
 
-use crate::catalogue::{Check, Layer, Rule, Stage};
+use crate::catalogue::{Check, Layer, Stage};
+use report::Rule;
 use crate::look::Look;
 use crate::parameters::{Parameter, ParameterType};
 
@@ -59,53 +61,53 @@ pub(crate) const CHECK: Check = Check {
     ],
     explains: &[],
     rules: &[
-        Rule::fails("UPGRADE_API_REMOVED", "a client speaks a version of an API that the next release does not serve")
+        Rule::new(Code::UPGRADE_API_REMOVED)
             .see("reference/using-api/deprecation-guide")
             .matters(
                 "the object stays, and whoever writes it this way is refused after the upgrade",
                 &["write it in a version that both releases serve, before the upgrade"],
             ),
-        Rule::fails("UPGRADE_GATE_REFUSED", "a component is told of a feature gate that the next release refuses")
+        Rule::new(Code::UPGRADE_GATE_REFUSED)
             .see("reference/command-line-tools-reference/feature-gates")
             .matters("it does not start with it", &["take the gate out of its configuration, before the upgrade"]),
-        Rule::fails("UPGRADE_KUBELET_TOO_OLD", "a kubelet is too old for the next release's API server")
+        Rule::new(Code::UPGRADE_KUBELET_TOO_OLD)
             .see("https://kubernetes.io/releases/version-skew-policy/")
             .matters(
                 "Kubernetes does not support it: the node may be lost",
                 &["upgrade the node first, to a release that today's API server has or is newer than"],
             ),
-        Rule::warns("UPGRADE_METRIC_GONE", "an alert or a dashboard asks for a metric that the next release does not export")
+        Rule::new(Code::UPGRADE_METRIC_GONE)
             .see("reference/instrumentation/metrics")
             .matters(
                 "the alert never fires again, and nobody is told",
                 &["ask for the metric that took its place: see the release's notes"],
             ),
-        Rule::fails("UPGRADE_OBJECTS_LOST", "objects are stored in a form that the next release cannot read")
+        Rule::new(Code::UPGRADE_OBJECTS_LOST)
             .see("reference/using-api/deprecation-guide")
             .matters(
                 "nobody can read or delete them after the upgrade",
                 &["delete them before the upgrade, and make them anew in a version that stays"],
             ),
-        Rule::fails("UPGRADE_RELEASE_BROKEN", "a Helm release holds objects of an API that is not served any more")
+        Rule::new(Code::UPGRADE_RELEASE_BROKEN)
             .see("https://helm.sh/docs/topics/kubernetes_apis/")
             .matters(
                 "the cluster is fine, and the next helm upgrade of the release fails, even one that removes the object",
                 &["helm mapkubeapis {name} --namespace {namespace}, before the upgrade"],
             ),
-        Rule::warns("UPGRADE_RIGHTS_SHRINK", "a role lets its holders do less after the upgrade")
+        Rule::new(Code::UPGRADE_RIGHTS_SHRINK)
             .see("reference/access-authn-authz/authorization")
             .matters(
                 "since 1.35 kubectl exec, attach and port-forward need the right to create, where get was enough \
                  (kubernetes#134577)",
                 &["add the verb create for these sub-resources"],
             ),
-        Rule::fails("UPGRADE_STATIC_POD_REFUSED", "a static pod refers to objects of the API")
+        Rule::new(Code::UPGRADE_STATIC_POD_REFUSED)
             .see("tasks/configure-pod-container/static-pod")
             .matters(
                 "kubelets refuse it since 1.34, and without a way out since 1.37 (kubernetes#131837, #140226)",
                 &["put what it reads into files of its node"],
             ),
-        Rule::warns("UPGRADE_VERSION_STORED", "custom resources may be stored in more than one version")
+        Rule::new(Code::UPGRADE_VERSION_STORED)
             .see("tasks/extend-kubernetes/custom-resources/custom-resource-definition-versioning")
             .matters(
                 "an add-on whose new release drops the old version cannot be upgraded: its definition is refused",
@@ -114,7 +116,7 @@ pub(crate) const CHECK: Check = Check {
                     "take the old version out of status.storedVersions",
                 ],
             ),
-        Rule::warns("UPGRADE_WEBHOOK_ALONE", "a webhook that must be asked runs on one node only")
+        Rule::new(Code::UPGRADE_WEBHOOK_ALONE)
             .see("reference/access-authn-authz/extensible-admission-controllers")
             .matters(
                 "while that node is emptied nobody answers, and no pod can be made; if its own are among them, it does not \
@@ -166,7 +168,7 @@ pub fn release_of(view: &View) -> Option<KubernetesVersion> {
 
 /// Tells whether a check or a code needs to know what Helm installed, which whoever reads a cluster has to be asked for.
 pub fn needs_releases(name: &str) -> bool {
-    name == CHECK.name || name == "UPGRADE_RELEASE_BROKEN"
+    name == CHECK.name || name == Code::UPGRADE_RELEASE_BROKEN.as_str()
 }
 
 fn look(look: &mut Look<'_>) {

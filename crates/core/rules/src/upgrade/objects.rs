@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use object::{ObjectExt, Selector, Value};
-use report::{Evidence, ObjectRef};
+use report::{Code, Evidence, ObjectRef};
 use schema::metrics_gone;
 
 use super::{Upgrade, is_static};
@@ -52,7 +52,7 @@ fn rights(look: &mut Look<'_>) {
         }
         let title = format!("its holders may get {} and not create them", listed(&less));
         let finding = look
-            .finding("UPGRADE_RIGHTS_SHRINK", role, title)
+            .finding(Code::UPGRADE_RIGHTS_SHRINK, role, title)
             .evidence(Evidence::new("/rules", "get").expected("create"));
         look.find(finding);
     }
@@ -80,7 +80,7 @@ fn static_pods(look: &mut Look<'_>) {
             if reference.starts_with("secret") { "Secret" } else { "ConfigMap" }
         );
         let finding = look
-            .finding("UPGRADE_STATIC_POD_REFUSED", pod, title)
+            .finding(Code::UPGRADE_STATIC_POD_REFUSED, pod, title)
             .evidence(Evidence::new("/spec", reference));
         look.find(finding);
     }
@@ -103,7 +103,7 @@ fn metrics(look: &mut Look<'_>, upgrade: Upgrade) {
         }
         let found: Vec<&str> = found.into_iter().copied().collect();
         let title = format!("asks for {}, which {} does not export", listed(&found), upgrade.to);
-        let finding = look.finding("UPGRADE_METRIC_GONE", object, title);
+        let finding = look.finding(Code::UPGRADE_METRIC_GONE, object, title);
         look.find(finding);
     }
 }
@@ -140,7 +140,7 @@ fn stored_versions(look: &mut Look<'_>) {
         let title =
             format!("objects may be stored as {} still, not as {}", listed(&old), current["name"].str());
         let evidence = Evidence::new("/status/storedVersions", listed(&old)).expected(current["name"].str());
-        let finding = look.finding("UPGRADE_VERSION_STORED", definition, title).evidence(evidence);
+        let finding = look.finding(Code::UPGRADE_VERSION_STORED, definition, title).evidence(evidence);
         look.find(finding);
     }
 }
@@ -164,7 +164,7 @@ fn webhooks(look: &mut Look<'_>) {
             let title =
                 format!("{} must answer before a pod is made, and runs on node {node} only", listed(&names));
             let evidence = Evidence::new(format!("/webhooks/{first}/failurePolicy"), "Fail");
-            let finding = look.finding("UPGRADE_WEBHOOK_ALONE", configuration, title).evidence(evidence);
+            let finding = look.finding(Code::UPGRADE_WEBHOOK_ALONE, configuration, title).evidence(evidence);
             look.find(finding.affecting([ObjectRef::new("v1", "Node", "", node)]));
         }
     }

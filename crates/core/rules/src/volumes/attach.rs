@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use object::{ObjectExt, Value};
-use report::{Evidence, Finding, ObjectRef, Outcome};
+use report::{Code, Evidence, Finding, ObjectRef, Outcome};
 
 use super::users::{Users, is_waiting};
 use super::{ATTACH_GRACE, DETACH_GRACE, LOST_NODE_GRACE};
@@ -86,7 +86,7 @@ fn attach_failed(look: &mut Look<'_>, attachment: &Value, served: &Served<'_, '_
     } else {
         format!("waits for {what}, which cannot be attached to node {node}: {}", cause(message))
     };
-    let mut finding = Finding::new("VOLUME_ATTACH_FAILED", outcome, object, title)
+    let mut finding = Finding::new(Code::VOLUME_ATTACH_FAILED, outcome, object, title)
         .about([kind, &name])
         .affecting(pods.clone())
         .affecting(served.claim.clone())
@@ -119,7 +119,7 @@ fn lost_node(look: &mut Look<'_>, attachment: &Value, served: &Served<'_, '_>) {
     let outcome = if waiting.is_empty() { Outcome::Warn } else { Outcome::Fail };
     let claim = served.claim.as_ref().map_or("no claim".to_owned(), ToString::to_string);
     let title = format!("keeps the volume of {claim} on node {node}, which does not exist");
-    let finding = Finding::new("VOLUME_ON_LOST_NODE", outcome, ObjectRef::of(attachment), title)
+    let finding = Finding::new(Code::VOLUME_ON_LOST_NODE, outcome, ObjectRef::of(attachment), title)
         .about(["VolumeAttachment", &claim, node])
         .affecting([ObjectRef::of(attachment)])
         .affecting(waiting)
@@ -142,12 +142,16 @@ fn detach_failed(look: &mut Look<'_>, attachment: &Value, served: &Served<'_, '_
     let claim = served.claim.as_ref().map_or("no claim".to_owned(), ToString::to_string);
     let node = attachment.node_name();
     let title = format!("the volume of {claim} has not been detached from node {node} {}", waited.lasted());
-    let mut finding = Finding::new("VOLUME_DETACH_FAILED", Outcome::Warn, ObjectRef::of(attachment), title)
-        .about(["VolumeAttachment", &claim, node])
-        .since(asked.rfc3339())
-        .evidence(Evidence::new("/metadata/deletionTimestamp", asked.rfc3339()).expected("gone"))
-        .because("a pod on another node will wait for it")
-        .remedy(format!("kubectl describe volumeattachment {}", redact::name_argument(attachment.name())));
+    let mut finding =
+        Finding::new(Code::VOLUME_DETACH_FAILED, Outcome::Warn, ObjectRef::of(attachment), title)
+            .about(["VolumeAttachment", &claim, node])
+            .since(asked.rfc3339())
+            .evidence(Evidence::new("/metadata/deletionTimestamp", asked.rfc3339()).expected("gone"))
+            .because("a pod on another node will wait for it")
+            .remedy(format!(
+                "kubectl describe volumeattachment {}",
+                redact::name_argument(attachment.name())
+            ));
     let error = attachment["status"]["detachError"]["message"].str();
     if !error.is_empty() {
         finding = finding.evidence(Evidence::new("/status/detachError/message", error));
@@ -215,7 +219,7 @@ pub(super) fn on_two_nodes<'a>(
         if holders.is_empty() { "another pod".to_owned() } else { listed(&holders) }
     );
     let modes: Vec<&str> = modes.iter().map(Value::str).collect();
-    let finding = Finding::new("VOLUME_MULTI_ATTACH", Outcome::Fail, ObjectRef::of(first), title)
+    let finding = Finding::new(Code::VOLUME_MULTI_ATTACH, Outcome::Fail, ObjectRef::of(first), title)
         .about(["PersistentVolumeClaim", &claim.full_name()])
         .owned_by(workload::of_pod(look.view(), first))
         .affecting(refs)

@@ -15,9 +15,9 @@ mod users;
 use std::collections::BTreeSet;
 
 use object::{ObjectExt, Value};
-use report::{Evidence, Finding, ObjectRef, Outcome};
+use report::{Rule, Code, Evidence, Finding, ObjectRef, Outcome};
 
-use crate::catalogue::{Check, Layer, Rule, Stage};
+use crate::catalogue::{Check, Layer, Stage};
 use crate::look::Look;
 use crate::words::{listed, plural};
 use crate::workload::with_templates;
@@ -56,74 +56,52 @@ pub(crate) const CHECK: Check = Check {
     ],
     explains: pods::WAITS_FOR_VOLUME,
     rules: &[
-        Rule::fails(
-            "CLAIM_BEYOND_REPLICAS",
-            "a claim of a StatefulSet's ordinal that is not wanted any more",
-        )
-        .see("concepts/workloads/controllers/statefulset")
-        .drift(),
-        Rule::fails("CLAIM_CLASS_MISSING", "a pending claim's class does not exist")
-            .see("concepts/storage/storage-classes"),
-        Rule::warns("CLAIM_DELETED_IN_USE", "a claim was deleted and is kept only while pods use it"),
-        Rule::warns(
-            "CLAIM_DELETION_STUCK",
-            "a claim was deleted and no pod uses it, yet a finalizer holds it",
-        ),
-        Rule::fails("CLAIM_DRIVER_MISSING", "a pending claim's class names a driver that is not installed")
-            .see("concepts/storage/storage-classes"),
-        Rule::fails("CLAIM_LOST", "a claim's volume is gone"),
-        Rule::fails("CLAIM_MISSING", "a pod waits for a claim that does not exist"),
-        Rule::fails("CLAIM_NO_CLASS", "a pending claim names no class and there is no default")
-            .see("concepts/storage/storage-classes"),
-        Rule::fails("CLAIM_NO_VOLUME", "a pending claim is not provisioned for and no volume fits"),
-        Rule::fails("CLAIM_PENDING", "a claim that should be bound is not"),
-        Rule::fails("CLAIM_REPLICA_MISSING", "a StatefulSet wants the replica, but nobody mounts its claim")
-            .see("concepts/workloads/controllers/statefulset"),
-        Rule::fails("CLAIM_RESIZE_FAILED", "a claim's volume cannot grow as asked for").matters(
+        Rule::new(Code::CLAIM_BEYOND_REPLICAS).see("concepts/workloads/controllers/statefulset").drift(),
+        Rule::new(Code::CLAIM_CLASS_MISSING).see("concepts/storage/storage-classes"),
+        Rule::new(Code::CLAIM_DELETED_IN_USE),
+        Rule::new(Code::CLAIM_DELETION_STUCK),
+        Rule::new(Code::CLAIM_DRIVER_MISSING).see("concepts/storage/storage-classes"),
+        Rule::new(Code::CLAIM_LOST),
+        Rule::new(Code::CLAIM_MISSING),
+        Rule::new(Code::CLAIM_NO_CLASS).see("concepts/storage/storage-classes"),
+        Rule::new(Code::CLAIM_NO_VOLUME),
+        Rule::new(Code::CLAIM_PENDING),
+        Rule::new(Code::CLAIM_REPLICA_MISSING).see("concepts/workloads/controllers/statefulset"),
+        Rule::new(Code::CLAIM_RESIZE_FAILED).matters(
             "the pod runs out of disk, and every later change of the size waits behind this one",
             &[
                 "kubectl -n {namespace} describe persistentvolumeclaim {name}",
                 "ask for a size that the storage has",
             ],
         ),
-        Rule::warns("CLAIM_RESIZE_STUCK", "a claim's volume has long been about to grow").matters(
+        Rule::new(Code::CLAIM_RESIZE_STUCK).matters(
             "the pod runs out of disk",
             &[
                 "kubectl -n {namespace} describe persistentvolumeclaim {name}",
                 "restart its pod if the driver needs that",
             ],
         ),
-        Rule::fails("CLAIM_UNUSED", "a bound claim that nobody uses").drift(),
-        Rule::fails("CLAIM_VOLUME_MISSING", "a claim asks for a volume that does not exist"),
-        Rule::fails("CLAIM_VOLUME_TAKEN", "a claim asks for a volume that is kept for another"),
-        Rule::warns("CLAIM_WITHOUT_POD", "a workload wants pods with this claim and has none").drift(),
-        Rule::warns("CLASS_DRIVER_MISSING", "a class names a driver that is not installed")
-            .see("concepts/storage/storage-classes"),
-        Rule::warns("CLASS_MANY_DEFAULTS", "several storage classes are the default")
-            .see("concepts/storage/storage-classes")
-            .drift()
-            .matters(
-                "claims without a class get the newest of them, which may not be the one that is meant",
-                &["kubectl get storageclasses", "take the annotation is-default-class from all but one"],
-            ),
-        Rule::fails("VOLUME_ATTACH_FAILED", "a volume cannot be attached to a node"),
-        Rule::warns("VOLUME_DETACH_FAILED", "a volume does not leave a node"),
-        Rule::fails("VOLUME_FAILED", "a volume could not be reclaimed"),
-        Rule::fails("VOLUME_MULTI_ATTACH", "a pod waits for a volume that a pod on another node holds"),
-        Rule::fails("VOLUME_NODE_GONE", "a volume is tied to nodes of which none exists"),
-        Rule::fails("VOLUME_NOT_DELETED", "volumes outlive their claims although they should be deleted")
-            .drift(),
-        Rule::fails("VOLUME_ON_LOST_NODE", "a volume is attached to a node that does not exist"),
-        Rule::warns(
-            "VOLUME_POLICY_DRIFTED",
-            "a volume will be deleted with its claim, and its class says to keep it",
-        )
-        .drift()
-        .matters(
+        Rule::new(Code::CLAIM_UNUSED).drift(),
+        Rule::new(Code::CLAIM_VOLUME_MISSING),
+        Rule::new(Code::CLAIM_VOLUME_TAKEN),
+        Rule::new(Code::CLAIM_WITHOUT_POD).drift(),
+        Rule::new(Code::CLASS_DRIVER_MISSING).see("concepts/storage/storage-classes"),
+        Rule::new(Code::CLASS_MANY_DEFAULTS).see("concepts/storage/storage-classes").drift().matters(
+            "claims without a class get the newest of them, which may not be the one that is meant",
+            &["kubectl get storageclasses", "take the annotation is-default-class from all but one"],
+        ),
+        Rule::new(Code::VOLUME_ATTACH_FAILED),
+        Rule::new(Code::VOLUME_DETACH_FAILED),
+        Rule::new(Code::VOLUME_FAILED),
+        Rule::new(Code::VOLUME_MULTI_ATTACH),
+        Rule::new(Code::VOLUME_NODE_GONE),
+        Rule::new(Code::VOLUME_NOT_DELETED).drift(),
+        Rule::new(Code::VOLUME_ON_LOST_NODE),
+        Rule::new(Code::VOLUME_POLICY_DRIFTED).drift().matters(
             "whoever deletes the claim deletes the data",
             &["kubectl patch pv {name} -p '{\"spec\":{\"persistentVolumeReclaimPolicy\":\"Retain\"}}'"],
         ),
-        Rule::fails("VOLUME_RELEASED", "volumes were kept after their claims and lie about").drift(),
+        Rule::new(Code::VOLUME_RELEASED).drift(),
     ],
     look,
 };
@@ -213,7 +191,7 @@ fn lost(look: &mut Look<'_>, claim: &Value, users: &Users<'_>) {
         }
         None => format!("its volume {volume} is gone"),
     };
-    let finding = Finding::new("CLAIM_LOST", Outcome::Fail, ObjectRef::of(claim), title)
+    let finding = Finding::new(Code::CLAIM_LOST, Outcome::Fail, ObjectRef::of(claim), title)
         .affecting(users.affected(claim))
         .evidence(Evidence::new("/status/phase", "Lost").expected("Bound"))
         .evidence(
@@ -237,7 +215,7 @@ fn deleting(look: &mut Look<'_>, claim: &Value, users: &Users<'_>) {
         return held(look, claim, asked);
     }
     let title = format!("was deleted {} and is only kept while pods use it", waited.ago());
-    let finding = Finding::new("CLAIM_DELETED_IN_USE", Outcome::Warn, ObjectRef::of(claim), title)
+    let finding = Finding::new(Code::CLAIM_DELETED_IN_USE, Outcome::Warn, ObjectRef::of(claim), title)
         .affecting(users.affected(claim))
         .since(asked.rfc3339())
         .evidence(Evidence::new("/metadata/deletionTimestamp", asked.rfc3339()).expected("absent"))
@@ -257,7 +235,7 @@ fn held(look: &mut Look<'_>, claim: &Value, asked: object::Time) {
     let finalizers: Vec<&str> = claim["metadata"]["finalizers"].items().iter().map(Value::str).collect();
     let ago = look.since(asked).ago();
     let title = format!("was deleted {ago} and no pod uses it, yet it is held by {}", listed(&finalizers));
-    let finding = Finding::new("CLAIM_DELETION_STUCK", Outcome::Warn, ObjectRef::of(claim), title)
+    let finding = Finding::new(Code::CLAIM_DELETION_STUCK, Outcome::Warn, ObjectRef::of(claim), title)
         .since(asked.rfc3339())
         .evidence(Evidence::new("/metadata/deletionTimestamp", asked.rfc3339()).expected("gone"))
         .evidence(Evidence::new("/metadata/finalizers", finalizers.join(", ")).expected("none"))
@@ -297,7 +275,7 @@ fn missing(look: &mut Look<'_>, users: &Users<'_>) {
                 "the volume stays only as long as the pod; its replacement will not start",
             )
         };
-        let mut finding = Finding::new("CLAIM_MISSING", Outcome::Fail, ObjectRef::of(first), title)
+        let mut finding = Finding::new(Code::CLAIM_MISSING, Outcome::Fail, ObjectRef::of(first), title)
             .about(["PersistentVolumeClaim", namespace, name])
             .owned_by(crate::workload::of_pod(look.view(), first))
             .affecting(pods.iter().map(|pod| ObjectRef::of(pod)))

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use object::{ObjectExt, Value};
-use report::{Evidence, Finding, ObjectRef, Outcome};
+use report::{Code, Evidence, Finding, ObjectRef, Outcome};
 
 use super::PENDING_GRACE;
 use super::class::{self, Driver, Drivers};
@@ -154,7 +154,7 @@ fn report(look: &mut Look<'_>, reason: &Reason, claims: &[&Value], users: &Users
     let class_name = class::of_claim(first).unwrap_or_default();
     let class_ref = ObjectRef::new("storage.k8s.io/v1", "StorageClass", "", class_name);
     let affected: Vec<ObjectRef> = claims.iter().flat_map(|claim| users.affected(claim)).collect();
-    let finding = |code: &str, title: String| {
+    let finding = |code: Code, title: String| {
         Finding::new(code, Outcome::Fail, ObjectRef::of(first), title)
             .affecting(affected)
             .since(first["metadata"]["creationTimestamp"].str())
@@ -172,7 +172,7 @@ fn report(look: &mut Look<'_>, reason: &Reason, claims: &[&Value], users: &Users
                 Some(_) => "of which nothing is to be seen; other namespaces were not looked at",
             };
             let title = format!("pending {lasted}: class {class_name} names driver {provisioner}, {missing}");
-            finding("CLAIM_DRIVER_MISSING", title)
+            finding(Code::CLAIM_DRIVER_MISSING, title)
                 .about(["StorageClass", class_name])
                 .owned_by(class_ref.clone())
                 .affecting([class_ref.clone()])
@@ -188,7 +188,7 @@ fn report(look: &mut Look<'_>, reason: &Reason, claims: &[&Value], users: &Users
                 ))
         }
         Reason::ClassMissing => {
-            finding("CLAIM_CLASS_MISSING", format!("pending {lasted}: class {class_name} does not exist"))
+            finding(Code::CLAIM_CLASS_MISSING, format!("pending {lasted}: class {class_name} does not exist"))
                 .about(["StorageClass", class_name])
                 .evidence(class_evidence)
                 .evidence(Evidence::new("", "absent").expected("present").on(class_ref))
@@ -196,14 +196,14 @@ fn report(look: &mut Look<'_>, reason: &Reason, claims: &[&Value], users: &Users
                 .remedy("create the class, or make the claim anew with one that exists")
         }
         Reason::NoClass => finding(
-            "CLAIM_NO_CLASS",
+            Code::CLAIM_NO_CLASS,
             format!("pending {lasted}: it names no class and the cluster has no default one"),
         )
         .about(["default StorageClass"])
         .evidence(class_evidence.expected("a class, or a default class"))
         .remedy("name a class in the claim, or mark one with storageclass.kubernetes.io/is-default-class"),
         Reason::NoVolume => finding(
-            "CLAIM_NO_VOLUME",
+            Code::CLAIM_NO_VOLUME,
             format!("pending {lasted}: nobody provisions for it and no volume made by hand fits"),
         )
         .evidence(class_evidence)
@@ -212,7 +212,7 @@ fn report(look: &mut Look<'_>, reason: &Reason, claims: &[&Value], users: &Users
         Reason::VolumeMissing => {
             let volume = first["spec"]["volumeName"].str();
             finding(
-                "CLAIM_VOLUME_MISSING",
+                Code::CLAIM_VOLUME_MISSING,
                 format!("pending {lasted}: it asks for volume {volume}, which does not exist"),
             )
             .evidence(Evidence::new("/spec/volumeName", volume).expected("a volume that exists"))
@@ -222,7 +222,7 @@ fn report(look: &mut Look<'_>, reason: &Reason, claims: &[&Value], users: &Users
         Reason::ClassNotGiven => {
             let title =
                 format!("pending {lasted}; whether it waits by design, its class {class_name} would tell");
-            let mut finding = finding("CLAIM_PENDING", title).evidence(class_evidence).remedy(format!(
+            let mut finding = finding(Code::CLAIM_PENDING, title).evidence(class_evidence).remedy(format!(
                 "kubectl -n {} describe persistentvolumeclaim {}",
                 redact::shell_word(first.namespace()),
                 redact::name_argument(first.name())
@@ -234,7 +234,7 @@ fn report(look: &mut Look<'_>, reason: &Reason, claims: &[&Value], users: &Users
             let bound = users.of_claim(first).iter().find(|pod| !pod.node_name().is_empty());
             let pod = bound.map_or("its pod".to_owned(), |pod| ObjectRef::of(pod).to_string());
             finding(
-                "CLAIM_PENDING",
+                Code::CLAIM_PENDING,
                 format!("pending {lasted}: {pod} names its node by spec.nodeName, so no scheduler chose one for the volume"),
             )
             .evidence(class_evidence)
@@ -251,7 +251,7 @@ fn report(look: &mut Look<'_>, reason: &Reason, claims: &[&Value], users: &Users
             let event = events::telling(look, first, events::is_warning);
             let why = event.map_or(String::new(), |event| format!(": {}", cause(events::said(event))));
             let mut finding =
-                finding("CLAIM_PENDING", format!("pending {lasted} although it should be bound{why}"))
+                finding(Code::CLAIM_PENDING, format!("pending {lasted} although it should be bound{why}"))
                     .evidence(class_evidence)
                     .remedy(format!(
                         "kubectl -n {} describe persistentvolumeclaim {}",
@@ -279,7 +279,7 @@ fn volume_taken(look: &Look<'_>, claim: &Value, finding: impl FnOnce(&str, Strin
     let volume = ObjectRef::new("v1", "PersistentVolume", "", name);
     let read = if is_former { ("/spec/claimRef/uid", uid) } else { ("/spec/claimRef/name", other.as_str()) };
     let wanted = if is_former { claim.uid().to_owned() } else { claim.full_name() };
-    finding("CLAIM_VOLUME_TAKEN", title)
+    finding(Code::CLAIM_VOLUME_TAKEN, title)
         .evidence(Evidence::new("/spec/volumeName", name))
         .evidence(Evidence::new(read.0, read.1).expected(wanted).on(volume))
         .remedy(format!("kubectl get persistentvolume {} -o yaml", redact::name_argument(name)))
@@ -297,7 +297,7 @@ fn idle_class(look: &mut Look<'_>, class: &Value, drivers: &mut Drivers) {
     }
     let provisioner = class["provisioner"].str();
     let title = format!("names driver {provisioner}, which is not installed");
-    let finding = Finding::new("CLASS_DRIVER_MISSING", Outcome::Warn, ObjectRef::of(class), title)
+    let finding = Finding::new(Code::CLASS_DRIVER_MISSING, Outcome::Warn, ObjectRef::of(class), title)
         .evidence(Evidence::new("/provisioner", provisioner).expected("a driver that is installed"))
         .because("the next claim of this class stays pending, and its pod with it")
         .remedy("kubectl get csidrivers,csinodes")

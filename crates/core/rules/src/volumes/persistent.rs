@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use object::{ObjectExt, Time, Value};
-use report::{Evidence, Finding, ObjectRef, Outcome};
+use report::{Code, Evidence, Finding, ObjectRef, Outcome};
 
 use super::users::{Users, is_waiting};
 use super::{PENDING_GRACE, RELEASED_WARN};
@@ -50,7 +50,7 @@ fn released_at(volume: &Value) -> Option<Time> {
 fn failed(look: &mut Look<'_>, volume: &Value) {
     let message = volume["status"]["message"].str();
     let finding = Finding::new(
-        "VOLUME_FAILED",
+        Code::VOLUME_FAILED,
         Outcome::Fail,
         ObjectRef::of(volume),
         format!("could not be reclaimed: {message}"),
@@ -80,14 +80,14 @@ fn lie_about(look: &mut Look<'_>, policy: &str, class: &str, volumes: &[(&Value,
     let longest = if volumes.len() == 1 { longest } else { format!("the oldest {longest}") };
     let (code, title, why, remedy) = if policy == "Delete" {
         (
-            "VOLUME_NOT_DELETED",
+            Code::VOLUME_NOT_DELETED,
             format!("{count} of class {class} should have been deleted with {claims}, {longest}"),
             "the driver does not delete them: storage is paid for, and quota fills",
             "look into the driver's provisioner; it deletes volumes",
         )
     } else {
         (
-            "VOLUME_RELEASED",
+            Code::VOLUME_RELEASED,
             format!("{count} of class {class} kept after {was} deleted, {longest}"),
             "nobody uses them, they are paid for, and they do not bind again by themselves",
             "copy what is still wanted, then delete them; or clear spec.claimRef to let one be bound again",
@@ -122,7 +122,7 @@ fn policy(look: &mut Look<'_>, volume: &Value) {
         spec["storageClassName"].str()
     );
     let evidence = Evidence::new("/spec/persistentVolumeReclaimPolicy", "Delete").expected("Retain");
-    look.find(look.finding("VOLUME_POLICY_DRIFTED", volume, title).evidence(evidence));
+    look.find(look.finding(Code::VOLUME_POLICY_DRIFTED, volume, title).evidence(evidence));
 }
 
 /// A volume tied to nodes or zones of which none is left: pods that use it cannot be placed.
@@ -145,7 +145,7 @@ fn unreachable_by_node<'a>(look: &mut Look<'a>, volume: &'a Value, users: &Users
     }
     let title =
         format!("waits for claim {name}: its volume {} is tied to nodes of which none exists", volume.name());
-    let finding = Finding::new("VOLUME_NODE_GONE", Outcome::Fail, ObjectRef::of(first), title)
+    let finding = Finding::new(Code::VOLUME_NODE_GONE, Outcome::Fail, ObjectRef::of(first), title)
         .about(["PersistentVolumeClaim", namespace, name])
         .owned_by(crate::workload::of_pod(look.view(), first))
         .affecting(waiting.iter().map(|pod| ObjectRef::of(pod)))

@@ -1,7 +1,7 @@
 //! Claims that were to grow and do not, and classes of which too many are the default.
 
 use object::{ObjectExt, Value};
-use report::{Evidence, ObjectRef};
+use report::{Code, Evidence, ObjectRef};
 
 use super::RESIZE_GRACE;
 use super::users::Users;
@@ -21,7 +21,7 @@ pub(super) fn judge(look: &mut Look<'_>, claim: &Value, users: &Users<'_>) {
         let asked = claim["spec"]["resources"]["requests"]["storage"].str();
         let evidence = Evidence::new("/spec/resources/requests/storage", asked);
         let title = format!("cannot grow to {asked}{said}");
-        return look.find(look.finding("CLAIM_RESIZE_FAILED", claim, title).evidence(evidence));
+        return look.find(look.finding(Code::CLAIM_RESIZE_FAILED, claim, title).evidence(evidence));
     }
     for kind in ["Resizing", "FileSystemResizePending"] {
         let lasted = look.since(condition::since(claim, kind));
@@ -33,7 +33,7 @@ pub(super) fn judge(look: &mut Look<'_>, claim: &Value, users: &Users<'_>) {
         {
             let title = format!("has been about to grow {}", lasted.lasted());
             let evidence = condition::evidence(claim, kind, "status", "absent");
-            return look.find(look.finding("CLAIM_RESIZE_STUCK", claim, title).evidence(evidence));
+            return look.find(look.finding(Code::CLAIM_RESIZE_STUCK, claim, title).evidence(evidence));
         }
     }
 }
@@ -48,7 +48,7 @@ pub(super) fn defaults(look: &mut Look<'_>) {
     let names: Vec<&str> = defaults.iter().map(|class| class.name()).collect();
     let pointer = format!("/metadata/annotations/{}", DEFAULT.replace('/', "~1"));
     let finding = look
-        .finding("CLASS_MANY_DEFAULTS", defaults[0], format!("{} are all the default", listed(&names)))
+        .finding(Code::CLASS_MANY_DEFAULTS, defaults[0], format!("{} are all the default", listed(&names)))
         .about(["default StorageClass"])
         .affecting(defaults.iter().map(|class| ObjectRef::of(class)))
         .evidence(Evidence::new(pointer, "true"));

@@ -1,7 +1,7 @@
 //! Claims that are bound and used by nobody: left over, or a replica that lost its pod.
 
 use object::{ObjectExt, Time, Value};
-use report::{Evidence, Finding, ObjectRef, Outcome};
+use report::{Code, Evidence, Finding, ObjectRef, Outcome};
 
 use super::ordinal::{self, Place};
 use super::users::Users;
@@ -36,7 +36,7 @@ pub(super) fn judge<'a>(look: &mut Look<'a>, claim: &'a Value, users: &Users<'a>
         finding_title = format!("{finding_title}; it was kept when its Helm release went");
         outcome = Outcome::Warn;
     }
-    let finding = unused(claim, "CLAIM_UNUSED", outcome, finding_title, since)
+    let finding = unused(claim, Code::CLAIM_UNUSED, outcome, finding_title, since)
         .because("it costs money and quota, and nobody knows whether its data is still wanted")
         .remedy(format!(
             "kubectl -n {} describe persistentvolumeclaim {}",
@@ -47,7 +47,7 @@ pub(super) fn judge<'a>(look: &mut Look<'a>, claim: &'a Value, users: &Users<'a>
     look.find(finding);
 }
 
-fn unused(claim: &Value, code: &str, outcome: Outcome, title: String, since: Option<Time>) -> Finding {
+fn unused(claim: &Value, code: Code, outcome: Outcome, title: String, since: Option<Time>) -> Finding {
     let volume = claim["spec"]["volumeName"].str();
     let finding = Finding::new(code, outcome, ObjectRef::of(claim), title)
         .evidence(Evidence::new("/status/phase", "Bound"))
@@ -116,7 +116,7 @@ fn without_pod(look: &mut Look<'_>, claim: &Value, workload: &ObjectRef, users: 
         return;
     }
     let title = format!("bound, and {workload}, which is to use it, has no pod");
-    let finding = unused(claim, "CLAIM_WITHOUT_POD", Outcome::Warn, title, since)
+    let finding = unused(claim, Code::CLAIM_WITHOUT_POD, Outcome::Warn, title, since)
         .owned_by(workload.clone())
         .because("the workload does not run; its data waits")
         .remedy(format!(
@@ -159,7 +159,7 @@ fn lost_replica(look: &mut Look<'_>, claim: &Value, place: &Place<'_>) {
     evidence.object = Some(set.clone());
     let ordinal = place.ordinal.to_string();
     let title = format!("bound for replica {ordinal} of {set}, but mounted by nobody: {what}");
-    let finding = unused(claim, "CLAIM_REPLICA_MISSING", outcome, title, None)
+    let finding = unused(claim, Code::CLAIM_REPLICA_MISSING, outcome, title, None)
         .owned_by(set)
         .evidence(evidence)
         .because("the set runs one replica short; its share of the data is served by nobody")
@@ -194,7 +194,7 @@ fn beyond(look: &mut Look<'_>, claim: &Value, place: &Place<'_>, users: &Users<'
     let policy =
         place.set["spec"]["persistentVolumeClaimRetentionPolicy"]["whenScaled"].as_str().unwrap_or("Retain");
     let pointer = "/spec/persistentVolumeClaimRetentionPolicy/whenScaled";
-    let finding = unused(claim, "CLAIM_BEYOND_REPLICAS", outcome, title, since)
+    let finding = unused(claim, Code::CLAIM_BEYOND_REPLICAS, outcome, title, since)
         .owned_by(set.clone())
         .evidence(Evidence::new("/spec/replicas", place.replicas().to_string()).on(set.clone()))
         .evidence(Evidence::new(pointer, policy).on(set))

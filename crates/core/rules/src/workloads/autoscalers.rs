@@ -1,17 +1,17 @@
 //! Autoscalers that cannot do their work.
 
 use object::{ObjectExt, Value};
-use report::{Evidence, ObjectRef};
+use report::{Code, Evidence, ObjectRef};
 
 use super::{AUTOSCALER_GRACE, LIMIT_WARN};
 use crate::look::{Look, Lookup};
 use crate::{condition, workload};
 
 /// What may be wrong, by condition: its type, the status that says so, the code.
-const CONDITIONS: &[(&str, &str, &str)] = &[
-    ("AbleToScale", "False", "AUTOSCALER_STUCK"),
-    ("ScalingActive", "False", "AUTOSCALER_NO_METRICS"),
-    ("ScalingLimited", "True", "AUTOSCALER_AT_LIMIT"),
+const CONDITIONS: &[(&str, &str, Code)] = &[
+    ("AbleToScale", "False", Code::AUTOSCALER_STUCK),
+    ("ScalingActive", "False", Code::AUTOSCALER_NO_METRICS),
+    ("ScalingLimited", "True", Code::AUTOSCALER_AT_LIMIT),
 ];
 
 pub(super) fn judge(look: &mut Look<'_>) {
@@ -33,7 +33,7 @@ fn target_is_missing(look: &mut Look<'_>, autoscaler: &Value) -> bool {
     let missing = ObjectRef::new(target["apiVersion"].str(), kind, namespace, name);
     let finding = look
         .finding(
-            "AUTOSCALER_TARGET_MISSING",
+            Code::AUTOSCALER_TARGET_MISSING,
             autoscaler,
             format!("scales {kind} {name}, which does not exist"),
         )
@@ -51,7 +51,7 @@ fn conditions(look: &mut Look<'_>, autoscaler: &Value) {
         if condition["status"] != *wrong || matches!(reason, "ScalingDisabled" | "TooFewReplicas") {
             continue;
         }
-        let (spec, is_limit) = (&autoscaler["spec"], *code == "AUTOSCALER_AT_LIMIT");
+        let (spec, is_limit) = (&autoscaler["spec"], *code == Code::AUTOSCALER_AT_LIMIT);
         if is_limit && spec["minReplicas"].as_i64().unwrap_or(1) == spec["maxReplicas"].int() {
             continue;
         }
@@ -62,7 +62,7 @@ fn conditions(look: &mut Look<'_>, autoscaler: &Value) {
         let title = format!("{reason} {}: {}", lasted.lasted(), condition::said(condition));
         let expected = if *wrong == "True" { "False" } else { "True" };
         let finding = look
-            .finding(code, autoscaler, title)
+            .finding(*code, autoscaler, title)
             .evidence(condition::evidence(autoscaler, kind, "status", expected));
         return look.find(finding);
     }

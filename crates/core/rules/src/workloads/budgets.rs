@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use object::{ObjectExt, Selector, Value};
-use report::{Evidence, ObjectRef};
+use report::{Code, Evidence, ObjectRef};
 use view::operated::{OnCordon, on_cordon};
 
 use crate::look::Look;
@@ -46,7 +46,7 @@ fn blocks(look: &mut Look<'_>, budget: &Value) {
     let all = if pods == 1 { "its one pod is".to_owned() } else { format!("all its {pods} pods are") };
     let title = format!("allows no eviction although {all} well: {desired} must stay");
     let finding = look
-        .finding("BUDGET_BLOCKS_DRAIN", budget, title)
+        .finding(Code::BUDGET_BLOCKS_DRAIN, budget, title)
         .evidence(Evidence::new("/status/disruptionsAllowed", "0").expected("1 or more"))
         .evidence(
             Evidence::new("/status/desiredHealthy", desired.to_string())
@@ -90,7 +90,7 @@ fn overlap(look: &mut Look<'_>, namespace: &str, budgets: &[(&Value, Selector)])
             names.iter().map(|name| ObjectRef::new("policy/v1", "PodDisruptionBudget", namespace, name));
         let title = format!("{} all select Pod {pod}", listed(&names));
         let finding = look
-            .finding("BUDGETS_OVERLAP", budget, title)
+            .finding(Code::BUDGETS_OVERLAP, budget, title)
             .affecting(all)
             .evidence(Evidence::new("/spec/selector", object::json::to_string(&budget["spec"]["selector"])));
         look.find(finding);

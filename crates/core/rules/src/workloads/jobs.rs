@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use object::{ObjectExt, Value};
-use report::{Evidence, ObjectRef, Outcome};
+use report::{Code, Evidence, ObjectRef, Outcome};
 
 use super::FAILED_WINDOW;
 use crate::look::Look;
@@ -35,7 +35,7 @@ fn failed(look: &mut Look<'_>, job: &Value) {
     let title = format!("gave up {}, {}: {}", ago.ago(), failed["reason"].str(), condition::said(failed));
     // The pods of the Job say more, where there are any.
     let mut finding = look
-        .finding("JOB_FAILED", job, title)
+        .finding(Code::JOB_FAILED, job, title)
         .affecting([workload::top(job).unwrap_or_else(|| ObjectRef::of(job))])
         .evidence(condition::evidence(job, "Failed", "reason", "Complete"));
     if ago.has_reached(look.duration(&FAILED_WINDOW)) {
@@ -85,7 +85,7 @@ fn cron_job(look: &mut Look<'_>, cron_job: &Value) {
         );
         let last = status["lastScheduleTime"].str();
         let finding = look
-            .finding("CRONJOB_LATE", cron_job, title)
+            .finding(Code::CRONJOB_LATE, cron_job, title)
             .evidence(Evidence::new("/status/lastScheduleTime", last));
         return look.find(finding);
     }
@@ -98,7 +98,7 @@ fn cron_job(look: &mut Look<'_>, cron_job: &Value) {
         };
         let last = status["lastSuccessfulTime"].as_str().unwrap_or("absent");
         let finding = look
-            .finding("CRONJOB_FAILS", cron_job, title)
+            .finding(Code::CRONJOB_FAILS, cron_job, title)
             .evidence(Evidence::new("/status/lastSuccessfulTime", last).expected("after the last start"));
         look.find(finding);
     }

@@ -1,7 +1,7 @@
 //! Probes that cannot do what they are for.
 
 use object::{ObjectExt, Selector, Value};
-use report::{Evidence, ObjectRef};
+use report::{Code, Evidence, ObjectRef};
 
 use crate::look::Look;
 use crate::workload::{Template, Wants};
@@ -35,7 +35,7 @@ fn ports(look: &mut Look<'_>, template: &Template<'_>, container: &Value, place:
             let mut pods = look.facts().pods(workload.namespace(), &labels);
             pods.retain(|pod| crate::workload::of_pod(look.view(), pod) == ObjectRef::of(workload));
             let finding = look
-                .finding("PROBE_PORT_MISSING", workload, title)
+                .finding(Code::PROBE_PORT_MISSING, workload, title)
                 .about([workload.kind(), workload.namespace(), workload.name(), name, probe])
                 .affecting(pods.into_iter().map(ObjectRef::of))
                 .evidence(
@@ -69,7 +69,7 @@ fn patience(look: &mut Look<'_>, template: &Template<'_>, container: &Value, pla
          not answer its livenessProbe"
     );
     let finding = look
-        .finding("PROBES_CONTRADICT", workload, title)
+        .finding(Code::PROBES_CONTRADICT, workload, title)
         .about([workload.kind(), workload.namespace(), workload.name(), name])
         .evidence(Evidence::new(format!("{place}/livenessProbe"), format!("gives up after {killed} s")));
     look.find(finding);

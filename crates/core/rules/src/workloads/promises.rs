@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use object::{ObjectExt, Value, value};
-use report::{Evidence, ObjectRef};
+use report::{Code, Evidence, ObjectRef};
 
 use super::PROGRESS_GRACE;
 use crate::look::Look;
@@ -50,7 +50,7 @@ fn miscounted(look: &mut Look<'_>) {
         let top = workload::top(workload).unwrap_or_else(|| ObjectRef::of(workload));
         let title = format!("{}, and it asks for {}", broken.observed, broken.allowed);
         let finding = look
-            .finding_on("WORKLOAD_MISCOUNTED", top, title)
+            .finding_on(Code::WORKLOAD_MISCOUNTED, top, title)
             .evidence(Evidence::new("/spec", broken.allowed).on(ObjectRef::of(workload)));
         look.find(finding);
     }
@@ -88,7 +88,7 @@ fn orphans(look: &mut Look<'_>) {
         let names: Vec<&str> = objects.iter().map(|object| object.name()).collect();
         let title = format!("its owner, {kind} {name}, does not exist; left behind: {}", listed(&names));
         let finding = look
-            .finding("OWNER_MISSING", objects[0], title)
+            .finding(Code::OWNER_MISSING, objects[0], title)
             .about([kind, objects[0].namespace(), name])
             .affecting(objects.iter().map(|object| ObjectRef::of(object)))
             .evidence(Evidence::new("/metadata/ownerReferences", name).expected("an owner that exists"));

@@ -3,23 +3,23 @@
 use std::collections::BTreeMap;
 
 use object::{ObjectExt, Value};
-use report::{Evidence, ObjectRef};
+use report::{Code, Evidence, ObjectRef};
 
 use crate::look::Look;
 use crate::words::cause;
 use crate::{condition, events, workload};
 
 /// What the API server's refusals say (`pkg/controller/controller_utils.go` puts them into `FailedCreate`), by code.
-const REASONS: &[(&str, &str)] = &[
-    ("exceeded quota", "WORKLOAD_OVER_QUOTA"),
-    ("failed quota", "WORKLOAD_OVER_QUOTA"),
-    ("failed calling webhook", "WORKLOAD_WEBHOOK_DOWN"),
-    ("error looking up service account", "WORKLOAD_ACCOUNT_MISSING"),
-    ("violates PodSecurity", "WORKLOAD_REFUSED_BY_SECURITY"),
-    ("denied the request", "WORKLOAD_REFUSED_BY_POLICY"),
-    ("denied request", "WORKLOAD_REFUSED_BY_POLICY"),
-    ("usage per", "WORKLOAD_OUTSIDE_LIMITS"),
-    ("limit to request ratio per", "WORKLOAD_OUTSIDE_LIMITS"),
+const REASONS: &[(&str, Code)] = &[
+    ("exceeded quota", Code::WORKLOAD_OVER_QUOTA),
+    ("failed quota", Code::WORKLOAD_OVER_QUOTA),
+    ("failed calling webhook", Code::WORKLOAD_WEBHOOK_DOWN),
+    ("error looking up service account", Code::WORKLOAD_ACCOUNT_MISSING),
+    ("violates PodSecurity", Code::WORKLOAD_REFUSED_BY_SECURITY),
+    ("denied the request", Code::WORKLOAD_REFUSED_BY_POLICY),
+    ("denied request", Code::WORKLOAD_REFUSED_BY_POLICY),
+    ("usage per", Code::WORKLOAD_OUTSIDE_LIMITS),
+    ("limit to request ratio per", Code::WORKLOAD_OUTSIDE_LIMITS),
 ];
 
 /// One workload whose pods are refused.
@@ -108,7 +108,7 @@ fn lacks(object: &Value) -> i64 {
 pub(super) fn judge(look: &mut Look<'_>) {
     for refused in find(look) {
         let reason = REASONS.iter().find(|(said, _)| refused.message.contains(said));
-        let code = reason.map_or("WORKLOAD_PODS_REFUSED", |(_, code)| code);
+        let code = reason.map_or(Code::WORKLOAD_PODS_REFUSED, |(_, code)| *code);
         let missing = refused.object.map(lacks).filter(|missing| *missing > 0);
         let what = match missing {
             Some(1) => "1 pod that it wants is not made".to_owned(),

@@ -1,7 +1,7 @@
 //! Roll-outs that stand still, and workloads with too few pods that are ready.
 
 use object::{ObjectExt, Value};
-use report::Evidence;
+use report::{Code, Evidence};
 
 use super::PROGRESS_GRACE;
 use crate::condition;
@@ -41,7 +41,7 @@ fn deployment(look: &mut Look<'_>, deployment: &Value) {
             lasted.lasted()
         );
         let finding = look
-            .finding("WORKLOAD_ROLLOUT_STUCK", deployment, title)
+            .finding(Code::WORKLOAD_ROLLOUT_STUCK, deployment, title)
             .evidence(condition::evidence(deployment, "Progressing", "reason", "NewReplicaSetAvailable"));
         return look.find(finding);
     }
@@ -58,7 +58,7 @@ fn deployment(look: &mut Look<'_>, deployment: &Value) {
     }
     let available = status["availableReplicas"].int();
     let title = format!("{available} of {wanted} replicas available, {}", lasted.lasted());
-    let finding = look.finding("WORKLOAD_UNAVAILABLE", deployment, title).evidence(condition::evidence(
+    let finding = look.finding(Code::WORKLOAD_UNAVAILABLE, deployment, title).evidence(condition::evidence(
         deployment,
         "Available",
         "status",
@@ -86,7 +86,7 @@ fn stateful_set(look: &mut Look<'_>, set: &Value) {
     let there = status["replicas"].int();
     let title = format!("none of {wanted} replicas is ready; {there} are there");
     let finding = look
-        .finding("WORKLOAD_UNAVAILABLE", set, title)
+        .finding(Code::WORKLOAD_UNAVAILABLE, set, title)
         .evidence(Evidence::new("/status/readyReplicas", "0").expected(wanted.to_string()));
     look.find(finding);
 }
@@ -103,7 +103,7 @@ fn daemon_set(look: &mut Look<'_>, set: &Value) {
     if misplaced > 0 {
         let finding = look
             .finding(
-                "DAEMON_MISPLACED",
+                Code::DAEMON_MISPLACED,
                 set,
                 format!("runs on {} not meant for it", plural(misplaced.unsigned_abs(), "node")),
             )
@@ -122,7 +122,7 @@ fn daemon_set(look: &mut Look<'_>, set: &Value) {
         return;
     }
     let finding =
-        look.finding("DAEMON_PODS_MISSING", set, format!("runs on {there} of {wanted} nodes")).evidence(
+        look.finding(Code::DAEMON_PODS_MISSING, set, format!("runs on {there} of {wanted} nodes")).evidence(
             Evidence::new("/status/currentNumberScheduled", there.to_string()).expected(wanted.to_string()),
         );
     look.find(finding);

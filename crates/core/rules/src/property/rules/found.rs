@@ -5,13 +5,13 @@ use crate::parameters::{Arguments, Parameters};
 use crate::property::rule::{Change, Explanation, Judge, Judgement, Moment, Touched};
 use crate::property::subject::Subject;
 use crate::{Check, find_rule};
-use report::Outcome;
+use report::{Code, Outcome};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 pub(crate) struct Found {
     check: &'static Check,
-    code: &'static str,
+    code: Code,
     parameters: Parameters,
     scope: Scope,
     every: Duration,
@@ -24,11 +24,11 @@ pub(crate) struct Found {
 }
 
 impl Found {
-    pub(crate) fn new(code: &'static str, arguments: &Arguments) -> Self {
-        let (check, _) = find_rule(code).expect("a property is made of a code that exists");
+    pub(crate) fn new(code: &str, arguments: &Arguments) -> Self {
+        let (check, rule) = find_rule(code).expect("a property is made of a code that exists");
         Self {
             check,
-            code,
+            code: rule.code,
             parameters: Parameters::of_one(check, arguments.clone()),
             scope: Scope::new(arguments),
             every: arguments.duration("every"),
