@@ -47,6 +47,11 @@ pub(crate) struct Cli {
     pub command: Command,
 }
 
+/// Returns the definition of the command line.
+pub(crate) fn command() -> clap::Command {
+    crate::waivers::add_options(Cli::command())
+}
+
 /// Reads the command line; what is no command has been answered, and its exit code is given.
 pub(crate) fn parse() -> Result<(Cli, ArgMatches), ExitCode> {
     let arguments: Vec<OsString> = std::env::args_os().collect();
@@ -55,7 +60,7 @@ pub(crate) fn parse() -> Result<(Cli, ArgMatches), ExitCode> {
         ColorChoice::Always => clap::ColorChoice::Always,
         ColorChoice::Never => clap::ColorChoice::Never,
     };
-    let parsed = Cli::command().color(color).try_get_matches_from(arguments);
+    let parsed = command().color(color).try_get_matches_from(arguments);
     parsed.and_then(|matches| Ok((Cli::from_arg_matches(&matches)?, matches))).map_err(|error| {
         // A reader that has gone away needs no help text.
         let text = error.render().to_string();

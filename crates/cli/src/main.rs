@@ -12,10 +12,12 @@ mod console;
 mod failure;
 mod files;
 mod inputs;
+mod logging;
 mod output;
 mod panics;
 mod runtime;
 mod sources;
+mod waivers;
 
 use std::process::ExitCode;
 

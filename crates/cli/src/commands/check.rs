@@ -4,11 +4,8 @@ mod active;
 mod baseline;
 mod catalogue;
 mod publish;
-mod waivers;
 mod watch;
 
-use self::baseline::Baseline;
-use self::waivers::Waivers;
 pub(super) use catalogue::role;
 
 use super::Answer;
@@ -17,13 +14,15 @@ use crate::console::Console;
 use crate::failure::Failure;
 use crate::output::OutputArgs;
 use crate::sources::{SourceArgs, draft, manifests, parse_duration};
+use crate::waivers::{Accepted, WaiverArgs, code_and_value};
 use clap::Args;
 use clap::builder::{PossibleValue, PossibleValuesParser, StringValueParser, TypedValueParser};
-use report::{Chapter, CheckResult, Draft, Outcome, Problem, ProblemKind, Report, Standing};
+use report::{Chapter, Code, Draft, Finding, Outcome, Problem, ProblemKind, Report};
+use rules::baseline::{Baseline, FindingChange};
 use rules::manifests::CHECK as MANIFESTS;
 use rules::{Check, Layer, Parameters, Rule, Stage};
 use source::{Loaded, Options, Trouble};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
@@ -82,13 +81,8 @@ pub(crate) struct CheckArgs {
     #[arg(long, value_name = "CODE=fail|warn", help_heading = "Checks")]
     severity: Vec<String>,
 
-    /// Show findings of a code without counting them, as in NODE_CORDONED="until the move"; may be given several times
-    #[arg(long, value_name = "CODE=REASON", help_heading = "Checks")]
-    waive: Vec<String>,
-
-    /// A file of what is accepted: code, object, reason, owner, and until when
-    #[arg(long, value_name = "FILE", help_heading = "Checks")]
-    waivers: Option<PathBuf>,
+    #[command(flatten)]
+    waivers: WaiverArgs,
 
     /// Manifests of an earlier moment, between which and now restarts are counted
     #[arg(long, value_name = "PATH", help_heading = "Checks")]
@@ -145,7 +139,8 @@ impl CheckArgs {
     pub(super) fn check(&self) -> Result<(), Failure> {
         wanted(&self.only, &self.layer, |_| true)?;
         parameters(&self.param)?;
-        Changes::read(self)?;
+        severities(&self.severity)?;
+        self.waivers.codes()?;
         self.active.wanted().map(drop)
     }
 }
@@ -195,12 +190,12 @@ pub(super) fn run(args: &CheckArgs, console: &Console) -> Result<Answer, Failure
             .hint("seaworthy check --list --format json names the stages of each rule"));
     }
     let parameters = parameters(&args.param)?;
-    let changes = Changes::read(args)?;
+    let severities = severities(&args.severity)?;
     let active = args.active.wanted()?;
     let mut reads: BTreeSet<&str> = wanted.iter().flat_map(|check| check.reads.iter().copied()).collect();
     reads.retain(|resource| *resource != "secrets" || !args.without_secrets);
     if args.rbac {
-        return Ok(Answer::Text(role(reads.into_iter()) + &active::rights(&active) + &args.publish.rights()));
+        return Ok(Answer::Text(role(reads.into_iter()).to_compact_yaml() + &active::rights(&active) + &args.publish.rights()));
     }
     if args.list {
         return Ok(Answer::Text(catalogue::list(&wanted, args.output.format())?));
@@ -208,13 +203,13 @@ pub(super) fn run(args: &CheckArgs, console: &Console) -> Result<Answer, Failure
     if args.publish.withdraw {
         return args.publish.take_back(&args.source).map(Answer::Text);
     }
-    let waivers = args.waivers.as_deref().map(Waivers::read).transpose()?;
-    let plan = Plan { active, names, reads: reads.into_iter().collect(), parameters, changes, waivers };
-    let baseline = args.baseline.as_deref().map(Baseline::read).transpose()?;
+    let waivers = args.waivers.read()?;
+    let plan = Plan { active, names, reads: reads.into_iter().collect(), parameters, severities, waivers };
+    let baseline = args.baseline.as_deref().map(baseline::read).transpose()?;
     if let Some(every) = args.watch {
         return watch::run(args, &plan, baseline, every, console);
     }
-    let report = look(args, &plan, baseline.as_ref(), console)?;
+    let (report, _) = look(args, &plan, baseline.as_ref(), console)?;
     if let Some(path) = &args.save_baseline {
         baseline::save(&report, path)?;
     }
@@ -232,23 +227,23 @@ impl CheckArgs {
 }
 
 /// What is looked for, and how it counts.
-struct Plan<'a> {
+struct Plan {
     active: Vec<&'static active_checks::Check>,
     names: Vec<&'static str>,
     reads: Vec<&'static str>,
     parameters: Parameters,
-    changes: Changes<'a>,
-    waivers: Option<Waivers>,
+    severities: Vec<(Code, Outcome)>,
+    waivers: Accepted,
 }
 
 /// Looks once.
 fn look(
     args: &CheckArgs,
-    plan: &Plan<'_>,
+    plan: &Plan,
     baseline: Option<&Baseline>,
     console: &Console,
-) -> Result<Report, Failure> {
-    let Plan { active, names, reads, parameters, changes, waivers } = plan;
+) -> Result<(Report, Vec<FindingChange>), Failure> {
+    let Plan { active, names, reads, parameters, severities, waivers } = plan;
     let began = Instant::now();
     let needs_releases = names.iter().any(|name| rules::needs_releases(name));
     let loaded = if needs_releases {
@@ -260,13 +255,14 @@ fn look(
 
     let mut draft = draft("check", &loaded, &args.source, reads);
     draft.strict = args.strict;
+    draft.omission = args.without_secrets.then(|| "Secrets were not read".to_owned());
     if let Some(previous) = &previous {
         compare(&mut draft, previous);
     }
     if loaded.objects == 0 && !loaded.troubles.is_empty() {
         // Nothing of what was given could be used: that is all there is to say.
         draft.unread.clear();
-        return Ok(args.publish.conclude(draft, &args.source, began.elapsed()));
+        return Ok((args.publish.conclude(draft, &args.source, began.elapsed()), Vec::new()));
     }
     let earlier = previous.as_ref().map(|loaded| &loaded.view);
     let mut results = rules::run_all(&loaded.view, earlier, parameters, names);
@@ -278,28 +274,21 @@ fn look(
             None => {}
         }
     }
-    for result in &mut results {
-        changes.apply(result);
-    }
+    set_severities(results.iter_mut().flat_map(|result| &mut result.findings), severities);
     let mut chapter = Chapter::of_checks("check", "Layer checks", results);
-    if let Some(waivers) = waivers {
-        waivers.apply(&mut chapter, loaded.view.latest());
-    }
-    if let Some(baseline) = baseline {
-        baseline.compare(&mut chapter, names, &loaded.view);
-    }
+    waivers.apply(&mut chapter, loaded.view.latest());
+    let changes = baseline.map(|baseline| baseline.compare(&mut chapter, names, &loaded.view));
     draft.chapters.push(chapter);
-    draft.chapters.extend(args.active.run(active, &args.source, console)?);
+    if let Some(mut chapter) = args.active.run(active, &args.source, console)? {
+        set_severities(chapter.all_findings_mut(), severities);
+        waivers.apply(&mut chapter, loaded.view.latest());
+        draft.chapters.push(chapter);
+    }
     if args.watch.is_none() {
         // The process ends: taking a large cluster apart, object by object, would only keep people waiting.
         std::mem::forget((loaded, previous));
     }
-    let mut report = args.publish.conclude(draft, &args.source, began.elapsed());
-    // Of files the verdict names all that was given. Here it is shorter to name what was not.
-    if let Some((wrong, _)) = report.verdict.words.split_once(" in ").filter(|_| args.without_secrets) {
-        report.verdict.words = format!("{wrong}; Secrets were not read");
-    }
-    Ok(report)
+    Ok((args.publish.conclude(draft, &args.source, began.elapsed()), changes.unwrap_or_default()))
 }
 
 /// Gives the names of the checks that are run whole, and the codes that are looked for of others.
@@ -320,48 +309,21 @@ fn names(args: &CheckArgs, wanted: &[&'static Check]) -> Vec<&'static str> {
     wanted.iter().flat_map(of_check).collect()
 }
 
-/// What the command line says of codes.
-struct Changes<'a> {
-    severity: BTreeMap<&'a str, Outcome>,
-    waived: BTreeMap<&'a str, &'a str>,
+/// Parses `--severity`.
+fn severities(settings: &[String]) -> Result<Vec<(Code, Outcome)>, Failure> {
+    let parse = |setting: &String| match code_and_value("--severity", setting)? {
+        (code, "fail") => Ok((code, Outcome::Fail)),
+        (code, "warn") => Ok((code, Outcome::Warn)),
+        (code, _) => Err(Failure::usage(format!("--severity {setting}: neither fail nor warn"))
+            .hint(format!("write {code}=warn; to leave findings out of the verdict, --waive {code}=REASON"))),
+    };
+    settings.iter().map(parse).collect()
 }
 
-impl<'a> Changes<'a> {
-    fn read(args: &'a CheckArgs) -> Result<Self, Failure> {
-        let read = |option: &str, setting: &'a str| {
-            let (code, value) = setting.split_once('=').unwrap_or((setting, ""));
-            if rules::find_rule(code).is_none() {
-                return Err(Failure::usage(format!("{option} {setting}: no finding has the code {code:?}"))
-                    .hint("seaworthy check --list names the codes"));
-            }
-            Ok((code, value))
-        };
-        let severity = args.severity.iter().map(|setting| match read("--severity", setting)? {
-            (code, "fail") => Ok((code, Outcome::Fail)),
-            (code, "warn") => Ok((code, Outcome::Warn)),
-            (code, _) => Err(Failure::usage(format!("--severity {setting}: neither fail nor warn")).hint(
-                format!("write {code}=warn; to leave findings out of the verdict, --waive {code}=REASON"),
-            )),
-        });
-        let waived = args.waive.iter().map(|setting| match read("--waive", setting)? {
-            (code, "") => Err(Failure::usage(format!("--waive {setting}: no reason"))
-                .hint(format!("write why they do not count: --waive {code}=REASON"))),
-            waived => Ok(waived),
-        });
-        Ok(Self { severity: severity.collect::<Result<_, _>>()?, waived: waived.collect::<Result<_, _>>()? })
-    }
-
-    fn apply(&self, result: &mut CheckResult) {
-        for finding in &mut result.findings {
-            if let Some(outcome) = self.severity.get(finding.code.as_str()) {
-                finding.outcome = *outcome;
-            }
-            if let Some(reason) = self.waived.get(finding.code.as_str()) {
-                finding.set_standing(Standing::Waived, *reason);
-            }
-        }
-        if !self.severity.is_empty() || !self.waived.is_empty() {
-            result.judge();
+fn set_severities<'a>(findings: impl Iterator<Item = &'a mut Finding>, severities: &[(Code, Outcome)]) {
+    for finding in findings {
+        if let Some((_, outcome)) = severities.iter().rfind(|(code, _)| finding.code == *code) {
+            finding.outcome = *outcome;
         }
     }
 }

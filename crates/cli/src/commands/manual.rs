@@ -1,9 +1,8 @@
 //! `seaworthy completions` and `seaworthy man`: what shells and `man` are told of the command line, by its one definition.
 
 use super::Answer;
-use crate::args::Cli;
 use crate::failure::Failure;
-use clap::{Args, CommandFactory};
+use clap::Args;
 use clap_complete::Shell;
 use std::path::PathBuf;
 
@@ -29,7 +28,7 @@ pub(crate) struct ManArgs {
 /// Gives the script for a shell.
 pub(super) fn completions(args: &CompletionsArgs) -> Result<Answer, Failure> {
     let mut script = Vec::new();
-    clap_complete::generate(args.shell, &mut Cli::command(), "seaworthy", &mut script);
+    clap_complete::generate(args.shell, &mut crate::args::command(), "seaworthy", &mut script);
     let script = String::from_utf8(script).map_err(|error| Failure::internal(error.to_string()))?;
     Ok(Answer::Text(script))
 }
@@ -38,7 +37,7 @@ pub(super) fn completions(args: &CompletionsArgs) -> Result<Answer, Failure> {
 pub(super) fn man(args: &ManArgs) -> Result<Answer, Failure> {
     let folder = &args.folder;
     std::fs::create_dir_all(folder)
-        .and_then(|()| clap_mangen::generate_to(Cli::command(), folder))
+        .and_then(|()| clap_mangen::generate_to(crate::args::command(), folder))
         .map_err(|error| Failure::usage(format!("{} could not be written: {error}", folder.display())))?;
     Ok(Answer::Text(format!("written: {}\n", folder.join("seaworthy.1").display())))
 }

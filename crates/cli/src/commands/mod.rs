@@ -6,6 +6,7 @@
 mod canary;
 mod catalog;
 mod check;
+mod codes;
 mod copy;
 mod corpus;
 mod drift;
@@ -55,6 +56,7 @@ pub(crate) enum Command {
     Serve(serve::ServeArgs),
     #[cfg(feature = "guest")]
     Guest(guest::GuestArgs),
+    Codes(codes::CodesArgs),
     Completions(manual::CompletionsArgs),
     #[command(hide = true)]
     Man(manual::ManArgs),
@@ -92,6 +94,7 @@ impl Command {
             Self::Serve(_) => "serve",
             #[cfg(feature = "guest")]
             Self::Guest(_) => "guest",
+            Self::Codes(_) => "codes",
             Self::Completions(_) => "completions",
             Self::Man(_) => "man",
             Self::Canary(_) => "canary",
@@ -115,6 +118,7 @@ impl Command {
             Self::Corpus(_)
             | Self::Up(_)
             | Self::Serve(_)
+            | Self::Codes(_)
             | Self::Completions(_)
             | Self::Man(_)
             | Self::Canary(_) => Output::terminal(),
@@ -149,6 +153,7 @@ impl Command {
             Self::Serve(args) => serve::run(args),
             #[cfg(feature = "guest")]
             Self::Guest(args) => guest::run(args, console),
+            Self::Codes(args) => codes::run(args),
             Self::Completions(args) => manual::completions(args),
             Self::Man(args) => manual::man(args),
             Self::Canary(args) => canary::run(args),
@@ -165,7 +170,7 @@ pub(crate) fn run(cli: &Cli, matches: &ArgMatches) -> ExitCode {
         output = output.on_terminal();
     }
     console.shows_progress &= output.allows_progress();
-    let (answer, said) = match guard(|| may_write.and_then(|()| command.run(&console))) {
+    let (answer, said) = match guard(|| may_write.and_then(|()| run_and_waive(command, matches, &console))) {
         Ok(answer) => (answer, false),
         Err(failure) => {
             tell(&failure, &console);
@@ -190,6 +195,15 @@ pub(crate) fn run(cli: &Cli, matches: &ArgMatches) -> ExitCode {
     tell(&failure, &console);
     let could_not_write = failed(command.name(), &failure).verdict.exit_code;
     ExitCode::from(worse(code, could_not_write))
+}
+
+fn run_and_waive(command: &Command, matches: &ArgMatches, console: &Console) -> Result<Answer, Failure> {
+    crate::logging::install(matches!(command, Command::Serve(_)))?;
+    let waivers = crate::waivers::for_report(matches)?;
+    Ok(match (command.run(console)?, waivers) {
+        (Answer::Report(report), Some(waivers)) => Answer::Report(Box::new(waivers.apply_to_report(*report))),
+        (answer, _) => answer,
+    })
 }
 
 /// Makes a report of a failure.

@@ -122,7 +122,7 @@ pub(super) fn run(args: &ProbeArgs, console: &Console) -> Result<Answer, Failure
     if args.rbac {
         let reads = [("services", args.services), ("ingresses.networking.k8s.io", args.ingresses)];
         let reads = reads.into_iter().filter(|(_, is_read)| *is_read).map(|(resource, _)| resource);
-        return Ok(Answer::Text(super::check::role(reads)));
+        return Ok(Answer::Text(super::check::role(reads).to_compact_yaml()));
     }
     let (devices, servers): (Vec<&String>, Vec<&String>) =
         args.targets.iter().partition(|target| is_gpu(target));

@@ -6,7 +6,7 @@ use crate::failure::Failure;
 use crate::files;
 use crate::output::print;
 use crate::sources::SourceArgs;
-use clap::{Args, CommandFactory, FromArgMatches};
+use clap::{Args, FromArgMatches};
 use daemon::{Config, Options, Surroundings, Testkube};
 use std::cell::RefCell;
 use std::net::SocketAddr;
@@ -153,7 +153,7 @@ pub(super) fn run(args: &ServeArgs) -> Result<Answer, Failure> {
     };
     let here = Path::new(".");
     let folder = args.file.as_deref().and_then(Path::parent).filter(|folder| folder.is_dir()).unwrap_or(here);
-    let parser = RefCell::new(Cli::command());
+    let parser = RefCell::new(crate::args::command());
     let surroundings = Surroundings {
         check: &|words| check_command(&mut parser.borrow_mut(), words),
         look_up: &|place| secret(place, folder).map_err(|failure| failure.message),

@@ -128,6 +128,12 @@ pub struct Report {
 }
 
 impl Report {
+    /// Reopens a report, so that it can be edited and concluded again. `strict` and `omission` are not kept.
+    pub fn into_draft(self) -> Draft {
+        let Self { command, source, now, chapters, unread, problems, notes, next, .. } = self;
+        Draft { now, chapters, unread, problems, notes, next, ..Draft::new(&command, source) }
+    }
+
     /// Applies [`redact::text`] to every text. It goes through the serialized form, so that it cannot miss a field.
     pub(crate) fn redacted(self) -> Self {
         let mut tree = serde_json::to_value(&self).expect("a report has only string keys");
@@ -206,6 +212,8 @@ pub struct Draft {
     pub next: Vec<String>,
     /// Whether warnings count as findings.
     pub strict: bool,
+    /// What the user excluded. The verdict on a partial view then names this instead of listing what was checked.
+    pub omission: Option<String>,
 }
 
 impl Draft {
@@ -221,6 +229,7 @@ impl Draft {
             notes: Vec::new(),
             next: Vec::new(),
             strict: false,
+            omission: None,
         }
     }
 
@@ -233,7 +242,7 @@ impl Draft {
             command: self.command,
             source: self.source,
             now: self.now,
-            verdict: judge(&self.chapters, &self.problems, self.strict),
+            verdict: judge(&self.chapters, &self.problems, self.strict, self.omission.as_deref()),
             chapters: self.chapters,
             unread: self.unread,
             problems: self.problems,

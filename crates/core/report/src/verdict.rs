@@ -171,7 +171,7 @@ impl Counts {
 const REASONS_MAX: usize = 3;
 
 /// Judges chapters and problems together. With `strict`, warnings count as findings.
-pub(crate) fn judge(chapters: &[Chapter], problems: &[Problem], strict: bool) -> Judgement {
+pub(crate) fn judge(chapters: &[Chapter], problems: &[Problem], strict: bool, omission: Option<&str>) -> Judgement {
     let counts = Counts::over(chapters);
     let mut held: Vec<(Verdict, String)> = Vec::new();
     for problem in problems {
@@ -226,7 +226,7 @@ pub(crate) fn judge(chapters: &[Chapter], problems: &[Problem], strict: bool) ->
                 () if counts.warnings > 0 => "nothing but warnings",
                 () => "nothing wrong",
             };
-            format!("{wrong} in {judged}")
+            omission.map_or_else(|| format!("{wrong} in {judged}"), |omission| format!("{wrong}; {omission}"))
         }
         _ => result.words().to_owned(),
     };

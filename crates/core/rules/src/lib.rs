@@ -33,6 +33,7 @@
 mod advice;
 mod age;
 mod api;
+pub mod baseline;
 mod capacity;
 mod catalogue;
 mod condition;
@@ -54,6 +55,7 @@ mod services;
 mod settings;
 mod upgrade;
 mod volumes;
+pub mod waivers;
 mod words;
 mod workload;
 mod workloads;

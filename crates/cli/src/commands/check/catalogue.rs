@@ -2,10 +2,10 @@
 
 use crate::failure::Failure;
 use crate::output::Format;
+use api::rbac::{PolicyRule, Role};
 use rules::{Check, Rule};
 use serde_json::{Value, json};
 use source::CUSTOM;
-use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 
 /// Lists checks, as text or as JSON.
@@ -65,26 +65,7 @@ fn entry(check: &Check) -> Value {
     })
 }
 
-/// Writes the least role that lets the checks see everything they read.
-pub(in crate::commands) fn role<'a>(reads: impl Iterator<Item = &'a str>) -> String {
-    let mut groups: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
-    for resource in reads.filter(|resource| *resource != CUSTOM) {
-        let (name, group) = resource.split_once('.').unwrap_or((resource, ""));
-        groups.entry(group).or_default().insert(name);
-    }
-    // Custom resources are looked through as far as they may be listed; nothing hangs on it.
-    let mut text = String::from(
-        "apiVersion: rbac.authorization.k8s.io/v1\nkind: ClusterRole\nmetadata:\n  name: seaworthy-check\nrules:\n",
-    );
-    for (group, resources) in groups {
-        let group = if group.is_empty() { "\"\"" } else { group };
-        let resources: Vec<&str> = resources.into_iter().collect();
-        // Writing to a string cannot fail.
-        let _ = writeln!(
-            text,
-            "- apiGroups: [{group}]\n  resources: [{}]\n  verbs: [list]",
-            resources.join(", ")
-        );
-    }
-    text
+/// Returns the least role that can list these resources. Custom resources are optional, so the role omits them.
+pub(in crate::commands) fn role<'a>(reads: impl Iterator<Item = &'a str>) -> Role {
+    Role::new("seaworthy-check", "", PolicyRule::to_list(reads.filter(|resource| *resource != CUSTOM)))
 }

@@ -1,12 +1,11 @@
 //! `check --watch`: the whole report once, then what changed since the look before.
 
-use super::baseline::{Baseline, UNKNOWN};
 use super::{CheckArgs, Plan, look};
 use crate::commands::Answer;
 use crate::console::Console;
 use crate::failure::Failure;
 use crate::output::{complain, print};
-use report::Report;
+use rules::baseline::{Baseline, ChangeKind};
 use std::time::Duration;
 
 /// A live cluster is not looked at more often than this.
@@ -15,7 +14,7 @@ const LIVE_MIN: Duration = Duration::from_secs(1);
 /// Looks until somebody ends the process. A look that fails is told and not the last one.
 pub(super) fn run(
     args: &CheckArgs,
-    plan: &Plan<'_>,
+    plan: &Plan,
     baseline: Option<Baseline>,
     every: Duration,
     console: &Console,
@@ -27,7 +26,7 @@ pub(super) fn run(
             Failure::usage(message).hint("a job that runs check --baseline tells programs what changed")
         );
     }
-    let first = look(args, plan, baseline.as_ref(), console)?;
+    let (first, _) = look(args, plan, baseline.as_ref(), console)?;
     output.write(&first, console)?;
     let mut before = Baseline::of(&first, "the look before".to_owned());
     // An API server has others to serve.
@@ -35,20 +34,14 @@ pub(super) fn run(
     loop {
         std::thread::sleep(every);
         match look(args, plan, Some(&before), console) {
-            Ok(report) => {
-                for line in changes(&report) {
-                    print(&line)?;
+            Ok((report, changes)) => {
+                let now = report.now.as_deref().unwrap_or_default();
+                for change in changes.iter().filter(|change| change.kind != ChangeKind::Unknown) {
+                    print(&format!("{now}  {}\n", change.columns().map(redact::text).join("  ")))?;
                 }
-                before = before.renewed(&report);
+                before = before.renewed(&report, changes);
             }
             Err(failure) => complain(&format!("could not look: {}", failure.message)),
         }
     }
-}
-
-/// Writes a line for each finding that is new, worse or gone.
-fn changes(report: &Report) -> Vec<String> {
-    let now = report.now.as_deref().unwrap_or_default();
-    let rows = report.chapters.iter().flat_map(|chapter| &chapter.tables).flat_map(|table| &table.rows);
-    rows.filter(|row| row[0] != UNKNOWN).map(|row| format!("{now}  {}\n", row.join("  "))).collect()
 }

@@ -1,18 +1,28 @@
-//! What somebody has accepted, for how long, and why: a file that is reviewed like code.
+//! Waivers: findings that a team has accepted, with a reason, an owner and an expiry date.
 
-use crate::failure::Failure;
-use crate::files;
 use object::Time;
-use report::{Chapter, Finding, ObjectRef, Outcome, Standing};
+use report::{Chapter, Code, Finding, ObjectRef, Outcome, Standing};
 use serde::Deserialize;
-use std::path::Path;
 
-const BYTES_MAX: u64 = 16 << 20;
+/// An error in a waivers file.
+#[derive(Debug, thiserror::Error)]
+pub enum WaiverError {
+    #[error(transparent)]
+    Syntax(#[from] document::DocumentError),
+    #[error("{file}: {source}")]
+    Schema { file: String, source: object::ConvertError },
+    #[error("{file}: no finding has the code {code:?}")]
+    UnknownCode { file: String, code: String },
+    #[error("{file}: until of {code} is no day: {until:?}")]
+    InvalidDate { file: String, code: String, until: String },
+    #[error("{file}: the waiver of {code} lacks a reason or an owner")]
+    Incomplete { file: String, code: String },
+}
 
-/// The file: `waivers:` with a list.
-#[derive(Debug, Deserialize)]
+/// The contents of a waivers file.
+#[derive(Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Waivers {
+pub struct Waivers {
     waivers: Vec<Waiver>,
 }
 
@@ -35,31 +45,28 @@ fn everything() -> String {
 }
 
 impl Waivers {
-    pub(super) fn read(path: &Path) -> Result<Self, Failure> {
-        const FORM: &str = "write waivers: with a list of code, object, reason, owner and until: 2026-12-31";
-        let shown = path.display();
-        let wrong = |error: String| Failure::usage(format!("{shown}: {error}")).hint(FORM);
-        let text = files::read(path, BYTES_MAX)?;
-        let (_, value) = document::Document::parse(&shown.to_string(), &text)
-            .map_err(|error| Failure::usage(error.to_string()).hint(FORM))?;
-        let waivers: Self = object::from_value(&value).map_err(|error| wrong(error.to_string()))?;
+    /// Parses a waivers file. `name` is used in errors.
+    pub fn parse(name: &str, text: &str) -> Result<Self, WaiverError> {
+        let (_, value) = document::Document::parse(name, text)?;
+        let waivers: Self =
+            object::from_value(&value).map_err(|source| WaiverError::Schema { file: name.to_owned(), source })?;
         for waiver in &waivers.waivers {
-            if rules::find_rule(&waiver.code).is_none() {
-                return Err(Failure::usage(format!("{shown}: no finding has the code {:?}", waiver.code))
-                    .hint("seaworthy check --list names the codes"));
+            let (file, code) = (name.to_owned(), waiver.code.clone());
+            if Code::parse(&code).is_none() {
+                return Err(WaiverError::UnknownCode { file, code });
             }
             if waiver.end().is_none() {
-                return Err(wrong(format!("until of {} is no day: {:?}", waiver.code, waiver.until)));
+                return Err(WaiverError::InvalidDate { file, code, until: waiver.until.clone() });
             }
             if waiver.reason.trim().is_empty() || waiver.owner.trim().is_empty() {
-                return Err(wrong(format!("the waiver of {} lacks a reason or an owner", waiver.code)));
+                return Err(WaiverError::Incomplete { file, code });
             }
         }
         Ok(waivers)
     }
 
     /// Takes what is waived out of the verdict. A waiver that has run out is a finding itself while it is needed.
-    pub(super) fn apply(&self, chapter: &mut Chapter, now: Time) {
+    pub fn apply(&self, chapter: &mut Chapter, now: Time) {
         let mut expired = Vec::new();
         for waiver in &self.waivers {
             let holds = waiver.end().is_some_and(|end| now < end);
@@ -92,7 +99,7 @@ impl Waiver {
     fn expired(&self) -> Finding {
         let object = ObjectRef::new("", "Waiver", "", &format!("{} of {}", self.code, self.object));
         let title = format!("ran out on {}, and what it was for is still there: {}", self.until, self.reason);
-        Finding::new("WAIVER_EXPIRED", Outcome::Warn, object, title)
+        Finding::new(Code::WAIVER_EXPIRED, Outcome::Warn, object, title)
             .because("what was accepted for a time is not accepted any more")
             .remedy(format!("ask {}: mend it, or give the waiver another day", self.owner))
     }

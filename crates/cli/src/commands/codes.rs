@@ -1,0 +1,38 @@
+//! `seaworthy codes`: the registry of finding codes.
+
+use super::Answer;
+use crate::failure::Failure;
+use crate::output::Format;
+use clap::Args;
+use report::Code;
+use serde_json::json;
+
+/// List the finding codes of all commands
+#[derive(Args, Debug)]
+pub(crate) struct CodesArgs {
+    /// The output format: text, json or markdown
+    #[arg(long, value_name = "FORMAT", default_value = "text", hide_possible_values = true)]
+    format: Format,
+}
+
+pub(super) fn run(args: &CodesArgs) -> Result<Answer, Failure> {
+    let rows = Code::ALL
+        .iter()
+        .map(|code| (code.as_str(), code.outcome().to_string(), code.family().commands(), code.meaning()));
+    Ok(Answer::Text(match args.format {
+        Format::Text => rows
+            .map(|(code, outcome, commands, meaning)| format!("{code:<32} {outcome:<5} {meaning} ({commands})\n"))
+            .collect(),
+        Format::Json => {
+            let codes = rows.map(|(code, outcome, commands, meaning)| {
+                json!({"name": code, "outcome": outcome, "commands": commands, "meaning": meaning})
+            });
+            format!("{:#}\n", json!({"codes": codes.collect::<Vec<_>>()}))
+        }
+        Format::Markdown => {
+            let row = |(code, outcome, commands, meaning)| format!("| `{code}` | {outcome} | `{commands}` | {meaning} |\n");
+            "| Code | At worst | Reported by | Meaning |\n|---|---|---|---|\n".to_owned() + &rows.map(row).collect::<String>()
+        }
+        _ => return Err(Failure::usage("--format must be text, json or markdown")),
+    }))
+}

@@ -1,0 +1,186 @@
+//! Compares findings with an earlier report: new and worse findings count, known ones do not, and fixed ones are listed.
+
+use object::{ObjectExt, Value};
+use report::{Chapter, CheckResult, Finding, Report, Standing, Table};
+use std::collections::{BTreeMap, BTreeSet};
+use view::View;
+
+/// How a finding differs from the baseline.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ChangeKind {
+    New,
+    Worse,
+    Gone,
+    /// The finding is absent, but its check could not read everything.
+    Unknown,
+}
+
+/// A finding that differs from the baseline.
+#[derive(Clone, Debug)]
+pub struct FindingChange {
+    pub kind: ChangeKind,
+    pub finding: Finding,
+}
+
+impl FindingChange {
+    /// Returns the change, the code, the subject and the title.
+    pub fn columns(&self) -> [&str; 4] {
+        let kind = match self.kind {
+            ChangeKind::New => "new",
+            ChangeKind::Worse => "worse",
+            ChangeKind::Gone => "gone",
+            ChangeKind::Unknown => "unknown",
+        };
+        [kind, &self.finding.code, &self.finding.subject, &self.finding.title]
+    }
+}
+
+/// The findings of an earlier report, by identity.
+pub struct Baseline {
+    findings: BTreeMap<String, Finding>,
+    /// The report's path and time, for messages.
+    source: String,
+}
+
+impl Baseline {
+    pub fn of(report: &Report, source: String) -> Self {
+        // What was waived is accepted for as long as its waiver holds, and no longer.
+        let kept = report.findings().filter(|finding| finding.standing != Standing::Waived);
+        let findings = kept.map(|finding| (finding.identity.clone(), finding.clone())).collect();
+        Self { findings, source }
+    }
+
+    /// Advances to a later report that was compared with this baseline. Findings that could not be checked again are kept.
+    pub fn renewed(self, report: &Report, changes: Vec<FindingChange>) -> Self {
+        if report.chapters.is_empty() {
+            return self;
+        }
+        let mut next = Self::of(report, self.source);
+        let unknown = changes.into_iter().filter(|change| change.kind == ChangeKind::Unknown);
+        next.findings.extend(unknown.map(|change| (change.finding.identity.clone(), change.finding)));
+        next
+    }
+
+    /// Marks known findings, and adds the changes to the chapter. `names` are the checks and codes that were run.
+    pub fn compare(&self, chapter: &mut Chapter, names: &[&str], view: &View) -> Vec<FindingChange> {
+        let mut changes = Vec::new();
+        let mut row = |kind, finding: &Finding| changes.push(FindingChange { kind, finding: finding.clone() });
+        let mut known = 0;
+        for finding in chapter.all_findings_mut().filter(|finding| finding.counts()) {
+            match self.findings.get(&finding.identity) {
+                None => row(ChangeKind::New, finding),
+                Some(before) if before.outcome < finding.outcome => row(ChangeKind::Worse, finding),
+                Some(_) => {
+                    finding.set_standing(Standing::Baseline, format!("it is in {}", self.source));
+                    known += 1;
+                }
+            }
+        }
+        let now: BTreeSet<&str> =
+            chapter.all_findings().iter().map(|finding| finding.identity.as_str()).collect();
+        // Who looks at one namespace learns nothing of others.
+        let is_seen =
+            |of: &&Finding| view.namespace().is_none_or(|namespace| of.object.namespace == namespace);
+        let missing = self.findings.values().filter(|before| !now.contains(before.identity.as_str()));
+        for before in missing.filter(is_seen) {
+            match judged(chapter, &before.code, names) {
+                Some(check) if has_looked(check, before, view) => row(ChangeKind::Gone, before),
+                // Who could not look again does not know.
+                Some(_) => row(ChangeKind::Unknown, before),
+                None => {}
+            }
+        }
+        let count = |kind| changes.iter().filter(|change| change.kind == kind).count();
+        chapter.headline = format!(
+            "{} new, {} worse, {} gone; {known} as before{}",
+            count(ChangeKind::New),
+            count(ChangeKind::Worse),
+            count(ChangeKind::Gone),
+            match count(ChangeKind::Unknown) {
+                0 => String::new(),
+                unknown => format!("; of {unknown} it could not be told whether they are gone"),
+            }
+        );
+        if !changes.is_empty() {
+            let mut table = Table::new(format!("Since {}", self.source), ["change", "finding", "on", "what"]);
+            for change in &changes {
+                table.row(change.columns());
+            }
+            chapter.tables.push(table);
+        }
+        changes
+    }
+}
+
+/// Gives the result of the check that looked for a code; none if it was not asked for.
+fn judged<'a>(chapter: &'a Chapter, code: &str, names: &[&str]) -> Option<&'a CheckResult> {
+    let (check, _) = crate::find_rule(code)?;
+    let is_asked = names.iter().any(|name| *name == check.name || *name == code);
+    chapter.checks.iter().find(|result| is_asked && result.name == check.name)
+}
+
+/// Tells whether a check would have found again what it found before. Of files that hold only a part of a cluster, it
+/// would if the object is among them.
+fn has_looked(check: &CheckResult, before: &Finding, view: &View) -> bool {
+    let whom = before.owner.as_ref().unwrap_or(&before.object);
+    let is_it = |object: &Value| {
+        object.kind() == whom.kind && object.namespace() == whom.namespace && object.name() == whom.name
+    };
+    check.errors.is_empty() && (!check.partial || view.snapshot().iter().any(|(_, object)| is_it(object)))
+}
+
+/// Returns whether a report may replace a baseline file. A run that could not read its input may do so only if the old
+/// baseline has the same errors, as it does when RBAC always denies the same resource.
+pub fn may_replace(report: &Report, old_file: Option<&str>) -> bool {
+    let old = old_file.map(|text| report::write::from_json(text).map(|old| errors(&old)).unwrap_or_default());
+    !report.chapters.is_empty() && old.is_none_or(|old| errors(report).is_subset(&old))
+}
+
+fn errors(report: &Report) -> BTreeSet<String> {
+    let of_chapters = report.chapters.iter().flat_map(|chapter| &chapter.errors);
+    let of_checks = report.checks().flat_map(|check| &check.errors);
+    report
+        .problems
+        .iter()
+        .map(|problem| &problem.message)
+        .chain(of_chapters)
+        .chain(of_checks)
+        .cloned()
+        .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use object::Time;
+    use report::{Draft, ObjectRef, Outcome, Source};
+
+    #[test]
+    fn what_could_not_be_looked_at_for_a_while_is_not_new_afterwards() {
+        let view = View::from_objects([], Time::from_unix_seconds(0));
+        let look = |before: &Baseline, check: CheckResult| {
+            let mut chapter = Chapter::of_checks("check", "Layer checks", [check]);
+            let changes = before.compare(&mut chapter, &["pod-health"], &view);
+            let mut draft = Draft::new("check", Source::default());
+            draft.chapters.push(chapter);
+            (draft.conclude(), changes)
+        };
+        let check = || CheckResult::new("pod-health", "compute", "");
+        let pod = ObjectRef::new("v1", "Pod", "shop", "web");
+        let crashes = Finding::new("POD_CRASH_LOOP", Outcome::Fail, pod, "it ends again and again");
+        let sick = || check().with_findings([crashes.clone()]);
+        let nothing = Baseline { findings: BTreeMap::new(), source: String::new() };
+        let (first, _) = look(&nothing, sick());
+        for (between, expected) in [
+            (
+                check().with_errors(["pods could not be read".to_owned()]),
+                "0 new, 0 worse, 0 gone; 1 as before",
+            ),
+            (check(), "1 new, 0 worse, 0 gone; 0 as before"),
+        ] {
+            let before = Baseline::of(&first, String::new());
+            let (report, changes) = look(&before, between);
+            assert_eq!(look(&before.renewed(&report, changes), sick()).0.chapters[0].headline, expected);
+        }
+    }
+}
