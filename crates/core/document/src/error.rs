@@ -1,21 +1,20 @@
-//! What is wrong with a file, and where.
+//! Errors with a file name and a position.
 
 use object::yaml::{Position, YamlError};
 use std::fmt;
 
-/// Something wrong with a file, or with what it was asked to run with.
+/// An error in a file, or in the settings that it was run with.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub struct DocumentError {
-    /// The file, as it was named.
+    /// The path as the user gave it.
     pub file: String,
-    /// Where in the file; nothing when it is not about a place in it.
+    /// `None` if the error concerns the whole file.
     pub position: Option<Position>,
-    /// What is wrong.
     pub message: String,
 }
 
 impl DocumentError {
-    /// Says what is wrong with a file as a whole.
+    /// Creates an error about the whole file.
     pub fn of_file(file: &str, message: impl Into<String>) -> Self {
         Self { file: file.to_owned(), position: None, message: message.into() }
     }
@@ -23,7 +22,7 @@ impl DocumentError {
     pub(crate) fn of_yaml(file: &str, text: &str, error: YamlError) -> Self {
         let YamlError { mut message, line, column } = error;
         let place = text.lines().nth(line.saturating_sub(1)).unwrap_or_default();
-        // Schedules and patterns of names begin so.
+        // Cron schedules and glob patterns start with these characters.
         if let Some(first @ ('*' | '@')) = place.chars().nth(column.saturating_sub(1)) {
             message += &format!("; put a text that begins with {first} in quotes");
         }
@@ -40,31 +39,15 @@ impl fmt::Display for DocumentError {
     }
 }
 
-/// Gives the known name that a mistyped one probably stands for.
+/// Returns the known name that is closest to a misspelled one.
 pub fn nearest<'a>(name: &str, known: &[&'a str]) -> Option<&'a str> {
     let typed = name.to_lowercase();
-    let distances = known.iter().map(|known| (distance(&typed, &known.to_lowercase()), *known));
+    let distances = known.iter().map(|known| (strsim::levenshtein(&typed, &known.to_lowercase()), *known));
     let (distance, candidate) = distances.min()?;
     (distance <= 2.max(typed.chars().count() / 3)).then_some(candidate)
 }
 
-/// Gives the number of letters to insert, remove or replace between two words (Levenshtein).
-fn distance(a: &str, b: &str) -> usize {
-    let b: Vec<char> = b.chars().collect();
-    let mut row: Vec<usize> = (0..=b.len()).collect();
-    for (i, from) in a.chars().enumerate() {
-        let mut diagonal = row[0];
-        row[0] = i + 1;
-        for (j, to) in b.iter().enumerate() {
-            let replaced = diagonal + usize::from(from != *to);
-            diagonal = row[j + 1];
-            row[j + 1] = replaced.min(row[j] + 1).min(diagonal + 1);
-        }
-    }
-    row[b.len()]
-}
-
-/// Completes a message about an unknown name with what was probably meant, or with all that is known.
+/// Formats an "unknown name" message with a suggestion, or with all known names.
 pub fn unknown(what: &str, name: &str, known: &[&str]) -> String {
     match nearest(name, known) {
         Some(meant) => format!("unknown {what} {name:?}; did you mean {meant:?}?"),

@@ -1,5 +1,5 @@
-//! Files that people write, read strictly: an unknown field is an error that names its place and the field that was probably
-//! meant.
+//! Strict reading of the YAML files that users write, such as scenarios and upgrade plans. An unknown field
+//! is an error with its position and a suggestion, so a misspelled field never counts as omitted.
 //!
 //! ```
 //! let (document, value) = document::Document::parse("plan.yaml", "{soak: 5m, stepz: []}")?;
@@ -11,12 +11,12 @@
 //! # Ok::<(), document::DocumentError>(())
 //! ```
 //!
-//! This crate must never know what a file is about, or open one.
+//! This crate opens no files and knows no particular format.
 
 mod error;
 mod node;
 
-/// The `apiVersion` of all documents that are Seaworthy's own.
+/// The `apiVersion` of Seaworthy's own file formats.
 pub const API_VERSION: &str = "seaworthy.dev/v1alpha1";
 
 pub use error::{DocumentError, nearest, unknown};

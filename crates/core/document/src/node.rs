@@ -1,26 +1,22 @@
-//! A value that knows its place, and the fields of a map of which none may be unknown.
+//! Typed access to the values of a file. Every accessor returns an error with the value's position.
 
 use crate::error::{DocumentError, unknown};
 use object::yaml::{Limits, Positions, parse_all_with_positions, parse_with_positions};
 use object::{GoDuration, Value};
 use std::time::Duration;
 
-/// The largest file, the most nodes in it, and how deeply they may be nested.
 const LIMITS: Limits = Limits { bytes_max: 4 << 20, depth_max: 64, nodes_max: 1 << 20 };
 
-/// The file that nodes lie in.
+/// The name of a file and the positions of its values.
 #[derive(Clone, Debug)]
 pub struct Document {
-    /// What messages call it.
+    /// The name used in errors.
     pub file: String,
     positions: Positions,
 }
 
 impl Document {
-    /// Reads the YAML of a file; `file` is what messages call it.
-    ///
-    /// # Errors
-    /// When it is none, holds nothing, or says something twice.
+    /// Parses one YAML document. An empty file and a duplicate key are errors.
     pub fn parse(file: &str, text: &str) -> Read<(Self, Value)> {
         let parsed =
             parse_with_positions(text, LIMITS).map_err(|error| DocumentError::of_yaml(file, text, error))?;
@@ -32,16 +28,13 @@ impl Document {
         repeated.map_or(Ok((document, parsed.0)), Err)
     }
 
-    /// Returns the document of a value that a program built; `name` is what messages call it.
+    /// Creates a document without positions, for a value that was built in code.
     pub fn without_text(name: &str) -> Self {
         Self { file: name.to_owned(), positions: Positions::default() }
     }
 
-    /// Reads the YAML of a file that may hold several documents. Of fields that come twice the last one counts;
-    /// [`Document::repeated`] tells them.
-    ///
-    /// # Errors
-    /// When it is none.
+    /// Parses a file with several YAML documents. For a duplicate key the last value wins; see
+    /// [`Document::repeated`].
     pub fn parse_all(file: &str, text: &str) -> Read<Vec<(Self, Value)>> {
         let parsed = parse_all_with_positions(text, LIMITS)
             .map_err(|error| DocumentError::of_yaml(file, text, error))?;
@@ -49,7 +42,7 @@ impl Document {
         Ok(documents.map(|(value, positions)| (Self { file: file.to_owned(), positions }, value)).collect())
     }
 
-    /// Tells of each field that stands in one map twice.
+    /// Returns an error for each duplicate key.
     pub fn repeated(&self) -> impl Iterator<Item = DocumentError> {
         self.positions.duplicates().iter().map(|(pointer, position)| {
             let name = pointer.rsplit('/').next().unwrap_or_default();
@@ -58,45 +51,42 @@ impl Document {
         })
     }
 
-    /// Gives the node of the whole file, which holds `value`.
+    /// Returns the root node.
     pub fn root<'a>(&'a self, value: &'a Value) -> Node<'a> {
         Node { document: self, value, pointer: String::new() }
     }
 
-    /// Says what is wrong with a value.
+    /// Creates an error at the value that a JSON pointer names.
     pub fn error(&self, pointer: &str, message: impl Into<String>) -> DocumentError {
         let position = Some(self.positions.of(pointer));
         DocumentError { file: self.file.clone(), position, message: message.into() }
     }
 
-    /// Says what is wrong with the key of a value.
+    /// Creates an error at the key that a JSON pointer names.
     pub fn key_error(&self, pointer: &str, message: impl Into<String>) -> DocumentError {
         let position = Some(self.positions.of_key(pointer));
         DocumentError { file: self.file.clone(), position, message: message.into() }
     }
 }
 
-/// One value of a file, and where it stands.
+/// A value and its position in a file.
 #[derive(Clone, Debug)]
 pub struct Node<'a> {
-    /// Its file.
     pub document: &'a Document,
-    /// The value.
     pub value: &'a Value,
-    /// Where it lies in the file, as a JSON pointer.
+    /// The JSON pointer of the value.
     pub pointer: String,
 }
 
-/// What reading gives.
 pub type Read<T> = Result<T, DocumentError>;
 
 impl<'a> Node<'a> {
-    /// Says what is wrong with it.
+    /// Creates an error at this node.
     pub fn error(&self, message: impl Into<String>) -> DocumentError {
         self.document.error(&self.pointer, message)
     }
 
-    /// Gives the last step of the path: what the value is called.
+    /// Returns the last segment of the pointer.
     fn name(&self) -> &str {
         self.pointer.rsplit('/').next().unwrap_or_default()
     }
@@ -116,10 +106,7 @@ impl<'a> Node<'a> {
         Self { document: self.document, value, pointer: format!("{}/{step}", self.pointer) }
     }
 
-    /// Reads a map whose fields are known.
-    ///
-    /// # Errors
-    /// When it is none.
+    /// Reads a map with a fixed set of fields.
     pub fn fields(&self) -> Read<Fields<'a>> {
         if self.value.as_map().is_none() {
             return Err(self.expected("a map"));
@@ -128,69 +115,42 @@ impl<'a> Node<'a> {
     }
 
     /// Reads a list.
-    ///
-    /// # Errors
-    /// When it is none.
     pub fn items(&self) -> Read<Vec<Self>> {
         let list = self.value.as_list().ok_or_else(|| self.expected("a list"))?;
         Ok(list.iter().enumerate().map(|(at, item)| self.child(&at.to_string(), item)).collect())
     }
 
-    /// Gives the entries of a map whose keys are free.
-    ///
-    /// # Errors
-    /// When it is none.
+    /// Reads a map with arbitrary keys.
     pub fn entries(&self) -> Read<Vec<(&'a str, Self)>> {
         let map = self.value.as_map().ok_or_else(|| self.expected("a map"))?;
         Ok(map.iter().map(|(key, value)| (key.as_str(), self.child(key.as_str(), value))).collect())
     }
 
-    /// Reads a text.
-    ///
-    /// # Errors
-    /// When it is none.
     pub fn text(&self) -> Read<&'a str> {
         self.value.as_str().ok_or_else(|| self.expected("a text"))
     }
 
-    /// Reads a truth value.
-    ///
-    /// # Errors
-    /// When it is none.
     pub fn bool(&self) -> Read<bool> {
         self.value.as_bool().ok_or_else(|| self.expected("true or false"))
     }
 
-    /// Reads a number.
-    ///
-    /// # Errors
-    /// When it is none.
     pub fn number(&self) -> Read<f64> {
         let number = self.value.as_f64().or_else(|| self.value.as_i64().map(|n| n as f64));
         number.filter(|n| n.is_finite()).ok_or_else(|| self.expected("a number"))
     }
 
-    /// Reads a whole number between bounds, both included.
-    ///
-    /// # Errors
-    /// When it is none.
+    /// Reads an integer in `min..=max`.
     pub fn int(&self, min: i64, max: i64) -> Read<i64> {
         let number = self.value.as_i64().filter(|n| (min..=max).contains(n));
         number.ok_or_else(|| self.expected(&format!("a whole number from {min} to {max}")))
     }
 
-    /// Reads how many there are of something.
-    ///
-    /// # Errors
-    /// When it is none.
+    /// Reads an integer in `0..=max`.
     pub fn count(&self, max: u32) -> Read<usize> {
         self.int(0, max.into()).map(|n| usize::try_from(n).unwrap_or(0))
     }
 
-    /// Reads a duration.
-    ///
-    /// # Errors
-    /// When it is none.
+    /// Reads a non-negative Go duration.
     pub fn duration(&self) -> Read<Duration> {
         let nanos = self.signed_duration()?;
         u64::try_from(nanos)
@@ -198,27 +158,18 @@ impl<'a> Node<'a> {
             .map_err(|_| self.expected("a duration that is not negative"))
     }
 
-    /// Reads a duration in nanoseconds that may be negative.
-    ///
-    /// # Errors
-    /// When it is none.
+    /// Reads a Go duration, which may be negative, as nanoseconds.
     pub fn signed_duration(&self) -> Read<i64> {
         let parsed = self.value.as_str().and_then(|text| GoDuration::parse(text).ok());
         parsed.map(GoDuration::as_nanos).ok_or_else(|| self.expected("a duration such as 90s or 5m"))
     }
 
-    /// Reads one of a few words.
-    ///
-    /// # Errors
-    /// When it is none.
+    /// Reads one of the given keywords.
     pub fn word<T: Copy>(&self, words: &[(&str, T)]) -> Read<T> {
         self.word_for(self.name(), words)
     }
 
-    /// Reads one of a few words; `what` says what they stand for.
-    ///
-    /// # Errors
-    /// When it is none.
+    /// Like [`Node::word`]; errors call the value `what`.
     pub fn word_for<T: Copy>(&self, what: &str, words: &[(&str, T)]) -> Read<T> {
         let text = self.text()?;
         let found = words.iter().find(|(word, _)| *word == text);
@@ -227,7 +178,7 @@ impl<'a> Node<'a> {
     }
 }
 
-/// The fields of a map; those that nobody asked for are errors.
+/// The fields of a map. [`Fields::finish`] rejects those that were not read.
 #[derive(Debug)]
 pub struct Fields<'a> {
     node: Node<'a>,
@@ -235,26 +186,20 @@ pub struct Fields<'a> {
 }
 
 impl<'a> Fields<'a> {
-    /// Gives a field, if it is there and not null.
+    /// Returns a field, unless it is absent or null.
     pub fn get(&mut self, name: &'static str) -> Option<Node<'a>> {
         self.known.push(name);
         let value = self.node.value.get(name).filter(|value| !value.is_null())?;
         Some(self.node.child(name, value))
     }
 
-    /// Gives a field that must be there.
-    ///
-    /// # Errors
-    /// When it is missing.
+    /// Returns a required field.
     pub fn require(&mut self, name: &'static str) -> Read<Node<'a>> {
         let found = self.get(name);
         found.ok_or_else(|| self.node.error(format!("{name} is missing{}", self.place())))
     }
 
-    /// Checks that the document is one of ours, of this kind.
-    ///
-    /// # Errors
-    /// When it is another.
+    /// Checks `apiVersion` and `kind`.
     pub fn header(&mut self, kind: &str) -> Read<()> {
         for (field, wanted) in [("apiVersion", crate::API_VERSION), ("kind", kind)] {
             let node = self.require(field)?;
@@ -265,43 +210,33 @@ impl<'a> Fields<'a> {
         Ok(())
     }
 
-    /// Reads a field, or gives a default when it is not there.
-    ///
-    /// # Errors
-    /// When it is none.
+    /// Reads a field, or returns `default` if it is absent.
     pub fn or<T>(&mut self, name: &'static str, default: T, read: impl Fn(&Node<'a>) -> Read<T>) -> Read<T> {
         self.get(name).map_or(Ok(default), |node| read(&node))
     }
 
-    /// Reads a field, if it is there.
-    ///
-    /// # Errors
-    /// When it is none.
+    /// Reads an optional field.
     pub fn maybe<T>(&mut self, name: &'static str, read: impl Fn(&Node<'a>) -> Read<T>) -> Read<Option<T>> {
         self.get(name).map(|node| read(&node)).transpose()
     }
 
-    /// Reads a text, empty when it is not there.
-    ///
-    /// # Errors
-    /// When it is none.
+    /// Reads a string field; an absent one is empty.
     pub fn text(&mut self, name: &'static str) -> Read<String> {
         self.or(name, String::new(), |node| node.text().map(str::to_owned))
     }
 
-    /// Gives the fields that nobody has asked for so far.
+    /// Returns the names of the fields that have not been read.
     pub fn others(&self) -> impl Iterator<Item = &'a str> {
         let keys = self.node.value.entries().map(|(key, _)| key.as_str());
         keys.filter(|key| !self.known.contains(key)).collect::<Vec<_>>().into_iter()
     }
 
-    /// Gives the node of the whole map.
     pub fn node(&self) -> &Node<'a> {
         &self.node
     }
 
     fn place(&self) -> String {
-        // Items of lists have no name worth telling.
+        // List indexes are not useful names.
         let mut steps =
             self.node.pointer.split('/').filter(|step| !step.is_empty() && step.parse::<usize>().is_err());
         match steps.next_back() {
@@ -310,10 +245,7 @@ impl<'a> Fields<'a> {
         }
     }
 
-    /// Refuses what nobody asked for.
-    ///
-    /// # Errors
-    /// When one was.
+    /// Returns an error if a field was not read.
     pub fn finish(mut self) -> Read<()> {
         self.known.sort_unstable();
         self.known.dedup();

@@ -1,38 +1,36 @@
-//! Gathering loose objects into a snapshot, and the record of what went wrong on the way.
+//! Builds a snapshot from loose objects, and records duplicates and invalid objects.
 
 use crate::plurals::Plurals;
 use object::{GroupResource, GroupVersion, ObjectExt, Text, Value};
 use std::collections::BTreeMap;
 use store::{Indexes, Snapshot};
 
-/// Something amiss in the objects a view was made of.
+/// A problem with the objects that a view was built from.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Problem {
-    /// The same object came more than once; the one with the higher resourceVersion is kept, of equals the first.
+    /// An object appeared more than once. The highest resourceVersion wins, then the first.
     #[error("{resource} {object} came more than once: revision {kept} is kept, {dropped} dropped")]
     Duplicate {
-        /// The resource.
         resource: GroupResource,
-        /// The object, `namespace/name`.
+        /// `namespace/name`.
         object: Text,
-        /// The revision that is kept, 0 if it carries none.
+        /// The resourceVersion that was kept, or 0.
         kept: u64,
-        /// The revision that was dropped, 0 if it carries none.
+        /// The resourceVersion that was dropped, or 0.
         dropped: u64,
-        /// Whether both were the same in content, so that nothing was lost.
+        /// Whether both had the same content.
         identical: bool,
     },
-    /// A value has no `kind`, no usable `apiVersion` or no usable name, so it is in no list.
+    /// A value lacks a valid `kind`, `apiVersion` or name, and was skipped.
     #[error("value {position} is no object of a cluster: {reason}")]
     NotAnObject {
-        /// Which of the values it was, from 0; the items of a List count as one value each.
+        /// The zero-based index of the value, after Lists are flattened.
         position: usize,
-        /// What is amiss.
         reason: String,
     },
 }
 
-/// Lists nest no deeper than this; what lies below is reported as no object.
+/// A List nested deeper than this is reported as [`Problem::NotAnObject`].
 const LIST_DEPTH_MAX: usize = 8;
 
 /// Puts objects, or Lists of them, into a snapshot without touching their revisions.
@@ -45,7 +43,7 @@ pub(crate) fn collect(
     for value in values {
         flatten(value, LIST_DEPTH_MAX, &mut objects);
     }
-    // Definitions first: they name the resources of objects that may stand before them.
+    // CRDs come first, because their custom resources may precede them in the input.
     for object in &objects {
         plurals.learn(object);
     }
@@ -70,7 +68,7 @@ fn flatten(value: Value, depth: usize, into: &mut Vec<Value>) {
     }
 }
 
-/// Gives an item the kind that a typed List (`PodList`) leaves out on its items.
+/// Sets the kind that a typed List such as `PodList` omits from its items.
 pub fn inherit_kind(item: &mut Value, list: &Value) {
     let kind = list.kind().strip_suffix("List").unwrap_or_default();
     if item.as_map().is_some() && item.kind().is_empty() && !kind.is_empty() {
@@ -83,7 +81,7 @@ struct Gathering<'a> {
     plurals: Plurals,
     indexes: &'a Indexes,
     snapshot: Snapshot,
-    /// The resource of each apiVersion and kind met so far.
+    /// A cache from apiVersion and kind to resource.
     resources: BTreeMap<(String, String), GroupResource>,
 }
 

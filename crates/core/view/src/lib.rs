@@ -1,8 +1,8 @@
-//! What checks, properties and diffs see: all objects at one moment.
+//! An immutable, indexed set of Kubernetes objects at one moment.
 //!
-//! A [`View`] is the one form in which a live cluster, an archive, a folder of manifests and a simulated cluster are
-//! looked at, so that whoever looks need not know which it is. Beside the objects it holds its own "now" and the
-//! record of what could not be read: absent and unread are two different things.
+//! A live cluster, an archive, a directory of manifests and a simulated cluster all produce a [`View`], so a
+//! rule does not know where it runs. A view also has its own current time and a list of the resources that
+//! could not be read.
 //!
 //! ```
 //! use object::{Time, value};
@@ -17,7 +17,10 @@
 //! assert_eq!(view.readable("secrets").unwrap_err().reason.as_ref(), "forbidden");
 //! ```
 //!
-//! This crate must never know where a view came from beyond a line of text, nor judge what it shows.
+//! Invariant: absent and unread are different. A resource that could not be listed is an error for the code
+//! that needs it, never an empty list.
+//!
+//! [`placement`] has the scheduling predicates that the simulated scheduler and the checks share.
 
 mod collect;
 mod newest;

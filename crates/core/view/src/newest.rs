@@ -1,12 +1,12 @@
-//! The newest time that objects speak of: the earliest moment at which a dump can have been made.
+//! Estimates when a dump was taken from the timestamps in its objects.
 
 use object::{ObjectExt, Time, Value};
 use std::time::Duration;
 
-/// Fields in which Kubernetes's types, and custom resources that follow its conventions, write when something happened.
+/// Fields that record a past event, in built-in types and in custom resources that follow their conventions.
 ///
-/// Fields that tell of the future are left out: certificates' `renewalTime`, `nextScheduleTime`,
-/// `expirationTimestamp`. `deletionTimestamp` has a rule of its own.
+/// Fields with future times are excluded: `renewalTime`, `nextScheduleTime`, `expirationTimestamp`.
+/// `deletionTimestamp` is handled separately.
 const TIMES: [&str; 28] = [
     "acquireTime",
     "completionTime",
@@ -38,13 +38,13 @@ const TIMES: [&str; 28] = [
     "timestamp",
 ];
 
-/// Objects nest no deeper than this in any valid cluster; what lies below is not looked at.
+/// Values nested deeper than this are ignored.
 const DEPTH_MAX: usize = 64;
 
-/// Gives the newest time in the known time fields of `objects`, `None` when there is none.
+/// Returns the newest timestamp in `objects`, which is the earliest time at which they can have been read.
 ///
-/// A dump was made no earlier than that. Labels, annotations and data are free text and are not looked at. The deletion
-/// timestamp lies ahead by the grace period (`metav1.ObjectMeta`), which is taken off.
+/// Labels, annotations and data are ignored. The grace period is subtracted from `deletionTimestamp`
+/// (`metav1.ObjectMeta`).
 pub fn newest_time<'a>(objects: impl IntoIterator<Item = &'a Value>) -> Option<Time> {
     objects
         .into_iter()
@@ -52,7 +52,7 @@ pub fn newest_time<'a>(objects: impl IntoIterator<Item = &'a Value>) -> Option<T
         .max()
 }
 
-/// Gives when an object's deletion was asked for.
+/// Returns when the deletion was requested.
 fn deletion_asked(object: &Value) -> Option<Time> {
     let metadata = &object["metadata"];
     let gone_at = Time::parse(metadata["deletionTimestamp"].str()).ok()?;
@@ -60,17 +60,17 @@ fn deletion_asked(object: &Value) -> Option<Time> {
     Some(gone_at - Duration::from_secs(grace_s))
 }
 
-/// A kubelet reports at least this often that its node is as it was (`nodeStatusReportFrequency`, 5 minutes).
+/// The kubelet's default `nodeStatusReportFrequency`.
 const HEARTBEAT: Duration = Duration::from_mins(5);
-/// Who holds a lease renews it within its duration; an API server's holds for an hour and is renewed every 10 seconds.
+/// Caps a Lease's duration: an API server's Lease lasts an hour but is renewed every 10 seconds.
 const RENEWED_WITHIN_MAX: Duration = Duration::from_mins(1);
-/// Listing one resource after the other may take this long: what was listed last tells of a later moment than leases.
+/// How long listing all resources may take. Objects listed last can be this much newer than the Leases.
 const LISTING_MAX: Duration = Duration::from_mins(10);
 
-/// Gives the latest moment at which objects whose newest time is `newest` can have been read, as far as they tell.
+/// Returns the latest time at which objects whose newest timestamp is `newest` can have been read.
 ///
-/// Leases and the heartbeats of nodes are renewed without end, so the newest of them is no older than its period.
-/// Without any, nobody knows how long nothing had happened.
+/// Leases and node heartbeats are renewed periodically, so the newest one is at most one period old. Returns
+/// `None` if there are neither.
 pub fn latest_time<'a>(objects: impl IntoIterator<Item = &'a Value>, newest: Time) -> Option<Time> {
     let (mut by_leases, mut by_nodes) = (None, None);
     for object in objects {
@@ -89,7 +89,7 @@ pub fn latest_time<'a>(objects: impl IntoIterator<Item = &'a Value>, newest: Tim
             _ => {}
         }
     }
-    // Leases are renewed more often, so they tell it better.
+    // Leases are renewed more often, so their bound is tighter.
     let latest = by_leases.or(by_nodes)?;
     // An old Lease may be abandoned. Nodes with old heartbeats that are not Unknown mean that objects were added later.
     (newest <= latest + LISTING_MAX || by_nodes.is_some()).then(|| latest.max(newest))
@@ -104,7 +104,7 @@ fn newest_within(value: &Value, depth: usize) -> Option<Time> {
     }
 }
 
-/// Tells whether a field says when something happened; most fields hold nothing that begins as a time does.
+/// Returns whether a field is a timestamp. The first characters of the value rule out most fields cheaply.
 pub(crate) fn is_time(key: &str, text: &str) -> bool {
     text.trim_start().starts_with(|first: char| first.is_ascii_digit()) && TIMES.binary_search(&key).is_ok()
 }

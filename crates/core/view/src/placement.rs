@@ -1,10 +1,11 @@
-//! Which nodes a pod may run on and what it asks for there, as the scheduler reads it (`k8s.io/component-helpers`).
+//! Node affinity, tolerations and resource requests, as the scheduler evaluates them
+//! (`k8s.io/component-helpers`).
 
 use object::{Key, ObjectExt, Quantity, Value};
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
 
-/// Tells whether a node has the labels and satisfies the required affinity of a pod.
+/// Returns whether a node satisfies a pod's `nodeSelector` and required node affinity.
 pub fn matches_node(pod: &Value, node: &Value) -> bool {
     let selector = &pod["spec"]["nodeSelector"];
     let has_labels = selector.entries().all(|(key, value)| node.label(key.as_str()) == value.as_str());
@@ -13,16 +14,16 @@ pub fn matches_node(pod: &Value, node: &Value) -> bool {
     has_labels && (required.is_null() || matches_selector(required, node))
 }
 
-/// Tells whether a node matches a `core/v1.NodeSelector`: one of its terms.
+/// Returns whether a node matches any term of a `core/v1.NodeSelector`.
 pub fn matches_selector(selector: &Value, node: &Value) -> bool {
     selector["nodeSelectorTerms"].items().iter().any(|term| matches_term(term, node))
 }
 
-/// Tells whether a node satisfies one term: all its expressions and fields; an empty term matches nothing.
+/// Returns whether a node satisfies all expressions and fields of a term. An empty term matches nothing.
 pub fn matches_term(term: &Value, node: &Value) -> bool {
     let (expressions, fields) = (term["matchExpressions"].items(), term["matchFields"].items());
     let by_label = |rule: &Value| holds(rule, node.label(rule["key"].str()));
-    // The name is the only field that can be selected by.
+    // `matchFields` supports only the name.
     let by_field = |rule: &Value| rule["key"] == "metadata.name" && holds(rule, Some(node.name()));
     let is_empty = expressions.is_empty() && fields.is_empty();
     !is_empty && expressions.iter().all(by_label) && fields.iter().all(by_field)
@@ -46,7 +47,7 @@ fn holds(rule: &Value, found: Option<&str>) -> bool {
     }
 }
 
-/// Tells whether a toleration covers a taint (`ToleratesTaint`).
+/// Upstream's `ToleratesTaint`.
 pub fn tolerates(toleration: &Value, taint: &Value) -> bool {
     let effect = toleration["effect"].str();
     if !effect.is_empty() && effect != taint["effect"].str() {
@@ -63,17 +64,17 @@ pub fn tolerates(toleration: &Value, taint: &Value) -> bool {
     }
 }
 
-/// Tells whether any of the tolerations covers a taint.
+/// Returns whether any toleration tolerates the taint.
 pub fn tolerated(tolerations: &Value, taint: &Value) -> bool {
     tolerations.items().iter().any(|toleration| tolerates(toleration, taint))
 }
 
-/// Amounts by resource name: CPU in thousandths, everything else in whole units.
+/// Amounts by resource name: CPU in millicores, everything else in whole units.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Resources(pub BTreeMap<Key, i64>);
 
 impl Resources {
-    /// Reads a resource list.
+    /// Parses a `ResourceList`.
     pub fn of(list: &Value) -> Self {
         let amount = |(name, quantity): (&Key, &Value)| {
             let parsed = Quantity::of(quantity).unwrap_or_default();
@@ -83,19 +84,16 @@ impl Resources {
         Self(list.entries().map(amount).collect())
     }
 
-    /// Gives the amount of one resource.
     pub fn get(&self, name: &str) -> i64 {
         self.0.get(name).copied().unwrap_or(0)
     }
 
-    /// Adds others to these.
     pub fn add(&mut self, other: &Self) {
         for (name, amount) in &other.0 {
             *self.0.entry(name.clone()).or_default() += amount;
         }
     }
 
-    /// Takes others from these.
     pub fn subtract(&mut self, other: &Self) {
         for (name, amount) in &other.0 {
             *self.0.entry(name.clone()).or_default() -= amount;
@@ -110,13 +108,14 @@ impl Resources {
     }
 }
 
-/// Gives what a pod asks for.
+/// Returns a pod's effective resource requests.
 pub fn requests(pod: &Value) -> Resources {
     requests_by(pod, |container| Resources::of(&container["resources"]["requests"]))
 }
 
-/// Sums up what the containers of a pod ask for by `of`: all together, or the largest init container with the sidecars
-/// started before it, whichever is more; and the pod's overhead.
+/// Like [`requests`], with `of` giving each container's requests. The result is the pod's overhead plus the
+/// larger of two values: the sum of all containers, and the largest init container with the sidecars that
+/// start before it.
 pub fn requests_by(pod: &Value, of: impl Fn(&Value) -> Resources) -> Resources {
     let mut total = Resources::default();
     for container in pod["spec"]["containers"].items() {

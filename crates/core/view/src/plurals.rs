@@ -1,11 +1,11 @@
-//! From kinds to resources: objects name their kind, lists and rules name the plural.
+//! Maps kinds to resource names.
 
 use object::{GroupResource, ObjectExt, Text, Value};
 use std::collections::BTreeMap;
 
-/// Kinds whose resource does not follow the rule, by group.
+/// Kinds with an irregular resource name, by group.
 ///
-/// `Endpoints` is a plural already; the metrics API serves its kinds under the names of what is measured
+/// `Endpoints` is already a plural. The metrics API uses `pods` and `nodes`
 /// (`k8s.io/metrics/pkg/apis/metrics/v1beta1`).
 const IRREGULAR: [(&str, &str, &str); 3] = [
     ("", "Endpoints", "endpoints"),
@@ -13,8 +13,8 @@ const IRREGULAR: [(&str, &str, &str); 3] = [
     ("metrics.k8s.io", "PodMetrics", "pods"),
 ];
 
-/// Kinds that moved from the group `extensions`, with the group in which they are since (Kubernetes 1.8 to 1.14; the old one
-/// was removed in 1.16 and 1.22).
+/// Kinds that moved out of the group `extensions` in Kubernetes 1.8 to 1.14, with their current group. The
+/// old APIs were removed in 1.16 and 1.22.
 const MOVED: [(&str, &str); 5] = [
     ("DaemonSet", "apps"),
     ("Deployment", "apps"),
@@ -23,35 +23,34 @@ const MOVED: [(&str, &str); 5] = [
     ("ReplicaSet", "apps"),
 ];
 
-/// Gives the group in which a kind is today.
+/// Returns the current API group of a kind.
 pub fn group_of_today<'a>(group: &'a str, kind: &str) -> &'a str {
     let moved = MOVED.iter().find(|(known, _)| group == "extensions" && *known == kind);
     moved.map_or(group, |(_, today)| today)
 }
 
-/// Knows the resource of each kind.
+/// The resource name of each kind.
 ///
-/// What is not told is guessed by the rule of English plurals that Kubernetes's kinds follow, all of its built-in ones
-/// included. Unlike upstream's `meta.UnsafeGuessKindToResource`, it leaves a `y` after a vowel alone: `gateways`.
+/// An unknown kind gets its English plural, which is right for all built-in kinds. Unlike upstream's
+/// `meta.UnsafeGuessKindToResource`, a `y` after a vowel stays: `gateways`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Plurals {
     known: BTreeMap<(Text, Text), Text>,
 }
 
 impl Plurals {
-    /// Knows only the rule and its exceptions.
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// Adds what is known of one kind.
+    /// Adds one kind.
     #[must_use]
     pub fn with(mut self, group: &str, kind: &str, resource: &str) -> Self {
         self.known.insert((group.into(), kind.into()), resource.into());
         self
     }
 
-    /// Adds what a CustomResourceDefinition says; any other object says nothing.
+    /// Adds the kind of a CRD, and ignores other objects.
     pub fn learn(&mut self, object: &Value) {
         if object.kind() != "CustomResourceDefinition" {
             return;
@@ -64,7 +63,7 @@ impl Plurals {
         }
     }
 
-    /// Gives the resource of a kind, in the group in which it is today.
+    /// Returns the resource of a kind, in its current group.
     pub fn resource(&self, group: &str, kind: &str) -> GroupResource {
         let group = group_of_today(group, kind);
         let known = self.known.get(&(Text::from(group), Text::from(kind)));
@@ -75,7 +74,7 @@ impl Plurals {
     }
 }
 
-/// Gives the plural of a kind in lower case.
+/// Returns the lowercase plural of a kind.
 fn guess(group: &str, kind: &str) -> String {
     let irregular = IRREGULAR.iter().find(|(of, singular, _)| *of == group && *singular == kind);
     if let Some((_, _, plural)) = irregular {

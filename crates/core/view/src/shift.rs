@@ -1,15 +1,15 @@
-//! Moving objects to another moment: all times that they tell go by the same amount, so that every age stays.
+//! Shifts all timestamps of an object by the same amount, which preserves ages.
 
 use object::{ObjectExt, Time, Value};
 
-/// Objects nest no deeper than this in any valid cluster; what lies below stays as it is.
+/// Values nested deeper than this are not changed.
 const DEPTH_MAX: usize = 64;
 /// The length of `2026-01-31T09:30:00Z`.
 const TIME_BYTES_MIN: usize = 20;
 
-/// Moves all times of an object that a cluster wrote by so many seconds.
+/// Shifts the timestamps that the cluster wrote.
 ///
-/// What users wrote stays: labels, annotations, data and specifications, but for leases and the taints of nodes.
+/// Labels, annotations, data and specs are not changed, except for Leases and node taints.
 pub fn shift_times(object: &mut Value, seconds: i64) {
     let has_own_times = matches!(object.kind(), "Lease" | "Node");
     let moved: Vec<(String, Value)> = object
@@ -50,7 +50,7 @@ fn metadata(metadata: &Value, seconds: i64) -> Option<Value> {
     })
 }
 
-/// Gives a value with its times moved; none if there is none in it, so that it stays shared.
+/// Returns `None` if the value has no timestamp, so that it stays shared.
 fn shifted(value: &Value, seconds: i64, depth: usize) -> Option<Value> {
     let depth = depth.checked_sub(1)?;
     match value {
@@ -73,7 +73,7 @@ fn shifted(value: &Value, seconds: i64, depth: usize) -> Option<Value> {
     }
 }
 
-/// Moves a text that is a time as Kubernetes writes it, and nothing else.
+/// Shifts a timestamp in Kubernetes's format; returns `None` for any other text.
 fn shifted_text(text: &str, seconds: i64) -> Option<String> {
     let looks_like_one = text.len() >= TIME_BYTES_MIN && text.as_bytes()[10] == b'T' && text.ends_with('Z');
     let time = Time::parse(text).ok().filter(|_| looks_like_one)?;

@@ -1,23 +1,22 @@
-//! Times that a program on the way wrote in its own form.
+//! Normalizes timestamps that another tool has reformatted.
 
 use crate::newest::is_time;
 use object::{Key, Time, Value};
 
-/// Objects nest no deeper than this in any valid cluster; what lies below stays as it is.
+/// Values nested deeper than this are not changed.
 const DEPTH_MAX: usize = 64;
 
-/// Writes the times of an object as Kubernetes does, where a program on the way has written them otherwise.
+/// Rewrites an object's timestamps in Kubernetes's format.
 ///
-/// YAML has times of its own, which libraries read and write again as `2026-03-10 10:00:00`; spreadsheets leave the
-/// seconds out. A time without a zone is taken for UTC, in which Kubernetes writes all of them. What is no time in any
-/// of these forms stays.
+/// YAML libraries write `2026-03-10 10:00:00`, and spreadsheets drop the seconds. A time without a zone is
+/// read as UTC. Other values are not changed.
 pub fn mend_times(object: &mut Value) {
     if needs_mending("", object, DEPTH_MAX) {
         *object = mended("", object, DEPTH_MAX);
     }
 }
 
-/// Tells whether anything below has another form; nearly always nothing has.
+/// The fast path: almost no object needs a change.
 fn needs_mending(key: &str, value: &Value, depth: usize) -> bool {
     match value {
         Value::Str(text) => is_time(key, text) && plain(text).is_some(),
@@ -41,12 +40,12 @@ fn mended(key: &str, value: &Value, depth: usize) -> Value {
     }
 }
 
-/// Tells whether a field holds what users wrote, which may look like anything.
+/// Returns whether a field contains arbitrary user data.
 fn is_free(key: &str) -> bool {
     matches!(key, "labels" | "annotations" | "data" | "stringData" | "fieldsV1" | "matchLabels")
 }
 
-/// Gives the time that a text means, as Kubernetes writes it; nothing if it is written so already, or is none.
+/// Returns the normalized timestamp, or `None` if the text is already normalized or is not a timestamp.
 fn plain(text: &str) -> Option<String> {
     if Time::parse(text).is_ok() {
         return None;

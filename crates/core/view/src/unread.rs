@@ -1,33 +1,32 @@
-//! The record of what could not be read.
+//! Resources that could not be read.
 
 use object::{GroupResource, Text};
 use std::collections::BTreeSet;
 use store::ResourceName;
 
-/// Something that could not be read: of it, nothing can be said.
+/// A resource that could not be listed, so its objects are unknown.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, thiserror::Error)]
 #[error("{resource}{} could not be read: {reason}", in_namespace(.namespace.as_deref()))]
 pub struct Unread {
-    /// The resource.
     pub resource: GroupResource,
-    /// The namespace in which it could not be read; without one, nowhere.
+    /// `None` for all namespaces.
     pub namespace: Option<Text>,
-    /// Why, in the words of whoever refused.
+    /// The error message, usually the API server's.
     pub reason: Text,
-    /// Whether nobody refused anything: files hold only what somebody put into them.
+    /// Whether the input files merely omit the resource, as opposed to a failed request.
     pub is_not_given: bool,
-    /// Namespaces of which it was given whole all the same.
+    /// Namespaces in which the input has all objects of the resource.
     pub given_in: BTreeSet<Text>,
 }
 
 impl Unread {
-    /// Makes a record; without a namespace the resource could not be read anywhere.
+    /// Records a failed list. `None` means all namespaces.
     pub fn new<'a>(resource: impl Into<ResourceName<'a>>, namespace: Option<&str>, reason: &str) -> Self {
         let (resource, namespace) = (resource.into().into(), namespace.map(Text::from));
         Self { resource, namespace, reason: reason.into(), is_not_given: false, given_in: BTreeSet::new() }
     }
 
-    /// Makes a record of a resource of which files held nothing, or not all, but for some namespaces.
+    /// Records a resource that the input files omit, except in some namespaces.
     pub fn not_given<'a>(
         resource: impl Into<ResourceName<'a>>,
         reason: &str,
@@ -36,7 +35,7 @@ impl Unread {
         Self { is_not_given: true, given_in, ..Self::new(resource, None, reason) }
     }
 
-    /// Tells whether it leaves something unknown of a namespace.
+    /// Returns whether objects in this namespace may be missing.
     pub(crate) fn concerns(&self, namespace: &str) -> bool {
         self.namespace.as_deref().is_none_or(|unread| unread == namespace)
             && !self.given_in.contains(namespace)

@@ -1,4 +1,4 @@
-//! The view itself.
+//! [`View`] and its queries.
 
 use crate::collect::{Problem, collect};
 use crate::plurals::Plurals;
@@ -9,10 +9,10 @@ use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 use store::{IndexBy, Indexes, ResourceName, Snapshot};
 
-/// All objects at one moment, and what could not be read.
+/// All objects at one moment, and the resources that could not be read.
 ///
-/// Resources are named `"pods"`, `"deployments.apps"`, or by a [`GroupResource`]. Lists come in the order in which an
-/// API server gives them, by the text `namespace/name`. Cloning costs two reference counts.
+/// Resources are named `"pods"`, `"deployments.apps"`, or by a [`GroupResource`]. Lists are sorted by
+/// `namespace/name`, like an API server's. Cloning increments two reference counts.
 #[derive(Clone, Debug)]
 pub struct View {
     snapshot: Snapshot,
@@ -21,7 +21,6 @@ pub struct View {
     about: Arc<About>,
 }
 
-/// What is known of a view beside its objects.
 #[derive(Clone, Debug, Default)]
 struct About {
     unread: Vec<Unread>,
@@ -36,33 +35,32 @@ static INVOLVED_UID: LazyLock<IndexBy> = LazyLock::new(|| IndexBy::field(&["invo
 static REGARDING_UID: LazyLock<IndexBy> = LazyLock::new(|| IndexBy::field(&["regarding", "uid"]));
 
 impl View {
-    /// Looks at a snapshot; costs two reference counts.
+    /// Wraps a snapshot in O(1).
     pub fn new(snapshot: Snapshot, now: Time) -> Self {
         Self { snapshot, now, latest: now, about: NOTHING.clone() }
     }
 
-    /// Gathers objects, or Lists of them, with their resources guessed from their kinds: see [`Plurals`].
+    /// Builds a view from objects or Lists. Resources are derived from kinds by [`Plurals`].
     ///
-    /// What is no object, and what comes twice, is told by [`View::problems`].
+    /// Invalid and duplicate objects are listed in [`View::problems`].
     pub fn from_objects(objects: impl IntoIterator<Item = Value>, now: Time) -> Self {
         Self::from_objects_with(objects, now, Plurals::new())
     }
 
-    /// Gathers objects as [`View::from_objects`] does, with what is known about kinds and resources.
+    /// Like [`View::from_objects`], with known plurals.
     pub fn from_objects_with(objects: impl IntoIterator<Item = Value>, now: Time, plurals: Plurals) -> Self {
         let (snapshot, problems) = collect(objects, plurals, &Indexes::kubernetes());
         Self { snapshot, now, latest: now, about: Arc::new(About { problems, ..About::default() }) }
     }
 
-    /// Adds something that could not be read.
     #[must_use]
     pub fn with_unread(mut self, unread: Unread) -> Self {
         Arc::make_mut(&mut self.about).unread.push(unread);
         self
     }
 
-    /// Adds those of `resources` of which there are no objects as unread, for sources that hold only what they were
-    /// given: of a folder without a single Secret nobody knows whether the cluster had any.
+    /// Marks each of `resources` that has no objects as unread. A directory without Secrets does not show
+    /// that the cluster has none.
     #[must_use]
     pub fn with_absent_unread<'a>(self, resources: impl IntoIterator<Item = &'a str>, reason: &str) -> Self {
         let unknown = |view: &Self, resource| view.count(resource) == 0 && view.readable(resource).is_ok();
@@ -75,94 +73,85 @@ impl View {
         })
     }
 
-    /// Says in a few words where the objects came from.
+    /// Sets a short description of where the objects came from.
     #[must_use]
     pub fn with_source(mut self, source: &str) -> Self {
         source.clone_into(&mut Arc::make_mut(&mut self.about).source);
         self
     }
 
-    /// Says which version of Kubernetes the objects came from, such as `v1.36.3`.
+    /// Sets the cluster's version, such as `v1.36.3`.
     #[must_use]
     pub fn with_kubernetes_version(mut self, version: &str) -> Self {
         Arc::make_mut(&mut self.about).kubernetes_version = Some(version.into());
         self
     }
 
-    /// Says that of all namespaces only this one was looked at, beside what lies in none.
+    /// Records that only this namespace and cluster-scoped objects were read.
     #[must_use]
     pub fn with_namespace(mut self, namespace: &str) -> Self {
         Arc::make_mut(&mut self.about).namespace = Some(namespace.into());
         self
     }
 
-    /// Moves "now".
+    /// Sets the current time.
     #[must_use]
     pub fn at(self, now: Time) -> Self {
         Self { now, latest: now, ..self }
     }
 
-    /// Says that the objects may have been read later than "now", up to this moment: files do not tell when they were
-    /// made, only that it was not before the newest time in them.
+    /// Sets the latest time at which the objects can have been read. For files, [`View::now`] is only a lower
+    /// bound.
     #[must_use]
     pub fn up_to(self, latest: Time) -> Self {
         Self { latest: latest.max(self.now), ..self }
     }
 
-    /// Gives the moment at which everything is judged; where it is not known exactly, the earliest that it can be.
+    /// Returns the time at which rules are evaluated. If it is not known exactly, this is the lower bound.
     pub fn now(&self) -> Time {
         self.now
     }
 
-    /// Gives the latest moment at which the objects can have been read.
+    /// Returns the latest time at which the objects can have been read.
     pub fn latest(&self) -> Time {
         self.latest
     }
 
-    /// Gives the snapshot, for questions that are not asked often enough to have a method here.
     pub fn snapshot(&self) -> &Snapshot {
         &self.snapshot
     }
 
-    /// Says in a few words where the objects came from, `""` when nobody said.
+    /// Returns where the objects came from, or `""`.
     pub fn source(&self) -> &str {
         &self.about.source
     }
 
-    /// Gives the version of Kubernetes, if known.
     pub fn kubernetes_version(&self) -> Option<&str> {
         self.about.kubernetes_version.as_deref()
     }
 
-    /// Gives the one namespace that was looked at; nothing where the whole cluster was.
+    /// Returns the only namespace that was read, or `None` for the whole cluster.
     pub fn namespace(&self) -> Option<&str> {
         self.about.namespace.as_deref()
     }
 
-    /// Gives everything that could not be read.
     pub fn unread(&self) -> &[Unread] {
         &self.about.unread
     }
 
-    /// Gives what was amiss in the objects this view was made of.
+    /// Returns the invalid and duplicate objects of the input.
     pub fn problems(&self) -> &[Problem] {
         &self.about.problems
     }
 
-    /// Tells whether a resource could be read everywhere, so that what is not listed does not exist.
-    ///
-    /// # Errors
-    /// The first record of where it could not be read.
+    /// Succeeds if a resource was read in all namespaces, so that an unlisted object does not exist.
     pub fn readable<'a>(&self, resource: impl Into<ResourceName<'a>>) -> Result<(), &Unread> {
         let resource = resource.into();
         let found = self.unread().iter().find(|unread| ResourceName::from(&unread.resource) == resource);
         found.map_or(Ok(()), Err)
     }
 
-    /// Tells whether a resource could be read in one namespace.
-    ///
-    /// # Errors
-    /// The record that it could not be read there, or anywhere.
+    /// Succeeds if a resource was read in this namespace.
     pub fn readable_in<'a>(
         &self,
         resource: impl Into<ResourceName<'a>>,
@@ -176,7 +165,7 @@ impl View {
         found.map_or(Ok(()), Err)
     }
 
-    /// Gives one object; `namespace` is empty for a cluster-scoped one.
+    /// `namespace` is empty for a cluster-scoped object.
     pub fn get<'a>(
         &self,
         resource: impl Into<ResourceName<'a>>,
@@ -186,12 +175,10 @@ impl View {
         self.snapshot.get(resource, namespace, name)
     }
 
-    /// Gives the objects of a resource.
     pub fn list<'a>(&self, resource: impl Into<ResourceName<'a>>) -> impl Iterator<Item = &Value> {
         self.snapshot.list(resource, None)
     }
 
-    /// Gives the objects of a resource in one namespace.
     pub fn list_in<'a>(
         &self,
         resource: impl Into<ResourceName<'a>>,
@@ -200,27 +187,24 @@ impl View {
         self.snapshot.list(resource, Some(namespace))
     }
 
-    /// Counts the objects of a resource.
     pub fn count<'a>(&self, resource: impl Into<ResourceName<'a>>) -> usize {
         self.snapshot.count(resource)
     }
 
-    /// Gives the resources of which there are objects.
+    /// Returns the resources that have objects.
     pub fn resources(&self) -> impl Iterator<Item = &GroupResource> {
         self.snapshot.resources()
     }
 
-    /// Gives the objects that name `uid` among their owners, with their resources.
+    /// Returns the objects with an owner reference to `uid`, and their resources.
     pub fn owned_by<'a>(&'a self, uid: &'a str) -> impl Iterator<Item = (&'a GroupResource, &'a Value)> {
         self.snapshot.owned_by(uid)
     }
 
-    /// Gives the pods bound to a node.
     pub fn pods_on_node<'a>(&'a self, node: &'a str) -> impl Iterator<Item = &'a Value> {
         self.snapshot.on_node(node)
     }
 
-    /// Gives the pods of a namespace whose labels a selector matches.
     pub fn pods_matching<'a>(
         &'a self,
         namespace: &str,
@@ -229,7 +213,6 @@ impl View {
         self.list_in("pods", namespace).filter(|pod| selector.matches(pod.labels()))
     }
 
-    /// Gives the objects of a resource with a label of this value.
     pub fn with_label<'a>(
         &'a self,
         resource: impl Into<ResourceName<'a>>,
@@ -239,7 +222,7 @@ impl View {
         self.snapshot.with_label(resource, key, value)
     }
 
-    /// Gives the events about the object with this uid, in both forms in which a cluster serves them, each once.
+    /// Returns the Events about an object, from both Event APIs, without duplicates.
     pub fn events_about<'a>(&'a self, uid: &'a str) -> impl Iterator<Item = &'a Value> {
         let core = self.snapshot.find("events", &INVOLVED_UID, uid, None);
         let seen: BTreeSet<&str> = core.map(ObjectExt::uid).filter(|uid| !uid.is_empty()).collect();
@@ -248,7 +231,7 @@ impl View {
         core.chain(newer.filter(move |event| !seen.contains(event.uid())))
     }
 
-    /// Gives how long ago an object was created, zero when it does not say.
+    /// Returns the time since `creationTimestamp`, or zero if it is missing.
     pub fn age(&self, object: &Value) -> Duration {
         let created = Time::parse(object["metadata"]["creationTimestamp"].str());
         created.map_or(Duration::ZERO, |created| self.now.since(created))
