@@ -36,7 +36,9 @@ pub(crate) fn install(is_server: bool) -> Result<(), Failure> {
         Failure::usage(format!("invalid {name} {value:?}")).hint(format!("use {allowed}"))
     };
     let level = match variable("SEAWORTHY_LOG") {
-        Some(level) => level.parse().map_err(|_| invalid("SEAWORTHY_LOG", &level, "off, error, warn, info or debug"))?,
+        Some(level) => {
+            level.parse().map_err(|_| invalid("SEAWORTHY_LOG", &level, "off, error, warn, info or debug"))?
+        }
         None if is_server => LevelFilter::INFO,
         None => LevelFilter::OFF,
     };
@@ -46,7 +48,8 @@ pub(crate) fn install(is_server: bool) -> Result<(), Failure> {
         Some(format) => return Err(invalid("SEAWORTHY_LOG_FORMAT", format, "text or json")),
     };
     let filter = filter_fn(move |event| {
-        *event.level() <= level && event.target().split("::").next().is_some_and(|name| CRATES.contains(&name))
+        *event.level() <= level
+            && event.target().split("::").next().is_some_and(|name| CRATES.contains(&name))
     });
     tracing::subscriber::set_global_default(Registry::default().with(layer.with_filter(filter)))
         .map_err(|error| Failure::internal(error.to_string()))
@@ -55,7 +58,9 @@ pub(crate) fn install(is_server: bool) -> Result<(), Failure> {
 /// Formats info and above as the bare message, and debug events with their time, source and fields.
 struct Text;
 
-impl<S: Subscriber + for<'a> LookupSpan<'a>, N: for<'a> FormatFields<'a> + 'static> FormatEvent<S, N> for Text {
+impl<S: Subscriber + for<'a> LookupSpan<'a>, N: for<'a> FormatFields<'a> + 'static> FormatEvent<S, N>
+    for Text
+{
     fn format_event(
         &self,
         context: &FmtContext<'_, S, N>,

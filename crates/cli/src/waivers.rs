@@ -44,7 +44,8 @@ pub(crate) fn add_options(root: clap::Command) -> clap::Command {
     fn add(mut command: clap::Command, path: &[&str]) -> clap::Command {
         let Some((name, rest)) = path.split_first() else {
             let options = WaiverArgs::augment_args(clap::Command::new(""));
-            return command.args(options.get_arguments().map(|option| option.clone().help_heading("Waivers")));
+            return command
+                .args(options.get_arguments().map(|option| option.clone().help_heading("Waivers")));
         };
         // `mut_subcommand` would move the command to the end of the help text.
         let inner = command.find_subcommand_mut(name).expect("the table names existing commands");
@@ -56,7 +57,8 @@ pub(crate) fn add_options(root: clap::Command) -> clap::Command {
 
 /// Reads the waivers of one of [`COMMANDS`], if any were given.
 pub(crate) fn for_report(matches: &ArgMatches) -> Result<Option<Accepted>, Failure> {
-    let below = |path: &&[&str]| path.iter().try_fold(matches, |matches, name| matches.subcommand_matches(name));
+    let below =
+        |path: &&[&str]| path.iter().try_fold(matches, |matches, name| matches.subcommand_matches(name));
     let Some(matches) = COMMANDS.iter().find_map(below) else { return Ok(None) };
     let args = WaiverArgs::from_arg_matches(matches).map_err(|error| Failure::internal(error.to_string()))?;
     (!args.waive.is_empty() || args.waivers.is_some()).then(|| args.read()).transpose()

@@ -195,7 +195,9 @@ pub(super) fn run(args: &CheckArgs, console: &Console) -> Result<Answer, Failure
     let mut reads: BTreeSet<&str> = wanted.iter().flat_map(|check| check.reads.iter().copied()).collect();
     reads.retain(|resource| *resource != "secrets" || !args.without_secrets);
     if args.rbac {
-        return Ok(Answer::Text(role(reads.into_iter()).to_compact_yaml() + &active::rights(&active) + &args.publish.rights()));
+        return Ok(Answer::Text(
+            role(reads.into_iter()).to_compact_yaml() + &active::rights(&active) + &args.publish.rights(),
+        ));
     }
     if args.list {
         return Ok(Answer::Text(catalogue::list(&wanted, args.output.format())?));

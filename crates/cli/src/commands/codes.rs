@@ -21,7 +21,9 @@ pub(super) fn run(args: &CodesArgs) -> Result<Answer, Failure> {
         .map(|code| (code.as_str(), code.outcome().to_string(), code.family().commands(), code.meaning()));
     Ok(Answer::Text(match args.format {
         Format::Text => rows
-            .map(|(code, outcome, commands, meaning)| format!("{code:<32} {outcome:<5} {meaning} ({commands})\n"))
+            .map(|(code, outcome, commands, meaning)| {
+                format!("{code:<32} {outcome:<5} {meaning} ({commands})\n")
+            })
             .collect(),
         Format::Json => {
             let codes = rows.map(|(code, outcome, commands, meaning)| {
@@ -30,8 +32,11 @@ pub(super) fn run(args: &CodesArgs) -> Result<Answer, Failure> {
             format!("{:#}\n", json!({"codes": codes.collect::<Vec<_>>()}))
         }
         Format::Markdown => {
-            let row = |(code, outcome, commands, meaning)| format!("| `{code}` | {outcome} | `{commands}` | {meaning} |\n");
-            "| Code | At worst | Reported by | Meaning |\n|---|---|---|---|\n".to_owned() + &rows.map(row).collect::<String>()
+            let row = |(code, outcome, commands, meaning)| {
+                format!("| `{code}` | {outcome} | `{commands}` | {meaning} |\n")
+            };
+            "| Code | At worst | Reported by | Meaning |\n|---|---|---|---|\n".to_owned()
+                + &rows.map(row).collect::<String>()
         }
         _ => return Err(Failure::usage("--format must be text, json or markdown")),
     }))

@@ -171,7 +171,12 @@ impl Counts {
 const REASONS_MAX: usize = 3;
 
 /// Judges chapters and problems together. With `strict`, warnings count as findings.
-pub(crate) fn judge(chapters: &[Chapter], problems: &[Problem], strict: bool, omission: Option<&str>) -> Judgement {
+pub(crate) fn judge(
+    chapters: &[Chapter],
+    problems: &[Problem],
+    strict: bool,
+    omission: Option<&str>,
+) -> Judgement {
     let counts = Counts::over(chapters);
     let mut held: Vec<(Verdict, String)> = Vec::new();
     for problem in problems {

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use object::{ObjectExt, Selector, Value};
-use report::{Rule, Code, Evidence, ObjectRef};
+use report::{Code, Evidence, ObjectRef, Rule};
 use view::View;
 
 use crate::catalogue::{Check, Layer, Stage};

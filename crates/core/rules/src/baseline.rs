@@ -64,7 +64,8 @@ impl Baseline {
     /// Marks known findings, and adds the changes to the chapter. `names` are the checks and codes that were run.
     pub fn compare(&self, chapter: &mut Chapter, names: &[&str], view: &View) -> Vec<FindingChange> {
         let mut changes = Vec::new();
-        let mut row = |kind, finding: &Finding| changes.push(FindingChange { kind, finding: finding.clone() });
+        let mut row =
+            |kind, finding: &Finding| changes.push(FindingChange { kind, finding: finding.clone() });
         let mut known = 0;
         for finding in chapter.all_findings_mut().filter(|finding| finding.counts()) {
             match self.findings.get(&finding.identity) {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use object::{Key, ObjectExt, Quantity, Value};
-use report::{Rule, Code, Evidence, ObjectRef};
+use report::{Code, Evidence, ObjectRef, Rule};
 use view::View;
 use view::placement::{Resources, matches_node, requests, tolerated};
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use object::{Key, ObjectExt, Quantity, Value};
-use report::{Rule, Code, Evidence, ObjectRef};
+use report::{Code, Evidence, ObjectRef, Rule};
 use view::placement::{matches_node, requests};
 
 use crate::Parameter;

@@ -1,7 +1,7 @@
 //! Gateway health: every Gateway is set up, and every route of one ends at a Service that has the port.
 
 use object::{ObjectExt, Value};
-use report::{Rule, Code, Evidence, ObjectRef};
+use report::{Code, Evidence, ObjectRef, Rule};
 
 use crate::catalogue::{Check, Layer, Stage};
 use crate::look::{Look, Lookup};

@@ -4,8 +4,8 @@
 //! the caller that has both evaluates it: see `trial::validate_manifests`.
 
 use crate::catalogue::{Check, Layer, Stage};
-use report::Rule;
 use report::Code;
+use report::Rule;
 
 /// The check of manifests. [`run_all`](crate::run_all) can only skip it.
 pub const CHECK: Check = Check {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use object::{ObjectExt, Time, Value};
-use report::{Rule, Code, Evidence, ObjectRef};
+use report::{Code, Evidence, ObjectRef, Rule};
 
 use crate::catalogue::{Check, Layer, Stage};
 use crate::look::Look;

@@ -3,7 +3,7 @@
 //! They all say it alike, by a condition; so a row names the resource, the condition and the status that means trouble.
 
 use object::{ObjectExt, Value};
-use report::{Rule, Code, Evidence};
+use report::{Code, Evidence, Rule};
 use view::View;
 
 use crate::catalogue::{Check, Layer, Stage};

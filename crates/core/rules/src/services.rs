@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use object::{ObjectExt, Selector, Value};
-use report::{Rule, Code, Evidence, ObjectRef};
+use report::{Code, Evidence, ObjectRef, Rule};
 
 use crate::Parameter;
 use crate::catalogue::{Check, Layer, Stage};

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use object::{ObjectExt, Value};
-use report::{Rule, Code, Evidence};
+use report::{Code, Evidence, Rule};
 
 use crate::catalogue::{Check, Layer, Stage};
 use crate::look::{Look, Lookup};

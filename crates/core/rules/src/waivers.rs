@@ -48,8 +48,8 @@ impl Waivers {
     /// Parses a waivers file. `name` is used in errors.
     pub fn parse(name: &str, text: &str) -> Result<Self, WaiverError> {
         let (_, value) = document::Document::parse(name, text)?;
-        let waivers: Self =
-            object::from_value(&value).map_err(|source| WaiverError::Schema { file: name.to_owned(), source })?;
+        let waivers: Self = object::from_value(&value)
+            .map_err(|source| WaiverError::Schema { file: name.to_owned(), source })?;
         for waiver in &waivers.waivers {
             let (file, code) = (name.to_owned(), waiver.code.clone());
             if Code::parse(&code).is_none() {

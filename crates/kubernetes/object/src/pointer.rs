@@ -23,6 +23,12 @@ pub enum PointerError {
 }
 
 impl Pointer {
+    /// Parses a pointer as the API server does in a JSON patch: an invalid escape stays as it is.
+    pub fn parse_lenient(text: &str) -> Option<Self> {
+        let tokens = text.split('/').skip(1).map(|token| token.replace("~1", "/").replace("~0", "~"));
+        (text.is_empty() || text.starts_with('/')).then(|| Self::from_tokens(tokens))
+    }
+
     /// Parses a pointer; the empty text points to the whole.
     ///
     /// # Errors
@@ -113,5 +119,19 @@ impl Value {
     /// Gives what stands at an RFC 6901 pointer, such as `/spec/containers/0/image`.
     pub fn pointer(&self, pointer: &str) -> Option<&Value> {
         Pointer::parse(pointer).ok()?.get(self)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Pointer;
+
+    #[test]
+    fn lenient_parsing_unescapes_once_and_keeps_invalid_escapes() {
+        let tokens = |text| Pointer::parse_lenient(text).map(|pointer| pointer.tokens);
+        assert_eq!(tokens(""), Some(Vec::new()));
+        assert_eq!(tokens("/").unwrap(), [""]);
+        assert_eq!(tokens("/x.io~1y/a~01/a~2").unwrap(), ["x.io/y", "a~1", "a~2"]);
+        assert_eq!(tokens("a/b"), None);
     }
 }

@@ -3,7 +3,7 @@
 //! Where the library behind the API server (github.com/evanphx/json-patch, fourth line) is laxer than the RFC, this
 //! is too: a negative index counts from the end, and `test` with `null` succeeds on an absent field.
 
-use crate::pointer::{Pointer, PointerError};
+use object::Pointer;
 use object::{List, Value};
 use thiserror::Error;
 
@@ -34,12 +34,11 @@ pub enum JsonPatchError {
         member: &'static str,
     },
     /// A path is no JSON pointer.
-    #[error("operation {at}: {error}")]
+    #[error("operation {at}: path {path:?} does not start with '/'")]
     Pointer {
         /// The position of the operation in the patch.
         at: usize,
-        /// What is wrong with the path.
-        error: PointerError,
+        path: String,
     },
     /// The operation is none of the six.
     #[error("operation {at}: unknown operation {op:?}")]
@@ -101,7 +100,7 @@ impl Operation<'_> {
             "test" => self.test(root, &path, &self.members["value"]),
             "move" => {
                 let from = self.pointer("from")?;
-                if from.is_above(&path) {
+                if from != path && from.is_prefix_of(&path) {
                     return Err(self.nowhere("move", "path"));
                 }
                 let moved = self.remove(root, &from, "move")?;
@@ -109,7 +108,8 @@ impl Operation<'_> {
             }
             "copy" => {
                 let from = self.pointer("from")?;
-                let copied = find(root, from.parts()).cloned().ok_or_else(|| self.nowhere("copy", "from"))?;
+                let copied =
+                    find(root, from.tokens()).cloned().ok_or_else(|| self.nowhere("copy", "from"))?;
                 *copied_bytes += bytes_up_to(&copied, MAX_COPIED_BYTES);
                 if *copied_bytes > MAX_COPIED_BYTES {
                     return Err(JsonPatchError::CopiesTooMuch);
@@ -125,7 +125,9 @@ impl Operation<'_> {
     }
 
     fn pointer(&self, member: &'static str) -> Result<Pointer, JsonPatchError> {
-        Pointer::parse(self.text(member)?).map_err(|error| JsonPatchError::Pointer { at: self.at, error })
+        let path = self.text(member)?;
+        Pointer::parse_lenient(path)
+            .ok_or_else(|| JsonPatchError::Pointer { at: self.at, path: path.to_owned() })
     }
 
     fn value(&self) -> Result<Value, JsonPatchError> {
@@ -137,7 +139,7 @@ impl Operation<'_> {
     }
 
     fn add(&self, root: &mut Value, path: &Pointer, value: Value) -> Result<(), JsonPatchError> {
-        let Some((last, parents)) = path.parts().split_last() else {
+        let Some((last, parents)) = path.tokens().split_last() else {
             *root = value;
             return Ok(());
         };
@@ -160,7 +162,7 @@ impl Operation<'_> {
     fn remove(&self, root: &mut Value, path: &Pointer, op: &'static str) -> Result<Value, JsonPatchError> {
         let member = if op == "move" { "from" } else { "path" };
         let absent = || self.nowhere(op, member);
-        let (last, parents) = path.parts().split_last().ok_or_else(absent)?;
+        let (last, parents) = path.tokens().split_last().ok_or_else(absent)?;
         match find_mut(root, parents) {
             Some(Value::Map(map)) => map.remove(last).ok_or_else(absent),
             Some(Value::List(list)) => {
@@ -174,13 +176,13 @@ impl Operation<'_> {
     }
 
     fn replace(&self, root: &mut Value, path: &Pointer, value: Value) -> Result<(), JsonPatchError> {
-        let place = find_mut(root, path.parts()).ok_or_else(|| self.nowhere("replace", "path"))?;
+        let place = find_mut(root, path.tokens()).ok_or_else(|| self.nowhere("replace", "path"))?;
         *place = value;
         Ok(())
     }
 
     fn test(&self, root: &Value, path: &Pointer, expected: &Value) -> Result<(), JsonPatchError> {
-        let found = find(root, path.parts()).unwrap_or(&Value::Null);
+        let found = find(root, path.tokens()).unwrap_or(&Value::Null);
         if alike(found, expected) {
             Ok(())
         } else {

@@ -21,10 +21,8 @@ pub mod apply;
 pub mod go;
 mod json;
 mod merge;
-mod pointer;
 mod strategic;
 
 pub use json::{JsonPatchError, MAX_COPIED_BYTES, MAX_OPERATIONS, json};
 pub use merge::merge;
-pub use pointer::{Pointer, PointerError};
 pub use strategic::{StrategicError, strategic};

@@ -7,9 +7,9 @@ mod webhooks;
 
 use crate::Parameter;
 use crate::catalogue::{Check, Layer, Stage};
-use report::Rule;
 use crate::look::Look;
 use report::Code;
+use report::Rule;
 
 pub(crate) const CHECK: Check = Check {
     name: "api-health",

@@ -15,7 +15,7 @@ mod schedule;
 mod symptom;
 
 use object::{ObjectExt, Value};
-use report::{Rule, Code, ObjectRef};
+use report::{Code, ObjectRef, Rule};
 
 use crate::catalogue::{Check, Layer, Stage};
 use crate::condition::evidence as condition_evidence;

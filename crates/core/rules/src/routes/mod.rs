@@ -15,7 +15,7 @@ mod tls;
 use std::collections::BTreeMap;
 
 use object::{ObjectExt, Value};
-use report::{Rule, Code, Evidence, Finding, ObjectRef, Outcome};
+use report::{Code, Evidence, Finding, ObjectRef, Outcome, Rule};
 
 use crate::Parameter;
 use crate::catalogue::{Check, Layer, Stage};

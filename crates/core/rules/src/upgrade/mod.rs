@@ -17,9 +17,9 @@ use schema::{KubernetesVersion, VersionError};
 use view::View;
 
 use crate::catalogue::{Check, Layer, Stage};
-use report::Rule;
 use crate::look::Look;
 use crate::parameters::{Parameter, ParameterType};
+use report::Rule;
 
 pub(crate) const CHECK: Check = Check {
     name: "upgrade-readiness",

@@ -15,7 +15,7 @@ mod users;
 use std::collections::BTreeSet;
 
 use object::{ObjectExt, Value};
-use report::{Rule, Code, Evidence, Finding, ObjectRef, Outcome};
+use report::{Code, Evidence, Finding, ObjectRef, Outcome, Rule};
 
 use crate::catalogue::{Check, Layer, Stage};
 use crate::look::Look;

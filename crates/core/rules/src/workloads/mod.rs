@@ -12,10 +12,10 @@ mod rollout;
 
 use crate::Parameter;
 use crate::catalogue::{Check, Layer, Stage};
-use report::Rule;
 use crate::look::Look;
 use crate::workload::with_templates;
 use report::Code;
+use report::Rule;
 
 pub(crate) const CHECK: Check = Check {
     name: "workload-health",
