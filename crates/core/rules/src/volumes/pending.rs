@@ -266,7 +266,7 @@ fn report(look: &mut Look<'_>, reason: &Reason, claims: &[&Value], users: &Users
     look.find(finding);
 }
 
-fn volume_taken(look: &Look<'_>, claim: &Value, finding: impl FnOnce(&str, String) -> Finding) -> Finding {
+fn volume_taken(look: &Look<'_>, claim: &Value, finding: impl FnOnce(Code, String) -> Finding) -> Finding {
     let name = claim["spec"]["volumeName"].str();
     let volume = look.view().get("persistentvolumes", "", name);
     let kept_for = volume.map(|volume| &volume["spec"]["claimRef"]);
