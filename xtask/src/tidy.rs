@@ -6,7 +6,7 @@
 mod code;
 mod dependencies;
 mod docs;
-mod house;
+mod layers;
 mod manifests;
 mod repo;
 mod rust_text;

@@ -1,6 +1,6 @@
 //! Rules over Rust code that clippy cannot express: whole modules of std, unfinished work, tests that test nothing.
 
-use super::house::{EDGE_MODULES, UNSAFE_MODULES, room};
+use super::layers::{EDGE_MODULES, UNSAFE_MODULES, room};
 use super::rust_text::{closing, find_name, functions, line_of, without_tests};
 use super::{Finding, Repo};
 use std::collections::{BTreeMap, BTreeSet};

@@ -3,7 +3,7 @@
 //! `deny.toml` holds the lists and `cargo deny` would judge them too, advisories included; here they hold on every
 //! machine, with nothing to install.
 
-use super::house::{outside_world, room};
+use super::layers::{outside_world, room};
 use super::{Finding, Repo};
 use crate::steps;
 use std::collections::BTreeSet;

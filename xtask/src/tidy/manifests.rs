@@ -1,6 +1,6 @@
 //! Rules over the manifests: who depends on whom, and that every crate inherits the house's settings.
 
-use super::house::{ROOMS, Room, UNSAFE_MODULES, room};
+use super::layers::{ROOMS, Room, UNSAFE_MODULES, room};
 use super::{Finding, Repo};
 
 /// A crate depends only on crates that the plan of the house allows it. Examples are programs of users: they are no part
