@@ -50,6 +50,7 @@ fn run_steps(
     if quick {
         return steps.step("tests", || quick_tests(&nextest, arguments, summary));
     }
+    steps.step("licences, bans and sources", deny)?;
     steps.step("build without the guest feature", without_guest)?;
     steps.step("documentation", documentation)?;
     steps.step("tests", || nextest.run("default", arguments, summary))?;
@@ -61,6 +62,13 @@ fn lints() -> Result<(), Failure> {
     let mut command = cargo(&["clippy", "--workspace", "--all-targets", "--locked"]);
     command.args(["--features", guests::FEATURES, "--", "-D", "warnings"]);
     steps::run(&mut command, "`cargo clippy --fix --workspace --all-targets` fixes the simple lints")
+}
+
+/// Checks `deny.toml`, except for advisories, which need a database from the internet.
+fn deny() -> Result<(), Failure> {
+    let mut command = steps::in_workspace(tools::cargo_plugin("cargo-deny")?);
+    command.args(["--locked", "--log-level", "error", "check", "licenses", "bans", "sources"]);
+    steps::run(&mut command, "remove the dependency, or review it and change deny.toml")
 }
 
 /// Checks the binary without its `guest` feature.

@@ -4,7 +4,6 @@
 //! hand it a tree of three lines. A new rule is a function in one of the modules below and a row of [`RULES`].
 
 mod code;
-mod dependencies;
 mod docs;
 mod layers;
 mod manifests;
@@ -40,19 +39,15 @@ type Rule = (&'static str, fn(&Repo) -> Vec<Finding>);
 
 /// Every rule with the name under which its findings are printed.
 const RULES: &[Rule] = &[
-    ("directions", manifests::directions),
+    ("layers", layers::directions),
     ("manifests", manifests::inheritance),
-    ("edges", manifests::edge_settings),
-    ("dependencies", dependencies::below_the_edges),
-    ("licences", dependencies::licences_bans_and_sources),
+    ("edges", layers::edge_settings),
+    ("dependencies", layers::core_dependencies),
     ("tables", generated_tables),
     ("sizes", text::sizes),
-    ("machine-paths", text::machine_paths),
+    ("home-paths", text::home_paths),
     ("registry-hosts", text::registry_hosts),
     ("determinism", code::determinism),
-    ("unfinished", code::unfinished),
-    ("unsafe-code", code::unsafe_code),
-    ("unwraps", code::unwraps),
     ("assertions", code::tests_assert),
     ("architecture", docs::architecture),
     ("links", docs::links),

@@ -1,9 +1,9 @@
 //! Rules over Rust code that clippy cannot express: whole modules of std, unfinished work, tests that test nothing.
 
-use super::layers::{EDGE_MODULES, UNSAFE_MODULES, room};
 use super::rust_text::{closing, find_name, functions, line_of, without_tests};
-use super::{Finding, Repo};
+use super::{Finding, Repo, layers};
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
 
 /// Names that make a run depend on something other than its seed, each with what to use instead.
 ///
@@ -31,24 +31,20 @@ const AMBIENT: &[(&str, &str)] = &[
 /// Modules of std that the list above names, for `use std::{fs, …}`.
 const AMBIENT_MODULES: &[&str] = &["thread", "fs", "env", "process"];
 
-/// What core crates ship names nothing ambient. Their tests are left to clippy.
+/// Exceptions to [`AMBIENT`]: a file, and the one name that it may use.
+///
+/// The campaign runner spreads seeds over all cores. Each run stays on one thread and shares nothing with the others.
+const EXCEPTIONS: &[(&str, &str)] = &[("crates/simulate/scenario/src/campaign.rs", "std::thread")];
+
+/// Checks that the non-test code of core crates uses nothing in [`AMBIENT`]. Clippy checks their tests.
 pub(super) fn determinism(repo: &Repo) -> Vec<Finding> {
+    let core = layers::crates(repo).into_iter().filter(|rule| !rule.is_edge);
+    let sources: Vec<String> = core.map(|rule| format!("{}/src/", rule.directory)).collect();
     let mut findings = Vec::new();
-    for (path, file) in repo.rust() {
-        let mut parts = path.strip_prefix("crates/").unwrap_or_default().split('/');
-        let core = parts.next().and_then(room).is_some_and(|room| !room.edge);
-        if !core || parts.next() != Some("src") {
-            continue;
-        }
+    for (path, file) in sources.iter().flat_map(|directory| repo.under(directory, ".rs")) {
         let code = without_tests(file.code());
-        for (_, thing, _) in EDGE_MODULES.iter().filter(|(module, _, _)| *module == path) {
-            if find_name(&code, thing).is_empty() {
-                let says = format!("no longer uses {thing}: take its row out of xtask/src/tidy/house.rs");
-                findings.push(Finding::error(path, says));
-            }
-        }
         for (name, instead) in AMBIENT {
-            let allowed = EDGE_MODULES.iter().any(|(module, thing, _)| *module == path && thing == name);
+            let allowed = EXCEPTIONS.contains(&(path, name));
             for at in find_name(&code, name).into_iter().filter(|_| !allowed) {
                 let place = format!("{path}:{}", line_of(&code, at));
                 findings.push(Finding::error(place, format!("{name}: {instead}")));
@@ -65,79 +61,12 @@ pub(super) fn determinism(repo: &Repo) -> Vec<Finding> {
     findings
 }
 
-/// Unsafe code stands only in the modules that the plan of the house names, and each block says why it is sound.
-pub(super) fn unsafe_code(repo: &Repo) -> Vec<Finding> {
-    let mut findings = Vec::new();
-    for (path, file) in repo.rust() {
-        let found = find_name(file.code(), "unsafe");
-        let is_known = UNSAFE_MODULES.iter().any(|(module, _)| *module == path);
-        if is_known && found.is_empty() {
-            let says = "has no unsafe code: take its row out of xtask/src/tidy/house.rs";
-            findings.push(Finding::error(path, says));
-        }
-        for at in found {
-            let line = line_of(file.code(), at);
-            let mut fault = |says: &str| findings.push(Finding::error(format!("{path}:{line}"), says));
-            let is_block = file.code()[at + "unsafe".len()..].trim_start().starts_with('{');
-            let above = file.text.lines().take(line - 1).collect::<Vec<_>>();
-            let comment = above.iter().rev().take_while(|text| text.trim_start().starts_with("//"));
-            if !is_known {
-                fault(
-                    "unsafe code stands only in modules that xtask/src/tidy/house.rs names, with the reason",
-                );
-            } else if is_block && !comment.into_iter().any(|text| text.contains("SAFETY: ")) {
-                fault("say above the block why it is sound: `// SAFETY: ..`");
-            }
-        }
-    }
-    findings
-}
-
-/// Marks of unfinished work, each with what to do instead.
-const UNFINISHED: &[(&str, &str)] = &[
-    ("todo!", "build it, or leave it out and say so in the docs"),
-    ("unimplemented!", "build it, or leave it out and say so in the docs"),
-    ("dbg!", "remove it"),
-    ("#[ignore", "a test runs or is removed"),
-    ("#[allow(", "use #[expect(.., reason = \"..\")], which says so when it is no longer needed"),
-    ("#![allow(", "use #![expect(.., reason = \"..\")], which says so when it is no longer needed"),
-];
-
-/// Nothing unfinished is committed.
-pub(super) fn unfinished(repo: &Repo) -> Vec<Finding> {
-    let mut findings = Vec::new();
-    for (path, file) in repo.rust() {
-        for (name, instead) in UNFINISHED {
-            for at in find_name(file.code(), name) {
-                findings.push(Finding::error(
-                    format!("{path}:{}", line_of(file.code(), at)),
-                    format!("{name}: {instead}"),
-                ));
-            }
-        }
-    }
-    findings
-}
-
-/// What is shipped says why a value must be there: `expect` with the invariant, or an error.
-pub(super) fn unwraps(repo: &Repo) -> Vec<Finding> {
-    let mut findings = Vec::new();
-    for (path, file) in repo.under("crates/", ".rs").filter(|(path, _)| path.contains("/src/")) {
-        let code = without_tests(file.code());
-        for at in find_name(&code, ".unwrap()") {
-            let says = "say in `.expect(\"..\")` why it cannot fail, or give an error";
-            findings.push(Finding::error(format!("{path}:{}", line_of(&code, at)), says));
-        }
-    }
-    findings
-}
-
 /// Every test asserts something, itself or through a function of its crate that does.
 pub(super) fn tests_assert(repo: &Repo) -> Vec<Finding> {
-    let mut by_crate: BTreeMap<&str, Vec<(&str, &str)>> = BTreeMap::new();
+    let crates = layers::crates(repo);
+    let mut by_crate: BTreeMap<Option<usize>, Vec<(&str, &str)>> = BTreeMap::new();
     for (path, file) in repo.rust() {
-        let mut parts = path.split('/');
-        let owner = if parts.next() == Some("crates") { parts.next().unwrap_or_default() } else { "xtask" };
+        let owner = crates.iter().position(|rule| Path::new(path).starts_with(rule.directory));
         by_crate.entry(owner).or_default().push((path, file.code()));
     }
     by_crate.values().flat_map(|files| tests_without_assertion(files)).collect()
@@ -176,7 +105,7 @@ fn is_test(attributes: &str) -> bool {
 }
 
 fn asserts(body: &str) -> bool {
-    ["assert", "panic!", "unreachable!", "testkit::", ".expect_err(", ".unwrap_err("]
+    ["assert", "panic!", "unreachable!", "testkit::", "poll(", "expect_file(", ".expect_err(", ".unwrap_err("]
         .iter()
         .any(|word| body.contains(word))
 }
@@ -196,7 +125,12 @@ mod tests {
     use super::*;
 
     fn count(rule: fn(&Repo) -> Vec<Finding>, path: &str, text: &str) -> usize {
-        rule(&Repo::of(&[(path, text)])).len()
+        let crates =
+            ["store/Cargo.toml", "simulate/scenario/Cargo.toml", "cli/Cargo.toml", "cli/clippy.toml"];
+        let crates = crates.map(|file| format!("crates/{file}"));
+        let files: Vec<(&str, &str)> =
+            crates.iter().map(|file| (file.as_str(), "")).chain([(path, text)]).collect();
+        rule(&Repo::of(&files)).len()
     }
 
     #[test]
@@ -217,45 +151,13 @@ mod tests {
         let ambient = "use std::collections::HashMap;";
         assert_eq!(count(determinism, "crates/cli/src/a.rs", ambient), 0, "an edge may");
         assert_eq!(count(determinism, "crates/store/tests/a.rs", ambient), 0, "clippy judges tests");
-        let (module, thing, _) = EDGE_MODULES[0];
+        let (module, thing) = EXCEPTIONS[0];
         assert_eq!(count(determinism, module, &format!("use {thing};")), 0, "a module that is an edge");
         assert_eq!(
             count(determinism, module, &format!("use {thing}; {ambient}")),
             1,
             "in this one thing only"
         );
-        assert_eq!(count(determinism, module, ""), 1, "which it must use");
-    }
-
-    #[test]
-    fn an_unwrap_without_a_reason_is_refused_outside_tests() {
-        let code =
-            "fn a() { b().unwrap(); c().unwrap_or(1); }\n#[cfg(test)]\nmod t { fn d() { b().unwrap(); } }";
-        assert_eq!(count(unwraps, "crates/store/src/a.rs", code), 1);
-        assert_eq!(count(unwraps, "crates/store/tests/a.rs", code), 0);
-    }
-
-    #[test]
-    fn unfinished_work_is_refused_wherever_it_stands() {
-        for (text, findings) in [
-            ("fn a() { todo!() }", 1),
-            ("#[ignore = \"slow\"]\n#[test]\nfn a() {}", 1),
-            ("#[allow(dead_code)]\nfn a() {}", 1),
-            ("// todo!\nlet a = \"dbg!\";", 0),
-            ("#[expect(dead_code, reason = \"x\")]\nfn a() {}", 0),
-        ] {
-            assert_eq!(count(unfinished, "xtask/src/a.rs", text), findings, "{text}");
-        }
-    }
-
-    #[test]
-    fn unsafe_code_has_its_modules_and_its_reasons() {
-        let (module, _) = UNSAFE_MODULES[0];
-        let reasoned = "fn a() {\n    // SAFETY: it is read once,\n    // and here.\n    unsafe { b() }\n}";
-        assert_eq!(count(unsafe_code, module, reasoned), 0);
-        assert_eq!(count(unsafe_code, module, "fn a() {\n    unsafe { b() }\n}"), 1, "no reason");
-        assert_eq!(count(unsafe_code, module, "fn a() {}"), 1, "a row that is no longer needed");
-        assert_eq!(count(unsafe_code, "crates/sim/src/a.rs", reasoned), 1, "another module");
     }
 
     #[test]

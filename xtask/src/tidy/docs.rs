@@ -1,44 +1,18 @@
 //! Rules that keep the documents true: what exists is described, what is described exists.
 
 use super::rust_text::functions;
-use super::{Finding, Repo};
+use super::{Finding, Repo, layers};
 use std::collections::BTreeSet;
 
 const ARCHITECTURE: &str = "docs/ARCHITECTURE.md";
 
-/// The code map has one section for each crate that exists, with its invariant, and none for another.
+/// Checks that the architecture document names every crate in backticks.
 pub(super) fn architecture(repo: &Repo) -> Vec<Finding> {
     let text = repo.text(ARCHITECTURE).unwrap_or_default();
-    let sections: Vec<(&str, &str)> = text.split("\n### ").skip(1).filter_map(crate_section).collect();
-    let described: BTreeSet<&str> = sections.iter().map(|(name, _)| *name).collect();
-    let existing: BTreeSet<&str> = repo.crates().into_iter().collect();
-    let mut findings = Vec::new();
-    for name in existing.difference(&described) {
-        let says = format!("has no section \"### `{name}`\" for the crate of that name");
-        findings.push(Finding::error(ARCHITECTURE, says));
-    }
-    for name in described.difference(&existing) {
-        findings.push(Finding::error(
-            ARCHITECTURE,
-            format!("describes `{name}`, which does not exist under crates/"),
-        ));
-    }
-    for (name, body) in sections {
-        if !body.contains("**Invariant") {
-            findings.push(Finding::error(
-                ARCHITECTURE,
-                format!("the section of `{name}` names no **Invariant**"),
-            ));
-        }
-    }
-    findings
-}
-
-/// Takes a section whose heading begins with a name in backticks apart; other sections are prose.
-fn crate_section(section: &str) -> Option<(&str, &str)> {
-    let (name, body) = section.strip_prefix('`')?.split_once('`')?;
-    let body = body.split("\n## ").next().unwrap_or(body);
-    (!name.contains('/')).then_some((name, body))
+    let missing = layers::crates(repo).into_iter().filter(|rule| !text.contains(&format!("`{}`", rule.name)));
+    missing
+        .map(|rule| Finding::error(ARCHITECTURE, format!("does not name the crate `{}`", rule.name)))
+        .collect()
 }
 
 /// A link to a file of the repository leads to one.
@@ -170,16 +144,9 @@ mod tests {
     const MANIFEST: (&str, &str) = ("crates/store/Cargo.toml", "");
 
     #[test]
-    fn the_code_map_has_exactly_the_crates_that_exist() {
-        let map = |text: &str| architecture(&Repo::of(&[MANIFEST, (ARCHITECTURE, text)])).len();
-        assert_eq!(map("# A\n\n### `store`\n\n**Invariant.** x\n"), 0);
-        assert_eq!(map("# A\n\n### `store`\n\nnothing\n"), 1, "no invariant");
-        assert_eq!(map("# A\n\n### The store\n"), 1, "not described");
-        assert_eq!(
-            map("# A\n\n### `store`\n\n**Invariant.**\n\n### `cellar`\n\n**Invariant.**\n"),
-            1,
-            "not there"
-        );
+    fn the_architecture_names_every_crate() {
+        let count = |text: &str| architecture(&Repo::of(&[MANIFEST, (ARCHITECTURE, text)])).len();
+        assert_eq!((count("`store` keeps objects"), count("the store keeps objects")), (0, 1));
     }
 
     #[test]

@@ -1,169 +1,29 @@
-//! The plan of the house: which crate may use which, and who may touch the outside world.
+//! The layers of the workspace: which crate may depend on which, and which crates may do I/O.
 //!
-//! Rooms stand in the order in which they build on each other: a room uses only rooms above it in the table. A crate
-//! gets its row together with its first code; a room that does not exist yet costs nothing here and says where it
-//! will stand.
+//! A crate's group is its directory under `crates/`. It is an *edge* crate, which may use clocks, threads, files and the
+//! network, if it has its own `clippy.toml`. All others are *core* crates and must be deterministic.
 
-/// One crate of the house.
-#[derive(Debug)]
-pub(crate) struct Room {
-    /// The folder under `crates/`.
-    pub name: &'static str,
-    /// Whether it may touch time, threads, files, the network and an async runtime.
-    pub edge: bool,
-    /// The rooms it may depend on, floor by floor.
-    may_use: Floors,
-    /// Why it ends there, in the words with which a forbidden edge is refused.
-    pub rule: &'static str,
-}
+use super::{Finding, Repo};
+use crate::steps;
+use std::collections::BTreeSet;
 
-impl Room {
-    /// Gives the rooms it may depend on.
-    pub(crate) fn may_use(&self) -> impl Iterator<Item = &'static str> {
-        self.may_use.iter().copied().flatten().copied()
-    }
-}
-
-/// Floors of the house.
-type Floors = &'static [&'static [&'static str]];
-
-const fn core(name: &'static str, may_use: Floors, rule: &'static str) -> Room {
-    Room { name, edge: false, may_use, rule }
-}
-
-const fn edge(name: &'static str, may_use: Floors, rule: &'static str) -> Room {
-    Room { name, edge: true, may_use, rule }
-}
-
-/// The rooms that hold objects, with their rules, without a process or a clock.
-const DATA: &[&str] = &["object", "schema", "patch", "store", "view"];
-
-/// Kubernetes on the kernel.
-const SIMULATION: &[&str] = &["apiserver", "sim", "controlplane"];
-
-/// The rooms that judge and tell.
-const JUDGEMENT: &[&str] = &["report", "rules", "explore"];
-
-/// The edges that bring clusters in, change and test them.
-const WORK: &[&str] = &["guest", "source", "copy", "probe", "canary", "rehearse", "workflow", "serve"];
-
-/// Every room, each using only rooms above it.
-pub(crate) const ROOMS: &[Room] = &[
-    core("object", &[], "the tree knows no Kubernetes kind and no other crate"),
-    core("redact", &[&["object"]], "what may be displayed is decided without knowing who displays it"),
-    core("schema", &[&["object"]], "tables about kinds need only the tree"),
-    core("patch", &[&["object", "schema"]], "a patch changes a tree by a schema and knows no storage"),
-    core("store", &[&["object"]], "storage keeps trees and knows no API"),
-    core("view", &[&["object", "store"]], "a view is a snapshot with indexes, wherever it came from"),
-    core("document", &[&["object"]], "a file is read without knowing what it is about"),
-    core("expression", &[&["object"]], "expressions are computed on trees and know no kind"),
-    core(
-        "present",
-        &[&["object", "schema"]],
-        "showing an object needs the object and the tables, never a request or a storage",
-    ),
-    core(
-        "apiserver",
-        &[&["object", "schema", "patch", "store", "expression", "present"]],
-        "the request machine has no input, output or clock",
-    ),
-    core("sim", &[], "the kernel knows nothing of Kubernetes"),
-    core(
-        "controlplane",
-        &[DATA, &["apiserver", "sim"]],
-        "the control plane is apiserver on sim and does not know who judges or drives it",
-    ),
-    core("report", &[&["object"]], "the result model is the one stable format and knows nobody who fills it"),
-    core(
-        "rules",
-        &[&["object", "schema", "store", "view", "expression", "report"]],
-        "a rule sees views only, never where they came from",
-    ),
-    core(
-        "steps",
-        &[&["object", "schema", "view", "document", "apiserver", "report", "rules"]],
-        "a step goes through a client and does not know whose cluster that is",
-    ),
-    core(
-        "drift",
-        &[DATA, &["apiserver", "report"]],
-        "what was declared is compared with a view; who brings both is not its business",
-    ),
-    core(
-        "explore",
-        &[DATA, SIMULATION, &["document", "steps", "rules"]],
-        "a campaign drives the control plane and asks properties; it shows nothing",
-    ),
-    core(
-        "trial",
-        &[DATA, SIMULATION, JUDGEMENT, &["document", "steps"]],
-        "the trial composes chapters of the other crates and opens no source itself",
-    ),
-    edge("system", &[], "files and child processes are handled without knowing what they are for"),
-    edge("testkit", &[], "test support builds on nothing of the product, so that everything can use it"),
-    edge(
-        "guest",
-        &[DATA, SIMULATION],
-        "a guest is a process of the control plane and is judged by nobody here",
-    ),
-    edge("source", &[DATA], "a source makes views and knows nothing of what is done with them"),
-    edge(
-        "copy",
-        &[DATA, &["document", "report", "source"]],
-        "a copy reads and writes clusters and archives and runs no simulation",
-    ),
-    edge(
-        "probe",
-        &[&["object", "document", "report", "source"]],
-        "a probe asks servers; a cluster's objects are another's business",
-    ),
-    edge(
-        "canary",
-        &[&["object", "report", "source", "probe"]],
-        "a canary acts on a live cluster and cleans up; what its objects say is judged by rules",
-    ),
-    edge(
-        "rehearse",
-        &[DATA, SIMULATION, &["document", "steps", "trial", "source", "copy"]],
-        "it hands out a real cluster; what is done there, and what is wrong, is said by others",
-    ),
-    edge(
-        "workflow",
-        &[&["object", "schema", "document", "report", "source", "probe", "canary"]],
-        "workflows run tests, not simulations",
-    ),
-    edge(
-        "serve",
-        &[DATA, SIMULATION, JUDGEMENT, &["source", "workflow"]],
-        "the front serves what the core computes",
-    ),
-    edge(
-        "simtest",
-        &[DATA, SIMULATION, &["rules"]],
-        "tests of operators need a simulated cluster and what must hold in it, and no report: a test fails",
-    ),
-    edge(
-        "operator",
-        &[&["object", "document", "present", "report", "source", "simtest"]],
-        "the operator starts commands and keeps their reports; it judges no cluster itself",
-    ),
-    edge(
-        "bench",
-        &[DATA, SIMULATION, JUDGEMENT, &["trial"]],
-        "comparisons with other simulators measure the core and are used by nobody",
-    ),
-    edge(
-        "cli",
-        &[DATA, SIMULATION, JUDGEMENT, &["document", "drift", "steps", "trial"], WORK, &["operator"]],
-        "the binary stands on top; nothing depends on it",
-    ),
-    edge("xtask", &[DATA, &["apiserver"]], "the workshop reads the product's tables and is used by nobody"),
+/// The groups, lowest layer first. A crate may depend on its own group and on lower layers.
+const LAYERS: &[&[&str]] = &[
+    &["kubernetes"],
+    &["core"],
+    &["io"],
+    &["simulate"],
+    &["upgrade"],
+    &["validate"],
+    &["trial", "simtest"],
+    &["cli"],
 ];
 
-/// Crates from the registry that nothing below the edges may reach, by itself or through another crate.
-///
-/// A name that ends in `-` stands for every crate whose name starts so.
-pub(crate) const OUTSIDE_WORLD: &[(&str, &str)] = &[
+/// The group of test support crates. They may depend on anything, and other crates use them only as dev-dependencies.
+const TESTING: &str = "testing";
+
+/// Third-party crates that core crates must not depend on, even indirectly. A name that ends in `-` is a prefix.
+const OUTSIDE_WORLD: &[(&str, &str)] = &[
     ("tokio", "an async runtime with its own clock and order"),
     ("tokio-", "part of tokio"),
     ("async-std", "an async runtime with its own clock and order"),
@@ -185,41 +45,144 @@ pub(crate) const OUTSIDE_WORLD: &[(&str, &str)] = &[
     ("rayon", "threads"),
     ("tempfile", "the file system"),
     ("walkdir", "the file system"),
+    ("tracing", "logging, with global state"),
 ];
 
-/// Modules of core crates that are edges themselves: the file, the one thing it may name, and why.
-pub(crate) const EDGE_MODULES: &[(&str, &str, &str)] = &[(
-    "crates/simulate/scenario/src/campaign.rs",
-    "std::thread",
-    "the runner of many seeds uses all cores; each run is one thread and knows nothing of the others",
-)];
-
-/// The modules that may have unsafe code: the file, and why. A crate with one has the workspace's lints as a copy, in which
-/// `unsafe_code` is denied instead of forbidden.
-pub(crate) const UNSAFE_MODULES: &[(&str, &str)] = &[
-    (
-        "crates/validate/probe/src/gpu/driver.rs",
-        "an accelerator is asked through its driver's own library, which is in C",
-    ),
-    (
-        "crates/simulate/guest/src/cache.rs",
-        "machine code that was kept from an earlier time is trusted to be what the compiler made",
-    ),
-    (
-        "crates/simtest/src/interpose.rs",
-        "entropy and time reach an operator through symbols of the C library, which only unsafe code can define",
-    ),
-];
-
-/// Gives the row of a crate.
-pub(crate) fn room(name: &str) -> Option<&'static Room> {
-    ROOMS.iter().find(|room| room.name == name)
+/// What one crate may depend on, derived from its place in the tree.
+#[derive(Debug)]
+pub(super) struct CrateRule<'a> {
+    /// The name of its directory, which is also its name in `[workspace.dependencies]`.
+    pub name: &'a str,
+    /// For example `crates/core/view`.
+    pub directory: &'a str,
+    pub is_edge: bool,
+    group: &'a str,
 }
 
-/// Gives the reason why nothing below the edges may use this crate, if there is one.
-pub(crate) fn outside_world(name: &str) -> Option<&'static str> {
-    let hits = |banned: &str| if banned.ends_with('-') { name.starts_with(banned) } else { name == banned };
-    OUTSIDE_WORLD.iter().find(|(banned, _)| hits(banned)).map(|(_, why)| *why)
+/// Returns the rules of the crates in `crates/NAME` and `crates/GROUP/NAME`.
+pub(super) fn crates(repo: &Repo) -> Vec<CrateRule<'_>> {
+    let directories = repo.files().keys().filter_map(|path| path.strip_suffix("/Cargo.toml"));
+    directories
+        .filter_map(|directory| {
+            let path = directory.strip_prefix("crates/")?;
+            let (group, name) = path.split_once('/').unwrap_or((path, path));
+            let is_edge = repo.text(&format!("{directory}/clippy.toml")).is_some();
+            (!name.contains('/')).then_some(CrateRule { name, directory, is_edge, group })
+        })
+        .collect()
+}
+
+impl CrateRule<'_> {
+    pub(super) fn manifest(&self) -> String {
+        format!("{}/Cargo.toml", self.directory)
+    }
+
+    pub(super) fn package(&self) -> String {
+        if self.name == "cli" { "seaworthy".to_owned() } else { format!("seaworthy-{}", self.name) }
+    }
+
+    fn layer(&self) -> Option<usize> {
+        LAYERS.iter().position(|groups| groups.contains(&self.group))
+    }
+
+    /// Returns why this crate must not depend on `other`, if it must not.
+    fn forbids(&self, other: &Self, is_dev: bool) -> Option<&'static str> {
+        let is_test_library = other.group == TESTING || other.name == "simtest";
+        if self.group == TESTING || (is_dev && is_test_library) {
+            None
+        } else if other.group == TESTING {
+            Some("test support may only be a dev-dependency")
+        } else if self.group != other.group && other.layer() >= self.layer() {
+            Some("it is not in a lower layer")
+        } else if is_dev {
+            None
+        } else if self.name == "sim" {
+            Some("the simulation kernel depends on no other crate of the workspace")
+        } else if other.is_edge && !self.is_edge {
+            Some("a core crate must not depend on an edge crate")
+        } else {
+            None
+        }
+    }
+}
+
+/// Checks the dependencies between the crates of the workspace.
+pub(super) fn directions(repo: &Repo) -> Vec<Finding> {
+    let crates = crates(repo);
+    let mut findings = Vec::new();
+    for rule in &crates {
+        let mut report = |message: String| findings.push(Finding::error(rule.manifest(), message));
+        if rule.layer().is_none() && rule.group != TESTING {
+            report(format!("the group {} is not in LAYERS (xtask/src/tidy/layers.rs)", rule.group));
+        }
+        for (name, is_dev) in dependencies(&repo.toml(&rule.manifest())) {
+            let other = crates.iter().find(|other| other.name == name);
+            if let Some(reason) = other.and_then(|other| rule.forbids(other, is_dev)) {
+                report(format!("must not depend on {name}: {reason}"));
+            }
+        }
+    }
+    findings
+}
+
+/// Returns each dependency of a manifest, for any target, and whether it is a dev-dependency.
+fn dependencies(manifest: &toml::Value) -> Vec<(String, bool)> {
+    let targets =
+        manifest.get("target").and_then(toml::Value::as_table).into_iter().flat_map(|table| table.values());
+    let mut found = Vec::new();
+    for section in targets.chain([manifest]) {
+        for kind in ["dependencies", "build-dependencies", "dev-dependencies"] {
+            for (key, value) in section.get(kind).and_then(toml::Value::as_table).into_iter().flatten() {
+                let package = value.get("package").and_then(toml::Value::as_str).unwrap_or(key);
+                found.push((package.trim_start_matches("seaworthy-").to_owned(), kind == "dev-dependencies"));
+            }
+        }
+    }
+    found
+}
+
+/// Checks that the `clippy.toml` of each edge crate is a copy of `xtask/clippy.toml`.
+pub(super) fn edge_settings(repo: &Repo) -> Vec<Finding> {
+    let edges = crates(repo).into_iter().filter(|rule| rule.is_edge);
+    edges
+        .map(|rule| format!("{}/clippy.toml", rule.directory))
+        .filter(|path| repo.text(path) != repo.text("xtask/clippy.toml"))
+        .map(|path| Finding::error(path, "must be a copy of xtask/clippy.toml"))
+        .collect()
+}
+
+/// Checks that no core crate depends on a crate in [`OUTSIDE_WORLD`].
+pub(super) fn core_dependencies(repo: &Repo) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    for rule in crates(repo).iter().filter(|rule| !rule.is_edge) {
+        // `cargo tree` resolves features for one package. `cargo metadata` would add those that edge crates enable.
+        let package = rule.package();
+        let mut command =
+            steps::cargo(&["tree", "--locked", "--edges=normal,build", "--prefix=none", "--format={p}"]);
+        match steps::capture(command.args(["--package", &package])) {
+            Ok(tree) => findings.extend(outside_world(&tree).into_iter().map(|(name, reason)| {
+                let help = format!("cargo tree -p {package} -e normal -i {name}");
+                Finding::error(
+                    rule.manifest(),
+                    format!("a core crate must not depend on {name} ({reason}); see `{help}`"),
+                )
+            })),
+            Err(failure) => findings.push(Finding::error(rule.manifest(), failure.says)),
+        }
+    }
+    findings
+}
+
+/// Returns the banned packages in the output of `cargo tree`, each with the reason.
+fn outside_world(tree: &str) -> BTreeSet<(&str, &'static str)> {
+    let names = tree.lines().filter_map(|line| line.split(' ').next());
+    names
+        .filter_map(|name| {
+            let matches =
+                |banned: &str| if banned.ends_with('-') { name.starts_with(banned) } else { name == banned };
+            OUTSIDE_WORLD.iter().find(|(banned, _)| matches(banned)).map(|(_, reason)| (name, *reason))
+        })
+        .collect()
 }
 
 #[cfg(test)]
@@ -227,27 +190,51 @@ mod tests {
     use super::*;
 
     #[test]
-    fn rooms_use_only_what_stands_above_them_and_core_never_uses_an_edge() {
-        for (at, room) in ROOMS.iter().enumerate() {
-            for used in room.may_use() {
-                let above = ROOMS[..at].iter().find(|other| other.name == used);
-                let above =
-                    above.unwrap_or_else(|| panic!("{} uses {used}, which is not above it", room.name));
-                assert!(room.edge || !above.edge, "{} is core and uses the edge {used}", room.name);
-            }
+    fn dependencies_point_down() {
+        for (user, section, used, is_allowed) in [
+            ("core/view", "dependencies", "kubernetes/object", true),
+            ("core/view", "dependencies", "core/report", true),
+            ("kubernetes/object", "dependencies", "core/view", false),
+            ("kubernetes/object", "target.'cfg(unix)'.dependencies", "core/view", false),
+            ("kubernetes/object", "dev-dependencies", "core/view", false),
+            ("trial", "dependencies", "simtest", false),
+            ("validate/daemon", "dev-dependencies", "simtest", true),
+            ("core/view", "dev-dependencies", "testing/testkit", true),
+            ("cli", "dependencies", "testing/testkit", false),
+            ("testing/conformance", "dependencies", "simulate/sim", true),
+            ("simulate/sim", "dependencies", "kubernetes/object", false),
+            ("upgrade/rehearse", "dependencies", "io/host", false),
+            ("io/source", "dependencies", "io/host", true),
+            ("unknown/a", "dependencies", "unknown/b", false),
+        ] {
+            let manifest = format!("[{section}]\n{}.workspace = true", used.rsplit('/').next().unwrap());
+            let repo = Repo::of(&[
+                (&format!("crates/{user}/Cargo.toml"), &manifest),
+                (&format!("crates/{used}/Cargo.toml"), ""),
+                ("crates/io/host/clippy.toml", ""),
+                ("crates/io/source/clippy.toml", ""),
+            ]);
+            assert_eq!(directions(&repo).is_empty(), is_allowed, "{user} {section} {used}");
         }
     }
 
     #[test]
-    fn the_outside_world_is_known_by_whole_names_and_families() {
-        for (name, banned) in [
-            ("tokio", true),
-            ("tokio-util", true),
-            ("rand", true),
-            ("rand_core", false),
-            ("kubernetes-x", false),
-        ] {
-            assert_eq!(outside_world(name).is_some(), banned, "{name}");
-        }
+    fn an_edge_crate_has_the_shared_clippy_settings() {
+        let count = |own| {
+            let files = [
+                ("xtask/clippy.toml", "edge"),
+                ("crates/cli/Cargo.toml", ""),
+                ("crates/cli/clippy.toml", own),
+            ];
+            edge_settings(&Repo::of(&files)).len()
+        };
+        assert_eq!((count("edge"), count("other")), (0, 1));
+    }
+
+    #[test]
+    fn banned_crates_match_by_whole_name_or_prefix() {
+        let tree = "tokio v1\ntokio v1\ntokio-util v1\nrand_core v1\nkubernetes-x v1\n";
+        let names: Vec<&str> = outside_world(tree).into_iter().map(|(name, _)| name).collect();
+        assert_eq!(names, ["tokio", "tokio-util"]);
     }
 }

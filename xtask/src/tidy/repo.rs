@@ -11,7 +11,6 @@ use std::sync::OnceLock;
 pub(crate) struct Repo {
     root: PathBuf,
     files: BTreeMap<String, File>,
-    metadata: OnceLock<Result<serde_json::Value, Failure>>,
 }
 
 /// One text file.
@@ -50,7 +49,7 @@ impl Repo {
                 files.insert(path.to_owned(), File { text, code: OnceLock::new() });
             }
         }
-        Ok(Self { root: root.to_owned(), files, metadata: OnceLock::new() })
+        Ok(Self { root: root.to_owned(), files })
     }
 
     /// Gives the root of the tree.
@@ -85,35 +84,10 @@ impl Repo {
         self.under("", ".rs")
     }
 
-    /// Gives the names of the folders under `crates/` that hold a manifest, sorted.
-    pub(crate) fn crates(&self) -> Vec<&str> {
-        self.files
-            .keys()
-            .filter_map(|path| path.strip_prefix("crates/")?.strip_suffix("/Cargo.toml"))
-            .filter(|name| !name.contains('/'))
-            .collect()
+    /// Parses a TOML file. A missing or invalid file gives an empty table; cargo reports invalid manifests.
+    pub(crate) fn toml(&self, path: &str) -> toml::Value {
+        toml::Value::Table(self.text(path).unwrap_or_default().parse().unwrap_or_default())
     }
-
-    /// Gives what `cargo metadata` says about the workspace and every package it resolves to on this platform.
-    pub(crate) fn metadata(&self) -> Result<&serde_json::Value, &Failure> {
-        self.metadata.get_or_init(|| read_metadata(&self.root)).as_ref()
-    }
-}
-
-fn read_metadata(root: &Path) -> Result<serde_json::Value, Failure> {
-    let about = steps::capture(Command::new("rustc").arg("-vV"))?;
-    let host =
-        about.lines().find_map(|line| line.strip_prefix("host: ")).unwrap_or("x86_64-unknown-linux-gnu");
-    let json = steps::capture(Command::new(crate::cargo()).current_dir(root).args([
-        "metadata",
-        "--locked",
-        "--format-version",
-        "1",
-        "--filter-platform",
-        host,
-    ]))?;
-    serde_json::from_str(&json)
-        .map_err(|error| Failure::new(format!("cargo metadata gave no JSON: {error}"), ""))
 }
 
 #[cfg(test)]
@@ -122,12 +96,6 @@ impl Repo {
     pub(crate) fn of(files: &[(&str, &str)]) -> Self {
         let file = |text: &str| File { text: text.to_owned(), code: OnceLock::new() };
         let files = files.iter().map(|(path, text)| ((*path).to_owned(), file(text))).collect();
-        Self { root: PathBuf::from("nowhere"), files, metadata: OnceLock::new() }
-    }
-
-    /// Pretends that cargo resolves the workspace to this.
-    pub(crate) fn resolving_to(self, metadata: serde_json::Value) -> Self {
-        assert!(self.metadata.set(Ok(metadata)).is_ok(), "the metadata was set before");
-        self
+        Self { root: PathBuf::from("nowhere"), files }
     }
 }

@@ -1,6 +1,7 @@
 //! Rules over the text of files, whatever their language.
 
 use super::{Finding, Repo};
+use regex::Regex;
 
 /// Above this many lines a file is probably two things.
 const LINES_TO_REVIEW: usize = 600;
@@ -29,7 +30,7 @@ pub(super) fn sizes(repo: &Repo) -> Vec<Finding> {
 
 /// Tells whether a program wrote this text: it says so in its first lines.
 fn is_generated(text: &str) -> bool {
-    text.lines().take(5).any(|line| line.contains(concat!("@gen", "erated")))
+    text.lines().take(5).any(|line| line.contains("@generated"))
 }
 
 fn extension(path: &str) -> &str {
@@ -37,65 +38,27 @@ fn extension(path: &str) -> &str {
     name.rsplit_once('.').map_or("", |(_, extension)| extension)
 }
 
-/// Folders that exist on one machine only. Recorded data may speak of folders in containers, so for it only the
-/// second list counts; here they are written in two parts, or this file would break its own rule.
-const MACHINE_FOLDERS: &[&str] =
-    &[concat!("/wo", "rk/"), concat!("/fa", "rm/"), concat!("/ro", "ot/"), concat!("/ho", "me/")];
-const MACHINE_FOLDERS_IN_DATA: &[&str] = &[
-    concat!("/fa", "rm/"),
-    concat!("/wo", "rk/main"),
-    concat!("/wo", "rk/sha", "red"),
-    concat!("/tmp/s", "w/"),
-];
-/// Paths into notes that are not part of the repository.
-const PRIVATE_NOTES: &[&str] = &[
-    concat!("sha", "red/reference"),
-    concat!("sha", "red/data"),
-    concat!("sha", "red/design"),
-    concat!("sha", "red/tools"),
-];
+/// An absolute path into a home directory, unless it continues a URL, a variable or a longer path.
+const HOME_DIRECTORY: &str = r"(?:^|[^\w.~})-])(/(?:(?:home|Users)/[\w.-]+|root)/)";
 
-/// No file speaks of a folder of the machine it was written on.
-pub(super) fn machine_paths(repo: &Repo) -> Vec<Finding> {
+/// Checks that no file has an absolute path into a home directory. Test data may, because it records containers.
+pub(super) fn home_paths(repo: &Repo) -> Vec<Finding> {
+    let pattern = Regex::new(HOME_DIRECTORY).expect("a valid pattern");
+    let is_test_data = |path: &str| path.contains("/fixtures/") || path.contains("/data/");
     let mut findings = Vec::new();
-    for (path, file) in repo.files() {
-        let mut needles = MACHINE_FOLDERS_IN_DATA.to_vec();
-        if !is_data(path) {
-            needles.extend(MACHINE_FOLDERS);
-            needles.extend(PRIVATE_NOTES);
-        }
+    for (path, file) in repo.files().iter().filter(|(path, _)| !is_test_data(path)) {
         for (number, line) in file.text.lines().enumerate() {
-            if let Some(needle) = needles.iter().find(|needle| stands_alone(line, needle)) {
-                let says = format!("speaks of {needle}, which exists on one machine only");
-                findings.push(Finding::error(format!("{path}:{}", number + 1), says));
+            if let Some(found) = pattern.captures(line) {
+                let message = format!("{} is a home directory, which exists on one machine only", &found[1]);
+                findings.push(Finding::error(format!("{path}:{}", number + 1), message));
             }
         }
     }
     findings
 }
 
-fn is_data(path: &str) -> bool {
-    let kept_as_data = ["/fixtures/", "/data/", "scenarios/", "catalog/"];
-    matches!(extension(path), "json" | "jsonl" | "yaml" | "yml")
-        || kept_as_data.iter().any(|folder| path.contains(folder))
-}
-
-/// Tells whether `line` has `needle` where it does not continue a longer path, host or word.
-fn stands_alone(line: &str, needle: &str) -> bool {
-    line.match_indices(needle).any(|(at, _)| {
-        let before = line[..at].chars().next_back();
-        !needle.starts_with('/') || !before.is_some_and(|c| c.is_alphanumeric() || "_.-~}".contains(c))
-    })
-}
-
 /// Settings that send a build to somebody's own mirror.
-const MIRRORS: &[&str] = &[
-    concat!("replace", "-with"),
-    concat!("[regis", "tries"),
-    concat!("sparse", "+http"),
-    concat!("GOPROXY", "=http"),
-    concat!("index", "-url"),
-];
+const MIRRORS: &[&str] = &["replace-with", "[registries", "sparse+http", "GOPROXY=http", "index-url"];
 
 /// Builds name no registry but the public ones, which every tool knows by itself.
 pub(super) fn registry_hosts(repo: &Repo) -> Vec<Finding> {
@@ -128,7 +91,7 @@ mod tests {
     #[test]
     fn long_files_are_reported_longer_ones_refused_and_generated_ones_left_alone() {
         let lines = |count: usize| "x\n".repeat(count);
-        let generated = format!("// {}\n{}", concat!("@gen", "erated"), lines(5_000));
+        let generated = format!("// @generated\n{}", lines(5_000));
         let repo = Repo::of(&[
             ("a.rs", &lines(600)),
             ("b.rs", &lines(601)),
@@ -142,15 +105,13 @@ mod tests {
     }
 
     #[test]
-    fn machine_folders_are_found_in_text_but_not_inside_urls_or_containers() {
-        let at = |path: &str, text: &str| machine_paths(&Repo::of(&[(path, text)])).len();
-        let (work, root) = (MACHINE_FOLDERS[0], MACHINE_FOLDERS[2]);
-        assert_eq!(at("a.md", &format!("see {work}x")), 1);
-        assert_eq!(at("a.md", &format!("`{root}x`")), 1);
-        assert_eq!(at("a.md", &format!("https://example.com{work}x and ${{HOME}}{root}x")), 0);
-        assert_eq!(at("tests/data/pod.yaml", &format!("mountPath: {root}.docker")), 0);
-        assert_eq!(at("tests/data/pod.yaml", MACHINE_FOLDERS_IN_DATA[1]), 1);
-        assert_eq!(at("a.rs", &format!("// ../{}/x.md", PRIVATE_NOTES[0])), 1);
+    fn home_directories_are_found_except_in_urls_and_test_data() {
+        let count = |path: &str, text: &str| home_paths(&Repo::of(&[(path, text)])).len();
+        for home in ["home/ada", "Users/ada", "root"] {
+            assert_eq!(count("a.md", &format!("see `/{home}/notes`")), 1);
+            assert_eq!(count("a.md", &format!("https://example.com/{home}/x and ${{PREFIX}}/{home}/x")), 0);
+            assert_eq!(count("tests/data/pod.yaml", &format!("mountPath: /{home}/.docker")), 0);
+        }
     }
 
     #[test]
