@@ -1,25 +1,24 @@
 //! `cargo xtask bench [CRATE..]`: the benches of the crates named, or of every crate that has some.
 
-use crate::{Failure, cargo, reference, root, steps};
-use std::path::Path;
-use std::process::Command;
+use crate::{Failure, root, steps};
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
 
 /// Runs benches crate by crate, so that the output says whose figures follow.
 pub(crate) fn run(arguments: &[String]) -> Result<(), Failure> {
-    let crates = crates_with_benches(&root())?;
-    if let Some(unknown) = arguments.iter().find(|name| !crates.contains(name)) {
+    let crates = crates_with_benches();
+    if let Some(unknown) = arguments.iter().find(|name| !crates.contains_key(*name)) {
         return Err(Failure::new(
             format!("the crate {unknown:?} has no benches"),
-            format!("name one of: {}", crates.join(", ")),
+            format!("name one of: {}", crates.keys().cloned().collect::<Vec<_>>().join(", ")),
         ));
     }
-    let chosen = if arguments.is_empty() { crates.as_slice() } else { arguments };
-    for name in chosen {
+    for (name, directory) in
+        crates.iter().filter(|(name, _)| arguments.is_empty() || arguments.contains(name))
+    {
         println!("\n==> benches of {name}");
-        let package = if name == "cli" { "seaworthy".to_owned() } else { format!("seaworthy-{name}") };
-        let mut command = Command::new(cargo());
-        command.current_dir(root()).args(["bench", "--locked", "--benches", "--package", &package]);
-        steps::run(&mut command, "")?;
+        let mut command = steps::cargo(&["bench", "--locked", "--benches", "--manifest-path"]);
+        steps::run(command.arg(directory.join("Cargo.toml")), "")?;
     }
     Ok(())
 }
@@ -27,37 +26,31 @@ pub(crate) fn run(arguments: &[String]) -> Result<(), Failure> {
 /// Measures the deterministic kernel beside other simulators. They are a workspace of their own, because what they
 /// depend on must not reach the product's lock file.
 pub(crate) fn run_sim(_arguments: &[String]) -> Result<(), Failure> {
-    let mut command = Command::new(cargo());
-    command.current_dir(root()).args([
-        "run",
-        "--release",
-        "--locked",
-        "--manifest-path",
-        "bench/sim/Cargo.toml",
-    ]);
+    let mut command =
+        steps::cargo(&["run", "--release", "--locked", "--manifest-path", "bench/sim/Cargo.toml"]);
     steps::run(&mut command, "")
 }
 
 /// Measures what simulated clusters cost, by their size.
+#[cfg(feature = "reference")]
 pub(crate) fn run_scale(_arguments: &[String]) -> Result<(), Failure> {
-    let mut command = Command::new(cargo());
-    command.current_dir(root()).args(["bench", "--locked", "--package", "seaworthy", "--bench", "scale"]);
+    let mut command = steps::cargo(&["bench", "--locked", "--package", "seaworthy", "--bench", "scale"]);
     steps::run(&mut command, "")?;
-    reference::bench_pods()
+    crate::reference::bench_pods()
 }
 
-/// Gives the folders under `crates/` that have a folder `benches/`, sorted.
-fn crates_with_benches(root: &Path) -> Result<Vec<String>, Failure> {
-    let unreadable = |error| Failure::new(format!("crates/ could not be read: {error}"), "");
-    let mut names = Vec::new();
-    for entry in std::fs::read_dir(root.join("crates")).map_err(unreadable)? {
-        let entry = entry.map_err(unreadable)?;
-        if entry.path().join("benches").is_dir() {
-            names.push(entry.file_name().to_string_lossy().into_owned());
-        }
-    }
-    names.sort();
-    Ok(names)
+/// Returns the directory of each crate that has benches, by the name of that directory.
+fn crates_with_benches() -> BTreeMap<String, PathBuf> {
+    let children =
+        |directory: &Path| directory.read_dir().into_iter().flatten().flatten().map(|entry| entry.path());
+    let top_level: Vec<PathBuf> =
+        children(&root().join("crates")).chain(children(&root().join("bench"))).collect();
+    let grouped = top_level.iter().flat_map(|group| children(group));
+    grouped
+        .chain(top_level.iter().cloned())
+        .filter(|directory| directory.join("benches").is_dir())
+        .filter_map(|directory| Some((directory.file_name()?.to_str()?.to_owned(), directory)))
+        .collect()
 }
 
 #[cfg(test)]
@@ -66,9 +59,8 @@ mod tests {
 
     #[test]
     fn names_only_crates_with_benches() {
-        for name in crates_with_benches(&root()).expect("the tree is readable") {
-            assert!(root().join("crates").join(&name).join("benches").is_dir(), "{name}");
-        }
+        let crates = crates_with_benches();
+        assert!(["cli", "object", "store"].iter().all(|name| crates.contains_key(*name)), "{crates:?}");
         let failure = run(&["no-such-crate".into()]).expect_err("there is no such crate");
         assert!(failure.says.contains("no-such-crate"), "{failure:?}");
     }

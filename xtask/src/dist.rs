@@ -55,7 +55,7 @@ pub(crate) fn run(arguments: &[String]) -> Result<(), Failure> {
     std::fs::create_dir_all(&out).map_err(|error| unwritable(&out, &error))?;
     let binary = match binary {
         Some(path) => path.canonicalize().map_err(|error| unreadable(&path, &error))?,
-        None => build(&out.join("build"))?,
+        None => split_debug_info(&build(&out.join("build"))?, &out)?,
     };
     let release = describe(&binary)?;
     let documents = [
@@ -86,12 +86,24 @@ fn build(folder: &Path) -> Result<PathBuf, Failure> {
     let home = home.ok_or_else(|| Failure::new("nothing says where cargo's home is", "set CARGO_HOME"))?;
     let renamed = [(home, "cargo"), (root(), "seaworthy")]
         .map(|(folder, name)| format!("--remap-path-prefix={}={name}", folder.display()));
-    let mut command = steps::cargo(&["build", "--release", "--locked", "--package", "seaworthy"]);
+    let mut command = steps::cargo(&["build", "--profile", "dist", "--locked", "--package", "seaworthy"]);
     // Flags given so are added to those of .cargo/config.toml; variables would replace them all.
     command.env_remove("RUSTFLAGS").env_remove("CARGO_ENCODED_RUSTFLAGS");
     command.arg("--config").arg(format!("build.rustflags={renamed:?}")).arg("--target-dir").arg(folder);
     steps::run(&mut command, "mend what it says above")?;
-    Ok(folder.join("release/seaworthy"))
+    Ok(folder.join("dist/seaworthy"))
+}
+
+/// Moves the line tables of the `dist` profile to `seaworthy.debug` in `out`, and returns the binary without them.
+///
+/// The binary keeps its symbols. Backtraces have line numbers again if `seaworthy.debug` is put next to it.
+fn split_debug_info(binary: &Path, out: &Path) -> Result<PathBuf, Failure> {
+    let (debug, stripped) = (out.join("seaworthy.debug"), binary.with_file_name("seaworthy-stripped"));
+    let help = "install binutils";
+    steps::run(Command::new("objcopy").arg("--only-keep-debug").args([binary, &debug]), help)?;
+    let link = format!("--add-gnu-debuglink={}", debug.display());
+    steps::run(Command::new("objcopy").args(["--strip-debug", &link]).args([binary, &stripped]), help)?;
+    Ok(stripped)
 }
 
 /// Asks the program for its version, the compiler for its target and git for the commit.

@@ -13,6 +13,7 @@ mod bench;
 mod codegen;
 mod dist;
 mod guests;
+#[cfg(feature = "reference")]
 mod reference;
 mod steps;
 mod test;
@@ -48,6 +49,25 @@ impl Failure {
     pub(crate) fn with_last_line(self, line: String) -> Self {
         Self { last_line: Some(line), ..self }
     }
+}
+
+/// Selects a command that needs the `reference` feature, or runs xtask again with that feature.
+macro_rules! with_reference {
+    ($run:path) => {{
+        #[cfg(feature = "reference")]
+        let run = $run;
+        #[cfg(not(feature = "reference"))]
+        let run = rerun_with_reference;
+        run
+    }};
+}
+
+#[cfg(not(feature = "reference"))]
+fn rerun_with_reference(_arguments: &[String]) -> Result<(), Failure> {
+    let mut command = steps::cargo(&["run", "--quiet", "--package", "xtask", "--features", "reference"]);
+    command.arg("--manifest-path").arg(root().join("Cargo.toml")).arg("--").args(std::env::args_os().skip(1));
+    // The arguments may be relative paths.
+    steps::run(command.current_dir("."), "")
 }
 
 /// Every command, in the order in which the help shows them.
@@ -86,17 +106,17 @@ const COMMANDS: &[Command] = &[
     Command {
         name: "bench-scale",
         about: "what simulated clusters of 1,000, 15,000 and 150,000 pods cost: one table",
-        run: bench::run_scale,
+        run: with_reference!(bench::run_scale),
     },
     Command {
         name: "bench-load",
         about: "seaworthy up and the real API server under load: one table (needs Go)",
-        run: reference::bench_load,
+        run: with_reference!(reference::bench_load),
     },
     Command {
         name: "reference",
         about: "the real control plane and seaworthy up, asked the same (needs Go)",
-        run: reference::run,
+        run: with_reference!(reference::run),
     },
 ];
 
@@ -149,9 +169,4 @@ pub(crate) fn root() -> PathBuf {
         std::env::var_os("CARGO_MANIFEST_DIR").unwrap_or_else(|| env!("CARGO_MANIFEST_DIR").into()),
     );
     own.parent().map_or(own.clone(), PathBuf::from)
-}
-
-/// Gives the cargo that started this process, or the one on the path.
-pub(crate) fn cargo() -> std::ffi::OsString {
-    std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into())
 }

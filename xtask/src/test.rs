@@ -6,6 +6,8 @@ mod tools;
 
 pub(crate) use nextest::Nextest;
 pub(crate) use summary::Summary;
+#[cfg(feature = "reference")]
+pub(crate) use tools::cache_directory;
 
 use crate::steps::{self, Steps, cargo};
 use crate::{Failure, guests, tidy};
@@ -48,12 +50,12 @@ fn run_steps(
     steps.step("tidy", || tidy::run(&[]))?;
     steps.step("lints", lints)?;
     if quick {
-        return steps.step("tests", || quick_tests(&nextest, arguments, summary));
+        return steps.step("tests", || tests(&nextest, quick, arguments, summary));
     }
     steps.step("licences, bans and sources", deny)?;
     steps.step("build without the guest feature", without_guest)?;
     steps.step("documentation", documentation)?;
-    steps.step("tests", || nextest.run("default", arguments, summary))?;
+    steps.step("tests", || tests(&nextest, quick, arguments, summary))?;
     steps.step("doctests", || doctests(summary))?;
     steps.step("determinism in release builds", determinism_in_release)
 }
@@ -87,12 +89,20 @@ fn documentation() -> Result<(), Failure> {
     steps::run(command.env("RUSTDOCFLAGS", "-D warnings"), "fix the links listed above")
 }
 
-fn quick_tests(nextest: &Nextest, arguments: &[&str], summary: &mut Summary) -> Result<(), Failure> {
+fn tests(nextest: &Nextest, quick: bool, arguments: &[&str], summary: &mut Summary) -> Result<(), Failure> {
     let filter = format!("not ({EXTERNAL})");
-    let outcome = nextest.run("default", &[&["-E", &filter], arguments].concat(), summary);
-    // If the build has failed, listing fails too, and the first error is the useful one.
-    for test in nextest.list(EXTERNAL).unwrap_or_default() {
-        summary.add_skipped(test, "needs external servers or tools, and --quick was given");
+    let selection: &[&str] = if quick { &["-E", &filter] } else { &[] };
+    let outcome = nextest.run("default", &[selection, arguments].concat(), summary);
+    if summary.is_empty() {
+        return outcome;
+    }
+    for test in nextest.list(&["--run-ignored", "only"])? {
+        summary.add_skipped(test, "marked #[ignore]");
+    }
+    if quick {
+        for test in nextest.list(&["-E", EXTERNAL])? {
+            summary.add_skipped(test, "needs external servers or tools, and --quick was given");
+        }
     }
     outcome
 }

@@ -65,15 +65,7 @@ pub(super) fn programs() -> Result<PathBuf, Failure> {
 }
 
 fn folder() -> Result<PathBuf, Failure> {
-    Ok(cache()?.join(format!("reference-{VERSION}")))
-}
-
-fn cache() -> Result<PathBuf, Failure> {
-    let given = std::env::var_os("XDG_CACHE_HOME").map(PathBuf::from);
-    let home = || std::env::var_os("HOME").map(|home| PathBuf::from(home).join(".cache"));
-    let cache =
-        given.or_else(home).ok_or_else(|| Failure::new("there is no place for a cache", "set HOME"))?;
-    Ok(cache.join("seaworthy"))
+    Ok(crate::test::cache_directory().join(format!("reference-{VERSION}")))
 }
 
 fn check_go() -> Result<(), Failure> {

@@ -1,53 +1,48 @@
-//! The least of an HTTPS client: one request a connection, on loopback, where nobody need prove who he is.
+//! A blocking client for an API server on loopback, on top of [`host::http`].
 
-use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use rustls::crypto::{CryptoProvider, ring, verify_tls12_signature, verify_tls13_signature};
-use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
-use rustls::{ClientConfig, ClientConnection, DigitallySignedStruct, SignatureScheme, StreamOwned};
-use std::io::{BufRead, BufReader, Read, Write};
-use std::net::{Ipv4Addr, TcpStream};
-use std::sync::Arc;
+use host::http::{Client, ClientOptions, Request, StreamingResponse};
+use host::tls::Trust;
+use std::io::{Error, Result};
+use std::sync::{Arc, LazyLock};
 use std::time::Duration;
+use tokio::runtime::Runtime;
 
-/// How long the server may take over any part of its answer.
+/// The limit for the response headers, and for each part of the body.
 const TIMEOUT: Duration = Duration::from_secs(20);
 
-/// A server on loopback, and who asks it.
+static RUNTIME: LazyLock<Runtime> = LazyLock::new(|| Runtime::new().expect("a tokio runtime can be built"));
+
+/// An API server on loopback, with the bearer token to use.
 #[derive(Clone)]
 pub(super) struct Endpoint {
     port: u16,
-    token: String,
-    tls: Arc<ClientConfig>,
+    client: Arc<Client>,
 }
 
-/// One request.
 #[derive(Default)]
 pub(super) struct Asked<'a> {
     pub(super) method: &'a str,
     pub(super) path: &'a str,
-    /// Beside those that every request has.
+    /// An `Authorization` header here replaces the endpoint's token.
     pub(super) headers: Vec<(String, String)>,
     pub(super) body: Option<Vec<u8>>,
-    /// How many lines of the answer are wanted; all of it without.
+    /// Stops reading after this many lines of the response, for a watch.
     pub(super) lines: Option<usize>,
 }
 
-/// One answer.
 #[derive(Debug, Default)]
 pub(super) struct Answered {
     pub(super) status: u16,
-    /// The headers, names in lower case.
+    /// The names are in lower case.
     pub(super) headers: Vec<(String, String)>,
     pub(super) body: Vec<u8>,
 }
 
 impl Answered {
-    /// Gives the first header of a name.
     pub(super) fn header(&self, name: &str) -> Option<&str> {
         self.headers.iter().find(|(found, _)| found == name).map(|(_, value)| value.as_str())
     }
 
-    /// Gives the body as text.
     pub(super) fn text(&self) -> String {
         String::from_utf8_lossy(&self.body).into_owned()
     }
@@ -55,194 +50,60 @@ impl Answered {
 
 impl Endpoint {
     pub(super) fn new(port: u16, token: &str) -> Self {
-        let provider = Arc::new(ring::default_provider());
-        let config = ClientConfig::builder_with_provider(provider.clone())
-            .with_safe_default_protocol_versions()
-            .expect("ring has them")
-            .dangerous()
-            .with_custom_certificate_verifier(Arc::new(Anybody(provider)))
-            .with_no_client_auth();
-        Self { port, token: token.to_owned(), tls: Arc::new(config) }
+        let options = ClientOptions {
+            // The server is a child process with a self-signed certificate.
+            trust: Trust { insecure_skip_verify: true, ..Trust::default() },
+            timeout: TIMEOUT,
+            default_headers: vec![("authorization".to_owned(), format!("Bearer {token}"))],
+            ..ClientOptions::default()
+        };
+        Self { port, client: Arc::new(Client::new(options)) }
     }
 
-    /// Reads a path.
-    pub(super) fn get(&self, path: &str) -> std::io::Result<Answered> {
+    pub(super) fn get(&self, path: &str) -> Result<Answered> {
         self.ask(&Asked { method: "GET", path, ..Asked::default() })
     }
 
-    /// Asks one request on a connection of its own.
-    pub(super) fn ask(&self, asked: &Asked<'_>) -> std::io::Result<Answered> {
-        read(self.send(asked, Some(TIMEOUT))?, asked.lines)
+    /// Sends a request. If the body stalls or is cut off, as in a watch, returns the part that has arrived.
+    pub(super) fn ask(&self, request: &Asked<'_>) -> Result<Answered> {
+        let mut response = self.open(request)?;
+        let headers = response.headers.iter();
+        let headers = headers
+            .map(|(name, value)| (name.to_string(), String::from_utf8_lossy(value.as_bytes()).into_owned()))
+            .collect();
+        let mut body = Vec::new();
+        while request.lines.is_none_or(|lines| body.split(|byte| *byte == b'\n').count() <= lines) {
+            let chunk = RUNTIME.block_on(async { tokio::time::timeout(TIMEOUT, response.chunk()).await });
+            let Ok(Ok(Some(chunk))) = chunk else { break };
+            body.extend_from_slice(&chunk);
+        }
+        Ok(Answered { status: response.status.as_u16(), headers, body })
     }
 
-    /// Hands on the lines of a watch, however long it is silent, until the server ends it.
-    pub(super) fn follow(&self, path: &str, mut heed: impl FnMut(&str)) -> std::io::Result<()> {
-        let mut stream = self.send(&Asked { method: "GET", path, ..Asked::default() }, None)?;
-        let answer = read_head(&mut stream)?;
-        if answer.status != 200 {
-            return Err(std::io::Error::other(format!("GET {path}: {}", answer.status)));
+    /// Calls `on_line` for each line of a watch until the server ends it. There is no timeout.
+    pub(super) fn follow(&self, path: &str, mut on_line: impl FnMut(&str)) -> Result<()> {
+        let mut response = self.open(&Asked { method: "GET", path, ..Asked::default() })?;
+        if response.status != 200 {
+            return Err(Error::other(format!("GET {path}: {}", response.status.as_u16())));
         }
         let mut unread = Vec::new();
-        each_chunk(stream, |chunk| {
-            unread.extend_from_slice(chunk);
+        while let Ok(Some(chunk)) = RUNTIME.block_on(response.chunk()) {
+            unread.extend_from_slice(&chunk);
             while let Some(end) = unread.iter().position(|byte| *byte == b'\n') {
                 let line: Vec<u8> = unread.drain(..=end).collect();
-                heed(&String::from_utf8_lossy(&line));
+                on_line(&String::from_utf8_lossy(&line));
             }
-            true
-        })
-    }
-
-    fn send(
-        &self,
-        asked: &Asked<'_>,
-        read_timeout: Option<Duration>,
-    ) -> std::io::Result<BufReader<StreamOwned<ClientConnection, TcpStream>>> {
-        let stream = TcpStream::connect((Ipv4Addr::LOCALHOST, self.port))?;
-        stream.set_read_timeout(read_timeout)?;
-        stream.set_write_timeout(Some(TIMEOUT))?;
-        stream.set_nodelay(true)?;
-        let name = ServerName::IpAddress(Ipv4Addr::LOCALHOST.into());
-        let session = ClientConnection::new(self.tls.clone(), name).map_err(std::io::Error::other)?;
-        let mut stream = StreamOwned::new(session, stream);
-        stream.write_all(&self.written(asked))?;
-        Ok(BufReader::new(stream))
-    }
-
-    fn written(&self, asked: &Asked<'_>) -> Vec<u8> {
-        let has = |name: &str| asked.headers.iter().any(|(found, _)| found.eq_ignore_ascii_case(name));
-        let mut head = format!(
-            "{} {} HTTP/1.1\r\nHost: 127.0.0.1:{}\r\nConnection: close\r\n",
-            asked.method, asked.path, self.port
-        );
-        if !has("authorization") {
-            head.push_str(&format!("Authorization: Bearer {}\r\n", self.token));
         }
-        for (name, value) in &asked.headers {
-            head.push_str(&format!("{name}: {value}\r\n"));
-        }
-        if let Some(body) = &asked.body {
-            head.push_str(&format!("Content-Length: {}\r\n", body.len()));
-        }
-        head.push_str("\r\n");
-        let mut bytes = head.into_bytes();
-        bytes.extend(asked.body.iter().flatten());
-        bytes
-    }
-}
-
-fn read_head(stream: &mut impl BufRead) -> std::io::Result<Answered> {
-    let broken = |what: &str| std::io::Error::other(format!("no HTTP: {what}"));
-    let mut line = String::new();
-    stream.read_line(&mut line)?;
-    let status = line.split(' ').nth(1).and_then(|code| code.parse().ok()).ok_or_else(|| broken(&line))?;
-    let mut answer = Answered { status, ..Answered::default() };
-    loop {
-        line.clear();
-        stream.read_line(&mut line)?;
-        let Some((name, value)) = line.trim_end().split_once(':') else { break };
-        answer.headers.push((name.to_ascii_lowercase(), value.trim().to_owned()));
-    }
-    Ok(answer)
-}
-
-fn read(mut stream: impl BufRead, lines: Option<usize>) -> std::io::Result<Answered> {
-    let mut answer = read_head(&mut stream)?;
-    let length: Option<u64> = answer.header("content-length").and_then(|length| length.parse().ok());
-    if answer.header("transfer-encoding") == Some("chunked") {
-        answer.body = read_chunks(stream, lines)?;
-    } else if let Some(length) = length {
-        stream.take(length).read_to_end(&mut answer.body)?;
-    } else {
-        // A server may close without the farewell of TLS; what came before is whole.
-        let _ = stream.read_to_end(&mut answer.body);
-    }
-    Ok(answer)
-}
-
-/// Reads chunks up to the last one, or until enough lines have come; a watch that says nothing more ends as it is.
-fn read_chunks(stream: impl BufRead, lines: Option<usize>) -> std::io::Result<Vec<u8>> {
-    let mut body = Vec::new();
-    each_chunk(stream, |chunk| {
-        body.extend_from_slice(chunk);
-        lines.is_none_or(|lines| body.split(|byte| *byte == b'\n').count() <= lines)
-    })?;
-    Ok(body)
-}
-
-/// Hands on chunks up to the last one, or until no more are wanted.
-fn each_chunk(mut stream: impl BufRead, mut take: impl FnMut(&[u8]) -> bool) -> std::io::Result<()> {
-    let (mut chunk, mut size) = (Vec::new(), String::new());
-    loop {
-        size.clear();
-        if stream.read_line(&mut size).is_err() {
-            return Ok(());
-        }
-        let length = u64::from_str_radix(size.trim(), 16).unwrap_or(0);
-        if length == 0 {
-            return Ok(());
-        }
-        chunk.clear();
-        (&mut stream).take(length).read_to_end(&mut chunk)?;
-        // The line end after the chunk.
-        stream.read_line(&mut size)?;
-        if !take(&chunk) {
-            return Ok(());
-        }
-    }
-}
-
-/// Takes every server for the right one: all of them are this program's own children.
-#[derive(Debug)]
-struct Anybody(Arc<CryptoProvider>);
-
-impl ServerCertVerifier for Anybody {
-    fn verify_server_cert(
-        &self,
-        _end_entity: &CertificateDer<'_>,
-        _intermediates: &[CertificateDer<'_>],
-        _server_name: &ServerName<'_>,
-        _ocsp_response: &[u8],
-        _now: UnixTime,
-    ) -> Result<ServerCertVerified, rustls::Error> {
-        Ok(ServerCertVerified::assertion())
+        Ok(())
     }
 
-    fn verify_tls12_signature(
-        &self,
-        message: &[u8],
-        cert: &CertificateDer<'_>,
-        dss: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        verify_tls12_signature(message, cert, dss, &self.0.signature_verification_algorithms)
-    }
-
-    fn verify_tls13_signature(
-        &self,
-        message: &[u8],
-        cert: &CertificateDer<'_>,
-        dss: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        verify_tls13_signature(message, cert, dss, &self.0.signature_verification_algorithms)
-    }
-
-    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        self.0.signature_verification_algorithms.supported_schemes()
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn answers_are_read_in_each_of_their_forms() {
-        let plain = read(&b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nokay"[..], None).expect("an answer");
-        assert_eq!((plain.status, plain.text()), (200, "ok".to_owned()));
-        let chunked =
-            b"HTTP/1.1 201 Created\r\nTransfer-Encoding: chunked\r\n\r\n3\r\na\nb\r\n2\r\n\nc\r\n0\r\n\r\n";
-        assert_eq!(read(&chunked[..], None).expect("an answer").text(), "a\nb\nc");
-        assert_eq!(read(&chunked[..], Some(1)).expect("an answer").text(), "a\nb");
-        assert!(read(&b"SSH-2.0\r\n"[..], None).is_err());
+    fn open(&self, request: &Asked<'_>) -> Result<StreamingResponse> {
+        let request = Request {
+            method: request.method.parse().map_err(Error::other)?,
+            url: format!("https://127.0.0.1:{}{}", self.port, request.path),
+            headers: request.headers.clone(),
+            body: request.body.clone().unwrap_or_default().into(),
+        };
+        RUNTIME.block_on(self.client.open(request)).map_err(Error::other)
     }
 }

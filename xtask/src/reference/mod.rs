@@ -10,13 +10,12 @@ mod normal;
 mod plane;
 mod script;
 
-use crate::{Failure, root};
+use crate::Failure;
 use normal::Comparison;
 use plane::Plane;
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
 const USAGE: &str = "\
 usage: cargo xtask reference [OPTION]... [FILE]...
@@ -115,11 +114,9 @@ fn is_history(path: &Path) -> bool {
 /// Measures the real control plane and `seaworthy up` under the same load: `cargo xtask bench-load`.
 pub(crate) fn bench_load(_arguments: &[String]) -> Result<(), Failure> {
     let bench = |arguments: &[&str]| {
-        let mut command = Command::new(crate::cargo());
-        command
-            .current_dir(root())
-            .args(["bench", "--package", "seaworthy-serve", "--bench", "load"])
-            .args(arguments);
+        let mut command =
+            crate::steps::cargo(&["bench", "--package", "seaworthy-sim-server", "--bench", "load"]);
+        command.args(arguments);
         crate::steps::run(&mut command, "")
     };
     let (bin, program) = (build::programs()?, build_seaworthy()?);
@@ -170,12 +167,16 @@ fn record(options: &Options, place: &Path) -> Result<(), Failure> {
 
 fn build_seaworthy() -> Result<PathBuf, Failure> {
     let broken = |why: String| Failure::new(why, "cargo build --release -p seaworthy says more");
-    let output = Command::new(crate::cargo())
-        .args(["build", "--release", "-p", "seaworthy", "--message-format=json-render-diagnostics"])
-        .current_dir(root())
-        .stderr(std::process::Stdio::inherit())
-        .output()
-        .map_err(|error| broken(error.to_string()))?;
+    let output = crate::steps::cargo(&[
+        "build",
+        "--release",
+        "-p",
+        "seaworthy",
+        "--message-format=json-render-diagnostics",
+    ])
+    .stderr(std::process::Stdio::inherit())
+    .output()
+    .map_err(|error| broken(error.to_string()))?;
     let messages = String::from_utf8_lossy(&output.stdout);
     let made = messages.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok());
     let program = made.filter_map(|message| message["executable"].as_str().map(PathBuf::from)).next_back();

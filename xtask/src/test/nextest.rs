@@ -48,10 +48,10 @@ impl Nextest {
         outcome
     }
 
-    /// Returns the tests that match a filterset, each as `BINARY TEST`.
-    pub(super) fn list(&self, filter: &str) -> Result<Vec<String>, Failure> {
+    /// Returns the tests that match some arguments, each as `BINARY TEST`.
+    pub(super) fn list(&self, arguments: &[&str]) -> Result<Vec<String>, Failure> {
         let listed =
-            steps::capture(self.command("list").args(["--message-format", "oneline", "-E", filter]))?;
+            steps::capture(self.command("list").args(["--message-format", "oneline"]).args(arguments))?;
         Ok(listed.lines().map(str::to_owned).collect())
     }
 }

@@ -60,6 +60,11 @@ impl Summary {
         self.skipped.entry(reason.to_owned()).or_default().push(test);
     }
 
+    /// Returns whether no test has run, for example because the build failed.
+    pub(super) fn is_empty(&self) -> bool {
+        self.durations.is_empty()
+    }
+
     /// Returns `N passed, N failed, N skipped`.
     pub(crate) fn counts(&self) -> String {
         let skipped: usize = self.skipped.values().map(Vec::len).sum();

@@ -97,16 +97,12 @@ fn controllers_made_with_client_go_see_a_real_cluster() {
 
 #[test]
 fn an_operator_made_with_kube_rs_sees_a_real_cluster() {
-    let source = scripts().join("operator");
-    if let Err(reason) = run_tool(&source, &["cargo", "fetch", "--locked"]) {
-        return Unavailable::Required(reason).skip();
+    let program = Path::new(env!("CARGO_BIN_EXE_seaworthy")).with_file_name("examples/kube-rs-client");
+    if !program.is_file() {
+        return Unavailable::Required("the client is not built: run the tests with --workspace".to_owned())
+            .skip();
     }
-    let built = cache_directory().join("clients/kube-rs").display().to_string();
-    let cargo = ["env", "-u", "CARGO_MANIFEST_DIR", "cargo", "build", "--locked", "--target-dir", &built];
-    run_tool(&source, &cargo).expect("it is built");
     let cluster = cli();
-    let program = cluster.folder().join("operator");
-    std::fs::copy(Path::new(&built).join("debug/operator"), &program).expect("the program");
     let running = up(&cluster, &["--nodes", "0"]);
     sees(&client(&program, &cluster), &[], "operator/operator.out");
     running.end().exits(0);

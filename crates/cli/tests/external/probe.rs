@@ -308,8 +308,11 @@ fn kafka_says_how_it_is() {
     drop(clients);
     said.note("no such topic", &[&bus, "--query", "order"]);
     brokers.pop().expect("there are two").kill();
-    // The controller waits for the session's end.
-    std::thread::sleep(std::time::Duration::from_secs(8));
+    // The controller notices when the broker's session expires.
+    poll(
+        || said.cli.run(["probe", "--format", "json", &bus]).stdout,
+        |report| report.contains("SERVER_MEMBERS") && report.contains("2 partitions take no"),
+    );
     said.note("a broker is gone", &[&bus]);
     drop(brokers);
     let folder = servers::folder();

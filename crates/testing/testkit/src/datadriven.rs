@@ -12,7 +12,7 @@
 //! the file. Output that has empty lines itself stands between two lines `----` and two more. With `UPDATE_EXPECT=1`
 //! in the environment the files are rewritten with what came out, to be read as a difference before it is committed.
 
-use crate::difference;
+use similar::TextDiff;
 use std::collections::BTreeSet;
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
@@ -90,6 +90,11 @@ pub fn shows(name: &str) -> bool {
     std::env::var("SHOW").is_ok_and(|wanted| !wanted.is_empty() && name.contains(&wanted))
 }
 
+/// Returns a unified diff from the expected to the actual text.
+fn difference(expected: &str, actual: &str) -> String {
+    TextDiff::from_lines(expected, actual).unified_diff().header("expected", "actual").to_string()
+}
+
 /// Compares a whole output with a file below the crate, or rewrites the file when asked to.
 ///
 /// # Panics
@@ -110,7 +115,7 @@ pub fn expect_file(manifest_dir: &str, name: &str, actual: &str) {
     let same = expected == actual;
     assert!(
         same,
-        "{name}: {}\nUPDATE_EXPECT=1 rewrites the file; read the difference then",
+        "{name}:\n{}\nUPDATE_EXPECT=1 rewrites the file; read the difference then",
         difference(&expected, actual)
     );
 }
@@ -357,7 +362,7 @@ mod tests {
     }
 
     #[test]
-    #[should_panic(expected = "- 13\n+ 12")]
+    #[should_panic(expected = "-13\n+12")]
     fn a_wrong_answer_is_shown_as_a_difference() {
         file(&TWO.replace("12", "13")).check(sum);
     }
@@ -423,7 +428,7 @@ mod tests {
     }
 
     #[test]
-    #[should_panic(expected = "a.txt: from line 1:\n- one\n+ two")]
+    #[should_panic(expected = "-one\n+two")]
     fn a_whole_output_is_compared_with_its_file() {
         let scratch = Scratch::new();
         scratch.write("a.txt", "one\n");

@@ -19,7 +19,6 @@
 mod cache;
 mod cli;
 mod datadriven;
-mod difference;
 mod http;
 mod poll;
 mod scratch;
@@ -28,7 +27,6 @@ mod skip;
 pub use cache::{cache_directory, free_port, lock_cache_entry};
 pub use cli::{Cli, Ran, Running};
 pub use datadriven::{Case, DataFile, each_file, each_text, expect_file, shows};
-pub use difference::difference;
 pub use http::{Accepted, HttpReply, HttpRequest, HttpServer, Wire};
 pub use poll::poll;
 pub use scratch::Scratch;

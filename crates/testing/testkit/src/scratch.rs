@@ -2,11 +2,12 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicU64, Ordering};
+use tempfile::TempDir;
 
 /// A folder that belongs to one test and is removed with this value, unless the test is failing.
 #[derive(Debug)]
 pub struct Scratch {
+    directory: TempDir,
     path: PathBuf,
 }
 
@@ -18,17 +19,10 @@ impl Scratch {
     /// Panics if the folder for temporary files cannot be written.
     #[expect(clippy::new_without_default, reason = "making a folder is no default")]
     pub fn new() -> Self {
-        static NEXT: AtomicU64 = AtomicU64::new(0);
-        let number = NEXT.fetch_add(1, Ordering::Relaxed);
-        let name = format!("seaworthy-test-{}-{number}", std::process::id());
-        let path = std::env::temp_dir().join(name);
-        // What an earlier process of the same number left behind is not this test's.
-        drop(fs::remove_dir_all(&path));
-        fs::create_dir_all(&path)
-            .unwrap_or_else(|error| panic!("{} cannot be made: {error}", path.display()));
-        // Where the temporary folder is a link, programs report the place it leads to.
-        let path = path.canonicalize().unwrap_or(path);
-        Self { path }
+        let directory = TempDir::with_prefix("seaworthy-test-").expect("the temporary directory is writable");
+        // Programs report the resolved path if the temporary directory is a symlink.
+        let path = directory.path().canonicalize().expect("the directory exists");
+        Self { directory, path }
     }
 
     /// Gives where the folder is.
@@ -56,8 +50,7 @@ impl Drop for Scratch {
         if std::thread::panicking() {
             // Who looks into the failure finds the files as they were.
             eprintln!("the test's files are kept in {}", self.path.display());
-        } else {
-            drop(fs::remove_dir_all(&self.path));
+            self.directory.disable_cleanup(true);
         }
     }
 }

@@ -162,7 +162,7 @@ fn what_the_server_shows_answers_every_query() {
         served.shows("/metrics", "seaworthy_runs_total{task=\"check\",result=\"pass\"}");
         served.running.end();
         cluster.apply("/api/v1/nodes/own/status", &node("v1.35.1"));
-        // Some times of the schedules are missed.
+        // This waits for no event: the server must be down long enough to miss scheduled runs.
         std::thread::sleep(std::time::Duration::from_secs(5));
         cluster.apply(INGRESS, BROKEN);
         let served = Served::start(&cli, &tasks);

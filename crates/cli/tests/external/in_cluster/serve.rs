@@ -3,7 +3,6 @@
 use super::{ADMIN, BROKEN, Cluster, INGRESS, READER, Served, cli, curl, parsed, write_tasks};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Duration;
 use testkit::{HttpReply, HttpServer, poll};
 
 #[test]
@@ -47,9 +46,7 @@ fn a_run_that_outlives_a_killed_server_is_not_made_twice_and_one_that_was_ended_
         let (cli, answers) = (cli(), Arc::new(AtomicBool::new(false)));
         let may_answer = answers.clone();
         let target = HttpServer::start(move |_| {
-            while !may_answer.load(Ordering::SeqCst) {
-                std::thread::sleep(Duration::from_millis(10));
-            }
+            poll(|| may_answer.load(Ordering::SeqCst), |may_answer| *may_answer);
             HttpReply::json(200, "{}")
         });
         let tasks = format!(

@@ -4,19 +4,14 @@ use std::net::TcpStream;
 use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
-use std::time::{Duration, Instant};
 
-/// A server may take this long until it accepts connections; those in Java and Erlang take some seconds on a busy machine.
-const START_MAX: Duration = Duration::from_secs(120);
-
-/// Waits until a port accepts connections; `look` may give up before.
-pub fn wait_for(port: u16, mut look: impl FnMut()) {
-    let began = Instant::now();
-    while TcpStream::connect(("127.0.0.1", port)).is_err() {
-        look();
-        assert!(began.elapsed() < START_MAX, "nothing listens on port {port}");
-        std::thread::sleep(Duration::from_millis(20));
-    }
+/// Waits until a port accepts connections. `check` runs before each attempt and may panic to give up early.
+pub fn wait_for(port: u16, mut check: impl FnMut()) {
+    let connect = || {
+        check();
+        (port, TcpStream::connect(("127.0.0.1", port)).map(drop))
+    };
+    testkit::poll(connect, |(_, result)| result.is_ok());
 }
 
 /// A server that runs until this is dropped.
