@@ -1,10 +1,10 @@
-//! `cargo xtask bench [CRATE..]`: the benches of the crates named, or of every crate that has some.
+//! `cargo xtask bench [CRATE..]`: runs the benchmarks of the named crates, or of all crates.
 
 use crate::{Failure, root, steps};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-/// Runs benches crate by crate, so that the output says whose figures follow.
+/// Runs the benchmarks one crate at a time, each under a heading.
 pub(crate) fn run(arguments: &[String]) -> Result<(), Failure> {
     let crates = crates_with_benches();
     if let Some(unknown) = arguments.iter().find(|name| !crates.contains_key(*name)) {
@@ -23,15 +23,15 @@ pub(crate) fn run(arguments: &[String]) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Measures the deterministic kernel beside other simulators. They are a workspace of their own, because what they
-/// depend on must not reach the product's lock file.
+/// Compares the simulation kernel with other simulators. The benchmark is a separate workspace, to keep their
+/// dependencies out of `Cargo.lock`.
 pub(crate) fn run_sim(_arguments: &[String]) -> Result<(), Failure> {
     let mut command =
         steps::cargo(&["run", "--release", "--locked", "--manifest-path", "bench/sim/Cargo.toml"]);
     steps::run(&mut command, "")
 }
 
-/// Measures what simulated clusters cost, by their size.
+/// Measures the time and memory of simulated clusters of several sizes.
 #[cfg(feature = "reference")]
 pub(crate) fn run_scale(_arguments: &[String]) -> Result<(), Failure> {
     let mut command = steps::cargo(&["bench", "--locked", "--package", "seaworthy", "--bench", "scale"]);

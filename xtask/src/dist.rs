@@ -1,7 +1,7 @@
-//! `cargo xtask dist`: what people get of a release: a tarball with the binary, and an image for containers.
+//! `cargo xtask dist`: builds the release tarball and the container image.
 //!
-//! The same commit gives the same bytes: files are packed in the order of their names, owned by nobody, as of the moment
-//! of the commit, and the binary does not speak of the folders it was built in. docs/HACKING.md says how to release.
+//! The output is reproducible: files are sorted by name, owned by root and dated with the commit time, and
+//! the binary contains no build paths. docs/HACKING.md describes the release process.
 
 mod image;
 mod libraries;
@@ -23,25 +23,23 @@ containers, and the digest of each.
   --binary PATH    pack this program instead of building it
   --out FOLDER     where to write (target/dist)";
 
-/// What is released.
 struct Release {
     version: String,
-    /// What it runs on, as Rust names it.
+    /// The Rust target triple.
     target: String,
-    /// The commit, with `-dirty` if something is not committed.
+    /// The commit, with `-dirty` if there are uncommitted changes.
     revision: String,
-    /// The moment of the commit, or `SOURCE_DATE_EPOCH`: <https://reproducible-builds.org/specs/source-date-epoch/>.
+    /// The commit time, or `SOURCE_DATE_EPOCH`: <https://reproducible-builds.org/specs/source-date-epoch/>.
     time: Time,
 }
 
 impl Release {
-    /// Gives what the names of all its files begin with.
+    /// Returns the common prefix of the release's file names.
     fn name(&self) -> String {
         format!("seaworthy-{}-{}", self.version, self.target)
     }
 }
 
-/// Packs a release.
 pub(crate) fn run(arguments: &[String]) -> Result<(), Failure> {
     let (mut binary, mut out) = (None, root().join("target/dist"));
     let mut rest = arguments.iter();
@@ -78,8 +76,8 @@ pub(crate) fn run(arguments: &[String]) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Builds the binary in a folder of its own, for it is built otherwise than by `cargo build --release`: messages name
-/// sources below `cargo` and `seaworthy`, wherever those lay.
+/// Builds the binary with source paths remapped to `cargo/` and `seaworthy/`. It has its own target
+/// directory, because these flags would invalidate other builds.
 fn build(folder: &Path) -> Result<PathBuf, Failure> {
     let home = std::env::var_os("CARGO_HOME").map(PathBuf::from);
     let home = home.or_else(|| Some(std::env::home_dir()?.join(".cargo")));
@@ -87,7 +85,8 @@ fn build(folder: &Path) -> Result<PathBuf, Failure> {
     let renamed = [(home, "cargo"), (root(), "seaworthy")]
         .map(|(folder, name)| format!("--remap-path-prefix={}={name}", folder.display()));
     let mut command = steps::cargo(&["build", "--profile", "dist", "--locked", "--package", "seaworthy"]);
-    // Flags given so are added to those of .cargo/config.toml; variables would replace them all.
+    // Flags from `--config` are added to those in .cargo/config.toml. The environment variables would
+    // override both.
     command.env_remove("RUSTFLAGS").env_remove("CARGO_ENCODED_RUSTFLAGS");
     command.arg("--config").arg(format!("build.rustflags={renamed:?}")).arg("--target-dir").arg(folder);
     steps::run(&mut command, "mend what it says above")?;
@@ -106,7 +105,7 @@ fn split_debug_info(binary: &Path, out: &Path) -> Result<PathBuf, Failure> {
     Ok(stripped)
 }
 
-/// Asks the program for its version, the compiler for its target and git for the commit.
+/// Reads the version from the binary, the target from rustc and the commit from git.
 fn describe(binary: &Path) -> Result<Release, Failure> {
     let version = steps::capture(Command::new(binary).arg("--version"))?;
     let rustc = steps::capture(Command::new("rustc").current_dir(root()).arg("-vV"))?;
@@ -139,7 +138,7 @@ fn describe(binary: &Path) -> Result<Release, Failure> {
     })
 }
 
-/// The completions, by the name of the shell and the name that its completions have.
+/// Each shell, and the file name of its completion script.
 const COMPLETIONS: [(&str, &str); 4] = [
     ("bash", "seaworthy.bash"),
     ("zsh", "_seaworthy"),
@@ -147,10 +146,10 @@ const COMPLETIONS: [(&str, &str); 4] = [
     ("powershell", "seaworthy.ps1"),
 ];
 
-/// What a person may read, by its name.
+/// File names and contents of the documents that ship with the binary.
 type Documents = [(&'static str, Vec<u8>)];
 
-/// Packs the program with what the program itself says of its command line.
+/// Packs the binary with the completions and man pages that it generates.
 fn tarball(release: &Release, binary: &Path, documents: &Documents, out: &Path) -> Result<Vec<u8>, Failure> {
     let name = release.name();
     let mut tree = Tree::default();
@@ -163,7 +162,7 @@ fn tarball(release: &Release, binary: &Path, documents: &Documents, out: &Path) 
         tree.file(&format!("{name}/completions/{file}"), 0o644, script);
     }
     let pages = out.join("man1");
-    // Of an earlier version some pages may be left.
+    // Pages of an earlier version may be left over.
     drop(std::fs::remove_dir_all(&pages));
     steps::capture(Command::new(binary).arg("man").arg(&pages))?;
     for page in std::fs::read_dir(&pages).map_err(|error| unreadable(&pages, &error))? {

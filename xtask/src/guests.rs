@@ -1,17 +1,20 @@
-//! `cargo xtask guests`: Kubernetes's own controllers as programs of the simulation, and the tests that run them.
+//! `cargo xtask guests`: compiles the real Kubernetes controllers to WebAssembly and runs the tests that use
+//! them.
 //!
-//! They are no part of `cargo xtask test`: building them takes Go, and longer than everything else together.
+//! This is not part of `cargo xtask test`, because the build needs Go and takes longer than everything else
+//! together.
 
 use crate::test::{Nextest, Summary};
 use crate::{Failure, steps};
 
-/// The last release before KEP-5647's gates, and the one of the recordings.
+/// The versions to build. 1.35 is the last one before the feature gates of KEP-5647, and the recordings are
+/// from 1.36.3.
 const RELEASES: [&str; 4] = ["1.35.4", "1.36.3", "1.37.1", "1.37.2"];
 
-/// The features that turn the tests of real controllers on.
+/// The features that enable the tests of real controllers.
 pub(crate) const FEATURES: &str = "seaworthy/real-controllers,seaworthy-guest/real-controllers";
 
-/// Builds each release that is not there, then runs the tests; with arguments, builds those anew and no more.
+/// Builds the missing versions and runs the tests. With arguments, only rebuilds those versions.
 pub(crate) fn run(arguments: &[String]) -> Result<(), Failure> {
     let seaworthy = |arguments: &[&str]| {
         let mut command = steps::cargo(&["run", "--release", "--locked", "-p", "seaworthy", "--", "guest"]);

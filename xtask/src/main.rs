@@ -1,7 +1,7 @@
-//! The workshop's own commands: `cargo xtask COMMAND`.
+//! Development commands: `cargo xtask COMMAND`.
 //!
-//! Each command is one module and one row of [`COMMANDS`]. The workshop builds, checks and measures the product; it
-//! must never become part of it, so nothing under `crates/` depends on it.
+//! Each command is a module with a row in [`COMMANDS`]. xtask is not part of the product, and no crate
+//! depends on it.
 
 #![expect(
     clippy::print_stdout,
@@ -22,26 +22,23 @@ mod tidy;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-/// One command of the workshop.
 struct Command {
     name: &'static str,
     about: &'static str,
     run: fn(&[String]) -> Result<(), Failure>,
 }
 
-/// What made a command fail, and what a person should do about it.
+/// The error of a command.
 #[derive(Debug)]
 pub(crate) struct Failure {
-    /// What went wrong, in one sentence.
     pub says: String,
-    /// The command or the edit that mends it; empty where the output above already says so.
+    /// The command or edit that fixes it. Empty if the preceding output already explains that.
     pub mend: String,
     /// A line for standard output that must follow the error message.
     last_line: Option<String>,
 }
 
 impl Failure {
-    /// Says what went wrong and how to mend it.
     pub(crate) fn new(says: impl Into<String>, mend: impl Into<String>) -> Self {
         Self { says: says.into(), mend: mend.into(), last_line: None }
     }
@@ -70,7 +67,7 @@ fn rerun_with_reference(_arguments: &[String]) -> Result<(), Failure> {
     steps::run(command.current_dir("."), "")
 }
 
-/// Every command, in the order in which the help shows them.
+/// The commands, in the order of the help text.
 const COMMANDS: &[Command] = &[
     Command {
         name: "test",
@@ -163,7 +160,7 @@ fn print_help() {
     }
 }
 
-/// Gives the root of the working tree this binary was built from.
+/// Returns the workspace root.
 pub(crate) fn root() -> PathBuf {
     let own = PathBuf::from(
         std::env::var_os("CARGO_MANIFEST_DIR").unwrap_or_else(|| env!("CARGO_MANIFEST_DIR").into()),

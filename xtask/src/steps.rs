@@ -1,11 +1,11 @@
-//! Steps of a longer command: a header before each, its duration after it, and a stop at the first failure.
+//! Runs child processes, and times the steps of a long command.
 
 use crate::{Failure, root};
 use std::ffi::OsStr;
 use std::process::{Command, Output};
 use std::time::{Duration, Instant};
 
-/// Runs steps one after another and remembers how long each took.
+/// The finished steps with their durations.
 #[derive(Default)]
 pub(crate) struct Steps {
     done: Vec<(&'static str, Duration)>,
@@ -65,7 +65,7 @@ pub(crate) fn output(command: &mut Command) -> Result<Output, Failure> {
     command.output().map_err(|error| Failure::new(format!("`{shown}` could not be started: {error}"), ""))
 }
 
-/// Runs a program with its output on the terminal; on failure says what to do about it.
+/// Runs a program with its output on the terminal. `help` is shown if it fails.
 pub(crate) fn run(command: &mut Command, mend: &str) -> Result<(), Failure> {
     let shown = show(command);
     println!("    {shown}");
@@ -76,7 +76,7 @@ pub(crate) fn run(command: &mut Command, mend: &str) -> Result<(), Failure> {
     }
 }
 
-/// Runs a program and gives what it wrote to its standard output.
+/// Runs a program that must succeed, and returns its standard output.
 pub(crate) fn capture(command: &mut Command) -> Result<String, Failure> {
     let shown = show(command);
     let output = output(command)?;
@@ -88,7 +88,7 @@ pub(crate) fn capture(command: &mut Command) -> Result<String, Failure> {
         .map_err(|_| Failure::new(format!("`{shown}` wrote something that is no UTF-8"), ""))
 }
 
-/// Gives a command as a person would type it.
+/// Formats a command for display.
 pub(crate) fn show(command: &Command) -> String {
     let program = std::path::Path::new(command.get_program());
     let mut words = vec![program.file_name().unwrap_or(program.as_os_str()).to_string_lossy().into_owned()];

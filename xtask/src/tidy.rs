@@ -1,7 +1,7 @@
-//! `cargo xtask tidy`: the rules of the house that neither the compiler nor clippy knows.
+//! `cargo xtask tidy`: repository rules that rustc, clippy and cargo-deny cannot check.
 //!
-//! Every rule is a function from the committed files to findings; it reads no file by itself, so that its test can
-//! hand it a tree of three lines. A new rule is a function in one of the modules below and a row of [`RULES`].
+//! A rule is a function from a [`Repo`] to findings, so its test can pass in a few files from memory. To add
+//! a rule, write the function in one of the modules below and add a row to [`RULES`].
 
 mod code;
 mod docs;
@@ -14,14 +14,12 @@ mod text;
 use crate::{Failure, root};
 use repo::Repo;
 
-/// Something that breaks a rule, or a warning that something is about to.
+/// A violation of a rule, or a warning.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Finding {
-    /// The file, with its line where one is known.
+    /// `FILE` or `FILE:LINE`.
     at: String,
-    /// What is wrong and what is wanted instead.
     says: String,
-    /// Whether it only warns.
     warns: bool,
 }
 
@@ -55,13 +53,13 @@ const RULES: &[Rule] = &[
     ("scenarios", docs::scenarios),
 ];
 
-/// Generated tables are what the generator wrote, as far as that shows without its sources.
+/// Checks the digests of the generated tables, which needs neither Go nor their sources.
 fn generated_tables(repo: &Repo) -> Vec<Finding> {
     let faults = crate::codegen::check_contents(repo.root());
     faults.into_iter().map(|fault| Finding::error("crates/kubernetes/schema/tables", fault)).collect()
 }
 
-/// Prints what breaks a rule and fails if anything does.
+/// Prints all findings, and fails if one is an error.
 pub(crate) fn run(_arguments: &[String]) -> Result<(), Failure> {
     let repo = Repo::open(&root())?;
     let mut errors = 0;
@@ -82,7 +80,7 @@ pub(crate) fn run(_arguments: &[String]) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Gives the sorted findings of every rule that has some.
+/// Returns the sorted findings of every rule that has some.
 fn inspect(repo: &Repo) -> Vec<(&'static str, Vec<Finding>)> {
     let mut all = Vec::new();
     for (name, rule) in RULES {
@@ -99,7 +97,6 @@ fn inspect(repo: &Repo) -> Vec<(&'static str, Vec<Finding>)> {
 mod tests {
     use super::*;
 
-    /// The committed tree keeps every rule: `cargo test` says so too, not only the command.
     #[test]
     fn the_tree_is_tidy() {
         let repo = Repo::open(&root()).expect("the tree is readable");

@@ -1,5 +1,5 @@
-//! Kubernetes's own controllers in the scenarios that come with Seaworthy, beside the models. `cargo xtask guests` builds
-//! them and runs this.
+//! Runs the bundled scenarios with the real Kubernetes controllers, and compares them with the simulated
+//! ones. `cargo xtask guests` builds the controllers and runs these tests.
 
 #[path = "it/figures.rs"]
 mod figures;
@@ -10,7 +10,7 @@ use testkit::Cli;
 
 const MANAGER: &str = "controller-manager=guest:kubernetes@1.36.3";
 
-/// The binary, with the programs that the user has built.
+/// Returns the binary with access to the user's cache of built controllers.
 fn with_programs() -> Cli {
     let cache = std::env::var("XDG_CACHE_HOME");
     let cache = cache.unwrap_or_else(|_| format!("{}/.cache", std::env::var("HOME").expect("a home")));
@@ -45,18 +45,19 @@ fn after_a_restore_the_real_endpointslice_controller_stands_still_with_some_seed
     }
 }
 
-/// Where they differ, by right.
+/// Scenarios in which the results legitimately differ.
 const DIFFER: &[&str] = &[
-    // Which writes are lost when etcd goes back depends on who else wrote, and real controllers write a little more.
+    // Which writes an etcd restore loses depends on the other writers, and real controllers write a little
+    // more.
     "k8s-107457",
-    // What is written after the restore depends on which cache is listed first; and see slice-reuse-version.
+    // The writes after the restore depend on which cache relists first. See also slice-reuse-version.
     "etcd-restored-endpoints",
 ];
 
 #[test]
 fn models_and_real_controllers_end_alike_in_every_scenario() {
     let mut differ = Vec::new();
-    // Those in the corpus's folder are about one release or one switch of a model.
+    // Corpus scenarios are specific to one release or to one injected bug.
     let is_general =
         |name: &&str| scenario::library::scenario(name).is_some_and(|it| !it.file().contains("corpus/"));
     for name in scenario::library::names().filter(is_general) {

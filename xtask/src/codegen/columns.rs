@@ -1,8 +1,8 @@
-//! The columns of the tables in which the API server shows its kinds to people.
+//! Generates the table of printer columns, which `kubectl get` shows.
 //!
-//! Upstream registers them in Go code, one list for each kind, and takes most descriptions from the documentation of
-//! fields. Both files have one entry a line, so that reading them by lines is safe; a line that is not understood is
-//! an error.
+//! Upstream registers the columns in Go code, one list per kind, and takes most descriptions from the field
+//! documentation. Both files have one entry per line, so they are parsed line by line. An unrecognized line
+//! is an error.
 
 use std::collections::BTreeMap;
 
@@ -19,13 +19,13 @@ const DOCUMENTATION: &str = "pkg/generated/openapi/zz_generated.openapi.go";
 const FIELD_INDENT: usize = 5;
 const DESCRIPTION_INDENT: usize = 7;
 
-/// One column as the table holds it, and the field whose documentation describes it.
+/// A row of the table, and the field whose documentation describes the column.
 struct Column {
     head: String,
     described_by: Option<String>,
 }
 
-/// Makes the table from the one release whose columns are shown.
+/// Generates the table from a single release.
 pub fn table(release: &Release) -> Outcome<String> {
     let source = release.text(PRINTERS)?;
     let fault = |line: &str| format!("1.{} {PRINTERS}: {line}", release.minor);
@@ -115,7 +115,7 @@ fn field_texts(release: &Release) -> Outcome<BTreeMap<String, String>> {
             && let Some(text) = code.strip_prefix("Description: \"").and_then(|rest| rest.strip_suffix("\","))
             && let (Some(owner), Some(field)) = (&owner, field)
         {
-            // What follows is in the published schema only.
+            // The list of enum values appears only in the published schema.
             let text = text.split(r"\n\nPossible enum values:").next().unwrap_or(text);
             texts.insert(format!("{owner}.{field}"), text.to_owned());
         }

@@ -1,7 +1,7 @@
-//! The table of what components know: feature gates and metrics.
+//! The table of feature gates and metrics.
 //!
-//! Lines, words parted by spaces:
-//! - `gate NAME STATE RELEASES`: a state is `on` or `off`, with `!` behind it if nobody may set the gate otherwise;
+//! Line formats (fields are separated by spaces):
+//! - `gate NAME STATE RELEASES`: a state is `on` or `off`, with `!` appended if the gate is locked;
 //! - `metric NAME RELEASES`: a metric that 1.36 does not export any more.
 //!
 //! Releases are ranges of minors, such as `33-35,37`.
@@ -18,7 +18,6 @@ const METRICS: &str = "test/instrumentation/documentation/documentation-list.yam
 /// The newest release whose metrics are listed.
 const METRICS_MINOR: u8 = 36;
 
-/// Makes the table.
 pub fn table(releases: &[Release]) -> Outcome<String> {
     let (mut gates, mut metrics) = (BTreeMap::new(), Variants::default());
     for release in releases {
@@ -26,7 +25,7 @@ pub fn table(releases: &[Release]) -> Outcome<String> {
             let variants: &mut Variants = gates.entry(name).or_default();
             variants.note(release.minor, state.to_owned());
         }
-        // Since 1.37 upstream keeps the list of metrics in a module that is not released.
+        // Since 1.37, upstream keeps the list of metrics in a module that is not published.
         if release.minor <= METRICS_MINOR {
             for metric in release.yaml(METRICS)?.items() {
                 metrics.note(release.minor, full_name(metric));
@@ -45,7 +44,7 @@ pub fn table(releases: &[Release]) -> Outcome<String> {
     Ok(table::with_head("What components know.", &[gates::LIST, "its predecessors", METRICS], &content))
 }
 
-/// Gives a metric's name as it is exported.
+/// Returns a metric's name as it is exported.
 fn full_name(metric: &Value) -> String {
     let parts = ["namespace", "subsystem", "name"].map(|part| metric[part].str());
     parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<&str>>().join("_")

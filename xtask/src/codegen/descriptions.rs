@@ -3,13 +3,13 @@
 //! Types and fields are described in the Go source that the server publishes its documents from, since
 //! `api/openapi-spec` is recorded without the sentences about possible values (see [`super::enums`]).
 //!
-//! Lines, words parted by spaces:
+//! Line formats (fields are separated by spaces):
 //! - `text N "…"`: a description that several fields share, as a JSON string.
 //! - `type RELEASES NAME [required=A,B] [unions=JSON] [DESCRIPTION]`: `required` holds the order of the required fields
 //!   where it is not that of their names, `unions` is the type's `x-kubernetes-unions`.
 //! - ` FIELD MARK… [DESCRIPTION]`, below its type and indented by one space; `@RELEASES ` before it when not all releases
-//!   of the type have it so. Marks: `{}` is a struct and no pointer, so that its default is empty; `atomic` and `granular`
-//!   are said of the field although every other would be so; `ref=TYPE` names the type of what is kept as it is.
+//!   of the type have it. Marks: `{}` is a struct and no pointer, so that its default is empty; `atomic` and `granular`
+//!   are stated explicitly although they are the default; `ref=TYPE` names the type of an opaque value.
 //! - `parameter RELEASES USE PLACE NAME TYPE DESCRIPTION`: a parameter of requests. `USE` is `*`, or what it belongs to:
 //!   the kind of a connection's options, `log` or `patch`.
 //!
@@ -45,7 +45,6 @@ struct Rows {
     fields: BTreeMap<String, Variants>,
 }
 
-/// Makes the table.
 pub fn table(releases: &[Release]) -> Outcome<String> {
     let mut rows: BTreeMap<String, Rows> = BTreeMap::new();
     for release in releases {
@@ -143,7 +142,7 @@ fn note_type(
     Ok(())
 }
 
-/// Gives the type that a property or its items name, if `types.txt` only says of it that it is kept as it is.
+/// Returns the type that a property or its items refer to, if `types.txt` treats it as opaque.
 fn kept_type(schema: &Value) -> Option<&str> {
     let target = [&schema["$ref"], &schema["allOf"][0]["$ref"]].into_iter().find_map(Value::as_str);
     match target.map(|target| target.trim_start_matches("#/components/schemas/")) {
@@ -155,7 +154,7 @@ fn kept_type(schema: &Value) -> Option<&str> {
     }
 }
 
-/// Notes the parameters that the operations of a release's documents have, but for names, whose description holds the
+/// Collects the parameters of all operations in a release. It skips `name`, whose description contains the
 /// kind.
 fn note_parameters(release: &Release, parameters: &mut Variants) -> Outcome<()> {
     for file in release.files(FOLDER)? {
@@ -194,15 +193,12 @@ fn note_parameters(release: &Release, parameters: &mut Variants) -> Outcome<()> 
     Ok(())
 }
 
-/// Gives the description at the end of a line: it alone holds double quotes after a space.
+/// Returns the description at the end of a line, which is the only part with a double quote after a space.
 fn description(line: &str) -> Option<&str> {
     line.find(" \"").map(|start| &line[start + 1..])
 }
 
-/// Reads the descriptions out of the generated Go source.
-///
-/// # Errors
-/// Gives the line that holds no string as JSON knows them.
+/// Reads the descriptions from the generated Go source. The error is the line that has no valid JSON string.
 fn read(source: &str) -> Result<Descriptions, String> {
     let mut described = Descriptions::new();
     let (mut owner, mut field) = (None, String::new());

@@ -1,7 +1,8 @@
-//! The values that fields are declared to take.
+//! Reads the enum values of fields.
 //!
-//! `api/openapi-spec` is recorded with the gate `OpenAPIEnums` off, so the values are read from the Go source that the
-//! server itself publishes them from. It is generated, one function a type, so that reading it by lines is safe.
+//! `api/openapi-spec` is recorded with the `OpenAPIEnums` feature gate off, so the values come from the
+//! generated Go source from which the server publishes them. It has one function per type and is parsed line
+//! by line.
 
 use std::collections::BTreeMap;
 
@@ -11,10 +12,10 @@ use super::releases::Release;
 
 const SOURCE: &str = "pkg/generated/openapi/zz_generated.openapi.go";
 
-/// How far a field's name, and what is said of the field, are indented.
+/// The indentation of a field's name and of its properties.
 const FIELD_INDENT: usize = 5;
 
-/// The values of fields, by the type's short name and the field's name; of a list or a map, those of its items.
+/// Enum values by short type name and field name. For a list or map they are the values of its items.
 pub type Enums = BTreeMap<(String, String), Vec<String>>;
 
 /// Reads the values that a release declares.

@@ -41,7 +41,7 @@ pub fn read(release: &Release) -> Outcome<States> {
         for (module, file) in SOURCES {
             source += &release.staging(module)?.text(file)?;
         }
-        // Last, because it lists some gates of the other modules again, and its defaults count.
+        // Read last: it repeats some gates of the other modules, and its defaults take precedence.
         source += &release.text(FEATURES)?;
         return declared(&source).map_err(|line| format!("1.{} {FEATURES}: {line}", release.minor));
     }
@@ -62,7 +62,7 @@ fn state(on: bool, locked: bool) -> &'static str {
     }
 }
 
-/// Gives the state of a listed gate in a release: that of the last change up to it.
+/// Returns the state of a gate in a release, from the last change up to that release.
 fn listed(gate: &Value, minor: u8) -> Outcome<&'static str> {
     let since = |spec: &Value| match spec["version"].str() {
         "" => Some(0),

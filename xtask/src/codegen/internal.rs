@@ -1,13 +1,13 @@
-//! The table of upstream's internal types: what the API server's messages show when they show a whole struct.
+//! The table of upstream's internal types, for API server error messages that print a whole struct.
 //!
-//! Such a struct is written with the names and in the order of its Go fields, empty ones included. Lines, words parted
-//! by spaces:
+//! Such a struct is printed with the names and in the order of its Go fields, including empty ones. Line formats (fields are
+//! separated by spaces):
 //! - `struct NAME`: a struct, such as `core.PodSpec`;
 //! - ` FIELD SHAPE`, below its struct: a shape is `*`, `[]` or `{}` before another one, or `string`, `number`, `bool`,
 //!   `any`, `quantity`, or the name of a struct;
-//! - ` - SHAPE`: a struct whose fields stand among those of this one.
+//! - ` - SHAPE`: a struct whose fields are inlined.
 //!
-//! They are those of one release: what changes between releases is seldom shown.
+//! The types come from one release, because the fields that change between releases are seldom printed.
 
 use std::collections::BTreeMap;
 
@@ -32,13 +32,12 @@ const GROUPS: [&str; 12] = [
     "storage",
 ];
 
-/// A type as it is declared: a struct with its fields, or another name for a shape.
+/// A Go type declaration: a struct or an alias.
 enum Declared {
     Struct(Vec<(String, String)>),
     Alias(String),
 }
 
-/// Makes the table.
 pub fn table(releases: &[Release]) -> Outcome<String> {
     let release = releases.iter().find(|release| release.minor == MINOR);
     let release = release.ok_or_else(|| format!("no module of 1.{MINOR}"))?;
@@ -50,7 +49,7 @@ pub fn table(releases: &[Release]) -> Outcome<String> {
     for (name, declared) in &types {
         let Declared::Struct(fields) = declared else { continue };
         let short = name.rsplit('.').next().unwrap_or(name);
-        // Lists are never shown, and neither are the kinds themselves.
+        // Error messages never print lists or top-level kinds.
         if fields.iter().any(|(_, shape)| shape == "metav1.TypeMeta" || shape == "metav1.ListMeta") {
             continue;
         }

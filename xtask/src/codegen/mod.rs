@@ -1,9 +1,9 @@
-//! Makes the tables of `crates/kubernetes/schema` and `crates/kubernetes/api-formats` from the Go module `k8s.io/kubernetes` and those released
-//! with it.
+//! Generates the tables of the `schema` and `api-formats` crates from the Go module `k8s.io/kubernetes` and
+//! its staging modules.
 //!
-//! Only this command needs Go. The tables are committed; each carries what it was made from and a digest of its own
-//! content, so that [`check_contents`] finds a hand-edited or outdated table on a machine without Go, and
-//! `cargo xtask codegen --check` with Go makes them anew and compares byte for byte.
+//! The tables are committed. Each records its sources and a digest of its content, so [`check_contents`]
+//! detects an edited or outdated table without Go. `cargo xtask codegen --check` needs Go: it regenerates the
+//! tables and compares them.
 
 mod columns;
 mod components;
@@ -24,12 +24,13 @@ use std::path::Path;
 
 use releases::Release;
 
-/// The generator's version: raised with every change that alters a table, which makes committed tables outdated.
+/// Increment this with every change that alters a table. That marks the committed tables as outdated.
 const GENERATOR: u32 = 3;
 
-/// The releases the tables hold, oldest first: the newest patch of each minor that the Go module proxy had.
+/// The releases in the tables, oldest first: the newest patch of each minor version that the Go module proxy
+/// had.
 ///
-/// Each with the sum by which Go's checksum database knows the module: the digest of all that the tables are made from.
+/// Each has its hash from Go's checksum database, which covers all inputs of the tables.
 const MODULES: [Module; 9] = [
     Module {
         minor: 29,
@@ -147,11 +148,10 @@ struct Module {
     minor: u8,
     version: &'static str,
     sum: &'static str,
-    /// The sums of the modules of [`STAGING`] that belong to it, as far as they are read.
+    /// The hashes of the [`STAGING`] modules that are read for this release.
     staging: &'static [&'static str],
 }
 
-/// The tables.
 const TABLES: [&str; 6] = [
     "crates/kubernetes/schema/tables/resources.txt",
     "crates/kubernetes/schema/tables/types.txt",
@@ -161,7 +161,7 @@ const TABLES: [&str; 6] = [
     "crates/kubernetes/api-formats/tables/columns.txt",
 ];
 
-/// The release whose columns tables for people have, whichever is served.
+/// The release whose printer columns are used for all served versions.
 const COLUMNS_MINOR: u8 = 36;
 /// Modules that are released together with `k8s.io/kubernetes`, as v0 where that is v1, and declare API types. The last
 /// three declare feature gates, and are read only before 1.32.
@@ -175,13 +175,12 @@ const STAGING: [&str; 7] = [
     "k8s.io/controller-manager",
 ];
 
-/// What a step of this command gives, or why it could not.
 type Outcome<T> = Result<T, String>;
 
 /// Runs `cargo xtask codegen [--check | --digests]` in the workspace at `root`.
 ///
-/// Without an option it writes the tables; `--check` compares and changes nothing. Both need Go and, the first time,
-/// the network. `--digests` needs neither: it tells whether the committed tables are what the generator wrote.
+/// Without an option it writes the tables, and `--check` only compares them. Both need Go and, the first
+/// time, the network. `--digests` needs neither and runs [`check_contents`].
 pub fn run(root: &Path, arguments: &[String]) -> Outcome<String> {
     let check = match arguments {
         [] => false,
@@ -221,8 +220,8 @@ pub fn run(root: &Path, arguments: &[String]) -> Outcome<String> {
     Ok(said)
 }
 
-/// Tells what is wrong with the committed tables, as far as can be seen without Go: a missing table, one made by
-/// another generator or from other modules, one edited by hand.
+/// Returns the problems that can be detected without Go: a table that is missing, was edited by hand, or
+/// comes from another generator version or other modules.
 pub fn check_contents(root: &Path) -> Vec<String> {
     let mut faults = Vec::new();
     for name in TABLES {

@@ -1,4 +1,4 @@
-//! The releases of Kubernetes that are read, and sets of them.
+//! Kubernetes releases as Go modules, and sets of releases.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -17,7 +17,7 @@ pub struct Release {
 }
 
 impl Release {
-    /// Has Go fetch the module or find it in its cache, and compares its sum with the one that is known.
+    /// Downloads the module with Go, unless it is cached, and verifies its hash.
     pub fn fetch(module: &'static Module) -> Outcome<Self> {
         let dir = fetch("k8s.io/kubernetes", module.version, module.sum)?;
         Ok(Self { minor: module.minor, dir, module })
@@ -51,12 +51,12 @@ impl Release {
         object::yaml::parse(&self.text(path)?).map_err(|error| format!("1.{} {path}: {error}", self.minor))
     }
 
-    /// Lists the names of the files of a folder of the module, sorted.
+    /// Lists the names of the files of a directory of the module, sorted.
     pub fn files(&self, folder: &str) -> Outcome<Vec<String>> {
         self.entries(folder, false)
     }
 
-    /// Lists the names of the folders in a folder of the module, sorted.
+    /// Lists the names of the directories in a directory of the module, sorted.
     pub fn folders(&self, folder: &str) -> Outcome<Vec<String>> {
         self.entries(folder, true)
     }
@@ -75,7 +75,7 @@ impl Release {
     }
 }
 
-/// Has Go fetch a module or find it in its cache, and gives the folder it lies in.
+/// Downloads a module with Go, unless it is cached, and returns its directory.
 fn fetch(path: &str, version: &str, sum: &str) -> Outcome<PathBuf> {
     let answer = Command::new("go")
         .args(["mod", "download", "-json", &format!("{path}@{version}")])
@@ -107,12 +107,12 @@ impl ReleaseSet {
         self.0 |= 1 << minor;
     }
 
-    /// Tells whether a release is in the set.
+    /// Returns whether a release is in the set.
     pub fn has(self, minor: u8) -> bool {
         self.0 & (1 << minor) != 0
     }
 
-    /// Gives the releases that are in both sets, if any.
+    /// Returns the releases that are in both sets, if any.
     pub fn and(self, other: Self) -> Option<Self> {
         (self.0 & other.0 != 0).then_some(Self(self.0 & other.0))
     }
@@ -146,12 +146,12 @@ impl std::fmt::Display for ReleaseSet {
 pub struct Variants(BTreeMap<String, ReleaseSet>);
 
 impl Variants {
-    /// Notes that a release has this line.
+    /// Records that a release has this line.
     pub fn note(&mut self, minor: u8, line: String) {
         self.0.entry(line).or_default().insert(minor);
     }
 
-    /// Gives the releases that have any of the lines.
+    /// Returns the releases that have any of the lines.
     pub fn releases(&self) -> ReleaseSet {
         ReleaseSet(self.0.values().fold(0, |all, set| all | set.0))
     }

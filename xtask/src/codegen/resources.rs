@@ -1,6 +1,6 @@
 //! The table of resources, from `api/discovery` (recorded upstream with every version and every gate on).
 //!
-//! Lines, fields parted by spaces:
+//! Line formats (fields are separated by spaces):
 //! - `serve MINOR GV…`: the group-versions of a release in the order of `/apis`, most preferred version first;
 //!   `+` before one that is on by default, `-` before one that is off.
 //! - `resource RELEASES GV PLURAL KIND SCOPE VERBS [singular=…] [short=…] [categories=…]`
@@ -22,7 +22,6 @@ struct Rows {
     subresources: BTreeMap<String, Variants>,
 }
 
-/// Makes the table.
 pub fn table(releases: &[Release]) -> Outcome<String> {
     let mut content = String::new();
     let mut rows: BTreeMap<(String, String), Rows> = BTreeMap::new();

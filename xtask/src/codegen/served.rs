@@ -1,8 +1,8 @@
-//! Which group-versions a release serves unless it is told otherwise.
+//! Determines which group-versions a release serves by default.
 //!
-//! Upstream states this in Go, in the lists that `DefaultAPIResourceConfigSource` of `pkg/controlplane/instance.go`
-//! turns on and off: since 1.24 only stable versions are on (KEP-3136). The lists are read, not guessed, and must
-//! account for every group-version of the release's discovery.
+//! Upstream defines this in the lists that `DefaultAPIResourceConfigSource` in `pkg/controlplane/instance.go`
+//! enables and disables. Since 1.24 only stable versions are enabled (KEP-3136). The lists must account for
+//! every group-version in the release's discovery documents.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,14 +16,14 @@ const SOURCE: &str = "pkg/controlplane/instance.go";
 /// `flowcontrol.apiserver.k8s.io/v1beta3`, so the whole group-version is on.
 const LEGACY: &str = "legacyBetaEnabledByDefaultResources";
 
-/// Where upstream's API types and their registrations lie.
+/// The import paths of upstream's API types and their registrations.
 const FOLDERS: [&str; 2] = ["k8s.io/api/", "k8s.io/kubernetes/pkg/apis/"];
 
-/// Groups that servers of their own add to the API server, each with its stable version on by default:
-/// `apiextensions-apiserver` and `kube-aggregator` (`pkg/apiserver/apiserver.go` of both).
+/// Groups of the delegate servers `apiextensions-apiserver` and `kube-aggregator`. Their stable versions are
+/// enabled by default (`pkg/apiserver/apiserver.go` in both).
 const DELEGATED: [&str; 2] = ["apiextensions.k8s.io", "apiregistration.k8s.io"];
 
-/// Gives those of `listed` (group and version) that the release serves by default.
+/// Returns those of `listed` (group and version) that the release serves by default.
 pub fn by_default(release: &Release, listed: &[(String, String)]) -> Outcome<BTreeSet<(String, String)>> {
     let source = release.text(SOURCE)?;
     let folders = import_folders(&source);
@@ -68,7 +68,7 @@ pub fn by_default(release: &Release, listed: &[(String, String)]) -> Outcome<BTr
     Ok(served)
 }
 
-/// Maps the names under which `FOLDER/VERSION` of an API is imported to folder and version.
+/// Maps the names under which `FOLDER/VERSION` of an API is imported to directory and version.
 fn import_folders(source: &str) -> BTreeMap<String, (String, String)> {
     source
         .lines()
@@ -82,7 +82,7 @@ fn import_folders(source: &str) -> BTreeMap<String, (String, String)> {
         .collect()
 }
 
-/// The folder of `k8s.io/api` that holds a group.
+/// The directory of `k8s.io/api` that contains a group.
 fn folder_of(group: &str) -> &str {
     match group {
         "" => "core",

@@ -1,8 +1,8 @@
-//! What Go's own decoders and encoders know of a field and no API description says: its Go type, whether it is a
-//! pointer, whether its zero is written, and its number in protobuf messages.
+//! Reads the properties of a field that OpenAPI omits: its Go type, whether it is a pointer, whether its zero
+//! value is serialized, and its protobuf field number.
 //!
-//! All of it stands in the declarations of the API's structs, which gofmt keeps to one field a line, so that reading
-//! them by lines is safe. A field that is described but not declared fails the generator.
+//! They come from the API's struct declarations, which gofmt keeps to one field per line. A field that is in
+//! OpenAPI but has no declaration is an error.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -11,7 +11,7 @@ use super::Outcome;
 use super::gotext::quoted;
 use super::releases::Release;
 
-/// Modules, the folders in them that hold API types, and what stands before the type's name in the tables.
+/// Each module, its directory with API types, and the prefix of their names in the tables.
 const SOURCES: [(&str, &str, &str); 4] = [
     ("k8s.io/api", "", ""),
     ("k8s.io/apimachinery", "pkg/apis/meta/v1", "meta.v1"),
@@ -27,14 +27,14 @@ const OTHER_STRUCTS: [&str; 5] =
 #[derive(Default)]
 pub struct Structs {
     structs: BTreeMap<String, Vec<Declared>>,
-    /// Types that are declared as another one of the tables, with that one.
+    /// The underlying type of each type that is defined as another type of the tables.
     others: BTreeMap<String, String>,
 }
 
 /// One field of a struct as declared.
 #[derive(Clone, Debug, PartialEq)]
 struct Declared {
-    /// The name in JSON, `""` for a struct whose fields stand among those of its owner.
+    /// The JSON name, or `""` for an inlined struct.
     json: String,
     /// The type as Go's reflection prints it, such as `[]v1.Container`.
     go: String,
@@ -45,14 +45,14 @@ struct Declared {
     number: String,
 }
 
-/// What the table says of a field beside its shape.
+/// The Go-specific properties of a field.
 pub struct Facts {
     /// The type as Go's reflection prints it, without a leading `*`.
     pub go: String,
     pub pointer: bool,
-    /// Whether the field is written although it is zero.
+    /// Whether the zero value is serialized.
     pub kept: bool,
-    /// The numbers that lead to the field in the owner's message, parted by dots.
+    /// The dot-separated path of protobuf field numbers from the owner's message.
     pub number: String,
 }
 
@@ -117,7 +117,7 @@ impl Structs {
         }
     }
 
-    /// Gives what is known of a field of a type; `None` if the type or the field is not declared.
+    /// Returns the properties of a field, or `None` if the type or the field is not declared.
     pub fn facts(&self, owner: &str, json: &str) -> Option<Facts> {
         if let Some(other) = self.others.get(owner) {
             return self.facts(other, json);
@@ -126,7 +126,7 @@ impl Structs {
             if field.json == json {
                 let pointer = field.go.starts_with('*');
                 let go = field.go.trim_start_matches('*').to_owned();
-                // Go's encoder takes no struct for empty.
+                // Go's `omitempty` never omits a struct.
                 let is_struct = go == go_name(&field.target) && self.structs.contains_key(&field.target);
                 let is_struct = !pointer && (is_struct || OTHER_STRUCTS.contains(&&*go));
                 let kept = !field.omits_zero && (!field.omits_empty || is_struct);
@@ -135,7 +135,7 @@ impl Structs {
             if field.json.is_empty()
                 && let Some(facts) = self.facts(&field.target, json)
             {
-                // Kind and version stand in the envelope, not in the message.
+                // Kind and version are in the protobuf envelope, not in the message.
                 let is_sent = !field.number.is_empty();
                 let number =
                     if is_sent { format!("{}.{}", field.number, facts.number) } else { String::new() };
@@ -160,7 +160,7 @@ impl Structs {
     }
 }
 
-/// Gives a type's name as Go prints it: `core.v1.Pod` is `v1.Pod`.
+/// Returns a type's name as Go prints it: `core.v1.Pod` is `v1.Pod`.
 pub fn go_name(name: &str) -> &str {
     name.split_once('.').map_or(name, |(_, rest)| rest)
 }
@@ -198,7 +198,7 @@ fn tag<'a>(tags: &'a str, name: &str) -> Option<&'a str> {
     rest.split_once('"').map(|(value, _)| value)
 }
 
-/// Gives a type as Go's reflection prints it, and the innermost one by its name in the tables.
+/// Returns a type as Go's reflection prints it, and the innermost one by its name in the tables.
 fn resolve(ty: &str, package: &str, imports: &BTreeMap<String, String>) -> (String, String) {
     for prefix in ["*", "[]", "map[string]"] {
         if let Some(inner) = ty.strip_prefix(prefix) {

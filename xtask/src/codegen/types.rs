@@ -1,10 +1,10 @@
 //! The table of types, from `api/openapi-spec/v3` and the declared values of fields (see [`super::enums`]).
 //!
-//! Lines, words parted by spaces:
-//! - `type RELEASES NAME [atomic] [gvk=GV/KIND,…] [order=FIELD,…]`: an object type; `gvk=*` stands for every
+//! Line formats (fields are separated by spaces):
+//! - `type RELEASES NAME [atomic] [gvk=GV/KIND,…] [order=FIELD,…]`: an object type; `gvk=*` means every
 //!   group-version; `order=` is that in which Go writes the fields, where it is not that of their numbers.
 //! - ` FIELD SHAPE OPTION…`, below its type and indented by one space; `@RELEASES ` before it when not all releases of
-//!   the type have it so.
+//!   the type have it.
 //!
 //! A shape is a scalar's name, a type's short name (which holds a dot), `[ITEMS]` or `{VALUES}`. Options:
 //! `required`, `atomic`, `list=set|map`, `keys=A,B`, `patch=merge,retainKeys`, `key=K` (the merge key),
@@ -13,7 +13,7 @@
 //!
 //! What Go's declarations add ([`super::structs`]): `ptr` (a pointer), `kept` (written although it is zero), `go=TYPE`
 //! (the type as Go names it, where the shape does not say it), `#N` (the number in protobuf messages; `#N.M` within the
-//! message that has the number N, whose fields stand among those of its owner in JSON).
+//! message that has the number N, whose fields are inlined in JSON).
 
 use std::collections::BTreeMap;
 
@@ -33,7 +33,6 @@ struct Rows {
     fields: BTreeMap<String, Variants>,
 }
 
-/// Makes the table.
 pub fn table(releases: &[Release]) -> Outcome<String> {
     let mut rows: BTreeMap<String, Rows> = BTreeMap::new();
     for release in releases {
@@ -73,8 +72,8 @@ pub fn table(releases: &[Release]) -> Outcome<String> {
     ))
 }
 
-/// Gathers the schemas of all the release's documents. A type has the same schema in each, but for the list of
-/// group-versions that `DeleteOptions` and `WatchEvent` carry.
+/// Collects the schemas from all OpenAPI documents of a release. A type has the same schema in each, except
+/// for the group-versions of `DeleteOptions` and `WatchEvent`.
 pub fn schemas(release: &Release) -> Outcome<BTreeMap<String, Value>> {
     let mut all: BTreeMap<String, Value> = BTreeMap::new();
     for file in release.files(FOLDER)? {
@@ -117,7 +116,7 @@ fn note_type(
             line.push_str(" required");
         }
         line.push_str(&options(property)?);
-        // What only the server itself answers is not decoded.
+        // Types that occur only in responses are never decoded.
         if !name.starts_with("version.") {
             let facts = structs.facts(name, field).ok_or_else(|| format!("{field} is not declared"))?;
             line.push_str(&declared(&facts, &shape));
@@ -144,7 +143,7 @@ fn order(name: &str, schema: &Value, structs: &Structs) -> String {
     if numbered == declared { String::new() } else { format!(" order={}", declared.join(",")) }
 }
 
-/// Writes what Go declares of a field beyond its shape.
+/// Formats the Go-specific properties of a field.
 fn declared(facts: &Facts, shape: &str) -> String {
     let mut said = String::new();
     for (option, is_so) in [(" ptr", facts.pointer), (" kept", facts.kept)] {
@@ -159,7 +158,7 @@ fn declared(facts: &Facts, shape: &str) -> String {
     said
 }
 
-/// Gives the Go type that a shape mostly stands for.
+/// Returns the usual Go type for a shape.
 fn go_type(shape: &str) -> String {
     let within = |open, close| shape.strip_prefix(open).and_then(|rest: &str| rest.strip_suffix(close));
     if let Some(items) = within('[', ']') {
@@ -229,12 +228,12 @@ pub fn scalar_of(name: &str) -> Option<&'static str> {
     })
 }
 
-/// Whether a schema says nothing: then its type must be one of [`scalar_of`].
+/// Returns whether a schema has no type. It must then be one of [`scalar_of`].
 fn is_untyped(schema: &Value) -> bool {
     schema.get("type").is_none()
 }
 
-/// Writes what is said of a property beside its shape.
+/// Formats the options of a property.
 fn options(property: &Value) -> Outcome<String> {
     let mut said = atomic(property)?.to_owned();
     let merges = property["x-kubernetes-patch-strategy"].as_str().is_some_and(|it| it.contains("merge"));
@@ -287,7 +286,7 @@ pub fn group_version_kinds(list: &Value) -> Outcome<String> {
     kinds.map(|kinds| kinds.join(",")).ok_or_else(|| format!("group-version-kinds {list}"))
 }
 
-/// Cuts what precedes group and version off a type's name: `io.k8s.api.core.v1.Pod` becomes `core.v1.Pod`.
+/// Removes the prefix from a type name: `io.k8s.api.core.v1.Pod` becomes `core.v1.Pod`.
 pub fn short(name: &str) -> Outcome<String> {
     let prefixes = [
         "io.k8s.api.",

@@ -1,20 +1,22 @@
-//! The image for containers, as an OCI image layout in a tar archive, which podman, skopeo, docker and containerd load.
+//! The container image: an OCI image layout in a tar archive, which podman, skopeo, Docker and containerd can
+//! load.
 //!
-//! Written after <https://github.com/opencontainers/image-spec/blob/v1.1.0/image-layout.md>. Docker before release 25 does not
-//! know that layout: for it `manifest.json` names the same files, as `docker save` writes it.
+//! See <https://github.com/opencontainers/image-spec/blob/v1.1.0/image-layout.md>. Docker before version 25
+//! does not support that layout, so the archive also has a `manifest.json` as `docker save` writes it.
 
 use super::tree::{Tree, digest, zipped};
 use super::{Documents, Failure, Release};
 use base64ct::{Base64, Encoding};
 use serde_json::{Value, json};
 
-/// Who runs it: nobody in particular, by number, so that Kubernetes sees that it is not root.
+/// Numeric, so that Kubernetes can verify `runAsNonRoot`.
 const USER: &str = "65532:65532";
 
-/// Where it runs, and leaves reports. Everybody may write there, for a cluster may choose another user.
+/// The working directory, where reports are written. It is world-writable, because a cluster may assign
+/// another user.
 const FOLDER: &str = "work/";
 
-/// Packs the program with what it needs to run where there is nothing else.
+/// Builds an image from scratch with the binary and its runtime dependencies.
 pub(super) fn archive(
     release: &Release,
     program: Vec<u8>,
@@ -39,7 +41,7 @@ pub(super) fn archive(
         files.file(&format!("usr/share/doc/seaworthy/{document}"), 0o644, text.as_slice());
     }
     for (path, library) in libraries {
-        // The loader is a program itself.
+        // The dynamic loader must be executable.
         let mode = if path.contains("/ld-linux") { 0o755 } else { 0o644 };
         files.file(path.trim_start_matches('/'), mode, library);
     }
@@ -115,7 +117,8 @@ fn text(json: &Value) -> Vec<u8> {
     json.to_string().into_bytes()
 }
 
-/// Gives the certificate authorities that Mozilla trusts: clusters and webhooks that name none are trusted by these.
+/// Returns Mozilla's root certificates, which are used for clusters and webhooks that specify no certificate
+/// authority.
 fn authorities() -> String {
     let pem = |certificate: &[u8]| {
         let encoded = Base64::encode_string(certificate);

@@ -1,20 +1,20 @@
-//! What a program needs of the machine it was built on, so that it runs where there is nothing else.
+//! The shared libraries that the image takes from the build machine.
 //!
-//! Rust's standard library needs the C library. It comes along as it is, with the loader that finds it: linked into the
-//! program, it would look for parts of itself on the machine it runs on, to look up names.
+//! glibc and its loader are copied unchanged. A statically linked glibc would still load libraries from the
+//! host for DNS lookups.
 
 use super::{Failure, read};
 use std::path::Path;
 use std::process::Command;
 
-/// The libraries whose licences are known, by what their names begin with: those of glibc and of GCC.
+/// Name prefixes of the libraries whose licences are known: glibc and the GCC runtime.
 const KNOWN: [&str; 4] = ["ld-linux", "libc.", "libm.", "libgcc_s."];
 
-/// Parts of glibc that today's programs have in the C library itself. The library of an accelerator's driver, which is put
-/// beside them in a container, still names them.
+/// Libraries that are now merged into libc. GPU driver libraries that are mounted into the container still
+/// link to them.
 const FOR_DRIVERS: [&str; 3] = ["libdl.so.2", "libpthread.so.0", "librt.so.1"];
 
-/// What their licences ask to come with them, where Debian and its descendants keep it.
+/// The licence files of these libraries, at their paths on Debian and its derivatives.
 const LICENCES: [&str; 5] = [
     "/usr/share/doc/libc6/copyright",
     "/usr/share/doc/libgcc-s1/copyright",
@@ -23,8 +23,8 @@ const LICENCES: [&str; 5] = [
     "/usr/share/common-licenses/GPL-3",
 ];
 
-/// Gives the libraries of a program and their licences, each where the program's loader looks for it; nothing for a
-/// program that needs none.
+/// Returns the paths and contents of a program's shared libraries and their licences. It is empty for a
+/// static program.
 pub(super) fn of(program: &Path) -> Result<Vec<(String, Vec<u8>)>, Failure> {
     let output = Command::new("ldd").env("LC_ALL", "C").arg(program).output();
     let output = output.map_err(|error| {
@@ -42,7 +42,7 @@ pub(super) fn of(program: &Path) -> Result<Vec<(String, Vec<u8>)>, Failure> {
     files.into_iter().map(|path| Ok((path.clone(), read(Path::new(&path))?))).collect()
 }
 
-/// Reads what `ldd` says.
+/// Parses the output of `ldd`.
 fn needed(said: &str) -> Result<Vec<String>, String> {
     if ["not a dynamic executable", "statically linked"].iter().any(|none| said.contains(none)) {
         return Ok(Vec::new());

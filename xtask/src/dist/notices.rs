@@ -1,14 +1,14 @@
-//! The licences of what is built into the binary, whose texts must go where the binary goes.
+//! Collects the licence texts that must be distributed with the binary.
 
 use super::{Failure, Release, read};
 use crate::steps;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-/// What the names of files with licences begin with.
+/// Name prefixes of licence files.
 const NAMES: [&str; 6] = ["LICENSE", "LICENCE", "COPYING", "COPYRIGHT", "NOTICE", "UNLICENSE"];
 
-/// The package whose list of certificate authorities is in the image, beside the binary.
+/// This package is not in the binary, but its root certificates are in the image.
 const AUTHORITIES: &str = "webpki-root-certs";
 
 /// Lists every package in the binary, and in the image, with its licence, then each text with the packages it comes from.
@@ -49,7 +49,7 @@ pub(super) fn of(release: &Release) -> Result<String, Failure> {
     }))
 }
 
-/// Reads the files of a package that hold licences.
+/// Reads the licence files of a package.
 fn licences(folder: &Path) -> Result<Vec<String>, Failure> {
     let unreadable =
         |error| Failure::new(format!("{} could not be read: {error}", folder.display()), "cargo fetch");

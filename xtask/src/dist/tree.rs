@@ -1,4 +1,4 @@
-//! Files that are packed: the same files give the same bytes.
+//! Reproducible tar archives.
 
 use super::Failure;
 use object::Time;
@@ -7,15 +7,15 @@ use std::io::Write;
 use std::process::{Command, Stdio};
 use tar::{Builder, EntryType, Header};
 
-/// Why nothing here fails: archives are written to memory, of paths that stand in this program.
+/// Writing cannot fail: the archive is in memory, and its paths are fixed by this program.
 const IN_MEMORY: &str = "an archive in memory can be written";
 
-/// Files and folders by their path; that of a folder ends in a slash.
+/// Modes and contents by path. The path of a directory ends in a slash.
 #[derive(Default)]
 pub(super) struct Tree(BTreeMap<String, (u32, Vec<u8>)>);
 
 impl Tree {
-    /// Adds a file, and the folders it lies in.
+    /// Adds a file and its parent directories.
     pub(super) fn file(&mut self, path: &str, mode: u32, content: impl Into<Vec<u8>>) {
         for (at, _) in path.match_indices('/') {
             self.0.entry(path[..=at].to_owned()).or_insert_with(|| (0o755, Vec::new()));
@@ -23,7 +23,7 @@ impl Tree {
         self.0.insert(path.to_owned(), (mode, content.into()));
     }
 
-    /// Packs everything as of one moment, owned by root.
+    /// Returns a tar archive in which all entries have this modification time and belong to root.
     pub(super) fn tar(&self, time: Time) -> Vec<u8> {
         let mut archive = Builder::new(Vec::new());
         for (path, (mode, content)) in &self.0 {
@@ -44,18 +44,18 @@ impl Tree {
     }
 }
 
-/// Compresses without a name and a time.
+/// Compresses with gzip, without a file name or timestamp in the header.
 pub(super) fn zipped(bytes: &[u8]) -> Result<Vec<u8>, Failure> {
     through(&["gzip", "--no-name", "--stdout"], bytes)
 }
 
-/// Gives the SHA-256 digest in hexadecimal.
+/// Returns the SHA-256 digest in hexadecimal.
 pub(super) fn digest(bytes: &[u8]) -> Result<String, Failure> {
     let line = through(&["sha256sum"], bytes)?;
     Ok(String::from_utf8_lossy(&line).chars().take_while(char::is_ascii_hexdigit).collect())
 }
 
-/// Gives what a program makes of its input. This one is built without optimisation, and the input is large.
+/// Pipes `input` through a program. That is faster for large inputs than a library in a debug build of xtask.
 fn through(words: &[&str], input: &[u8]) -> Result<Vec<u8>, Failure> {
     let failed = |why: String| Failure::new(format!("`{}` failed: {why}", words.join(" ")), "");
     let mut command = Command::new(words[0]);

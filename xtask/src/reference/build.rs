@@ -1,4 +1,4 @@
-//! Builds upstream's programs from their Go modules into the user's cache.
+//! Builds the upstream control plane from its Go modules into the cache directory.
 
 use crate::Failure;
 use std::ffi::OsStr;
@@ -6,21 +6,20 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// The release that is the yardstick.
+/// The Kubernetes version that Seaworthy is compared with.
 pub(super) const VERSION: &str = "1.36.3";
-/// The etcd that goes with it.
 const ETCD: &str = "v3.6.6";
-/// The oldest Go that builds it; with 1.27 its OpenAPI comes out malformed.
+/// The Go version to build with. Older ones cannot build it, and 1.27 produces malformed OpenAPI.
 const GO: &str = "1.26";
 
-/// The modules that live in Kubernetes' own repository: each is required at the release's own version.
+/// The staging modules of the Kubernetes repository. Each is pinned to the release's version.
 const STAGING: &str = "api apiextensions-apiserver apimachinery apiserver cli-runtime client-go cloud-provider \
     cluster-bootstrap code-generator component-base component-helpers controller-manager cri-api cri-client cri-streaming \
     csi-translation-lib dynamic-resource-allocation endpointslice externaljwt kms kube-aggregator kube-controller-manager \
     kube-proxy kube-scheduler kubectl kubelet metrics mount-utils pod-security-admission sample-apiserver sample-cli-plugin \
     sample-controller streaming";
 
-/// A program of Kubernetes: its name, the package that holds its command, and what runs it.
+/// Each binary's name, the Go package of its command, and the code that runs it.
 const PROGRAMS: &[(&str, &str, &str)] = &[
     (
         "kube-apiserver",
@@ -44,14 +43,14 @@ const PROGRAMS: &[(&str, &str, &str)] = &[
     ),
 ];
 
-/// Gives the folder of the programs, if they are built.
+/// Returns the directory of the binaries, if they have been built.
 pub(super) fn built() -> Option<PathBuf> {
     let bin = folder().ok()?.join("bin");
     let is_there = |name: &str| bin.join(name).is_file();
     (PROGRAMS.iter().all(|(name, ..)| is_there(name)) && is_there("etcd")).then_some(bin)
 }
 
-/// Gives the folder of the programs, which are built if they are not there.
+/// Returns the directory of the binaries, and builds them if necessary.
 pub(super) fn programs() -> Result<PathBuf, Failure> {
     if let Some(bin) = built() {
         return Ok(bin);
@@ -143,7 +142,7 @@ fn build_kubernetes(folder: &Path) -> Result<(), Failure> {
     Ok(())
 }
 
-/// etcd has a module of its own: it needs other versions of what both use.
+/// etcd is built in its own module, because it needs other versions of shared dependencies.
 fn build_etcd(folder: &Path) -> Result<(), Failure> {
     eprintln!("  etcd");
     let own = folder.join("etcd");

@@ -1,7 +1,6 @@
-//! `cargo xtask reference`: the real control plane as the yardstick.
+//! `cargo xtask reference`: compares `seaworthy up` with the real control plane.
 //!
-//! Plays scripts of requests, and histories, against upstream's own programs and against `seaworthy up`, and prints what
-//! differs.
+//! It runs request scripts and controller histories against both, and prints the differences.
 
 mod build;
 mod history;
@@ -31,7 +30,6 @@ script of requests (xtask/src/reference/script.rs); FILE.json is a history, a sc
   --show N         how many differing answers are printed (10)
   --seaworthy FILE the program, instead of building it";
 
-/// What the command line says.
 #[derive(Default)]
 struct Options {
     scripts: Vec<PathBuf>,
@@ -67,7 +65,6 @@ impl Options {
     }
 }
 
-/// Runs the command.
 pub(crate) fn run(arguments: &[String]) -> Result<(), Failure> {
     let options = Options::parse(arguments)?;
     if let Some(file) = &options.record {
@@ -106,7 +103,7 @@ pub(crate) fn run(arguments: &[String]) -> Result<(), Failure> {
     }
 }
 
-/// Tells a history from a script of requests, which has one object a line.
+/// Distinguishes a history (`.json`) from a request script (`.jsonl`).
 fn is_history(path: &Path) -> bool {
     path.extension().is_some_and(|extension| extension == "json")
 }
@@ -120,13 +117,14 @@ pub(crate) fn bench_load(_arguments: &[String]) -> Result<(), Failure> {
         crate::steps::run(&mut command, "")
     };
     let (bin, program) = (build::programs()?, build_seaworthy()?);
-    // Nothing is built while something is measured.
+    // Build first, so that the compiler does not disturb the measurement.
     bench(&["--no-run"])?;
     let (real, ours) = (Plane::real(&bin)?, Plane::ours(&program)?);
     bench(&["--", &real.for_bench(), &ours.for_bench()])
 }
 
-/// Says how many pods a second become ready on the real control plane, whose kubelets are played: `cargo xtask bench-scale`.
+/// Prints how many pods per second become ready on the real control plane with fake kubelets, for `cargo
+/// xtask bench-scale`.
 pub(crate) fn bench_pods() -> Result<(), Failure> {
     const PODS: i32 = 500;
     let Some(bin) = build::built() else {
@@ -185,7 +183,7 @@ fn build_seaworthy() -> Result<PathBuf, Failure> {
         .ok_or_else(|| broken("seaworthy could not be built".to_owned()))
 }
 
-/// Prints what differs, and a summary by category; gives how many answers do.
+/// Prints the differences and a summary by category. Returns the number of responses that differ.
 fn compare(real: &[Value], ours: &[Value], show: usize) -> usize {
     let mut comparison = Comparison::default();
     let mut categories: BTreeMap<&str, [usize; 3]> = BTreeMap::new();

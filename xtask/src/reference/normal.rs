@@ -1,19 +1,18 @@
-//! What legitimately differs between two servers, and whether anything else does.
+//! Normalizes the values that legitimately differ between two API servers, and compares the rest.
 
 use serde_json::Value;
 use std::collections::BTreeMap;
 
-/// How many characters a uid has.
 const UID_LENGTH: usize = 36;
 
-/// Replaces what differs from server to server by names that stay the same; uids are numbered as they come.
+/// Replaces server-specific values with placeholders. UIDs are numbered in order of appearance.
 #[derive(Default)]
 pub(super) struct Normal {
     uids: BTreeMap<String, usize>,
 }
 
 impl Normal {
-    /// Normalises a value that stands under a key.
+    /// Normalizes the value of the field `key`.
     pub(super) fn value(&mut self, value: &Value, key: &str) -> Value {
         match value {
             Value::Object(map) => {
@@ -38,7 +37,7 @@ impl Normal {
         }
     }
 
-    /// Normalises a text: times, uids, revisions, and the names of projected tokens.
+    /// Normalizes timestamps, UIDs, resource versions and the names of projected token volumes.
     pub(super) fn text(&mut self, text: &str) -> String {
         let mut normal = String::with_capacity(text.len());
         let mut rest = text;
@@ -64,7 +63,7 @@ impl Normal {
     }
 }
 
-/// Gives the length of the time with which a text begins.
+/// Returns the length of the timestamp at the start of `text`.
 fn time(text: &str) -> Option<usize> {
     const FORM: &[u8] = b"0000-00-00T00:00:00";
     let bytes = text.as_bytes();
@@ -88,7 +87,8 @@ fn is_uid(text: &str) -> bool {
     text.len() >= UID_LENGTH && text.as_bytes()[..UID_LENGTH].iter().enumerate().all(fits)
 }
 
-/// Finds a number or name behind one of a few words: how much is kept, how much replaced, and by what.
+/// Finds a number or name after a known prefix. Returns the length to keep, the length to replace, and the
+/// placeholder.
 fn marked(text: &str) -> Option<(usize, usize, &'static str)> {
     const TOKEN: &str = "kube-api-access-";
     if let Some(rest) = text.strip_prefix(TOKEN) {
@@ -104,10 +104,10 @@ fn marked(text: &str) -> Option<(usize, usize, &'static str)> {
     (digits > 0 && !goes_on).then_some((word.len(), digits, "<rv>"))
 }
 
-/// One difference: where, what the real server says, and what ours does.
+/// The path, the value from the real server, and ours.
 pub(super) type Difference = (String, Value, Value);
 
-/// Compares answers; uids must correspond one to one over all that are compared.
+/// Compares responses. UIDs must correspond one to one across all of them.
 #[derive(Default)]
 pub(super) struct Comparison {
     there: BTreeMap<String, String>,
@@ -115,7 +115,7 @@ pub(super) struct Comparison {
 }
 
 impl Comparison {
-    /// Gives what differs between two rows: status, headers, body.
+    /// Returns the differences in status, headers and body.
     pub(super) fn differences(&mut self, real: &Value, ours: &Value) -> Vec<Difference> {
         let mut found = Vec::new();
         for part in ["status", "headers", "body"] {
@@ -169,7 +169,7 @@ impl Comparison {
     }
 }
 
-/// Takes the numbered uids out of a text.
+/// Removes the numbered UIDs from a text, and returns them separately.
 fn without_uids(text: &str) -> (String, Vec<String>) {
     let mut pieces = text.split("<uid");
     let (mut plain, mut uids) = (pieces.next().unwrap_or_default().to_owned(), Vec::new());

@@ -1,4 +1,4 @@
-//! Control planes on loopback: upstream's programs, or `seaworthy up`. What is started here ends with its value.
+//! Runs a control plane on loopback, either upstream's or `seaworthy up`. Dropping it kills its processes.
 
 use super::https::Endpoint;
 use crate::Failure;
@@ -8,34 +8,31 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
-/// The token of the user who may do everything, as in the recordings.
+/// The cluster-admin token, as in the recordings.
 pub(super) const ADMIN_TOKEN: &str = "admintoken";
 /// The tokens that the recordings use: an admin, and alice, who has no roles.
 const TOKENS: &str = "admintoken,admin,admin,\"system:masters\"\nusertoken,alice,alice,\"devs\"\n";
-/// How long a control plane may take to be ready.
 const START_TIMEOUT: Duration = Duration::from_secs(120);
-/// How often is looked whether it is.
 const POLL: Duration = Duration::from_millis(100);
 
 /// A running control plane.
 pub(super) struct Plane {
-    /// What it is called in what is said about it.
+    /// The name for messages.
     pub(super) name: &'static str,
-    /// Where it is.
     pub(super) endpoint: Endpoint,
     port: u16,
-    /// The file below its folder that holds the certificate of its authority.
+    /// The file with the CA certificate, relative to its directory.
     authority: &'static str,
-    /// Its processes, the last of which is ended first.
+    /// They are killed in reverse order.
     children: Vec<Child>,
-    /// Its files, removed at the end.
+    /// Removed on drop.
     folder: PathBuf,
 }
 
 impl Drop for Plane {
     fn drop(&mut self) {
         for child in self.children.iter_mut().rev() {
-            // Nothing of its state is kept, so it need not end in good order.
+            // The state is discarded, so no graceful shutdown is needed.
             drop(child.kill());
             drop(child.wait());
         }
@@ -50,7 +47,7 @@ fn failed(what: &Path) -> impl Fn(std::io::Error) -> Failure + '_ {
 /// Finds ports that are free now.
 fn free_ports<const N: usize>() -> Result<[u16; N], Failure> {
     let refuse = |error: std::io::Error| Failure::new(format!("no port on loopback is free: {error}"), "");
-    // All are held until all are found, so that they differ.
+    // The listeners stay open until all ports are found, so that the ports differ.
     let held: Vec<TcpListener> =
         (0..N).map(|_| TcpListener::bind("127.0.0.1:0")).collect::<Result<_, _>>().map_err(refuse)?;
     let mut ports = [0; N];
@@ -61,7 +58,7 @@ fn free_ports<const N: usize>() -> Result<[u16; N], Failure> {
 }
 
 impl Plane {
-    /// Says where it is, as the load bench reads it.
+    /// Returns the argument that describes this control plane to the load benchmark.
     pub(super) fn for_bench(&self) -> String {
         format!("{}={},{}", self.name, self.port, self.folder.join(self.authority).display())
     }
@@ -75,7 +72,7 @@ impl Plane {
         Ok(Self { name, endpoint, port, authority, children: Vec::new(), folder })
     }
 
-    /// Starts a program in the plane's folder; what it says goes to a file there.
+    /// Starts a program in the control plane's directory, and logs its output to a file there.
     fn start(&mut self, program: &Path, arguments: &str) -> Result<(), Failure> {
         let name = program.file_name().unwrap_or_default().to_string_lossy().into_owned();
         let log = self.folder.join(format!("{name}.log"));
@@ -93,7 +90,7 @@ impl Plane {
         Ok(())
     }
 
-    /// Waits until a GET is answered with a text in it.
+    /// Waits until the response to a GET request contains `text`.
     fn wait_for(&mut self, path: &str, text: &str) -> Result<(), Failure> {
         let deadline = Instant::now() + START_TIMEOUT;
         while Instant::now() < deadline {
@@ -112,7 +109,7 @@ impl Plane {
             .said(&format!("GET {path} was not answered with {text:?} within {} s", START_TIMEOUT.as_secs())))
     }
 
-    /// Says what went wrong, with the last lines of each program.
+    /// Returns a failure that includes the last log lines of each program.
     fn said(&self, what: &str) -> Failure {
         let mut says = format!("{}: {what}", self.name);
         for entry in fs::read_dir(&self.folder).into_iter().flatten().flatten() {
@@ -178,7 +175,7 @@ impl Plane {
         Ok(plane)
     }
 
-    /// Makes the key with which tokens of service accounts are signed.
+    /// Generates the signing key for ServiceAccount tokens.
     fn make_keys(&self) -> Result<(), Failure> {
         let openssl = |arguments: &[&str]| {
             let output = Command::new("openssl").args(arguments).current_dir(&self.folder).output();

@@ -1,9 +1,10 @@
-//! Plays scripts of requests, and records the answers.
+//! Runs request scripts and records the responses.
 //!
-//! A script is a file of JSON lines as recordings are, of which `name` and `request` count: `method`, `path`, `body` or
-//! `raw`, `type`, `accept`, `user`, `headers`; `save` names values of the answer by pointer for `${name}` in later
-//! requests, `poll` repeats until a pointer has a value, `pick` keeps parts of the answer, `lines` reads so many of a
-//! watch. A row named `setup` only prepares the next ones.
+//! A script is a JSON Lines file in the format of a recording, of which only `name` and `request` are read. A
+//! request has `method`, `path`, `body` or `raw`, `type`, `accept`, `user` and `headers`. `save` stores
+//! values of the response, by JSON pointer, for `${name}` in later requests. `poll` repeats the request until
+//! a pointer has a value. `pick` keeps parts of the response. `lines` reads that many lines of a watch. A row
+//! named `setup` only prepares later rows.
 
 use super::https::{Answered, Asked, Endpoint};
 use super::normal::Normal;
@@ -13,14 +14,11 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-/// How long a value is polled for.
 const POLL_TIMEOUT: Duration = Duration::from_secs(15);
-/// How long between two polls.
 const POLL: Duration = Duration::from_millis(200);
-/// The headers of answers that are compared.
+/// The response headers that are compared.
 const HEADERS: &[&str] = &["content-type", "warning", "retry-after", "allow"];
 
-/// Reads a script.
 pub(super) fn read(path: &Path) -> Result<Vec<Value>, Failure> {
     let refuse =
         |why: String| Failure::new(format!("{}{why}", path.display()), "a script has one JSON object a line");
@@ -41,7 +39,7 @@ pub(super) fn read(path: &Path) -> Result<Vec<Value>, Failure> {
         .collect()
 }
 
-/// Plays a script; gives its rows with the answers, normalised.
+/// Runs a script, and returns its rows with the normalized responses.
 pub(super) fn play(endpoint: &Endpoint, script: &[Value]) -> Vec<Value> {
     let (mut saved, mut normal) = (BTreeMap::new(), Normal::default());
     script.iter().map(|row| play_row(endpoint, row, &mut saved, &mut normal)).collect()
@@ -86,7 +84,7 @@ fn play_row(
     })
 }
 
-/// Asks a row's request; a server that does not answer counts as status 0.
+/// Sends the request of a row. If the server does not respond, the status is 0.
 fn ask(endpoint: &Endpoint, request: &Value, saved: &BTreeMap<String, String>) -> (Answered, Value) {
     let fill = |text: &str| {
         saved.iter().fold(text.to_owned(), |text, (name, value)| text.replace(&format!("${{{name}}}"), value))
@@ -134,7 +132,7 @@ fn is_reached(poll: &Value, body: &Value) -> bool {
     }
 }
 
-/// Gives what stands at a pointer; a negative number counts from the end of a list.
+/// Returns the value at a JSON pointer. A negative index counts from the end of a list.
 fn at<'a>(value: &'a Value, pointer: &str) -> &'a Value {
     const NONE: &Value = &Value::Null;
     pointer.split('/').filter(|part| !part.is_empty()).fold(value, |node, part| match node {

@@ -1,13 +1,13 @@
-//! Rules over Rust code that clippy cannot express: whole modules of std, unfinished work, tests that test nothing.
+//! Rules for Rust code that clippy cannot express: bans on whole modules, and tests without assertions.
 
 use super::rust_text::{closing, find_name, functions, line_of, without_tests};
 use super::{Finding, Repo, layers};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-/// Names that make a run depend on something other than its seed, each with what to use instead.
+/// Names that make a run depend on something other than its seed, each with the alternative.
 ///
-/// Clippy bans the same things by what a name resolves to (`clippy.toml`); this list bans modules as a whole.
+/// `clippy.toml` bans individual types and functions. This list also bans whole modules.
 const AMBIENT: &[(&str, &str)] = &[
     ("HashMap", "use BTreeMap or imbl::OrdMap: a hash map's order differs from run to run"),
     ("HashSet", "use BTreeSet or imbl::OrdSet: a hash set's order differs from run to run"),
@@ -61,7 +61,7 @@ pub(super) fn determinism(repo: &Repo) -> Vec<Finding> {
     findings
 }
 
-/// Every test asserts something, itself or through a function of its crate that does.
+/// Checks that every test asserts something, directly or through a function of the same crate.
 pub(super) fn tests_assert(repo: &Repo) -> Vec<Finding> {
     let crates = layers::crates(repo);
     let mut by_crate: BTreeMap<Option<usize>, Vec<(&str, &str)>> = BTreeMap::new();
@@ -82,7 +82,7 @@ fn tests_without_assertion(files: &[(&str, &str)]) -> Vec<Finding> {
         .filter(|(_, _, function)| asserts(function.text))
         .map(|(_, _, function)| function.name)
         .collect();
-    // A helper that calls an asserting helper asserts; chains longer than a few are nobody's habit.
+    // Follows calls to asserting helpers, to a fixed depth.
     for _ in 0..4 {
         let more: Vec<&str> = all
             .iter()

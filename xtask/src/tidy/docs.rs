@@ -1,4 +1,4 @@
-//! Rules that keep the documents true: what exists is described, what is described exists.
+//! Rules that keep the documentation consistent with the repository.
 
 use super::rust_text::functions;
 use super::{Finding, Repo, layers};
@@ -15,7 +15,7 @@ pub(super) fn architecture(repo: &Repo) -> Vec<Finding> {
         .collect()
 }
 
-/// A link to a file of the repository leads to one.
+/// Checks that relative links in Markdown files resolve.
 pub(super) fn links(repo: &Repo) -> Vec<Finding> {
     let mut findings = Vec::new();
     for (path, file) in repo.under("", ".md") {
@@ -38,7 +38,7 @@ pub(super) fn links(repo: &Repo) -> Vec<Finding> {
     findings
 }
 
-/// Gives the targets of inline links that point into the repository, without their anchors.
+/// Returns the targets of inline links that point into the repository, without their anchors.
 fn link_targets(line: &str) -> Vec<&str> {
     let targets = line.split("](").skip(1).filter_map(|rest| rest.split_once(')'));
     targets
@@ -47,7 +47,7 @@ fn link_targets(line: &str) -> Vec<&str> {
         .collect()
 }
 
-/// Gives the path from the root of what `target` means in the file `from`.
+/// Resolves the link `target` in the file `from` to a path relative to the root.
 fn resolve(from: &str, target: &str) -> String {
     let mut parts: Vec<&str> = from.split('/').collect();
     parts.pop();
@@ -63,7 +63,7 @@ fn resolve(from: &str, target: &str) -> String {
     parts.join("/")
 }
 
-/// Every scenario is named in a document, so that who looks for a failure mode finds it.
+/// Checks that every scenario is named in a Markdown file.
 pub(super) fn scenarios(repo: &Repo) -> Vec<Finding> {
     let documents: String = repo.under("", ".md").map(|(_, file)| file.text.as_str()).collect();
     repo.under("scenarios/", ".yaml")
@@ -79,10 +79,11 @@ pub(super) fn scenarios(repo: &Repo) -> Vec<Finding> {
         .collect()
 }
 
-/// The documents whose every row names what proves it.
+/// Documents in which every table row cites its evidence.
 const PROVEN: &[&str] = &["docs/DETERMINISM.md", "docs/DIVERGENCE.md"];
 
-/// Each row of the tables in [`PROVEN`] has an own first cell and names tests or files that exist in its last.
+/// Checks that each table row in [`PROVEN`] has a unique first cell, and cites existing tests or files in its
+/// last cell.
 pub(super) fn proofs(repo: &Repo) -> Vec<Finding> {
     let tests: BTreeSet<&str> = repo.rust().flat_map(|(_, file)| test_names(file.code())).collect();
     let mut findings = Vec::new();
@@ -117,7 +118,7 @@ fn test_names(code: &str) -> impl Iterator<Item = &str> {
         .map(|function| function.name)
 }
 
-/// Gives the rows of all tables with their line numbers, without headings.
+/// Returns the rows of all tables with their line numbers, without headings.
 fn table_rows(text: &str) -> Vec<(usize, Vec<String>)> {
     let mut rows = Vec::new();
     let mut inside = false;

@@ -1,6 +1,6 @@
-//! Just enough of Rust's grammar to tell code from comments and literals, and to find functions and their bodies.
+//! A minimal Rust lexer that separates code from comments and literals, and finds functions.
 //!
-//! This is no parser: it knows tokens and braces. That suffices for rules that look for names, and it cannot fail.
+//! It knows only tokens and brackets. That is enough to search for names, and it cannot fail.
 
 /// Replaces comments and the insides of string and character literals by blanks, keeping every line and column.
 pub(crate) fn blank(text: &str) -> String {
@@ -75,7 +75,7 @@ fn string_end(bytes: &[u8], from: usize) -> usize {
     bytes.len()
 }
 
-/// Gives the end of `r"…"` or `r#"…"#` that starts at `from`, `None` if none does.
+/// Returns the end of `r"…"` or `r#"…"#` that starts at `from`, `None` if none does.
 fn raw_string_end(bytes: &[u8], from: usize) -> Option<usize> {
     let hashes = bytes[from + 1..].iter().take_while(|byte| **byte == b'#').count();
     let open = from + 1 + hashes;
@@ -87,7 +87,7 @@ fn raw_string_end(bytes: &[u8], from: usize) -> Option<usize> {
     Some(length.map_or(bytes.len(), |length| open + 1 + length + close.len()))
 }
 
-/// Tells whether the byte before `at` belongs to a name; the `b` of `br"…"` does not count.
+/// Returns whether the byte before `at` belongs to a name; the `b` of `br"…"` does not count.
 fn follows_name(bytes: &[u8], at: usize) -> bool {
     let Some(before) = at.checked_sub(1).map(|before| bytes[before]) else { return false };
     if before == b'b' {
@@ -96,7 +96,7 @@ fn follows_name(bytes: &[u8], at: usize) -> bool {
     is_name(before)
 }
 
-/// Gives the end of the character literal at `from`, `None` for a lifetime.
+/// Returns the end of the character literal at `from`, `None` for a lifetime.
 fn char_end(bytes: &[u8], from: usize) -> Option<usize> {
     if bytes.get(from + 1) == Some(&b'\\') {
         let rest = bytes.get(from + 3..)?;
@@ -136,12 +136,12 @@ pub(crate) fn find_name(code: &str, name: &str) -> Vec<usize> {
     code.match_indices(name).map(|(at, _)| at).filter(|at| borders(*at)).collect()
 }
 
-/// Gives the line, counted from one, in which the byte `at` stands.
+/// Returns the line, counted from one, in which the byte `at` is.
 pub(crate) fn line_of(text: &str, at: usize) -> usize {
     text[..at].matches('\n').count() + 1
 }
 
-/// Gives the position after the bracket that closes the one at `open` in blanked code.
+/// Returns the position after the bracket that closes the one at `open` in blanked code.
 pub(crate) fn closing(code: &str, open: usize) -> usize {
     let mut depth = 0_usize;
     for (offset, byte) in code.as_bytes()[open..].iter().enumerate() {
@@ -159,7 +159,7 @@ pub(crate) fn closing(code: &str, open: usize) -> usize {
     code.len()
 }
 
-/// Blanks every item under `#[cfg(test)]` in blanked code, for rules about what is shipped.
+/// Blanks every `#[cfg(test)]` item in blanked code.
 pub(crate) fn without_tests(code: &str) -> String {
     let mut out = code.to_owned();
     while let Some(start) = out.find("#[cfg(test)]") {
@@ -178,13 +178,12 @@ pub(crate) fn without_tests(code: &str) -> String {
 
 /// A function found in blanked code.
 pub(crate) struct Function<'a> {
-    /// Its name.
     pub name: &'a str,
     /// The attributes before it, as written.
     pub attributes: &'a str,
-    /// What stands between its braces, and its signature before them.
+    /// The signature and the body.
     pub text: &'a str,
-    /// Where its `fn` stands.
+    /// The byte offset of `fn`.
     pub at: usize,
 }
 
@@ -209,7 +208,7 @@ pub(crate) fn functions(code: &str) -> Vec<Function<'_>> {
     found
 }
 
-/// Gives what stands between the end of the item before a function and its `fn`: visibility and attributes.
+/// Returns the visibility and attributes of the function whose `fn` is at `at`.
 fn attributes_before(code: &str, at: usize) -> &str {
     let start = code[..at].rfind(['}', ';', '{']).map_or(0, |before| before + 1);
     &code[start..at]

@@ -1,14 +1,13 @@
-//! Rules over the text of files, whatever their language.
+//! Rules for text files in any language.
 
 use super::{Finding, Repo};
 use regex::Regex;
 
-/// Above this many lines a file is probably two things.
+/// A longer source file gets a warning.
 const LINES_TO_REVIEW: usize = 600;
-/// Above this many lines a file is refused, unless a program wrote it.
+/// A longer source file is an error, unless it is generated.
 const LINES_MAX: usize = 1_000;
 
-/// Source files stay short enough to be read in one go.
 pub(super) fn sizes(repo: &Repo) -> Vec<Finding> {
     let mut findings = Vec::new();
     for (path, file) in repo.files() {
@@ -28,7 +27,6 @@ pub(super) fn sizes(repo: &Repo) -> Vec<Finding> {
     findings
 }
 
-/// Tells whether a program wrote this text: it says so in its first lines.
 fn is_generated(text: &str) -> bool {
     text.lines().take(5).any(|line| line.contains("@generated"))
 }
@@ -57,10 +55,10 @@ pub(super) fn home_paths(repo: &Repo) -> Vec<Finding> {
     findings
 }
 
-/// Settings that send a build to somebody's own mirror.
+/// Settings that point a build at a private mirror.
 const MIRRORS: &[&str] = &["replace-with", "[registries", "sparse+http", "GOPROXY=http", "index-url"];
 
-/// Builds name no registry but the public ones, which every tool knows by itself.
+/// Checks that build files configure no registry mirror.
 pub(super) fn registry_hosts(repo: &Repo) -> Vec<Finding> {
     let mut findings = Vec::new();
     for (path, file) in repo.files() {

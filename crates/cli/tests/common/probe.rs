@@ -6,7 +6,7 @@ use testkit::{Cli, expect_file};
 /// The password of every test server.
 pub const PASSWORD: &str = "correct-horse";
 
-/// What is said of one server, sickness by sickness.
+/// The probe results for one server in each of its states.
 pub struct Said {
     pub cli: Cli,
     text: String,
@@ -19,7 +19,7 @@ impl Said {
         Self { cli, text: String::new() }
     }
 
-    /// Asks, and notes the answer without what differs from run to run.
+    /// Runs a probe and appends its result, with ports, dates and versions masked.
     pub fn note(&mut self, sickness: &str, words: &[&str]) {
         let ran = self.cli.run([&["probe", "--format", "json"], words].concat());
         assert!(!ran.stdout.contains("horse"), "a password is shown:\n{}", ran.stdout);

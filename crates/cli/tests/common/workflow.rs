@@ -3,13 +3,13 @@
 use serde_json::Value;
 use testkit::{Cli, Ran};
 
-/// The binary in a closed world, in which steps find the programs of this machine.
+/// Returns the binary with the host's `PATH`, which workflow steps need.
 pub fn cli() -> Cli {
     Cli::new(env!("CARGO_BIN_EXE_seaworthy"))
         .with_env("PATH", &std::env::var("PATH").expect("there is a PATH"))
 }
 
-/// Writes a workflow with these lines of its specification, and runs it.
+/// Runs a workflow with this `spec`, and returns the output and the JSON report.
 pub fn run(cli: &Cli, spec: &str, more: &[&str]) -> (Ran, Value) {
     let head = "apiVersion: testworkflows.testkube.io/v1\nkind: TestWorkflow\nmetadata: {name: own}\nspec:\n";
     cli.write("own.yaml", head.to_owned() + spec);
@@ -19,7 +19,7 @@ pub fn run(cli: &Cli, spec: &str, more: &[&str]) -> (Ran, Value) {
     (ran, report)
 }
 
-/// Gives how each step ended, by its name.
+/// Returns the name and outcome of each step.
 pub fn steps(report: &Value) -> Vec<(String, String)> {
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
     let checks = report["chapters"]

@@ -1,8 +1,7 @@
-//! Real clients against `seaworthy up`.
+//! Real Kubernetes clients against `seaworthy up`.
 //!
-//! What each prints is compared with what it printed on a real control plane of 1.36.3: see `clients/`, whose scripts
-//! run against any cluster. Clients come from their package registries, once, into the user's cache. Where that cannot
-//! be done, or a tool is not there, a test says that it is skipped, and why.
+//! The programs in `tests/clients` run against any cluster. Their output is compared with a recording from a
+//! real 1.36.3 control plane.
 
 use crate::common::cli;
 use crate::tools::{install_once, python_with, run_tool, system_program};
@@ -13,10 +12,9 @@ use testkit::{Cli, Running, Unavailable, cache_directory, expect_file};
 const PYTHON_CLIENT: &str = "kubernetes==37.0.3";
 /// The last major version that runs on Node.js 20.
 const NODE_CLIENT: &str = "@kubernetes/client-node@1.4.0";
-/// Where `cargo xtask reference` keeps upstream's own programs.
+/// Where `cargo xtask reference` puts the upstream binaries, relative to the cache directory.
 const UPSTREAM: &str = "reference-1.36.3/bin";
 
-/// Gives the folder of the scripts.
 fn scripts() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/clients")
 }
@@ -28,13 +26,13 @@ fn up<'a>(cli: &'a Cli, arguments: &[&str]) -> Running<'a> {
     running
 }
 
-/// Puts a client into a closed world in which it finds the cluster.
+/// Returns a client in an isolated environment with the cluster's kubeconfig.
 fn client(program: &Path, cluster: &Cli) -> Cli {
     let kubeconfig = cluster.folder().join("ship.yaml");
     Cli::new(program).with_env("KUBECONFIG", &kubeconfig.display().to_string())
 }
 
-/// Compares what a client prints about a cluster with what it printed about a real one.
+/// Compares a client's output with the recording.
 #[track_caller]
 fn sees(client: &Cli, arguments: &[&str], expected: &str) {
     let ran = client.run(arguments);
@@ -55,7 +53,7 @@ fn the_python_client_sees_a_real_cluster() {
     running.end().exits(0);
 }
 
-/// Asks for the version as clients do that verify certificates strictly, Python's among them since 3.13.
+/// Requests `/version` with strict certificate verification, the default since Python 3.13.
 const STRICT: &str = r#"
 import base64, re, ssl, urllib.request
 text = open("ship.yaml").read()
@@ -122,7 +120,7 @@ fn the_javascript_informer_sees_a_real_cluster() {
     let cluster = cli();
     let running = up(&cluster, &[]);
     let client = client(Path::new(&node), &cluster);
-    // Modules are looked for beside the script.
+    // Node.js looks for modules next to the script.
     let script = std::fs::read(scripts().join("informer.mjs")).expect("the script");
     client.write("informer.mjs", script);
     std::os::unix::fs::symlink(folder.join("node_modules"), client.folder().join("node_modules"))

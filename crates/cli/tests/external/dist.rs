@@ -1,13 +1,12 @@
-//! What `cargo xtask dist` packs, used as people use it: away from the checkout, with nothing of this machine.
+//! Tests the tarball and the image that `cargo xtask dist` builds, outside the checkout.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use testkit::Scratch;
 
-/// Who runs the program in containers, as the image says.
 const USER: &str = "65532:65532";
 
-/// Runs a tool of this machine in a folder, and gives what it wrote.
+/// Runs a command that must succeed, and returns its standard output.
 #[track_caller]
 fn tool(folder: &Path, words: &[&str]) -> String {
     let output = Command::new(words[0]).args(&words[1..]).current_dir(folder).output();
@@ -16,10 +15,10 @@ fn tool(folder: &Path, words: &[&str]) -> String {
     String::from_utf8(output.stdout).expect("tools write text")
 }
 
-/// Packs the binary under test into a folder, and gives the paths of the tarball and of the image.
+/// Packages the binary under test, and returns the paths of the tarball and the image.
 fn pack(xtask: &str, folder: &Path) -> [PathBuf; 2] {
     std::fs::create_dir(folder).expect("a folder");
-    // As a release has it: what is for debuggers would be packed for longer than everything else.
+    // Compressing the debug information would take longer than the rest of the test.
     tool(folder, &["strip", "-o", "seaworthy", env!("CARGO_BIN_EXE_seaworthy")]);
     // xtask finds the checkout through this variable, which is set to the package under test.
     let manifest = concat!("CARGO_MANIFEST_DIR=", env!("CARGO_MANIFEST_DIR"), "/../../xtask");

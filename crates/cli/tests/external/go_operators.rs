@@ -88,7 +88,7 @@ fn the_example_has_its_bug_found_and_its_cure_proven() {
 #[test]
 fn a_vendored_module_has_its_gap_closed_and_a_program_that_keeps_failing_is_told_once() {
     let Some(cli) = cli_with_go() else { return };
-    // A stand-in of our own with the one call that does not compile for WASI.
+    // A stub with the one call that does not compile for WASI.
     let module = "github.com/sirupsen/logrus";
     cli.write("go.mod", format!("module failing\ngo 1.24\nrequire {module} v1.9.3\n"));
     cli.write("vendor/modules.txt", format!("# {module} v1.9.3\n## explicit\n{module}\n"));

@@ -18,8 +18,7 @@ use testkit::{Cli, Running};
 /// The oldest kubectl that the sessions, other than `any-version.txt`, are known to pass with.
 const MINOR_MIN: u32 = 33;
 
-/// What sessions may use besides kubectl: `says TEXT COMMAND…` repeats a command until its output holds the text, for
-/// controllers take their time.
+/// Shell functions for sessions. `says TEXT COMMAND…` repeats a command until its output contains the text.
 const SHELL: &str = r#"
 says() {
   local want=$1 out; shift
@@ -32,7 +31,7 @@ says() {
 }
 "#;
 
-/// What differs from run to run, and the word for it.
+/// Patterns that differ between runs, with their placeholders.
 static VARYING: LazyLock<Vec<(Regex, &str)>> = LazyLock::new(|| {
     let rules = [
         (r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?Z", "<time>"),
@@ -42,7 +41,7 @@ static VARYING: LazyLock<Vec<(Regex, &str)>> = LazyLock::new(|| {
         (r"\b10\.\d+\.\d+\.\d+\b", "<ip>"),
         (r"127\.0\.0\.1:\d+", "<address>"),
         (r":3[0-2]\d{3}/", ":<port>/"),
-        // The hash of a pod template and what is drawn for a name.
+        // Pod template hashes and random name suffixes.
         (r"pod-template-hash=[0-9a-z]+", "pod-template-hash=<hash>"),
         (r"-[bcdfghjklmnpqrstvwxz2456789]{8,10}\b", "-<hash>"),
         (r"-[bcdfghjklmnpqrstvwxz2456789]{5}\b", "-<rand>"),
@@ -50,13 +49,13 @@ static VARYING: LazyLock<Vec<(Regex, &str)>> = LazyLock::new(|| {
     rules.map(|(rule, word)| (Regex::new(rule).expect("a rule of this file"), word)).into()
 });
 
-/// Ages, which stand in columns of their own. `250m` is none, but a quarter of a processor: no session lasts minutes.
+/// Matches a column that is an age. `250m` is a CPU quantity instead, because no session lasts minutes.
 static AGE: LazyLock<Regex> = LazyLock::new(|| {
     let rule = r"^(\d+[shdy]|(\d+[smhdy]){2,})( \(x\d+ over \w+\))?$";
     Regex::new(rule).expect("a rule of this file")
 });
 
-/// Replaces what varies; columns keep their order and lose their width, which it may have changed.
+/// Replaces varying values with placeholders, and removes the column padding that depends on them.
 fn normalise(output: &str) -> String {
     let mut text = output.to_owned();
     for (rule, word) in VARYING.iter() {
@@ -73,7 +72,7 @@ fn normalise(output: &str) -> String {
     text.lines().map(line).collect()
 }
 
-/// Plays a session again and compares all of it.
+/// Runs a session and compares its output with the recording.
 fn replay(name: &str, arguments: &[&str]) {
     match kubectls() {
         Ok(found) => match found.last().filter(|kubectl| kubectl.minor >= MINOR_MIN) {

@@ -26,7 +26,7 @@ fn postgresql_says_how_it_is() {
     };
     let (mut said, folder) = (Said::new(), folder());
     let expired = issue(folder.path(), "localhost", -3);
-    // The server insists that nobody else may read its key.
+    // PostgreSQL rejects a key that other users can read.
     let owner = std::process::Command::new("chown").arg("postgres").arg(&expired.key).status();
     let mode = std::process::Command::new("chmod").arg("600").arg(&expired.key).status();
     assert!(owner.is_ok() && mode.is_ok());
@@ -78,7 +78,7 @@ fn postgresql_says_how_it_is() {
     );
     replica.kill();
     said.note("its replica is stopped", &[&plain, GOOD[0], GOOD[1]]);
-    // An ordinary user sees neither who the others are nor the connections that are kept for superusers.
+    // An ordinary user can see neither the other sessions nor the connections reserved for superusers.
     postgres.run(&primary, &format!("create role shop login password '{PASSWORD}'"));
     let shop = at("postgres://shop", &primary, "/postgres?sslmode=disable");
     let clients = postgres.hold(folder.path(), &primary, 6);
@@ -123,11 +123,11 @@ fn mariadb_says_how_it_is() {
     said.is("mariadb");
 }
 
-/// Takes connections by saying nothing.
+/// Opens idle connections.
 fn hold(server: &Server, count: usize) -> Vec<TcpStream> {
     let hold = |_| {
         let mut stream = TcpStream::connect(("127.0.0.1", server.port)).expect("it listens");
-        // A server that greets has counted us.
+        // Once the server sends its greeting, it has counted the connection.
         stream.set_read_timeout(Some(std::time::Duration::from_millis(100))).expect("a time");
         drop(stream.read(&mut [0]));
         stream
@@ -282,7 +282,7 @@ fn nginx_says_how_it_is() {
     said.is("nginx");
 }
 
-/// Gives an address whose queue for new connections is full: those that come are dropped, as behind a firewall.
+/// Returns an address whose accept queue is full, so new connections time out as they do behind a firewall.
 fn full() -> (std::net::SocketAddr, (TcpListener, Vec<TcpStream>)) {
     let listener = TcpListener::bind("127.0.0.1:0").expect("loopback has a free port");
     let address = listener.local_addr().expect("it is bound");

@@ -41,7 +41,7 @@ fn services_answer_and_copies_run_at_once() {
     assert_eq!(names, ["asks", "copies / s 0", "copies / s 1", "copies / m 0", "copies / m 1", "counts"]);
 }
 
-/// A place for podman's images in the test's own folder, with one image.
+/// Configures podman with image storage in the test's directory, and imports a busybox image.
 fn podman(cli: Cli) -> Result<Cli, Unavailable> {
     debian_program(&["podman"])?;
     let busybox = debian_program(&["busybox"])?;

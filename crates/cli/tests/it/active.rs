@@ -13,7 +13,7 @@ fn up<'a>(cluster: &'a Cli, more: &[&str]) -> Running<'a> {
     running
 }
 
-/// Fails unless a namespace is gone that a run named.
+/// Asserts that the namespace named in a run's output has been deleted.
 #[track_caller]
 fn is_gone(cluster: &Cli, said: &str, before: &str) {
     let name =
@@ -29,7 +29,7 @@ fn a_simulated_cluster_does_what_it_must_and_keeps_nothing_of_it() {
     let ran = cluster.run(["check", "--active", "--kubeconfig", "ship.yaml"]);
     assert_eq!(ran.code, Some(0), "{}", ran.transcript());
     let works = ["PASS  active-network", "PASS  active-rollout", "PASS  active-volumes"];
-    // Nobody enforces policies in the simulation, and that is said.
+    // The simulation does not enforce NetworkPolicies, and the report says so.
     for said in works.iter().chain(&["ACTIVE_POLICY_UNKNOWN_HERE", "none of them is"]) {
         assert!(ran.stdout.contains(said), "{said}: {}", ran.transcript());
     }
@@ -45,7 +45,8 @@ fn a_simulated_cluster_does_what_it_must_and_keeps_nothing_of_it() {
 #[test]
 fn what_a_killed_run_left_behind_is_gone_after_the_next() {
     let cluster = seaworthy();
-    // Of one run a namespace and a pod that read a claim elsewhere, of another only such a pod.
+    // One earlier run left a namespace and a pod that reads a PVC in another namespace. A second run left
+    // only such a pod.
     let pod = |run: &str| {
         format!(
             "---\napiVersion: v1\nkind: Pod\nmetadata: {{name: canary-{run}, namespace: default, labels: {{\

@@ -1,4 +1,5 @@
-//! `seaworthy catalog`: every entry sees what is wrong with a cluster, and only that, with no more rights than its roles give.
+//! `seaworthy catalog`: every entry detects its problem without false positives, using only the RBAC
+//! permissions of its roles.
 
 use std::fmt::Write as _;
 use std::path::Path;
@@ -20,7 +21,7 @@ fn entries_see_what_is_wrong_and_only_that() {
     assert_eq!(ran.code, Some(0), "{}", ran.transcript());
 }
 
-/// Gives the rows of the list: name, layer, stage and what is proven.
+/// Returns the name, layer, stage and description of each entry.
 fn entries(cli: &Cli) -> Vec<[String; 4]> {
     let ran = cli.run(["catalog", "list", "--format", "json"]);
     let report: serde_json::Value =
@@ -30,7 +31,7 @@ fn entries(cli: &Cli) -> Vec<[String; 4]> {
     rows.iter().map(|row| [text(row, 0), text(row, 1), text(row, 2), text(row, 3)]).collect()
 }
 
-/// What Testkube's own commands read, and the page for people.
+/// The index is read by Testkube's CLI, and the page is `docs/CATALOG.md`.
 #[test]
 fn the_index_and_the_page_name_every_entry() {
     let cli = seaworthy();

@@ -1,4 +1,4 @@
-//! `seaworthy check` as a user meets it: arguments, sources, formats, exit codes, and that nothing is lost.
+//! `seaworthy check`: arguments, sources, output formats and exit codes.
 
 use crate::common::cli;
 use crate::support::{FakeCluster, json, kubeconfig, well_formed};
@@ -20,7 +20,7 @@ status:
      lastState: {terminated: {exitCode: 1, reason: Error, startedAt: '2026-01-31T09:28:00Z', finishedAt: '2026-01-31T09:29:00Z'}}}
 ";
 
-/// A List of pods, all well.
+/// Returns a List of healthy pods.
 fn pods(count: usize, padding: usize) -> String {
     let annotation = "x".repeat(padding);
     let mut text = String::from("{\"apiVersion\": \"v1\", \"kind\": \"PodList\", \"items\": [");
@@ -39,7 +39,7 @@ fn pods(count: usize, padding: usize) -> String {
     text
 }
 
-/// Checks that a run was refused with this exit code and said all of this.
+/// Asserts that a run fails with this exit code and prints all these messages.
 #[track_caller]
 fn check_refused(cli: &Cli, arguments: &[&str], code: i32, said: &[&str]) {
     let ran = cli.run(arguments);
@@ -215,14 +215,14 @@ fn a_broken_file_is_named_and_the_good_ones_are_judged() {
     let text = ran.exits(1);
     assert!(text.contains("POD_CRASH_LOOP"), "{text}");
     assert!(text.contains("dump/broken.yaml:") && text.contains("(document 1)"), "{text}");
-    // With nothing else to judge, that is all there is to say.
+    // Without other input, the read error is the only output.
     let alone = cli.run(["check", "--manifests", "dump/broken.yaml"]);
     assert!(
         alone.exits(3).contains("dump/broken.yaml:") && !alone.stdout.contains("pod-health"),
         "{}",
         alone.stdout
     );
-    // Where nothing else is wrong, what could not be read decides.
+    // Without findings, the unreadable file determines the exit code.
     cli.write("dump/a.yaml", pods(2, 0));
     let ran = cli.run(["check", "--manifests", "dump", "--only", "pod-health"]);
     let text = ran.exits(3);
@@ -319,7 +319,7 @@ fn a_part_of_a_cluster_is_judged_on_what_it_holds_and_proves_nothing_more() {
     assert!(unread.contains(&"persistentvolumeclaims"), "{unread:?}");
     assert!(!unread.contains(&"leases.node.k8s.io"), "{unread:?}");
     assert_eq!(report["chapters"][0]["checks"][0]["outcome"], "pass", "{report:#}");
-    // What a check needs and nothing was given of was not looked at.
+    // A check whose resources are missing from the input is reported as not checked.
     let ran = cli.run(["check", "-f", "dump", "--only", "route-health"]);
     assert!(ran.exits(3).contains("no Ingresses were given"), "{}", ran.stdout);
 }
@@ -327,7 +327,7 @@ fn a_part_of_a_cluster_is_judged_on_what_it_holds_and_proves_nothing_more() {
 #[test]
 fn lists_of_all_that_a_check_reads_prove_what_it_proves() {
     let cli = cli();
-    // Empty Lists say that there are none.
+    // An empty List means that no such objects exist.
     for check in ["pod-health", "route-health"] {
         for resource in rules::find(check).unwrap().reads {
             let empty = "{\"kind\": \"List\", \"apiVersion\": \"v1\", \"items\": []}";
@@ -494,19 +494,19 @@ fn an_earlier_report_tells_what_is_new_and_what_is_gone() {
         "{text}"
     );
 
-    // It crashes on and on; nobody has to read that again.
+    // More restarts do not make it a new finding.
     cli.write("pod.yaml", CRASHING.replace("restartCount: 40", "restartCount: 90"));
     compare().exits(0);
     cli.write("pod.yaml", CRASHING.replace("exitCode: 1, reason: Error", "exitCode: 137, reason: OOMKilled"));
     let changed = compare();
     assert!(changed.exits(1).contains("1 new, 0 worse, 1 gone; 0 as before"), "{}", changed.stdout);
 
-    // Who looks at another namespace learns nothing of this one.
+    // A check of another namespace does not resolve findings in this one.
     cli.write("both.yaml", CRASHING.replace("shop", "bank").replace("ready: false", "ready: true"));
     let elsewhere = cli.run(["check", "-f", "both.yaml", "-n", "bank", "--baseline", "before.json"]);
     assert!(elsewhere.stdout.contains("0 gone"), "{}", elsewhere.transcript());
 
-    // What was waived counts again when nobody waives it.
+    // A finding counts again when its waiver is removed.
     cli.write("pod.yaml", CRASHING);
     let waived =
         ["check", "-f", "pod.yaml", "--waive", "POD_CRASH_LOOP=later", "--save-baseline", "waived.json"];

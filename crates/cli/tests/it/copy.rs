@@ -1,4 +1,4 @@
-//! `seaworthy copy`: taken from one cluster, put under other names, loaded into another, compared.
+//! `seaworthy copy`: taking, anonymizing, loading and comparing copies.
 
 use testkit::{Cli, Running};
 
@@ -113,7 +113,7 @@ fn what_is_wrong_with_a_copy_is_said() {
     assert!(!cli.folder().join("x.tar.gz").exists());
 }
 
-/// Gives the codes of all findings in a report, each with how bad it is.
+/// Returns the code and severity of each finding in a report.
 fn codes(ran: &testkit::Ran) -> Vec<String> {
     let report: serde_json::Value = serde_json::from_str(&ran.stdout).expect("JSON");
     let list = |value: &serde_json::Value, field: &str| value[field].as_array().cloned().unwrap_or_default();

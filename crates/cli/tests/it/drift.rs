@@ -1,4 +1,4 @@
-//! What changes, as a user meets it: `drift`, where a live cluster and files give the same answer, and `check --watch`.
+//! `seaworthy drift`, which must give the same result for a live cluster and for files, and `check --watch`.
 
 use serde_json::Value;
 use std::collections::BTreeSet;
@@ -34,7 +34,7 @@ kind: ServiceAccount
 metadata: {name: reader, namespace: default}
 ";
 
-/// Gives what was found, but for who wrote it, which files without managed fields do not say.
+/// Returns the findings without the field manager, which is unknown for files without `managedFields`.
 fn found(report: &Value) -> BTreeSet<String> {
     let findings = report["chapters"][0]["checks"][0]["findings"].as_array().expect("a check with findings");
     let fields = |finding: &Value| {
@@ -71,7 +71,7 @@ fn a_live_cluster_and_files_give_the_same_answer() {
     assert!(same.exits(0).contains("PROVEN"), "{}", same.transcript());
     assert!(!live["notes"].to_string().contains("does not say"), "the server was asked: {}", live["notes"]);
 
-    // A List with two ServiceAccounts is all there is of them.
+    // A List of ServiceAccounts is taken as complete.
     let accounts = "---\nkind: ServiceAccountList\napiVersion: v1\nitems: []\n";
     cli.write("running.yaml", cli.read("running.yaml") + accounts);
     let files = cli.run(["drift", "declared.yaml", "--manifests", "running.yaml", "--format", "json"]);
@@ -100,7 +100,7 @@ fn what_is_missing_is_said() {
         assert_eq!(ran.code, Some(code), "{}", ran.transcript());
         assert!(ran.stderr.contains(said), "{said:?} is not in:\n{}", ran.stderr);
     }
-    // Files that hold no ServiceAccount do not say that there is none.
+    // Files without any ServiceAccount do not prove that none exists.
     cli.write("declared.yaml", "kind: ServiceAccount\napiVersion: v1\nmetadata: {name: a, namespace: b}\n");
     let ran = cli.run(["drift", "declared.yaml", "--manifests", "a.yaml"]);
     assert!(ran.exits(3).contains("serviceaccounts could not be read"), "{}", ran.transcript());

@@ -1,4 +1,4 @@
-//! `seaworthy up` on what was exported from a cluster: everything is there as it was, and stays so.
+//! `seaworthy up` on a cluster dump: all objects keep their exported state.
 
 use crate::common::cli;
 use crate::support::json;
@@ -16,7 +16,7 @@ fn up<'a>(cli: &'a Cli, arguments: &[&str]) -> Running<'a> {
     running
 }
 
-/// Reads what a cluster held at its end from its folder of state: objects by resource and full name.
+/// Reads the objects in a state directory, by resource and full name.
 fn held(cli: &Cli, folder: &str) -> BTreeMap<(String, String), Value> {
     let mut objects = BTreeMap::new();
     let (first, changes) = (cli.read(&format!("{folder}/objects")), cli.read(&format!("{folder}/changes")));
@@ -69,7 +69,7 @@ fn what_was_exported_is_there_as_it_was_and_stays_so() {
     let cli = cli();
     cli.write("dump.yaml", DUMP);
     let running = up(&cli, &["--manifests", "dump.yaml", "--state", "state", "--speed", "100x"]);
-    // Three minutes of its time pass before the crashing container starts once more.
+    // The crashing container restarts after three simulated minutes.
     let crashing = ("pods".to_owned(), "shop/crashing".to_owned());
     let restarts = |held: &BTreeMap<_, Value>| {
         held[&crashing]["status"]["containerStatuses"][0]["restartCount"].as_i64()
@@ -114,7 +114,7 @@ fn what_was_exported_is_there_as_it_was_and_stays_so() {
     assert_eq!(attachment["status"]["attached"], false);
 }
 
-/// Gives the findings of a report, by code and object.
+/// Returns the findings of a report, by code and object.
 fn findings(report: &Value) -> BTreeSet<String> {
     let chapters = report["chapters"].as_array().into_iter().flatten();
     let checks = chapters.flat_map(|chapter| chapter["checks"].as_array().into_iter().flatten());

@@ -1,4 +1,4 @@
-//! From a search to a bug's folder, and back into its past.
+//! `seaworthy explore`: from a search to a bug directory, and replaying it.
 
 use crate::common;
 use crate::support::json;
@@ -17,7 +17,7 @@ fn run(cli: &Cli, line: &str, code: i32) -> String {
     ran.stdout + &ran.stderr
 }
 
-/// Gives what a search has done, without how long it took.
+/// Returns the progress of a search, without timings.
 fn progress(cli: &Cli, folder: &str) -> serde_json::Value {
     let mut progress = json(&cli.read(&format!("{folder}/search.json")));
     progress["seconds"].take();

@@ -1,6 +1,6 @@
-//! What `simulate --format json` says of a run.
+//! Reads the output of `simulate --format json`.
 
-/// Gives a figure of one run of `simulate --format json`.
+/// Returns a measurement of one run.
 #[track_caller]
 pub fn figure(run: &serde_json::Value, name: &str) -> f64 {
     let figures = run["figures"].as_array().expect("figures");

@@ -5,7 +5,7 @@ use testkit::Cli;
 
 const INPUTS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/inputs");
 
-/// Checks some inputs together, and gives the findings and the verdict.
+/// Checks some inputs together, and returns the findings and the verdict.
 fn check(names: &str) -> String {
     let paths: Vec<String> = names.split(',').map(|name| format!("{INPUTS}/{name}")).collect();
     let cli = Cli::new(env!("CARGO_BIN_EXE_seaworthy"));

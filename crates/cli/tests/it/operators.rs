@@ -3,7 +3,7 @@
 use crate::common::cli;
 use object::{value, yaml};
 
-/// The manifests of an operator as people have them.
+/// The manifests of a typical kubebuilder operator.
 const CONFIG: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../examples/go-operator/config");
 
 #[test]
@@ -23,7 +23,7 @@ fn a_scenario_comes_of_manifests_and_wants_its_program() {
     ] {
         assert!(text.contains(part), "{part} is missing:\n{text}");
     }
-    // It is read whole, up to the program that nobody has built.
+    // The scenario is valid; only its program has not been built.
     let said = cli.run(["simulate", "scenario.yaml", "--seeds", "1"]);
     said.exits(2);
     assert!(
@@ -31,7 +31,7 @@ fn a_scenario_comes_of_manifests_and_wants_its_program() {
         "{}",
         said.transcript()
     );
-    // Nothing that is there is written over.
+    // Existing files are not overwritten.
     let again = cli.run(["guest", "new", CONFIG]);
     again.exits(2);
     assert!(again.transcript().contains("scenario.yaml is there already"));

@@ -123,7 +123,7 @@ fn a_load_is_compared_with_an_earlier_one() {
     assert_eq!(ran.code, Some(0), "{}", ran.transcript());
     let mut report: serde_json::Value = serde_json::from_str(&cli.read("now.json")).expect("JSON");
     assert!(server.requests().len() > 800, "{} requests came", server.requests().len());
-    // As if it had been a hundred times as fast before.
+    // Make the earlier run a hundred times faster.
     for series in report["chapters"][1]["charts"][0]["series"].as_array_mut().expect("a chart") {
         for point in series["points"].as_array_mut().expect("points") {
             point[1] = (point[1].as_f64().expect("a time") / 100.0).into();

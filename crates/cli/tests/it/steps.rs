@@ -1,4 +1,4 @@
-//! `seaworthy steps`: what a cluster is told to do, step by step.
+//! `seaworthy steps` against a simulated cluster.
 
 use testkit::{Cli, Running};
 

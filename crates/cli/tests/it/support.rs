@@ -19,7 +19,7 @@ pub fn kubeconfig(url: &str) -> String {
     )
 }
 
-/// Fails unless a text is well-formed XML as far as its tags go: each that is opened is closed, in order.
+/// Asserts that the XML tags of a JUnit report are balanced.
 #[track_caller]
 pub fn well_formed(text: &str) {
     let mut open: Vec<&str> = Vec::new();
@@ -58,7 +58,7 @@ impl FakeCluster {
         self.server.url()
     }
 
-    /// Gives how many pages of pods were asked for.
+    /// Returns how many pages of pods were requested.
     pub fn pages_of_pods(&self) -> usize {
         self.pages.load(Ordering::SeqCst)
     }

@@ -64,7 +64,8 @@ fn a_fault_that_is_left_out_is_not_found() {
 fn a_cluster_that_is_there_is_validated_and_tried_on_a_copy() {
     let cli = cli();
     cli.write("dump/all.yaml", include_str!("../fixtures/small-cluster.yaml"));
-    // Most kinds are missing from the dump, so that the checks could not look at everything; findings count before.
+    // Most kinds are missing from the dump, so some checks are incomplete. Findings take precedence in the
+    // exit code.
     let report = json(cli.run(["trial", "-f", "dump", "--format", "json"]).exits(1));
     let found = chapter(&report, "validate")["checks"][0]["findings"][0]["code"].as_str();
     assert_eq!(found, Some("POD_CRASH_LOOP"));
@@ -73,7 +74,7 @@ fn a_cluster_that_is_there_is_validated_and_tried_on_a_copy() {
     assert!(prose.contains("version, 1.35, is that of its newest kubelet"), "{prose}");
     assert!(prose.contains("Deployment shop/web was scaled from 2 to 4 replicas"), "{prose}");
     assert!(prose.contains("1 object was left out") && prose.contains("Gadget (example.com/v1)"), "{prose}");
-    // 1.35 has the gate off by default: two pods are there, and two more are made three times.
+    // In 1.35 the gate is off by default: two pods exist, and two more are created three times.
     assert_eq!(withstand["figures"][0]["value"], 8.0);
     assert_eq!(withstand["figures"][1]["value"], 4.0);
     let codes: Vec<(&str, &str)> = withstand["findings"]
@@ -117,7 +118,7 @@ spec:
 
 #[test]
 fn what_was_not_exported_is_not_taken_for_gone() {
-    // Neither the Deployment nor the node was exported: the pods' owner's owner and their node are missing.
+    // The dump has neither the Deployment nor the node of the pods.
     let whole = include_str!("../fixtures/small-cluster.yaml");
     let is_kept =
         |document: &&str| !document.contains("kind: Deployment\n") && !document.contains("kind: Node\n");
@@ -223,7 +224,7 @@ fn an_upgrade_is_rehearsed_by_a_plan_that_can_be_edited() {
     }
 }
 
-/// Gives what an upgrade from 1.36 to 1.37 is held up by: codes with the names of objects.
+/// Returns the findings that block an upgrade from 1.36 to 1.37, as code and object name.
 fn causes(cli: &testkit::Cli) -> BTreeSet<String> {
     let arguments =
         ["rehearse", "--from", "1.36", "--to", "1.37", "--controllers", "model", "--manifests", "dump"];
@@ -254,7 +255,8 @@ fn causes_of_failed_upgrades_are_found_and_what_is_like_them_is_left_alone() {
     ];
     assert_eq!(found.iter().map(String::as_str).collect::<Vec<_>>(), wanted);
 
-    // A webhook that must be asked before pods are made has its only pod on the first node: then nothing comes back.
+    // The only pod of a mandatory pod admission webhook is on the first node, so no evicted pod can be
+    // recreated.
     let webhook = "\
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingWebhookConfiguration

@@ -1,4 +1,4 @@
-//! `seaworthy up` as its users start it: the built binary, and clients that find it by its kubeconfig.
+//! `seaworthy up`, with clients that connect through its kubeconfig.
 
 use testkit::{Cli, Running};
 
@@ -6,9 +6,9 @@ fn cli() -> Cli {
     Cli::new(env!("CARGO_BIN_EXE_seaworthy"))
 }
 
-/// Starts a cluster on a free port; it answers when the kubeconfig is there.
+/// Starts a cluster on a free port. It is ready when the kubeconfig exists.
 fn up<'a>(cli: &'a Cli, arguments: &[&str]) -> Running<'a> {
-    // One of an earlier cluster would be there at once.
+    // The kubeconfig of an earlier cluster would end the wait too soon.
     drop(std::fs::remove_file(cli.folder().join("ship.yaml")));
     let own = ["up", "--listen", "127.0.0.1:0", "--kubeconfig", "ship.yaml"];
     let mut running = cli.begin(own.iter().chain(arguments));
@@ -16,7 +16,7 @@ fn up<'a>(cli: &'a Cli, arguments: &[&str]) -> Running<'a> {
     running
 }
 
-/// Gives what a bad command line is answered.
+/// Returns the error message for an invalid command line.
 fn refused(arguments: &[&str]) -> String {
     let cli = cli();
     cli.write("bad-tokens", "admintoken,admin,admin\nhalf\n");
@@ -44,7 +44,7 @@ fn another_command_finds_the_cluster_by_its_kubeconfig() {
     assert!(said.ends_with("stopped\n"), "{said}");
 }
 
-/// What a staging cluster is for: the plan's own commands upgrade it, and the first thing that goes wrong stops it.
+/// On a staging cluster, the plan's own commands perform the upgrade, and the first failure stops it.
 #[test]
 fn a_plan_is_carried_out_on_a_cluster_that_runs() {
     let cli = cli();

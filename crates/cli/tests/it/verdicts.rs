@@ -112,7 +112,7 @@ fn a_copy_that_is_left_alone_for_a_day_has_no_new_finding() {
     assert_eq!(new.concat(), [""; 0]);
 }
 
-/// Serves a fixture after an hour of its time, and runs a command against it.
+/// Serves a fixture after one simulated hour, and runs a command against it.
 fn served(fixture: &str, up_args: &[&str], steps: &str, command: &[&str]) -> testkit::Ran {
     let cli = Cli::new(env!("CARGO_BIN_EXE_seaworthy"));
     cli.write("steps.yaml", format!("apiVersion: seaworthy.dev/v1alpha1\nkind: Steps\nsteps:\n{steps}"));

@@ -1,4 +1,4 @@
-//! `seaworthy workflow`: steps run as Testkube's documentation says, and what could not run is never passed.
+//! `seaworthy workflow`: steps run as Testkube documents, and a step that could not run never passes.
 
 use crate::common::workflow::{cli, expect, run};
 use std::path::{Path, PathBuf};
@@ -68,7 +68,7 @@ fn conditions_retries_and_reversed_steps_are_kept_to() {
     expect(&report, &wanted);
 }
 
-/// What could not run says nothing: it is neither passed nor failed, whatever the script makes of it.
+/// A step that could not run is an error, whatever the exit code of its script.
 #[test]
 fn what_could_not_run_is_an_error() {
     let cli = cli();
@@ -131,7 +131,7 @@ spec:
     assert_eq!(ran.code, Some(2), "{}", ran.transcript());
 }
 
-/// Public workflows of Testkube's own tests, those that need a shell and nothing else.
+/// Runs the workflows from Testkube's own test suite that need only a shell.
 #[test]
 fn public_workflows_end_as_their_authors_say() {
     let Some(shared) = testkit::shared_data("testkube") else { return };

@@ -1,4 +1,5 @@
-//! The built binary in a closed world: its own home, its own folder, nothing of the caller's environment.
+//! Runs a program in isolation: with its own home and working directory, and none of the caller's
+//! environment.
 
 use crate::Scratch;
 use std::ffi::OsStr;
@@ -9,10 +10,9 @@ use std::sync::{Arc, Mutex};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
-/// How long a program may run unless the test says otherwise.
 const TIMEOUT_SECONDS: u64 = 120;
 
-/// A program and the folder in which it runs.
+/// A program with a temporary working directory, which is kept between runs.
 #[derive(Debug)]
 pub struct Cli {
     program: PathBuf,
@@ -22,19 +22,18 @@ pub struct Cli {
     timeout: Duration,
 }
 
-/// What one run of the program gave.
+/// The result of one run.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Ran {
-    /// The exit code; `None` if a signal ended it.
+    /// `None` if a signal killed the program.
     pub code: Option<i32>,
-    /// What it wrote to its standard output, with the names of the test's folders replaced.
+    /// The test's directories are replaced with `[FOLDER]`, `[HOME]` and `[TMP]`, also in `stderr`.
     pub stdout: String,
-    /// What it wrote to its standard error, likewise.
     pub stderr: String,
 }
 
 impl Cli {
-    /// Makes a closed world for a program: `Cli::new(env!("CARGO_BIN_EXE_seaworthy"))`.
+    /// For example `Cli::new(env!("CARGO_BIN_EXE_seaworthy"))`.
     pub fn new(program: impl AsRef<Path>) -> Self {
         let cli = Self {
             program: program.as_ref().to_owned(),
@@ -50,59 +49,49 @@ impl Cli {
         cli
     }
 
-    /// Sets a variable for the runs that follow.
     #[must_use]
     pub fn with_env(mut self, name: &str, value: &str) -> Self {
         self.environment.push((name.to_owned(), value.to_owned()));
         self
     }
 
-    /// Gives the runs that follow this as their standard input.
+    /// Sets the standard input of later runs.
     #[must_use]
     pub fn with_input(mut self, input: impl Into<Vec<u8>>) -> Self {
         self.input = input.into();
         self
     }
 
-    /// Lets the runs that follow take this long.
     #[must_use]
     pub fn with_timeout(mut self, timeout: Duration) -> Self {
         self.timeout = timeout;
         self
     }
 
-    /// Gives the folder in which the program runs.
+    /// Returns the working directory.
     pub fn folder(&self) -> PathBuf {
         self.scratch.path().join("work")
     }
 
-    /// Writes a file into the folder in which the program runs.
+    /// Writes a file in the working directory.
     pub fn write(&self, name: &str, content: impl AsRef<[u8]>) -> PathBuf {
         self.scratch.write(&format!("work/{name}"), content)
     }
 
-    /// Reads a file of the folder in which the program runs.
-    ///
-    /// # Panics
-    ///
-    /// Panics if there is no such file.
+    /// Reads a file in the working directory. Panics if it does not exist.
     pub fn read(&self, name: &str) -> String {
         let path = self.folder().join(name);
         std::fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
     }
 
-    /// Runs the program and waits for its end.
-    ///
-    /// # Panics
-    ///
-    /// Panics if the program cannot be started or runs for too long.
+    /// Runs the program to completion. Panics if it cannot be started or times out.
     pub fn run<A: AsRef<OsStr>>(&self, arguments: impl IntoIterator<Item = A>) -> Ran {
         let mut child = self.start(arguments);
         let (mut stdin, stdout, stderr) = (child.stdin.take(), child.stdout.take(), child.stderr.take());
-        // All three pipes are served at once, or a full one would stop the program.
+        // All three pipes are handled concurrently, because a full one would block the program.
         std::thread::scope(|scope| {
             scope.spawn(move || {
-                // A program may end without reading what it was given.
+                // The program may exit without reading its input.
                 stdin.take().map(|mut pipe| pipe.write_all(&self.input))
             });
             let stdout = scope.spawn(move || read_all(stdout));
@@ -115,14 +104,10 @@ impl Cli {
         })
     }
 
-    /// Starts the program and lets it go on while the test does something else.
-    ///
-    /// # Panics
-    ///
-    /// Panics if the program cannot be started.
+    /// Starts the program in the background.
     pub fn begin<A: AsRef<OsStr>>(&self, arguments: impl IntoIterator<Item = A>) -> Running<'_> {
         let mut child = self.start(arguments);
-        // Whether the program reads it shows in what it does.
+        // The program may exit without reading its input.
         drop(child.stdin.take().map(|mut input| input.write_all(&self.input)));
         let (stdout, stderr) = (child.stdout.take(), child.stderr.take());
         Running { cli: self, child: Some(child), pipes: [Pipe::read(stdout), Pipe::read(stderr)] }
@@ -168,7 +153,7 @@ impl Cli {
         }
     }
 
-    /// Replaces the names of the test's folders, which differ from run to run.
+    /// Replaces the names of the test's directories, which differ from run to run.
     fn normalise(&self, text: &str) -> String {
         let folder = |name: &str| self.scratch.path().join(name).display().to_string();
         text.replace(&folder("work"), "[FOLDER]")
@@ -177,7 +162,7 @@ impl Cli {
     }
 }
 
-/// A program that goes on until the test ends it; dropping this kills it.
+/// A program that runs in the background. Dropping it kills the program.
 #[derive(Debug)]
 pub struct Running<'a> {
     cli: &'a Cli,
@@ -185,7 +170,7 @@ pub struct Running<'a> {
     pipes: [Pipe; 2],
 }
 
-/// What a program has written so far, and who reads on.
+/// The output so far, and the thread that reads it.
 #[derive(Debug)]
 struct Pipe {
     written: Arc<Mutex<Vec<u8>>>,
@@ -198,7 +183,7 @@ impl Pipe {
         let into = written.clone();
         let reader = std::thread::spawn(move || {
             let (mut pipe, mut part) = (pipe, [0; 4096]);
-            // A pipe that breaks ends like one that is closed.
+            // A read error counts as the end of the output.
             while let Some(Ok(count @ 1..)) = pipe.as_mut().map(|pipe| pipe.read(&mut part)) {
                 into.lock().expect("nobody panics with it").extend_from_slice(&part[..count]);
             }
@@ -212,21 +197,14 @@ impl Pipe {
 }
 
 impl Running<'_> {
-    /// Waits until the program has written a file into its folder, and gives its content.
-    ///
-    /// # Panics
-    ///
-    /// Panics if the program ends before, or takes too long.
+    /// Waits for a non-empty file in the working directory, and returns its content. Panics if the program
+    /// exits first or times out.
     pub fn writes(&mut self, name: &str) -> String {
         let file = self.cli.folder().join(name);
         self.wait_for(name, |_| std::fs::read_to_string(&file).ok().filter(|text| !text.is_empty()))
     }
 
-    /// Waits until the program has written words to its standard output.
-    ///
-    /// # Panics
-    ///
-    /// Panics if the program ends before, or takes too long.
+    /// Waits until the standard output contains `words`. Panics if the program exits first or times out.
     pub fn says(&mut self, words: &str) {
         self.wait_for(words, |running| running.pipes[0].text().contains(words).then_some(()));
     }
@@ -245,14 +223,10 @@ impl Running<'_> {
         }
     }
 
-    /// Asks the program to end, by SIGTERM, and waits until it has.
-    ///
-    /// # Panics
-    ///
-    /// Panics if it does not end.
+    /// Sends SIGTERM and waits for the program to exit. Panics on timeout.
     pub fn end(mut self) -> Ran {
         let mut child = self.child.take().expect("it is ended once");
-        // The standard library sends no signals but SIGKILL.
+        // The standard library can only send SIGKILL.
         let sent = Command::new("kill").args(["-TERM", &child.id().to_string()]).status();
         assert!(sent.is_ok_and(|status| status.success()), "the program has ended by itself");
         let code = self.cli.wait(&mut child);
@@ -276,15 +250,14 @@ impl Drop for Running<'_> {
 fn read_all(pipe: Option<impl Read>) -> Vec<u8> {
     let mut bytes = Vec::new();
     if let Some(mut pipe) = pipe {
-        // A pipe that breaks ends like one that is closed.
+        // A read error counts as the end of the output.
         let _ = pipe.read_to_end(&mut bytes);
     }
     bytes
 }
 
 impl Ran {
-    /// Gives everything as one text, for tests that compare text: the output, the errors, and an exit code that is
-    /// not 0.
+    /// Returns the standard output, the standard error and a non-zero exit code as one text.
     pub fn transcript(&self) -> String {
         let mut text = self.stdout.clone();
         if !self.stderr.is_empty() {
@@ -299,11 +272,7 @@ impl Ran {
         text
     }
 
-    /// Gives the standard output of a run that must have ended with `code`.
-    ///
-    /// # Panics
-    ///
-    /// Panics with everything the program wrote if it ended otherwise.
+    /// Asserts the exit code and returns the standard output.
     #[track_caller]
     pub fn exits(&self, code: i32) -> &str {
         assert_eq!(self.code, Some(code), "the program wrote:\n{}", self.transcript());

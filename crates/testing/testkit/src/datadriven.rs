@@ -1,16 +1,16 @@
-//! Tests as text: files of commands, what they are given, and what they must answer.
+//! Data-driven tests: text files of commands with their input and expected output.
 //!
 //! ```text
-//! # A comment stands before a case.
+//! # A comment comes before a case.
 //! patch kind=merge at="spec.replicas"
 //! {"replicas": 3}
 //! ----
 //! {"replicas":3}
 //! ```
 //!
-//! A case is a command line, its input up to a line `----`, and the expected output up to an empty line or the end of
-//! the file. Output that has empty lines itself stands between two lines `----` and two more. With `UPDATE_EXPECT=1`
-//! in the environment the files are rewritten with what came out, to be read as a difference before it is committed.
+//! A case is a command line, the input up to a line `----`, and the expected output up to an empty line or
+//! the end of the file. Output that contains empty lines is enclosed in two pairs of `----` lines.
+//! `UPDATE_EXPECT=1` rewrites the files with the actual output; review the diff before you commit it.
 
 use similar::TextDiff;
 use std::collections::BTreeSet;
@@ -27,7 +27,7 @@ pub struct Case {
     pub command: String,
     /// Everything between the command line and the separator, with its line ends.
     pub input: String,
-    /// Where the command line stands, for messages: `file:line`.
+    /// The position of the command line, as `file:line`.
     pub at: String,
     arguments: Vec<(String, Option<String>)>,
     expected: String,
@@ -36,36 +36,28 @@ pub struct Case {
 }
 
 impl Case {
-    /// Gives the value of `key=value`, if it was given.
+    /// Returns the value of `key=value`, if it was given.
     pub fn text(&self, key: &str) -> Option<&str> {
         self.arguments.iter().find(|(name, _)| name == key)?.1.as_deref()
     }
 
-    /// Tells whether `word` was given, with or without a value.
+    /// Returns whether `word` was given, with or without a value.
     pub fn has(&self, word: &str) -> bool {
         self.arguments.iter().any(|(name, _)| name == word)
     }
 
-    /// Gives the words without a value, in their order.
+    /// Returns the words without a value, in their order.
     pub fn words(&self) -> impl Iterator<Item = &str> {
         self.arguments.iter().filter(|(_, value)| value.is_none()).map(|(name, _)| name.as_str())
     }
 
-    /// Reads the value of `key=value` as a number or anything else that is parsed from text.
-    ///
-    /// # Panics
-    ///
-    /// Panics if the value was given and does not parse: the file is wrong.
+    /// Parses the value of `key=value`. Panics if it is present but invalid.
     pub fn number<T: FromStr>(&self, key: &str) -> Option<T> {
         let text = self.text(key)?;
         Some(text.parse().unwrap_or_else(|_| panic!("{}: {key}={text} is no such value", self.at)))
     }
 
-    /// Ends the test because the file uses a command that the test does not have.
-    ///
-    /// # Panics
-    ///
-    /// Always.
+    /// Fails the test because it does not support this command.
     pub fn unknown(&self) -> ! {
         panic!("{}: there is no command {:?}", self.at, self.command)
     }
@@ -80,12 +72,12 @@ pub struct DataFile {
     cases: Vec<Case>,
 }
 
-/// Tells whether the files of expectations are to be rewritten.
+/// Returns whether expected output is to be rewritten.
 fn rewrites() -> bool {
     std::env::var_os("UPDATE_EXPECT").is_some_and(|value| value == "1")
 }
 
-/// Tells whether who runs the tests asks to see more of something: `SHOW` is a part of its name.
+/// Returns whether the variable `SHOW` is a substring of `name`, which requests verbose output for that test.
 pub fn shows(name: &str) -> bool {
     std::env::var("SHOW").is_ok_and(|wanted| !wanted.is_empty() && name.contains(&wanted))
 }
@@ -95,11 +87,7 @@ fn difference(expected: &str, actual: &str) -> String {
     TextDiff::from_lines(expected, actual).unified_diff().header("expected", "actual").to_string()
 }
 
-/// Compares a whole output with a file below the crate, or rewrites the file when asked to.
-///
-/// # Panics
-///
-/// Panics with the difference if there is one.
+/// Asserts that `actual` equals a file relative to the crate. `UPDATE_EXPECT=1` rewrites the file instead.
 #[track_caller]
 pub fn expect_file(manifest_dir: &str, name: &str, actual: &str) {
     let path = Path::new(manifest_dir).join(name);
@@ -120,14 +108,11 @@ pub fn expect_file(manifest_dir: &str, name: &str, actual: &str) {
     );
 }
 
-/// Runs `test` on each file `*.txt` of a folder, in the order of their names.
+/// Runs `test` on each `*.txt` file of a directory, in name order.
 ///
-/// `manifest_dir` is `env!("CARGO_MANIFEST_DIR")` of the caller. Whatever lasts from case to case of one file is made
-/// in `test`, which then calls [`DataFile::check`].
-///
-/// # Panics
-///
-/// Panics if there is no file: a folder that was moved must not be a test that passes.
+/// `manifest_dir` is the caller's `env!("CARGO_MANIFEST_DIR")`. `test` sets up the state that the cases of
+/// one file share, and then calls [`DataFile::check`]. Panics if there are no files, so that a moved
+/// directory does not pass silently.
 pub fn each_file(manifest_dir: &str, folder: &str, mut test: impl FnMut(&DataFile)) {
     each_text(manifest_dir, folder, "txt", |name, text| {
         let path = Path::new(manifest_dir).join(name);
@@ -137,12 +122,8 @@ pub fn each_file(manifest_dir: &str, folder: &str, mut test: impl FnMut(&DataFil
     });
 }
 
-/// Runs `test` on the name below the crate and the text of each file of a folder that has an extension, in the order
-/// of their names.
-///
-/// # Panics
-///
-/// Panics if there is no such file: a folder that was moved must not be a test that passes.
+/// Runs `test` on the crate-relative path and the text of each file with this extension, in name order.
+/// Panics if there are no such files.
 pub fn each_text(manifest_dir: &str, folder: &str, extension: &str, mut test: impl FnMut(&str, &str)) {
     let folder = Path::new(manifest_dir).join(folder);
     let listed = std::fs::read_dir(&folder).unwrap_or_else(|error| panic!("{}: {error}", folder.display()));
@@ -159,9 +140,7 @@ pub fn each_text(manifest_dir: &str, folder: &str, extension: &str, mut test: im
 }
 
 impl DataFile {
-    /// Reads cases from text; `name` is used in messages.
-    ///
-    /// Fails with a place and a reason if the text has no case or one without a separator.
+    /// Parses the cases of a file. `name` is used in messages.
     pub fn parse(name: &str, text: &str) -> Result<Self, String> {
         let lines: Vec<&str> = text.lines().collect();
         let mut cases = Vec::new();
@@ -181,21 +160,17 @@ impl DataFile {
         Ok(Self { name: name.to_owned(), path: None, text: text.to_owned(), cases })
     }
 
-    /// Gives the file's path from its crate.
+    /// Returns the path relative to the crate.
     pub fn name(&self) -> &str {
         &self.name
     }
 
-    /// Gives the file's cases in their order.
     pub fn cases(&self) -> &[Case] {
         &self.cases
     }
 
-    /// Answers every case and compares all answers with what is expected, or rewrites the file when asked to.
-    ///
-    /// # Panics
-    ///
-    /// Panics with every difference if there is one.
+    /// Runs every case and panics with all differences from the expected output. `UPDATE_EXPECT=1` rewrites
+    /// the file instead.
     pub fn check(&self, mut answer: impl FnMut(&Case) -> String) {
         let answers: Vec<String> = self.cases.iter().map(|case| ended(answer(case))).collect();
         for (case, answer) in self.cases.iter().zip(&answers) {
@@ -229,7 +204,7 @@ impl DataFile {
         );
     }
 
-    /// Gives the file's text with these answers in place of the expected ones; everything else stays as it is.
+    /// Returns the file's text with the expected output of each case replaced.
     fn with_answers(&self, answers: &[String]) -> String {
         let lines: Vec<&str> = self.text.lines().collect();
         let mut out = String::new();
@@ -257,7 +232,7 @@ fn copy(out: &mut String, lines: &[&str]) {
     }
 }
 
-/// Ends the last line of a text that has one.
+/// Adds a missing final newline.
 fn ended(mut text: String) -> String {
     if !text.is_empty() && !text.ends_with('\n') {
         text.push('\n');
@@ -276,7 +251,7 @@ fn parse_case(name: &str, lines: &[&str], start: usize) -> Result<Case, String> 
     };
     let input = joined(&rest[..separator]);
     let output = &rest[separator + 1..];
-    // A second separator at once opens an output that may hold empty lines; two more close it.
+    // A doubled separator opens output that may contain empty lines, and another pair closes it.
     let (expected, used) = if output.first() == Some(&SEPARATOR) {
         let body = &output[1..];
         let end = body
@@ -298,7 +273,7 @@ fn joined(lines: &[&str]) -> String {
 
 type Words = Vec<(String, Option<String>)>;
 
-/// Splits a command line into words and `key=value`; a value with blanks stands in double quotes.
+/// Splits a command line into words and `key=value` pairs. A value with spaces is in double quotes.
 fn parse_words(line: &str) -> Result<Words, String> {
     let mut words = Vec::new();
     let mut rest = line.trim_start();

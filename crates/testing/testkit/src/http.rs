@@ -1,4 +1,4 @@
-//! A server of a test's own on the loopback, which answers as the test says.
+//! A mock HTTP server on loopback.
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};
@@ -10,72 +10,64 @@ use std::time::Duration;
 /// How long a client may take to send its request.
 const READ_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// A request as it came in; these servers read no bodies.
+/// A request that the server received.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct HttpRequest {
-    /// The method.
     pub method: String,
     /// The path with its query.
     pub target: String,
     /// The headers, names in lower case.
     pub headers: Vec<(String, String)>,
-    /// The body.
     pub body: String,
 }
 
 impl HttpRequest {
-    /// Gives the path without its query.
+    /// Returns the path without its query.
     pub fn path(&self) -> &str {
         self.target.split('?').next().unwrap_or_default()
     }
 
-    /// Gives a parameter of the query, still escaped.
+    /// Returns a parameter of the query, still escaped.
     pub fn parameter(&self, name: &str) -> Option<&str> {
         let (_, query) = self.target.split_once('?')?;
         query.split('&').filter_map(|pair| pair.split_once('=')).find(|(key, _)| *key == name).map(|(_, v)| v)
     }
 
-    /// Gives a header.
     pub fn header(&self, name: &str) -> Option<&str> {
         self.headers.iter().find(|(known, _)| known == name).map(|(_, value)| value.as_str())
     }
 }
 
-/// Bytes both ways.
+/// A plain or TLS connection.
 pub trait Wire: Read + Write + Send {}
 
 impl<T: Read + Write + Send> Wire for T {}
 
-/// A connection as the server sees it, and headers that it adds to the requests on it.
+/// An accepted connection, and headers to add to its requests.
 pub type Accepted = (Box<dyn Wire>, Vec<(String, String)>);
 
-/// An answer.
 #[derive(Debug, Clone, Default)]
 pub struct HttpReply {
-    /// The status code; 0 closes the connection without an answer.
+    /// 0 closes the connection without a response.
     pub status: u16,
-    /// The headers beside `Content-Length` and `Connection`.
+    /// `Content-Length` and `Connection` are added automatically.
     pub headers: Vec<(String, String)>,
-    /// The body.
     pub body: Vec<u8>,
-    /// How long to wait before answering.
     pub delay: Duration,
 }
 
 impl HttpReply {
-    /// Makes an answer of JSON.
     pub fn json(status: u16, body: impl Into<Vec<u8>>) -> Self {
         Self { status, body: body.into(), ..Self::default() }.with_header("Content-Type", "application/json")
     }
 
-    /// Adds a header.
     #[must_use]
     pub fn with_header(mut self, name: &str, value: &str) -> Self {
         self.headers.push((name.to_owned(), value.to_owned()));
         self
     }
 
-    /// Lets the client wait.
+    /// Delays the response.
     #[must_use]
     pub fn after(mut self, delay: Duration) -> Self {
         self.delay = delay;
@@ -93,20 +85,13 @@ pub struct HttpServer {
 }
 
 impl HttpServer {
-    /// Starts a server on a free port of the loopback. Every request is a connection of its own and a thread.
-    ///
-    /// # Panics
-    ///
-    /// Panics if the loopback has no free port.
+    /// Starts a server on a free port. Each request has its own connection and thread.
     pub fn start(answer: impl Fn(&HttpRequest) -> HttpReply + Send + Sync + 'static) -> Self {
         Self::start_within(|stream| Ok((Box::new(stream), Vec::new())), answer)
     }
 
-    /// Starts a server whose connections first go through `accept`, which may add TLS and say who the client is.
-    ///
-    /// # Panics
-    ///
-    /// Panics if the loopback has no free port.
+    /// Starts a server that passes each connection through `accept`, which can add TLS and identify the
+    /// client.
     pub fn start_within(
         accept: impl Fn(TcpStream) -> std::io::Result<Accepted> + Send + Sync + 'static,
         answer: impl Fn(&HttpRequest) -> HttpReply + Send + Sync + 'static,
@@ -123,7 +108,7 @@ impl HttpServer {
                 let (Ok(stream), seen, both) = (stream, seen.clone(), accept_answer.clone()) else {
                     continue;
                 };
-                // A client that goes away in between is its own business.
+                // Errors are ignored, because a client may disconnect at any time.
                 std::thread::spawn(move || {
                     stream.set_read_timeout(Some(READ_TIMEOUT))?;
                     serve((both.0)(stream)?, &seen, &both.1)
@@ -133,16 +118,12 @@ impl HttpServer {
         Self { address, requests, stop, listening: Some(listening) }
     }
 
-    /// Gives the address, such as `http://127.0.0.1:40123`.
+    /// Returns the address, such as `http://127.0.0.1:40123`.
     pub fn url(&self) -> String {
         format!("http://{}", self.address)
     }
 
-    /// Gives the requests so far, in the order in which they came.
-    ///
-    /// # Panics
-    ///
-    /// Panics if the answering function did.
+    /// Returns the requests so far, in order of arrival.
     pub fn requests(&self) -> Vec<HttpRequest> {
         self.requests.lock().expect("no request panicked").clone()
     }
@@ -189,7 +170,7 @@ fn serve(
 impl Drop for HttpServer {
     fn drop(&mut self) {
         self.stop.store(true, Ordering::SeqCst);
-        // One more connection wakes the listener, which then sees that it is to end.
+        // A connection wakes the listener thread, which then sees the flag.
         drop(TcpStream::connect(self.address));
         if let Some(listening) = self.listening.take() {
             drop(listening.join());

@@ -1,9 +1,10 @@
-//! What Seaworthy's tests share: text in, text out, and a closed world for its command line.
+//! Test support for all Seaworthy crates.
 //!
-//! [`each_file`] runs the cases of text files: what a command is given and what it must answer, so that a test is
-//! read and reviewed as data and survives a change of internal functions. [`expect_file`] compares one whole output
-//! with a file. [`Cli`] runs the built binary where nothing
-//! of the machine reaches it. [`HttpServer`] stands in for a server on the network.
+//! - [`each_file`] runs data-driven tests from text files, and [`expect_file`] compares output with a
+//!   snapshot.
+//! - [`Cli`] runs a binary in an isolated environment, and [`HttpServer`] is a mock server.
+//! - [`skip()`] and [`Unavailable`] report a test that cannot run, so that it does not count as passed.
+//! - [`poll()`] waits for a condition. [`free_port`] and [`lock_cache_entry`] coordinate test processes.
 //!
 //! ```
 //! let file = testkit::DataFile::parse("sum.txt", "add to=3\n4\n----\n7\n").unwrap();
@@ -14,7 +15,8 @@
 //! });
 //! ```
 //!
-//! This crate must never know what the product does: it depends on none of its crates, so that all of them can use it.
+//! This crate depends on no other crate of the workspace, so all of them can use it. It is never part of the
+//! product.
 
 mod cache;
 mod cli;

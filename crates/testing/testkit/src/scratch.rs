@@ -1,10 +1,10 @@
-//! A folder of a test's own.
+//! Temporary directories for tests.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 use tempfile::TempDir;
 
-/// A folder that belongs to one test and is removed with this value, unless the test is failing.
+/// A temporary directory that is removed on drop, unless the test is failing.
 #[derive(Debug)]
 pub struct Scratch {
     directory: TempDir,
@@ -12,11 +12,6 @@ pub struct Scratch {
 }
 
 impl Scratch {
-    /// Makes an empty folder.
-    ///
-    /// # Panics
-    ///
-    /// Panics if the folder for temporary files cannot be written.
     #[expect(clippy::new_without_default, reason = "making a folder is no default")]
     pub fn new() -> Self {
         let directory = TempDir::with_prefix("seaworthy-test-").expect("the temporary directory is writable");
@@ -25,16 +20,11 @@ impl Scratch {
         Self { directory, path }
     }
 
-    /// Gives where the folder is.
     pub fn path(&self) -> &Path {
         &self.path
     }
 
-    /// Writes a file below the folder, making the folders on the way, and gives its path.
-    ///
-    /// # Panics
-    ///
-    /// Panics if it cannot be written.
+    /// Writes a file, creates its parent directories, and returns its path.
     pub fn write(&self, name: &str, content: impl AsRef<[u8]>) -> PathBuf {
         let path = self.path.join(name);
         let written =
@@ -48,7 +38,7 @@ impl Scratch {
 impl Drop for Scratch {
     fn drop(&mut self) {
         if std::thread::panicking() {
-            // Who looks into the failure finds the files as they were.
+            // Keep the files for debugging.
             eprintln!("the test's files are kept in {}", self.path.display());
             self.directory.disable_cleanup(true);
         }

@@ -1,8 +1,8 @@
-//! Every form of access that kubectl has, beside kubectl: the same kubeconfigs and environment, the same servers and
-//! proxies on the loopback, and what reaches them.
+//! Compares cluster access with kubectl's: both get the same kubeconfigs, environment, servers and proxies on
+//! loopback, and the tests record which requests arrive.
 //!
-//! `table.txt` holds the result. What kubectl does stands there as it was recorded by `UPDATE_EXPECT=1` with the newest
-//! one found, and is compared wherever there is one. Every secret here is called `hunter2`, and none is ever shown.
+//! `tests/access/table.txt` has the results. `UPDATE_EXPECT=1` records kubectl's side with the newest kubectl
+//! found. Every secret here contains `hunter2`, and none may appear in the output.
 
 mod network;
 
@@ -14,20 +14,20 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use testkit::{Cli, HttpRequest, HttpServer};
 
-/// A plugin that notes what it is told and gives what the test wants.
+/// An exec credential plugin that logs its input and prints `$GIVES`.
 const PLUGIN: &str = "#!/bin/sh\necho \"$KUBERNETES_EXEC_INFO\" >> told\nprintf '%s' \"$GIVES\"\n";
 
-/// A plugin that fails and tells everything it knows.
+/// An exec credential plugin that prints its secrets and fails.
 const TELLTALE: &str = "#!/bin/sh\necho \"$@ $KEY\"\necho \"$@ $KEY\" >&2\nexit 7\n";
 
-/// Everything that stands on the loopback, and the words by which forms name it.
+/// The servers and proxies on loopback, and the placeholders by which test cases refer to them.
 struct World {
     servers: Vec<HttpServer>,
     proxies: Vec<Proxy>,
     words: Vec<(String, String)>,
 }
 
-/// One form of access: what it is, the files, the environment and the arguments.
+/// One way to access a cluster.
 struct Form {
     name: &'static str,
     files: Vec<(&'static str, String)>,
@@ -78,17 +78,17 @@ impl World {
         Self { servers, proxies, words }
     }
 
-    /// Puts what the words stand for into a text.
+    /// Replaces placeholders with their values.
     fn fill(&self, text: &str) -> String {
         self.words.iter().fold(text.to_owned(), |text, (word, value)| text.replace(word, value))
     }
 
-    /// Puts the words back.
+    /// Replaces values with their placeholders.
     fn normalise(&self, text: &str) -> String {
         self.words.iter().fold(text.to_owned(), |text, (word, value)| text.replace(value.as_str(), word))
     }
 
-    /// Runs a program and tells what reached the network, and how it ended.
+    /// Runs a program, and describes the requests that arrived and how it exited.
     fn run(&self, form: &Form, program: &Path, arguments: &[&str]) -> String {
         let before: Vec<usize> = self.servers.iter().map(|server| server.requests().len()).collect();
         self.proxies.iter().for_each(|proxy| drop(proxy.asked()));
@@ -126,7 +126,7 @@ impl World {
                     .map(|line| format!("plugin told {}", info(line))),
             );
         }
-        // Of a cluster without objects nothing is proven, which is another matter.
+        // Seaworthy cannot prove an empty cluster healthy, which is irrelevant here.
         let is_ours = program == seaworthy();
         let refuses = if is_ours { !ran.stderr.is_empty() } else { ran.code != Some(0) };
         let said = if is_ours { ran.stderr.trim() } else { "" };
@@ -141,7 +141,7 @@ impl World {
     }
 }
 
-/// Tells what a server saw of a client.
+/// Describes a request as the server saw it.
 fn seen(request: &HttpRequest) -> String {
     let mut who: Vec<String> = request.header("authorization").map(str::to_owned).into_iter().collect();
     who.extend(request.header("x-certificate").map(|_| "a certificate".to_owned()));
@@ -160,7 +160,7 @@ fn seaworthy() -> &'static Path {
     Path::new(env!("CARGO_BIN_EXE_seaworthy"))
 }
 
-/// Makes a form of one kubeconfig out of what it says of the cluster and of the user.
+/// Builds a case with one kubeconfig from its `cluster` and `user` fields.
 fn form(name: &'static str, cluster: &str, user: &str) -> Form {
     let cluster = match cluster {
         "" => "server: 'https://127.0.0.1:<signed>', certificate-authority-data: <authority>",
@@ -186,7 +186,7 @@ impl Form {
     }
 }
 
-/// Makes a form with a credential plugin out of what stands under `exec`.
+/// Builds a case with a credential plugin from its `exec` fields.
 fn plugin(name: &'static str, cluster: &str, exec: &str, version: &str, status: &str) -> Form {
     let gives = format!(
         "{{\"kind\": \"ExecCredential\", \"apiVersion\": \"client.authentication.k8s.io/{version}\", \"status\": {{{status}}}}}"
@@ -436,7 +436,7 @@ fn kubeconfigs() -> Vec<Form> {
     ]
 }
 
-/// Gives what kubectl does in each form as it was recorded.
+/// Returns kubectl's recorded behaviour for a case.
 fn recorded(table: &str, form: &Form) -> String {
     let row = table.split("\n\n").find(|row| row.lines().next() == Some(form.name));
     let theirs = row.and_then(|row| row.split_once("\n  kubectl   ")?.1.split_once("\n  seaworthy"));
@@ -458,7 +458,7 @@ fn what_kubectl_reaches_is_reached_in_the_same_way() {
         let world = World::new();
         let row = |form: &Form| {
             let theirs = match &kubectl {
-                // A kubectl may be built without providers, which says nothing of those that have them.
+                // Some builds of kubectl have no auth providers, so those cases use the recording.
                 Some(kubectl) if !form.name.starts_with("auth-provider") => {
                     world.run(form, kubectl, &["version", "-o", "json", "--request-timeout=20s"])
                 }
@@ -470,7 +470,7 @@ fn what_kubectl_reaches_is_reached_in_the_same_way() {
         };
         forms.iter().map(row).collect::<String>()
     };
-    // Each part has servers of its own, for what reaches them is told by the order in which it comes.
+    // Each part has its own servers, because requests are attributed to cases by their order.
     let written: String = std::thread::scope(|scope| {
         let parts = [users(), servers(), proxies(), kubeconfigs()];
         let parts = parts.map(|forms| scope.spawn(|| rows(forms)));
@@ -479,7 +479,7 @@ fn what_kubectl_reaches_is_reached_in_the_same_way() {
     testkit::expect_file(env!("CARGO_MANIFEST_DIR"), name, &written);
 }
 
-/// A pod has its service account in a folder of the system, so this needs a root of its own, which user namespaces give.
+/// The ServiceAccount token is at a fixed system path, so this test needs its own mount namespace.
 #[test]
 fn a_pod_asks_as_its_service_account() {
     let world = World::new();

@@ -1,4 +1,4 @@
-//! A small cluster on the loopback with TLS, and proxies of every kind before it.
+//! A fake API server with TLS on loopback, and HTTP and SOCKS proxies in front of it.
 
 use rcgen::{BasicConstraints, CertificateParams, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair};
 use rustls::pki_types::pem::PemObject;
@@ -12,7 +12,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use testkit::{Accepted, HttpReply, HttpRequest, HttpServer, Wire};
 
-/// How long a proxy listens to one side before it turns to the other.
+/// How long a proxy waits for one side before it polls the other.
 const TURN: Duration = Duration::from_millis(2);
 
 /// A certificate and its key, in PEM.
@@ -22,7 +22,7 @@ pub struct Pair {
     pub key: String,
 }
 
-/// An authority, and what it signed.
+/// A certificate authority.
 pub struct Authority {
     pub certificate: String,
     issuer: Issuer<'static, KeyPair>,
@@ -38,7 +38,7 @@ impl Authority {
         Self { certificate, issuer }
     }
 
-    /// Signs a certificate for a server, valid until a year.
+    /// Signs a server certificate that expires in the year `until`.
     pub fn server(&self, names: &[&str], until: i32) -> Pair {
         self.sign(names, until, ExtendedKeyUsagePurpose::ServerAuth)
     }
@@ -59,7 +59,7 @@ impl Authority {
     }
 }
 
-/// Makes a certificate that is its own authority and says that it is none, as some clusters of one machine have.
+/// Returns a self-signed certificate that is not marked as a CA, as some single-node clusters have.
 pub fn self_signed(names: &[&str]) -> Pair {
     let key = KeyPair::generate().expect("a key");
     let names: Vec<String> = names.iter().map(|name| (*name).to_owned()).collect();
@@ -68,7 +68,8 @@ pub fn self_signed(names: &[&str]) -> Pair {
     Pair { certificate, key: key.serialize_pem() }
 }
 
-/// Gives what adds TLS to a connection, and says whether the client showed a certificate of the authority.
+/// Returns a function that adds TLS to a connection and records whether the client presented a certificate
+/// from the CA.
 pub fn tls(
     pair: &Pair,
     users: &str,
@@ -95,7 +96,7 @@ pub fn tls(
     }
 }
 
-/// Takes connections as they are; who begins with TLS is answered as by a web server without it.
+/// Accepts plain connections. A TLS handshake gets the response of a web server without TLS.
 pub fn plain(mut stream: TcpStream) -> std::io::Result<Accepted> {
     let mut first = [0];
     retry(|| stream.peek(&mut first))?;
@@ -106,7 +107,7 @@ pub fn plain(mut stream: TcpStream) -> std::io::Result<Accepted> {
     Ok((Box::new(stream), Vec::new()))
 }
 
-/// Does something on a stream that only waits for a turn, until it is done.
+/// Repeats an operation on a stream with a short timeout until it completes.
 fn retry<T>(mut action: impl FnMut() -> std::io::Result<T>) -> std::io::Result<T> {
     loop {
         match action() {
@@ -116,7 +117,7 @@ fn retry<T>(mut action: impl FnMut() -> std::io::Result<T>) -> std::io::Result<T
     }
 }
 
-/// Starts a cluster without objects, below any path. Some paths are out of order every other time.
+/// Starts an empty cluster under any path prefix. Some paths fail on every other request.
 pub fn cluster(
     accept: impl Fn(TcpStream) -> std::io::Result<Accepted> + Send + Sync + 'static,
 ) -> HttpServer {
@@ -158,10 +159,10 @@ fn answer(request: &HttpRequest) -> HttpReply {
     }
 }
 
-/// Serves one connection of a proxy and notes what it is asked for.
+/// Serves one proxy connection and logs its request.
 type Protocol = fn(&mut dyn Wire, &dyn Fn(String)) -> std::io::Result<()>;
 
-/// A proxy that leads to the loopback whatever host it is asked for, and remembers what it was asked.
+/// A proxy that connects to loopback for any host name, and logs its requests.
 pub struct Proxy {
     pub port: u16,
     asked: Arc<Mutex<Vec<String>>>,
@@ -177,7 +178,7 @@ impl Proxy {
         let port = listener.local_addr().expect("a bound port has an address").port();
         let (asked, accept) = (Arc::new(Mutex::new(Vec::new())), Arc::new(accept));
         let noted = asked.clone();
-        // It ends with the process.
+        // The thread ends with the process.
         std::thread::spawn(move || {
             for stream in listener.incoming().flatten() {
                 let (noted, accept) = (noted.clone(), accept.clone());
@@ -191,7 +192,7 @@ impl Proxy {
         Self { port, asked }
     }
 
-    /// Gives what it was asked since the last time.
+    /// Returns the requests since the last call.
     pub fn asked(&self) -> Vec<String> {
         std::mem::take(&mut *self.asked.lock().expect("no proxy panicked"))
     }
@@ -228,7 +229,7 @@ fn pass(client: &mut dyn Wire, server: &mut TcpStream) -> std::io::Result<()> {
     }
 }
 
-/// Serves one connection of an HTTP proxy: a tunnel, or a request that is written whole. To the port 1 it does not lead.
+/// Serves one HTTP proxy connection: a CONNECT tunnel or a request with an absolute URL. Port 1 is refused.
 pub fn http(client: &mut dyn Wire, note: &dyn Fn(String)) -> std::io::Result<()> {
     let mut head = Vec::new();
     while !head.ends_with(b"\r\n\r\n") {
@@ -256,7 +257,7 @@ pub fn http(client: &mut dyn Wire, note: &dyn Fn(String)) -> std::io::Result<()>
     pass(client, &mut server)
 }
 
-/// Serves one connection of a SOCKS 5 proxy that wants a login if it can get one.
+/// Serves one SOCKS5 connection, with password authentication if the client offers it.
 pub fn socks(client: &mut dyn Wire, note: &dyn Fn(String)) -> std::io::Result<()> {
     let count = usize::from(read(client, 2)?[1]);
     let mut login = String::new();

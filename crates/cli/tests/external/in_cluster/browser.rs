@@ -1,4 +1,5 @@
-//! The page in Chromium, by WebDriver. The page forbids scripts; those here only read what is shown.
+//! Tests the web UI in Chromium through WebDriver. The UI forbids scripts; the scripts here only read the
+//! page.
 
 use super::{ADMIN, BROKEN, Cluster, INGRESS, READER, Served, cli, curl, parsed};
 use crate::servers::Server;

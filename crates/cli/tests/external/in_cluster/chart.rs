@@ -9,7 +9,7 @@ use testkit::{Cli, HttpReply, HttpServer, Unavailable, poll, with_tools};
 
 const CHART: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../chart");
 
-/// Runs Helm, which comes from conda-forge where it is not installed; gives what it wrote, or what it complained of.
+/// Runs Helm, and returns its standard output or, if it fails, its standard error.
 fn helm(cli: &Cli, words: &[&str]) -> Result<Result<String, String>, Unavailable> {
     let mut command = Command::new(conda_program("helm", "kubernetes-helm")?);
     command
@@ -36,7 +36,7 @@ pub fn of_kind<'a>(objects: &'a [Value], kind: &str) -> &'a Value {
     objects.iter().find(|object| object.kind() == kind).unwrap()
 }
 
-/// Gives the arguments of the container of a Job or a CronJob.
+/// Returns the arguments of the container of a Job or a CronJob.
 pub fn arguments(workload: &Value) -> Vec<&str> {
     let job = workload["spec"].get("jobTemplate").unwrap_or(workload);
     job["spec"]["template"]["spec"]["containers"][0]["args"].items().iter().map(Value::str).collect()

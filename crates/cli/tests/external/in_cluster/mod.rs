@@ -13,7 +13,7 @@ use testkit::{Cli, Running, free_port, poll};
 const READER: &str = "the-token-of-a-reader";
 const ADMIN: &str = "the-token-of-an-admin";
 
-/// An Ingress whose Service does not exist: wrong from its first moment.
+/// An Ingress whose Service does not exist, which is a finding immediately.
 const BROKEN: &str =
     "{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {name: shop, namespace: default},
                        spec: {defaultBackend: {service: {name: missing, port: {number: 80}}}}}";
@@ -27,7 +27,7 @@ fn cli() -> Cli {
         .with_env("KUBECONFIG", "ship.yaml")
 }
 
-/// Gives the status and the body of an answer.
+/// Returns the status and body of the response.
 fn curl(url: &str, options: &[&str]) -> (u16, String) {
     let always = [
         "--silent",
@@ -50,7 +50,8 @@ fn parsed(text: &str) -> Value {
     json::parse(text.as_bytes()).unwrap_or_default()
 }
 
-/// A simulated cluster. `ship.yaml` leads to it as an admin, `chart.yaml` as the chart's service account.
+/// A simulated cluster. `ship.yaml` is the admin's kubeconfig, and `chart.yaml` that of the chart's
+/// ServiceAccount.
 struct Cluster<'a> {
     url: String,
     _running: Running<'a>,
@@ -94,7 +95,7 @@ impl<'a> Cluster<'a> {
         assert!(status < 300, "{body}");
     }
 
-    /// Gives the names of the objects of a list.
+    /// Returns the names of the objects of a list.
     fn names(&self, path: &str) -> Vec<String> {
         self.ask("GET", path)["items"].items().iter().map(Value::full_name).collect()
     }

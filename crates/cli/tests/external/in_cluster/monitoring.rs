@@ -1,4 +1,4 @@
-//! Every query of the dashboard and of the alerts, asked of a Prometheus that scrapes the real metrics.
+//! Runs every dashboard and alert query on a Prometheus that scrapes the real metrics.
 
 use super::chart::{arguments, of_kind, render};
 use super::{BROKEN, Cluster, INGRESS, Served, cli, curl, parsed};
@@ -17,7 +17,7 @@ struct Prometheus {
 }
 
 impl Prometheus {
-    /// Starts one with the chart's rules, which it refuses if they are wrong.
+    /// Starts Prometheus with the chart's rules. It does not start if they are invalid.
     fn start(cli: &Cli, objects: Vec<Value>, target: &str, labels: &str) -> Result<Self, Unavailable> {
         cli.write("rules.yaml", yaml::to_string(&of_kind(&objects, "PrometheusRule")["spec"]));
         let target =
@@ -35,7 +35,7 @@ impl Prometheus {
         Ok(Self { server: Server::start(&mut command, &cli.folder(), port), objects })
     }
 
-    /// Waits until a query has series or none, as of some seconds from now.
+    /// Waits until a query, evaluated `ahead_seconds` in the future, does or does not return series.
     #[track_caller]
     fn expect(&self, query: &str, has_series: bool, ahead_seconds: i64) {
         let ask = || {

@@ -1,4 +1,4 @@
-//! The server as a process.
+//! `seaworthy serve` as a process.
 
 use super::{ADMIN, BROKEN, Cluster, INGRESS, READER, Served, cli, curl, parsed, write_tasks};
 use std::sync::Arc;

@@ -1,17 +1,17 @@
-//! Certificates for servers, good and bad.
+//! Valid and expired server certificates.
 
 use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, Issuer, KeyPair};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
-/// A certificate of a server with all that is needed to serve and to trust it, in files.
+/// The paths of a server certificate, its key and its CA certificate.
 pub struct Certificate {
     pub certificate: PathBuf,
     pub key: PathBuf,
     pub authority: PathBuf,
 }
 
-/// Issues a certificate for a name that ends after some days; before today if they are negative.
+/// Issues a certificate that expires in `days`, or has expired if that is negative.
 pub fn issue(folder: &Path, name: &str, days: i64) -> Certificate {
     const DAY: Duration = Duration::from_hours(24);
     let mut authority = CertificateParams::default();
@@ -21,7 +21,7 @@ pub fn issue(folder: &Path, name: &str, days: i64) -> Certificate {
     let mut server = CertificateParams::new([name.to_owned()]).expect("a name");
     let ends = DAY * u32::try_from(days.unsigned_abs()).expect("some days");
     server.distinguished_name.push(DnType::CommonName, name);
-    // A little more than whole days, which are told.
+    // The extra hour keeps the reported number of whole days stable.
     let now = SystemTime::now() + Duration::from_hours(1);
     server.not_before = (now - DAY * 90).into();
     server.not_after = if days < 0 { now - ends } else { now + ends }.into();

@@ -45,7 +45,7 @@ impl Postgres {
         self.serve(folder, "primary", settings)
     }
 
-    /// Copies a primary, and starts what follows it.
+    /// Starts a streaming replica of a primary.
     pub fn replica(&self, folder: &Path, primary: &Server) -> Server {
         let mut copy = self.command("pg_basebackup");
         let port = primary.port.to_string();
@@ -72,7 +72,7 @@ impl Postgres {
             command.args(["-c", setting]);
         }
         let server = Server::start(&mut command, folder, port);
-        // It accepts connections before it lets anybody in.
+        // PostgreSQL accepts TCP connections before it accepts logins.
         let is_ready = || {
             let mut ask = self.command("pg_isready");
             ask.args(["-q", "-h", "127.0.0.1", "-p", &port.to_string()]).current_dir("/");
@@ -90,7 +90,7 @@ impl Postgres {
         run(command.env("PGPASSWORD", PASSWORD).current_dir("/"));
     }
 
-    /// Takes connections, until what is given back is dropped.
+    /// Holds `count` connections open until the result is dropped.
     pub fn hold(&self, folder: &Path, server: &Server, count: usize) -> Vec<Server> {
         let hold = |nth| {
             let held = folder.join(format!("held{count}.{nth}"));
@@ -134,7 +134,7 @@ pub fn redis(folder: &Path, settings: &[&str]) -> Result<Server, Unavailable> {
     Ok(Server::start(&mut command, folder, port))
 }
 
-/// RabbitMQ with its management API, whose port is the second.
+/// Starts RabbitMQ, and also returns the port of its management API.
 pub fn rabbitmq(folder: &Path, settings: &str) -> Result<(Server, u16), Unavailable> {
     debian_program(&["rabbitmq-server"])?;
     let scripts =
@@ -164,7 +164,7 @@ pub fn rabbitmq(folder: &Path, settings: &str) -> Result<(Server, u16), Unavaila
         .env("ERL_EPMD_ADDRESS", "127.0.0.1")
         .env("ERL_EPMD_PORT", names.to_string());
     let mut server = Server::start(&mut command, folder, port);
-    // The daemon that knows Erlang's nodes leaves the group of whoever started it.
+    // The Erlang port mapper leaves the process group, so it is stopped separately.
     let mut last = Command::new("epmd");
     last.args(["-port", &names.to_string(), "-kill"]);
     server.last = Some(last);
@@ -205,7 +205,7 @@ pub fn nginx(
     Ok(Server::start(&mut command, folder, port))
 }
 
-/// Kafka's programs.
+/// The directory with Kafka's jar files.
 pub struct Kafka(PathBuf);
 
 impl Kafka {
@@ -237,7 +237,7 @@ impl Kafka {
         command
     }
 
-    /// Starts so many brokers, of which the first is also the controller.
+    /// Starts `count` brokers. The first is also the controller.
     pub fn brokers(&self, folder: &Path, count: usize, settings: &str) -> Vec<Server> {
         let controller = free_port();
         let start = |nth: usize| {
@@ -265,7 +265,7 @@ impl Kafka {
         (1..=count).map(start).collect()
     }
 
-    /// Makes a topic whose partitions all lie on every broker.
+    /// Creates a topic that is replicated to every broker.
     pub fn topic(&self, folder: &Path, brokers: &[Server], name: &str, settings: &[&str]) {
         let (place, copies) = (format!("127.0.0.1:{}", brokers[0].port), brokers.len().to_string());
         let topic = [
@@ -281,7 +281,7 @@ impl Kafka {
     }
 }
 
-/// moto, which answers as S3 does.
+/// Starts moto, an S3 emulator.
 pub fn s3(folder: &Path) -> Result<Server, Unavailable> {
     let port = free_port();
     let mut command = Command::new(python_with("servers-1", &PYTHON)?);
@@ -289,7 +289,7 @@ pub fn s3(folder: &Path) -> Result<Server, Unavailable> {
     Ok(Server::start(&mut command, folder, port))
 }
 
-/// A gRPC server of which the service `shop.Orders` serves, and `shop.Stock` does not.
+/// Starts a gRPC health server that reports `shop.Orders` as serving and `shop.Stock` as not serving.
 pub fn grpc(folder: &Path) -> Result<Server, Unavailable> {
     const SCRIPT: &str = "\
 import sys, grpc

@@ -1,7 +1,6 @@
-//! Real servers for one test each: on loopback, in a folder of their own, gone with the test.
+//! Starts real servers on loopback. Each belongs to one test and has its own directory.
 //!
-//! They come from Debian's packages, which `cargo xtask test` installs, from Maven Central and from PyPI. Each function gives
-//! the reason where one cannot be had.
+//! They come from Debian packages, Maven Central and PyPI; see [`crate::tools`].
 
 mod certificates;
 mod kinds;
@@ -15,14 +14,14 @@ use process::wait_for;
 use std::process::{Command, Stdio};
 use testkit::Scratch;
 
-/// Runs a program to its end.
+/// Runs a command that must succeed.
 fn run(command: &mut Command) {
     let ran = command.stdin(Stdio::null()).output().unwrap_or_else(|error| panic!("{command:?}: {error}"));
     let said = [ran.stdout, ran.stderr].concat();
     assert!(ran.status.success(), "{command:?}: {}", String::from_utf8_lossy(&said));
 }
 
-/// Makes a folder that other users may write, too: some servers refuse to run as root.
+/// Creates a world-writable directory, because some servers refuse to run as root.
 pub fn folder() -> Scratch {
     use std::os::unix::fs::PermissionsExt;
     let scratch = Scratch::new();

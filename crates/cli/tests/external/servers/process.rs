@@ -1,4 +1,4 @@
-//! A server as a process of the test.
+//! Runs a server as a child process.
 
 use std::net::TcpStream;
 use std::os::unix::process::CommandExt;
@@ -18,7 +18,7 @@ pub fn wait_for(port: u16, mut check: impl FnMut()) {
 pub struct Server {
     pub port: u16,
     child: Child,
-    /// What must be run after its end.
+    /// A cleanup command that runs after the server is killed.
     pub last: Option<Command>,
 }
 
@@ -32,7 +32,7 @@ impl Server {
             .stdin(Stdio::null())
             .stderr(file.try_clone().expect("a file"))
             .stdout(file);
-        // All that it starts itself ends with it.
+        // A process group lets the test kill the server's children too.
         let mut child =
             command.process_group(0).spawn().unwrap_or_else(|error| panic!("{command:?}: {error}"));
         let said = || std::fs::read_to_string(&log).unwrap_or_default();
@@ -43,7 +43,7 @@ impl Server {
         Self { port, child, last: None }
     }
 
-    /// Ends it at once, as a machine does that loses its power.
+    /// Kills the server without a graceful shutdown.
     pub fn kill(mut self) {
         self.end();
     }

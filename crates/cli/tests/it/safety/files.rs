@@ -1,4 +1,4 @@
-//! No good file is lost.
+//! No valid file is overwritten or lost.
 
 use super::{cli, failing_pod, parsed, run};
 

@@ -1,4 +1,4 @@
-//! A different marker stands in each place that a secret can come from. No command may repeat one.
+//! Each source of secrets contains a different marker. No command may output one.
 
 use super::{FORMATS, cli, failing_pod, run, up};
 use base64ct::{Base64, Base64Unpadded, Encoding};

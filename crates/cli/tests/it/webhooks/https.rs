@@ -1,4 +1,4 @@
-//! Both ends of HTTPS, one connection for each request: a webhook's server, and a client of the cluster.
+//! A minimal HTTPS webhook server and API client, with one connection per request.
 
 use object::{Value, json};
 use rustls::pki_types::pem::PemObject;
@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::JoinHandle;
 
-/// What came over a connection: the first line, the headers in lower case, and the body.
+/// An HTTP request or response: the first line, the headers in lower case, and the body.
 pub struct Message {
     pub first: String,
     pub headers: Vec<String>,
@@ -40,7 +40,7 @@ fn read(stream: impl Read) -> std::io::Result<Message> {
     Ok(Message { first, headers, body })
 }
 
-/// The cluster, as its kubeconfig says how it is reached.
+/// A client for the cluster in a kubeconfig.
 #[derive(Clone)]
 pub struct Api {
     address: SocketAddr,
@@ -60,7 +60,7 @@ impl Api {
         Self { address, tls: Arc::new(tls), token: token.to_owned() }
     }
 
-    /// Sends a request; gives the status, the warnings and the answer.
+    /// Sends a request, and returns the status, the warnings and the response body.
     pub fn ask(&self, method: &str, path: &str, body: &Value) -> (u16, Vec<String>, Value) {
         let name = ServerName::from(self.address.ip());
         let connection = ClientConnection::new(self.tls.clone(), name).expect("a connection");
@@ -90,7 +90,8 @@ pub struct Server {
 }
 
 impl Server {
-    /// Starts a server with a certificate and its key, in PEM, that answers a path and a body with a status and a body.
+    /// Starts a server with a PEM certificate and key. The handler maps a path and a body to a status and a
+    /// body.
     pub fn start(
         (certificate, key): (&str, &str),
         answer: impl Fn(&str, &Value) -> (u16, String) + Send + Sync + 'static,
@@ -114,7 +115,7 @@ impl Server {
                     return;
                 }
                 let (Ok(stream), tls, answer) = (stream, tls.clone(), answer.clone()) else { continue };
-                // Some clients leave after the handshake, on purpose.
+                // Some clients deliberately disconnect after the handshake.
                 std::thread::spawn(move || drop(serve(stream, tls, &*answer)));
             }
         });

@@ -1,4 +1,4 @@
-//! Webhooks on this machine, asked by `seaworthy up` as a real API server asks them.
+//! `seaworthy up` calls local admission webhooks as a real API server does.
 
 mod https;
 
@@ -17,7 +17,7 @@ fn cli() -> Cli {
     Cli::new(env!("CARGO_BIN_EXE_seaworthy"))
 }
 
-/// Starts a cluster of an API server alone, as envtest does.
+/// Starts only an API server, as envtest does.
 fn up<'a>(cli: &'a Cli, speed: &str) -> (Running<'a>, Api) {
     let arguments = ["up", "--listen", "127.0.0.1:0", "--kubeconfig", "ship.yaml", "--speed", speed];
     let mut running =
@@ -30,7 +30,7 @@ fn up<'a>(cli: &'a Cli, speed: &str) -> (Running<'a>, Api) {
     (running, Api::new(address, &authority, token))
 }
 
-/// Makes an authority, and a certificate for the loopback that it signed, with its key.
+/// Returns a CA certificate, and a certificate and key for loopback signed by it.
 fn signed() -> (String, (String, String)) {
     let (key, own) = (KeyPair::generate().expect("a key"), KeyPair::generate().expect("a key"));
     let mut params = CertificateParams::default();
@@ -41,7 +41,7 @@ fn signed() -> (String, (String, String)) {
     (authority, (params.signed_by(&own, &issuer).expect("signed").pem(), own.serialize_pem()))
 }
 
-/// Makes a certificate as `openssl req -x509` does: its own authority.
+/// Returns a self-signed certificate and key, like `openssl req -x509`.
 fn self_signed() -> (String, String) {
     let key = KeyPair::generate().expect("a key");
     let names = ["127.0.0.1", "hook.default.svc"].map(str::to_owned);
@@ -50,7 +50,7 @@ fn self_signed() -> (String, String) {
     (params.self_signed(&key).expect("signed").pem(), key.serialize_pem())
 }
 
-/// Has webhooks asked about new objects of a resource.
+/// Registers a webhook for the creation of a resource.
 fn configure(api: &Api, kind: &str, name: &str, resource: &str, client: Value) {
     let hook = value!({
         "name": format!("{name}.example.io"), "admissionReviewVersions": ["v1"], "sideEffects": "NoneOnDryRun",
@@ -67,7 +67,7 @@ fn client(server: &Server, path: &str, bundle: &str) -> Value {
     value!({"url": format!("https://{}{path}", server.address), "caBundle": Base64::encode_string(bundle.as_bytes())})
 }
 
-/// Answers a review.
+/// Returns the AdmissionReview response to a request.
 fn review(asked: &Value, response: Value) -> (u16, String) {
     let response = response.with(&["uid"], &asked["request"]["uid"]);
     let answer =
@@ -75,7 +75,8 @@ fn review(asked: &Value, response: Value) -> (u16, String) {
     (200, json::to_string(&answer))
 }
 
-/// Labels pods with what it was asked, refuses those with a label, and is of no use otherwise.
+/// The webhook handler: labels pods with details of the request, rejects pods with a certain label, and fails
+/// on other paths.
 fn answer(path: &str, asked: &Value) -> (u16, String) {
     let object = &asked["request"]["object"];
     match path {
@@ -191,7 +192,7 @@ fn time_that_jumps_stands_still_while_a_webhook_is_asked() {
         let (certificate, key) = self_signed();
         let asked = api.clone();
         let server = Server::start((&certificate, &key), move |_, review_of| {
-            // Webhooks look at the cluster before they answer, and take their time.
+            // A real webhook may query the cluster and be slow to respond.
             let (status, ..) = asked.ask("GET", "/api/v1/namespaces/default", &Value::Null);
             std::thread::sleep(Duration::from_millis(300));
             review(review_of, value!({"allowed": status == 200}))

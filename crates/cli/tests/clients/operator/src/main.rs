@@ -1,5 +1,4 @@
-//! kube-rs: an operator at work, and the parts that operators are made of. It prints what it sees of the cluster that
-//! `KUBECONFIG` leads to, which needs no nodes.
+//! Exercises kube-rs against the cluster in `KUBECONFIG`, which needs no nodes, and prints what it observes.
 
 mod parts;
 mod site;
@@ -21,20 +20,20 @@ const NAMESPACE: &str = "rust";
 
 type Outcome<T = ()> = Result<T, Box<dyn std::error::Error>>;
 
-/// How long anything may take that a controller does.
+/// How long to wait for a controller.
 const PATIENCE: Duration = Duration::from_secs(60);
 
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> Outcome {
     let mut config = Config::infer().await?;
     NAMESPACE.clone_into(&mut config.default_namespace);
-    // It would try refused evictions again for minutes.
+    // Otherwise the client retries rejected evictions for minutes.
     config.default_retry = false;
     let client = Client::try_from(config)?;
     let namespaces = Api::<Namespace>::all(client.clone());
     let namespace = json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": NAMESPACE}});
     namespaces.patch(NAMESPACE, &PatchParams::apply("setup"), &Patch::Apply(namespace)).await?;
-    // Without it pods are refused.
+    // Pods are rejected until the default ServiceAccount exists.
     let accounts = Api::<ServiceAccount>::default_namespaced(client.clone());
     until(&accounts, "default", |account| account.is_some()).await?;
 
@@ -52,7 +51,7 @@ async fn main() -> Outcome {
     Ok(())
 }
 
-/// Waits until an object is as it should be.
+/// Waits until an object satisfies a condition.
 async fn until<K>(api: &Api<K>, name: &str, holds: impl Fn(Option<&K>) -> bool) -> Outcome<Option<K>>
 where
     K: Clone + Debug + DeserializeOwned + Resource + Send + 'static,
@@ -60,7 +59,7 @@ where
     Ok(tokio::time::timeout(PATIENCE, await_condition(api.clone(), name, holds)).await??)
 }
 
-/// Defines the kind by server-side apply, as operators do when they start.
+/// Installs the CRD with server-side apply, as operators do at startup.
 async fn define_sites(client: &Client) -> Outcome {
     let definitions = Api::<CustomResourceDefinition>::all(client.clone());
     let definition = Patch::Apply(Site::crd());
@@ -127,7 +126,7 @@ async fn life_of_a_site(client: &Client) -> Outcome {
     Ok(())
 }
 
-/// Gives what the server answered to a request that must be refused.
+/// Returns the server's response to a request that must be rejected.
 fn refusal<T>(answer: kube::Result<T>) -> String {
     match answer {
         Ok(_) => "it was not refused".to_owned(),
@@ -136,7 +135,7 @@ fn refusal<T>(answer: kube::Result<T>) -> String {
     }
 }
 
-/// Says whether an object belongs to a Site, and who has written its fields.
+/// Describes whether a Site owns an object, and lists its field managers.
 fn belonging<K: ResourceExt>(object: &K, site: &Site) -> String {
     let owner = site.controller_owner_ref(&());
     let is_owned = object.owner_references().iter().eq(&owner);

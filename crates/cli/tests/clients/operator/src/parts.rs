@@ -1,4 +1,4 @@
-//! Parts of kube-rs by themselves: reflector, entry, eviction.
+//! Individual kube-rs features: reflector, entry API and eviction.
 
 use crate::{Outcome, PATIENCE, refusal, until};
 use futures::StreamExt;
@@ -42,7 +42,7 @@ async fn apply(maps: &Api<ConfigMap>, name: &str) -> Outcome {
     Ok(())
 }
 
-/// Creates and changes an object as one reads it, and loses against somebody faster.
+/// Creates and updates an object through the entry API, and provokes a conflict.
 pub async fn write_entries(client: &Client) -> Outcome {
     println!("\n# Of two who change an object one is told.");
     let maps = Api::<ConfigMap>::default_namespaced(client.clone());
@@ -59,7 +59,7 @@ pub async fn write_entries(client: &Client) -> Outcome {
     Ok(())
 }
 
-/// Evicts a pod against the will of its budget, and with it.
+/// Evicts a pod when its PodDisruptionBudget forbids it, and when it allows it.
 pub async fn evict(client: &Client) -> Outcome {
     println!("\n# A budget decides about evictions.");
     let pods = Api::<Pod>::default_namespaced(client.clone());
@@ -69,7 +69,7 @@ pub async fn evict(client: &Client) -> Outcome {
         "spec": {"containers": [{"name": "one", "image": "nginx"}]},
     });
     pods.create(&PostParams::default(), &serde_json::from_value(pod)?).await?;
-    // Where there is no node, somebody must say that it runs.
+    // There is no kubelet to report the pod as running.
     let running =
         json!({"status": {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]}});
     pods.patch_status("one", &PatchParams::default(), &Patch::Strategic(running)).await?;

@@ -77,7 +77,7 @@ async fn reconcile(site: Arc<Site>, operator: Arc<Operator>) -> Result<Action, F
 }
 
 impl Operator {
-    /// Gives the objects of a kind in the namespace of a Site.
+    /// Returns the objects of a kind in the namespace of a Site.
     fn beside<K>(&self, site: &Site) -> Api<K>
     where
         K: Resource<Scope = k8s_openapi::NamespaceResourceScope, DynamicType = ()>,
