@@ -89,7 +89,7 @@ fn build(folder: &Path) -> Result<PathBuf, Failure> {
     // override both.
     command.env_remove("RUSTFLAGS").env_remove("CARGO_ENCODED_RUSTFLAGS");
     command.arg("--config").arg(format!("build.rustflags={renamed:?}")).arg("--target-dir").arg(folder);
-    steps::run(&mut command, "mend what it says above")?;
+    steps::run(&mut command, "fix the errors above")?;
     Ok(folder.join("dist/seaworthy"))
 }
 

@@ -74,45 +74,37 @@ const COMMANDS: &[Command] = &[
         about: "format, lints, tidy and all tests, as in CI; --quick skips external servers and tools",
         run: test::run,
     },
-    Command {
-        name: "tidy",
-        about: "the rules of the house that no compiler knows (docs/HACKING.md)",
-        run: tidy::run,
-    },
+    Command { name: "tidy", about: "check the repository rules (docs/HACKING.md)", run: tidy::run },
     Command {
         name: "codegen",
-        about: "the tables of crates/kubernetes/schema, made anew from upstream (needs Go)",
+        about: "regenerate the Kubernetes tables from upstream (needs Go)",
         run: codegen,
     },
     Command {
         name: "guests",
-        about: "Kubernetes's own controllers in the simulation: builds them, runs their tests (needs Go)",
+        about: "build the real controllers for the simulation and run their tests (needs Go)",
         run: guests::run,
     },
-    Command {
-        name: "dist",
-        about: "what people get of a release: a tarball and an image for containers",
-        run: dist::run,
-    },
-    Command { name: "bench", about: "all benches, or those of the crates named", run: bench::run },
+    Command { name: "dist", about: "build the release tarball and container image", run: dist::run },
+    Command { name: "bench", about: "run all benchmarks, or those of the named crates", run: bench::run },
     Command {
         name: "bench-sim",
-        about: "the kernel beside turmoil and madsim: one table",
+        about: "compare the simulation kernel with turmoil and madsim",
         run: bench::run_sim,
     },
     Command {
         name: "bench-scale",
-        about: "what simulated clusters of 1,000, 15,000 and 150,000 pods cost: one table",
+        about: "measure simulated clusters of 1,000, 15,000 and 150,000 pods",
         run: with_reference!(bench::run_scale),
     },
     Command {
         name: "bench-load",
-        about: "seaworthy up and the real API server under load: one table (needs Go)",
+        about: "compare seaworthy up with the real API server under load (needs Go)",
         run: with_reference!(reference::bench_load),
     },
     Command {
         name: "reference",
-        about: "the real control plane and seaworthy up, asked the same (needs Go)",
+        about: "compare the responses of seaworthy up and the real control plane (needs Go)",
         run: with_reference!(reference::run),
     },
 ];
@@ -137,7 +129,7 @@ fn main() -> ExitCode {
         Err(failure) => {
             eprintln!("\nxtask {name}: {}", failure.says);
             if !failure.mend.is_empty() {
-                eprintln!("  to mend it: {}", failure.mend);
+                eprintln!("  help: {}", failure.mend);
             }
             if let Some(line) = failure.last_line {
                 println!("\n{line}");

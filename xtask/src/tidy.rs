@@ -73,10 +73,10 @@ pub(crate) fn run(_arguments: &[String]) -> Result<(), Failure> {
     if errors > 0 {
         return Err(Failure::new(
             format!("{errors} findings"),
-            "each finding says what is wanted; docs/HACKING.md why",
+            "fix the findings above; docs/HACKING.md explains the rules",
         ));
     }
-    println!("    {} rules over {} files hold", RULES.len(), repo.files().len());
+    println!("    {} rules passed on {} files", RULES.len(), repo.files().len());
     Ok(())
 }
 

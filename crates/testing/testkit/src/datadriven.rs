@@ -63,6 +63,19 @@ impl Case {
     }
 }
 
+/// A syntax error in a file of cases. `at` is `file:line`.
+#[derive(Debug, thiserror::Error)]
+pub enum ParseError {
+    #[error("{name}: holds no case")]
+    NoCases { name: String },
+    #[error("{at}: no line ---- follows the command {command:?}")]
+    NoSeparator { at: String, command: String },
+    #[error("{at}: the output is not closed by two lines ----")]
+    UnclosedOutput { at: String },
+    #[error("{at}: the value of {name} is not closed")]
+    UnclosedValue { at: String, name: String },
+}
+
 /// A file of cases.
 #[derive(Debug)]
 pub struct DataFile {
@@ -141,7 +154,7 @@ pub fn each_text(manifest_dir: &str, folder: &str, extension: &str, mut test: im
 
 impl DataFile {
     /// Parses the cases of a file. `name` is used in messages.
-    pub fn parse(name: &str, text: &str) -> Result<Self, String> {
+    pub fn parse(name: &str, text: &str) -> Result<Self, ParseError> {
         let lines: Vec<&str> = text.lines().collect();
         let mut cases = Vec::new();
         let mut at = 0;
@@ -155,7 +168,7 @@ impl DataFile {
             cases.push(case);
         }
         if cases.is_empty() {
-            return Err(format!("{name}: holds no case"));
+            return Err(ParseError::NoCases { name: name.to_owned() });
         }
         Ok(Self { name: name.to_owned(), path: None, text: text.to_owned(), cases })
     }
@@ -241,13 +254,13 @@ fn ended(mut text: String) -> String {
 }
 
 /// Reads the case whose command line is `lines[start]`.
-fn parse_case(name: &str, lines: &[&str], start: usize) -> Result<Case, String> {
+fn parse_case(name: &str, lines: &[&str], start: usize) -> Result<Case, ParseError> {
     let at = format!("{name}:{}", start + 1);
-    let mut words = parse_words(lines[start]).map_err(|reason| format!("{at}: {reason}"))?.into_iter();
+    let mut words = parse_words(lines[start], &at)?.into_iter();
     let command = words.next().map(|(word, _)| word).unwrap_or_default();
     let rest = &lines[start + 1..];
     let Some(separator) = rest.iter().position(|line| *line == SEPARATOR) else {
-        return Err(format!("{at}: no line {SEPARATOR} follows the command {command:?}"));
+        return Err(ParseError::NoSeparator { at, command });
     };
     let input = joined(&rest[..separator]);
     let output = &rest[separator + 1..];
@@ -257,7 +270,7 @@ fn parse_case(name: &str, lines: &[&str], start: usize) -> Result<Case, String> 
         let end = body
             .windows(2)
             .position(|two| two == [SEPARATOR; 2])
-            .ok_or_else(|| format!("{at}: the output is not closed by two lines {SEPARATOR}"))?;
+            .ok_or_else(|| ParseError::UnclosedOutput { at: at.clone() })?;
         (joined(&body[..end]), 1 + end + 2)
     } else {
         let end = output.iter().position(|line| line.trim().is_empty()).unwrap_or(output.len());
@@ -274,7 +287,7 @@ fn joined(lines: &[&str]) -> String {
 type Words = Vec<(String, Option<String>)>;
 
 /// Splits a command line into words and `key=value` pairs. A value with spaces is in double quotes.
-fn parse_words(line: &str) -> Result<Words, String> {
+fn parse_words(line: &str, at: &str) -> Result<Words, ParseError> {
     let mut words = Vec::new();
     let mut rest = line.trim_start();
     while !rest.is_empty() {
@@ -285,8 +298,9 @@ fn parse_words(line: &str) -> Result<Words, String> {
             None => None,
             Some(after) => Some(match after.strip_prefix('"') {
                 Some(quoted) => {
-                    let (value, left) =
-                        quoted.split_once('"').ok_or_else(|| format!("the value of {name} is not closed"))?;
+                    let (value, left) = quoted
+                        .split_once('"')
+                        .ok_or_else(|| ParseError::UnclosedValue { at: at.to_owned(), name: name.clone() })?;
                     rest = left;
                     value.to_owned()
                 }
@@ -383,7 +397,7 @@ mod tests {
             ("add\n----\n----\nx\n", "t.txt:1: the output is not closed"),
             ("add a=\"b\n----\n", "t.txt:1: the value of a is not closed"),
         ] {
-            let error = DataFile::parse("t.txt", text).unwrap_err();
+            let error = DataFile::parse("t.txt", text).unwrap_err().to_string();
             assert!(error.contains(reason), "{error}");
         }
     }

@@ -28,7 +28,7 @@ mod skip;
 
 pub use cache::{cache_directory, free_port, lock_cache_entry};
 pub use cli::{Cli, Ran, Running};
-pub use datadriven::{Case, DataFile, each_file, each_text, expect_file, shows};
+pub use datadriven::{Case, DataFile, ParseError, each_file, each_text, expect_file, shows};
 pub use http::{Accepted, HttpReply, HttpRequest, HttpServer, Wire};
 pub use poll::poll;
 pub use scratch::Scratch;
