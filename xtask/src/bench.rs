@@ -62,6 +62,6 @@ mod tests {
         let crates = crates_with_benches();
         assert!(["cli", "object", "store"].iter().all(|name| crates.contains_key(*name)), "{crates:?}");
         let failure = run(&["no-such-crate".into()]).expect_err("there is no such crate");
-        assert!(failure.says.contains("no-such-crate"), "{failure:?}");
+        assert!(failure.message.contains("no-such-crate"), "{failure:?}");
     }
 }

@@ -78,19 +78,19 @@ pub(crate) fn run(arguments: &[String]) -> Result<(), Failure> {
 
 /// Builds the binary with source paths remapped to `cargo/` and `seaworthy/`. It has its own target
 /// directory, because these flags would invalidate other builds.
-fn build(folder: &Path) -> Result<PathBuf, Failure> {
+fn build(directory: &Path) -> Result<PathBuf, Failure> {
     let home = std::env::var_os("CARGO_HOME").map(PathBuf::from);
     let home = home.or_else(|| Some(std::env::home_dir()?.join(".cargo")));
     let home = home.ok_or_else(|| Failure::new("nothing says where cargo's home is", "set CARGO_HOME"))?;
     let renamed = [(home, "cargo"), (root(), "seaworthy")]
-        .map(|(folder, name)| format!("--remap-path-prefix={}={name}", folder.display()));
+        .map(|(directory, name)| format!("--remap-path-prefix={}={name}", directory.display()));
     let mut command = steps::cargo(&["build", "--profile", "dist", "--locked", "--package", "seaworthy"]);
     // Flags from `--config` are added to those in .cargo/config.toml. The environment variables would
     // override both.
     command.env_remove("RUSTFLAGS").env_remove("CARGO_ENCODED_RUSTFLAGS");
-    command.arg("--config").arg(format!("build.rustflags={renamed:?}")).arg("--target-dir").arg(folder);
+    command.arg("--config").arg(format!("build.rustflags={renamed:?}")).arg("--target-dir").arg(directory);
     steps::run(&mut command, "fix the errors above")?;
-    Ok(folder.join("dist/seaworthy"))
+    Ok(directory.join("dist/seaworthy"))
 }
 
 /// Moves the line tables of the `dist` profile to `seaworthy.debug` in `out`, and returns the binary without them.

@@ -31,16 +31,16 @@ struct Command {
 /// The error of a command.
 #[derive(Debug)]
 pub(crate) struct Failure {
-    pub says: String,
+    pub message: String,
     /// The command or edit that fixes it. Empty if the preceding output already explains that.
-    pub mend: String,
+    pub help: String,
     /// A line for standard output that must follow the error message.
     last_line: Option<String>,
 }
 
 impl Failure {
-    pub(crate) fn new(says: impl Into<String>, mend: impl Into<String>) -> Self {
-        Self { says: says.into(), mend: mend.into(), last_line: None }
+    pub(crate) fn new(message: impl Into<String>, help: impl Into<String>) -> Self {
+        Self { message: message.into(), help: help.into(), last_line: None }
     }
 
     pub(crate) fn with_last_line(self, line: String) -> Self {
@@ -127,9 +127,9 @@ fn main() -> ExitCode {
     match (command.run)(rest) {
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => {
-            eprintln!("\nxtask {name}: {}", failure.says);
-            if !failure.mend.is_empty() {
-                eprintln!("  help: {}", failure.mend);
+            eprintln!("\nxtask {name}: {}", failure.message);
+            if !failure.help.is_empty() {
+                eprintln!("  help: {}", failure.help);
             }
             if let Some(line) = failure.last_line {
                 println!("\n{line}");

@@ -66,13 +66,13 @@ pub(crate) fn output(command: &mut Command) -> Result<Output, Failure> {
 }
 
 /// Runs a program with its output on the terminal. `help` is shown if it fails.
-pub(crate) fn run(command: &mut Command, mend: &str) -> Result<(), Failure> {
+pub(crate) fn run(command: &mut Command, help: &str) -> Result<(), Failure> {
     let shown = show(command);
     println!("    {shown}");
     match command.status() {
         Ok(status) if status.success() => Ok(()),
-        Ok(status) => Err(Failure::new(format!("`{shown}` ended with {status}"), mend)),
-        Err(error) => Err(Failure::new(format!("`{shown}` could not be started: {error}"), mend)),
+        Ok(status) => Err(Failure::new(format!("`{shown}` ended with {status}"), help)),
+        Err(error) => Err(Failure::new(format!("`{shown}` could not be started: {error}"), help)),
     }
 }
 

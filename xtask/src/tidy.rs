@@ -19,17 +19,17 @@ use repo::Repo;
 pub(crate) struct Finding {
     /// `FILE` or `FILE:LINE`.
     at: String,
-    says: String,
-    warns: bool,
+    message: String,
+    is_warning: bool,
 }
 
 impl Finding {
-    fn error(at: impl Into<String>, says: impl Into<String>) -> Self {
-        Self { at: at.into(), says: says.into(), warns: false }
+    fn error(at: impl Into<String>, message: impl Into<String>) -> Self {
+        Self { at: at.into(), message: message.into(), is_warning: false }
     }
 
-    fn warning(at: impl Into<String>, says: impl Into<String>) -> Self {
-        Self { at: at.into(), says: says.into(), warns: true }
+    fn warning(at: impl Into<String>, message: impl Into<String>) -> Self {
+        Self { at: at.into(), message: message.into(), is_warning: true }
     }
 }
 
@@ -65,9 +65,9 @@ pub(crate) fn run(_arguments: &[String]) -> Result<(), Failure> {
     let mut errors = 0;
     for (rule, findings) in inspect(&repo) {
         for finding in findings {
-            let word = if finding.warns { "warning" } else { "error" };
-            println!("{word}[{rule}] {}: {}", finding.at, finding.says);
-            errors += usize::from(!finding.warns);
+            let word = if finding.is_warning { "warning" } else { "error" };
+            println!("{word}[{rule}] {}: {}", finding.at, finding.message);
+            errors += usize::from(!finding.is_warning);
         }
     }
     if errors > 0 {
@@ -103,8 +103,8 @@ mod tests {
         let broken: Vec<String> = inspect(&repo)
             .iter()
             .flat_map(|(rule, findings)| findings.iter().map(move |finding| (rule, finding)))
-            .filter(|(_, finding)| !finding.warns)
-            .map(|(rule, finding)| format!("[{rule}] {}: {}", finding.at, finding.says))
+            .filter(|(_, finding)| !finding.is_warning)
+            .map(|(rule, finding)| format!("[{rule}] {}: {}", finding.at, finding.message))
             .collect();
         assert!(broken.is_empty(), "not tidy:\n{}", broken.join("\n"));
     }

@@ -22,7 +22,7 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 
 use super::releases::{Release, Variants};
-use super::types::{self, FOLDER};
+use super::types::{self, WORKING_DIRECTORY};
 use super::{Outcome, table};
 
 const SOURCE: &str = "pkg/generated/openapi/zz_generated.openapi.go";
@@ -97,7 +97,11 @@ pub fn table(releases: &[Release]) -> Outcome<String> {
     for (line, releases) in everywhere.iter() {
         content.push_str(&format!("everywhere {releases} {line}\n"));
     }
-    Ok(table::with_head("The descriptions of the types of the Kubernetes API.", &[FOLDER, SOURCE], &content))
+    Ok(table::with_head(
+        "The descriptions of the types of the Kubernetes API.",
+        &[WORKING_DIRECTORY, SOURCE],
+        &content,
+    ))
 }
 
 fn note_type(
@@ -157,8 +161,8 @@ fn kept_type(schema: &Value) -> Option<&str> {
 /// Collects the parameters of all operations in a release. It skips `name`, whose description contains the
 /// kind.
 fn note_parameters(release: &Release, parameters: &mut Variants) -> Outcome<()> {
-    for file in release.files(FOLDER)? {
-        let document = release.json(&format!("{FOLDER}/{file}"))?;
+    for file in release.files(WORKING_DIRECTORY)? {
+        let document = release.json(&format!("{WORKING_DIRECTORY}/{file}"))?;
         for (path, item) in document["paths"].as_object().into_iter().flatten() {
             let common = item["parameters"].as_array().map(Vec::as_slice).unwrap_or_default();
             for operation in

@@ -33,7 +33,7 @@ const GROUPS: [&str; 12] = [
 ];
 
 /// A Go type declaration: a struct or an alias.
-enum Declared {
+enum TypeDeclaration {
     Struct(Vec<(String, String)>),
     Alias(String),
 }
@@ -47,7 +47,7 @@ pub fn table(releases: &[Release]) -> Outcome<String> {
     }
     let mut content = String::new();
     for (name, declared) in &types {
-        let Declared::Struct(fields) = declared else { continue };
+        let TypeDeclaration::Struct(fields) = declared else { continue };
         let short = name.rsplit('.').next().unwrap_or(name);
         // Error messages never print lists or top-level kinds.
         if fields.iter().any(|(_, shape)| shape == "metav1.TypeMeta" || shape == "metav1.ListMeta") {
@@ -63,13 +63,13 @@ pub fn table(releases: &[Release]) -> Outcome<String> {
 }
 
 /// Reads the declarations of a file; gofmt has put each field on a line of its own.
-fn declarations(group: &str, source: &str, types: &mut BTreeMap<String, Declared>) {
+fn declarations(group: &str, source: &str, types: &mut BTreeMap<String, TypeDeclaration>) {
     let mut open: Option<(String, Vec<(String, String)>)> = None;
     for line in source.lines() {
         let code = line.split("//").next().unwrap_or("").trim_end();
         if let Some((name, fields)) = &mut open {
             if code == "}" {
-                types.insert(std::mem::take(name), Declared::Struct(std::mem::take(fields)));
+                types.insert(std::mem::take(name), TypeDeclaration::Struct(std::mem::take(fields)));
                 open = None;
             } else if let Some(field) = code.strip_prefix('\t').filter(|code| !code.starts_with('\t')) {
                 let words: Vec<&str> = field.split_whitespace().collect();
@@ -84,7 +84,7 @@ fn declarations(group: &str, source: &str, types: &mut BTreeMap<String, Declared
             match words[..] {
                 [name, "struct", "{"] => open = Some((format!("{group}.{name}"), Vec::new())),
                 [name, shape] => {
-                    drop(types.insert(format!("{group}.{name}"), Declared::Alias(shape.to_owned())))
+                    drop(types.insert(format!("{group}.{name}"), TypeDeclaration::Alias(shape.to_owned())))
                 }
                 _ => {}
             }
@@ -93,7 +93,7 @@ fn declarations(group: &str, source: &str, types: &mut BTreeMap<String, Declared
 }
 
 /// Writes a Go type as a shape.
-fn resolved(shape: &str, group: &str, types: &BTreeMap<String, Declared>) -> String {
+fn resolved(shape: &str, group: &str, types: &BTreeMap<String, TypeDeclaration>) -> String {
     for (prefix, sign) in [("*", "*"), ("[]", "[]")] {
         if let Some(rest) = shape.strip_prefix(prefix) {
             return if rest == "byte" {
@@ -119,8 +119,10 @@ fn resolved(shape: &str, group: &str, types: &BTreeMap<String, Declared>) -> Str
         Some(_) => shape.to_owned(),
     };
     match types.get(&name) {
-        Some(Declared::Struct(_)) => name,
-        Some(Declared::Alias(shape)) => resolved(shape, name.split('.').next().unwrap_or(group), types),
+        Some(TypeDeclaration::Struct(_)) => name,
+        Some(TypeDeclaration::Alias(shape)) => {
+            resolved(shape, name.split('.').next().unwrap_or(group), types)
+        }
         None => match name.strip_prefix("metav1.") {
             Some(name @ ("ObjectMeta" | "LabelSelector")) => format!("meta.{name}"),
             _ => "any".to_owned(),
@@ -138,7 +140,9 @@ mod tests {
                       \tLimits map[Kind]resource.Quantity\n}\n\ntype Size struct {\n\tWidth *int32\n}\n";
         let mut types = BTreeMap::new();
         declarations("core", source, &mut types);
-        let Some(Declared::Struct(fields)) = types.get("core.Box") else { panic!("no struct was read") };
+        let Some(TypeDeclaration::Struct(fields)) = types.get("core.Box") else {
+            panic!("no struct was read")
+        };
         let shapes: Vec<String> = fields
             .iter()
             .map(|(name, shape)| format!("{name} {}", resolved(shape, "core", &types)))

@@ -52,21 +52,21 @@ impl Release {
     }
 
     /// Lists the names of the files of a directory of the module, sorted.
-    pub fn files(&self, folder: &str) -> Outcome<Vec<String>> {
-        self.entries(folder, false)
+    pub fn files(&self, directory: &str) -> Outcome<Vec<String>> {
+        self.entries(directory, false)
     }
 
     /// Lists the names of the directories in a directory of the module, sorted.
-    pub fn folders(&self, folder: &str) -> Outcome<Vec<String>> {
-        self.entries(folder, true)
+    pub fn directories(&self, directory: &str) -> Outcome<Vec<String>> {
+        self.entries(directory, true)
     }
 
-    fn entries(&self, folder: &str, folders: bool) -> Outcome<Vec<String>> {
-        let fault = |error: std::io::Error| format!("1.{} {folder}: {error}", self.minor);
+    fn entries(&self, directory: &str, directories: bool) -> Outcome<Vec<String>> {
+        let fault = |error: std::io::Error| format!("1.{} {directory}: {error}", self.minor);
         let mut names = Vec::new();
-        for entry in std::fs::read_dir(self.dir.join(folder)).map_err(fault)? {
+        for entry in std::fs::read_dir(self.dir.join(directory)).map_err(fault)? {
             let entry = entry.map_err(fault)?;
-            if entry.file_type().map_err(fault)?.is_dir() == folders {
+            if entry.file_type().map_err(fault)?.is_dir() == directories {
                 names.push(entry.file_name().to_string_lossy().into_owned());
             }
         }

@@ -17,7 +17,7 @@ const SOURCE: &str = "pkg/controlplane/instance.go";
 const LEGACY: &str = "legacyBetaEnabledByDefaultResources";
 
 /// The import paths of upstream's API types and their registrations.
-const FOLDERS: [&str; 2] = ["k8s.io/api/", "k8s.io/kubernetes/pkg/apis/"];
+const DIRECTORIES: [&str; 2] = ["k8s.io/api/", "k8s.io/kubernetes/pkg/apis/"];
 
 /// Groups of the delegate servers `apiextensions-apiserver` and `kube-aggregator`. Their stable versions are
 /// enabled by default (`pkg/apiserver/apiserver.go` in both).
@@ -26,7 +26,7 @@ const DELEGATED: [&str; 2] = ["apiextensions.k8s.io", "apiregistration.k8s.io"];
 /// Returns those of `listed` (group and version) that the release serves by default.
 pub fn by_default(release: &Release, listed: &[(String, String)]) -> Outcome<BTreeSet<(String, String)>> {
     let source = release.text(SOURCE)?;
-    let folders = import_folders(&source);
+    let directories = import_directories(&source);
     let mut stated = BTreeMap::new();
     let mut legacy = BTreeSet::new();
     let mut on = None;
@@ -38,11 +38,13 @@ pub fn by_default(release: &Release, listed: &[(String, String)]) -> Outcome<BTr
         } else if line == "}" {
             on = None;
         } else if let (Some(on), Some(alias)) = (on, line.strip_suffix(".SchemeGroupVersion,")) {
-            let folder = folders.get(alias).ok_or_else(|| format!("{SOURCE}: no import named {alias}"))?;
-            stated.insert(folder.clone(), on);
+            let directory =
+                directories.get(alias).ok_or_else(|| format!("{SOURCE}: no import named {alias}"))?;
+            stated.insert(directory.clone(), on);
         } else if let Some((alias, _)) = line.split_once(".SchemeGroupVersion.WithResource(") {
-            let folder = folders.get(alias).ok_or_else(|| format!("{SOURCE}: no import named {alias}"))?;
-            legacy.insert(folder.clone());
+            let directory =
+                directories.get(alias).ok_or_else(|| format!("{SOURCE}: no import named {alias}"))?;
+            legacy.insert(directory.clone());
         } else if line.contains(".EnableResources(") && !line.contains(LEGACY) {
             return Err(format!(
                 "1.{} {SOURCE} turns single resources on, which the tables cannot say",
@@ -50,13 +52,13 @@ pub fn by_default(release: &Release, listed: &[(String, String)]) -> Outcome<BTr
             ));
         }
     }
-    stated.extend(legacy.into_iter().map(|folder| (folder, true)));
+    stated.extend(legacy.into_iter().map(|directory| (directory, true)));
     let mut served = BTreeSet::new();
     for (group, version) in listed {
         let on = if DELEGATED.contains(&group.as_str()) {
             !version.contains("alpha") && !version.contains("beta")
         } else {
-            let key = (folder_of(group).to_owned(), version.clone());
+            let key = (directory_of(group).to_owned(), version.clone());
             *stated
                 .get(&key)
                 .ok_or_else(|| format!("1.{} {SOURCE} is silent on {group}/{version}", release.minor))?
@@ -69,21 +71,21 @@ pub fn by_default(release: &Release, listed: &[(String, String)]) -> Outcome<BTr
 }
 
 /// Maps the names under which `FOLDER/VERSION` of an API is imported to directory and version.
-fn import_folders(source: &str) -> BTreeMap<String, (String, String)> {
+fn import_directories(source: &str) -> BTreeMap<String, (String, String)> {
     source
         .lines()
         .filter_map(|line| {
             let alias = line.split_whitespace().next()?;
             let path = quoted(line)?;
-            let path = FOLDERS.iter().find_map(|folder| path.strip_prefix(folder))?;
-            let (folder, version) = path.split_once('/')?;
-            Some((alias.to_owned(), (folder.to_owned(), version.to_owned())))
+            let path = DIRECTORIES.iter().find_map(|directory| path.strip_prefix(directory))?;
+            let (directory, version) = path.split_once('/')?;
+            Some((alias.to_owned(), (directory.to_owned(), version.to_owned())))
         })
         .collect()
 }
 
 /// The directory of `k8s.io/api` that contains a group.
-fn folder_of(group: &str) -> &str {
+fn directory_of(group: &str) -> &str {
     match group {
         "" => "core",
         "internal.apiserver.k8s.io" => "apiserverinternal",

@@ -26,14 +26,14 @@ const OTHER_STRUCTS: [&str; 5] =
 /// The declarations of a release.
 #[derive(Default)]
 pub struct Structs {
-    structs: BTreeMap<String, Vec<Declared>>,
+    structs: BTreeMap<String, Vec<FieldDeclaration>>,
     /// The underlying type of each type that is defined as another type of the tables.
     others: BTreeMap<String, String>,
 }
 
 /// One field of a struct as declared.
 #[derive(Clone, Debug, PartialEq)]
-struct Declared {
+struct FieldDeclaration {
     /// The JSON name, or `""` for an inlined struct.
     json: String,
     /// The type as Go's reflection prints it, such as `[]v1.Container`.
@@ -46,7 +46,7 @@ struct Declared {
 }
 
 /// The Go-specific properties of a field.
-pub struct Facts {
+pub struct GoField {
     /// The type as Go's reflection prints it, without a leading `*`.
     pub go: String,
     pub pointer: bool,
@@ -60,14 +60,14 @@ impl Structs {
     /// Reads the declarations that belong to a release.
     pub fn read(release: &Release) -> Outcome<Self> {
         let mut all = Self::default();
-        for (module, folder, name) in SOURCES {
+        for (module, directory, name) in SOURCES {
             let module = release.staging(module)?;
-            if !folder.is_empty() {
-                all.read_folder(&module, folder, name)?;
+            if !directory.is_empty() {
+                all.read_folder(&module, directory, name)?;
                 continue;
             }
-            for group in module.folders("")? {
-                for version in module.folders(&group)?.into_iter().filter(|name| name.starts_with('v')) {
+            for group in module.directories("")? {
+                for version in module.directories(&group)?.into_iter().filter(|name| name.starts_with('v')) {
                     all.read_folder(&module, &format!("{group}/{version}"), &format!("{group}.{version}"))?;
                 }
             }
@@ -75,12 +75,12 @@ impl Structs {
         Ok(all)
     }
 
-    fn read_folder(&mut self, module: &Release, folder: &str, name: &str) -> Outcome<()> {
-        for file in module.files(folder)? {
+    fn read_folder(&mut self, module: &Release, directory: &str, name: &str) -> Outcome<()> {
+        for file in module.files(directory)? {
             let declares = file.starts_with("types")
                 || matches!(&*file, "group_version.go" | "namedresources.go" | "watch.go");
             if declares && Path::new(&file).extension().is_some_and(|extension| extension == "go") {
-                self.read_file(&module.text(&format!("{folder}/{file}"))?, name);
+                self.read_file(&module.text(&format!("{directory}/{file}"))?, name);
             }
         }
         Ok(())
@@ -118,7 +118,7 @@ impl Structs {
     }
 
     /// Returns the properties of a field, or `None` if the type or the field is not declared.
-    pub fn facts(&self, owner: &str, json: &str) -> Option<Facts> {
+    pub fn facts(&self, owner: &str, json: &str) -> Option<GoField> {
         if let Some(other) = self.others.get(owner) {
             return self.facts(other, json);
         }
@@ -130,7 +130,7 @@ impl Structs {
                 let is_struct = go == go_name(&field.target) && self.structs.contains_key(&field.target);
                 let is_struct = !pointer && (is_struct || OTHER_STRUCTS.contains(&&*go));
                 let kept = !field.omits_zero && (!field.omits_empty || is_struct);
-                return Some(Facts { go, pointer, kept, number: field.number.clone() });
+                return Some(GoField { go, pointer, kept, number: field.number.clone() });
             }
             if field.json.is_empty()
                 && let Some(facts) = self.facts(&field.target, json)
@@ -139,7 +139,7 @@ impl Structs {
                 let is_sent = !field.number.is_empty();
                 let number =
                     if is_sent { format!("{}.{}", field.number, facts.number) } else { String::new() };
-                return Some(Facts { number, ..facts });
+                return Some(GoField { number, ..facts });
             }
         }
         None
@@ -166,7 +166,7 @@ pub fn go_name(name: &str) -> &str {
 }
 
 /// Reads `Name Type `tags`` or, of an embedded struct, `Type `tags``.
-fn field(code: &str, package: &str, imports: &BTreeMap<String, String>) -> Option<Declared> {
+fn field(code: &str, package: &str, imports: &BTreeMap<String, String>) -> Option<FieldDeclaration> {
     if code.starts_with("//") {
         return None;
     }
@@ -183,7 +183,7 @@ fn field(code: &str, package: &str, imports: &BTreeMap<String, String>) -> Optio
     let options: Vec<&str> = options.collect();
     let number = tag(tags, "protobuf").and_then(|tag| tag.split(',').nth(1)).unwrap_or_default();
     let (go, target) = resolve(ty, package, imports);
-    Some(Declared {
+    Some(FieldDeclaration {
         json: name.to_owned(),
         go,
         target,

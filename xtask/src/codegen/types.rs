@@ -21,10 +21,10 @@ use serde_json::{Map, Value};
 
 use super::enums::{self, Enums};
 use super::releases::{Release, Variants};
-use super::structs::{Facts, Structs, go_name};
+use super::structs::{GoField, Structs, go_name};
 use super::{Outcome, table};
 
-pub const FOLDER: &str = "api/openapi-spec/v3";
+pub const WORKING_DIRECTORY: &str = "api/openapi-spec/v3";
 
 /// One type over all releases: its own line, and one line for each field.
 #[derive(Default)]
@@ -64,7 +64,7 @@ pub fn table(releases: &[Release]) -> Outcome<String> {
     Ok(table::with_head(
         title,
         &[
-            FOLDER,
+            WORKING_DIRECTORY,
             "pkg/generated/openapi/zz_generated.openapi.go",
             "types.go of the modules released with it",
         ],
@@ -76,8 +76,8 @@ pub fn table(releases: &[Release]) -> Outcome<String> {
 /// for the group-versions of `DeleteOptions` and `WatchEvent`.
 pub fn schemas(release: &Release) -> Outcome<BTreeMap<String, Value>> {
     let mut all: BTreeMap<String, Value> = BTreeMap::new();
-    for file in release.files(FOLDER)? {
-        let mut document = release.json(&format!("{FOLDER}/{file}"))?;
+    for file in release.files(WORKING_DIRECTORY)? {
+        let mut document = release.json(&format!("{WORKING_DIRECTORY}/{file}"))?;
         let Value::Object(schemas) = document["components"]["schemas"].take() else { continue };
         for (name, mut schema) in schemas {
             if matches!(kind_of(&name), "DeleteOptions" | "WatchEvent") {
@@ -144,7 +144,7 @@ fn order(name: &str, schema: &Value, structs: &Structs) -> String {
 }
 
 /// Formats the Go-specific properties of a field.
-fn declared(facts: &Facts, shape: &str) -> String {
+fn declared(facts: &GoField, shape: &str) -> String {
     let mut said = String::new();
     for (option, is_so) in [(" ptr", facts.pointer), (" kept", facts.kept)] {
         said.push_str(if is_so { option } else { "" });

@@ -14,7 +14,7 @@ const USER: &str = "65532:65532";
 
 /// The working directory, where reports are written. It is world-writable, because a cluster may assign
 /// another user.
-const FOLDER: &str = "work/";
+const WORKING_DIRECTORY: &str = "work/";
 
 /// Builds an image from scratch with the binary and its runtime dependencies.
 pub(super) fn archive(
@@ -36,7 +36,7 @@ pub(super) fn archive(
     let mut files = Tree::default();
     files.file("usr/bin/seaworthy", 0o755, program);
     files.file("etc/ssl/certs/ca-certificates.crt", 0o644, authorities());
-    files.file(FOLDER, 0o1777, []);
+    files.file(WORKING_DIRECTORY, 0o1777, []);
     for (document, text) in documents {
         files.file(&format!("usr/share/doc/seaworthy/{document}"), 0o644, text.as_slice());
     }
@@ -57,7 +57,7 @@ pub(super) fn archive(
         "config": {
             "User": USER,
             "Entrypoint": ["/usr/bin/seaworthy"],
-            "WorkingDir": format!("/{}", FOLDER.trim_end_matches('/')),
+            "WorkingDir": format!("/{}", WORKING_DIRECTORY.trim_end_matches('/')),
             "Labels": {
                 "org.opencontainers.image.title": "seaworthy",
                 "org.opencontainers.image.description": "Proves that a Kubernetes cluster is well",

@@ -32,10 +32,10 @@ pub(super) fn of(program: &Path) -> Result<Vec<(String, Vec<u8>)>, Failure> {
     })?;
     let said = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
     let mut files =
-        needed(&said).map_err(|says| Failure::new(format!("ldd {}: {says}", program.display()), ""))?;
+        needed(&said).map_err(|message| Failure::new(format!("ldd {}: {message}", program.display()), ""))?;
     if let Some(library) = files.iter().find(|path| path.contains("/libc.")) {
-        let folder = Path::new(library).parent().unwrap_or(Path::new("/")).to_owned();
-        let beside = FOR_DRIVERS.map(|name| folder.join(name)).into_iter().filter(|path| path.exists());
+        let directory = Path::new(library).parent().unwrap_or(Path::new("/")).to_owned();
+        let beside = FOR_DRIVERS.map(|name| directory.join(name)).into_iter().filter(|path| path.exists());
         files.extend(beside.map(|path| path.display().to_string()).collect::<Vec<_>>());
         files.extend(LICENCES.map(str::to_owned));
     }

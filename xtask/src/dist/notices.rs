@@ -50,11 +50,11 @@ pub(super) fn of(release: &Release) -> Result<String, Failure> {
 }
 
 /// Reads the licence files of a package.
-fn licences(folder: &Path) -> Result<Vec<String>, Failure> {
+fn licences(directory: &Path) -> Result<Vec<String>, Failure> {
     let unreadable =
-        |error| Failure::new(format!("{} could not be read: {error}", folder.display()), "cargo fetch");
+        |error| Failure::new(format!("{} could not be read: {error}", directory.display()), "cargo fetch");
     let mut files = Vec::new();
-    for entry in std::fs::read_dir(folder).map_err(unreadable)? {
+    for entry in std::fs::read_dir(directory).map_err(unreadable)? {
         let entry = entry.map_err(unreadable)?;
         let name = entry.file_name().to_string_lossy().to_uppercase();
         if NAMES.iter().any(|known| name.starts_with(known)) && entry.path().is_file() {

@@ -45,7 +45,7 @@ const PROGRAMS: &[(&str, &str, &str)] = &[
 
 /// Returns the directory of the binaries, if they have been built.
 pub(super) fn built() -> Option<PathBuf> {
-    let bin = folder().ok()?.join("bin");
+    let bin = directory().join("bin");
     let is_there = |name: &str| bin.join(name).is_file();
     (PROGRAMS.iter().all(|(name, ..)| is_there(name)) && is_there("etcd")).then_some(bin)
 }
@@ -55,52 +55,52 @@ pub(super) fn programs() -> Result<PathBuf, Failure> {
     if let Some(bin) = built() {
         return Ok(bin);
     }
-    let folder = folder()?;
+    let directory = directory();
     check_go()?;
     eprintln!("building Kubernetes {VERSION} and etcd {ETCD} from their Go modules: some minutes, once");
-    build_kubernetes(&folder)?;
-    build_etcd(&folder)?;
-    Ok(folder.join("bin"))
+    build_kubernetes(&directory)?;
+    build_etcd(&directory)?;
+    Ok(directory.join("bin"))
 }
 
-fn folder() -> Result<PathBuf, Failure> {
-    Ok(crate::test::cache_directory().join(format!("reference-{VERSION}")))
+fn directory() -> PathBuf {
+    crate::test::cache_directory().join(format!("reference-{VERSION}"))
 }
 
 fn check_go() -> Result<(), Failure> {
-    let mend = format!("install Go {GO} from https://go.dev/dl, so that `go version` says so");
+    let help = format!("install Go {GO} from https://go.dev/dl, so that `go version` says so");
     let said = Command::new("go").args(["env", "GOVERSION"]).output();
     let said = said.map_err(|_| {
-        Failure::new("the real control plane is built with Go, and there is no Go here", &mend)
+        Failure::new("the real control plane is built with Go, and there is no Go here", &help)
     })?;
     let version = String::from_utf8_lossy(&said.stdout).trim().trim_start_matches("go").to_owned();
     if version == GO || version.starts_with(&format!("{GO}.")) {
         return Ok(());
     }
-    Err(Failure::new(format!("Kubernetes {VERSION} is built with Go {GO}, and this is {version:?}"), mend))
+    Err(Failure::new(format!("Kubernetes {VERSION} is built with Go {GO}, and this is {version:?}"), help))
 }
 
 fn write(path: &Path, text: &str) -> Result<(), Failure> {
-    let folder = path.parent().unwrap_or(path);
-    fs::create_dir_all(folder)
+    let directory = path.parent().unwrap_or(path);
+    fs::create_dir_all(directory)
         .and_then(|()| fs::write(path, text))
         .map_err(|error| Failure::new(format!("{}: {error}", path.display()), ""))
 }
 
-fn go<A: AsRef<OsStr>>(folder: &Path, arguments: impl IntoIterator<Item = A>) -> Result<(), Failure> {
+fn go<A: AsRef<OsStr>>(directory: &Path, arguments: impl IntoIterator<Item = A>) -> Result<(), Failure> {
     let arguments: Vec<_> = arguments.into_iter().map(|argument| argument.as_ref().to_owned()).collect();
-    let status = Command::new("go").args(&arguments).current_dir(folder).env("CGO_ENABLED", "0").status();
+    let status = Command::new("go").args(&arguments).current_dir(directory).env("CGO_ENABLED", "0").status();
     match status {
         Ok(status) if status.success() => Ok(()),
         _ => {
             let words: Vec<_> = arguments.iter().map(|argument| argument.to_string_lossy()).collect();
-            let mend = "the first build needs the network; what Go said stands above";
-            Err(Failure::new(format!("go {} failed in {}", words.join(" "), folder.display()), mend))
+            let help = "the first build needs the network; what Go said stands above";
+            Err(Failure::new(format!("go {} failed in {}", words.join(" "), directory.display()), help))
         }
     }
 }
 
-fn build_kubernetes(folder: &Path) -> Result<(), Failure> {
+fn build_kubernetes(directory: &Path) -> Result<(), Failure> {
     let minor = VERSION.trim_start_matches("1.");
     let replaces =
         STAGING.split_whitespace().map(|module| format!("\tk8s.io/{module} => k8s.io/{module} v0.{minor}\n"));
@@ -108,16 +108,16 @@ fn build_kubernetes(folder: &Path) -> Result<(), Failure> {
     let module = format!(
         "module reference\n\ngo {GO}.0\n\nrequire k8s.io/kubernetes v{VERSION}\n\nreplace (\n{replaces})\n"
     );
-    write(&folder.join("go.mod"), &module)?;
+    write(&directory.join("go.mod"), &module)?;
     for (name, package, run) in PROGRAMS {
         let text = format!(
             "package main\n\nimport (\n\t\"os\"\n\n\t\"k8s.io/component-base/cli\"\n\t_ \
              \"k8s.io/component-base/logs/json/register\"\n\t_ \"k8s.io/component-base/metrics/prometheus/clientgo\"\n\t_ \
              \"k8s.io/component-base/metrics/prometheus/version\"\n\tapp \"{package}\"\n)\n\nfunc main() {{ {run} }}\n"
         );
-        write(&folder.join("cmd").join(name).join("main.go"), &text)?;
+        write(&directory.join("cmd").join(name).join("main.go"), &text)?;
     }
-    go(folder, ["mod", "tidy"])?;
+    go(directory, ["mod", "tidy"])?;
     let version = "k8s.io/component-base/version";
     let minor = minor.split('.').next().unwrap_or(minor);
     let flags = format!(
@@ -127,7 +127,7 @@ fn build_kubernetes(folder: &Path) -> Result<(), Failure> {
     for (name, ..) in PROGRAMS {
         eprintln!("  {name}");
         go(
-            folder,
+            directory,
             [
                 "build",
                 "-trimpath",
@@ -143,9 +143,9 @@ fn build_kubernetes(folder: &Path) -> Result<(), Failure> {
 }
 
 /// etcd is built in its own module, because it needs other versions of shared dependencies.
-fn build_etcd(folder: &Path) -> Result<(), Failure> {
+fn build_etcd(directory: &Path) -> Result<(), Failure> {
     eprintln!("  etcd");
-    let own = folder.join("etcd");
+    let own = directory.join("etcd");
     write(&own.join("go.mod"), &format!("module etcdreference\n\ngo {GO}.0\n"))?;
     let main = "package main\n\nimport (\n\t\"os\"\n\n\t\"go.etcd.io/etcd/server/v3/etcdmain\"\n)\n\nfunc main() { \
                 etcdmain.Main(os.Args) }\n";

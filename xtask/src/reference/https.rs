@@ -19,8 +19,10 @@ pub(super) struct Endpoint {
     client: Arc<Client>,
 }
 
+pub(super) use ApiRequest as Asked; // TRANSITION
+
 #[derive(Default)]
-pub(super) struct Asked<'a> {
+pub(super) struct ApiRequest<'a> {
     pub(super) method: &'a str,
     pub(super) path: &'a str,
     /// An `Authorization` header here replaces the endpoint's token.
@@ -31,14 +33,14 @@ pub(super) struct Asked<'a> {
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Answered {
+pub(super) struct ApiResponse {
     pub(super) status: u16,
     /// The names are in lower case.
     pub(super) headers: Vec<(String, String)>,
     pub(super) body: Vec<u8>,
 }
 
-impl Answered {
+impl ApiResponse {
     pub(super) fn header(&self, name: &str) -> Option<&str> {
         self.headers.iter().find(|(found, _)| found == name).map(|(_, value)| value.as_str())
     }
@@ -60,12 +62,12 @@ impl Endpoint {
         Self { port, client: Arc::new(Client::new(options)) }
     }
 
-    pub(super) fn get(&self, path: &str) -> Result<Answered> {
-        self.ask(&Asked { method: "GET", path, ..Asked::default() })
+    pub(super) fn get(&self, path: &str) -> Result<ApiResponse> {
+        self.ask(&ApiRequest { method: "GET", path, ..ApiRequest::default() })
     }
 
     /// Sends a request. If the body stalls or is cut off, as in a watch, returns the part that has arrived.
-    pub(super) fn ask(&self, request: &Asked<'_>) -> Result<Answered> {
+    pub(super) fn ask(&self, request: &ApiRequest<'_>) -> Result<ApiResponse> {
         let mut response = self.open(request)?;
         let headers = response.headers.iter();
         let headers = headers
@@ -77,12 +79,12 @@ impl Endpoint {
             let Ok(Ok(Some(chunk))) = chunk else { break };
             body.extend_from_slice(&chunk);
         }
-        Ok(Answered { status: response.status.as_u16(), headers, body })
+        Ok(ApiResponse { status: response.status.as_u16(), headers, body })
     }
 
     /// Calls `on_line` for each line of a watch until the server ends it. There is no timeout.
     pub(super) fn follow(&self, path: &str, mut on_line: impl FnMut(&str)) -> Result<()> {
-        let mut response = self.open(&Asked { method: "GET", path, ..Asked::default() })?;
+        let mut response = self.open(&ApiRequest { method: "GET", path, ..ApiRequest::default() })?;
         if response.status != 200 {
             return Err(Error::other(format!("GET {path}: {}", response.status.as_u16())));
         }
@@ -97,7 +99,7 @@ impl Endpoint {
         Ok(())
     }
 
-    fn open(&self, request: &Asked<'_>) -> Result<StreamingResponse> {
+    fn open(&self, request: &ApiRequest<'_>) -> Result<StreamingResponse> {
         let request = Request {
             method: request.method.parse().map_err(Error::other)?,
             url: format!("https://127.0.0.1:{}{}", self.port, request.path),

@@ -11,7 +11,7 @@ mod script;
 
 use crate::Failure;
 use normal::Comparison;
-use plane::Plane;
+use plane::ControlPlane;
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -81,17 +81,18 @@ pub(crate) fn run(arguments: &[String]) -> Result<(), Failure> {
             let mut recorded = history::read(path)?;
             if !options.recorded {
                 let bin = build::programs()?;
-                recorded = history::record(&recorded["scenario"], options.times(), || Plane::real(&bin))?;
+                recorded =
+                    history::record(&recorded["scenario"], options.times(), || ControlPlane::real(&bin))?;
             }
-            usize::from(!history::compare(&recorded, 1, || Plane::ours(&program))?)
+            usize::from(!history::compare(&recorded, 1, || ControlPlane::ours(&program))?)
         } else {
             let script = script::read(path)?;
             let real = if options.recorded {
                 script.clone()
             } else {
-                script::play(&Plane::real(&build::programs()?)?.endpoint, &script)
+                script::play(&ControlPlane::real(&build::programs()?)?.endpoint, &script)
             };
-            let ours = script::play(&Plane::ours(&program)?.endpoint, &script);
+            let ours = script::play(&ControlPlane::ours(&program)?.endpoint, &script);
             println!("{}", path.display());
             compare(&real, &ours, options.show.unwrap_or(10))
         };
@@ -119,7 +120,7 @@ pub(crate) fn bench_load(_arguments: &[String]) -> Result<(), Failure> {
     let (bin, program) = (build::programs()?, build_seaworthy()?);
     // Build first, so that the compiler does not disturb the measurement.
     bench(&["--no-run"])?;
-    let (real, ours) = (Plane::real(&bin)?, Plane::ours(&program)?);
+    let (real, ours) = (ControlPlane::real(&bin)?, ControlPlane::ours(&program)?);
     bench(&["--", &real.for_bench(), &ours.for_bench()])
 }
 
@@ -131,7 +132,7 @@ pub(crate) fn bench_pods() -> Result<(), Failure> {
         println!("the real control plane beside it: skipped, cargo xtask reference builds it");
         return Ok(());
     };
-    let ready = history::ready_a_second(&Plane::real(&bin)?, PODS)?;
+    let ready = history::ready_a_second(&ControlPlane::real(&bin)?, PODS)?;
     println!("the real control plane beside it: {PODS} pods created until ready, {ready:.0} a second");
     Ok(())
 }
@@ -145,12 +146,12 @@ fn record(options: &Options, place: &Path) -> Result<(), Failure> {
     for path in &options.scripts {
         if is_history(path) {
             let scenario = &history::read(path)?["scenario"];
-            let recorded = history::record(scenario, options.times(), || Plane::real(&bin))?;
+            let recorded = history::record(scenario, options.times(), || ControlPlane::real(&bin))?;
             let file = place.join(format!("{}.json", scenario["name"].str()));
             write(&file, &object::json::to_string(&recorded))?;
             println!("{}", file.display());
         } else {
-            for row in script::play(&Plane::real(&bin)?.endpoint, &script::read(path)?) {
+            for row in script::play(&ControlPlane::real(&bin)?.endpoint, &script::read(path)?) {
                 answers.push_str(&format!("{row}\n"));
             }
         }

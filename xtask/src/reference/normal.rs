@@ -7,11 +7,11 @@ const UID_LENGTH: usize = 36;
 
 /// Replaces server-specific values with placeholders. UIDs are numbered in order of appearance.
 #[derive(Default)]
-pub(super) struct Normal {
+pub(super) struct Normalizer {
     uids: BTreeMap<String, usize>,
 }
 
-impl Normal {
+impl Normalizer {
     /// Normalizes the value of the field `key`.
     pub(super) fn value(&mut self, value: &Value, key: &str) -> Value {
         match value {
@@ -189,7 +189,7 @@ mod tests {
 
     #[test]
     fn what_differs_from_server_to_server_gets_a_name() {
-        let mut normal = Normal::default();
+        let mut normal = Normalizer::default();
         let uid = "0f2a1b3c-0000-4000-8000-00000000000a";
         let value = json!({
             "metadata": {"uid": uid, "resourceVersion": "17", "creationTimestamp": "2026-12-17T05:57:06Z"},

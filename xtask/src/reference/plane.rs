@@ -15,8 +15,10 @@ const TOKENS: &str = "admintoken,admin,admin,\"system:masters\"\nusertoken,alice
 const START_TIMEOUT: Duration = Duration::from_secs(120);
 const POLL: Duration = Duration::from_millis(100);
 
+pub(super) use ControlPlane as Plane; // TRANSITION
+
 /// A running control plane.
-pub(super) struct Plane {
+pub(super) struct ControlPlane {
     /// The name for messages.
     pub(super) name: &'static str,
     pub(super) endpoint: Endpoint,
@@ -26,17 +28,17 @@ pub(super) struct Plane {
     /// They are killed in reverse order.
     children: Vec<Child>,
     /// Removed on drop.
-    folder: PathBuf,
+    directory: PathBuf,
 }
 
-impl Drop for Plane {
+impl Drop for ControlPlane {
     fn drop(&mut self) {
         for child in self.children.iter_mut().rev() {
             // The state is discarded, so no graceful shutdown is needed.
             drop(child.kill());
             drop(child.wait());
         }
-        drop(fs::remove_dir_all(&self.folder));
+        drop(fs::remove_dir_all(&self.directory));
     }
 }
 
@@ -57,30 +59,31 @@ fn free_ports<const N: usize>() -> Result<[u16; N], Failure> {
     Ok(ports)
 }
 
-impl Plane {
+impl ControlPlane {
     /// Returns the argument that describes this control plane to the load benchmark.
     pub(super) fn for_bench(&self) -> String {
-        format!("{}={},{}", self.name, self.port, self.folder.join(self.authority).display())
+        format!("{}={},{}", self.name, self.port, self.directory.join(self.authority).display())
     }
 
     fn new(name: &'static str, port: u16, authority: &'static str) -> Result<Self, Failure> {
-        let folder = std::env::temp_dir().join(format!("seaworthy-reference-{}-{port}", std::process::id()));
-        fs::create_dir_all(&folder).map_err(failed(&folder))?;
-        let tokens = folder.join("tokens");
+        let directory =
+            std::env::temp_dir().join(format!("seaworthy-reference-{}-{port}", std::process::id()));
+        fs::create_dir_all(&directory).map_err(failed(&directory))?;
+        let tokens = directory.join("tokens");
         fs::write(&tokens, TOKENS).map_err(failed(&tokens))?;
         let endpoint = Endpoint::new(port, ADMIN_TOKEN);
-        Ok(Self { name, endpoint, port, authority, children: Vec::new(), folder })
+        Ok(Self { name, endpoint, port, authority, children: Vec::new(), directory })
     }
 
     /// Starts a program in the control plane's directory, and logs its output to a file there.
     fn start(&mut self, program: &Path, arguments: &str) -> Result<(), Failure> {
         let name = program.file_name().unwrap_or_default().to_string_lossy().into_owned();
-        let log = self.folder.join(format!("{name}.log"));
+        let log = self.directory.join(format!("{name}.log"));
         let output = File::create(&log).map_err(failed(&log))?;
         let errors = output.try_clone().map_err(failed(&log))?;
         let child = Command::new(program)
             .args(arguments.split_whitespace())
-            .current_dir(&self.folder)
+            .current_dir(&self.directory)
             .stdin(Stdio::null())
             .stdout(output)
             .stderr(errors)
@@ -101,26 +104,28 @@ impl Plane {
             if let Some(at) =
                 self.children.iter_mut().position(|child| matches!(child.try_wait(), Ok(Some(_))))
             {
-                return Err(self.said(&format!("program {} of the control plane ended", at + 1)));
+                return Err(self.failure(&format!("program {} of the control plane ended", at + 1)));
             }
             std::thread::sleep(POLL);
         }
-        Err(self
-            .said(&format!("GET {path} was not answered with {text:?} within {} s", START_TIMEOUT.as_secs())))
+        Err(self.failure(&format!(
+            "GET {path} was not answered with {text:?} within {} s",
+            START_TIMEOUT.as_secs()
+        )))
     }
 
     /// Returns a failure that includes the last log lines of each program.
-    fn said(&self, what: &str) -> Failure {
-        let mut says = format!("{}: {what}", self.name);
-        for entry in fs::read_dir(&self.folder).into_iter().flatten().flatten() {
+    fn failure(&self, what: &str) -> Failure {
+        let mut message = format!("{}: {what}", self.name);
+        for entry in fs::read_dir(&self.directory).into_iter().flatten().flatten() {
             if entry.path().extension().is_some_and(|extension| extension == "log") {
                 let text = fs::read_to_string(entry.path()).unwrap_or_default();
                 let lines: Vec<&str> = text.lines().collect();
                 let last = lines[lines.len().saturating_sub(3)..].join("\n  ");
-                says.push_str(&format!("\n{}:\n  {last}", entry.file_name().to_string_lossy()));
+                message.push_str(&format!("\n{}:\n  {last}", entry.file_name().to_string_lossy()));
             }
         }
-        Failure::new(says, "")
+        Failure::new(message, "")
     }
 
     /// Starts upstream's control plane from its programs.
@@ -178,7 +183,7 @@ impl Plane {
     /// Generates the signing key for ServiceAccount tokens.
     fn make_keys(&self) -> Result<(), Failure> {
         let openssl = |arguments: &[&str]| {
-            let output = Command::new("openssl").args(arguments).current_dir(&self.folder).output();
+            let output = Command::new("openssl").args(arguments).current_dir(&self.directory).output();
             match output {
                 Ok(output) if output.status.success() => Ok(()),
                 _ => Err(Failure::new("openssl could not make a key", "install openssl")),
@@ -194,7 +199,7 @@ impl Plane {
              insecure-skip-tls-verify: true}}}}]\nusers: [{{name: u, user: {{token: {ADMIN_TOKEN}}}}}]\ncontexts: [{{name: \
              c, context: {{cluster: c, user: u}}}}]\ncurrent-context: c\n"
         );
-        let path = self.folder.join("kubeconfig");
+        let path = self.directory.join("kubeconfig");
         fs::write(&path, text).map_err(failed(&path))
     }
 }

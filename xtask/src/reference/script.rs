@@ -6,8 +6,8 @@
 //! a pointer has a value. `pick` keeps parts of the response. `lines` reads that many lines of a watch. A row
 //! named `setup` only prepares later rows.
 
-use super::https::{Answered, Asked, Endpoint};
-use super::normal::Normal;
+use super::https::{ApiRequest, ApiResponse, Endpoint};
+use super::normal::Normalizer;
 use crate::Failure;
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
@@ -41,7 +41,7 @@ pub(super) fn read(path: &Path) -> Result<Vec<Value>, Failure> {
 
 /// Runs a script, and returns its rows with the normalized responses.
 pub(super) fn play(endpoint: &Endpoint, script: &[Value]) -> Vec<Value> {
-    let (mut saved, mut normal) = (BTreeMap::new(), Normal::default());
+    let (mut saved, mut normal) = (BTreeMap::new(), Normalizer::default());
     script.iter().map(|row| play_row(endpoint, row, &mut saved, &mut normal)).collect()
 }
 
@@ -49,7 +49,7 @@ fn play_row(
     endpoint: &Endpoint,
     row: &Value,
     saved: &mut BTreeMap<String, String>,
-    normal: &mut Normal,
+    normal: &mut Normalizer,
 ) -> Value {
     let request = &row["request"];
     let deadline = Instant::now() + POLL_TIMEOUT;
@@ -85,7 +85,7 @@ fn play_row(
 }
 
 /// Sends the request of a row. If the server does not respond, the status is 0.
-fn ask(endpoint: &Endpoint, request: &Value, saved: &BTreeMap<String, String>) -> (Answered, Value) {
+fn ask(endpoint: &Endpoint, request: &Value, saved: &BTreeMap<String, String>) -> (ApiResponse, Value) {
     let fill = |text: &str| {
         saved.iter().fold(text.to_owned(), |text, (name, value)| text.replace(&format!("${{{name}}}"), value))
     };
@@ -110,10 +110,11 @@ fn ask(endpoint: &Endpoint, request: &Value, saved: &BTreeMap<String, String>) -
     let path = fill(text("path").unwrap_or_default());
     let lines = request["lines"].as_u64().map(|lines| lines as usize);
     let method = text("method").unwrap_or_default();
-    let asked = Asked { method, path: &path, headers, body: body.map(String::into_bytes), lines };
-    let answer = endpoint
-        .ask(&asked)
-        .unwrap_or_else(|error| Answered { body: error.to_string().into_bytes(), ..Answered::default() });
+    let api_request = ApiRequest { method, path: &path, headers, body: body.map(String::into_bytes), lines };
+    let answer = endpoint.ask(&api_request).unwrap_or_else(|error| ApiResponse {
+        body: error.to_string().into_bytes(),
+        ..ApiResponse::default()
+    });
     let said = answer.text();
     let parsed = |text: &str| serde_json::from_str(text).unwrap_or_else(|_| Value::String(text.to_owned()));
     let body = match lines {

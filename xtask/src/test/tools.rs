@@ -58,7 +58,7 @@ pub(super) fn install_servers() {
     };
     let install = [&["install", "--yes", "--no-install-recommends"], &missing[..]].concat();
     if let Err(failure) = apt(&["update"]).and_then(|()| apt(&install)) {
-        println!("    {}", failure.says);
+        println!("    {}", failure.message);
     }
 }
 

@@ -8,7 +8,7 @@ use std::path::Path;
 /// Names that make a run depend on something other than its seed, each with the alternative.
 ///
 /// `clippy.toml` bans individual types and functions. This list also bans whole modules.
-const AMBIENT: &[(&str, &str)] = &[
+const NONDETERMINISTIC: &[(&str, &str)] = &[
     ("HashMap", "use BTreeMap or imbl::OrdMap: a hash map's order differs from run to run"),
     ("HashSet", "use BTreeSet or imbl::OrdSet: a hash set's order differs from run to run"),
     ("RandomState", "write the hash out"),
@@ -29,21 +29,21 @@ const AMBIENT: &[(&str, &str)] = &[
 ];
 
 /// Modules of std that the list above names, for `use std::{fs, …}`.
-const AMBIENT_MODULES: &[&str] = &["thread", "fs", "env", "process"];
+const NONDETERMINISTIC_MODULES: &[&str] = &["thread", "fs", "env", "process"];
 
-/// Exceptions to [`AMBIENT`]: a file, and the one name that it may use.
+/// Exceptions to [`NONDETERMINISTIC`]: a file, and the one name that it may use.
 ///
 /// The campaign runner spreads seeds over all cores. Each run stays on one thread and shares nothing with the others.
 const EXCEPTIONS: &[(&str, &str)] = &[("crates/simulate/scenario/src/campaign.rs", "std::thread")];
 
-/// Checks that the non-test code of core crates uses nothing in [`AMBIENT`]. Clippy checks their tests.
+/// Checks that the non-test code of core crates uses nothing in [`NONDETERMINISTIC`]. Clippy checks their tests.
 pub(super) fn determinism(repo: &Repo) -> Vec<Finding> {
     let core = layers::crates(repo).into_iter().filter(|rule| !rule.is_edge);
     let sources: Vec<String> = core.map(|rule| format!("{}/src/", rule.directory)).collect();
     let mut findings = Vec::new();
     for (path, file) in sources.iter().flat_map(|directory| repo.under(directory, ".rs")) {
         let code = without_tests(file.code());
-        for (name, instead) in AMBIENT {
+        for (name, instead) in NONDETERMINISTIC {
             let allowed = EXCEPTIONS.contains(&(path, name));
             for at in find_name(&code, name).into_iter().filter(|_| !allowed) {
                 let place = format!("{path}:{}", line_of(&code, at));
@@ -52,7 +52,9 @@ pub(super) fn determinism(repo: &Repo) -> Vec<Finding> {
         }
         for at in find_name(&code, "std::{") {
             let group = &code[at..closing(&code, at + "std::".len())];
-            for module in AMBIENT_MODULES.iter().filter(|module| !find_name(group, module).is_empty()) {
+            for module in
+                NONDETERMINISTIC_MODULES.iter().filter(|module| !find_name(group, module).is_empty())
+            {
                 let place = format!("{path}:{}", line_of(&code, at));
                 findings.push(Finding::error(place, format!("std::{module}: only edges use it")));
             }

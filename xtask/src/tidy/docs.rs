@@ -22,10 +22,10 @@ pub(super) fn links(repo: &Repo) -> Vec<Finding> {
         for (number, line) in file.text.lines().enumerate() {
             for target in link_targets(line) {
                 let resolved = resolve(path, target);
-                let folder = format!("{resolved}/");
+                let directory = format!("{resolved}/");
                 let exists = repo.files().contains_key(&resolved)
                     || resolved.is_empty()
-                    || repo.files().keys().any(|known| known.starts_with(&folder));
+                    || repo.files().keys().any(|known| known.starts_with(&directory));
                 if !exists {
                     findings.push(Finding::error(
                         format!("{path}:{}", number + 1),
@@ -73,8 +73,8 @@ pub(super) fn scenarios(repo: &Repo) -> Vec<Finding> {
                 let after = documents[at + name.len()..].chars().next();
                 !after.is_some_and(|c| c.is_alphanumeric() || c == '-')
             });
-            let says = format!("no document names {name}: say what it shows in scenarios/README.md");
-            (!named).then(|| Finding::error(path, says))
+            let message = format!("no document names {name}: say what it shows in scenarios/README.md");
+            (!named).then(|| Finding::error(path, message))
         })
         .collect()
 }
@@ -91,7 +91,7 @@ pub(super) fn proofs(repo: &Repo) -> Vec<Finding> {
         let mut seen = BTreeSet::new();
         for (number, cells) in table_rows(repo.text(document).unwrap_or_default()) {
             let mut fault =
-                |says: String| findings.push(Finding::error(format!("{document}:{number}"), says));
+                |message: String| findings.push(Finding::error(format!("{document}:{number}"), message));
             let (Some(first), Some(last)) = (cells.first(), cells.last()) else { continue };
             if !seen.insert(first.clone()) {
                 fault(format!("the row {first:?} is there twice"));

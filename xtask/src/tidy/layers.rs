@@ -167,7 +167,7 @@ pub(super) fn core_dependencies(repo: &Repo) -> Vec<Finding> {
                     format!("a core crate must not depend on {name} ({reason}); see `{help}`"),
                 )
             })),
-            Err(failure) => findings.push(Finding::error(rule.manifest(), failure.says)),
+            Err(failure) => findings.push(Finding::error(rule.manifest(), failure.message)),
         }
     }
     findings

@@ -65,12 +65,12 @@ impl Repo {
     /// Returns the files below `directory` (which ends in a slash) whose path ends in `suffix`.
     pub(crate) fn under<'a>(
         &'a self,
-        folder: &'a str,
+        directory: &'a str,
         suffix: &'a str,
     ) -> impl Iterator<Item = (&'a str, &'a File)> + 'a {
         self.files
             .iter()
-            .filter(move |(path, _)| path.starts_with(folder) && path.ends_with(suffix))
+            .filter(move |(path, _)| path.starts_with(directory) && path.ends_with(suffix))
             .map(|(path, file)| (path.as_str(), file))
     }
 

@@ -16,12 +16,12 @@ pub(super) fn sizes(repo: &Repo) -> Vec<Finding> {
         }
         let lines = file.text.lines().count();
         if lines > LINES_MAX {
-            let says =
+            let message =
                 format!("{lines} lines, {LINES_MAX} are the most: split it by what its parts are about");
-            findings.push(Finding::error(path, says));
+            findings.push(Finding::error(path, message));
         } else if lines > LINES_TO_REVIEW {
-            let says = format!("{lines} lines, over {LINES_TO_REVIEW}: is it two things?");
-            findings.push(Finding::warning(path, says));
+            let message = format!("{lines} lines, over {LINES_TO_REVIEW}: is it two things?");
+            findings.push(Finding::warning(path, message));
         }
     }
     findings
@@ -74,8 +74,9 @@ pub(super) fn registry_hosts(repo: &Repo) -> Vec<Finding> {
         }
         for (number, line) in file.text.lines().enumerate() {
             if let Some(mirror) = MIRRORS.iter().find(|mirror| line.contains(**mirror)) {
-                let says = format!("{mirror:?} names a mirror: that belongs into a machine's own settings");
-                findings.push(Finding::error(format!("{path}:{}", number + 1), says));
+                let message =
+                    format!("{mirror:?} names a mirror: that belongs into a machine's own settings");
+                findings.push(Finding::error(format!("{path}:{}", number + 1), message));
             }
         }
     }
@@ -98,7 +99,7 @@ mod tests {
             ("e.json", &lines(9_000)),
         ]);
         let found: Vec<(String, bool)> =
-            sizes(&repo).into_iter().map(|finding| (finding.at, finding.warns)).collect();
+            sizes(&repo).into_iter().map(|finding| (finding.at, finding.is_warning)).collect();
         assert_eq!(found, [("b.rs".to_owned(), true), ("c.rs".to_owned(), false)]);
     }
 

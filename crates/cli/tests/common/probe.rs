@@ -7,12 +7,12 @@ use testkit::{Cli, expect_file};
 pub const PASSWORD: &str = "correct-horse";
 
 /// The probe results for one server in each of its states.
-pub struct Said {
+pub struct ProbeLog {
     pub cli: Cli,
     text: String,
 }
 
-impl Said {
+impl ProbeLog {
     pub fn new() -> Self {
         let cli = Cli::new(env!("CARGO_BIN_EXE_seaworthy"));
         let cli = cli.with_env("GOOD", PASSWORD).with_env("BAD", "wrong-horse");
@@ -20,11 +20,11 @@ impl Said {
     }
 
     /// Runs a probe and appends its result, with ports, dates and versions masked.
-    pub fn note(&mut self, sickness: &str, words: &[&str]) {
+    pub fn record(&mut self, state: &str, words: &[&str]) {
         let ran = self.cli.run([&["probe", "--format", "json"], words].concat());
         assert!(!ran.stdout.contains("horse"), "a password is shown:\n{}", ran.stdout);
         let report: serde_json::Value = serde_json::from_str(&ran.stdout)
-            .unwrap_or_else(|error| panic!("{sickness}: {error}\n{}", ran.transcript()));
+            .unwrap_or_else(|error| panic!("{state}: {error}\n{}", ran.transcript()));
         let list = |value: &serde_json::Value| value.as_array().cloned().unwrap_or_default();
         let text = |value: &serde_json::Value| value.as_str().unwrap_or_default().to_owned();
         let mut lines = Vec::new();
@@ -58,7 +58,7 @@ impl Said {
         let share = Regex::new(r"\d+ % (longer|of)").expect("it is right");
         let node = Regex::new(r"\bn\d+@localhost").expect("it is right");
         let port = Regex::new(r"127\.0\.0\.1:\d+").expect("it is right");
-        self.text.push_str(&format!("{sickness}\n"));
+        self.text.push_str(&format!("{state}\n"));
         for line in lines {
             let line = port.replace_all(&line, "HOST");
             let line = date.replace_all(&line, "DATE");
@@ -68,7 +68,7 @@ impl Said {
         }
     }
 
-    pub fn is(self, file: &str) {
+    pub fn assert_matches(self, file: &str) {
         expect_file(env!("CARGO_MANIFEST_DIR"), &format!("tests/probe/{file}.txt"), &self.text);
     }
 }

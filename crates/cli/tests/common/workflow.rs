@@ -1,7 +1,7 @@
 //! Runs a workflow and reads the outcomes of its steps.
 
 use serde_json::Value;
-use testkit::{Cli, Ran};
+use testkit::{Cli, RunOutput};
 
 /// Returns the binary with the host's `PATH`, which workflow steps need.
 pub fn cli() -> Cli {
@@ -10,7 +10,7 @@ pub fn cli() -> Cli {
 }
 
 /// Runs a workflow with this `spec`, and returns the output and the JSON report.
-pub fn run(cli: &Cli, spec: &str, more: &[&str]) -> (Ran, Value) {
+pub fn run(cli: &Cli, spec: &str, more: &[&str]) -> (RunOutput, Value) {
     let head = "apiVersion: testworkflows.testkube.io/v1\nkind: TestWorkflow\nmetadata: {name: own}\nspec:\n";
     cli.write("own.yaml", head.to_owned() + spec);
     let ran = cli.run([&["workflow", "run", "own.yaml", "--format", "json"], more].concat());

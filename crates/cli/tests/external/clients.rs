@@ -7,7 +7,7 @@ use crate::common::cli;
 use crate::tools::{install_once, python_with, run_tool, system_program};
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use testkit::{Cli, Running, Unavailable, cache_directory, expect_file};
+use testkit::{Cli, RunningProcess, Unavailable, cache_directory, expect_file};
 
 const PYTHON_CLIENT: &str = "kubernetes==37.0.3";
 /// The last major version that runs on Node.js 20.
@@ -19,16 +19,16 @@ fn scripts() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/clients")
 }
 
-fn up<'a>(cli: &'a Cli, arguments: &[&str]) -> Running<'a> {
+fn up<'a>(cli: &'a Cli, arguments: &[&str]) -> RunningProcess<'a> {
     let own = ["up", "--listen", "127.0.0.1:0", "--kubeconfig", "ship.yaml"];
-    let mut running = cli.begin(own.iter().chain(arguments));
-    running.writes("ship.yaml");
+    let mut running = cli.spawn(own.iter().chain(arguments));
+    running.wait_for_file("ship.yaml");
     running
 }
 
 /// Returns a client in an isolated environment with the cluster's kubeconfig.
 fn client(program: &Path, cluster: &Cli) -> Cli {
-    let kubeconfig = cluster.folder().join("ship.yaml");
+    let kubeconfig = cluster.directory().join("ship.yaml");
     Cli::new(program).with_env("KUBECONFIG", &kubeconfig.display().to_string())
 }
 
@@ -50,7 +50,7 @@ fn the_python_client_sees_a_real_cluster() {
     let running = up(&cluster, &[]);
     let script = scripts().join("client.py").display().to_string();
     sees(&client(&python, &cluster), &["-W", "ignore", &script], "client.py.out");
-    running.end().exits(0);
+    running.terminate().exits(0);
 }
 
 /// Requests `/version` with strict certificate verification, the default since Python 3.13.
@@ -75,7 +75,7 @@ fn clients_that_verify_strictly_trust_the_server() {
     let client = Cli::new(python);
     client.write("ship.yaml", cluster.read("ship.yaml"));
     assert_eq!(client.run(["-c", STRICT]).exits(0), "200\n");
-    running.end().exits(0);
+    running.terminate().exits(0);
 }
 
 #[test]
@@ -86,11 +86,11 @@ fn controllers_made_with_client_go_see_a_real_cluster() {
         return missing.skip();
     }
     let cluster = cli();
-    let program = cluster.folder().join("client");
+    let program = cluster.directory().join("client");
     run_tool(&source, &["go", "build", "-o", &program.display().to_string(), "."]).expect("it is built");
     let running = up(&cluster, &[]);
     sees(&client(&program, &cluster), &[], "go/main.go.out");
-    running.end().exits(0);
+    running.terminate().exits(0);
 }
 
 #[test]
@@ -103,16 +103,16 @@ fn an_operator_made_with_kube_rs_sees_a_real_cluster() {
     let cluster = cli();
     let running = up(&cluster, &["--nodes", "0"]);
     sees(&client(&program, &cluster), &[], "operator/operator.out");
-    running.end().exits(0);
+    running.terminate().exits(0);
 }
 
 #[test]
 fn the_javascript_informer_sees_a_real_cluster() {
     let install = ["npm", "install", "--silent", "--no-audit", "--no-fund", "--prefix", ".", NODE_CLIENT];
-    let installed =
-        system_program("npm").and_then(|_| install_once(NODE_CLIENT, |folder| run_tool(folder, &install)));
-    let folder = match installed {
-        Ok(folder) => folder,
+    let installed = system_program("npm")
+        .and_then(|_| install_once(NODE_CLIENT, |directory| run_tool(directory, &install)));
+    let directory = match installed {
+        Ok(directory) => directory,
         Err(missing) => return missing.skip(),
     };
     let node = Command::new("node").args(["-p", "process.execPath"]).output().expect("npm comes with node");
@@ -123,10 +123,10 @@ fn the_javascript_informer_sees_a_real_cluster() {
     // Node.js looks for modules next to the script.
     let script = std::fs::read(scripts().join("informer.mjs")).expect("the script");
     client.write("informer.mjs", script);
-    std::os::unix::fs::symlink(folder.join("node_modules"), client.folder().join("node_modules"))
+    std::os::unix::fs::symlink(directory.join("node_modules"), client.directory().join("node_modules"))
         .expect("a link");
     sees(&client, &["informer.mjs"], "informer.mjs.out");
-    running.end().exits(0);
+    running.terminate().exits(0);
 }
 
 #[test]
@@ -139,9 +139,9 @@ fn upstreams_own_controllers_and_scheduler_roll_out_a_deployment() {
     let running = up(&cluster, &["--without", "controllers,scheduler"]);
     let [manager, scheduler, kubectl] = ["kube-controller-manager", "kube-scheduler", "kubectl"]
         .map(|name| client(&programs.join(name), &cluster));
-    let kubeconfig = format!("--kubeconfig={}", cluster.folder().join("ship.yaml").display());
+    let kubeconfig = format!("--kubeconfig={}", cluster.directory().join("ship.yaml").display());
     let own = [kubeconfig.as_str(), "--leader-elect=false", "--secure-port=0"];
-    let playing = [manager.begin(own), scheduler.begin(own)];
+    let playing = [manager.spawn(own), scheduler.spawn(own)];
     let account = ["wait", "--for=create", "serviceaccount/default", "--timeout=60s"];
     kubectl.run(account).exits(0);
     kubectl.run(["create", "deployment", "web", "--image=nginx", "--replicas=10"]).exits(0);
@@ -156,5 +156,5 @@ fn upstreams_own_controllers_and_scheduler_roll_out_a_deployment() {
     let on_nodes = pods.exits(0).lines().filter(|pod| pod.starts_with("Running") && !pod.contains("<none>"));
     assert_eq!(on_nodes.count(), 10, "{}", pods.transcript());
     drop(playing);
-    running.end().exits(0);
+    running.terminate().exits(0);
 }

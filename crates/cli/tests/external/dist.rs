@@ -2,30 +2,31 @@
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use testkit::Scratch;
+use testkit::TestDir;
 
 const USER: &str = "65532:65532";
 
 /// Runs a command that must succeed, and returns its standard output.
 #[track_caller]
-fn tool(folder: &Path, words: &[&str]) -> String {
-    let output = Command::new(words[0]).args(&words[1..]).current_dir(folder).output();
+fn tool(directory: &Path, words: &[&str]) -> String {
+    let output = Command::new(words[0]).args(&words[1..]).current_dir(directory).output();
     let output = output.unwrap_or_else(|error| panic!("{words:?}: {error}"));
     assert!(output.status.success(), "{words:?}: {}", String::from_utf8_lossy(&output.stderr));
     String::from_utf8(output.stdout).expect("tools write text")
 }
 
 /// Packages the binary under test, and returns the paths of the tarball and the image.
-fn pack(xtask: &str, folder: &Path) -> [PathBuf; 2] {
-    std::fs::create_dir(folder).expect("a folder");
+fn pack(xtask: &str, directory: &Path) -> [PathBuf; 2] {
+    std::fs::create_dir(directory).expect("a folder");
     // Compressing the debug information would take longer than the rest of the test.
-    tool(folder, &["strip", "-o", "seaworthy", env!("CARGO_BIN_EXE_seaworthy")]);
+    tool(directory, &["strip", "-o", "seaworthy", env!("CARGO_BIN_EXE_seaworthy")]);
     // xtask finds the checkout through this variable, which is set to the package under test.
     let manifest = concat!("CARGO_MANIFEST_DIR=", env!("CARGO_MANIFEST_DIR"), "/../../xtask");
-    let (out, binary) = (folder.display().to_string(), folder.join("seaworthy").display().to_string());
-    tool(folder, &["env", manifest, xtask, "dist", "--out", &out, "--binary", &binary]);
+    let (out, binary) = (directory.display().to_string(), directory.join("seaworthy").display().to_string());
+    tool(directory, &["env", manifest, xtask, "dist", "--out", &out, "--binary", &binary]);
     [".tar.gz", ".oci.tar"].map(|extension| {
-        let files = std::fs::read_dir(folder).expect("it is there").map(|file| file.expect("a file").path());
+        let files =
+            std::fs::read_dir(directory).expect("it is there").map(|file| file.expect("a file").path());
         let mut found = files.filter(|path| path.display().to_string().ends_with(extension));
         found.next().unwrap_or_else(|| panic!("there is no {extension}"))
     })
@@ -36,20 +37,20 @@ fn a_release_is_whole_and_runs_without_the_checkout() {
     let Ok(xtask) = std::env::var("SEAWORTHY_TEST_XTASK") else {
         return testkit::skip("needs the xtask binary: run it through `cargo xtask test`");
     };
-    let scratch = Scratch::new();
-    let [tarball, image] = pack(&xtask, &scratch.path().join("release"));
+    let test_dir = TestDir::new();
+    let [tarball, image] = pack(&xtask, &test_dir.path().join("release"));
     for packed in [&tarball, &image] {
         let digest = packed.with_extension(format!("{}.sha256", packed.extension().expect("one").display()));
-        tool(&scratch.path().join("release"), &["sha256sum", "--check", &digest.display().to_string()]);
+        tool(&test_dir.path().join("release"), &["sha256sum", "--check", &digest.display().to_string()]);
     }
     std::thread::scope(|scope| {
-        scope.spawn(|| from_the_tarball(&scratch, &tarball));
-        scope.spawn(|| from_the_image(&scratch, &image));
+        scope.spawn(|| from_the_tarball(&test_dir, &tarball));
+        scope.spawn(|| from_the_image(&test_dir, &image));
     });
 }
 
-fn from_the_tarball(scratch: &Scratch, tarball: &Path) {
-    let here = scratch.path().join("unpacked");
+fn from_the_tarball(test_dir: &TestDir, tarball: &Path) {
+    let here = test_dir.path().join("unpacked");
     std::fs::create_dir(&here).expect("a folder");
     tool(&here, &["tar", "-xzf", &tarball.display().to_string(), "--strip-components=1"]);
     for file in
@@ -61,9 +62,9 @@ fn from_the_tarball(scratch: &Scratch, tarball: &Path) {
     assert_proven(&ran.expect("it starts"));
 }
 
-fn from_the_image(scratch: &Scratch, image: &Path) {
-    let layout = scratch.path().join("layout");
-    let root = scratch.path().join("root");
+fn from_the_image(test_dir: &TestDir, image: &Path) {
+    let layout = test_dir.path().join("layout");
+    let root = test_dir.path().join("root");
     std::fs::create_dir_all(&layout).and_then(|()| std::fs::create_dir(&root)).expect("folders");
     tool(&layout, &["tar", "-xf", &image.display().to_string()]);
     let read = |path: &str| -> serde_json::Value {
@@ -82,10 +83,10 @@ fn from_the_image(scratch: &Scratch, image: &Path) {
     let config = read(&blob(&manifest["config"]));
     assert_eq!(config["config"]["User"], USER);
     let entry = config["config"]["Entrypoint"][0].as_str().expect("a program");
-    let folder = config["config"]["WorkingDir"].as_str().expect("a folder");
+    let directory = config["config"]["WorkingDir"].as_str().expect("a folder");
     tool(&root, &["tar", "-xpzf", &layout.join(blob(&manifest["layers"][0])).display().to_string()]);
     assert!(root.join(entry.trim_start_matches('/')).is_file(), "{entry} is missing");
-    assert!(root.join(folder.trim_start_matches('/')).is_dir(), "{folder} is missing");
+    assert!(root.join(directory.trim_start_matches('/')).is_dir(), "{directory} is missing");
 }
 
 #[track_caller]

@@ -30,7 +30,7 @@ fn a_kustomization_is_built() {
         Err(missing) => return missing.skip(),
     };
     let cli = cli();
-    let directory = cli.folder().with_file_name("bin");
+    let directory = cli.directory().with_file_name("bin");
     std::fs::create_dir(&directory).expect("a directory");
     std::os::unix::fs::symlink(kubectl.path, directory.join("kubectl")).expect("a symlink");
     let cli = cli.with_env("PATH", &directory.display().to_string());
@@ -67,7 +67,7 @@ fn the_example_has_its_bug_found_and_its_cure_proven() {
     assert!(
         Command::new("cp")
             .args(["-R", &format!("{CONFIG}/../.")])
-            .arg(cli.folder())
+            .arg(cli.directory())
             .status()
             .unwrap()
             .success()
@@ -114,7 +114,7 @@ fn four_operators_fail_broken_and_hold_correct_without_a_property_of_their_own()
     let Some(cli) = cli_with_go() else { return };
     let copied = Command::new("cp")
         .args(["-R", &format!("{CONFIG}/../../four-operators/.")])
-        .arg(cli.folder())
+        .arg(cli.directory())
         .status();
     assert!(copied.unwrap().success());
     cli.run(["guest", "build", ".", "-o", "operators.wasm"]).exits(0);

@@ -13,7 +13,7 @@ use regex::Regex;
 use std::path::Path;
 use std::sync::LazyLock;
 use std::time::Duration;
-use testkit::{Cli, Running};
+use testkit::{Cli, RunningProcess};
 
 /// The oldest kubectl that the sessions, other than `any-version.txt`, are known to pass with.
 const MINOR_MIN: u32 = 33;
@@ -85,7 +85,7 @@ fn replay(name: &str, arguments: &[&str]) {
 
 fn replay_with(kubectl: &Kubectl, name: &str, arguments: &[&str]) {
     let shell = Cli::new("/bin/bash");
-    let programs = shell.folder().with_file_name("programs");
+    let programs = shell.directory().with_file_name("programs");
     std::fs::create_dir(&programs).expect("a folder for programs");
     std::os::unix::fs::symlink(&kubectl.path, programs.join("kubectl")).expect("a link to kubectl");
     let shell = shell
@@ -93,15 +93,15 @@ fn replay_with(kubectl: &Kubectl, name: &str, arguments: &[&str]) {
         .with_env("KUBECONFIG", "config")
         .with_timeout(Duration::from_secs(60));
     let cluster = Cli::new(env!("CARGO_BIN_EXE_seaworthy"));
-    let _running: Option<Running<'_>> = match std::env::var_os("KUBECTL_CLUSTER") {
+    let _running: Option<RunningProcess<'_>> = match std::env::var_os("KUBECTL_CLUSTER") {
         Some(config) => {
             shell.write("config", std::fs::read(&config).expect("KUBECTL_CLUSTER names a kubeconfig"));
             None
         }
         None => {
             let own = ["up", "--listen", "127.0.0.1:0", "--kubeconfig", "config"];
-            let mut running = cluster.begin(own.iter().chain(arguments));
-            shell.write("config", running.writes("config"));
+            let mut running = cluster.spawn(own.iter().chain(arguments));
+            shell.write("config", running.wait_for_file("config"));
             Some(running)
         }
     };

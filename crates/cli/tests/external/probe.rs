@@ -1,7 +1,7 @@
 //! `seaworthy probe` against real servers, healthy and unhealthy. The expected results are in `tests/probe`.
 
-use crate::common::probe::{PASSWORD, Said};
-use crate::servers::{self, Kafka, Postgres, Server, folder, issue};
+use crate::common::probe::{PASSWORD, ProbeLog};
+use crate::servers::{self, Kafka, Postgres, Server, directory, issue};
 use std::io::{Read, Write};
 use std::net::{TcpListener, TcpStream};
 use std::path::Path;
@@ -24,8 +24,8 @@ fn postgresql_says_how_it_is() {
         Ok(postgres) => postgres,
         Err(missing) => return missing.skip(),
     };
-    let (mut said, folder) = (Said::new(), folder());
-    let expired = issue(folder.path(), "localhost", -3);
+    let (mut log, directory) = (ProbeLog::new(), directory());
+    let expired = issue(directory.path(), "localhost", -3);
     // PostgreSQL rejects a key that other users can read.
     let owner = std::process::Command::new("chown").arg("postgres").arg(&expired.key).status();
     let mode = std::process::Command::new("chmod").arg("600").arg(&expired.key).status();
@@ -37,73 +37,73 @@ fn postgresql_says_how_it_is() {
         &format!("ssl_key_file={key}"),
         "max_connections=10",
     ];
-    let primary = postgres.primary(folder.path(), &tls);
+    let primary = postgres.primary(directory.path(), &tls);
     let db = at("postgres://app", &primary, "/postgres");
-    said.note("healthy, not encrypted", &[&format!("{db}?sslmode=disable"), GOOD[0], GOOD[1]]);
+    log.record("healthy, not encrypted", &[&format!("{db}?sslmode=disable"), GOOD[0], GOOD[1]]);
     let known = ["--query", "select 6 * 7, null", "--expect", "42\tNULL"];
-    said.note("a known answer", &[&[&*format!("{db}?sslmode=disable")], &GOOD[..], &known].concat());
-    said.note(
+    log.record("a known answer", &[&[&*format!("{db}?sslmode=disable")], &GOOD[..], &known].concat());
+    log.record(
         "another answer",
         &[&[&*format!("{db}?sslmode=disable")], &GOOD[..], &["--query", "select 41", "--expect", "42"]]
             .concat(),
     );
-    said.note(
+    log.record(
         "a question that writes",
         &[&[&*format!("{db}?sslmode=disable")], &GOOD[..], &["--query", "create table t ()"]].concat(),
     );
     let two = ["--query", "select 1; commit; create table t ()"];
-    said.note(
+    log.record(
         "a query with a second statement",
         &[&[&*format!("{db}?sslmode=disable")], &GOOD[..], &two].concat(),
     );
     let into = ["--query", "select 1 into t"];
-    said.note("a query that writes", &[&[&*format!("{db}?sslmode=disable")], &GOOD[..], &into].concat());
-    said.note("wrong password", &[&db, BAD[0], BAD[1]]);
-    said.note("no password", &[&db]);
-    said.note("no such database", &[&at("postgres://app", &primary, "/shop"), GOOD[0], GOOD[1]]);
-    said.note("expired certificate, which nobody looks at", &[&db, GOOD[0], GOOD[1]]);
+    log.record("a query that writes", &[&[&*format!("{db}?sslmode=disable")], &GOOD[..], &into].concat());
+    log.record("wrong password", &[&db, BAD[0], BAD[1]]);
+    log.record("no password", &[&db]);
+    log.record("no such database", &[&at("postgres://app", &primary, "/shop"), GOOD[0], GOOD[1]]);
+    log.record("expired certificate, which nobody looks at", &[&db, GOOD[0], GOOD[1]]);
     let authority = path(&expired.authority);
     let localhost = db.replace("127.0.0.1", "localhost");
-    said.note("expired certificate", &[&localhost, "--ca", &authority, GOOD[0], GOOD[1]]);
+    log.record("expired certificate", &[&localhost, "--ca", &authority, GOOD[0], GOOD[1]]);
 
-    let replica = postgres.replica(folder.path(), &primary);
+    let replica = postgres.replica(directory.path(), &primary);
     let plain = format!("{db}?sslmode=disable&replicas=1");
-    poll(|| said.cli.run(["probe", &plain, GOOD[0], GOOD[1]]), |ran| ran.code == Some(0));
-    said.note("followed by a replica", &[&plain, GOOD[0], GOOD[1]]);
+    poll(|| log.cli.run(["probe", &plain, GOOD[0], GOOD[1]]), |ran| ran.code == Some(0));
+    log.record("followed by a replica", &[&plain, GOOD[0], GOOD[1]]);
     let second = at("postgres://app", &replica, "/postgres?sslmode=disable");
-    said.note("the replica", &[&second, GOOD[0], GOOD[1]]);
-    said.note(
+    log.record("the replica", &[&second, GOOD[0], GOOD[1]]);
+    log.record(
         "the replica, asked for writes",
         &[&format!("{second}&target_session_attrs=read-write"), GOOD[0], GOOD[1]],
     );
     replica.kill();
-    said.note("its replica is stopped", &[&plain, GOOD[0], GOOD[1]]);
+    log.record("its replica is stopped", &[&plain, GOOD[0], GOOD[1]]);
     // An ordinary user can see neither the other sessions nor the connections reserved for superusers.
     postgres.run(&primary, &format!("create role shop login password '{PASSWORD}'"));
     let shop = at("postgres://shop", &primary, "/postgres?sslmode=disable");
-    let clients = postgres.hold(folder.path(), &primary, 6);
-    said.note("the last connection, for an ordinary user", &[&shop, GOOD[0], GOOD[1]]);
-    let more = postgres.hold(folder.path(), &primary, 1);
-    said.note("connections exhausted, for an ordinary user", &[&shop, GOOD[0], GOOD[1]]);
-    said.note("connections exhausted, for a superuser", &[&db, GOOD[0], GOOD[1]]);
+    let clients = postgres.hold(directory.path(), &primary, 6);
+    log.record("the last connection, for an ordinary user", &[&shop, GOOD[0], GOOD[1]]);
+    let more = postgres.hold(directory.path(), &primary, 1);
+    log.record("connections exhausted, for an ordinary user", &[&shop, GOOD[0], GOOD[1]]);
+    log.record("connections exhausted, for a superuser", &[&db, GOOD[0], GOOD[1]]);
     drop((clients, more));
-    said.is("postgresql");
+    log.assert_matches("postgresql");
 }
 
 #[test]
 fn mariadb_says_how_it_is() {
-    let (mut said, folder) = (Said::new(), folder());
-    let server = match servers::mariadb(folder.path(), &["--max-connections=10"]) {
+    let (mut log, directory) = (ProbeLog::new(), directory());
+    let server = match servers::mariadb(directory.path(), &["--max-connections=10"]) {
         Ok(server) => server,
         Err(missing) => return missing.skip(),
     };
     let db = at("mysql://root", &server, "/mysql");
-    said.note("healthy", &[&db, GOOD[0], GOOD[1]]);
-    said.note(
+    log.record("healthy", &[&db, GOOD[0], GOOD[1]]);
+    log.record(
         "a known answer",
         &[&[&*db], &GOOD[..], &["--query", "select 6 * 7", "--expect", "42"]].concat(),
     );
-    said.note(
+    log.record(
         "a question that writes",
         &[&[&*db], &GOOD[..], &["--query", "create table t (a int)"]].concat(),
     );
@@ -111,16 +111,16 @@ fn mariadb_says_how_it_is() {
         ("a query with a second statement", "select 1; create table t (a int)"),
         ("a statement that lifts read-only mode", "set statement tx_read_only=0 for create table t (a int)"),
     ] {
-        said.note(what, &[&[&*db], &GOOD[..], &["--query", query]].concat());
+        log.record(what, &[&[&*db], &GOOD[..], &["--query", query]].concat());
     }
-    said.note("wrong password", &[&db, BAD[0], BAD[1]]);
-    said.note("encryption that it does not offer", &[&format!("{db}?ssl-mode=required"), GOOD[0], GOOD[1]]);
+    log.record("wrong password", &[&db, BAD[0], BAD[1]]);
+    log.record("encryption that it does not offer", &[&format!("{db}?ssl-mode=required"), GOOD[0], GOOD[1]]);
     let clients = hold(&server, 8);
-    said.note("nearly no connections left", &[&db, GOOD[0], GOOD[1]]);
+    log.record("nearly no connections left", &[&db, GOOD[0], GOOD[1]]);
     let more = hold(&server, 3);
-    said.note("connections exhausted", &[&db, GOOD[0], GOOD[1]]);
+    log.record("connections exhausted", &[&db, GOOD[0], GOOD[1]]);
     drop((clients, more));
-    said.is("mariadb");
+    log.assert_matches("mariadb");
 }
 
 /// Opens idle connections.
@@ -137,62 +137,62 @@ fn hold(server: &Server, count: usize) -> Vec<TcpStream> {
 
 #[test]
 fn redis_says_how_it_is() {
-    let (mut said, folder) = (Said::new(), folder());
+    let (mut log, directory) = (ProbeLog::new(), directory());
     let secret = ["--requirepass", PASSWORD, "--masterauth", PASSWORD];
-    let master = match servers::redis(folder.path(), &[&secret[..], &["--maxclients", "10"]].concat()) {
+    let master = match servers::redis(directory.path(), &[&secret[..], &["--maxclients", "10"]].concat()) {
         Ok(server) => server,
         Err(missing) => return missing.skip(),
     };
     let cache = |server: &Server, rest: &str| format!("redis://127.0.0.1:{}{rest}", server.port);
-    said.note("healthy", &[&cache(&master, ""), GOOD[0], GOOD[1]]);
-    said.note("wrong password", &[&cache(&master, ""), BAD[0], BAD[1]]);
-    said.note("no password", &[&cache(&master, "")]);
-    said.note(
+    log.record("healthy", &[&cache(&master, ""), GOOD[0], GOOD[1]]);
+    log.record("wrong password", &[&cache(&master, ""), BAD[0], BAD[1]]);
+    log.record("no password", &[&cache(&master, "")]);
+    log.record(
         "a question",
         &[&[&*cache(&master, "")], &GOOD[..], &["--query", "EXISTS cart", "--expect", "0"]].concat(),
     );
-    said.note(
+    log.record(
         "a question that writes",
         &[&[&*cache(&master, "")], &GOOD[..], &["--query", "SET cart 1"]].concat(),
     );
     for query in ["MEMORY PURGE", "OBJECT ENCODING cart"] {
-        said.note(
+        log.record(
             query,
             &[&[&*cache(&master, "")], &GOOD[..], &["--query", query, "--expect", "int"]].concat(),
         );
     }
-    said.note("a replica is missing", &[&cache(&master, "?replicas=1"), GOOD[0], GOOD[1]]);
+    log.record("a replica is missing", &[&cache(&master, "?replicas=1"), GOOD[0], GOOD[1]]);
     let clients = hold(&master, 10);
-    said.note("connections exhausted", &[&cache(&master, ""), GOOD[0], GOOD[1]]);
+    log.record("connections exhausted", &[&cache(&master, ""), GOOD[0], GOOD[1]]);
     drop(clients);
     let nobody = free_port().to_string();
     let replica = [&secret[..], &["--replicaof", "127.0.0.1", &nobody]].concat();
-    let replica = servers::redis(folder.path(), &replica).expect("the first came up");
-    said.note("a replica without its master", &[&cache(&replica, ""), GOOD[0], GOOD[1]]);
-    let full = servers::redis(folder.path(), &["--maxmemory", "100kb"]).expect("the first came up");
-    said.note("memory full", &[&cache(&full, "")]);
-    let quiet = servers::redis(folder.path(), &[]).expect("the first came up");
+    let replica = servers::redis(directory.path(), &replica).expect("the first came up");
+    log.record("a replica without its master", &[&cache(&replica, ""), GOOD[0], GOOD[1]]);
+    let full = servers::redis(directory.path(), &["--maxmemory", "100kb"]).expect("the first came up");
+    log.record("memory full", &[&cache(&full, "")]);
+    let quiet = servers::redis(directory.path(), &[]).expect("the first came up");
     let mut admin = TcpStream::connect(("127.0.0.1", quiet.port)).expect("it listens");
     admin.write_all(b"ACL SETUSER default -info\r\n").expect("it takes commands");
     admin.read_exact(&mut [0; 5]).expect("it says OK");
-    said.note("it may not say how it is", &[&cache(&quiet, "")]);
-    said.is("redis");
+    log.record("it may not say how it is", &[&cache(&quiet, "")]);
+    log.assert_matches("redis");
 }
 
 #[test]
 fn rabbitmq_says_how_it_is() {
-    let (mut said, folder) = (Said::new(), folder());
-    let (server, management) = match servers::rabbitmq(folder.path(), "") {
+    let (mut log, directory) = (ProbeLog::new(), directory());
+    let (server, management) = match servers::rabbitmq(directory.path(), "") {
         Ok(started) => started,
         Err(missing) => return missing.skip(),
     };
     let queue = at("amqp://app", &server, "");
-    said.note("healthy", &[&format!("{queue}?management={management}"), GOOD[0], GOOD[1]]);
-    said.note("wrong password", &[&queue, BAD[0], BAD[1]]);
-    said.note("no such queue", &[&[&*queue], &GOOD[..], &["--query", "orders"]].concat());
+    log.record("healthy", &[&format!("{queue}?management={management}"), GOOD[0], GOOD[1]]);
+    log.record("wrong password", &[&queue, BAD[0], BAD[1]]);
+    log.record("no such queue", &[&[&*queue], &GOOD[..], &["--query", "orders"]].concat());
     drop(server);
-    let (folder, tls_port, https_port) = (servers::folder(), free_port(), free_port());
-    let tls = issue(folder.path(), "localhost", 90);
+    let (directory, tls_port, https_port) = (servers::directory(), free_port(), free_port());
+    let tls = issue(directory.path(), "localhost", 90);
     let (certificate, key) = (path(&tls.certificate), path(&tls.key));
     let settings = format!(
         "disk_free_limit.absolute = 900000GB
@@ -200,86 +200,86 @@ listeners.ssl.1 = 127.0.0.1:{tls_port}\nssl_options.certfile = {certificate}\nss
 management.ssl.ip = 127.0.0.1\nmanagement.ssl.port = {https_port}
 management.ssl.certfile = {certificate}\nmanagement.ssl.keyfile = {key}"
     );
-    let (server, management) = servers::rabbitmq(folder.path(), &settings).expect("the first came up");
+    let (server, management) = servers::rabbitmq(directory.path(), &settings).expect("the first came up");
     for (what, port) in
         [("amqps, management without TLS", management), ("amqps, management with TLS", https_port)]
     {
-        said.note(
+        log.record(
             what,
             &[&format!("amqps://app@127.0.0.1:{tls_port}?management={port}"), "--insecure", GOOD[0], GOOD[1]],
         );
     }
     let queue = at("amqp://app", &server, "");
-    said.note("disk watermark", &[&queue, GOOD[0], GOOD[1]]);
+    log.record("disk watermark", &[&queue, GOOD[0], GOOD[1]]);
     let managed = format!("{queue}?management={management}");
-    said.note("disk watermark, by its management", &[&managed, GOOD[0], GOOD[1]]);
-    said.is("rabbitmq");
+    log.record("disk watermark, by its management", &[&managed, GOOD[0], GOOD[1]]);
+    log.assert_matches("rabbitmq");
 }
 
 #[test]
 fn nats_says_how_it_is() {
-    let (mut said, folder) = (Said::new(), folder());
+    let (mut log, directory) = (ProbeLog::new(), directory());
     let monitoring = free_port();
     let settings = format!(
         "http: \"127.0.0.1:{monitoring}\"\nmax_connections: 10\njetstream {{ store_dir: \"{}\", max_file_store: 1G }}\n\
          authorization {{ user: app, password: {PASSWORD} }}",
-        path(folder.path())
+        path(directory.path())
     );
-    let server = match servers::nats(folder.path(), &settings) {
+    let server = match servers::nats(directory.path(), &settings) {
         Ok(server) => server,
         Err(missing) => return missing.skip(),
     };
     let bus = at("nats://app", &server, "");
-    said.note("healthy", &[&format!("{bus}?monitoring={monitoring}"), GOOD[0], GOOD[1]]);
-    said.note("wrong password", &[&bus, BAD[0], BAD[1]]);
-    said.note("nobody listens", &[&[&*bus], &GOOD[..], &["--query", "greet me"]].concat());
+    log.record("healthy", &[&format!("{bus}?monitoring={monitoring}"), GOOD[0], GOOD[1]]);
+    log.record("wrong password", &[&bus, BAD[0], BAD[1]]);
+    log.record("nobody listens", &[&[&*bus], &GOOD[..], &["--query", "greet me"]].concat());
     let clients = hold(&server, 10);
-    said.note("connections exhausted", &[&bus, GOOD[0], GOOD[1]]);
+    log.record("connections exhausted", &[&bus, GOOD[0], GOOD[1]]);
     drop(clients);
-    said.is("nats");
+    log.assert_matches("nats");
 }
 
 #[test]
 fn nginx_says_how_it_is() {
-    let (mut said, folder) = (Said::new(), folder());
+    let (mut log, directory) = (ProbeLog::new(), directory());
     let locations = "\
         location /health { return 200 '{\"status\": {\"ready\": true, \"since\": 7}}'; }\n\
         location /down { return 503 'no upstream'; }\n\
         location /private { return 401; }\n\
         location /moved { return 302 /health?token=horse; }\n\
         location /status { stub_status; }";
-    let server = match servers::nginx(folder.path(), locations, None) {
+    let server = match servers::nginx(directory.path(), locations, None) {
         Ok(server) => server,
         Err(missing) => return missing.skip(),
     };
     let site = |path: &str| format!("http://127.0.0.1:{}{path}", server.port);
-    said.note("healthy", &[&site("/health"), "--query", "/status/ready", "--expect", "true"]);
-    said.note("another answer", &[&site("/health"), "--query", "/status/since", "--expect", "8"]);
-    said.note("no upstream", &[&site("/down")]);
-    said.note("it wants a login", &[&site("/private")]);
-    said.note("wrong password", &[&site("/private"), BAD[0], BAD[1]]);
-    said.note("it leads elsewhere", &[&site("/moved")]);
-    said.note("what it says of itself", &[&site("/status"), "--query", "status", "--expect", "200"]);
-    for (sickness, days) in
-        [("certificate that holds", 60), ("it expires soon", 5), ("expired certificate", -3)]
+    log.record("healthy", &[&site("/health"), "--query", "/status/ready", "--expect", "true"]);
+    log.record("another answer", &[&site("/health"), "--query", "/status/since", "--expect", "8"]);
+    log.record("no upstream", &[&site("/down")]);
+    log.record("it wants a login", &[&site("/private")]);
+    log.record("wrong password", &[&site("/private"), BAD[0], BAD[1]]);
+    log.record("it leads elsewhere", &[&site("/moved")]);
+    log.record("what it says of itself", &[&site("/status"), "--query", "status", "--expect", "200"]);
+    for (state, days) in [("certificate that holds", 60), ("it expires soon", 5), ("expired certificate", -3)]
     {
-        let certificate = issue(folder.path(), "localhost", days);
-        let server = servers::nginx(folder.path(), locations, Some(&certificate)).expect("the first came up");
+        let certificate = issue(directory.path(), "localhost", days);
+        let server =
+            servers::nginx(directory.path(), locations, Some(&certificate)).expect("the first came up");
         let ca = path(&certificate.authority);
-        said.note(sickness, &[&format!("https://localhost:{}/health", server.port), "--ca", &ca]);
+        log.record(state, &[&format!("https://localhost:{}/health", server.port), "--ca", &ca]);
         if days > 50 {
-            said.note(
+            log.record(
                 "certificate for another name",
                 &[&format!("https://127.0.0.1:{}/health", server.port), "--ca", &ca],
             );
-            said.note("unknown authority", &[&format!("https://localhost:{}/health", server.port)]);
+            log.record("unknown authority", &[&format!("https://localhost:{}/health", server.port)]);
             let shop = format!("https://localhost:{}/health", server.port);
-            said.note("reached by another address", &[&shop, "--ca", &ca, "--connect-to", "127.0.0.1"]);
-            said.note("TLS alone", &[&format!("tls://localhost:{}", server.port), "--ca", &ca]);
+            log.record("reached by another address", &[&shop, "--ca", &ca, "--connect-to", "127.0.0.1"]);
+            log.record("TLS alone", &[&format!("tls://localhost:{}", server.port), "--ca", &ca]);
         }
     }
-    said.note("no TLS at all", &[&format!("https://127.0.0.1:{}", server.port)]);
-    said.is("nginx");
+    log.record("no TLS at all", &[&format!("https://127.0.0.1:{}", server.port)]);
+    log.assert_matches("nginx");
 }
 
 /// Returns an address whose accept queue is full, so new connections time out as they do behind a firewall.
@@ -297,83 +297,83 @@ fn kafka_says_how_it_is() {
         Ok(kafka) => kafka,
         Err(missing) => return missing.skip(),
     };
-    let (mut said, folder) = (Said::new(), folder());
-    let mut brokers = kafka.brokers(folder.path(), 2, "broker.session.timeout.ms=3000");
-    kafka.topic(folder.path(), &brokers, "orders", &["--config", "min.insync.replicas=2"]);
+    let (mut log, directory) = (ProbeLog::new(), directory());
+    let mut brokers = kafka.brokers(directory.path(), 2, "broker.session.timeout.ms=3000");
+    kafka.topic(directory.path(), &brokers, "orders", &["--config", "min.insync.replicas=2"]);
     let bus = format!("kafka://127.0.0.1:{}?brokers=2", brokers[0].port);
-    said.note("healthy", &[&bus, "--query", "orders", "--expect", "2"]);
+    log.record("healthy", &[&bus, "--query", "orders", "--expect", "2"]);
     let (silent, clients) = full();
     let list = bus.replace("kafka://", &format!("kafka://{silent},"));
-    said.note("the first of two hosts takes no connections", &[&list, "--timeout", "2s"]);
+    log.record("the first of two hosts takes no connections", &[&list, "--timeout", "2s"]);
     drop(clients);
-    said.note("no such topic", &[&bus, "--query", "order"]);
+    log.record("no such topic", &[&bus, "--query", "order"]);
     brokers.pop().expect("there are two").kill();
     // The controller notices when the broker's session expires.
     poll(
-        || said.cli.run(["probe", "--format", "json", &bus]).stdout,
+        || log.cli.run(["probe", "--format", "json", &bus]).stdout,
         |report| report.contains("SERVER_MEMBERS") && report.contains("2 partitions take no"),
     );
-    said.note("a broker is gone", &[&bus]);
+    log.record("a broker is gone", &[&bus]);
     drop(brokers);
-    let folder = servers::folder();
+    let directory = servers::directory();
     let elsewhere = format!("advertised.listeners=PLAINTEXT://127.0.0.1:{}", free_port());
-    let brokers = kafka.brokers(folder.path(), 1, &elsewhere);
-    said.note(
+    let brokers = kafka.brokers(directory.path(), 1, &elsewhere);
+    log.record(
         "clients are sent to an address that nobody has",
         &[&format!("kafka://127.0.0.1:{}", brokers[0].port)],
     );
-    said.is("kafka");
+    log.assert_matches("kafka");
 }
 
 #[test]
 fn an_object_store_says_how_it_is() {
-    let (mut said, folder) = (Said::new(), folder());
-    let server = match servers::s3(folder.path()) {
+    let (mut log, directory) = (ProbeLog::new(), directory());
+    let server = match servers::s3(directory.path()) {
         Ok(server) => server,
         Err(missing) => return missing.skip(),
     };
     let store = at("s3://KEY", &server, "/backups");
-    said.note("no such bucket", &[&store, GOOD[0], GOOD[1]]);
+    log.record("no such bucket", &[&store, GOOD[0], GOOD[1]]);
     let made = std::process::Command::new("curl")
         .args(["-sS", "-X", "PUT", &format!("http://127.0.0.1:{}/backups", server.port)])
         .status();
     assert!(made.is_ok_and(|status| status.success()), "curl makes a bucket");
-    said.note("healthy", &[&format!("{store}?write=true"), GOOD[0], GOOD[1]]);
-    said.note("no such object", &[&[&*store], &GOOD[..], &["--query", "2026/12.tar"]].concat());
+    log.record("healthy", &[&format!("{store}?write=true"), GOOD[0], GOOD[1]]);
+    log.record("no such object", &[&[&*store], &GOOD[..], &["--query", "2026/12.tar"]].concat());
     let endpoint = format!("s3://KEY@backups?endpoint=http://127.0.0.1:{}", server.port);
-    said.note("healthy, by its endpoint", &[&endpoint, GOOD[0], GOOD[1]]);
-    said.is("s3");
+    log.record("healthy, by its endpoint", &[&endpoint, GOOD[0], GOOD[1]]);
+    log.assert_matches("s3");
 }
 
 #[test]
 fn a_grpc_server_says_how_it_is() {
-    let (mut said, folder) = (Said::new(), folder());
-    let server = match servers::grpc(folder.path()) {
+    let (mut log, directory) = (ProbeLog::new(), directory());
+    let server = match servers::grpc(directory.path()) {
         Ok(server) => server,
         Err(missing) => return missing.skip(),
     };
     let shop = format!("grpc://127.0.0.1:{}", server.port);
-    said.note("healthy", &[&shop]);
-    said.note("a service that serves", &[&shop, "--query", "shop.Orders"]);
-    said.note("a service that does not", &[&shop, "--query", "shop.Stock"]);
-    said.note("no such service", &[&shop, "--query", "shop.Order"]);
-    said.is("grpc");
+    log.record("healthy", &[&shop]);
+    log.record("a service that serves", &[&shop, "--query", "shop.Orders"]);
+    log.record("a service that does not", &[&shop, "--query", "shop.Stock"]);
+    log.record("no such service", &[&shop, "--query", "shop.Order"]);
+    log.assert_matches("grpc");
 }
 
 #[test]
 fn a_name_server_says_how_it_is() {
-    let (mut said, folder) = (Said::new(), folder());
-    let server = match servers::dns(folder.path()) {
+    let (mut log, directory) = (ProbeLog::new(), directory());
+    let server = match servers::dns(directory.path()) {
         Ok(server) => server,
         Err(missing) => return missing.skip(),
     };
     let name = |name: &str| format!("dns://127.0.0.1:{}/{name}", server.port);
-    said.note("healthy", &[&name("db.shop"), "--expect", "10.0.0.7"]);
-    said.note("a text", &[&name("db.shop?type=TXT"), "--expect", "v=1"]);
-    said.note("no record of a type", &[&name("db.shop?type=AAAA")]);
-    said.note("no such name", &[&name("cache.shop")]);
-    said.note("a name that it does not answer for", &[&name("elsewhere.example")]);
-    said.is("dns");
+    log.record("healthy", &[&name("db.shop"), "--expect", "10.0.0.7"]);
+    log.record("a text", &[&name("db.shop?type=TXT"), "--expect", "v=1"]);
+    log.record("no record of a type", &[&name("db.shop?type=AAAA")]);
+    log.record("no such name", &[&name("cache.shop")]);
+    log.record("a name that it does not answer for", &[&name("elsewhere.example")]);
+    log.assert_matches("dns");
 }
 
 /// A primary is killed and its replica takes over while `seaworthy steps` writes.
@@ -383,13 +383,13 @@ fn writes_survive_a_failover_or_are_missed() {
         Ok(postgres) => postgres,
         Err(missing) => return missing.skip(),
     };
-    let folder = folder();
-    let primary = postgres.primary(folder.path(), &["synchronous_standby_names=*"]);
-    let replica = postgres.replica(folder.path(), &primary);
+    let directory = directory();
+    let primary = postgres.primary(directory.path(), &["synchronous_standby_names=*"]);
+    let replica = postgres.replica(directory.path(), &primary);
     let cluster = Cli::new(env!("CARGO_BIN_EXE_seaworthy")).with_env("PGPASSWORD", PASSWORD);
     let cluster = cluster.with_env("PATH", &std::env::var("PATH").expect("there is a PATH"));
-    let mut running = cluster.begin(["up", "--listen", "127.0.0.1:0", "--kubeconfig", "ship.yaml"]);
-    running.writes("ship.yaml");
+    let mut running = cluster.spawn(["up", "--listen", "127.0.0.1:0", "--kubeconfig", "ship.yaml"]);
+    running.wait_for_file("ship.yaml");
     let head = "apiVersion: seaworthy.dev/v1alpha1\nkind: Steps\nsteps:\n";
     let sql = |sql: &str| format!("psql -h 127.0.0.1 -p {} -U app -d postgres -tc \"{sql}\"", replica.port);
     let promote = format!("fuser -k -KILL {}/tcp; {}", primary.port, sql("select pg_promote()"));
@@ -421,5 +421,5 @@ fn writes_survive_a_failover_or_are_missed() {
     let ran = run("lose.yaml");
     assert_eq!(ran.code, Some(1), "{}", ran.transcript());
     assert!(ran.stdout.contains("SERVER_WRITES_LOST") && ran.stdout.contains("4 of "), "{}", ran.stdout);
-    running.end().exits(0);
+    running.terminate().exits(0);
 }

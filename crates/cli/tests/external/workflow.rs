@@ -45,12 +45,12 @@ fn services_answer_and_copies_run_at_once() {
 fn podman(cli: Cli) -> Result<Cli, Unavailable> {
     debian_program(&["podman"])?;
     let busybox = debian_program(&["busybox"])?;
-    let folder = cli.folder();
+    let directory = cli.directory();
     let limits = "[containers]\ndefault_ulimits = [\"nofile=1024:1024\", \"nproc=1024:1024\"]\n\
         [engine]\nruntime = \"runc\"\ncgroup_manager = \"cgroupfs\"\nevents_logger = \"file\"\n";
     let storage = format!(
         "[storage]\ndriver = \"vfs\"\ngraphroot = \"{0}/images\"\nrunroot = \"{0}/running\"\n",
-        folder.display()
+        directory.display()
     );
     let configs = [
         ("CONTAINERS_CONF", "containers.conf", limits.to_owned()),
@@ -58,7 +58,7 @@ fn podman(cli: Cli) -> Result<Cli, Unavailable> {
     ];
     let configs =
         configs.map(|(variable, file, text)| (variable, cli.write(file, text).display().to_string()));
-    let root = folder.join("root");
+    let root = directory.join("root");
     std::fs::create_dir_all(root.join("bin")).expect("a directory");
     std::fs::copy(busybox, root.join("bin/busybox")).expect("a copy of busybox");
     for name in ["sh", "cat", "id", "sleep", "mkdir", "test", "env"] {
@@ -68,7 +68,7 @@ fn podman(cli: Cli) -> Result<Cli, Unavailable> {
         "tar -C root -c . | podman import - busybox:1 && podman run --rm busybox:1 /bin/sh -c 'echo works'";
     let ran = std::process::Command::new("sh")
         .args(["-c", pack])
-        .current_dir(&folder)
+        .current_dir(&directory)
         .envs(configs.clone())
         .output();
     let ran = ran.expect("a shell");
@@ -108,7 +108,7 @@ fn containers_end_as_processes_do() {
         ("save artifacts", "pass"),
     ];
     expect(&report, &wanted);
-    assert!(cli.folder().join("kept/own-1/out.txt").exists());
+    assert!(cli.directory().join("kept/own-1/out.txt").exists());
 }
 
 #[test]
@@ -136,5 +136,5 @@ fn a_cluster_ends_steps_as_processes_do() {
     assert_eq!(ran.code, Some(3), "{}", ran.transcript());
     let outcomes: Vec<String> = steps(&report).into_iter().map(|(_, outcome)| outcome).collect();
     assert_eq!(outcomes, ["pass", "pass", "error", "pass", "pass", "pass"], "{}", ran.transcript());
-    assert!(cli.folder().join("kept/own-1/out.txt").exists());
+    assert!(cli.directory().join("kept/own-1/out.txt").exists());
 }

@@ -1,15 +1,15 @@
 //! `seaworthy check --active` on a simulated cluster.
 
-use testkit::{Cli, Running};
+use testkit::{Cli, RunningProcess};
 
 fn seaworthy() -> Cli {
     Cli::new(env!("CARGO_BIN_EXE_seaworthy"))
 }
 
-fn up<'a>(cluster: &'a Cli, more: &[&str]) -> Running<'a> {
+fn up<'a>(cluster: &'a Cli, more: &[&str]) -> RunningProcess<'a> {
     let own = ["up", "--listen", "127.0.0.1:0", "--kubeconfig", "ship.yaml"];
-    let mut running = cluster.begin(own.iter().chain(more));
-    running.writes("ship.yaml");
+    let mut running = cluster.spawn(own.iter().chain(more));
+    running.wait_for_file("ship.yaml");
     running
 }
 
@@ -39,7 +39,7 @@ fn a_simulated_cluster_does_what_it_must_and_keeps_nothing_of_it() {
         ran.stderr
     );
     is_gone(&cluster, &ran.stderr, "in namespace ");
-    running.end().exits(0);
+    running.terminate().exits(0);
 }
 
 #[test]
@@ -64,7 +64,7 @@ fn what_a_killed_run_left_behind_is_gone_after_the_next() {
     is_gone(&cluster, &ran.stderr, "removing what an earlier run left behind in ");
     let ran = cluster.run(["check", "--kubeconfig", "ship.yaml", "--only", "pod-health", "--format", "json"]);
     assert!(!ran.stdout.contains("0bad") && ran.stdout.contains("\"count\": 0"), "{}", ran.stdout);
-    running.end().exits(0);
+    running.terminate().exits(0);
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! `seaworthy copy`: taking, anonymizing, loading and comparing copies.
 
-use testkit::{Cli, Running};
+use testkit::{Cli, RunningProcess};
 
 const CLUSTER: &str = r"
 apiVersion: v1
@@ -43,11 +43,11 @@ fn cli() -> Cli {
     Cli::new(env!("CARGO_BIN_EXE_seaworthy"))
 }
 
-fn up<'a>(cli: &'a Cli, kubeconfig: &str, more: &[&str]) -> Running<'a> {
-    drop(std::fs::remove_file(cli.folder().join(kubeconfig)));
+fn up<'a>(cli: &'a Cli, kubeconfig: &str, more: &[&str]) -> RunningProcess<'a> {
+    drop(std::fs::remove_file(cli.directory().join(kubeconfig)));
     let own = ["up", "--listen", "127.0.0.1:0", "--nodes", "2", "--kubeconfig", kubeconfig];
-    let mut running = cli.begin(own.iter().chain(more));
-    running.writes(kubeconfig);
+    let mut running = cli.spawn(own.iter().chain(more));
+    running.wait_for_file(kubeconfig);
     running
 }
 
@@ -64,7 +64,7 @@ fn a_copy_goes_into_another_cluster_under_other_names() {
         cli.run(["copy", "load", "prod.tar.gz", "--kubeconfig", "prod.yaml", "--context", "seaworthy"]);
     assert_eq!(back.code, Some(2));
     assert!(back.stderr.contains("this is the cluster that the copy was taken from"), "{}", back.stderr);
-    prod.end();
+    prod.terminate();
 
     let renamed =
         cli.run(["copy", "rename", "-f", "prod.tar.gz", "--map", "names.yaml", "-o", "stage.tar.gz"]);
@@ -88,7 +88,7 @@ fn a_copy_goes_into_another_cluster_under_other_names() {
     let differs = cli.run(["copy", "diff", "./stage.tar.gz", "./again.tar.gz"]);
     let said = differs.exits(0);
     assert!(said.contains("the clusters differ in storage classes\n"), "{said}");
-    stage.end();
+    stage.terminate();
 }
 
 #[test]
@@ -110,11 +110,11 @@ fn what_is_wrong_with_a_copy_is_said() {
     assert!(half.exits(3).contains("nothing was done"), "{}", half.transcript());
     let (code, _) = refused(&["copy", "show", "nowhere.tar.gz"]);
     assert_eq!(code, Some(2));
-    assert!(!cli.folder().join("x.tar.gz").exists());
+    assert!(!cli.directory().join("x.tar.gz").exists());
 }
 
 /// Returns the code and severity of each finding in a report.
-fn codes(ran: &testkit::Ran) -> Vec<String> {
+fn codes(ran: &testkit::RunOutput) -> Vec<String> {
     let report: serde_json::Value = serde_json::from_str(&ran.stdout).expect("JSON");
     let list = |value: &serde_json::Value, field: &str| value[field].as_array().cloned().unwrap_or_default();
     let of = |chapter: &serde_json::Value| {

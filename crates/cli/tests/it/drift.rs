@@ -54,7 +54,7 @@ fn a_live_cluster_and_files_give_the_same_answer() {
         "running.yaml",
         running.replace("replicas: 2", "replicas: 1").replace("level: info", "level: debug"),
     );
-    let mut up = cli.begin([
+    let mut up = cli.spawn([
         "up",
         "--listen",
         "127.0.0.1:0",
@@ -63,10 +63,10 @@ fn a_live_cluster_and_files_give_the_same_answer() {
         "--manifests",
         "running.yaml",
     ]);
-    up.writes("ship.yaml");
+    up.wait_for_file("ship.yaml");
     let live = cli.run(["drift", "declared.yaml", "--kubeconfig", "ship.yaml", "--format", "json"]);
     let same = cli.run(["drift", "running.yaml", "--kubeconfig", "ship.yaml"]);
-    up.end();
+    up.terminate();
     let live = json(live.exits(1));
     assert!(same.exits(0).contains("PROVEN"), "{}", same.transcript());
     assert!(!live["notes"].to_string().contains("does not say"), "the server was asked: {}", live["notes"]);
@@ -122,13 +122,13 @@ status: {{phase: Running, containerStatuses: [{{name: app, ready: true, restartC
     };
     cli.write("pod.yaml", pod("running: {}"));
     let watching = ["check", "--watch", "50ms", "--at", "2026-01-31T09:30:00Z", "-f", "pod.yaml"];
-    let mut watching = cli.begin(watching);
-    watching.says("NOTHING WRONG IN 1 POD");
+    let mut watching = cli.spawn(watching);
+    watching.wait_for_stdout("NOTHING WRONG IN 1 POD");
     cli.write("pod.yaml", pod("waiting: {reason: CrashLoopBackOff}"));
-    watching.says("new  POD_CRASH_LOOP  Pod shop web");
+    watching.wait_for_stdout("new  POD_CRASH_LOOP  Pod shop web");
     cli.write("pod.yaml", pod("running: {}"));
-    watching.says("gone  POD_CRASH_LOOP");
-    let ended = watching.end();
+    watching.wait_for_stdout("gone  POD_CRASH_LOOP");
+    let ended = watching.terminate();
     assert_eq!(ended.stdout.matches("POD_CRASH_LOOP").count(), 2, "{}", ended.transcript());
     let refused = cli.run(["check", "--watch", "-f", "pod.yaml", "--output", "report.json"]);
     assert!(refused.stderr.contains("--watch writes text to the terminal"), "{}", refused.transcript());

@@ -5,21 +5,22 @@ use crate::support::json;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
-use testkit::{Cli, Running};
+use testkit::{Cli, RunningProcess};
 
 const DUMP: &str = include_str!("../fixtures/ship-dump.yaml");
 
-fn up<'a>(cli: &'a Cli, arguments: &[&str]) -> Running<'a> {
+fn up<'a>(cli: &'a Cli, arguments: &[&str]) -> RunningProcess<'a> {
     let own = ["up", "--listen", "127.0.0.1:0", "--kubeconfig", "ship.yaml"];
-    let mut running = cli.begin(own.iter().chain(arguments));
-    running.writes("ship.yaml");
+    let mut running = cli.spawn(own.iter().chain(arguments));
+    running.wait_for_file("ship.yaml");
     running
 }
 
 /// Reads the objects in a state directory, by resource and full name.
-fn held(cli: &Cli, folder: &str) -> BTreeMap<(String, String), Value> {
+fn held(cli: &Cli, directory: &str) -> BTreeMap<(String, String), Value> {
     let mut objects = BTreeMap::new();
-    let (first, changes) = (cli.read(&format!("{folder}/objects")), cli.read(&format!("{folder}/changes")));
+    let (first, changes) =
+        (cli.read(&format!("{directory}/objects")), cli.read(&format!("{directory}/changes")));
     // The last line may be half written while the cluster is up.
     let lines = first.split_inclusive('\n').skip(1).chain(changes.split_inclusive('\n'));
     for line in lines.filter(|line| line.ends_with('\n')).map(json) {
@@ -49,7 +50,7 @@ fn a_folder_of_the_first_release_opens_whole() {
     }
     let (before, token) = (held(&cli, "state"), cli.read("state/token"));
     let authority = cli.read("state/ca.crt");
-    let ended = up(&cli, &["--state", "state"]).end();
+    let ended = up(&cli, &["--state", "state"]).terminate();
     assert!(ended.exits(0).contains("2 nodes"), "{}", ended.transcript());
     assert!(cli.read("ship.yaml").contains(&token), "the token holds");
     assert_eq!(cli.read("state/ca.crt"), authority, "clients go on trusting it");
@@ -75,10 +76,10 @@ fn what_was_exported_is_there_as_it_was_and_stays_so() {
         held[&crashing]["status"]["containerStatuses"][0]["restartCount"].as_i64()
     };
     testkit::poll(
-        || cli.folder().join("state/changes").is_file().then(|| restarts(&held(&cli, "state"))).flatten(),
+        || cli.directory().join("state/changes").is_file().then(|| restarts(&held(&cli, "state"))).flatten(),
         |count| *count > Some(40),
     );
-    let ended = running.end();
+    let ended = running.terminate();
     assert!(ended.exits(0).contains("2 nodes"), "{}", ended.transcript());
     let note = "note: 2 objects were left out, for no API server would store them here: 1 ComponentStatus (v1), \
                 1 NodeMetrics (metrics.k8s.io/v1beta1)\n";
@@ -144,7 +145,7 @@ fn assert_same_findings(cli: &Cli, dump: &Path) {
     let (of_dump, of_copy) = (check(&["--manifests", dump]), check(&["--kubeconfig", "ship.yaml"]));
     assert!(!findings(&of_dump).is_empty(), "{of_dump}");
     assert_eq!(findings(&of_copy), findings(&of_dump));
-    running.end().exits(0);
+    running.terminate().exits(0);
 }
 
 #[test]
@@ -154,7 +155,7 @@ fn the_clock_may_begin_when_the_dump_was_made() {
     let running = up(&cli, &["--manifests", "dump.yaml", "--clock", "dump"]);
     let checked = cli.run(["check", "--kubeconfig", "ship.yaml"]);
     assert!(checked.stdout.contains("2026-01-10T12:00:"), "{}", checked.transcript());
-    running.end().exits(0);
+    running.terminate().exits(0);
     let refused = cli.run(["up", "--clock", "dump"]);
     assert_eq!(refused.code, Some(2));
     assert!(refused.stderr.contains("no object says when it was read"), "{}", refused.stderr);

@@ -18,8 +18,8 @@ fn run(cli: &Cli, line: &str, code: i32) -> String {
 }
 
 /// Returns the progress of a search, without timings.
-fn progress(cli: &Cli, folder: &str) -> serde_json::Value {
-    let mut progress = json(&cli.read(&format!("{folder}/search.json")));
+fn progress(cli: &Cli, directory: &str) -> serde_json::Value {
+    let mut progress = json(&cli.read(&format!("{directory}/search.json")));
     progress["seconds"].take();
     progress["bugs"].as_array_mut().unwrap().iter_mut().for_each(|bug| drop(bug["seconds"].take()));
     progress
@@ -137,8 +137,8 @@ fn clients_look_at_the_past_and_at_what_a_process_believed() {
     ] {
         let cli = cli().with_input(input);
         let mut up =
-            cli.begin("up --run k8s-134937@1 --at 1m --listen 127.0.0.1:0 --kubeconfig past.yaml".split(' '));
-        up.says(then);
+            cli.spawn("up --run k8s-134937@1 --at 1m --listen 127.0.0.1:0 --kubeconfig past.yaml".split(' '));
+        up.wait_for_stdout(then);
         let checked = cli.run("check --kubeconfig past.yaml --only pod-health --format json".split(' '));
         let report = json(&checked.stdout);
         let looked = report["chapters"][0]["checks"][0]["looked_at"].as_array().cloned().unwrap_or_default();
@@ -151,7 +151,7 @@ fn clients_look_at_the_past_and_at_what_a_process_believed() {
         );
         let refused = cli.run("steps write.yaml --kubeconfig past.yaml".split(' '));
         assert!(refused.stdout.contains("can only be read"), "{}", refused.transcript());
-        up.end().exits(0);
+        up.terminate().exits(0);
     }
 }
 

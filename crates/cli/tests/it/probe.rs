@@ -1,9 +1,9 @@
 //! `seaworthy probe` against fake servers. The tests with real servers are in `external/probe.rs`.
 
-use crate::common::probe::Said;
+use crate::common::probe::ProbeLog;
 use std::net::TcpListener;
 use std::path::Path;
-use testkit::{Cli, HttpReply, HttpServer, Scratch};
+use testkit::{Cli, HttpReply, HttpServer, TestDir};
 
 #[test]
 fn an_interface_keeps_to_its_document_or_not() {
@@ -20,16 +20,16 @@ fn an_interface_keeps_to_its_document_or_not() {
         "/orders" => HttpReply::json(200, r#"[{"id": 7}, {"id": 8}]"#),
         _ => HttpReply::json(404, "{}"),
     });
-    let mut said = Said::new();
+    let mut said = ProbeLog::new();
     said.cli.write("contract.json", DOCUMENT);
     let shop = |name: &str| format!("openapi:{}/{name}", server.url());
-    said.note(
+    said.record(
         "it keeps to its document and to the contract",
         &[&shop("openapi.json"), "--contract", "contract.json"],
     );
-    said.note("it changed", &[&shop("changed.json"), "--contract", "contract.json"]);
-    said.note("no document", &[&shop("orders")]);
-    said.is("openapi");
+    said.record("it changed", &[&shop("changed.json"), "--contract", "contract.json"]);
+    said.record("no document", &[&shop("orders")]);
+    said.assert_matches("openapi");
     let asked = server.requests();
     assert!(asked.iter().all(|request| !request.path().contains('{')), "nobody knows an order's number");
 }
@@ -38,7 +38,7 @@ fn an_interface_keeps_to_its_document_or_not() {
 fn a_port_that_accepts_and_says_nothing_is_found_out_by_every_protocol() {
     let listener = TcpListener::bind("127.0.0.1:0").expect("loopback has a free port");
     let port = listener.local_addr().expect("it is bound").port();
-    let mut said = Said::new();
+    let mut said = ProbeLog::new();
     for scheme in [
         "postgres",
         "mysql",
@@ -54,10 +54,10 @@ fn a_port_that_accepts_and_says_nothing_is_found_out_by_every_protocol() {
         "openapi:http",
         "tcp",
     ] {
-        said.note(scheme, &[&format!("{scheme}://127.0.0.1:{port}"), "--timeout", "300ms"]);
+        said.record(scheme, &[&format!("{scheme}://127.0.0.1:{port}"), "--timeout", "300ms"]);
     }
-    said.note("s3", &[&format!("s3://127.0.0.1:{port}/bucket"), "--timeout", "300ms"]);
-    said.is("silent");
+    said.record("s3", &[&format!("s3://127.0.0.1:{port}/bucket"), "--timeout", "300ms"]);
+    said.assert_matches("silent");
     drop(listener);
 }
 
@@ -139,21 +139,21 @@ fn a_load_is_compared_with_an_earlier_one() {
 
 #[test]
 fn every_accelerator_computes_what_it_must_or_is_told_of() {
-    let (mut said, folder) = (Said::new(), Scratch::new());
+    let (mut said, directory) = (ProbeLog::new(), TestDir::new());
     let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/cuda.c");
-    let library = folder.path().join("libcuda.so.1");
+    let library = directory.path().join("libcuda.so.1");
     let mut build = std::process::Command::new("cc");
     build.args(["-O2", "-shared", "-fPIC", "-o"]).arg(&library).arg(source).arg("-lm");
     assert!(build.status().expect("Rust itself needs a C compiler").success());
-    said.note("no driver", &["gpu"]);
-    said.cli = said.cli.with_env("LD_LIBRARY_PATH", &folder.path().display().to_string());
-    said.note("no device", &["gpu"]);
+    said.record("no driver", &["gpu"]);
+    said.cli = said.cli.with_env("LD_LIBRARY_PATH", &directory.path().display().to_string());
+    said.record("no device", &["gpu"]);
     said.cli = said.cli.with_env("DEVICES", "3");
-    said.note("healthy", &["gpu"]);
-    said.note("one is missing", &["gpu?devices=4"]);
+    said.record("healthy", &["gpu"]);
+    said.record("one is missing", &["gpu?devices=4"]);
     for sick in ["wrong:1", "hangs:0", "gone:2", "slow:1"] {
         said.cli = said.cli.with_env("SICK", sick);
-        said.note(sick, &["gpu", "--timeout", "3s"]);
+        said.record(sick, &["gpu", "--timeout", "3s"]);
     }
-    said.is("gpu");
+    said.assert_matches("gpu");
 }

@@ -1,14 +1,14 @@
 //! `seaworthy steps` against a simulated cluster.
 
-use testkit::{Cli, Running};
+use testkit::{Cli, RunningProcess};
 
 fn seaworthy() -> Cli {
     Cli::new(env!("CARGO_BIN_EXE_seaworthy"))
 }
 
-fn up(cluster: &Cli) -> Running<'_> {
-    let mut running = cluster.begin(["up", "--listen", "127.0.0.1:0", "--kubeconfig", "ship.yaml"]);
-    running.writes("ship.yaml");
+fn up(cluster: &Cli) -> RunningProcess<'_> {
+    let mut running = cluster.spawn(["up", "--listen", "127.0.0.1:0", "--kubeconfig", "ship.yaml"]);
+    running.wait_for_file("ship.yaml");
     running
 }
 
@@ -35,5 +35,5 @@ fn the_first_step_that_fails_ends_it_and_roles_name_what_is_needed() {
         roles.contains("kind: Role\n") && roles.contains("- berth\n") && !roles.contains("list"),
         "{roles}"
     );
-    running.end().exits(0);
+    running.terminate().exits(0);
 }

@@ -1,18 +1,18 @@
 //! `seaworthy up`, with clients that connect through its kubeconfig.
 
-use testkit::{Cli, Running};
+use testkit::{Cli, RunningProcess};
 
 fn cli() -> Cli {
     Cli::new(env!("CARGO_BIN_EXE_seaworthy"))
 }
 
 /// Starts a cluster on a free port. It is ready when the kubeconfig exists.
-fn up<'a>(cli: &'a Cli, arguments: &[&str]) -> Running<'a> {
+fn up<'a>(cli: &'a Cli, arguments: &[&str]) -> RunningProcess<'a> {
     // The kubeconfig of an earlier cluster would end the wait too soon.
-    drop(std::fs::remove_file(cli.folder().join("ship.yaml")));
+    drop(std::fs::remove_file(cli.directory().join("ship.yaml")));
     let own = ["up", "--listen", "127.0.0.1:0", "--kubeconfig", "ship.yaml"];
-    let mut running = cli.begin(own.iter().chain(arguments));
-    running.writes("ship.yaml");
+    let mut running = cli.spawn(own.iter().chain(arguments));
+    running.wait_for_file("ship.yaml");
     running
 }
 
@@ -37,7 +37,7 @@ fn another_command_finds_the_cluster_by_its_kubeconfig() {
     let running = up(&cli, &["--nodes", "2", "--manifests", "manifests"]);
     let checked = cli.run(["check", "--kubeconfig", "ship.yaml", "--only", "pod-health"]);
     assert!(checked.stdout.contains("context seaworthy"), "{}", checked.transcript());
-    let ended = running.end();
+    let ended = running.terminate();
     let said = ended.exits(0);
     assert!(said.contains("2 nodes, seed 1, speed 1x"), "{said}");
     assert!(said.contains("kubectl --kubeconfig ship.yaml get nodes"), "{said}");
@@ -71,12 +71,12 @@ fn a_plan_is_carried_out_on_a_cluster_that_runs() {
         "progress without a terminal: {}",
         upgraded.stderr
     );
-    let done = std::fs::read_to_string(cli.folder().join("done.txt")).expect("the commands ran");
+    let done = std::fs::read_to_string(cli.directory().join("done.txt")).expect("the commands ran");
     assert_eq!(done, "controllers 1.36.9\nnode-1\n");
     let beyond = cli.run([&command[..], &["--start-at", "7"]].concat());
     beyond.exits(2);
     assert!(beyond.stderr.contains("the plan has 3 steps, and none with the number 7"), "{}", beyond.stderr);
-    running.end().exits(0);
+    running.terminate().exits(0);
 }
 
 #[test]
@@ -88,11 +88,11 @@ fn a_cluster_has_a_default_storage_class_and_its_server_has_endpoints() {
     cli.write("there.yaml", there);
     let running = up(&cli, &[]);
     cli.run(["drift", "--kubeconfig", "ship.yaml", "there.yaml"]).exits(0);
-    running.end().exits(0);
+    running.terminate().exits(0);
     let running = up(&cli, &["--without", "provisioner"]);
     let gone = cli.run(["drift", "--kubeconfig", "ship.yaml", "there.yaml"]);
     assert!(gone.exits(1).contains("StorageClass standard"), "whoever provisions brings a class");
-    running.end().exits(0);
+    running.terminate().exits(0);
 }
 
 #[test]
@@ -114,9 +114,9 @@ fn an_address_is_an_ip_address_or_localhost_with_a_port() {
         let expected = "it is no IP address with a port, such as 127.0.0.1:6443";
         assert!(ran.stderr.contains(expected), "{}", ran.stderr);
     }
-    let mut running = cli.begin(["up", "--listen", "localhost:0", "--kubeconfig", "ship.yaml"]);
-    assert!(running.writes("ship.yaml").contains("https://127.0.0.1:"));
-    running.end().exits(0);
+    let mut running = cli.spawn(["up", "--listen", "localhost:0", "--kubeconfig", "ship.yaml"]);
+    assert!(running.wait_for_file("ship.yaml").contains("https://127.0.0.1:"));
+    running.terminate().exits(0);
 }
 
 #[test]
@@ -159,9 +159,9 @@ fn what_a_cluster_held_is_there_after_a_restart() {
         "map.yaml",
         "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: kept, namespace: default}\ndata: {a: b}\n",
     );
-    up(&cli, &["--state", "state", "--manifests", "map.yaml"]).end().exits(0);
+    up(&cli, &["--state", "state", "--manifests", "map.yaml"]).terminate().exits(0);
     let first = cli.read("ship.yaml");
-    up(&cli, &["--state", "state"]).end().exits(0);
+    up(&cli, &["--state", "state"]).terminate().exits(0);
     assert!(cli.read("state/objects").contains("\"name\":\"kept\""));
     let access = |text: &str| text.lines().filter(|line| !line.contains("server:")).collect::<String>();
     assert_eq!(access(&first), access(&cli.read("ship.yaml")), "clients go on with what they know");
@@ -170,7 +170,7 @@ fn what_a_cluster_held_is_there_after_a_restart() {
 #[test]
 fn a_scenario_happens_to_a_cluster_that_is_up() {
     let cli = cli();
-    let ended = up(&cli, &["--scenario", "k8s-129795", "--speed", "max"]).end();
+    let ended = up(&cli, &["--scenario", "k8s-129795", "--speed", "max"]).terminate();
     assert!(ended.exits(0).contains("scenario k8s-129795"), "{}", ended.transcript());
 }
 
@@ -189,6 +189,6 @@ fn a_dump_is_served_in_its_own_version() {
         let running = up(&cli, &[&["--manifests", "dump.yaml"], flags].concat());
         let checked = cli.run(["check", "--kubeconfig", "ship.yaml", "--only", "pod-health"]);
         assert!(checked.stdout.contains(served), "{}", checked.transcript());
-        running.end().exits(0);
+        running.terminate().exits(0);
     }
 }

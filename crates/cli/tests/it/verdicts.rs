@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
-use testkit::{Cli, Scratch};
+use testkit::{Cli, TestDir};
 use view::View;
 
 const CRATE: &str = env!("CARGO_MANIFEST_DIR");
@@ -51,8 +51,8 @@ fn verdict(title: &str, args: &[&str]) -> String {
 }
 
 fn trial(title: &str, cluster: &Path, more: &[&str]) -> String {
-    let scratch = Scratch::new();
-    let args = ["trial", "-f", cluster.to_str().unwrap(), "--output", scratch.path().to_str().unwrap()];
+    let test_dir = TestDir::new();
+    let args = ["trial", "-f", cluster.to_str().unwrap(), "--output", test_dir.path().to_str().unwrap()];
     verdict(title, &[&args, more].concat())
 }
 
@@ -113,13 +113,13 @@ fn a_copy_that_is_left_alone_for_a_day_has_no_new_finding() {
 }
 
 /// Serves a fixture after one simulated hour, and runs a command against it.
-fn served(fixture: &str, up_args: &[&str], steps: &str, command: &[&str]) -> testkit::Ran {
+fn served(fixture: &str, up_args: &[&str], steps: &str, command: &[&str]) -> testkit::RunOutput {
     let cli = Cli::new(env!("CARGO_BIN_EXE_seaworthy"));
     cli.write("steps.yaml", format!("apiVersion: seaworthy.dev/v1alpha1\nkind: Steps\nsteps:\n{steps}"));
     let dump = format!("{CRATE}/tests/fixtures/verdicts/clusters/{fixture}.yaml");
     let up = ["up", "-f", &dump, "--listen", "127.0.0.1:0", "--kubeconfig", "config", "--after", "1h"];
-    let mut cluster = cli.begin([&up, up_args].concat());
-    cluster.writes("config");
+    let mut cluster = cli.spawn([&up, up_args].concat());
+    cluster.wait_for_file("config");
     cli.run([command, &["--kubeconfig", "config"]].concat())
 }
 

@@ -35,8 +35,8 @@ fn steps_share_their_files_and_leave_artifacts() {
     let (ran, report) = run(&cli, spec, &["--config", "greeting=ahoy", "--artifacts", "kept"]);
     assert_eq!(ran.code, Some(0), "{}", ran.transcript());
     expect(&report, &[("reads", "pass"), ("keeps", "pass"), ("save artifacts", "pass")]);
-    let kept =
-        std::fs::read_to_string(cli.folder().join("kept/own-1/berth-7.txt")).expect("the artifact is kept");
+    let kept = std::fs::read_to_string(cli.directory().join("kept/own-1/berth-7.txt"))
+        .expect("the artifact is kept");
     assert_eq!(kept, "ahoy, harbourat the quay\n");
     assert!(!Path::new("/data/kept").exists(), "steps have folders of their own");
 }
@@ -135,11 +135,11 @@ spec:
 #[test]
 fn public_workflows_end_as_their_authors_say() {
     let Some(shared) = testkit::shared_data("testkube") else { return };
-    let folder = shared.join("test/special-cases");
+    let directory = shared.join("test/special-cases");
     let cli = cli();
     let path = |path: PathBuf| path.display().to_string();
     let (good, bad) =
-        (path(folder.join("special-cases.yaml")), path(folder.join("edge-cases-expected-fails.yaml")));
+        (path(directory.join("special-cases.yaml")), path(directory.join("edge-cases-expected-fails.yaml")));
     let templates = path(shared.join("k8s/templates"));
     let passes = "global-env step-env-override env-expression-env-not-set workingdir-override optional-step-failed \
         conditional-step-skipped conditional-step-passed step-retry negative-step custom-shared-volume-steps step-timeout-ok \
@@ -178,13 +178,13 @@ fn runs_of_one_group_wait_for_each_other_or_end_each_other() {
         );
         cli.write(&format!("{name}.yaml"), text);
     };
-    file("first", "", &format!("echo yes > {}/began; sleep 60", cli.folder().display()));
+    file("first", "", &format!("echo yes > {}/began; sleep 60", cli.directory().display()));
     file("late", ", cancelInProgress: true", "\"true\"");
-    let mut first = cli.begin(["workflow", "run", "first.yaml"]);
-    first.writes("began");
+    let mut first = cli.spawn(["workflow", "run", "first.yaml"]);
+    first.wait_for_file("began");
     let ran = cli.run(["workflow", "run", "late.yaml"]);
     assert_eq!(ran.code, Some(0), "{}", ran.transcript());
-    let ran = first.end();
+    let ran = first.terminate();
     assert_eq!(ran.code, Some(3), "who was ended has proven nothing: {}", ran.transcript());
 }
 
@@ -195,7 +195,7 @@ fn a_repository_is_fetched_and_secrets_are_not_shown() {
         git -c user.name=a -c user.email=a@example.com commit -qm a";
     let made = std::process::Command::new("sh")
         .args(["-c", git])
-        .current_dir(cli.folder())
+        .current_dir(cli.directory())
         .output()
         .expect("a shell");
     assert!(made.status.success(), "{}", String::from_utf8_lossy(&made.stderr));
@@ -208,7 +208,7 @@ fn a_repository_is_fetched_and_secrets_are_not_shown() {
   - {{name: sees a part, shell: 'test "$(cat hull/wood)" = oak && test ! -e deck'}}
   - {{name: tells too much, shell: 'echo "the token is {{{{ config.token }}}}"'}}
 "#,
-        cli.folder().display()
+        cli.directory().display()
     );
     let cli = cli.with_env("TOKEN", "hunter2-hunter2");
     let (ran, report) = run(&cli, &spec, &["--config-from", "token=env:TOKEN"]);

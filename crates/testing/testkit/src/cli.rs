@@ -1,7 +1,7 @@
 //! Runs a program in isolation: with its own home and working directory, and none of the caller's
 //! environment.
 
-use crate::Scratch;
+use crate::TestDir;
 use std::ffi::OsStr;
 use std::io::{Read, Write};
 use std::path::{Path, PathBuf};
@@ -16,7 +16,7 @@ const TIMEOUT_SECONDS: u64 = 120;
 #[derive(Debug)]
 pub struct Cli {
     program: PathBuf,
-    scratch: Scratch,
+    test_dir: TestDir,
     environment: Vec<(String, String)>,
     input: Vec<u8>,
     timeout: Duration,
@@ -24,7 +24,7 @@ pub struct Cli {
 
 /// The result of one run.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Ran {
+pub struct RunOutput {
     /// `None` if a signal killed the program.
     pub code: Option<i32>,
     /// The test's directories are replaced with `[FOLDER]`, `[HOME]` and `[TMP]`, also in `stderr`.
@@ -37,14 +37,14 @@ impl Cli {
     pub fn new(program: impl AsRef<Path>) -> Self {
         let cli = Self {
             program: program.as_ref().to_owned(),
-            scratch: Scratch::new(),
+            test_dir: TestDir::new(),
             environment: Vec::new(),
             input: Vec::new(),
             timeout: Duration::from_secs(TIMEOUT_SECONDS),
         };
-        for folder in ["work", "home"] {
-            std::fs::create_dir(cli.scratch.path().join(folder))
-                .unwrap_or_else(|error| panic!("the folder {folder} cannot be made: {error}"));
+        for directory in ["work", "home"] {
+            std::fs::create_dir(cli.test_dir.path().join(directory))
+                .unwrap_or_else(|error| panic!("cannot create {directory}: {error}"));
         }
         cli
     }
@@ -69,23 +69,23 @@ impl Cli {
     }
 
     /// Returns the working directory.
-    pub fn folder(&self) -> PathBuf {
-        self.scratch.path().join("work")
+    pub fn directory(&self) -> PathBuf {
+        self.test_dir.path().join("work")
     }
 
     /// Writes a file in the working directory.
     pub fn write(&self, name: &str, content: impl AsRef<[u8]>) -> PathBuf {
-        self.scratch.write(&format!("work/{name}"), content)
+        self.test_dir.write(&format!("work/{name}"), content)
     }
 
     /// Reads a file in the working directory. Panics if it does not exist.
     pub fn read(&self, name: &str) -> String {
-        let path = self.folder().join(name);
+        let path = self.directory().join(name);
         std::fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
     }
 
     /// Runs the program to completion. Panics if it cannot be started or times out.
-    pub fn run<A: AsRef<OsStr>>(&self, arguments: impl IntoIterator<Item = A>) -> Ran {
+    pub fn run<A: AsRef<OsStr>>(&self, arguments: impl IntoIterator<Item = A>) -> RunOutput {
         let mut child = self.start(arguments);
         let (mut stdin, stdout, stderr) = (child.stdin.take(), child.stdout.take(), child.stderr.take());
         // All three pipes are handled concurrently, because a full one would block the program.
@@ -100,30 +100,30 @@ impl Cli {
             let text = |bytes: std::thread::Result<Vec<u8>>| {
                 self.normalise(&String::from_utf8_lossy(&bytes.expect("reading a pipe does not panic")))
             };
-            Ran { code, stdout: text(stdout.join()), stderr: text(stderr.join()) }
+            RunOutput { code, stdout: text(stdout.join()), stderr: text(stderr.join()) }
         })
     }
 
     /// Starts the program in the background.
-    pub fn begin<A: AsRef<OsStr>>(&self, arguments: impl IntoIterator<Item = A>) -> Running<'_> {
+    pub fn spawn<A: AsRef<OsStr>>(&self, arguments: impl IntoIterator<Item = A>) -> RunningProcess<'_> {
         let mut child = self.start(arguments);
         // The program may exit without reading its input.
         drop(child.stdin.take().map(|mut input| input.write_all(&self.input)));
         let (stdout, stderr) = (child.stdout.take(), child.stderr.take());
-        Running { cli: self, child: Some(child), pipes: [Pipe::read(stdout), Pipe::read(stderr)] }
+        RunningProcess { cli: self, child: Some(child), pipes: [Pipe::read(stdout), Pipe::read(stderr)] }
     }
 
     fn start<A: AsRef<OsStr>>(&self, arguments: impl IntoIterator<Item = A>) -> Child {
-        let home = self.scratch.path().join("home");
+        let home = self.test_dir.path().join("home");
         let mut command = Command::new(&self.program);
         command
             .args(arguments)
-            .current_dir(self.folder())
+            .current_dir(self.directory())
             .env_clear()
             .env("HOME", &home)
             .env("XDG_CACHE_HOME", home.join("cache"))
             .env("XDG_CONFIG_HOME", home.join("config"))
-            .env("TMPDIR", self.scratch.path())
+            .env("TMPDIR", self.test_dir.path())
             .env("PATH", "")
             .env("NO_COLOR", "1")
             .env("LC_ALL", "C")
@@ -155,16 +155,16 @@ impl Cli {
 
     /// Replaces the names of the test's directories, which differ from run to run.
     fn normalise(&self, text: &str) -> String {
-        let folder = |name: &str| self.scratch.path().join(name).display().to_string();
-        text.replace(&folder("work"), "[FOLDER]")
-            .replace(&folder("home"), "[HOME]")
-            .replace(&self.scratch.path().display().to_string(), "[TMP]")
+        let directory = |name: &str| self.test_dir.path().join(name).display().to_string();
+        text.replace(&directory("work"), "[FOLDER]")
+            .replace(&directory("home"), "[HOME]")
+            .replace(&self.test_dir.path().display().to_string(), "[TMP]")
     }
 }
 
 /// A program that runs in the background. Dropping it kills the program.
 #[derive(Debug)]
-pub struct Running<'a> {
+pub struct RunningProcess<'a> {
     cli: &'a Cli,
     child: Option<Child>,
     pipes: [Pipe; 2],
@@ -196,16 +196,16 @@ impl Pipe {
     }
 }
 
-impl Running<'_> {
+impl RunningProcess<'_> {
     /// Waits for a non-empty file in the working directory, and returns its content. Panics if the program
     /// exits first or times out.
-    pub fn writes(&mut self, name: &str) -> String {
-        let file = self.cli.folder().join(name);
+    pub fn wait_for_file(&mut self, name: &str) -> String {
+        let file = self.cli.directory().join(name);
         self.wait_for(name, |_| std::fs::read_to_string(&file).ok().filter(|text| !text.is_empty()))
     }
 
     /// Waits until the standard output contains `words`. Panics if the program exits first or times out.
-    pub fn says(&mut self, words: &str) {
+    pub fn wait_for_stdout(&mut self, words: &str) {
         self.wait_for(words, |running| running.pipes[0].text().contains(words).then_some(()));
     }
 
@@ -224,7 +224,7 @@ impl Running<'_> {
     }
 
     /// Sends SIGTERM and waits for the program to exit. Panics on timeout.
-    pub fn end(mut self) -> Ran {
+    pub fn terminate(mut self) -> RunOutput {
         let mut child = self.child.take().expect("it is ended once");
         // The standard library can only send SIGKILL.
         let sent = Command::new("kill").args(["-TERM", &child.id().to_string()]).status();
@@ -234,11 +234,15 @@ impl Running<'_> {
             std::thread::sleep(Duration::from_millis(2));
         }
         let [stdout, stderr] = &self.pipes;
-        Ran { code, stdout: self.cli.normalise(&stdout.text()), stderr: self.cli.normalise(&stderr.text()) }
+        RunOutput {
+            code,
+            stdout: self.cli.normalise(&stdout.text()),
+            stderr: self.cli.normalise(&stderr.text()),
+        }
     }
 }
 
-impl Drop for Running<'_> {
+impl Drop for RunningProcess<'_> {
     fn drop(&mut self) {
         if let Some(mut child) = self.child.take() {
             drop(child.kill());
@@ -256,7 +260,7 @@ fn read_all(pipe: Option<impl Read>) -> Vec<u8> {
     bytes
 }
 
-impl Ran {
+impl RunOutput {
     /// Returns the standard output, the standard error and a non-zero exit code as one text.
     pub fn transcript(&self) -> String {
         let mut text = self.stdout.clone();
@@ -323,9 +327,9 @@ mod tests {
     fn a_program_that_goes_on_can_be_ended() {
         let cli = shell();
         let script = "trap 'echo bye; exit 7' TERM; echo ready > file; while :; do /bin/sleep 0.01; done";
-        let mut running = cli.begin(["-c", script]);
-        assert_eq!(running.writes("file"), "ready\n");
-        assert_eq!(running.end().exits(7), "bye\n");
+        let mut running = cli.spawn(["-c", script]);
+        assert_eq!(running.wait_for_file("file"), "ready\n");
+        assert_eq!(running.terminate().exits(7), "bye\n");
     }
 
     #[test]

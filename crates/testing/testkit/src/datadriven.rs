@@ -126,8 +126,8 @@ pub fn expect_file(manifest_dir: &str, name: &str, actual: &str) {
 /// `manifest_dir` is the caller's `env!("CARGO_MANIFEST_DIR")`. `test` sets up the state that the cases of
 /// one file share, and then calls [`DataFile::check`]. Panics if there are no files, so that a moved
 /// directory does not pass silently.
-pub fn each_file(manifest_dir: &str, folder: &str, mut test: impl FnMut(&DataFile)) {
-    each_text(manifest_dir, folder, "txt", |name, text| {
+pub fn each_file(manifest_dir: &str, directory: &str, mut test: impl FnMut(&DataFile)) {
+    each_text(manifest_dir, directory, "txt", |name, text| {
         let path = Path::new(manifest_dir).join(name);
         let mut file = DataFile::parse(name, text).unwrap_or_else(|error| panic!("{error}"));
         file.path = Some(path);
@@ -137,14 +137,15 @@ pub fn each_file(manifest_dir: &str, folder: &str, mut test: impl FnMut(&DataFil
 
 /// Runs `test` on the crate-relative path and the text of each file with this extension, in name order.
 /// Panics if there are no such files.
-pub fn each_text(manifest_dir: &str, folder: &str, extension: &str, mut test: impl FnMut(&str, &str)) {
-    let folder = Path::new(manifest_dir).join(folder);
-    let listed = std::fs::read_dir(&folder).unwrap_or_else(|error| panic!("{}: {error}", folder.display()));
+pub fn each_text(manifest_dir: &str, directory: &str, extension: &str, mut test: impl FnMut(&str, &str)) {
+    let directory = Path::new(manifest_dir).join(directory);
+    let listed =
+        std::fs::read_dir(&directory).unwrap_or_else(|error| panic!("{}: {error}", directory.display()));
     let paths: BTreeSet<PathBuf> = listed
-        .map(|entry| entry.unwrap_or_else(|error| panic!("{}: {error}", folder.display())).path())
+        .map(|entry| entry.unwrap_or_else(|error| panic!("{}: {error}", directory.display())).path())
         .filter(|path| path.extension().is_some_and(|found| found == extension))
         .collect();
-    assert!(!paths.is_empty(), "{} holds no *.{extension}", folder.display());
+    assert!(!paths.is_empty(), "{} holds no *.{extension}", directory.display());
     for path in paths {
         let text =
             std::fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
@@ -320,7 +321,7 @@ fn parse_words(line: &str, at: &str) -> Result<Words, ParseError> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::Scratch;
+    use crate::TestDir;
 
     const TWO: &str = "# first\nadd to=3 \"of\"=x\n4\n5\n----\n12\n\n# second\nsay text=\"a b\" loud\n----\n----\na\n\nb\n----\n----\n";
 
@@ -404,12 +405,12 @@ mod tests {
 
     #[test]
     fn the_files_of_a_folder_are_run_in_order() {
-        let scratch = Scratch::new();
-        scratch.write("data/b.txt", "say text=b\n----\nb\n");
-        scratch.write("data/a.txt", "say text=a\n----\na\n");
-        scratch.write("data/notes.md", "no case");
+        let test_dir = TestDir::new();
+        test_dir.write("data/b.txt", "say text=b\n----\nb\n");
+        test_dir.write("data/a.txt", "say text=a\n----\na\n");
+        test_dir.write("data/notes.md", "no case");
         let mut seen = Vec::new();
-        each_file(scratch.path().to_str().unwrap(), "data", |file| {
+        each_file(test_dir.path().to_str().unwrap(), "data", |file| {
             file.check(sum);
             seen.push(file.name().to_owned());
         });
@@ -419,17 +420,17 @@ mod tests {
     #[test]
     #[should_panic(expected = "-one\n+two")]
     fn a_whole_output_is_compared_with_its_file() {
-        let scratch = Scratch::new();
-        scratch.write("a.txt", "one\n");
-        expect_file(scratch.path().to_str().unwrap(), "a.txt", "one\n");
-        expect_file(scratch.path().to_str().unwrap(), "a.txt", "two\n");
+        let test_dir = TestDir::new();
+        test_dir.write("a.txt", "one\n");
+        expect_file(test_dir.path().to_str().unwrap(), "a.txt", "one\n");
+        expect_file(test_dir.path().to_str().unwrap(), "a.txt", "two\n");
     }
 
     #[test]
     #[should_panic(expected = "holds no *.txt")]
     fn a_folder_without_files_is_no_test() {
-        let scratch = Scratch::new();
-        scratch.write("data/notes.md", "");
-        each_file(scratch.path().to_str().unwrap(), "data", |file| file.check(sum));
+        let test_dir = TestDir::new();
+        test_dir.write("data/notes.md", "");
+        each_file(test_dir.path().to_str().unwrap(), "data", |file| file.check(sum));
     }
 }

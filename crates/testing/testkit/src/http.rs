@@ -39,12 +39,12 @@ impl HttpRequest {
 }
 
 /// A plain or TLS connection.
-pub trait Wire: Read + Write + Send {}
+pub trait Connection: Read + Write + Send {}
 
-impl<T: Read + Write + Send> Wire for T {}
+impl<T: Read + Write + Send> Connection for T {}
 
 /// An accepted connection, and headers to add to its requests.
-pub type Accepted = (Box<dyn Wire>, Vec<(String, String)>);
+pub type AcceptedConnection = (Box<dyn Connection>, Vec<(String, String)>);
 
 #[derive(Debug, Clone, Default)]
 pub struct HttpReply {
@@ -93,7 +93,7 @@ impl HttpServer {
     /// Starts a server that passes each connection through `accept`, which can add TLS and identify the
     /// client.
     pub fn start_within(
-        accept: impl Fn(TcpStream) -> std::io::Result<Accepted> + Send + Sync + 'static,
+        accept: impl Fn(TcpStream) -> std::io::Result<AcceptedConnection> + Send + Sync + 'static,
         answer: impl Fn(&HttpRequest) -> HttpReply + Send + Sync + 'static,
     ) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").expect("the loopback has a free port");
@@ -130,7 +130,7 @@ impl HttpServer {
 }
 
 fn serve(
-    (stream, mut headers): Accepted,
+    (stream, mut headers): AcceptedConnection,
     seen: &Mutex<Vec<HttpRequest>>,
     answer: &dyn Fn(&HttpRequest) -> HttpReply,
 ) -> std::io::Result<()> {

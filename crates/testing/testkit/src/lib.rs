@@ -23,13 +23,14 @@ mod cli;
 mod datadriven;
 mod http;
 mod poll;
-mod scratch;
 mod skip;
+mod test_dir;
 
 pub use cache::{cache_directory, free_port, lock_cache_entry};
-pub use cli::{Cli, Ran, Running};
+pub use cli::{Cli, RunOutput, RunningProcess};
 pub use datadriven::{Case, DataFile, ParseError, each_file, each_text, expect_file, shows};
-pub use http::{Accepted, HttpReply, HttpRequest, HttpServer, Wire};
+pub use http::{AcceptedConnection, Connection, HttpReply, HttpRequest, HttpServer};
 pub use poll::poll;
-pub use scratch::Scratch;
 pub use skip::{Unavailable, find_tool, shared_data, skip, with_tools};
+pub use test_dir::TestDir;
+pub use test_dir::TestDir as Scratch; // TRANSITION

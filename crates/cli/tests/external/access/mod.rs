@@ -8,7 +8,7 @@ mod network;
 
 use crate::tools::kubectls;
 use base64ct::{Base64, Base64UrlUnpadded, Encoding};
-use network::{Authority, Pair, Proxy, cluster, http, plain, self_signed, socks, tls};
+use network::{CertificateAuthority, KeyPairPem, Proxy, cluster, http, plain, self_signed, socks, tls};
 use object::json;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
@@ -18,29 +18,29 @@ use testkit::{Cli, HttpRequest, HttpServer};
 const PLUGIN: &str = "#!/bin/sh\necho \"$KUBERNETES_EXEC_INFO\" >> told\nprintf '%s' \"$GIVES\"\n";
 
 /// An exec credential plugin that prints its secrets and fails.
-const TELLTALE: &str = "#!/bin/sh\necho \"$@ $KEY\"\necho \"$@ $KEY\" >&2\nexit 7\n";
+const LEAKING_PLUGIN: &str = "#!/bin/sh\necho \"$@ $KEY\"\necho \"$@ $KEY\" >&2\nexit 7\n";
 
 /// The servers and proxies on loopback, and the placeholders by which test cases refer to them.
-struct World {
+struct Fixture {
     servers: Vec<HttpServer>,
     proxies: Vec<Proxy>,
     words: Vec<(String, String)>,
 }
 
 /// One way to access a cluster.
-struct Form {
+struct AccessCase {
     name: &'static str,
     files: Vec<(&'static str, String)>,
     environment: Vec<(&'static str, &'static str)>,
     arguments: &'static [&'static str],
 }
 
-impl World {
+impl Fixture {
     fn new() -> Self {
-        let (authority, other) = (Authority::new(), Authority::new());
+        let (authority, other) = (CertificateAuthority::new(), CertificateAuthority::new());
         let names = ["127.0.0.1", "0.0.0.0", "cluster.test"];
         let own = self_signed(&names);
-        let accept = |pair: &Pair| tls(pair, &authority.certificate);
+        let accept = |pair: &KeyPairPem| tls(pair, &authority.certificate);
         let signed = authority.server(&names, 2090);
         let servers = vec![
             cluster(accept(&signed)),
@@ -89,7 +89,7 @@ impl World {
     }
 
     /// Runs a program, and describes the requests that arrived and how it exited.
-    fn run(&self, form: &Form, program: &Path, arguments: &[&str]) -> String {
+    fn run(&self, form: &AccessCase, program: &Path, arguments: &[&str]) -> String {
         let before: Vec<usize> = self.servers.iter().map(|server| server.requests().len()).collect();
         self.proxies.iter().for_each(|proxy| drop(proxy.asked()));
         let mut cli = Cli::new(program).with_env("KUBECONFIG", "config");
@@ -116,7 +116,7 @@ impl World {
         told.dedup();
         let first = self.proxies.iter().filter_map(|proxy| proxy.asked().into_iter().next());
         told.extend(first.map(|asked| format!("by {asked}")));
-        if let Ok(lines) = std::fs::read_to_string(cli.folder().join("told")) {
+        if let Ok(lines) = std::fs::read_to_string(cli.directory().join("told")) {
             let info =
                 |line: &str| json::to_string(&json::parse(line.as_bytes()).expect("an ExecCredential"));
             told.extend(
@@ -161,7 +161,7 @@ fn seaworthy() -> &'static Path {
 }
 
 /// Builds a case with one kubeconfig from its `cluster` and `user` fields.
-fn form(name: &'static str, cluster: &str, user: &str) -> Form {
+fn form(name: &'static str, cluster: &str, user: &str) -> AccessCase {
     let cluster = match cluster {
         "" => "server: 'https://127.0.0.1:<signed>', certificate-authority-data: <authority>",
         cluster => cluster,
@@ -171,10 +171,10 @@ fn form(name: &'static str, cluster: &str, user: &str) -> Form {
          contexts: [{{name: play, context: {{cluster: c, user: u}}}}], \
          clusters: [{{name: c, cluster: {{{cluster}}}}}], users: [{{name: u, user: {{{user}}}}}]}}"
     );
-    Form { name, files: vec![("config", config)], environment: Vec::new(), arguments: &[] }
+    AccessCase { name, files: vec![("config", config)], environment: Vec::new(), arguments: &[] }
 }
 
-impl Form {
+impl AccessCase {
     fn file(mut self, name: &'static str, text: &str) -> Self {
         self.files.push((name, text.to_owned()));
         self
@@ -187,7 +187,7 @@ impl Form {
 }
 
 /// Builds a case with a credential plugin from its `exec` fields.
-fn plugin(name: &'static str, cluster: &str, exec: &str, version: &str, status: &str) -> Form {
+fn plugin(name: &'static str, cluster: &str, exec: &str, version: &str, status: &str) -> AccessCase {
     let gives = format!(
         "{{\"kind\": \"ExecCredential\", \"apiVersion\": \"client.authentication.k8s.io/{version}\", \"status\": {{{status}}}}}"
     );
@@ -201,7 +201,7 @@ fn plugin(name: &'static str, cluster: &str, exec: &str, version: &str, status: 
 const TOKEN: &str = "token: hunter2";
 const OF_ANY: &str = "server: 'https://0.0.0.0:<signed>', certificate-authority-data: <authority>";
 
-fn users() -> Vec<Form> {
+fn users() -> Vec<AccessCase> {
     let never = "interactiveMode: Never";
     let gives = "\"token\": \"hunter2\"";
     let old = "exec: {apiVersion: client.authentication.k8s.io/v1alpha1, command: ./plugin}";
@@ -264,7 +264,7 @@ fn users() -> Vec<Form> {
         ),
         form("exec v1alpha1", "", old).file("plugin", PLUGIN),
         form("exec that is not installed", "", missing),
-        form("exec that fails", "", telltale).file("plugin", TELLTALE),
+        form("exec that fails", "", telltale).file("plugin", LEAKING_PLUGIN),
         form("auth-provider oidc", "", &oidc),
         form("auth-provider gcp", "", "auth-provider: {name: gcp}"),
         form(
@@ -276,7 +276,7 @@ fn users() -> Vec<Form> {
     ]
 }
 
-fn servers() -> Vec<Form> {
+fn servers() -> Vec<AccessCase> {
     let at = |path: &str| {
         format!("server: 'https://127.0.0.1:<signed>{path}', certificate-authority-data: <authority>")
     };
@@ -341,7 +341,7 @@ fn servers() -> Vec<Form> {
     ]
 }
 
-fn proxies() -> Vec<Form> {
+fn proxies() -> Vec<AccessCase> {
     let through = |proxy: &str| format!("{OF_ANY}, proxy-url: '{proxy}'");
     let by_name =
         "server: 'https://cluster.test:<signed>', certificate-authority-data: <authority>, proxy-url: ";
@@ -401,7 +401,7 @@ fn proxies() -> Vec<Form> {
     ]
 }
 
-fn kubeconfigs() -> Vec<Form> {
+fn kubeconfigs() -> Vec<AccessCase> {
     let several = |name| {
         let mut form = form(name, "", TOKEN);
         form.files = Vec::new();
@@ -437,7 +437,7 @@ fn kubeconfigs() -> Vec<Form> {
 }
 
 /// Returns kubectl's recorded behaviour for a case.
-fn recorded(table: &str, form: &Form) -> String {
+fn recorded(table: &str, form: &AccessCase) -> String {
     let row = table.split("\n\n").find(|row| row.lines().next() == Some(form.name));
     let theirs = row.and_then(|row| row.split_once("\n  kubectl   ")?.1.split_once("\n  seaworthy"));
     theirs.map(|(theirs, _)| theirs.to_owned()).unwrap_or_default()
@@ -454,18 +454,18 @@ fn what_kubectl_reaches_is_reached_in_the_same_way() {
     let kubectl = newest_kubectl();
     let name = "tests/access/table.txt";
     let table = std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(name)).unwrap_or_default();
-    let rows = |forms: Vec<Form>| {
-        let world = World::new();
-        let row = |form: &Form| {
+    let rows = |forms: Vec<AccessCase>| {
+        let fixture = Fixture::new();
+        let row = |form: &AccessCase| {
             let theirs = match &kubectl {
                 // Some builds of kubectl have no auth providers, so those cases use the recording.
                 Some(kubectl) if !form.name.starts_with("auth-provider") => {
-                    world.run(form, kubectl, &["version", "-o", "json", "--request-timeout=20s"])
+                    fixture.run(form, kubectl, &["version", "-o", "json", "--request-timeout=20s"])
                 }
                 _ => recorded(&table, form),
             };
             let ours =
-                world.run(form, seaworthy(), &["check", "--only", "pod-health", "--request-timeout=20s"]);
+                fixture.run(form, seaworthy(), &["check", "--only", "pod-health", "--request-timeout=20s"]);
             format!("{}\n  kubectl   {theirs}\n  seaworthy {ours}\n\n", form.name)
         };
         forms.iter().map(row).collect::<String>()
@@ -482,7 +482,7 @@ fn what_kubectl_reaches_is_reached_in_the_same_way() {
 /// The ServiceAccount token is at a fixed system path, so this test needs its own mount namespace.
 #[test]
 fn a_pod_asks_as_its_service_account() {
-    let world = World::new();
+    let fixture = Fixture::new();
     let shell =
         Cli::new("/bin/sh").with_env("PATH", "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin");
     let may = "unshare --mount --map-root-user sh -c 'mount -t tmpfs tmpfs /var/run' 2>&1";
@@ -492,7 +492,7 @@ fn a_pod_asks_as_its_service_account() {
     let mut programs = vec![(seaworthy().to_owned(), "check --only pod-health")];
     programs.extend(newest_kubectl().map(|kubectl| (kubectl, "version -o json")));
     for (program, arguments) in programs {
-        let before = world.servers[0].requests().len();
+        let before = fixture.servers[0].requests().len();
         let script = format!(
             "mount -t tmpfs tmpfs /var/run && account=/var/run/secrets/kubernetes.io/serviceaccount && \
              mkdir -p $account && cp ca.crt token $account && exec {} {arguments}",
@@ -501,12 +501,12 @@ fn a_pod_asks_as_its_service_account() {
         let cli = Cli::new("/bin/sh")
             .with_env("PATH", "/usr/sbin:/usr/bin:/sbin:/bin")
             .with_env("KUBERNETES_SERVICE_HOST", "127.0.0.1")
-            .with_env("KUBERNETES_SERVICE_PORT", &world.fill("<signed>"));
-        cli.write("ca.crt", world.fill("<authority-file>"));
+            .with_env("KUBERNETES_SERVICE_PORT", &fixture.fill("<signed>"));
+        cli.write("ca.crt", fixture.fill("<authority-file>"));
         cli.write("token", "hunter2-of-the-pod");
         cli.write("script", script);
         let ran = cli.run(["-c", "exec unshare --mount --map-root-user sh script"]);
-        let asked = world.servers[0].requests().split_off(before);
+        let asked = fixture.servers[0].requests().split_off(before);
         let first = asked.first().map(seen).unwrap_or_default();
         assert_eq!(first, "GET /version as Bearer hunter2-of-the-pod", "{}", ran.transcript());
     }

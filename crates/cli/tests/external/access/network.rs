@@ -10,25 +10,25 @@ use std::net::{TcpListener, TcpStream};
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
-use testkit::{Accepted, HttpReply, HttpRequest, HttpServer, Wire};
+use testkit::{AcceptedConnection, Connection, HttpReply, HttpRequest, HttpServer};
 
 /// How long a proxy waits for one side before it polls the other.
-const TURN: Duration = Duration::from_millis(2);
+const POLL_INTERVAL: Duration = Duration::from_millis(2);
 
 /// A certificate and its key, in PEM.
 #[derive(Clone)]
-pub struct Pair {
+pub struct KeyPairPem {
     pub certificate: String,
     pub key: String,
 }
 
 /// A certificate authority.
-pub struct Authority {
+pub struct CertificateAuthority {
     pub certificate: String,
     issuer: Issuer<'static, KeyPair>,
 }
 
-impl Authority {
+impl CertificateAuthority {
     pub fn new() -> Self {
         let key = KeyPair::generate().expect("a key");
         let mut params = CertificateParams::default();
@@ -39,41 +39,41 @@ impl Authority {
     }
 
     /// Signs a server certificate that expires in the year `until`.
-    pub fn server(&self, names: &[&str], until: i32) -> Pair {
+    pub fn server(&self, names: &[&str], until: i32) -> KeyPairPem {
         self.sign(names, until, ExtendedKeyUsagePurpose::ServerAuth)
     }
 
     /// Signs a certificate for a user.
-    pub fn user(&self, until: i32) -> Pair {
+    pub fn user(&self, until: i32) -> KeyPairPem {
         self.sign(&[], until, ExtendedKeyUsagePurpose::ClientAuth)
     }
 
-    fn sign(&self, names: &[&str], until: i32, usage: ExtendedKeyUsagePurpose) -> Pair {
+    fn sign(&self, names: &[&str], until: i32, usage: ExtendedKeyUsagePurpose) -> KeyPairPem {
         let key = KeyPair::generate().expect("a key");
         let names: Vec<String> = names.iter().map(|name| (*name).to_owned()).collect();
         let mut params = CertificateParams::new(names).expect("good names");
         params.extended_key_usages = vec![usage];
         params.not_after = rcgen::date_time_ymd(until, 1, 1);
         let certificate = params.signed_by(&key, &self.issuer).expect("signed").pem();
-        Pair { certificate, key: key.serialize_pem() }
+        KeyPairPem { certificate, key: key.serialize_pem() }
     }
 }
 
 /// Returns a self-signed certificate that is not marked as a CA, as some single-node clusters have.
-pub fn self_signed(names: &[&str]) -> Pair {
+pub fn self_signed(names: &[&str]) -> KeyPairPem {
     let key = KeyPair::generate().expect("a key");
     let names: Vec<String> = names.iter().map(|name| (*name).to_owned()).collect();
     let certificate =
         CertificateParams::new(names).expect("good names").self_signed(&key).expect("signed").pem();
-    Pair { certificate, key: key.serialize_pem() }
+    KeyPairPem { certificate, key: key.serialize_pem() }
 }
 
 /// Returns a function that adds TLS to a connection and records whether the client presented a certificate
 /// from the CA.
 pub fn tls(
-    pair: &Pair,
+    pair: &KeyPairPem,
     users: &str,
-) -> impl Fn(TcpStream) -> std::io::Result<Accepted> + Send + Sync + use<> {
+) -> impl Fn(TcpStream) -> std::io::Result<AcceptedConnection> + Send + Sync + use<> {
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let mut roots = RootCertStore::empty();
     roots
@@ -97,7 +97,7 @@ pub fn tls(
 }
 
 /// Accepts plain connections. A TLS handshake gets the response of a web server without TLS.
-pub fn plain(mut stream: TcpStream) -> std::io::Result<Accepted> {
+pub fn plain(mut stream: TcpStream) -> std::io::Result<AcceptedConnection> {
     let mut first = [0];
     retry(|| stream.peek(&mut first))?;
     if first == [0x16] {
@@ -119,7 +119,7 @@ fn retry<T>(mut action: impl FnMut() -> std::io::Result<T>) -> std::io::Result<T
 
 /// Starts an empty cluster under any path prefix. Some paths fail on every other request.
 pub fn cluster(
-    accept: impl Fn(TcpStream) -> std::io::Result<Accepted> + Send + Sync + 'static,
+    accept: impl Fn(TcpStream) -> std::io::Result<AcceptedConnection> + Send + Sync + 'static,
 ) -> HttpServer {
     let asked = AtomicUsize::new(0);
     HttpServer::start_within(accept, move |request| {
@@ -160,7 +160,7 @@ fn answer(request: &HttpRequest) -> HttpReply {
 }
 
 /// Serves one proxy connection and logs its request.
-type Protocol = fn(&mut dyn Wire, &dyn Fn(String)) -> std::io::Result<()>;
+type Protocol = fn(&mut dyn Connection, &dyn Fn(String)) -> std::io::Result<()>;
 
 /// A proxy that connects to loopback for any host name, and logs its requests.
 pub struct Proxy {
@@ -171,7 +171,7 @@ pub struct Proxy {
 impl Proxy {
     /// Starts a proxy that speaks one of the two protocols.
     pub fn start(
-        accept: impl Fn(TcpStream) -> std::io::Result<Accepted> + Send + Sync + 'static,
+        accept: impl Fn(TcpStream) -> std::io::Result<AcceptedConnection> + Send + Sync + 'static,
         serve: Protocol,
     ) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").expect("the loopback has a free port");
@@ -183,7 +183,7 @@ impl Proxy {
             for stream in listener.incoming().flatten() {
                 let (noted, accept) = (noted.clone(), accept.clone());
                 std::thread::spawn(move || {
-                    stream.set_read_timeout(Some(TURN))?;
+                    stream.set_read_timeout(Some(POLL_INTERVAL))?;
                     let note = |line: String| noted.lock().expect("no proxy panicked").push(line);
                     serve(&mut *accept(stream)?.0, &note)
                 });
@@ -198,7 +198,7 @@ impl Proxy {
     }
 }
 
-fn read(stream: &mut dyn Wire, count: usize) -> std::io::Result<Vec<u8>> {
+fn read(stream: &mut dyn Connection, count: usize) -> std::io::Result<Vec<u8>> {
     let mut bytes = vec![0; count];
     for at in 0..count {
         if retry(|| stream.read(&mut bytes[at..=at]))? == 0 {
@@ -210,14 +210,14 @@ fn read(stream: &mut dyn Wire, count: usize) -> std::io::Result<Vec<u8>> {
 
 fn connect(port: &str) -> std::io::Result<TcpStream> {
     let server = TcpStream::connect(format!("127.0.0.1:{port}"))?;
-    server.set_read_timeout(Some(TURN))?;
+    server.set_read_timeout(Some(POLL_INTERVAL))?;
     Ok(server)
 }
 
 /// Passes bytes both ways until one side ends.
-fn pass(client: &mut dyn Wire, server: &mut TcpStream) -> std::io::Result<()> {
+fn pass(client: &mut dyn Connection, server: &mut TcpStream) -> std::io::Result<()> {
     let mut buffer = vec![0; 16 << 10];
-    let mut one_way = |from: &mut dyn Wire, to: &mut dyn Wire| match from.read(&mut buffer) {
+    let mut one_way = |from: &mut dyn Connection, to: &mut dyn Connection| match from.read(&mut buffer) {
         Ok(0) => Err(ErrorKind::UnexpectedEof.into()),
         Ok(count) => to.write_all(&buffer[..count]),
         Err(error) if [ErrorKind::WouldBlock, ErrorKind::TimedOut].contains(&error.kind()) => Ok(()),
@@ -230,7 +230,7 @@ fn pass(client: &mut dyn Wire, server: &mut TcpStream) -> std::io::Result<()> {
 }
 
 /// Serves one HTTP proxy connection: a CONNECT tunnel or a request with an absolute URL. Port 1 is refused.
-pub fn http(client: &mut dyn Wire, note: &dyn Fn(String)) -> std::io::Result<()> {
+pub fn http(client: &mut dyn Connection, note: &dyn Fn(String)) -> std::io::Result<()> {
     let mut head = Vec::new();
     while !head.ends_with(b"\r\n\r\n") {
         head.extend(read(client, 1)?);
@@ -258,7 +258,7 @@ pub fn http(client: &mut dyn Wire, note: &dyn Fn(String)) -> std::io::Result<()>
 }
 
 /// Serves one SOCKS5 connection, with password authentication if the client offers it.
-pub fn socks(client: &mut dyn Wire, note: &dyn Fn(String)) -> std::io::Result<()> {
+pub fn socks(client: &mut dyn Connection, note: &dyn Fn(String)) -> std::io::Result<()> {
     let count = usize::from(read(client, 2)?[1]);
     let mut login = String::new();
     if read(client, count)?.contains(&2) {

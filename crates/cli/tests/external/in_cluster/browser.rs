@@ -1,7 +1,7 @@
 //! Tests the web UI in Chromium through WebDriver. The UI forbids scripts; the scripts here only read the
 //! page.
 
-use super::{ADMIN, BROKEN, Cluster, INGRESS, READER, Served, cli, curl, parsed};
+use super::{ADMIN, BROKEN, Cluster, Daemon, INGRESS, READER, cli, curl, parsed};
 use crate::servers::Server;
 use crate::tools::debian_program;
 use object::{Value, json, value};
@@ -20,14 +20,14 @@ struct Browser {
 impl Browser {
     fn start(cli: &Cli) -> Result<Self, Unavailable> {
         let (port, mut command) = (free_port(), Command::new(debian_program(&["chromedriver"])?));
-        let driver = Server::start(command.arg(format!("--port={port}")), &cli.folder(), port);
-        let profile = format!("--user-data-dir={}", cli.folder().join("profile").display());
+        let driver = Server::start(command.arg(format!("--port={port}")), &cli.directory(), port);
+        let profile = format!("--user-data-dir={}", cli.directory().join("profile").display());
         let options = "--headless --disable-gpu --disable-quic --disable-dev-shm-usage --disable-background-networking \
                        --disable-component-update --disable-sync --no-proxy-server";
         let options = options
             .split_whitespace()
             .chain([&profile, "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"]);
-        let is_root = cli.folder().metadata().unwrap().uid() == 0;
+        let is_root = cli.directory().metadata().unwrap().uid() == 0;
         let options: Value = options.chain(is_root.then_some("--no-sandbox")).map(Value::from).collect();
         let mut browser = Self { session: format!("http://127.0.0.1:{port}/session"), _driver: driver };
         let begun = browser
@@ -40,8 +40,8 @@ impl Browser {
         parsed(&curl(&format!("{}{path}", self.session), &["--data-binary", &json::to_string(&body)]).1)["value"].clone()
     }
 
-    fn open(&self, served: &Served<'_>, path: &str) {
-        self.send("/url", value!({"url": format!("{}{path}", served.url)}));
+    fn open(&self, daemon: &Daemon<'_>, path: &str) {
+        self.send("/url", value!({"url": format!("{}{path}", daemon.url)}));
     }
 
     fn read(&self, expression: &str) -> Value {
@@ -90,10 +90,10 @@ fn the_page_works_by_keyboard_on_a_phone_and_in_the_dark() {
         let steps = "[{shell: 'sleep 3; echo \"<b>first</b>\"; sleep 600'}]";
         cli.write("slow.yaml", format!("{{apiVersion: testworkflows.testkube.io/v1, kind: TestWorkflow, metadata: {{name: slow}}, spec: {{steps: {steps}}}}}"));
         let tasks = "tasks: [{name: check, run: [check], schedule: '@every 1h'}, {name: slow, run: [workflow, run, slow.yaml]}]";
-        let served = Served::start(&cli, tasks);
-        served.shows("/", "1 failure");
+        let daemon = Daemon::start(&cli, tasks);
+        daemon.shows("/", "1 failure");
 
-        browser.open(&served, "/tasks");
+        browser.open(&daemon, "/tasks");
         browser.log_in("something else");
         browser.shows("That is not the token.");
         browser.log_in(READER);
@@ -109,16 +109,16 @@ fn the_page_works_by_keyboard_on_a_phone_and_in_the_dark() {
             browser.shows(words);
         }
 
-        browser.open(&served, "/");
+        browser.open(&daemon, "/");
         browser.choose("Log out");
         browser.log_in(ADMIN);
         browser.shows("Layers and stages");
-        browser.open(&served, "/tasks");
+        browser.open(&daemon, "/tasks");
         browser.choose("Run now: slow");
         assert!(browser.shows("  <b>first</b>").contains("running"), "output comes by itself, as text");
-        browser.open(&served, "/runs/2?paused=1");
+        browser.open(&daemon, "/runs/2?paused=1");
         browser.choose("Stop");
-        served.shows("/runs/2", "badge stopped");
+        daemon.shows("/runs/2", "badge stopped");
 
         browser.emulate(
             "setDeviceMetricsOverride",
@@ -130,7 +130,7 @@ fn the_page_works_by_keyboard_on_a_phone_and_in_the_dark() {
                 value!({"features": [{"name": "prefers-color-scheme", "value": scheme}]}),
             );
             for path in ["/", "/findings", "/findings/1", "/runs", "/runs/2", "/rehearsals", "/tasks"] {
-                browser.open(&served, path);
+                browser.open(&daemon, path);
                 let seen = browser.read("[getComputedStyle(document.body).backgroundColor, document.documentElement.scrollWidth, document.scripts.length]");
                 assert_eq!(seen, value!([ground, 360, 0]), "{path}");
             }

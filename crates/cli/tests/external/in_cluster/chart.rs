@@ -15,8 +15,8 @@ fn helm(cli: &Cli, words: &[&str]) -> Result<Result<String, String>, Unavailable
     command
         .args(words)
         .args(["--namespace=seaworthy", "--kubeconfig=ship.yaml"])
-        .current_dir(cli.folder())
-        .env("HOME", cli.folder());
+        .current_dir(cli.directory())
+        .env("HOME", cli.directory());
     let ran = command.output().unwrap();
     let text = |bytes| String::from_utf8(bytes).unwrap();
     Ok(if ran.status.success() { Ok(text(ran.stdout)) } else { Err(text(ran.stderr)) })
@@ -96,8 +96,8 @@ fn define(cluster: &Cluster<'_>, (group, version, kind): (&str, &str, &str)) {
         );
     }
     poll(
-        || cluster.ask("GET", &format!("/apis/{group}/{version}")),
-        |served| served["resources"].items().len() == 2,
+        || cluster.request("GET", &format!("/apis/{group}/{version}")),
+        |group| group["resources"].items().len() == 2,
     );
 }
 
@@ -130,18 +130,18 @@ fn reports_follow_the_findings_and_nothing_is_left_after_upgrade_and_uninstall()
         define(&cluster, ("openreports.io", "v1alpha1", "Report"));
         check();
         assert_eq!(
-            cluster.ask("GET", newer)["items"][0]["results"][0]["rule"].str(),
+            cluster.request("GET", newer)["items"][0]["results"][0]["rule"].str(),
             "ROUTE_SERVICE_MISSING"
         );
         assert!(cluster.names(older).is_empty() && check().contains("0 written, 0 deleted"));
-        cluster.ask("DELETE", INGRESS);
+        cluster.request("DELETE", INGRESS);
         assert!(check().contains("; Secrets were not read"));
         assert!(cluster.names(newer).is_empty());
         cluster.apply(INGRESS, &BROKEN.replace("spec: {", "spec: {tls: [{secretName: unread}], "));
         check();
         assert!(
             cluster
-                .ask("GET", &newer.replace("/reports", "/clusterreports"))
+                .request("GET", &newer.replace("/reports", "/clusterreports"))
                 .to_string()
                 .contains("secrets were not read")
         );

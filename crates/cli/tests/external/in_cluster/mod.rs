@@ -8,7 +8,7 @@ mod serve;
 use object::{ObjectExt, Value, json, yaml};
 use std::process::Command;
 use std::time::Duration;
-use testkit::{Cli, Running, free_port, poll};
+use testkit::{Cli, RunningProcess, free_port, poll};
 
 const READER: &str = "the-token-of-a-reader";
 const ADMIN: &str = "the-token-of-an-admin";
@@ -54,7 +54,7 @@ fn parsed(text: &str) -> Value {
 /// ServiceAccount.
 struct Cluster<'a> {
     url: String,
-    _running: Running<'a>,
+    _running: RunningProcess<'a>,
 }
 
 impl<'a> Cluster<'a> {
@@ -63,14 +63,14 @@ impl<'a> Cluster<'a> {
             "tokens",
             "of-admin,admin,1,system:masters\nof-chart,system:serviceaccount:seaworthy:seaworthy,2\n",
         );
-        let mut running = cli.begin([
+        let mut running = cli.spawn([
             "up",
             "--nodes=1",
             "--listen=127.0.0.1:0",
             "--kubeconfig=ship.yaml",
             "--token-auth-file=tokens",
         ]);
-        let kubeconfig = running.writes("ship.yaml");
+        let kubeconfig = running.wait_for_file("ship.yaml");
         cli.write("chart.yaml", kubeconfig.replace("of-admin", "of-chart"));
         Self {
             url: yaml::parse(&kubeconfig).unwrap()["clusters"][0]["cluster"]["server"].str().to_owned(),
@@ -78,7 +78,7 @@ impl<'a> Cluster<'a> {
         }
     }
 
-    fn ask(&self, method: &str, path: &str) -> Value {
+    fn request(&self, method: &str, path: &str) -> Value {
         parsed(&curl(&format!("{}{path}", self.url), &["-X", method, "--oauth2-bearer", "of-admin"]).1)
     }
 
@@ -97,25 +97,25 @@ impl<'a> Cluster<'a> {
 
     /// Returns the names of the objects of a list.
     fn names(&self, path: &str) -> Vec<String> {
-        self.ask("GET", path)["items"].items().iter().map(Value::full_name).collect()
+        self.request("GET", path)["items"].items().iter().map(Value::full_name).collect()
     }
 }
 
-struct Served<'a> {
+struct Daemon<'a> {
     url: String,
-    running: Running<'a>,
+    running: RunningProcess<'a>,
 }
 
 fn write_tasks(cli: &Cli, fields: &str) {
     cli.write("tasks.yaml", format!("apiVersion: seaworthy.dev/v1alpha1\nkind: Tasks\n{fields}\n"));
 }
 
-impl<'a> Served<'a> {
+impl<'a> Daemon<'a> {
     fn start(cli: &'a Cli, fields: &str) -> Self {
         write_tasks(cli, fields);
         cli.write("bugs/1-pod-left-over/report.html", "<h1>A bug</h1>");
         let address = format!("127.0.0.1:{}", free_port());
-        let mut running = cli.begin([
+        let mut running = cli.spawn([
             "serve",
             "tasks.yaml",
             "--listen",
@@ -124,7 +124,7 @@ impl<'a> Served<'a> {
             "--admin-token=env:ADMIN",
             "--pages=bugs",
         ]);
-        running.says("the page is at");
+        running.wait_for_stdout("the page is at");
         Self { url: format!("http://{address}"), running }
     }
 

@@ -1,7 +1,7 @@
 //! Runs every dashboard and alert query on a Prometheus that scrapes the real metrics.
 
 use super::chart::{arguments, of_kind, render};
-use super::{BROKEN, Cluster, INGRESS, Served, cli, curl, parsed};
+use super::{BROKEN, Cluster, Daemon, INGRESS, cli, curl, parsed};
 use crate::servers::Server;
 use crate::tools::{debian_program, run_tool};
 use object::{Value, yaml};
@@ -32,7 +32,7 @@ impl Prometheus {
             "--storage.tsdb.path=series",
             &format!("--web.listen-address=127.0.0.1:{port}"),
         ]);
-        Ok(Self { server: Server::start(&mut command, &cli.folder(), port), objects })
+        Ok(Self { server: Server::start(&mut command, &cli.directory(), port), objects })
     }
 
     /// Waits until a query, evaluated `ahead_seconds` in the future, does or does not return series.
@@ -94,7 +94,8 @@ impl Prometheus {
 
 fn lint(cli: &Cli, url: &str) {
     cli.write("metrics.txt", curl(&format!("{url}/metrics"), &[]).1);
-    run_tool(&cli.folder(), &["sh", "-c", "grep seaworthy_ metrics.txt | promtool check metrics"]).unwrap();
+    run_tool(&cli.directory(), &["sh", "-c", "grep seaworthy_ metrics.txt | promtool check metrics"])
+        .unwrap();
 }
 
 #[test]
@@ -104,7 +105,7 @@ fn what_the_cronjob_pushes_answers_every_query() {
         let mut command = Command::new(debian_program(&["prometheus-pushgateway", "pushgateway"])?);
         let gateway = Server::start(
             command.args(["--persistence.file=", &format!("--web.listen-address=127.0.0.1:{port}")]),
-            &cli.folder(),
+            &cli.directory(),
             port,
         );
         let url = format!("http://127.0.0.1:{port}");
@@ -119,7 +120,7 @@ fn what_the_cronjob_pushes_answers_every_query() {
         prometheus.expect_alerts(&["CheckFailing"], 0);
         cli.run(check.iter().chain(&["--kubeconfig=chart.yaml"])).exits(3);
         prometheus.expect_alerts(&["Blind", "CheckFailing"], 0);
-        cluster.ask("DELETE", INGRESS);
+        cluster.request("DELETE", INGRESS);
         cli.run(&check).exits(0);
         prometheus.expect_alerts(&[], 0);
         prometheus.expect_alerts(&["NotRunning"], 250);
@@ -158,22 +159,22 @@ fn what_the_server_shows_answers_every_query() {
 - {{name: blind, run: [check, -f, nothing.yaml], schedule: '@every 2s'}}",
             free_port()
         );
-        let served = Served::start(&cli, &tasks);
-        served.shows("/metrics", "seaworthy_runs_total{task=\"check\",result=\"pass\"}");
-        served.running.end();
+        let daemon = Daemon::start(&cli, &tasks);
+        daemon.shows("/metrics", "seaworthy_runs_total{task=\"check\",result=\"pass\"}");
+        daemon.running.terminate();
         cluster.apply("/api/v1/nodes/own/status", &node("v1.35.1"));
         // This waits for no event: the server must be down long enough to miss scheduled runs.
         std::thread::sleep(std::time::Duration::from_secs(5));
         cluster.apply(INGRESS, BROKEN);
-        let served = Served::start(&cli, &tasks);
-        let prometheus = Prometheus::start(&cli, objects, &served.url, &labels)?;
+        let daemon = Daemon::start(&cli, &tasks);
+        let prometheus = Prometheus::start(&cli, objects, &daemon.url, &labels)?;
         prometheus.expect_dashboard(true);
-        lint(&cli, &served.url);
+        lint(&cli, &daemon.url);
         let lasting = ["DependencyDown", "Drift", "NotRunning", "Degraded", "Blind"];
         prometheus.expect_alerts(&[&lasting[..], &["CheckFailing", "Regression"]].concat(), 0);
-        cluster.ask("DELETE", INGRESS);
+        cluster.request("DELETE", INGRESS);
         prometheus.expect_alerts(&lasting, 0);
-        served.running.end();
+        daemon.running.terminate();
         prometheus.expect_alerts(&["Absent"], 0);
 
         Ok(())

@@ -1,6 +1,6 @@
 //! `seaworthy serve` as a process.
 
-use super::{ADMIN, BROKEN, Cluster, INGRESS, READER, Served, cli, curl, parsed, write_tasks};
+use super::{ADMIN, BROKEN, Cluster, Daemon, INGRESS, READER, cli, curl, parsed, write_tasks};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use testkit::{HttpReply, HttpServer, poll};
@@ -15,19 +15,19 @@ fn a_break_and_its_repair_reach_the_page_the_metrics_and_the_webhook() {
          schedule: '@every 1h', triggers: [{{event: created, {ingresses}}}, {{event: deleted, {ingresses}}}]}}]",
         receiver.url()
     );
-    let served = Served::start(&cli, &tasks);
-    served.shows("/", "Nothing is wrong");
+    let daemon = Daemon::start(&cli, &tasks);
+    daemon.shows("/", "Nothing is wrong");
     cluster.apply(INGRESS, BROKEN);
-    served.shows("/findings?state=new", "Ingress default/shop");
-    served.shows("/metrics", "severity=\"fail\",standing=\"counted\",namespace=\"default\"}");
-    served.shows("/runs/2/report.html", "ROUTE_SERVICE_MISSING");
-    served.shows("/metrics", "result=\"sent\"} 1");
-    assert!(!served.running.end().exits(0).contains("secret"));
+    daemon.shows("/findings?state=new", "Ingress default/shop");
+    daemon.shows("/metrics", "severity=\"fail\",standing=\"counted\",namespace=\"default\"}");
+    daemon.shows("/runs/2/report.html", "ROUTE_SERVICE_MISSING");
+    daemon.shows("/metrics", "result=\"sent\"} 1");
+    assert!(!daemon.running.terminate().exits(0).contains("secret"));
 
-    cluster.ask("DELETE", INGRESS);
-    let served = Served::start(&cli, &tasks);
-    served.shows("/findings?state=gone", "Ingress default/shop");
-    assert!(!served.get("/metrics").1.contains("seaworthy_findings{"));
+    cluster.request("DELETE", INGRESS);
+    let daemon = Daemon::start(&cli, &tasks);
+    daemon.shows("/findings?state=gone", "Ingress default/shop");
+    assert!(!daemon.get("/metrics").1.contains("seaworthy_findings{"));
     let requests = poll(|| receiver.requests(), |requests| requests.len() == 2);
     for (request, (event, change)) in requests.iter().zip([("created", "new"), ("deleted", "gone")]) {
         let message = parsed(&request.body);
@@ -53,18 +53,18 @@ fn a_run_that_outlives_a_killed_server_is_not_made_twice_and_one_that_was_ended_
             "tasks: [{{name: t, run: [probe, '{}', --timeout=2m], schedule: '@every 1h'}}]",
             target.url()
         );
-        let served = Served::start(&cli, &tasks);
+        let daemon = Daemon::start(&cli, &tasks);
         poll(|| target.requests().len(), |count| *count == 1);
         if is_killed {
-            drop(served)
+            drop(daemon)
         } else {
-            drop(served.running.end())
+            drop(daemon.running.terminate())
         }
-        let served = Served::start(&cli, &tasks);
-        served.shows("/runs/1", "running");
+        let daemon = Daemon::start(&cli, &tasks);
+        daemon.shows("/runs/1", "running");
         answers.store(true, Ordering::SeqCst);
-        served.shows("/metrics", "seaworthy_exit_code{task=\"t\",command=\"probe\"} 0");
-        assert_eq!((target.requests().len(), served.get("/runs/2").0), (requests, 404));
+        daemon.shows("/metrics", "seaworthy_exit_code{task=\"t\",command=\"probe\"} 0");
+        assert_eq!((target.requests().len(), daemon.get("/runs/2").0), (requests, 404));
     }
 }
 
@@ -75,20 +75,20 @@ fn a_run_that_is_stopped_takes_its_programs_along() {
     let _cluster = Cluster::start(&cli);
     let steps = "[{run: 'echo $$ > pid; exec sleep 170'}]";
     cli.write("steps.yaml", format!("{{apiVersion: seaworthy.dev/v1alpha1, kind: Steps, steps: {steps}}}"));
-    let mut served =
-        Served::start(&cli, "tasks: [{name: t, run: [steps, steps.yaml], schedule: '@every 1h'}]");
-    let path = format!("/proc/{}/cmdline", served.running.writes("pid").trim());
+    let mut daemon =
+        Daemon::start(&cli, "tasks: [{name: t, run: [steps, steps.yaml], schedule: '@every 1h'}]");
+    let path = format!("/proc/{}/cmdline", daemon.running.wait_for_file("pid").trim());
     let command = || std::fs::read_to_string(&path).unwrap_or_default();
     poll(command, |command| command.starts_with("sleep"));
-    assert_eq!(curl(&format!("{}/runs/1/stop", served.url), &["-XPOST", "--oauth2-bearer", ADMIN]).0, 303);
+    assert_eq!(curl(&format!("{}/runs/1/stop", daemon.url), &["-XPOST", "--oauth2-bearer", ADMIN]).0, 303);
     poll(command, String::is_empty);
 }
 
 #[test]
 fn only_a_token_reads_and_only_the_admins_starts_runs() {
     let cli = cli();
-    let served = Served::start(&cli, "tasks: [{name: t, run: [check, -f, tasks.yaml]}]");
-    let ask = |path: &str, options: &[&str]| curl(&format!("{}{path}", served.url), options);
+    let daemon = Daemon::start(&cli, "tasks: [{name: t, run: [check, -f, tasks.yaml]}]");
+    let ask = |path: &str, options: &[&str]| curl(&format!("{}{path}", daemon.url), options);
     for path in ["/", "/findings", "/runs/1/output.txt", "/tasks", "/pages/0/1-pod-left-over/report.html"] {
         assert_eq!(
             ask(path, &["--oauth2-bearer", "another", "-b", "seaworthy=99999999999.00"]).0,
@@ -106,7 +106,7 @@ fn only_a_token_reads_and_only_the_admins_starts_runs() {
     assert_eq!((ask("/", &["-b", cookie]).0, ask("/runs", &["-b", cookie, "-dtask=t"]).0), (200, 403));
     cli.write("private.html", "not below --pages");
     for path in ["/pages/0/../private.html", "/runs/1/../../state.db", "/runs/x", "/findings/99"] {
-        assert_eq!(served.get(path).0, 404, "{path}");
+        assert_eq!(daemon.get(path).0, 404, "{path}");
     }
     let second = cli.run(["serve", "tasks.yaml", "--listen=127.0.0.1:0"]);
     assert!(second.stderr.contains("another seaworthy serve has it"), "{}", second.transcript());
@@ -116,13 +116,13 @@ fn only_a_token_reads_and_only_the_admins_starts_runs() {
 fn a_rehearsal_is_of_the_servers_cluster() {
     let cli = cli();
     let _cluster = Cluster::start(&cli);
-    let served = Served::start(
+    let daemon = Daemon::start(
         &cli,
         "tasks: [{name: t, run: [rehearse, --to=1.37, --controllers=model], schedule: '@every 1h'}]",
     );
-    served.shows("/metrics", "seaworthy_exit_code{");
-    assert_eq!(parsed(&served.get("/runs/1/report.json").1)["source"]["kind"].str(), "context");
-    served.shows("/rehearsals", "t #1");
+    daemon.shows("/metrics", "seaworthy_exit_code{");
+    assert_eq!(parsed(&daemon.get("/runs/1/report.json").1)["source"]["kind"].str(), "context");
+    daemon.shows("/rehearsals", "t #1");
 }
 
 #[test]
@@ -130,17 +130,17 @@ fn the_oldest_files_go_when_runs_take_too_much_and_no_old_report_passes_for_new(
     let cli = cli();
     let tasks = "tasks: [{name: t, run: [check, -f, tasks.yaml], schedule: '@every 1s'}]";
     cli.write("seaworthy-state/runs/1/files/of-a-deleted-database", "");
-    let served = Served::start(&cli, tasks);
-    assert!(!served.shows("/runs/1", "The whole report").contains("of-a-deleted-database"));
-    served.shows("/runs/2", "The whole report");
-    served.running.end();
-    std::fs::File::create(cli.folder().join("seaworthy-state/runs/1/large"))
+    let daemon = Daemon::start(&cli, tasks);
+    assert!(!daemon.shows("/runs/1", "The whole report").contains("of-a-deleted-database"));
+    daemon.shows("/runs/2", "The whole report");
+    daemon.running.terminate();
+    std::fs::File::create(cli.directory().join("seaworthy-state/runs/1/large"))
         .unwrap()
         .set_len(1 << 30)
         .unwrap();
-    let served = Served::start(&cli, tasks);
+    let daemon = Daemon::start(&cli, tasks);
     assert_eq!(
-        ["/runs/1", "/runs/1/report.json", "/runs/2/report.json"].map(|path| served.get(path).0),
+        ["/runs/1", "/runs/1/report.json", "/runs/2/report.json"].map(|path| daemon.get(path).0),
         [200, 404, 200]
     );
 }
@@ -153,11 +153,11 @@ fn a_finding_is_not_gone_when_it_spreads_or_is_waived() {
         cluster.apply(&INGRESS.replace("shop", name), &BROKEN.replace("shop", name));
         let task =
             format!("{{name: t, run: [check, --only=ROUTE_NO_CLASS, {option}], schedule: '@every 1h'}}");
-        let served = Served::start(
+        let daemon = Daemon::start(
             &cli,
             &format!("notifications: [{{webhook: '{}'}}]\ntasks: [{task}]", receiver.url()),
         );
-        served.shows("/metrics", &format!("result=\"sent\"}} {message}"));
+        daemon.shows("/metrics", &format!("result=\"sent\"}} {message}"));
     }
     let message = parsed(&receiver.requests()[1].body);
     assert!(message["text"].str().starts_with("Seaworthy, task t: 1 accepted ("), "{message}");

@@ -12,7 +12,7 @@ pub struct Certificate {
 }
 
 /// Issues a certificate that expires in `days`, or has expired if that is negative.
-pub fn issue(folder: &Path, name: &str, days: i64) -> Certificate {
+pub fn issue(directory: &Path, name: &str, days: i64) -> Certificate {
     const DAY: Duration = Duration::from_hours(24);
     let mut authority = CertificateParams::default();
     authority.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
@@ -28,7 +28,7 @@ pub fn issue(folder: &Path, name: &str, days: i64) -> Certificate {
     let key = KeyPair::generate().expect("a key");
     let signed = server.signed_by(&key, &Issuer::new(authority, authority_key)).expect("a certificate");
     let write = |file: &str, text: String| {
-        let path = folder.join(format!("{name}{days}.{file}"));
+        let path = directory.join(format!("{name}{days}.{file}"));
         std::fs::write(&path, text).expect("the folder can be written");
         path
     };

@@ -36,27 +36,27 @@ impl Postgres {
     }
 
     /// Starts a primary with the user `app`.
-    pub fn primary(&self, folder: &Path, settings: &[&str]) -> Server {
-        let secret = folder.join("password");
+    pub fn primary(&self, directory: &Path, settings: &[&str]) -> Server {
+        let secret = directory.join("password");
         std::fs::write(&secret, PASSWORD).expect("the folder can be written");
         let mut init = self.command("initdb");
         init.args(["-N", "-A", "scram-sha-256", "-U", "app", "-D", "primary", "--pwfile"]).arg(secret);
-        run(init.current_dir(folder));
-        self.serve(folder, "primary", settings)
+        run(init.current_dir(directory));
+        self.serve(directory, "primary", settings)
     }
 
     /// Starts a streaming replica of a primary.
-    pub fn replica(&self, folder: &Path, primary: &Server) -> Server {
+    pub fn replica(&self, directory: &Path, primary: &Server) -> Server {
         let mut copy = self.command("pg_basebackup");
         let port = primary.port.to_string();
         copy.args(["-h", "127.0.0.1", "-U", "app", "-D", "replica", "-R", "-c", "fast", "-p", &port]);
-        run(copy.env("PGPASSWORD", PASSWORD).current_dir(folder));
-        self.serve(folder, "replica", &[])
+        run(copy.env("PGPASSWORD", PASSWORD).current_dir(directory));
+        self.serve(directory, "replica", &[])
     }
 
-    fn serve(&self, folder: &Path, data: &str, settings: &[&str]) -> Server {
+    fn serve(&self, directory: &Path, data: &str, settings: &[&str]) -> Server {
         let port = free_port();
-        let sockets = format!("unix_socket_directories={}", text(folder));
+        let sockets = format!("unix_socket_directories={}", text(directory));
         let mut command = self.command("postgres");
         command.args([
             "-D",
@@ -71,7 +71,7 @@ impl Postgres {
         for setting in settings.iter().chain(&["fsync=off"]) {
             command.args(["-c", setting]);
         }
-        let server = Server::start(&mut command, folder, port);
+        let server = Server::start(&mut command, directory, port);
         // PostgreSQL accepts TCP connections before it accepts logins.
         let is_ready = || {
             let mut ask = self.command("pg_isready");
@@ -91,14 +91,14 @@ impl Postgres {
     }
 
     /// Holds `count` connections open until the result is dropped.
-    pub fn hold(&self, folder: &Path, server: &Server, count: usize) -> Vec<Server> {
+    pub fn hold(&self, directory: &Path, server: &Server, count: usize) -> Vec<Server> {
         let hold = |nth| {
-            let held = folder.join(format!("held{count}.{nth}"));
+            let held = directory.join(format!("held{count}.{nth}"));
             let (port, first) = (server.port.to_string(), format!("\\! touch {}", text(&held)));
             let mut command = self.command("psql");
             command.args(["-h", "127.0.0.1", "-U", "app", "-d", "postgres", "-p", &port, "-c", &first]);
             command.args(["-c", "select pg_sleep(600)"]).env("PGPASSWORD", PASSWORD);
-            let client = Server::start(&mut command, folder, server.port);
+            let client = Server::start(&mut command, directory, server.port);
             poll(|| held.exists(), |exists| *exists);
             client
         };
@@ -107,11 +107,11 @@ impl Postgres {
 }
 
 /// MariaDB with the user `root`.
-pub fn mariadb(folder: &Path, settings: &[&str]) -> Result<Server, Unavailable> {
+pub fn mariadb(directory: &Path, settings: &[&str]) -> Result<Server, Unavailable> {
     let (server, install) = (debian_program(&["mariadbd"])?, debian_program(&["mariadb-install-db"])?);
-    let (port, data) = (free_port(), folder.join("data"));
+    let (port, data) = (free_port(), directory.join("data"));
     let place = format!("--datadir={}", text(&data));
-    let first = folder.join("first.sql");
+    let first = directory.join("first.sql");
     std::fs::write(&first, format!("alter user root@localhost identified by '{PASSWORD}';"))
         .expect("written");
     run(Command::new(install).args([
@@ -122,20 +122,20 @@ pub fn mariadb(folder: &Path, settings: &[&str]) -> Result<Server, Unavailable> 
     ]));
     let mut command = Command::new(server);
     command.args(["--no-defaults", "--user=root", "--bind-address=127.0.0.1", &place]);
-    command.arg(format!("--socket={}", text(&folder.join("s")))).arg(format!("--port={port}"));
+    command.arg(format!("--socket={}", text(&directory.join("s")))).arg(format!("--port={port}"));
     command.arg(format!("--init-file={}", text(&first))).args(settings);
-    Ok(Server::start(&mut command, folder, port))
+    Ok(Server::start(&mut command, directory, port))
 }
 
-pub fn redis(folder: &Path, settings: &[&str]) -> Result<Server, Unavailable> {
+pub fn redis(directory: &Path, settings: &[&str]) -> Result<Server, Unavailable> {
     let port = free_port();
     let mut command = Command::new(debian_program(&["redis-server", "valkey-server"])?);
     command.args(["--bind", "127.0.0.1", "--save", "", "--port", &port.to_string()]).args(settings);
-    Ok(Server::start(&mut command, folder, port))
+    Ok(Server::start(&mut command, directory, port))
 }
 
 /// Starts RabbitMQ, and also returns the port of its management API.
-pub fn rabbitmq(folder: &Path, settings: &str) -> Result<(Server, u16), Unavailable> {
+pub fn rabbitmq(directory: &Path, settings: &str) -> Result<(Server, u16), Unavailable> {
     debian_program(&["rabbitmq-server"])?;
     let scripts =
         std::fs::read_dir("/usr/lib/rabbitmq/lib").map_err(|_| missing_debian_package("rabbitmq-server"))?;
@@ -147,23 +147,23 @@ pub fn rabbitmq(folder: &Path, settings: &str) -> Result<(Server, u16), Unavaila
          default_user = app\ndefault_pass = {PASSWORD}\n{settings}\n"
     );
     let write = |name: &str, content: &str| {
-        let path = folder.join(name);
+        let path = directory.join(name);
         std::fs::write(&path, content).expect("the folder can be written");
         text(&path)
     };
     let plugins = write("plugins", "[rabbitmq_management].");
     let mut command = Command::new(scripts.join("rabbitmq-server"));
     command
-        .env("HOME", folder)
+        .env("HOME", directory)
         .env("RABBITMQ_NODENAME", format!("n{port}@localhost"))
         .env("RABBITMQ_CONFIG_FILE", write("rabbitmq.conf", &config))
         .env("RABBITMQ_ENABLED_PLUGINS_FILE", plugins)
-        .env("RABBITMQ_MNESIA_BASE", folder.join("db"))
-        .env("RABBITMQ_LOG_BASE", folder.join("log"))
+        .env("RABBITMQ_MNESIA_BASE", directory.join("db"))
+        .env("RABBITMQ_LOG_BASE", directory.join("log"))
         .env("RABBITMQ_DIST_PORT", distribution.to_string())
         .env("ERL_EPMD_ADDRESS", "127.0.0.1")
         .env("ERL_EPMD_PORT", names.to_string());
-    let mut server = Server::start(&mut command, folder, port);
+    let mut server = Server::start(&mut command, directory, port);
     // The Erlang port mapper leaves the process group, so it is stopped separately.
     let mut last = Command::new("epmd");
     last.args(["-port", &names.to_string(), "-kill"]);
@@ -172,17 +172,17 @@ pub fn rabbitmq(folder: &Path, settings: &str) -> Result<(Server, u16), Unavaila
     Ok((server, management))
 }
 
-pub fn nats(folder: &Path, settings: &str) -> Result<Server, Unavailable> {
+pub fn nats(directory: &Path, settings: &str) -> Result<Server, Unavailable> {
     let port = free_port();
-    let config = folder.join(format!("{port}.conf"));
+    let config = directory.join(format!("{port}.conf"));
     std::fs::write(&config, format!("listen: \"127.0.0.1:{port}\"\n{settings}\n")).expect("written");
     let mut command = Command::new(debian_program(&["nats-server"])?);
-    Ok(Server::start(command.arg("-c").arg(config), folder, port))
+    Ok(Server::start(command.arg("-c").arg(config), directory, port))
 }
 
 /// nginx with some locations, over TLS if it gets a certificate.
 pub fn nginx(
-    folder: &Path,
+    directory: &Path,
     locations: &str,
     certificate: Option<&Certificate>,
 ) -> Result<Server, Unavailable> {
@@ -199,10 +199,10 @@ pub fn nginx(
          server {{ listen 127.0.0.1:{port} {listen}; {tls}\n{locations}\n}} }}\n",
         temporary.concat()
     );
-    std::fs::write(folder.join(format!("{port}.conf")), config).expect("the folder can be written");
+    std::fs::write(directory.join(format!("{port}.conf")), config).expect("the folder can be written");
     let mut command = Command::new(debian_program(&["nginx"])?);
-    command.arg("-p").arg(folder).args(["-c", &format!("{port}.conf")]);
-    Ok(Server::start(&mut command, folder, port))
+    command.arg("-p").arg(directory).args(["-c", &format!("{port}.conf")]);
+    Ok(Server::start(&mut command, directory, port))
 }
 
 /// The directory with Kafka's jar files.
@@ -217,28 +217,31 @@ impl Kafka {
         };
         debian_program(&["java"])?;
         debian_program(&["mvn"])?;
-        let folder = install_once(&format!("kafka-{KAFKA}"), |folder| {
+        let directory = install_once(&format!("kafka-{KAFKA}"), |directory| {
             let project = format!(
                 "<project><modelVersion>4.0.0</modelVersion><groupId>x</groupId><artifactId>x</artifactId><version>1</version>\
                  <dependencies>{}{}</dependencies></project>",
                 artifact("kafka_2.13"),
                 artifact("kafka-tools")
             );
-            std::fs::write(folder.join("pom.xml"), project).expect("the directory is writable");
-            run_tool(folder, &["mvn", "-q", "-B", "dependency:copy-dependencies", "-DoutputDirectory=libs"])
+            std::fs::write(directory.join("pom.xml"), project).expect("the directory is writable");
+            run_tool(
+                directory,
+                &["mvn", "-q", "-B", "dependency:copy-dependencies", "-DoutputDirectory=libs"],
+            )
         });
-        folder.map(Self)
+        directory.map(Self)
     }
 
-    fn java(&self, folder: &Path, words: &[&str]) -> Command {
+    fn java(&self, directory: &Path, words: &[&str]) -> Command {
         let mut command = Command::new("java");
-        command.env("CLASSPATH", self.0.join("libs/*")).current_dir(folder);
+        command.env("CLASSPATH", self.0.join("libs/*")).current_dir(directory);
         command.args(["-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"]).args(words);
         command
     }
 
     /// Starts `count` brokers. The first is also the controller.
-    pub fn brokers(&self, folder: &Path, count: usize, settings: &str) -> Vec<Server> {
+    pub fn brokers(&self, directory: &Path, count: usize, settings: &str) -> Vec<Server> {
         let controller = free_port();
         let start = |nth: usize| {
             let (port, name) = (free_port(), format!("broker{nth}"));
@@ -251,22 +254,22 @@ impl Kafka {
                 "process.roles={roles}\nnode.id={nth}\ncontroller.quorum.voters=1@127.0.0.1:{controller}\n\
                  listeners=PLAINTEXT://127.0.0.1:{port}{listener}\ncontroller.listener.names=CONTROLLER\n\
                  log.dirs={}\noffsets.topic.replication.factor=1\n{}\n",
-                text(&folder.join(&name)),
+                text(&directory.join(&name)),
                 settings.replace("PORT", &port.to_string())
             );
             let file = format!("{name}.properties");
-            std::fs::write(folder.join(&file), config).expect("the folder can be written");
+            std::fs::write(directory.join(&file), config).expect("the folder can be written");
             run(&mut self.java(
-                folder,
+                directory,
                 &["kafka.tools.StorageTool", "format", "-t", "MkU3OEVBNTcwNTJENDM2Qk", "-c", &file],
             ));
-            Server::start(&mut self.java(folder, &["kafka.Kafka", &file]), folder, port)
+            Server::start(&mut self.java(directory, &["kafka.Kafka", &file]), directory, port)
         };
         (1..=count).map(start).collect()
     }
 
     /// Creates a topic that is replicated to every broker.
-    pub fn topic(&self, folder: &Path, brokers: &[Server], name: &str, settings: &[&str]) {
+    pub fn topic(&self, directory: &Path, brokers: &[Server], name: &str, settings: &[&str]) {
         let (place, copies) = (format!("127.0.0.1:{}", brokers[0].port), brokers.len().to_string());
         let topic = [
             "org.apache.kafka.tools.TopicCommand",
@@ -277,20 +280,20 @@ impl Kafka {
             name,
         ];
         let words = [&topic[..], &["--partitions", "2", "--replication-factor", &copies], settings].concat();
-        run(&mut self.java(folder, &words));
+        run(&mut self.java(directory, &words));
     }
 }
 
 /// Starts moto, an S3 emulator.
-pub fn s3(folder: &Path) -> Result<Server, Unavailable> {
+pub fn s3(directory: &Path) -> Result<Server, Unavailable> {
     let port = free_port();
     let mut command = Command::new(python_with("servers-1", &PYTHON)?);
     command.args(["-m", "moto.server", "-H", "127.0.0.1", "-p", &port.to_string()]);
-    Ok(Server::start(&mut command, folder, port))
+    Ok(Server::start(&mut command, directory, port))
 }
 
 /// Starts a gRPC health server that reports `shop.Orders` as serving and `shop.Stock` as not serving.
-pub fn grpc(folder: &Path) -> Result<Server, Unavailable> {
+pub fn grpc(directory: &Path) -> Result<Server, Unavailable> {
     const SCRIPT: &str = "\
 import sys, grpc
 from concurrent import futures
@@ -306,11 +309,11 @@ server.wait_for_termination()
 ";
     let port = free_port();
     let mut command = Command::new(python_with("servers-1", &PYTHON)?);
-    Ok(Server::start(command.args(["-c", SCRIPT, &port.to_string()]), folder, port))
+    Ok(Server::start(command.args(["-c", SCRIPT, &port.to_string()]), directory, port))
 }
 
 /// dnsmasq, which knows `db.shop` and nothing else.
-pub fn dns(folder: &Path) -> Result<Server, Unavailable> {
+pub fn dns(directory: &Path) -> Result<Server, Unavailable> {
     let port = free_port();
     let mut command = Command::new(debian_program(&["dnsmasq"])?);
     command.args([
@@ -322,5 +325,5 @@ pub fn dns(folder: &Path) -> Result<Server, Unavailable> {
     ]);
     command.args(["--listen-address=127.0.0.1", "--pid-file", "--user=root", &format!("--port={port}")]);
     command.args(["--local=/shop/", "--host-record=db.shop,10.0.0.7", "--txt-record=db.shop,v=1"]);
-    Ok(Server::start(&mut command, folder, port))
+    Ok(Server::start(&mut command, directory, port))
 }

@@ -12,7 +12,7 @@ pub use process::Server;
 
 use process::wait_for;
 use std::process::{Command, Stdio};
-use testkit::Scratch;
+use testkit::TestDir;
 
 /// Runs a command that must succeed.
 fn run(command: &mut Command) {
@@ -22,10 +22,10 @@ fn run(command: &mut Command) {
 }
 
 /// Creates a world-writable directory, because some servers refuse to run as root.
-pub fn folder() -> Scratch {
+pub fn directory() -> TestDir {
     use std::os::unix::fs::PermissionsExt;
-    let scratch = Scratch::new();
+    let test_dir = TestDir::new();
     let open = std::fs::Permissions::from_mode(0o777);
-    std::fs::set_permissions(scratch.path(), open).expect("the folder is ours");
-    scratch
+    std::fs::set_permissions(test_dir.path(), open).expect("the folder is ours");
+    test_dir
 }

@@ -24,11 +24,11 @@ pub struct Server {
 
 impl Server {
     /// Starts a program, and waits until it accepts connections.
-    pub fn start(command: &mut Command, folder: &Path, port: u16) -> Self {
-        let log = folder.join(format!("{port}.log"));
+    pub fn start(command: &mut Command, directory: &Path, port: u16) -> Self {
+        let log = directory.join(format!("{port}.log"));
         let file = std::fs::File::create(&log).expect("the folder can be written");
         command
-            .current_dir(folder)
+            .current_dir(directory)
             .stdin(Stdio::null())
             .stderr(file.try_clone().expect("a file"))
             .stdout(file);
@@ -45,10 +45,10 @@ impl Server {
 
     /// Kills the server without a graceful shutdown.
     pub fn kill(mut self) {
-        self.end();
+        self.terminate();
     }
 
-    fn end(&mut self) {
+    fn terminate(&mut self) {
         let group = format!("-{}", self.child.id());
         drop(Command::new("kill").args(["-KILL", "--", &group]).stderr(Stdio::null()).status());
         drop(self.child.wait());
@@ -60,6 +60,6 @@ impl Server {
 
 impl Drop for Server {
     fn drop(&mut self) {
-        self.end();
+        self.terminate();
     }
 }

@@ -6,7 +6,7 @@ use super::{cli, failing_pod, parsed, run};
 fn a_report_does_not_overwrite_its_input() {
     let (cli, pod) = (cli(), failing_pod("web", "no"));
     cli.write("dump/pod.json", &pod);
-    std::os::unix::fs::symlink("dump/pod.json", cli.folder().join("link.json")).unwrap();
+    std::os::unix::fs::symlink("dump/pod.json", cli.directory().join("link.json")).unwrap();
     for line in [
         "check -f dump/pod.json -o dump/pod.json",
         "check -f dump -o link.json",

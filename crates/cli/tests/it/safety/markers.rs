@@ -177,7 +177,7 @@ fn no_command_repeats_a_secret() {
     check("rehearse --context seaworthy --to 1.37 --plan-only").exits(0);
     check("explore -f cluster.yaml --faults changeField --runs 16 --stop-at-violation -o out/search")
         .exits(1);
-    let bug = files_below(&cli.folder().join("out/search"))
+    let bug = files_below(&cli.directory().join("out/search"))
         .into_iter()
         .find(|path| path.ends_with("bug.md"))
         .unwrap();
@@ -195,14 +195,14 @@ fn no_command_repeats_a_secret() {
     let new = "guest new operator.yaml --deployment operator --sample sample.yaml";
     assert!(check(&format!("{new} -o out/operator.yaml")).exits(0).contains("pass --secrets"));
     check(&format!("{new} --secrets -o kept.yaml")).exits(0);
-    let kept = find(&std::fs::read(cli.folder().join("kept.yaml")).unwrap(), STORED, 5);
+    let kept = find(&std::fs::read(cli.directory().join("kept.yaml")).unwrap(), STORED, 5);
     assert_eq!(Vec::from_iter(kept), ["Stored1Mounted", "Stored1Sample"], "--secrets keeps the values");
     serve(&cli, &echo);
-    assert_clean("up", cluster.end().transcript().as_bytes(), &[STORED, SHOWN]);
+    assert_clean("up", cluster.terminate().transcript().as_bytes(), &[STORED, SHOWN]);
     let _other = up(&cli, super::OTHER_CLUSTER, &[]);
     assert!(check("copy load out/taken.tgz --context seaworthy").exits(0).contains("COPY_SECRETS_REDACTED"));
 
-    for path in files_below(&cli.folder().join("out")) {
+    for path in files_below(&cli.directory().join("out")) {
         let name = path.file_name().unwrap().to_str().unwrap();
         let holds_objects = name.starts_with("operator.")
             || ["taken.tgz", "renamed.tgz", "scenario.yaml", "search.json"].contains(&name);
@@ -213,7 +213,7 @@ fn no_command_repeats_a_secret() {
             "{name} is private"
         );
     }
-    let copy = find(&std::fs::read(cli.folder().join("out/taken.tgz")).unwrap(), SHOWN, 5);
+    let copy = find(&std::fs::read(cli.directory().join("out/taken.tgz")).unwrap(), SHOWN, 5);
     assert!(
         copy.contains("Shown1Variable") && copy.contains("Shown1OfHelm"),
         "a copy stays usable: {copy:?}"
@@ -239,8 +239,8 @@ fn serve(cli: &Cli, receiver: &HttpServer) {
     cli.write("tasks.yaml", format!("apiVersion: seaworthy.dev/v1alpha1\nkind: Tasks\n{tasks}"));
     let address = format!("127.0.0.1:{}", free_port());
     let mut server =
-        cli.begin(["serve", "tasks.yaml", "--listen", &address, "--token=env:READER", "--state=out/state"]);
-    server.says("notifications wait");
+        cli.spawn(["serve", "tasks.yaml", "--listen", &address, "--token=env:READER", "--state=out/state"]);
+    server.wait_for_stdout("notifications wait");
     let notification =
         receiver.requests().into_iter().find(|request| request.target == "/Stored1Slack").unwrap();
     assert!(notification.body.contains("*****"), "{}", notification.body);
@@ -253,5 +253,5 @@ fn serve(cli: &Cli, receiver: &HttpServer) {
         assert!(page.starts_with("HTTP/1.0 200"), "{path}: {page}");
         assert_clean(path, page.as_bytes(), &[STORED]);
     }
-    assert_clean("the log of serve", server.end().transcript().as_bytes(), &[STORED]);
+    assert_clean("the log of serve", server.terminate().transcript().as_bytes(), &[STORED]);
 }

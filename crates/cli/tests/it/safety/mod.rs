@@ -10,31 +10,31 @@ mod text;
 
 use object::{Value, json};
 use std::time::Duration;
-use testkit::{Cli, Ran, Running};
+use testkit::{Cli, RunOutput, RunningProcess};
 
 fn cli() -> Cli {
     let cli = Cli::new(env!("CARGO_BIN_EXE_seaworthy")).with_timeout(Duration::from_secs(180));
-    let kubeconfig = cli.folder().join("config").display().to_string();
+    let kubeconfig = cli.directory().join("config").display().to_string();
     cli.with_env("PATH", "/usr/sbin:/usr/bin:/sbin:/bin").with_env("KUBECONFIG", &kubeconfig)
 }
 
 /// Runs a command line whose words contain no spaces.
-fn run(cli: &Cli, line: &str) -> Ran {
+fn run(cli: &Cli, line: &str) -> RunOutput {
     cli.run(line.split(' '))
 }
 
 /// Starts a simulated cluster with some manifests; the other commands find it through `KUBECONFIG`.
-fn up<'a>(cli: &'a Cli, manifests: &str, more: &[&str]) -> Running<'a> {
+fn up<'a>(cli: &'a Cli, manifests: &str, more: &[&str]) -> RunningProcess<'a> {
     cli.write("cluster.yaml", manifests);
-    drop(std::fs::remove_file(cli.folder().join("config")));
+    drop(std::fs::remove_file(cli.directory().join("config")));
     let up = ["up", "-f", "cluster.yaml", "--listen=127.0.0.1:0", "--kubeconfig=config", "--after=1m"];
-    let mut running = cli.begin([&up, more].concat());
-    running.writes("config");
+    let mut running = cli.spawn([&up, more].concat());
+    running.wait_for_file("config");
     running
 }
 
 /// Runs steps on the cluster.
-fn steps(cli: &Cli, steps: &str) -> Ran {
+fn steps(cli: &Cli, steps: &str) -> RunOutput {
     cli.write("steps.yaml", format!("apiVersion: seaworthy.dev/v1alpha1\nkind: Steps\nsteps:\n{steps}"));
     run(cli, "steps steps.yaml")
 }
@@ -45,7 +45,7 @@ fn parsed(text: &str) -> Value {
 
 /// Returns the files of a `.tar.gz` by their paths.
 fn archive(cli: &Cli, name: &str) -> std::collections::BTreeMap<String, String> {
-    let file = std::fs::File::open(cli.folder().join(name)).unwrap();
+    let file = std::fs::File::open(cli.directory().join(name)).unwrap();
     let mut archive = tar::Archive::new(flate2::read::GzDecoder::new(file));
     let entries = archive.entries().unwrap().map(Result::unwrap);
     entries

@@ -42,13 +42,13 @@ fn read(stream: impl Read) -> std::io::Result<Message> {
 
 /// A client for the cluster in a kubeconfig.
 #[derive(Clone)]
-pub struct Api {
+pub struct ApiClient {
     address: SocketAddr,
     tls: Arc<ClientConfig>,
     token: String,
 }
 
-impl Api {
+impl ApiClient {
     pub fn new(address: SocketAddr, authority: &[u8], token: &str) -> Self {
         let mut roots = RootCertStore::empty();
         roots.add(CertificateDer::from_pem_slice(authority).expect("a certificate")).expect("a good one");
@@ -61,7 +61,7 @@ impl Api {
     }
 
     /// Sends a request, and returns the status, the warnings and the response body.
-    pub fn ask(&self, method: &str, path: &str, body: &Value) -> (u16, Vec<String>, Value) {
+    pub fn request(&self, method: &str, path: &str, body: &Value) -> (u16, Vec<String>, Value) {
         let name = ServerName::from(self.address.ip());
         let connection = ClientConnection::new(self.tls.clone(), name).expect("a connection");
         let stream = TcpStream::connect(self.address).expect("the cluster listens");
@@ -83,13 +83,13 @@ impl Api {
 }
 
 /// A webhook's server; it listens until it is stopped.
-pub struct Server {
+pub struct WebhookServer {
     pub address: SocketAddr,
     stopping: Arc<AtomicBool>,
     listening: JoinHandle<()>,
 }
 
-impl Server {
+impl WebhookServer {
     /// Starts a server with a PEM certificate and key. The handler maps a path and a body to a status and a
     /// body.
     pub fn start(

@@ -3,11 +3,11 @@
 mod https;
 
 use base64ct::{Base64, Encoding};
-use https::{Api, Server};
+use https::{ApiClient, WebhookServer};
 use object::{ObjectExt, Value, json, value, yaml};
 use rcgen::{BasicConstraints, CertificateParams, IsCa, Issuer, KeyPair};
 use std::time::{Duration, Instant};
-use testkit::{Cli, Running};
+use testkit::{Cli, RunningProcess};
 
 const PODS: &str = "/api/v1/namespaces/default/pods";
 const MAPS: &str = "/api/v1/namespaces/default/configmaps";
@@ -18,16 +18,16 @@ fn cli() -> Cli {
 }
 
 /// Starts only an API server, as envtest does.
-fn up<'a>(cli: &'a Cli, speed: &str) -> (Running<'a>, Api) {
+fn up<'a>(cli: &'a Cli, speed: &str) -> (RunningProcess<'a>, ApiClient) {
     let arguments = ["up", "--listen", "127.0.0.1:0", "--kubeconfig", "ship.yaml", "--speed", speed];
     let mut running =
-        cli.begin(arguments.iter().chain(&["--without", "kubelets,scheduler,controllers,provisioner"]));
-    let config = yaml::parse(&running.writes("ship.yaml")).expect("a kubeconfig");
+        cli.spawn(arguments.iter().chain(&["--without", "kubelets,scheduler,controllers,provisioner"]));
+    let config = yaml::parse(&running.wait_for_file("ship.yaml")).expect("a kubeconfig");
     let cluster = &config["clusters"].items()[0]["cluster"];
     let address = cluster["server"].str().trim_start_matches("https://").parse().expect("an address");
     let authority = Base64::decode_vec(cluster["certificate-authority-data"].str()).expect("base64");
     let token = config["users"].items()[0]["user"]["token"].str();
-    (running, Api::new(address, &authority, token))
+    (running, ApiClient::new(address, &authority, token))
 }
 
 /// Returns a CA certificate, and a certificate and key for loopback signed by it.
@@ -51,7 +51,7 @@ fn self_signed() -> (String, String) {
 }
 
 /// Registers a webhook for the creation of a resource.
-fn configure(api: &Api, kind: &str, name: &str, resource: &str, client: Value) {
+fn configure(api: &ApiClient, kind: &str, name: &str, resource: &str, client: Value) {
     let hook = value!({
         "name": format!("{name}.example.io"), "admissionReviewVersions": ["v1"], "sideEffects": "NoneOnDryRun",
         "timeoutSeconds": 2, "clientConfig": client,
@@ -59,11 +59,11 @@ fn configure(api: &Api, kind: &str, name: &str, resource: &str, client: Value) {
     });
     let path = format!("{CONFIGURATIONS}/{}webhookconfigurations", kind.to_lowercase());
     let (status, _, answer) =
-        api.ask("POST", &path, &value!({"metadata": {"name": name}, "webhooks": [hook]}));
+        api.request("POST", &path, &value!({"metadata": {"name": name}, "webhooks": [hook]}));
     assert_eq!(status, 201, "{answer}");
 }
 
-fn client(server: &Server, path: &str, bundle: &str) -> Value {
+fn client(server: &WebhookServer, path: &str, bundle: &str) -> Value {
     value!({"url": format!("https://{}{path}", server.address), "caBundle": Base64::encode_string(bundle.as_bytes())})
 }
 
@@ -109,55 +109,55 @@ fn pod(name: &str, label: &str) -> Value {
 #[test]
 fn webhooks_on_this_machine_change_and_refuse_objects() {
     let (bundle, (certificate, key)) = signed();
-    let server = Server::start((&certificate, &key), answer);
+    let server = WebhookServer::start((&certificate, &key), answer);
     let cli = cli();
     let (running, api) = up(&cli, "1x");
     configure(&api, "Mutating", "label", "pods", client(&server, "/mutate", &bundle));
     configure(&api, "Validating", "judge", "pods", client(&server, "/validate", &bundle));
 
-    let (status, _, created) = api.ask("POST", PODS, &pod("good", "plain"));
+    let (status, _, created) = api.request("POST", PODS, &pod("good", "plain"));
     assert_eq!((status, created.label("seen")), (201, Some("dry-false")), "{created}");
-    let (status, warnings, refused) = api.ask("POST", PODS, &pod("bad", "forbidden"));
+    let (status, warnings, refused) = api.request("POST", PODS, &pod("bad", "forbidden"));
     let message = "admission webhook \"judge.example.io\" denied the request: it is forbidden";
     assert_eq!((status, refused["message"].str()), (403, message));
     assert_eq!(warnings, ["299 - \"read the manual\""]);
-    let (status, _, tried) = api.ask("POST", &format!("{PODS}?dryRun=All"), &pod("tried", "plain"));
+    let (status, _, tried) = api.request("POST", &format!("{PODS}?dryRun=All"), &pod("tried", "plain"));
     assert_eq!((status, tried.label("seen")), (201, Some("dry-true")), "{tried}");
-    assert_eq!(api.ask("GET", &format!("{PODS}/tried"), &Value::Null).0, 404);
+    assert_eq!(api.request("GET", &format!("{PODS}/tried"), &Value::Null).0, 404);
 
     let address = server.address;
     server.stop();
-    let (status, _, refused) = api.ask("POST", PODS, &pod("late", "plain"));
+    let (status, _, refused) = api.request("POST", PODS, &pod("late", "plain"));
     let message = format!(
         "Internal error occurred: failed calling webhook \"label.example.io\": failed to call webhook: Post \
          \"https://{address}/mutate?timeout=2s\": dial tcp {address}: connect: connection refused"
     );
     assert_eq!((status, refused["message"].str()), (500, &*message));
-    running.end().exits(0);
+    running.terminate().exits(0);
 }
 
 #[test]
 fn a_service_that_leads_out_of_the_cluster_is_followed() {
     let (certificate, key) = self_signed();
-    let server = Server::start((&certificate, &key), answer);
+    let server = WebhookServer::start((&certificate, &key), answer);
     let cli = cli();
     let (running, api) = up(&cli, "1x");
     let service =
         value!({"metadata": {"name": "hook"}, "spec": {"type": "ExternalName", "externalName": "localhost"}});
-    assert_eq!(api.ask("POST", "/api/v1/namespaces/default/services", &service).0, 201);
+    assert_eq!(api.request("POST", "/api/v1/namespaces/default/services", &service).0, 201);
     let port = i64::from(server.address.port());
     let service = value!({"namespace": "default", "name": "hook", "port": port, "path": "/validate"});
     let client = value!({"service": service, "caBundle": Base64::encode_string(certificate.as_bytes())});
     configure(&api, "Validating", "judge", "pods", client);
-    let (status, _, refused) = api.ask("POST", PODS, &pod("bad", "forbidden"));
+    let (status, _, refused) = api.request("POST", PODS, &pod("bad", "forbidden"));
     assert_eq!(status, 403, "{refused}");
-    running.end().exits(0);
+    running.terminate().exits(0);
 }
 
 #[test]
 fn what_is_wrong_with_a_webhook_is_told_in_the_words_of_the_real_server() {
     let (certificate, key) = self_signed();
-    let server = Server::start((&certificate, &key), answer);
+    let server = WebhookServer::start((&certificate, &key), answer);
     let cli = cli();
     let (running, api) = up(&cli, "1x");
     let url = |path: &str| format!("Post \"https://{}{path}?timeout=2s\": ", server.address);
@@ -173,15 +173,15 @@ fn what_is_wrong_with_a_webhook_is_told_in_the_words_of_the_real_server() {
     ];
     for (name, bundle, why) in cases {
         configure(&api, "Validating", name, "configmaps", client(&server, &format!("/{name}"), bundle));
-        let (status, _, refused) = api.ask("POST", MAPS, &value!({"metadata": {"name": name}}));
+        let (status, _, refused) = api.request("POST", MAPS, &value!({"metadata": {"name": name}}));
         let message = format!(
             "Internal error occurred: failed calling webhook \"{name}.example.io\": failed to call webhook: {why}"
         );
         assert_eq!((status, refused["message"].str()), (500, &*message));
         let path = format!("{CONFIGURATIONS}/validatingwebhookconfigurations/{name}");
-        assert_eq!(api.ask("DELETE", &path, &Value::Null).0, 200);
+        assert_eq!(api.request("DELETE", &path, &Value::Null).0, 200);
     }
-    running.end().exits(0);
+    running.terminate().exits(0);
 }
 
 #[test]
@@ -191,17 +191,17 @@ fn time_that_jumps_stands_still_while_a_webhook_is_asked() {
         let (running, api) = up(&cli, speed);
         let (certificate, key) = self_signed();
         let asked = api.clone();
-        let server = Server::start((&certificate, &key), move |_, review_of| {
+        let server = WebhookServer::start((&certificate, &key), move |_, review_of| {
             // A real webhook may query the cluster and be slow to respond.
-            let (status, ..) = asked.ask("GET", "/api/v1/namespaces/default", &Value::Null);
+            let (status, ..) = asked.request("GET", "/api/v1/namespaces/default", &Value::Null);
             std::thread::sleep(Duration::from_millis(300));
             review(review_of, value!({"allowed": status == 200}))
         });
         configure(&api, "Validating", "judge", "configmaps", client(&server, "/", &certificate));
         let began = Instant::now();
-        let (status, _, created) = api.ask("POST", MAPS, &value!({"metadata": {"name": "m"}}));
+        let (status, _, created) = api.request("POST", MAPS, &value!({"metadata": {"name": "m"}}));
         assert_eq!(status, 201, "{speed}: {created}");
         assert!(began.elapsed() < Duration::from_secs(2), "{speed}: the webhook was answered at once");
-        running.end().exits(0);
+        running.terminate().exits(0);
     }
 }

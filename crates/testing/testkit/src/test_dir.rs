@@ -6,12 +6,12 @@ use tempfile::TempDir;
 
 /// A temporary directory that is removed on drop, unless the test is failing.
 #[derive(Debug)]
-pub struct Scratch {
+pub struct TestDir {
     directory: TempDir,
     path: PathBuf,
 }
 
-impl Scratch {
+impl TestDir {
     #[expect(clippy::new_without_default, reason = "making a folder is no default")]
     pub fn new() -> Self {
         let directory = TempDir::with_prefix("seaworthy-test-").expect("the temporary directory is writable");
@@ -35,7 +35,7 @@ impl Scratch {
 }
 
 #[expect(clippy::print_stderr, reason = "a failing test tells its reader where to look")]
-impl Drop for Scratch {
+impl Drop for TestDir {
     fn drop(&mut self) {
         if std::thread::panicking() {
             // Keep the files for debugging.
@@ -51,7 +51,7 @@ mod tests {
 
     #[test]
     fn folders_are_apart_and_vanish() {
-        let (one, two) = (Scratch::new(), Scratch::new());
+        let (one, two) = (TestDir::new(), TestDir::new());
         let file = one.write("deep/down/a.txt", "x");
         assert_eq!(fs::read_to_string(&file).unwrap(), "x");
         assert!(fs::read_dir(two.path()).unwrap().next().is_none());
