@@ -1,16 +1,16 @@
 //! From documents to a view: Lists are opened, what is no object is named, doubles are told apart.
 
 mod batch;
-mod gone;
+mod removed_versions;
 mod kindless;
 pub(crate) mod kinds;
 mod manifests;
-mod whole;
+mod coverage;
 
 pub(crate) use batch::{Batch, Document, Fault, File};
 pub(crate) use manifests::is_stored;
 
-use crate::cores::by_parts;
+use crate::parallel::by_parts;
 use crate::helm::keep_manifests;
 use crate::redact::redact;
 use crate::{LoadProblem, Loaded, NowFrom, Objects, Options, Origin, PlacedObject, Record, SourceError};
@@ -19,7 +19,7 @@ use kinds::Kinds;
 use object::{GroupVersion, ObjectExt, Text, Time, Value};
 use std::collections::HashMap;
 use view::{Problem, Unread, View, latest_time, mend_times, newest_time};
-use whole::{Coverage, Whole};
+use coverage::{Coverage, Whole};
 
 /// Why an absent resource counts as unread.
 const ABSENT: &str = "none were given, and there may be some that were not exported";
@@ -226,7 +226,7 @@ impl<'a> Gathering<'a> {
             None => {
                 // What is created anew is refused as a cluster would refuse it.
                 let may_be_old = !self.is_raw || !object.uid().is_empty();
-                let is_renewed = may_be_old && gone::renew(object);
+                let is_renewed = may_be_old && removed_versions::renew(object);
                 let group = group_of(object).map_err(wrong)?;
                 if is_renewed {
                     self.renewed.push(named(object));

@@ -39,7 +39,7 @@
 //! This crate must never know what is done with a view, print, or decide on exit codes.
 
 mod cluster;
-mod cores;
+mod parallel;
 mod error;
 mod files;
 mod gather;

@@ -1,7 +1,7 @@
 //! Large Lists: their items are found first and then read on all cores.
 
 use super::json::{reader, with_integers};
-use crate::cores::by_parts;
+use crate::parallel::by_parts;
 use crate::gather::Document;
 use object::{Key, Map, Pool, Value};
 use serde::Deserialize;

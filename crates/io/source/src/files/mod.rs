@@ -1,12 +1,12 @@
 //! Files, folders, archives and streams of manifests and of what `kubectl get -o json|yaml` writes.
 
 mod archive;
-mod around;
+mod split;
 mod json;
 mod large;
-mod named;
+mod names;
 mod reader;
-mod strangers;
+mod foreign_formats;
 mod text;
 mod unrendered;
 mod walk;
@@ -16,7 +16,7 @@ pub use text::read_text;
 
 use crate::gather::{gather, objects};
 use crate::{Loaded, Objects, Options, Origin, Progress, SourceError};
-use named::names;
+use names::names;
 use reader::{read_all, read_one};
 use std::io::Read;
 use std::path::{Path, PathBuf};

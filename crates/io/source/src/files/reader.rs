@@ -1,11 +1,11 @@
 //! From a path or a stream to the batch: archives are opened, texts taken apart, what holds no objects is named.
 
 use super::archive::{self, Expansion, Form};
-use super::named::{Named, called, listed, names};
+use super::names::{Named, called, listed, names};
 use super::text::{self, Text};
 use super::unrendered::Unrendered;
 use super::{FILE_BYTES_MAX, FILES_MAX, Report, STDIN, STREAM, TOTAL_BYTES_MAX};
-use super::{around, json, strangers, walk, yaml};
+use super::{split, json, foreign_formats, walk, yaml};
 use crate::gather::{Batch, Document};
 use crate::record::RECORD_BYTES_MAX;
 use crate::{LoadProblem, Progress, RECORD_PATH, Record, SourceError};
@@ -122,7 +122,7 @@ impl Reader<'_> {
         }
         let form = Form::of(&head);
         let is_archive = matches!(form, Form::Gzip | Form::Tar | Form::Zip);
-        let stranger = strangers::of_bytes(&head);
+        let stranger = foreign_formats::of_bytes(&head);
         let mut whole = head.as_slice().chain(file);
         if is_archive && stranger.is_none() {
             let Some(depth) = depth.checked_sub(1) else {
@@ -226,7 +226,7 @@ impl Reader<'_> {
     }
 
     fn documents(&mut self, named: &Named, text: &str, damaged_line: Option<usize>) {
-        let cleared = around::clear(text);
+        let cleared = split::clear(text);
         let (stem, extension) = named.parts();
         let mut file = self.batch.file(&named.name, stem, named.is_among);
         let mut nodes_left = Some(yaml::nodes_allowed(text));
@@ -258,7 +258,7 @@ impl Reader<'_> {
         if file.holds_no_object() {
             let is_text = file.is_empty() && cleared.left_out.is_some();
             let only_text = is_text.then(|| "there is no object in it, only text".to_owned());
-            if let Some(message) = strangers::of_text(text).or(only_text) {
+            if let Some(message) = foreign_formats::of_text(text).or(only_text) {
                 return file.becomes_stranger(message);
             }
         }

@@ -1,6 +1,6 @@
 //! From bytes to text: what Windows, shells and terminals make of a text is undone.
 
-use super::around::begins_object;
+use super::split::begins_object;
 use memchr::{memchr, memchr_iter};
 
 const BYTE_ORDER_MARK: char = '\u{feff}';

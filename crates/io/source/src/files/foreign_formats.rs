@@ -1,6 +1,6 @@
 //! Files that hold no objects, and what they are instead: people bring what they have at hand.
 
-use super::around::is_klog;
+use super::split::is_klog;
 
 /// So many lines tell what a text is.
 const LINES_LOOKED_AT: usize = 40;

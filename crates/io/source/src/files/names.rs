@@ -1,7 +1,7 @@
 //! The names of paths, and of files in folders and archives.
 
 use super::unrendered::KUSTOMIZATIONS;
-use super::{STDIN, STREAM, around, text};
+use super::{STDIN, STREAM, split, text};
 use std::path::{Path, PathBuf};
 
 /// Gives the paths of a list with commas, which kubectl's `--filename` takes too; a comma may also belong to a name.
@@ -63,7 +63,7 @@ impl Named {
         match self.parts().1.as_str() {
             "json" | "yaml" | "yml" => true,
             _ if KUSTOMIZATIONS.contains(&self.file.as_str()) => true,
-            "" | "txt" | "out" => around::begins_as_manifest(&text::decode(head.to_vec()).text),
+            "" | "txt" | "out" => split::begins_as_manifest(&text::decode(head.to_vec()).text),
             _ => false,
         }
     }

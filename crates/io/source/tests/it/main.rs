@@ -1,0 +1,5 @@
+//! Integration tests of `source`.
+
+mod archives;
+mod cluster;
+mod files;
