@@ -1,39 +1,38 @@
-//! What ends a run: every error becomes one of three kinds, a message and what would help, in this one place.
+//! Errors that end a command. Each becomes a problem kind, a message and hints.
 
 use host::tls::HandshakeError;
 use kubeclient::{ConnectError, OpenError};
 use report::{Problem, ProblemKind};
 use source::SourceError;
 
-/// Why a command gave no report of its own.
+/// Why a command produced no report.
 #[derive(Debug)]
 pub(crate) struct Failure {
     pub kind: ProblemKind,
     /// What went wrong and where.
     pub message: String,
-    /// What would help, one sentence each.
+    /// Suggested fixes, one sentence each.
     pub hints: Vec<String>,
 }
 
 impl Failure {
-    /// The command line, or a file it names, was not understood.
+    /// An invalid command line, or an invalid file that it names.
     pub(crate) fn usage(message: impl Into<String>) -> Self {
         Self { kind: ProblemKind::Usage, message: message.into(), hints: Vec::new() }
     }
 
-    /// Seaworthy itself is at fault.
+    /// A bug in Seaworthy.
     pub(crate) fn internal(message: impl Into<String>) -> Self {
         Self { kind: ProblemKind::Internal, message: message.into(), hints: Vec::new() }
     }
 
-    /// Adds what would help.
     #[must_use]
     pub(crate) fn hint(mut self, hint: impl Into<String>) -> Self {
         self.hints.push(hint.into());
         self
     }
 
-    /// Makes it a part of a report.
+    /// Converts it to a problem in a report.
     pub(crate) fn problem(&self) -> Problem {
         let problem = Problem::new(self.kind, &self.message);
         if self.hints.is_empty() { problem } else { problem.hint(self.hints.join("; ")) }

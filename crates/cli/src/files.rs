@@ -1,4 +1,4 @@
-//! Files that the command line names.
+//! Reads and writes files that the command line names.
 
 use crate::failure::Failure;
 use host::files::Readers;
@@ -7,7 +7,7 @@ use std::fs::File;
 use std::io::Read;
 use std::path::Path;
 
-/// Reads a text of at most so many bytes; of a larger one no more is held.
+/// Reads a text file of at most `bytes_max` bytes.
 pub(crate) fn read(path: &Path, bytes_max: u64) -> Result<String, Failure> {
     let refuse = |why: String| Failure::usage(format!("{} could not be read: {why}", path.display()));
     let mut bytes = Vec::new();
@@ -34,12 +34,12 @@ pub(crate) fn kept_at(place: &str, folder: &Path) -> Result<Secret, Failure> {
     Ok(Secret::new(&value?))
 }
 
-/// Replaces a file whole or not at all.
+/// Replaces a file atomically.
 pub(crate) fn write(path: &Path, text: &str) -> Result<(), Failure> {
     write_for(Readers::Default, path, text)
 }
 
-/// Does the same for a file with credentials or cluster objects, which gets mode 0600.
+/// Replaces a file atomically and sets mode 0600. For credentials and cluster objects.
 pub(crate) fn write_private(path: &Path, text: &str) -> Result<(), Failure> {
     write_for(Readers::Owner, path, text)
 }
@@ -49,7 +49,7 @@ fn write_for(readers: Readers, path: &Path, text: &str) -> Result<(), Failure> {
         .map_err(|error| Failure::usage(format!("{} could not be written: {error}", path.display())))
 }
 
-/// Gives the way to a path from a folder.
+/// Returns `path` relative to a directory.
 pub(crate) fn relative(path: &Path, folder: &Path) -> String {
     let whole = |path: &Path| path.canonicalize().or_else(|_| std::path::absolute(path)).unwrap_or_default();
     let (path, folder) = (whole(path), whole(folder));
@@ -59,7 +59,7 @@ pub(crate) fn relative(path: &Path, folder: &Path) -> String {
     way.unwrap_or(path).display().to_string()
 }
 
-/// Writes a path as one word of a shell.
+/// Quotes a path for a shell.
 pub(crate) fn quoted(path: &Path) -> String {
     redact::shell_word(&path.to_string_lossy())
 }

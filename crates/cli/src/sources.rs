@@ -1,4 +1,4 @@
-//! Where objects come from: the options that all commands share, and what a report says of the source.
+//! The source options that all commands share, and the description of the source in a report.
 
 use crate::console::Console;
 use crate::failure::Failure;
@@ -56,7 +56,7 @@ pub(crate) fn parse_duration(text: &str) -> Result<Duration, String> {
 }
 
 impl SourceArgs {
-    /// Names a source by one word: a path that exists and has a slash or a dot in it, or else a context.
+    /// Interprets a name as a path if it exists and contains a slash or a dot, and as a context otherwise.
     pub(crate) fn named(name: &str, kubeconfig: Option<&Path>, request_timeout: Duration) -> Self {
         if name == "-" || name.contains(['/', '.']) && Path::new(name).exists() {
             return Self::files(Path::new(name));
@@ -64,12 +64,12 @@ impl SourceArgs {
         Self::context(name, kubeconfig, request_timeout)
     }
 
-    /// Names a live cluster.
+    /// Selects a kubeconfig context.
     pub(crate) fn context(name: &str, kubeconfig: Option<&Path>, request_timeout: Duration) -> Self {
         Self::cluster(Some(name), kubeconfig, request_timeout)
     }
 
-    /// Names a live cluster, if need be the current one.
+    /// Selects a kubeconfig context, by default the current one.
     pub(crate) fn cluster(name: Option<&str>, kubeconfig: Option<&Path>, request_timeout: Duration) -> Self {
         let (context, kubeconfig) = (name.map(str::to_owned), kubeconfig.map(Path::to_owned));
         Self {
@@ -83,7 +83,7 @@ impl SourceArgs {
         }
     }
 
-    /// Names files.
+    /// Selects a file, directory or archive.
     pub(crate) fn files(path: &Path) -> Self {
         let (manifests, request_timeout) = (vec![path.to_owned()], Duration::ZERO);
         Self {
@@ -97,7 +97,7 @@ impl SourceArgs {
         }
     }
 
-    /// Tells whether a source was named.
+    /// Returns whether a source was selected explicitly.
     pub(crate) fn is_given(&self) -> bool {
         self.current_cluster
             || self.context.is_some()
@@ -105,19 +105,19 @@ impl SourceArgs {
             || !self.manifests.is_empty()
     }
 
-    /// Gives an option that says how to look at a source, if there is one.
+    /// Returns `--at` or `--namespace` if one of them is set.
     pub(crate) fn narrows(&self) -> Option<&'static str> {
         let at = self.at.is_some().then_some("--at");
         at.or(self.namespace().is_some().then_some("--namespace"))
     }
 
-    /// Reads the source that was asked for; by default the cluster that kubectl would talk to. Of a cluster only the
-    /// `resources` are read, if they are given.
+    /// Reads the selected source, by default kubectl's current cluster. `resources` limits what is read from
+    /// a cluster.
     pub(crate) fn load(&self, console: &Console, resources: Option<&[&str]>) -> Result<Loaded, Failure> {
         self.load_with(console, resources, false)
     }
 
-    /// Does the same, and keeps what Helm installed.
+    /// Like [`Self::load`], but also keeps the manifests of Helm releases.
     pub(crate) fn load_with_releases(
         &self,
         console: &Console,
@@ -135,7 +135,7 @@ impl SourceArgs {
         self.read(console, &Options { resources, releases, ..Options::default() })
     }
 
-    /// Reads the source, with the options that the command line does not say.
+    /// Reads the source. The command line overrides the time, namespace and progress callback of `options`.
     pub(crate) fn read(&self, console: &Console, options: &Options<'_>) -> Result<Loaded, Failure> {
         let read_cluster = |config: &ClientConfig, options: &Options<'_>| {
             crate::runtime::block_on(async {
@@ -145,7 +145,7 @@ impl SourceArgs {
         self.read_by(read_cluster, console, options)
     }
 
-    /// Does the same, and reads a live cluster in a way of its own.
+    /// Like [`Self::read`], with a custom function for reading a live cluster.
     pub(crate) fn read_by(
         &self,
         read_cluster: impl FnOnce(&ClientConfig, &Options<'_>) -> Result<Loaded, SourceError>,
@@ -168,7 +168,7 @@ impl SourceArgs {
         Ok(loaded?)
     }
 
-    /// Gives how the live cluster is reached, unless files were given.
+    /// Returns the client configuration, unless the source is files.
     pub(crate) fn live(&self) -> Option<ClientConfig> {
         self.manifests.is_empty().then(|| self.access())
     }
@@ -187,14 +187,14 @@ impl SourceArgs {
         }
     }
 
-    /// Gives the namespace to which the look is restricted.
+    /// Returns the value of `--namespace`.
     pub(crate) fn namespace(&self) -> Option<&str> {
-        // An empty one is what a workflow's parameter gives that was left alone.
+        // An unset workflow parameter yields an empty value.
         self.namespace.as_deref().filter(|namespace| !namespace.is_empty())
     }
 }
 
-/// Gives the kubeconfigs that kubectl would read.
+/// Returns the kubeconfigs that kubectl would read.
 fn kubeconfigs(variable: Option<OsString>, home: Option<PathBuf>) -> Vec<PathBuf> {
     let listed: Vec<PathBuf> =
         variable.iter().flat_map(std::env::split_paths).filter(|path| !path.as_os_str().is_empty()).collect();
@@ -206,7 +206,7 @@ fn home() -> Option<PathBuf> {
     home.filter(|home| !home.is_empty()).map(PathBuf::from)
 }
 
-/// Begins the report of a command that looked at a source, of which it needs the resources in `reads`.
+/// Starts the report of a command that read a source. `reads` lists the resources that the command needs.
 pub(crate) fn draft(command: &str, loaded: &Loaded, args: &SourceArgs, reads: &[&str]) -> Draft {
     let mut draft = Draft::new(command, describe(loaded, args));
     draft.now = Some(loaded.view.now().rfc3339());
@@ -228,7 +228,7 @@ pub(crate) fn draft(command: &str, loaded: &Loaded, args: &SourceArgs, reads: &[
         if !unread.is_not_given {
             draft.unread.push(entry);
         } else if reads.contains(&resource.as_str()) {
-            // Files lack many kinds; only what somebody asks for is worth telling.
+            // Files lack many kinds; report only those that the command needs.
             draft.unread.push(entry.not_given());
         }
     }
@@ -238,7 +238,7 @@ pub(crate) fn draft(command: &str, loaded: &Loaded, args: &SourceArgs, reads: &[
     draft
 }
 
-/// Validates the manifests among what was loaded; gives nothing if there are none.
+/// Validates the loaded manifests. Returns `None` if there are none.
 pub(crate) fn manifests(loaded: &Loaded) -> Option<CheckResult> {
     let manifests = loaded.manifests.iter().map(|placed| (&placed.object, placed.place.as_str()));
     trial::validate_manifests(manifests, &loaded.view)

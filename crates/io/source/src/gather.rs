@@ -1,4 +1,5 @@
-//! From documents to a view: Lists are opened, what is no object is named, doubles are told apart.
+//! Builds a view from parsed documents: validates objects, resolves duplicates, and determines which
+//! resources are complete.
 
 mod batch;
 mod removed_versions;
@@ -21,21 +22,21 @@ use std::collections::HashMap;
 use view::{Problem, Unread, View, latest_time, mend_times, newest_time};
 use coverage::{Coverage, Whole};
 
-/// Why an absent resource counts as unread.
+/// The reason why a resource without objects counts as unread.
 const ABSENT: &str = "none were given, and there may be some that were not exported";
-/// Why a resource counts as unread of which there are objects.
+/// The reason why a resource with some objects counts as unread.
 const SOME: &str = "some were given, and there may be others that were not exported";
 
-/// What is said of an export of everything.
+/// The note for input that is treated as a full cluster dump.
 const WHOLE: &str = "taken for the export of a whole cluster, for it holds every resource that no cluster is without: \
                      of kinds it does not hold, Secrets and events aside, there are none";
 
-/// This many objects are named in one note; the others are counted.
+/// How many objects a note names; the rest are counted.
 const NAMED_MAX: usize = 5;
-/// This many errors of one file are shown; the others are counted.
+/// How many errors are shown per file; the rest are counted.
 const TROUBLES_PER_FILE_MAX: usize = 100;
 
-/// Makes a view of what files held.
+/// Builds a view from the contents of files.
 pub(crate) fn gather(mut batch: Batch, origin: Origin, options: &Options<'_>) -> Result<Loaded, SourceError> {
     let mut notes = batch.take_notes();
     let record = batch.take_record();
@@ -55,7 +56,7 @@ pub(crate) fn gather(mut batch: Batch, origin: Origin, options: &Options<'_>) ->
     let given = Whole::of(&kept, &lists, &kinds, &files);
     let nameless = given.nameless.iter().map(|file| &files[*file].name);
     notes.extend(nameless.map(|name| format!("{name}: an empty List that does not say of what")));
-    // A quiet namespace must not be judged as of its own last event.
+    // Determine the time before filtering: the last event of a quiet namespace may be old.
     let taken = record.as_ref().and_then(Record::taken).filter(|_| options.at.is_none());
     let (now, latest, now_from) = match taken {
         Some(taken) => (taken, taken, NowFrom::Copy),
@@ -80,7 +81,7 @@ pub(crate) fn gather(mut batch: Batch, origin: Origin, options: &Options<'_>) ->
         }
     }
     if let Some(record) = record {
-        // It says itself what it lacks.
+        // A copy records which resources it lacks.
         view = record.unread().fold(view, View::with_unread);
         if !record.kubernetes_version.is_empty() {
             view = view.with_kubernetes_version(&record.kubernetes_version);
@@ -112,7 +113,7 @@ pub(crate) fn gather(mut batch: Batch, origin: Origin, options: &Options<'_>) ->
     Ok(Loaded { view, origin, now_from, objects, manifests, troubles, notes, record: None })
 }
 
-/// Gives the objects themselves, for who makes a cluster of them: with their secrets, and as they were written.
+/// Returns the objects as they were written, with Secret values, for loading into a cluster.
 pub(crate) fn objects(mut batch: Batch) -> Objects {
     let mut notes = batch.take_notes();
     let record = batch.take_record();
@@ -140,10 +141,10 @@ fn sorted(mut troubles: Vec<LoadProblem>) -> Vec<LoadProblem> {
     folded.chunk_by(|one, next| one.file == next.file).flat_map(of_file).collect()
 }
 
-/// What is done to objects on arrival.
+/// How objects are normalized.
 #[derive(Clone, Copy)]
 struct Form {
-    /// Whether they stay as they were written, for a cluster that will be made of them.
+    /// Whether they are left as written, for loading into a cluster.
     is_raw: bool,
     /// Whether Secrets keep their values.
     secrets: bool,
@@ -152,13 +153,13 @@ struct Form {
 #[derive(Default)]
 struct Gathering<'a> {
     files: &'a [batch::FileName],
-    /// Whether the objects stay as they were written, for a cluster that will be made of them.
+    /// Whether objects are left as written, for loading into a cluster.
     is_raw: bool,
     kinds: Kinds,
-    /// The groups of the apiVersions and kinds met so far that are served today.
+    /// Caches the group of each pair of apiVersion and kind that is still served.
     groups: HashMap<(Text, Text), Text>,
     kept: Vec<Given>,
-    /// Where in `kept` an object lies, by group, kind, namespace and name.
+    /// The index in `kept` of each object, by group, kind, namespace and name.
     places: HashMap<(Text, Text, Text, Text), usize>,
     doubles: Vec<String>,
     older: Vec<String>,
@@ -199,7 +200,7 @@ impl<'a> Gathering<'a> {
         gathering
     }
 
-    /// Says what became of objects of which nothing was lost.
+    /// Returns notes about objects that were adjusted without losing anything.
     fn notes(&self) -> Vec<String> {
         let notes = [
             count_note(&self.doubles, "came more than once, all alike"),
@@ -224,7 +225,7 @@ impl<'a> Gathering<'a> {
         let group = match self.groups.get(&kind) {
             Some(group) => group.clone(),
             None => {
-                // What is created anew is refused as a cluster would refuse it.
+                // A new object with a removed API version must be rejected, as a cluster would reject it.
                 let may_be_old = !self.is_raw || !object.uid().is_empty();
                 let is_renewed = may_be_old && removed_versions::renew(object);
                 let group = group_of(object).map_err(wrong)?;
@@ -237,7 +238,7 @@ impl<'a> Gathering<'a> {
             }
         };
         if manifests::is_unnamed(object) && (self.is_raw || !is_stored(object)) {
-            // The API server will name it. A view has no place for it until then.
+            // The API server will generate its name. A view cannot hold an object without one.
             if self.is_raw {
                 self.kept.push(given);
             } else {
@@ -265,7 +266,7 @@ impl<'a> Gathering<'a> {
         Ok(())
     }
 
-    /// Settles which of two objects of one name is judged.
+    /// Chooses between two objects with the same identity.
     fn double(&mut self, at: usize, given: Given) {
         let kept = &mut self.kept[at];
         let name = named(&kept.object);
@@ -286,7 +287,8 @@ impl<'a> Gathering<'a> {
     }
 }
 
-/// Tells one state of one object, written by different tools or in different API versions.
+/// Returns whether both are the same revision of one object, possibly written by different tools or in
+/// different API versions.
 fn is_same_state(one: &Value, other: &Value) -> bool {
     !one.uid().is_empty()
         && one.uid() == other.uid()
@@ -294,7 +296,7 @@ fn is_same_state(one: &Value, other: &Value) -> bool {
         && one.revision() == other.revision()
 }
 
-/// Gives the group of what is an object of Kubernetes.
+/// Validates `apiVersion` and `kind`, and returns the API group.
 fn group_of(object: &Value) -> Result<Text, String> {
     if object.as_map().is_none() {
         return Err("no object but a bare value".to_owned());
@@ -328,7 +330,7 @@ fn named(object: &Value) -> String {
     format!("{} {}", object.kind(), object.full_name())
 }
 
-/// Leaves out what lies in other namespaces.
+/// Drops the objects of other namespaces.
 fn restrict(kept: &mut Vec<Given>, namespace: &str, origin: &Origin) -> Result<(), SourceError> {
     let is_it = |object: &Value| {
         object.kind() == "Namespace" && object.api_version() == "v1" && object.name() == namespace
@@ -348,7 +350,7 @@ fn restrict(kept: &mut Vec<Given>, namespace: &str, origin: &Origin) -> Result<(
     Ok(())
 }
 
-/// Gives the earliest and the latest moment at which the objects can have been read, and what tells.
+/// Returns the earliest and the latest time at which the objects can have been read, and the evidence for it.
 fn moment(at: Option<Time>, kept: &mut [Given]) -> (Time, Time, NowFrom) {
     if let Some(at) = at {
         return (at, at, NowFrom::Caller);
@@ -364,7 +366,7 @@ fn moment(at: Option<Time>, kept: &mut [Given]) -> (Time, Time, NowFrom) {
     }
 }
 
-/// Says what the view itself would not take.
+/// Converts a problem that the view reports.
 fn refused(problem: &Problem, places: &[Place], files: &[batch::FileName]) -> LoadProblem {
     match problem {
         Problem::NotAnObject { position, reason } => places[*position].trouble(files, reason.clone()),
@@ -372,7 +374,7 @@ fn refused(problem: &Problem, places: &[Place], files: &[batch::FileName]) -> Lo
     }
 }
 
-/// Tells once what is wrong with many items of one List alike.
+/// Merges identical problems of many items of one List.
 fn fold_alike(troubles: Vec<LoadProblem>) -> Vec<LoadProblem> {
     let mut folded: Vec<(LoadProblem, usize)> = Vec::new();
     for trouble in troubles {
@@ -402,7 +404,7 @@ fn count_note(names: &[String], what: &str) -> Option<String> {
     listed(names).map(|names| format!("{names} {what}"))
 }
 
-/// Names some and counts the others; none if there are none.
+/// Lists the first names and counts the rest. Returns `None` if there are none.
 fn listed(names: &[String]) -> Option<String> {
     let (named, rest) = names.split_at(names.len().min(NAMED_MAX));
     let more = if rest.is_empty() { String::new() } else { format!(" and {} more", rest.len()) };

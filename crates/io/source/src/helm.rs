@@ -1,8 +1,8 @@
-//! What Helm 3 installed: each release is kept in a Secret, with its manifests and its values.
+//! Helm 3 releases. Helm stores each release in a Secret, with its manifests and values.
 //!
-//! `data.release` is the JSON of a release, packed with gzip, in base64, and as all data of Secrets in base64 again
-//! (`pkg/storage/driver/util.go` of Helm). Of the release that is deployed the manifests are kept, without the Secrets
-//! among them; its values and templates are not.
+//! `data.release` is JSON, compressed with gzip, encoded in base64, and encoded again like all Secret data
+//! (`pkg/storage/driver/util.go` of Helm). Only the manifests of the deployed release are kept, except for
+//! Secrets; values and templates are dropped.
 
 use crate::redact::{REDACTED_DATA, decode};
 use base64ct::{Base64, Encoding};
@@ -10,10 +10,11 @@ use flate2::{Compression, read::GzDecoder, write::GzEncoder};
 use object::{ObjectExt, Value, json, value, yaml};
 use std::io::{Read, Write};
 
-/// The most a release may unpack to. A Secret holds 1 MiB.
+/// The size limit for a decompressed release. A Secret holds 1 MiB.
 const RELEASE_BYTES_MAX: usize = 64 << 20;
 
-/// Adds to the Secret of a deployed release, as `release`, what was installed. Any other object stays as it is.
+/// Adds the installed objects to the Secret of a deployed release, in the field `release`. Other objects are
+/// unchanged.
 pub(crate) fn keep_manifests(secret: &mut Value) {
     let is_superseded = secret.label("status").is_some_and(|status| status != "deployed");
     if secret["type"] != "helm.sh/release.v1" || is_superseded {
@@ -26,7 +27,8 @@ pub(crate) fn keep_manifests(secret: &mut Value) {
     }
 }
 
-/// Returns whether an object is a release that was stored with `HELM_DRIVER=configmap`, which has one base64 less.
+/// Returns whether an object is a release stored with `HELM_DRIVER=configmap`, which is base64-encoded only
+/// once.
 pub(crate) fn is_release_config_map(object: &Value) -> bool {
     object.kind() == "ConfigMap"
         && object.label("owner") == Some("helm")
@@ -56,7 +58,7 @@ pub(crate) fn without_secrets(object: &Value) -> Option<String> {
     Some(if is_secret { Base64::encode_string(stored.as_bytes()) } else { stored })
 }
 
-/// Writes the objects of a manifest again, which also drops its comments.
+/// Redacts the Secrets in a manifest and serializes it again, which also drops its comments.
 fn manifest_without_secrets(manifest: &str) -> String {
     let Ok(mut objects) = objects_of(manifest) else {
         // It stays unreadable, because an empty manifest would pass every check.

@@ -1,8 +1,8 @@
-//! Where views come from: a live cluster, a file, a folder or a stream of manifests and dumps.
+//! Reads Kubernetes objects into a [`view::View`]: from a live cluster, or from files, directories, archives and streams of
+//! manifests and dumps.
 //!
-//! Every source gives the same: a [`Loaded`] with its [`view::View`], the origin of its "now", and everything that
-//! could not be read, named. Nothing is lost in silence: one broken document among a thousand is a [`LoadProblem`] that
-//! says file, document, line and column, and the other 999 are loaded.
+//! Every source returns a [`Loaded`]: the view, the origin of its "now", and everything that could not be read.
+//! [`read_objects`] uses the same file reader, but returns the unmodified objects.
 //!
 //! ```
 //! let manifests = "\
@@ -16,27 +16,27 @@
 //! assert_eq!(loaded.view.count("pods"), 1);
 //! assert_eq!(loaded.view.now().rfc3339(), "2026-01-31T09:30:00Z");
 //! assert_eq!((loaded.troubles[0].document, loaded.troubles[0].line), (Some(2), Some(5)));
-//! assert!(loaded.view.readable("secrets").is_err(), "nobody knows whether there were any");
+//! assert!(loaded.view.readable("secrets").is_err(), "it is unknown whether there are any");
 //! ```
 //!
 //! # What an absent kind means
 //!
-//! A cluster says "there are none"; a folder that holds no Secret may come from a cluster full of them, and one object
-//! is not all of its kind. So for files and streams, a built-in resource counts as read when a List of it was given, even
-//! an empty one: a typed List (`PodList`), an untyped one in a file named after the resource (`pods.json`,
-//! `deployments.apps.yaml`), or any List with at least two objects of it. Every other built-in resource is recorded as
-//! not given: what was given of it is judged, and nobody may say that another object does not exist.
+//! A cluster can report that a resource is empty. A directory without Secrets, however, may come from a cluster full of them,
+//! and one object is not all of its kind. So for files and streams, a built-in resource counts as read only if the input has
+//! a List of it, even an empty one: a typed List (`PodList`), an untyped List in a file named after the resource
+//! (`pods.json`, `deployments.apps.yaml`), or any List with at least two of its objects. Every other built-in resource is
+//! recorded as not given: its objects are evaluated, but no check may conclude that another object does not exist.
 //!
-//! Tools that export everything often write no file for what there is none of. So files that hold every resource that
-//! no cluster is without (namespaces, service accounts, API services, cluster roles and ten more) are taken for the
-//! export of a whole cluster, in which an absent kind is an empty one; only Secrets and events, which are often left
-//! out on purpose, stay unread. A note says so.
+//! Dump tools often write no file for an empty resource. So input that has all the resources that are never empty in a
+//! cluster (Namespaces, ServiceAccounts, APIServices, ClusterRoles and ten more) is treated as a full dump, in which an absent
+//! kind is empty. Only Secrets and Events, which are often omitted on purpose, remain unread. A note says so.
 //!
-//! # Secrets
+//! # Invariants
 //!
-//! The values of Secrets are replaced on arrival, their keys kept: see [`crate::redact`].
-//!
-//! This crate must never know what is done with a view, print, or decide on exit codes.
+//! - No input is dropped silently. A malformed document, a truncated List or an object without a name becomes a
+//!   [`LoadProblem`] with its file, document and line, and everything around it is loaded.
+//! - Secret values are replaced before an object reaches a view, unless [`Options::secrets`] is set. See [`mod@redact`].
+//! - This crate does not evaluate objects, print, or choose exit codes.
 
 mod cluster;
 mod parallel;

@@ -1,28 +1,27 @@
-//! What every source gives.
+//! The options and results that all sources share.
 
 use crate::Record;
 use object::{GroupResource, Time, Value};
 use std::fmt;
 use view::View;
 
-/// What a caller may ask of any source.
+/// Options for reading a source.
 #[derive(Clone, Copy, Default)]
 pub struct Options<'a> {
-    /// The moment at which the objects are judged, instead of the one the source tells.
+    /// The time at which objects are evaluated, instead of the source's own.
     pub at: Option<Time>,
-    /// Read this namespace only, and what lies in no namespace.
+    /// Reads only this namespace, and cluster-scoped objects.
     pub namespace: Option<&'a str>,
-    /// Read these resources of a live cluster only, such as `pods` and `deployments.apps`; all others are unread. [`CUSTOM`]
-    /// among them asks for a glance at custom resources. Files are always read whole.
+    /// Reads only these resources of a live cluster, such as `pods` and `deployments.apps`; all others are
+    /// unread. [`CUSTOM`] adds small custom resources. Files are always read completely.
     pub resources: Option<&'a [&'a str]>,
-    /// Keep the manifests of Helm's releases, in a field `release` of their Secrets.
+    /// Keeps the manifests of Helm releases, in a field `release` of their Secrets.
     pub releases: bool,
-    /// Read the objects of a live cluster as they are stored, for a copy: by streams, where the server lets. A plain list has
-    /// fields that the API server fills in.
+    /// Reads a live cluster with streaming lists where the server supports them, for a copy. They return
+    /// objects as stored, whereas the API server fills in some fields of a plain list.
     pub stored_form: bool,
-    /// Keep the values of Secrets, for a copy.
+    /// Keeps the values of Secrets, for a copy.
     pub secrets: bool,
-    /// Is told how far the work is.
     pub progress: Option<&'a dyn Fn(&Progress)>,
 }
 
@@ -42,82 +41,81 @@ impl fmt::Debug for Options<'_> {
 }
 
 impl Options<'_> {
-    /// Tells whether a resource of a live cluster is to be read.
+    /// Returns whether a resource of a live cluster is requested.
     pub(crate) fn wants(&self, resource: &GroupResource) -> bool {
         self.resources.is_none_or(|wanted| wanted.contains(&resource.to_string().as_str()))
     }
 
-    /// Tells whether custom resources that nobody names are to be glanced at.
+    /// Returns whether [`CUSTOM`] is requested.
     pub(crate) fn glances(&self) -> bool {
         self.resources.is_some_and(|wanted| wanted.contains(&CUSTOM))
     }
 
-    /// Tells whether anything of a group is.
+    /// Returns whether any resource of an API group is requested.
     pub(crate) fn wants_of(&self, group: &str) -> bool {
         let of_group = |wanted: &&str| wanted.split_once('.').map_or("", |(_, group)| group) == group;
         self.glances() || self.resources.is_none_or(|wanted| wanted.iter().any(of_group))
     }
 }
 
-/// What asks for a glance at custom resources in [`Options::resources`]: at those that may be listed and are few.
+/// The entry of [`Options::resources`] that selects all custom resources that may be listed and have few
+/// objects.
 pub const CUSTOM: &str = "*.*";
 
-/// How far a source is.
+/// The progress of reading a source.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Progress {
     /// The files or resources that are done.
     pub done: usize,
-    /// The files or resources there are, as far as is known.
+    /// The number of files or resources, as far as it is known.
     pub total: usize,
     /// The objects read so far.
     pub objects: usize,
-    /// What was read last.
+    /// The file or resource that was read last.
     pub last: String,
 }
 
-/// What a source gave.
+/// The result of reading a source.
 #[derive(Clone, Debug)]
 pub struct Loaded {
-    /// The objects, and what could not be read.
+    /// The objects, and the resources that could not be read.
     pub view: View,
-    /// Where they came from.
     pub origin: Origin,
     /// Where the view's "now" comes from.
     pub now_from: NowFrom,
-    /// How many objects were read.
+    /// The number of objects that were read.
     pub objects: usize,
     /// The objects of files that have none of the metadata that an API server writes, as they were written. The values of
     /// Secrets are masked.
     pub manifests: Vec<PlacedObject>,
-    /// What was given and could not be read or understood: of it, nothing was judged.
+    /// Input that could not be read or parsed, and so was not evaluated.
     pub troubles: Vec<LoadProblem>,
-    /// What the user may want to know, one sentence each; nothing was lost by it.
+    /// Informational notes, one sentence each. They never mean that input was lost.
     pub notes: Vec<String>,
-    /// What a copy says of itself, or what one of a live cluster would say.
+    /// The metadata of a cluster copy. For a live cluster, the metadata that a copy of it would have.
     pub record: Option<Record>,
 }
 
-/// What files held, as it was written: see [`read_objects`](crate::read_objects).
+/// The unmodified objects of files; see [`read_objects`](crate::read_objects).
 #[derive(Clone, Debug, Default)]
 pub struct Objects {
-    /// The objects in their order, each once, with their secrets.
+    /// In input order, without duplicates, and with Secret values.
     pub objects: Vec<PlacedObject>,
-    /// The newest time in them: they were written no earlier than that.
+    /// The newest timestamp in the objects, which is a lower bound for when they were exported.
     pub newest: Option<Time>,
-    /// What was given and could not be read or understood.
+    /// Input that could not be read or parsed.
     pub troubles: Vec<LoadProblem>,
-    /// What the user may want to know, one sentence each; nothing was lost by it.
+    /// Informational notes, one sentence each. They never mean that input was lost.
     pub notes: Vec<String>,
-    /// What a copy says of itself.
+    /// The metadata of a cluster copy.
     pub record: Option<Record>,
 }
 
-/// An object, and where it stands.
+/// An object and its location.
 #[derive(Clone, Debug)]
 pub struct PlacedObject {
-    /// The object.
     pub object: Value,
-    /// File, line, document and item, in words.
+    /// The file, line, document and item, formatted for messages.
     pub place: String,
 }
 
@@ -129,7 +127,7 @@ pub enum Origin {
     Cluster {
         /// The kubeconfig context, `in-cluster` for a service account's own cluster.
         context: String,
-        /// The API server's address.
+        /// The API server's URL.
         server: String,
     },
     /// Files.
@@ -145,17 +143,17 @@ pub enum Origin {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum NowFrom {
-    /// The caller gave it.
+    /// [`Options::at`].
     Caller,
-    /// The `Date` of the API server's last answer.
+    /// The `Date` header of the API server's latest response.
     Server,
-    /// A copy says when it was taken.
+    /// The time at which a copy was taken.
     Copy,
-    /// The newest time in the objects.
+    /// The newest timestamp in the objects.
     Objects,
-    /// The same, and leases or heartbeats that had just been renewed.
+    /// The newest timestamp in the objects, confirmed by recently renewed leases or heartbeats.
     Renewals,
-    /// No object tells any time, so it is this machine's.
+    /// The local clock, because no object has a timestamp.
     Clock,
 }
 
@@ -172,7 +170,7 @@ impl fmt::Display for NowFrom {
     }
 }
 
-/// Something that was given and could not be read or understood.
+/// Input that could not be read or parsed.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct LoadProblem {
     /// The file, `stdin` for a stream.
@@ -185,7 +183,6 @@ pub struct LoadProblem {
     pub line: Option<usize>,
     /// The column, from 1.
     pub column: Option<usize>,
-    /// What is wrong.
     pub message: String,
 }
 

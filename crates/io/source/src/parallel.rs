@@ -1,9 +1,9 @@
-//! Work on many objects, shared out among the cores.
+//! Parallel processing of many objects.
 
-/// So many objects are worth a thread of their own.
+/// The number of objects that justifies another thread.
 const WORTH: usize = 1_000;
 
-/// Does something with each part of a list at once, and gives the results in their order.
+/// Runs `work` on chunks of a list in parallel, and returns the results in order.
 pub(crate) fn by_parts<T: Send, R: Send>(list: &mut [T], work: impl Fn(&mut [T]) -> R + Sync) -> Vec<R> {
     let cores = std::thread::available_parallelism().map_or(1, usize::from).min(list.len() / WORTH);
     if cores < 2 {

@@ -1,54 +1,54 @@
-//! What a copy of a cluster says of itself: `.seaworthy/copy.json` in its archive, beside the objects.
+//! The metadata of a cluster copy: `.seaworthy/copy.json` in its archive.
 //!
-//! Hidden files are no manifests, so every other reader passes it over, Velero too.
+//! The file is hidden, so other readers, including Velero, skip it.
 
 use object::{GroupResource, Time};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use view::Unread;
 
-/// Where it lies in an archive.
+/// The path of the metadata in an archive.
 pub const RECORD_PATH: &str = ".seaworthy/copy.json";
 
-/// Marks an object that a copy holds only for Velero. The real object lies elsewhere in the archive.
+/// Marks an object that a copy contains only for Velero. The real object is elsewhere in the archive.
 pub const PLACEHOLDER_ANNOTATION: &str = "seaworthy.dev/placeholder";
 
-/// The format that is written.
+/// The format version that is written.
 pub const RECORD_FORMAT: u32 = 1;
 
-/// The largest record that is read: 64 MiB.
+/// The size limit for the metadata: 64 MiB.
 pub(crate) const RECORD_BYTES_MAX: u64 = 64 << 20;
 
-/// What a copy of a cluster says of itself.
+/// The metadata of a cluster copy.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Record {
-    /// The format, [`RECORD_FORMAT`]; what is of a later one is not understood.
+    /// The format version. Versions after [`RECORD_FORMAT`] are rejected.
     pub format: u32,
     /// When it was taken, by the API server's clock (RFC 3339).
     pub taken: String,
-    /// The release that the API server told.
+    /// The version that the API server reported.
     #[serde(default)]
     pub kubernetes_version: String,
-    /// Whether the values of Secrets are in it.
+    /// Whether the copy contains Secret values.
     #[serde(default)]
     pub secrets: bool,
-    /// The only namespace that was read, if it was one.
+    /// The namespace, if only one was read.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub namespace: Option<String>,
     /// The lists that were read.
     #[serde(default)]
     pub lists: Vec<ReadList>,
-    /// What could not be read.
+    /// The lists that could not be read.
     #[serde(default)]
     pub unread: Vec<UnreadList>,
-    /// The versions of groups that were served, as in `apps/v1`.
+    /// The served group versions, such as `apps/v1`.
     #[serde(default)]
     pub served: Vec<String>,
-    /// The configurations of kubelets, in JSON, each with the nodes that have it.
+    /// Each distinct kubelet configuration, in JSON, with the nodes that have it.
     #[serde(default)]
     pub kubelets: BTreeMap<String, Vec<String>>,
-    /// What was done to the copy since, such as `rename`.
+    /// The operations applied to the copy since it was taken, such as `rename`.
     #[serde(default)]
     pub changed_by: Vec<String>,
 }
@@ -59,14 +59,15 @@ pub struct Record {
 pub struct ReadList {
     /// The resource, as in `deployments.apps`.
     pub resource: String,
-    /// The namespace, where not all were read at once.
+    /// The namespace, unless all were listed at once.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub namespace: Option<String>,
-    /// The revision as of which it was read.
+    /// The resourceVersion of the list.
     pub revision: String,
-    /// How many objects there were.
+    /// The number of objects.
     pub objects: usize,
-    /// Whether they are as they were stored: a list that was not streamed has fields that the API server fills in.
+    /// Whether the list was streamed, so that objects are as stored. The API server fills in some fields of a
+    /// plain list.
     pub is_stored_form: bool,
 }
 
@@ -75,12 +76,11 @@ pub struct ReadList {
 pub struct UnreadList {
     /// The resource, as in `deployments.apps`.
     pub resource: String,
-    /// The namespace, if it is only that of one.
+    /// The namespace, if only one is affected.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub namespace: Option<String>,
-    /// Why.
     pub reason: String,
-    /// Whether nobody refused anything: the copy was made of files that did not hold it.
+    /// Whether the copy was made from files that lacked the resource, as opposed to a failed request.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_not_given: bool,
 }
@@ -97,10 +97,7 @@ impl From<&Unread> for UnreadList {
 }
 
 impl Record {
-    /// Reads one.
-    ///
-    /// # Errors
-    /// With what is wrong.
+    /// Parses the JSON file.
     pub fn parse(text: &str) -> Result<Self, String> {
         let record: Self = serde_json::from_str(text).map_err(|error| error.to_string())?;
         if record.format > RECORD_FORMAT {
@@ -112,12 +109,12 @@ impl Record {
         Ok(record)
     }
 
-    /// Gives when it was taken.
+    /// Returns the time at which the copy was taken.
     pub fn taken(&self) -> Option<Time> {
         Time::parse(&self.taken).ok()
     }
 
-    /// Gives what could not be read, as views have it.
+    /// Returns the unread lists in the form that a view uses.
     pub fn unread(&self) -> impl Iterator<Item = Unread> {
         self.unread.iter().map(|unread| {
             let (resource, group) = unread.resource.split_once('.').unwrap_or((&unread.resource, ""));

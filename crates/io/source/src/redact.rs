@@ -1,19 +1,21 @@
-//! Secrets without their secrets.
+//! Redaction of Secrets.
 //!
-//! Checks need to know which keys a Secret has and whether a TLS certificate is one; nobody needs the values. So they
-//! are replaced before an object reaches a view, a report or a simulation:
+//! Checks need the keys of a Secret and its TLS certificate, but never its other values. So these are
+//! replaced before an object reaches a view, a report or a simulation:
 //!
-//! - each value of `data` that is not empty becomes the base64 of `redacted`, each of `stringData` becomes `redacted`;
-//! - `tls.crt` is kept as it is, for a certificate is public: in a `kubernetes.io/tls` Secret whatever it holds, in
-//!   others if it is a certificate; never if it holds a private key;
-//! - annotations are dropped unless they are known to be harmless, because kubectl, kapp, Rancher and OpenShift repeat the values there.
+//! - each non-empty value of `data` becomes the base64 of `redacted`, and each of `stringData` becomes
+//!   `redacted`;
+//! - `tls.crt` is public and is kept: always in a `kubernetes.io/tls` Secret, and in other Secrets if it is a
+//!   certificate, but never if it contains a private key;
+//! - annotations are dropped unless they are known to be harmless, because kubectl, kapp, Rancher and
+//!   OpenShift repeat the values there.
 
 use object::{Key, ObjectExt, Value};
 
-/// What stands for a value of `data`: the base64 of `redacted`.
+/// The placeholder for a value of `data`: the base64 of `redacted`.
 pub const REDACTED_DATA: &str = "cmVkYWN0ZWQ=";
 
-/// What stands for a value of `stringData`.
+/// The placeholder for a value of `stringData`.
 pub const REDACTED_TEXT: &str = "redacted";
 
 const CERTIFICATE: &str = "tls.crt";
@@ -61,7 +63,7 @@ pub fn redact(object: &mut Value) {
     let is_tls = object["type"] == "kubernetes.io/tls";
     for (field, replacement) in [("data", REDACTED_DATA), ("stringData", REDACTED_TEXT)] {
         if object[field].as_map().is_none() {
-            // No API server accepts this, and who knows what it is.
+            // No API server accepts this shape, and it may still be secret.
             object.remove(&[field]);
             continue;
         }
@@ -225,7 +227,7 @@ mod tests {
             value!({"tls.crt": CERT, "tls.key": PRIVATE}),
             value!({"tls.crt": CERT, "tls.key": REDACTED_DATA}),
         );
-        // What is no certificate is what a check must be able to see.
+        // A check must be able to see that the value is not a certificate.
         check(
             tls,
             value!({"tls.crt": "bm90IGEgY2VydGlmaWNhdGU="}),

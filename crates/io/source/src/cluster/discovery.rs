@@ -1,4 +1,4 @@
-//! What an API server serves, in both forms in which it says so.
+//! API discovery, in its aggregated and legacy forms.
 
 use crate::gather::kinds::built_in;
 use crate::{Options, SourceError};
@@ -11,11 +11,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 use view::Unread;
 
-/// Both forms, the aggregated one first: two requests instead of one per group and version (KEP-3352).
+/// Prefers aggregated discovery, which needs two requests instead of one per group version (KEP-3352).
 const ACCEPT: &str = "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList,\
     application/json;g=apidiscovery.k8s.io;v=v2beta1;as=APIGroupDiscoveryList,application/json";
 
-/// Groups whose kinds all moved elsewhere long ago and are the same objects there.
+/// A group whose kinds have all moved to other groups, which serve the same objects.
 const FORMER_GROUP: &str = "extensions";
 
 /// A resource that can be listed, in the version in which it is read.
@@ -26,19 +26,19 @@ pub(super) struct Resource {
     pub plural: String,
     pub kind: String,
     pub namespaced: bool,
-    /// Whether another server may answer for it: one that an APIService names.
+    /// Whether its group is not built in, so that an aggregated API server may serve it.
     pub is_extension: bool,
-    /// Whether its objects are kept, and not made for each answer.
+    /// Whether its objects are persisted, rather than computed for each request.
     pub is_stored: bool,
 }
 
-/// What a server serves.
+/// The result of discovery.
 #[derive(Debug, Default)]
 pub(super) struct Discovered {
     pub resources: Vec<Resource>,
-    /// Groups that could not be looked into.
+    /// Groups whose discovery failed.
     pub unread: Vec<Unread>,
-    /// The versions of groups that are served, as in `apps/v1`.
+    /// The served group versions, such as `apps/v1`.
     pub served: BTreeSet<String>,
 }
 
@@ -52,7 +52,7 @@ impl Resource {
     }
 }
 
-/// How many groups are asked for at the same time.
+/// The number of concurrent legacy discovery requests.
 const GROUPS_AT_ONCE: usize = 6;
 
 /// Requests `/version`, which also shows whether the server is reachable. Returns `None` if the user may not read it.
@@ -107,7 +107,7 @@ pub(super) async fn discover(client: &Client, options: &Options<'_>) -> Result<D
             );
         }
     }
-    // Who may read the core group but none of the others still sees pods.
+    // A user who may read only the core group still sees pods.
     match get(client, "/apis", ACCEPT, false).await {
         Err(error) if matches!(error.code(), None | Some(401)) => return Err(discovery_error(client, error)),
         Err(error) => found.lose(None, &error.to_string()),
@@ -134,7 +134,8 @@ pub(super) async fn discover(client: &Client, options: &Options<'_>) -> Result<D
     Ok(found.finish())
 }
 
-/// Tells whether a server of its own may answer for a group, which may be out of order while all others are well.
+/// Returns whether an aggregated API server may serve a group. It can be down while the rest of the API is
+/// healthy.
 fn is_extension(group: &str) -> bool {
     static OWN: LazyLock<BTreeSet<Text>> =
         LazyLock::new(|| built_in().map(|resource| resource.group).collect());
@@ -149,7 +150,7 @@ fn discovery_error(client: &Client, error: RequestError) -> SourceError {
     }
 }
 
-/// Gives the versions of a group in the older form, the preferred one first.
+/// Returns the versions of a legacy `APIGroup`, the preferred one first.
 fn versions(group: &Value) -> Vec<&Value> {
     let preferred = group["preferredVersion"]["version"].str();
     let mut versions: Vec<&Value> =
@@ -158,7 +159,7 @@ fn versions(group: &Value) -> Vec<&Value> {
     versions
 }
 
-/// What was found so far, in every version.
+/// The resources discovered so far, in all their versions.
 #[derive(Default)]
 struct Found {
     resources: Vec<Resource>,
@@ -166,14 +167,14 @@ struct Found {
 }
 
 impl Found {
-    /// Adds what the newer form says.
+    /// Adds an `APIGroupDiscoveryList`.
     fn add_aggregated(&mut self, list: &Value) {
         for group in list["items"].items() {
             let name = group["metadata"]["name"].str();
             for version in group["versions"].items() {
                 let number = version["version"].str();
                 if version["freshness"] == "Stale" {
-                    // Of what the last good answer said, nobody knows whether it is still so.
+                    // The resources of a stale version may be out of date.
                     let reason = format!("the server behind {name}/{number} does not answer");
                     self.lose(Some(name), &reason);
                     continue;
@@ -187,7 +188,7 @@ impl Found {
         }
     }
 
-    /// Adds what the older form says of one group and version.
+    /// Adds the legacy `APIResourceList` of one group version.
     fn add_list(&mut self, group: &str, version: &str, list: &Value) {
         for resource in list["resources"].items() {
             let (name, kind) = (resource["name"].str(), resource["kind"].str());
@@ -195,8 +196,8 @@ impl Found {
         }
     }
 
-    /// Records a group, or every group but the core, as not looked into. Of what it is known to hold, that nothing was
-    /// found means nothing.
+    /// Records a group, or all groups but the core group, as unread, so that its built-in resources do not
+    /// appear to be empty.
     fn lose(&mut self, group: Option<&str>, reason: &str) {
         let whole =
             group.map_or_else(|| GroupResource::new("*", "*"), |group| GroupResource::new(group, "*"));
@@ -225,14 +226,14 @@ impl Found {
         }
     }
 
-    /// Keeps each resource once, in its most stable version, and leaves out groups that repeat others.
+    /// Keeps each resource once, in its most stable version, and drops groups that duplicate others.
     fn finish(self) -> Discovered {
         let served_versions = self.resources.iter().map(Resource::api_version).collect();
         let mut best: BTreeMap<(String, String), Resource> = BTreeMap::new();
         for resource in self.resources {
             let key = (resource.group.clone(), resource.plural.clone());
             match best.get(&key) {
-                // Among equally stable versions, the one the server names first.
+                // Among equally stable versions, keep the one that the server lists first.
                 Some(known) if stability(&known.version) <= stability(&resource.version) => {}
                 _ => _ = best.insert(key, resource),
             }

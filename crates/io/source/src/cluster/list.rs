@@ -1,4 +1,4 @@
-//! Listing: page by page, resource by resource, and namespace by namespace where only some may be read.
+//! Lists resources in pages, and namespace by namespace if RBAC forbids a cluster-wide list.
 
 use super::discovery::{self, Discovered, Resource};
 use super::{is_namespace, names, watch_list};
@@ -13,26 +13,26 @@ use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use view::Unread;
 
-/// How many objects a page holds.
+/// The page size of list requests.
 pub const PAGE_OBJECTS: usize = 500;
 
-/// The most objects that are read of one cluster.
+/// The limit for the number of objects read from one cluster.
 pub const OBJECTS_MAX: usize = 5_000_000;
 
-/// How many lists are read at the same time.
+/// The number of concurrent lists.
 pub(super) const LISTS_AT_ONCE: usize = 6;
 
-/// After so many requests in a row without any answer, no more are made.
+/// After this many consecutive requests without a response, no more are sent.
 const SILENCES_MAX: u32 = 8;
 
-/// The objects of a page, attempt by attempt: a list that expires while it is read is read again from the start, and if
-/// that happens twice, whole at once, as client-go's `tools/pager` does.
+/// The page size of each attempt. A list whose continue token expires is restarted, the second time without
+/// pagination, as client-go's `tools/pager` does.
 const ATTEMPTS: [Option<usize>; 3] = [Some(PAGE_OBJECTS), Some(PAGE_OBJECTS), None];
 
-/// Where a list of all namespaces is refused, at most so many lists of single ones are tried, over all resources.
+/// The limit for per-namespace lists after forbidden cluster-wide lists, over all resources.
 const SINGLE_LISTS_MAX: usize = 2_000;
 
-/// Custom resources of which there are more than this are not glanced at.
+/// [`CUSTOM`](crate::CUSTOM) skips custom resources with more objects than this.
 const GLANCED_MAX: usize = 100;
 
 /// Why a list is incomplete.
@@ -56,34 +56,34 @@ impl ListError {
     }
 }
 
-/// What was listed.
+/// The result of all lists.
 #[derive(Debug, Default)]
 pub(super) struct Listed {
     pub objects: Vec<Value>,
     pub unread: Vec<Unread>,
     pub notes: Vec<String>,
-    /// What was listed beside what was asked for, because objects name it.
+    /// Resources that were not requested, but were listed because objects refer to them.
     pub named: Vec<GroupResource>,
-    /// What was read to its end.
+    /// The complete lists.
     pub lists: Vec<ReadList>,
 }
 
-/// Reads lists, and tells how far it is.
+/// Lists resources and reports progress.
 pub(super) struct Reader<'a> {
     client: &'a Client,
     options: &'a Options<'a>,
     total: usize,
     objects: Cell<usize>,
     done: Cell<usize>,
-    /// Requests in a row that got no answer.
+    /// The number of consecutive requests without a response.
     silences: Cell<u32>,
-    /// Whether the server may stream lists.
+    /// Whether streaming lists are still tried.
     streams: Cell<bool>,
-    /// Groups behind which a server of their own is out of order, with what it answered.
+    /// Groups whose aggregated API server is down, with the error.
     down: RefCell<BTreeMap<String, ListError>>,
 }
 
-/// One list: what was read of it, and why there is no more.
+/// The objects of one list, and the error if it is incomplete.
 struct Outcome<'a> {
     resource: &'a Resource,
     namespace: Option<String>,
@@ -100,7 +100,7 @@ impl<'a> Reader<'a> {
         Self { client, options, total: 0, objects, done, silences, streams, down }
     }
 
-    /// Lists what was asked for of what there is.
+    /// Lists the requested resources among the discovered ones.
     pub(super) async fn list_all(mut self, discovered: &Discovered) -> Result<Listed, SourceError> {
         let mut listed = Listed::default();
         let namespaces = discovered.resources.iter().find(|resource| is_namespace(&resource.name()));
@@ -108,13 +108,13 @@ impl<'a> Reader<'a> {
             self.options.wants(&resource.name()) && (resource.is_stored || !self.options.stored_form)
         };
         let mut wanted: Vec<&Resource> = discovered.resources.iter().filter(is_wanted).collect();
-        // What other servers answer for comes last, so that nothing waits for one that does not.
+        // Extension APIs come last, so that an aggregated API server that hangs delays nothing else.
         wanted.sort_by_key(|resource| resource.is_extension);
         self.total = wanted.len();
         if let (Some(namespace), Some(namespaces)) = (self.options.namespace, namespaces) {
             let outcome = self.list(namespaces, None).await;
             if outcome.error.is_none() && outcome.objects.is_empty() {
-                // Nothing in it would look like everything being well.
+                // A missing namespace would otherwise look healthy.
                 let place = format!("context {}", self.client.context());
                 return Err(SourceError::NoSuchNamespace { namespace: namespace.to_owned(), place });
             }
@@ -162,8 +162,8 @@ impl<'a> Reader<'a> {
         Ok(listed)
     }
 
-    /// Reads a custom resource that nobody named. What is refused is left out, and so is what there is much of: that is
-    /// data, not settings.
+    /// Reads one page of a custom resource that was not requested by name. The resource is skipped if the
+    /// request fails, or if it has many objects, which suggests data rather than configuration.
     async fn glance(&self, resource: &Resource, namespace: Option<String>) -> Vec<Value> {
         let path = format!("{}?limit={GLANCED_MAX}", self.path(resource, namespace.as_deref()));
         match self.page(&path, resource).await {
@@ -174,7 +174,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Lists resources namespace by namespace, because all of them at once is refused.
+    /// Lists resources namespace by namespace after their cluster-wide lists were forbidden.
     async fn list_single(&self, refused: Vec<Outcome<'_>>, namespaces: &[String], listed: &mut Listed) {
         let (mut tried, mut given_up) = (0, Vec::new());
         for outcome in refused {
@@ -189,7 +189,7 @@ impl<'a> Reader<'a> {
             let single: Vec<Outcome<'_>> =
                 stream::iter(lists).buffer_unordered(LISTS_AT_ONCE).collect().await;
             if single.iter().all(|outcome| outcome.error.is_some() && outcome.objects.is_empty()) {
-                // Nowhere is one fact, not as many as there are namespaces.
+                // Report one failure instead of one per namespace.
                 listed.add(outcome);
             } else {
                 listed.extend(single);
@@ -201,7 +201,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Reads one list to its end, from the start again if it expires in between.
+    /// Reads one list completely, and restarts it if it expires.
     async fn list<'r>(&self, resource: &'r Resource, namespace: Option<String>) -> Outcome<'r> {
         let path = self.path(resource, namespace.as_deref());
         let (objects, revision) = (Vec::new(), String::new());
@@ -223,7 +223,7 @@ impl<'a> Reader<'a> {
                 Ok(revision) => (revision, None),
                 Err(error) => (String::new(), Some(error)),
             };
-            // The first page cannot expire; who says so means something else.
+            // The first page cannot expire, so a 410 for it means something else.
             let has_expired = outcome.error.as_ref().is_some_and(|error| error.has_code(410));
             if !has_expired || outcome.objects.is_empty() {
                 break;
@@ -234,13 +234,13 @@ impl<'a> Reader<'a> {
         outcome
     }
 
-    /// Reads a list as a stream, if that is wanted; what cannot be read so is asked for in pages.
+    /// Tries a streaming list if the stored form is requested. `None` means that the caller must paginate.
     async fn stream(&self, path: &str) -> Option<(Vec<Value>, String)> {
         if !self.options.stored_form || !self.streams.get() {
             return None;
         }
         let streamed = watch_list::read(self.client, path).await;
-        // Who lets one of them hang lets all hang.
+        // If one stream hangs, all of them would.
         self.streams.set(streamed.is_ok() && self.streams.get());
         streamed.ok().flatten()
     }
@@ -252,7 +252,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Asks for one page, unless it is known that nobody answers.
+    /// Requests one page, unless the server is already known not to respond.
     async fn page(&self, path: &str, resource: &Resource) -> Result<Value, ListError> {
         if let Some(error) = self.down.borrow().get(&resource.group) {
             return Err(error.clone());
@@ -311,7 +311,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Takes from objects what nobody may see.
+    /// Redacts objects as the options require.
     fn kept(&self, mut objects: Vec<Value>) -> Vec<Value> {
         for object in &mut objects {
             if self.options.releases {
@@ -340,7 +340,7 @@ impl<'a> Reader<'a> {
     }
 }
 
-/// Gives the objects of a page, each with what only the list says of it.
+/// Returns the items of a page, with the `apiVersion` and `kind` that list items lack.
 fn items(page: &Value, resource: &Resource) -> Vec<Value> {
     let (api_version, kind) = (Value::from(resource.api_version()), Value::from(&resource.kind));
     let item = |item: &Value| {
@@ -352,7 +352,7 @@ fn items(page: &Value, resource: &Resource) -> Vec<Value> {
     page["items"].items().iter().map(item).collect()
 }
 
-/// Gives the resources whose objects Ingresses name as their backends: these may be of any kind.
+/// Returns the resources that Ingresses use as backends, which may be of any kind.
 fn named<'d>(objects: &[Value], discovered: &'d Discovered) -> Vec<&'d Resource> {
     let mut kinds = BTreeSet::new();
     for ingress in objects.iter().filter(|object| object.kind() == "Ingress") {

@@ -1,4 +1,4 @@
-//! What is compressed or packed, opened in memory: gzip, tar and zip, in each other too. Nothing is ever written.
+//! Reads gzip, tar and zip archives, also nested ones, in memory. Nothing is written to disk.
 
 use flate2::read::{DeflateDecoder, MultiGzDecoder};
 use rawzip::{CompressionMethod, ZipArchive};
@@ -6,32 +6,31 @@ use std::cell::Cell;
 use std::io::{self, Read};
 use std::rc::Rc;
 
-/// Archives lie in each other no deeper than this; a `.tar.gz` is two.
+/// The nesting limit for archives. A `.tar.gz` counts as two levels.
 pub(super) const NESTED_MAX: usize = 8;
 
-/// This many times its size may a compressed file hold. Three thousand pods that are alike but for their names shrink to a
-/// 157th; zeros to a thousandth, which is as much as the format can do.
+/// The limit for the compression ratio. 3,000 pods that differ only in name reach 157:1; zeros reach 1,000:1,
+/// the maximum of the format.
 const EXPANSION_MAX: u64 = 400;
 
-/// So much may any compressed file hold, however small it is: 16 MiB.
+/// The size up to which the compression ratio is not limited: 16 MiB.
 const EXPANDED_BYTES_FREE: u64 = 16 << 20;
 
-/// How many bytes tell what a file is.
+/// How many leading bytes identify a file's format.
 pub(super) const HEAD_BYTES: usize = 4096;
 
-/// What a file is, by its content.
+/// The format of a file, detected from its content.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Form {
     Gzip,
     Tar,
     Zip,
-    /// Compressed in a way that is not read, with the command that opens it.
+    /// An unsupported compression format: its name, and the command that unpacks it.
     Closed(&'static str, &'static str),
-    /// Anything else.
     Plain,
 }
 
-/// What files that are compressed otherwise begin with, what that is called, and what opens it.
+/// The magic bytes, name and unpack command of each unsupported compression format.
 const CLOSED: [(&[u8], &str, &str); 6] = [
     (b"\xfd7zXZ\0", "xz", "xz -d"),
     (b"\x28\xb5\x2f\xfd", "zstd", "zstd -d"),
@@ -42,7 +41,7 @@ const CLOSED: [(&[u8], &str, &str); 6] = [
 ];
 
 impl Form {
-    /// Recognises a file by its first [`HEAD_BYTES`].
+    /// Detects the format from the first [`HEAD_BYTES`].
     pub(super) fn of(head: &[u8]) -> Self {
         if head.starts_with(b"\x1f\x8b\x08") {
             Self::Gzip
@@ -57,7 +56,7 @@ impl Form {
     }
 }
 
-/// Tells a tar's first header by its checksum, which the oldest tars have too.
+/// Recognises a tar header by its checksum, which even the oldest tar formats have.
 fn is_tar(head: &[u8]) -> bool {
     let Some(header) = head.get(..512) else { return false };
     let written = std::str::from_utf8(&header[148..156]).unwrap_or_default();
@@ -66,14 +65,14 @@ fn is_tar(head: &[u8]) -> bool {
     written == Ok(sum(&header[..148]) + 8 * u32::from(b' ') + sum(&header[156..]))
 }
 
-/// How much was read of compressed data, and how much came out of it: over all archives of one file.
+/// Counts compressed and decompressed bytes across all nested archives of one file.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Expansion {
     taken: Rc<Cell<u64>>,
     given: Rc<Cell<u64>>,
 }
 
-/// Counts what is read.
+/// Counts the bytes that are read.
 struct Counted<R>(R, Rc<Cell<u64>>);
 
 impl<R: Read> Read for Counted<R> {
@@ -84,7 +83,7 @@ impl<R: Read> Read for Counted<R> {
     }
 }
 
-/// Refuses to go on where little expands to very much.
+/// Fails when the compression ratio exceeds the limit.
 struct Bounded<R>(Counted<R>, Rc<Cell<u64>>);
 
 impl<R: Read> Read for Bounded<R> {
@@ -106,13 +105,13 @@ impl Expansion {
         Bounded(Counted(decoder, self.given.clone()), self.taken.clone())
     }
 
-    /// Opens a gzip stream, of several parts too.
+    /// Opens a gzip stream, which may have several members.
     pub(super) fn gunzip(&self, packed: impl Read) -> impl Read {
         self.bounded(packed, MultiGzDecoder::new)
     }
 }
 
-/// Gives each file of a tar to `visit`, with its name.
+/// Calls `visit` with the name and content of each file in a tar.
 pub(super) fn each_of_tar(
     packed: impl Read,
     mut visit: impl FnMut(&str, &mut dyn Read) -> io::Result<()>,
@@ -120,7 +119,7 @@ pub(super) fn each_of_tar(
     let mut archive = tar::Archive::new(packed);
     for entry in archive.entries()? {
         let mut entry = entry?;
-        // Links lead nowhere here, and of a sparse file only the holes are large.
+        // Skip links, which cannot be resolved here, and sparse files, whose holes may be huge.
         if entry.header().entry_type().is_file() {
             let name = String::from_utf8_lossy(&entry.path_bytes()).into_owned();
             visit(&name, &mut entry)?;
@@ -129,7 +128,7 @@ pub(super) fn each_of_tar(
     Ok(())
 }
 
-/// Gives each file of a zip to `visit`, with its name.
+/// Calls `visit` with the name and content of each file in a zip.
 pub(super) fn each_of_zip(
     packed: &[u8],
     expansion: &Expansion,
@@ -158,7 +157,7 @@ pub(super) fn each_of_zip(
     Ok(())
 }
 
-/// Says on the first read why there is nothing to read.
+/// A reader that fails with this message.
 struct Refusing(&'static str);
 
 impl Read for Refusing {

@@ -1,14 +1,15 @@
-//! Files that hold no objects, and what they are instead: people bring what they have at hand.
+//! Recognises files that contain no objects, such as `kubectl describe` output, so that the error can say
+//! what they are.
 
 use super::split::is_klog;
 
-/// So many lines tell what a text is.
+/// How many leading lines are examined.
 const LINES_LOOKED_AT: usize = 40;
 
-/// What would be read.
+/// The hint that names a supported format.
 const BETTER: &str = "what can be read is the output of kubectl get with -o yaml";
 
-/// What files of other programs begin with.
+/// The magic bytes of other file formats.
 const BEGINNINGS: [(&[u8], &str); 9] = [
     (b"%PDF", "a PDF document"),
     (b"\x89PNG", "a picture"),
@@ -21,7 +22,7 @@ const BEGINNINGS: [(&[u8], &str); 9] = [
     (b"SQLite format 3", "a database"),
 ];
 
-/// The name of the first file in what Office programs write, which are zips.
+/// The name of the first entry in office documents, which are zip files.
 const OFFICE: [&[u8]; 2] = [b"[Content_Types].xml", b"mimetype"];
 
 /// Recognises a file by its first bytes.
@@ -29,14 +30,14 @@ pub(super) fn of_bytes(head: &[u8]) -> Option<String> {
     let is_binary = head.contains(&0) || std::str::from_utf8(head).is_err();
     let known =
         BEGINNINGS.iter().find(|(begin, _)| head.starts_with(begin) && (is_binary || begin.len() > 2));
-    // The name stands behind 30 bytes of a zip's first header (APPNOTE.TXT, 4.3.7).
+    // The name follows the first 30 bytes of a zip's first header (APPNOTE.TXT, 4.3.7).
     let is_office =
         head.starts_with(b"PK") && OFFICE.iter().any(|name| head[30.min(head.len())..].starts_with(name));
     let what = known.map(|(_, what)| *what).or(is_office.then_some("an Office document"))?;
     Some(format!("this is {what}; {BETTER}"))
 }
 
-/// Recognises a text in which there was no object.
+/// Recognises a text that contained no object.
 pub(super) fn of_text(text: &str) -> Option<String> {
     let lines: Vec<&str> =
         text.lines().map(str::trim_end).filter(|line| !line.is_empty()).take(LINES_LOOKED_AT).collect();
@@ -65,13 +66,13 @@ pub(super) fn of_text(text: &str) -> Option<String> {
     Some(format!("this is {what}; {BETTER}"))
 }
 
-/// Tells a line such as `Namespace:    shop`.
+/// Recognises a line of `kubectl describe`, such as `Namespace:    shop`.
 fn is_described(line: &str) -> bool {
     let fields = ["Name", "Namespace", "Labels", "Annotations", "Selector", "CreationTimestamp"];
     line.split_once(':').is_some_and(|(name, value)| fields.contains(&name) && value.starts_with("  "))
 }
 
-/// Tells a line such as `NAMESPACE   NAME   READY`.
+/// Recognises a table header, such as `NAMESPACE   NAME   READY`.
 fn is_header(line: &str) -> bool {
     let is_title =
         |letter: char| letter.is_ascii_uppercase() || matches!(letter, ' ' | '-' | '(' | ')' | '%');
@@ -94,7 +95,7 @@ fn is_refusal(line: &str) -> bool {
         .any(|said| line.starts_with(said))
 }
 
-/// Tells a line such as `pod/web-0`, as `-o name` writes it.
+/// Recognises a line of `-o name`, such as `pod/web-0`.
 fn is_name(line: &str) -> bool {
     line.split_once('/')
         .is_some_and(|(kind, name)| !name.contains(['/', ' ', ':']) && !kind.contains([' ', ':']))

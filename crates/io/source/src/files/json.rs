@@ -1,4 +1,4 @@
-//! JSON files: one document, an array, or several documents one after the other.
+//! JSON files: one document, an array, or concatenated documents.
 
 use super::large;
 use crate::gather::{Document, Fault, File};
@@ -8,7 +8,7 @@ use serde::de::value::MapAccessDeserializer;
 use serde::de::{DeserializeSeed, Deserializer, Error, IgnoredAny, MapAccess, SeqAccess, Visitor};
 use std::fmt;
 
-/// Tells whether a text looks like JSON rather than like YAML in flow style or a template.
+/// Returns whether a text looks like JSON rather than flow-style YAML or a template.
 pub(super) fn is_likely(text: &str) -> bool {
     let mut letters = text.bytes().filter(|byte| !byte.is_ascii_whitespace());
     match (letters.next(), letters.next()) {
@@ -18,14 +18,14 @@ pub(super) fn is_likely(text: &str) -> bool {
     }
 }
 
-/// Tells whether a text begins with a whole JSON document.
+/// Returns whether a text starts with a complete JSON document.
 pub(super) fn begins_well(text: &str) -> bool {
     let mut reader = reader(text.as_bytes());
     IgnoredAny::deserialize(&mut reader).is_ok()
 }
 
-/// Reads all documents of a text that stands behind so many lines. Of a broken List, the items before the fault; after a broken document, reading goes on at the
-/// next line that begins one.
+/// Reads all documents of a text that starts after `lines_before` lines. The items of a List before a syntax
+/// error are kept. After an error, reading resumes at the next line that starts a document.
 pub(super) fn read(text: &str, lines_before: usize, file: &mut File<'_>) {
     let text = text.as_bytes();
     let mut place = Place { text, at: 0, lines_before };
@@ -57,12 +57,12 @@ pub(super) fn read(text: &str, lines_before: usize, file: &mut File<'_>) {
 
 pub(super) fn reader(text: &[u8]) -> serde_json::Deserializer<serde_json::de::SliceRead<'_>> {
     let mut reader = serde_json::Deserializer::from_slice(text);
-    // Each tree counts its own depth; this reader's limit would stop at 128 as well, but with another message.
+    // `Value` checks its own depth. The parser's limit is also 128, but has a different message.
     reader.disable_recursion_limit();
     reader
 }
 
-/// A place between two documents of a text.
+/// A position between two documents.
 struct Place<'a> {
     text: &'a [u8],
     at: usize,
@@ -70,9 +70,9 @@ struct Place<'a> {
 }
 
 impl Place<'_> {
-    /// Goes to where the next document begins; false at the end.
+    /// Advances to the next document. Returns false at the end.
     fn skip_blank(&mut self) -> bool {
-        // 0x1e stands before each record of a JSON text sequence (RFC 7464).
+        // 0x1e precedes each record of a JSON text sequence (RFC 7464).
         let blank = |byte: &&u8| byte.is_ascii_whitespace() || **byte == 0x1e;
         let length = self.text[self.at..].iter().take_while(blank).count();
         self.advance(length);
@@ -96,7 +96,8 @@ impl Place<'_> {
         Fault { line: self.lines_before + error.line(), column: column_before + error.column(), message }
     }
 
-    /// Goes to the next line, from the one with the fault on, that begins a document; false if there is none.
+    /// Advances to the first line from `fault_line` on that starts a document. Returns false if there is
+    /// none.
     fn resume(&mut self, fault_line: usize) -> bool {
         let mut begins_document = false;
         let mut rest = self.text[self.at..].split_inclusive(|byte| *byte == b'\n');
@@ -114,7 +115,7 @@ impl Place<'_> {
     }
 }
 
-/// What was read of a document, also where it breaks off.
+/// The part of a document that has been parsed, which survives a syntax error.
 #[derive(Default)]
 struct Found {
     pairs: Vec<(Key, Value)>,
@@ -145,7 +146,7 @@ impl Found {
     }
 }
 
-/// Gives whole numbers as integers: programs that know no others write `1.0`, which in YAML is 1 as well.
+/// Converts whole floats to integers. Some tools write `1.0` for 1, and YAML treats both as equal.
 pub(super) fn with_integers(value: Value) -> Value {
     if has_whole_float(&value) { integers_of(&value) } else { value }
 }
@@ -154,7 +155,7 @@ fn is_whole(number: f64) -> bool {
     number.fract() == 0.0 && number.abs() < 1e15
 }
 
-/// Nearly always nothing has one, so that nothing is copied.
+/// Almost always false, which avoids a copy.
 fn has_whole_float(value: &Value) -> bool {
     match value {
         Value::Float(number) => is_whole(*number),
@@ -175,7 +176,7 @@ fn integers_of(value: &Value) -> Value {
     }
 }
 
-/// Reads a map into what was found, its items one by one.
+/// Deserializes a map into a [`PartialDocument`], one item at a time.
 struct Whole<'a>(&'a mut Found);
 
 impl<'de> Visitor<'de> for Whole<'_> {
@@ -189,7 +190,7 @@ impl<'de> Visitor<'de> for Whole<'_> {
         while let Some(key) = map.next_key::<String>()? {
             if key == "items" {
                 let mut items = Vec::new();
-                // What was read before a fault is kept, so the items live outside.
+                // The items live outside the seed, so that they survive a syntax error.
                 let read = map.next_value_seed(ListOrNot(&mut items));
                 match read {
                     Ok(None) => self.0.items = Some(items),
@@ -207,7 +208,7 @@ impl<'de> Visitor<'de> for Whole<'_> {
     }
 }
 
-/// Reads the elements of a list.
+/// Deserializes the elements of a list.
 struct Items<'a>(&'a mut Vec<Value>);
 
 impl<'de> DeserializeSeed<'de> for Items<'_> {
@@ -233,7 +234,8 @@ impl<'de> Visitor<'de> for Items<'_> {
     }
 }
 
-/// Reads the elements of a list; what is no list is given back. Null is a list of nothing, as Go writes it.
+/// Deserializes the elements of a list, or returns a value that is not a list. Null is an empty list, as Go
+/// writes it.
 struct ListOrNot<'a>(&'a mut Vec<Value>);
 
 impl<'de> DeserializeSeed<'de> for ListOrNot<'_> {

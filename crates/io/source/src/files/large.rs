@@ -1,4 +1,4 @@
-//! Large Lists: their items are found first and then read on all cores.
+//! Large JSON Lists: the items are located first and then parsed in parallel.
 
 use super::json::{reader, with_integers};
 use crate::parallel::by_parts;
@@ -8,11 +8,11 @@ use serde::Deserialize;
 use serde::de::IgnoredAny;
 use std::ops::Range;
 
-/// Texts from this size on are worth it.
+/// The size from which parallel parsing pays off.
 const LARGE: usize = 4 << 20;
 
-/// Reads the List that a text begins with, and gives its length; nothing where it is small, no List, or has a fault: who
-/// reads it item by item can say what is wrong.
+/// Parses the List at the start of a text and returns it with its length. Returns `None` if it is small, not
+/// a List, or malformed; the sequential parser then reports any error.
 pub(super) fn read(text: &[u8], line: usize) -> Option<(Document, usize)> {
     if text.len() < LARGE {
         return None;
@@ -20,7 +20,7 @@ pub(super) fn read(text: &[u8], line: usize) -> Option<(Document, usize)> {
     let mut cursor = Cursor { text, at: 0 };
     let (pairs, mut places) = cursor.outline()?;
     let items = by_parts(&mut places, |part| {
-        // Pods of one workload are alike but for a few fields.
+        // The pods of one workload share most of their fields.
         let mut pool = Pool::default();
         let mut read = |place: &Range<usize>| pool.read(&mut reader(&text[place.clone()])).map(with_integers);
         part.iter().map(|place| read(place).ok()).collect::<Option<Vec<Value>>>()
@@ -31,17 +31,16 @@ pub(super) fn read(text: &[u8], line: usize) -> Option<(Document, usize)> {
     Some((Document { head, items: Some(items), line }, cursor.at))
 }
 
-/// The fields of a List beside its items, and where each item stands.
+/// The fields of a List other than `items`, and the byte range of each item.
 type Outline = (Vec<(Key, Value)>, Vec<Range<usize>>);
 
-/// A place in a JSON text.
 struct Cursor<'a> {
     text: &'a [u8],
     at: usize,
 }
 
 impl<'a> Cursor<'a> {
-    /// Goes through an object with a list `items`.
+    /// Scans an object that has a list `items`.
     fn outline(&mut self) -> Option<Outline> {
         let (mut pairs, mut items) = (Vec::new(), None);
         (self.next()? == b'{').then_some(())?;
@@ -76,7 +75,7 @@ impl<'a> Cursor<'a> {
         }
     }
 
-    /// Takes the next byte that is no blank.
+    /// Consumes the next byte that is not whitespace.
     fn next(&mut self) -> Option<u8> {
         let blank = self.text[self.at..].iter().take_while(|byte| byte.is_ascii_whitespace()).count();
         let byte = *self.text.get(self.at + blank)?;
@@ -84,7 +83,7 @@ impl<'a> Cursor<'a> {
         Some(byte)
     }
 
-    /// Takes the next value.
+    /// Consumes the next value.
     fn value<T: Deserialize<'a>>(&mut self) -> Option<T> {
         let mut values = reader(&self.text[self.at..]).into_iter::<T>();
         let value = values.next()?.ok()?;
@@ -100,7 +99,7 @@ mod tests {
     use crate::files::read_stream;
     use object::{ObjectExt, value};
 
-    /// Writes a List of so many ConfigMaps, each larger than a kilobyte.
+    /// Returns a List of `count` ConfigMaps, each larger than a kilobyte.
     fn list(count: usize, between: &str) -> String {
         let text = "x".repeat(1 << 10);
         let item = |number| {

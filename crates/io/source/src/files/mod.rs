@@ -1,4 +1,5 @@
-//! Files, folders, archives and streams of manifests and of what `kubectl get -o json|yaml` writes.
+//! Reads manifests and the output of `kubectl get -o json|yaml` from files, directories, archives and
+//! streams.
 
 mod archive;
 mod split;
@@ -21,61 +22,51 @@ use reader::{read_all, read_one};
 use std::io::Read;
 use std::path::{Path, PathBuf};
 
-/// The largest file or stream that is read: 2 GiB.
+/// The size limit for one file or stream: 2 GiB.
 pub const FILE_BYTES_MAX: u64 = 2 << 30;
 
-/// The most that all files of a folder may hold together: 8 GiB.
+/// The size limit for all files together: 8 GiB.
 pub const TOTAL_BYTES_MAX: u64 = 8 << 30;
 
-/// The most files a folder may hold.
+/// The limit for the number of files in a directory.
 pub const FILES_MAX: usize = 1_000_000;
 
-/// How a stream is called in what is said about it.
+/// The name of a stream in messages.
 const STREAM: &str = "stdin";
 
-/// The path that stands for the standard input.
+/// The path that means stdin.
 const STDIN: &str = "-";
 
-/// Is told how far the work is.
 type Report<'a> = Option<&'a dyn Fn(&Progress)>;
 
-/// Reads one path as [`read_paths`] does.
-///
-/// # Errors
-/// See [`read_paths`].
+/// Reads one path, like [`read_paths`].
 pub fn read_path(path: &Path, options: &Options<'_>) -> Result<Loaded, SourceError> {
     read_paths(&[path.to_owned()], options)
 }
 
-/// Reads files, folders with all folders in them, gzip, tar and zip archives of both, and for `-` the standard input, into
-/// one view.
+/// Reads files, directories (recursively), gzip, tar and zip archives, and stdin (`-`) into one view.
 ///
-/// Files may hold single objects, Lists, several documents, arrays. A file named by itself is read whatever its name; of
-/// folders and archives `.json`, `.yaml` and `.yml` files are, archives by their content, and files without a known name
-/// that begin as a manifest. Hidden files and folders are left out, symbolic links are followed.
+/// A file may contain single objects, Lists, several documents or arrays. A file that is named explicitly is
+/// always read. In directories and archives, only these are read: `.json`, `.yaml` and `.yml` files, archives
+/// (detected by content), and files without a known extension that start like a manifest. Hidden files and
+/// directories are skipped, and symbolic links are followed.
 ///
 /// # Errors
-/// When a path does not exist, all hold nothing, or one is too large. What is wrong with a part of it is in
-/// [`Loaded::troubles`].
+/// If a path does not exist, no path contains anything, or a limit is exceeded. Problems with part of the
+/// input are in [`Loaded::troubles`].
 pub fn read_paths(paths: &[PathBuf], options: &Options<'_>) -> Result<Loaded, SourceError> {
     let batch = read_all(paths, options.progress)?;
     let origin = Origin::Manifests { path: names(paths), files: batch.files() };
     gather(batch, origin, options)
 }
 
-/// Reads the same as [`read_paths`] for who needs the objects themselves: in their order, unchanged, with their secrets,
-/// each with the place where it stands.
-///
-/// # Errors
-/// See [`read_paths`].
+/// Reads the same input as [`read_paths`], but returns the objects themselves: in order, unmodified, with
+/// Secret values, and each with its location.
 pub fn read_objects(paths: &[PathBuf], progress: Report<'_>) -> Result<Objects, SourceError> {
     Ok(objects(read_all(paths, progress)?))
 }
 
-/// Reads a stream of one or more documents, JSON or YAML.
-///
-/// # Errors
-/// When the stream cannot be read, holds nothing, or is too large.
+/// Reads a stream of JSON or YAML documents.
 pub fn read_stream(stream: impl Read, options: &Options<'_>) -> Result<Loaded, SourceError> {
     let batch = read_one(stream)?;
     let origin = Origin::Manifests { path: STREAM.to_owned(), files: batch.files() };

@@ -1,4 +1,4 @@
-//! From a path or a stream to the batch: archives are opened, texts taken apart, what holds no objects is named.
+//! Reads paths and streams into a [`Batch`]: opens archives, splits texts, and reports files without objects.
 
 use super::archive::{self, Expansion, Form};
 use super::names::{Named, called, listed, names};
@@ -13,7 +13,6 @@ use object::Value;
 use std::io::{self, ErrorKind, Read};
 use std::path::{Path, PathBuf};
 
-/// Reads all that some paths name.
 pub(super) fn read_all(paths: &[PathBuf], progress: Report<'_>) -> Result<Batch, SourceError> {
     let paths: Vec<PathBuf> = paths.iter().flat_map(|path| listed(path)).collect();
     let mut reader = Reader { progress, ..Reader::default() };
@@ -27,22 +26,20 @@ pub(super) fn read_all(paths: &[PathBuf], progress: Report<'_>) -> Result<Batch,
     reader.finish(&paths)
 }
 
-/// Reads a stream.
 pub(super) fn read_one(stream: impl Read) -> Result<Batch, SourceError> {
     let mut reader = Reader::default();
     reader.stream(stream)?;
     reader.finish(&[STDIN.into()])
 }
 
-/// Reads files into a batch.
 #[derive(Default)]
 struct Reader<'a> {
     batch: Batch,
     unrendered: Unrendered,
     progress: Report<'a>,
-    /// The bytes of all manifests so far.
+    /// The total size of the manifests so far.
     bytes: u64,
-    /// The files of all archives so far.
+    /// The number of archive entries so far.
     packed_files: usize,
 }
 
@@ -65,7 +62,7 @@ impl Reader<'_> {
     }
 
     fn stream(&mut self, mut stream: impl Read) -> Result<(), SourceError> {
-        // A stream that cannot be read is no file with something wrong in it.
+        // An unreadable stream is an error of the source, not a problem in one file.
         let mut head = Vec::new();
         let read = stream.by_ref().take(archive::HEAD_BYTES as u64).read_to_end(&mut head);
         read.map_err(|reason| SourceError::Unreadable { path: STREAM.into(), reason })?;
@@ -98,17 +95,18 @@ impl Reader<'_> {
         Ok(())
     }
 
-    /// Reads a file that is in no archive; whatever is wrong with it ends there.
+    /// Reads a file that is not inside an archive. Any error is recorded and ends only this file.
     fn top(&mut self, named: &Named, file: &mut dyn Read) {
         if let Err(error) = self.file(named, file, &Expansion::default(), archive::NESTED_MAX) {
             self.trouble(named, error.to_string());
         }
     }
 
-    /// Reads a file, or what an archive holds.
+    /// Reads a file or an archive entry.
     ///
     /// # Errors
-    /// When it is beyond a limit, which ends the reading of all archives around it. What else is wrong is in the batch.
+    /// If a limit is exceeded, which also aborts the enclosing archives. Other problems are recorded in the
+    /// batch.
     fn file(
         &mut self,
         named: &Named,
@@ -164,7 +162,7 @@ impl Reader<'_> {
         if form == Form::Gzip {
             return self.file(&named.unpacked(), &mut expansion.gunzip(packed), expansion, depth);
         }
-        // A zip's directory stands at its end, so it is read whole.
+        // The central directory is at the end of a zip, so the whole file is needed.
         let (bytes, error) = if form == Form::Zip { self.bytes(packed) } else { (Vec::new(), None) };
         if let Some(error) = error {
             return Err(error);
@@ -190,7 +188,7 @@ impl Reader<'_> {
         }
     }
 
-    /// Reads what a copy says of itself.
+    /// Reads the metadata file of a cluster copy.
     fn record(&mut self, archive: &Named, file: &mut dyn Read) {
         let mut text = String::new();
         let read = file.take(RECORD_BYTES_MAX).read_to_string(&mut text).map_err(|error| error.to_string());
@@ -200,7 +198,7 @@ impl Reader<'_> {
         }
     }
 
-    /// Gives the bytes of a file, also those before an error.
+    /// Returns the bytes of a file up to any read error, and that error.
     fn bytes(&mut self, file: &mut dyn Read) -> (Vec<u8>, Option<io::Error>) {
         let mut bytes = Vec::new();
         let read = file.take(FILE_BYTES_MAX + 1).read_to_end(&mut bytes);
@@ -214,7 +212,7 @@ impl Reader<'_> {
         (bytes, read.err())
     }
 
-    /// Reads the objects of a text.
+    /// Parses the objects in a text.
     fn text(&mut self, named: &Named, bytes: Vec<u8>) {
         let Text { text, damaged_line } = text::decode(bytes);
         let troubles = self.batch.troubles.len();
@@ -234,7 +232,7 @@ impl Reader<'_> {
             if nodes_left.is_none() {
                 break;
             }
-            // YAML contains JSON, but its reader is slower and gives up a whole document where the other saves its items.
+            // The YAML parser also accepts JSON, but it is slower and loses a whole List on a syntax error.
             let is_json = json::is_likely(document)
                 && (extension == "json" || json::begins_well(document) || !yaml::is_well_formed(document));
             if is_json {
@@ -244,7 +242,7 @@ impl Reader<'_> {
             }
         }
         if text.trim() == "null" {
-            // As Go writes a list of nothing.
+            // Go writes an empty slice as `null`.
             file.add(Document::whole(Value::Null, 1));
         }
         if named.is_among
@@ -272,7 +270,7 @@ impl Reader<'_> {
         }
     }
 
-    /// Names what is wrong with a file; a limit is handed on.
+    /// Records a read error, or propagates it if a limit was exceeded.
     fn failed(&mut self, named: &Named, error: io::Error) -> io::Result<()> {
         match error.kind() {
             ErrorKind::QuotaExceeded => return Err(error),
@@ -297,8 +295,8 @@ impl Reader<'_> {
     }
 }
 
-/// Tells a file of a Velero backup that repeats others, or holds no object: each object lies in
-/// `resources/RESOURCE/cluster|namespaces/…`, and again below the version that was preferred.
+/// Returns whether a file of a Velero backup is a duplicate or contains no object. Velero stores each object
+/// in `resources/RESOURCE/cluster|namespaces/…`, and again below its preferred version.
 fn is_said_elsewhere(entry: &str) -> bool {
     let mut parts = entry.trim_start_matches("./").split('/');
     match (parts.next(), parts.next(), parts.next()) {

@@ -1,8 +1,8 @@
-//! What stands around objects in a text: prompts, fences, logs, warnings, words; and where one object ends and the next
-//! begins without a line `---` between them.
+//! Splits a text into documents, even without `---` between them, and blanks out the noise around them: shell
+//! prompts, Markdown fences, logs, warnings and prose.
 //!
-//! Only lines that begin at the left edge are looked at. In a whole document such a line is a key, an item, a bracket, a
-//! comment or a marker (YAML 1.2.2, §8.2), so that any other is no part of it.
+//! Only unindented lines are classified. In a valid document such a line is a key, a list item, a bracket, a
+//! comment or a marker (YAML 1.2.2, §8.2), so any other line is noise.
 
 use std::borrow::Cow;
 use std::fmt;
@@ -12,14 +12,14 @@ use std::ops::Range;
 const LOG_BEGINS: &str = "==== START logs for container ";
 const LOG_ENDS: &str = "==== END logs for container ";
 
-/// So many letters of what kubectl said are repeated.
+/// How many characters of a kubectl message are quoted.
 const SAYS_MAX: usize = 200;
 
-/// How what kubectl says on the standard error begins, and klog's lines, which `2>&1` writes into the same file.
+/// Prefixes of kubectl's and klog's stderr lines, which `2>&1` mixes into the output.
 const SAID: [&str; 5] =
     ["Warning: ", "Error from server", "error: ", "No resources found", "Unable to connect"];
 
-/// Fields that stand before `apiVersion` in what kubectl writes, which sorts them, with the kinds that have them.
+/// Fields that kubectl's sorted output puts before `apiVersion`, with the kinds that have them.
 const EARLY: [(&str, &str); 5] = [
     ("action", "Event"),
     ("addressType", "EndpointSlice"),
@@ -28,28 +28,26 @@ const EARLY: [(&str, &str); 5] = [
     ("allowedTopologies", "StorageClass"),
 ];
 
-/// A text of objects.
+/// A text that has been split into documents.
 #[derive(Debug)]
 pub(super) struct Cleared<'a> {
-    /// The text, with empty lines for what belongs to no object.
+    /// The text with its noise blanked out.
     pub text: Cow<'a, str>,
-    /// Where documents begin, the first at 0.
+    /// The offsets of the documents. The first is 0.
     pub starts: Vec<usize>,
-    /// What was taken out.
     pub left_out: Option<LeftOut>,
 }
 
-/// Lines that belong to no object.
+/// A summary of the lines that belong to no object.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct LeftOut {
     lines: usize,
-    /// The number of the first, from 1.
+    /// The number of the first such line, from 1.
     line: usize,
-    /// What kubectl said in one of them. Others may be anything, secrets included, and are not repeated.
+    /// A kubectl message among them. Other lines may contain secrets and are never quoted.
     said: Option<String>,
 }
 
-/// Finds the documents of a text.
 pub(super) fn clear(text: &str) -> Cleared<'_> {
     let mut scan = Scan { starts: vec![0], is_preamble: true, ..Scan::default() };
     let mut at = 0;
@@ -63,24 +61,23 @@ pub(super) fn clear(text: &str) -> Cleared<'_> {
     Cleared { text: without(text, &scan.foreign), starts: scan.starts, left_out }
 }
 
-/// What a line at the left edge is.
+/// The classification of an unindented line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Edge<'a> {
-    /// A field of an object, with its name.
+    /// A top-level field, with its name.
     Field(&'a str),
-    /// What begins a JSON document, or YAML in the same style.
+    /// The start of a JSON or flow-style YAML document.
     Open,
     /// `---`.
     Document,
-    /// What may stand before a document's `---`.
+    /// A comment or directive, which may precede `---`.
     Preamble,
-    /// Anything else that may be a part of a document.
+    /// Any other line that may belong to a document.
     Part,
-    /// A line after which something new begins: a fence, a command with its prompt.
+    /// A line that ends a document: a Markdown fence, or a shell prompt with a command.
     Border,
-    /// What a program said.
+    /// A line of kubectl's stderr.
     Said,
-    /// Words.
     Words,
 }
 
@@ -90,11 +87,11 @@ fn edge(line: &str) -> Edge<'_> {
         [b'-', b'-', b'-'] | [b'-', b'-', b'-', b' ' | b'\t', ..] => Edge::Document,
         [b'#' | b'%', ..] => Edge::Preamble,
         [b'`', b'`', b'`', ..] | [b'~', b'~', b'~', ..] => Edge::Border,
-        // A line of a template, which is no JSON.
+        // A template expression, not JSON.
         [b'{', b'{', ..] => Edge::Part,
         [b'{', ..] => Edge::Open,
         [b'[', ..] if !is_prompt(line) => Edge::Open,
-        // A document in the quotes of a shell.
+        // A document in shell quotes.
         [b'"' | b'\'', b'{' | b'[', ..] => Edge::Open,
         [b'-'] | [b'-', b' ' | b'\t', ..] | [b'.', b'.', b'.', ..] | [b'<', b'<', b':', ..] => Edge::Part,
         [b'}' | b']' | b',' | b'?' | b'!' | b'&' | b'*' | b'|', ..] => Edge::Part,
@@ -108,7 +105,7 @@ fn edge(line: &str) -> Edge<'_> {
     }
 }
 
-/// Gives the name of a field.
+/// Returns the field name if the line starts with one.
 fn field(line: &str) -> Option<&str> {
     let (name, rest) = line.split_once(':')?;
     let name = name.trim_end().trim_matches(['"', '\'']);
@@ -116,14 +113,15 @@ fn field(line: &str) -> Option<&str> {
     (ends && is_name(name)).then_some(name)
 }
 
-/// Tells what may be a field of an object of Kubernetes, all of which begin with a small letter. Where its colon was
-/// forgotten, that is an error and no reason to leave out what follows.
+/// Returns whether this may be a field name; in Kubernetes objects they start in lower case. A missing colon
+/// is then a syntax error, not a reason to drop the following lines.
 fn is_name(text: &str) -> bool {
     let is_part = |letter: char| letter.is_ascii_alphanumeric() || matches!(letter, '_' | '-' | '.' | '/');
     text.starts_with(|first: char| first.is_ascii_lowercase()) && text.chars().all(is_part)
 }
 
-/// Tells a command behind a prompt: `$ kubectl get pods`, `PS C:\> oc get pods`, `[me@ship ~]$ kubectl …`.
+/// Recognises a shell prompt with a command: `$ kubectl get pods`, `PS C:\> oc get pods`, `[me@ship ~]$
+/// kubectl …`.
 fn is_prompt(line: &str) -> bool {
     const COMMANDS: [&str; 8] = ["kubectl", "oc", "k", "cat", "minikube", "microk8s", "k3s", "sudo"];
     let Some((prompt, command)) = line.split_once(['$', '#', '%', '>', '❯', '➜']) else { return false };
@@ -133,24 +131,24 @@ fn is_prompt(line: &str) -> bool {
     !prompt.contains(['{', '"', '\'', ',']) && command.len() > word.len() && COMMANDS.contains(&word)
 }
 
-/// Tells what kubectl says on the standard error.
+/// Recognises a line of kubectl's stderr.
 fn is_said(line: &str) -> bool {
     SAID.iter().any(|begin| line.starts_with(begin)) || is_klog(line)
 }
 
-/// Tells a line of Kubernetes's logging library: `W0131 09:30:00.000000   12 warnings.go:70] …`.
+/// Recognises a klog line: `W0131 09:30:00.000000   12 warnings.go:70] …`.
 pub(super) fn is_klog(line: &str) -> bool {
     let bytes = line.as_bytes();
     matches!(bytes, [b'I' | b'W' | b'E' | b'F', date @ ..] if date.len() > 5 && date[..4].iter().all(u8::is_ascii_digit) && date[4] == b' ')
 }
 
-/// Tells whether an indented line begins an object, as in a message with its code set in.
+/// Returns whether an indented line starts an object, as in a quoted chat message.
 pub(super) fn begins_object(line: &str) -> bool {
     let line = line.trim_start().trim_start_matches("- ");
     ["apiVersion:", "kind:", "items:", "{", "[{", "---"].iter().any(|begin| line.starts_with(begin))
 }
 
-/// Tells whether a text begins as a manifest, behind comments and markers.
+/// Returns whether a text starts like a manifest, ignoring comments and markers.
 pub(super) fn begins_as_manifest(text: &str) -> bool {
     let mut lines = text.lines().filter(|line| !line.trim().is_empty() && !line.starts_with(['#', '%', '-']));
     let first = lines.next().unwrap_or_default();
@@ -163,15 +161,15 @@ struct Scan<'a> {
     starts: Vec<usize>,
     /// Lines that belong to no object.
     foreign: Vec<Range<usize>>,
-    /// Lines of which that is not sure yet: what follows them tells.
+    /// Lines that may be noise, depending on what follows them.
     doubtful: Vec<Range<usize>>,
-    /// The fields of the object so far, each with its place.
+    /// The fields of the current object, with their offsets.
     fields: Vec<(&'a str, usize)>,
     kind: &'a str,
-    /// Whether nothing but comments and directives came since the last document began.
+    /// Whether the current document has only comments and directives so far.
     is_preamble: bool,
     is_log: bool,
-    /// Whether the document began by a bracket, and whether the last line ended in one that closes.
+    /// Whether the document starts with a bracket, and whether the last line ends with a closing one.
     is_flow: bool,
     is_closed: bool,
 }
@@ -179,7 +177,7 @@ struct Scan<'a> {
 impl<'a> Scan<'a> {
     fn line(&mut self, line: &'a str, place: Range<usize>) {
         if self.is_log || line.starts_with(LOG_BEGINS) {
-            // A log need not end in a line end, so its end may stand behind its last words.
+            // A log need not end with a newline, so the end marker may be in the middle of a line.
             self.is_log = !line.contains(LOG_ENDS);
             self.settle(true);
             self.foreign.push(place);
@@ -224,7 +222,7 @@ impl<'a> Scan<'a> {
         }
     }
 
-    /// Goes on with a line that belongs to an object, and decides on doubtful lines before it.
+    /// Handles a line of an object, and classifies the undecided lines before it.
     fn content(&mut self, line: &str, are_foreign: bool) {
         self.settle(are_foreign);
         self.is_preamble = false;
@@ -247,8 +245,8 @@ impl<'a> Scan<'a> {
         }
     }
 
-    /// Takes the last fields from the object if they belong to the next one: those that the object has already, and those
-    /// that its kind has not.
+    /// Removes the trailing fields that belong to the next object: duplicates, and fields that this kind does
+    /// not have.
     fn take_early(&mut self) -> Vec<(&'a str, usize)> {
         let is_own = |at: &usize| {
             let name = self.fields[*at].0;
@@ -260,7 +258,7 @@ impl<'a> Scan<'a> {
         self.fields.split_off(own)
     }
 
-    /// Begins a document; what words stand before it belong to none.
+    /// Starts a document. Prose before it is noise.
     fn begin(&mut self, at: usize) {
         self.settle(true);
         if self.starts.last() != Some(&at) {
@@ -271,7 +269,8 @@ impl<'a> Scan<'a> {
         (self.is_preamble, self.is_flow) = (true, false);
     }
 
-    /// Decides on doubtful lines: those within an object stay, so that its error names them.
+    /// Classifies the undecided lines. Those inside an object are kept, so that its parse error points to
+    /// them.
     fn settle(&mut self, are_foreign: bool) {
         if are_foreign {
             self.foreign.append(&mut self.doubtful);
@@ -280,7 +279,7 @@ impl<'a> Scan<'a> {
     }
 }
 
-/// Empties lines.
+/// Blanks out lines.
 fn without<'a>(text: &'a str, lines: &[Range<usize>]) -> Cow<'a, str> {
     if lines.is_empty() {
         return Cow::Borrowed(text);
@@ -288,7 +287,7 @@ fn without<'a>(text: &'a str, lines: &[Range<usize>]) -> Cow<'a, str> {
     let (mut rest, mut at) = (String::with_capacity(text.len()), 0);
     for line in lines {
         rest.push_str(&text[at..line.start]);
-        // Places stay as they are, so that what is said of the rest is right.
+        // Offsets are preserved, so that errors in the remaining text have the right position.
         rest.extend(text[line.clone()].bytes().map(|byte| if byte == b'\n' { '\n' } else { ' ' }));
         at = line.end;
     }
@@ -297,7 +296,7 @@ fn without<'a>(text: &'a str, lines: &[Range<usize>]) -> Cow<'a, str> {
 }
 
 impl Cleared<'_> {
-    /// Gives the documents, each with the number of lines before it.
+    /// Returns the documents, each with the number of lines before it.
     pub(super) fn documents(&self) -> impl Iterator<Item = (&str, usize)> {
         let ends = self.starts.iter().skip(1).copied().chain([self.text.len()]);
         let mut lines = 0;

@@ -1,4 +1,4 @@
-//! From bytes to text: what Windows, shells and terminals make of a text is undone.
+//! Decodes manifests, and undoes the damage done by terminals, chat programs and web pages.
 
 use super::split::begins_object;
 use memchr::{memchr, memchr_iter};
@@ -24,7 +24,7 @@ pub fn read_text(bytes: Vec<u8>) -> Result<String, String> {
     damaged_line.map(damaged).map_or(Ok(text), Err)
 }
 
-/// Reads a text that people and tools have passed on, and undoes what they made of it.
+/// Decodes a text that may have been copied and pasted, and cleans it up.
 pub(super) fn decode(bytes: Vec<u8>) -> Text {
     let Text { text, damaged_line } = unicode(bytes);
     Text { text: without_marks(without_colours(with_newlines(text))), damaged_line }
@@ -72,7 +72,7 @@ fn utf32(bytes: &[u8], read: fn([u8; 4]) -> u32) -> String {
     units.map(|unit| char::from_u32(unit).unwrap_or(char::REPLACEMENT_CHARACTER)).collect()
 }
 
-/// Ends lines by a line feed where they end by a carriage return alone.
+/// Converts line endings that are a lone carriage return.
 fn with_newlines(text: String) -> String {
     let bytes = text.as_bytes();
     if memchr(b'\r', bytes).is_some() && memchr(b'\n', bytes).is_none() {
@@ -82,8 +82,8 @@ fn with_newlines(text: String) -> String {
     }
 }
 
-/// Leaves out the escape sequences by which `jq -C` and others colour what they print, and shells tell terminals what to do
-/// (ECMA-48, §5.4: parameters, and one letter at the end).
+/// Strips terminal escape sequences, such as the colours of `jq -C` (ECMA-48, §5.4: parameters and a final
+/// character).
 fn without_colours(text: String) -> String {
     if memchr(0x1b, text.as_bytes()).is_none() {
         return text;
@@ -98,8 +98,8 @@ fn without_colours(text: String) -> String {
     plain
 }
 
-/// Undoes what copying from messages and web pages leaves: quoting marks before the lines (`> apiVersion: v1`), and
-/// no-break spaces where YAML has spaces.
+/// Strips what copying from messages and web pages adds: quote markers (`> apiVersion: v1`), and no-break
+/// spaces where YAML needs spaces.
 fn without_marks(text: String) -> String {
     let is_quoted = text.lines().any(|line| line.strip_prefix('>').is_some_and(begins_object));
     let has_spaces = memchr::memmem::find(text.as_bytes(), NO_BREAK_SPACE.as_bytes()).is_some();
@@ -114,7 +114,7 @@ fn without_marks(text: String) -> String {
         };
         let end = line.find(|letter: char| !letter.is_whitespace() && letter != '-').unwrap_or(line.len());
         let (indent, rest) = line.split_at(end);
-        // Within texts such a space is one of theirs.
+        // A no-break space inside a value is kept.
         indent.replace(NO_BREAK_SPACE, " ") + &rest.replacen(&format!(":{NO_BREAK_SPACE}"), ": ", 1)
     };
     text.split_inclusive('\n').map(unmarked).collect()

@@ -25,7 +25,7 @@ pub(super) struct Unrendered {
     templates: BTreeSet<PathBuf>,
     /// Directories with a kustomization.
     kustomizations: BTreeSet<PathBuf>,
-    /// Those of them that change their resources or take them from elsewhere, without components.
+    /// The kustomizations that modify their resources or take them from elsewhere, excluding components.
     overlays: BTreeSet<PathBuf>,
     /// Directories that a kustomization includes.
     included: BTreeSet<PathBuf>,
@@ -72,7 +72,8 @@ impl Unrendered {
         }
     }
 
-    /// Replaces what was read from unrendered files by one trouble per tool. `paths` are the paths that the user gave.
+    /// Replaces what was read from unrendered files by one problem per tool. `paths` are the paths that the
+    /// user gave.
     pub(super) fn settle(self, batch: &mut Batch, paths: &[PathBuf]) {
         let mut troubles = Vec::new();
         let mut roots = flux(batch, paths, &mut troubles);
@@ -116,7 +117,7 @@ impl Unrendered {
     }
 }
 
-/// Finds Flux objects that never were in a cluster, and gives the paths that only Flux can render.
+/// Finds Flux objects that were never in a cluster, and returns the paths that only Flux can render.
 ///
 /// A single file with such objects may well be rendered output. It is read as it is, with a note.
 fn flux(batch: &mut Batch, paths: &[PathBuf], troubles: &mut Vec<LoadProblem>) -> Vec<PathBuf> {

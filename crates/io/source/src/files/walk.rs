@@ -1,23 +1,22 @@
-//! Finding the files of a folder.
+//! Lists the files of a directory recursively.
 
 use super::FILES_MAX;
 use crate::{LoadProblem, SourceError};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-/// Folders are followed no deeper than this.
+/// The depth limit for directories.
 const DEPTH_MAX: usize = 64;
 
-/// What a folder holds.
 #[derive(Debug, Default)]
 pub(super) struct Walked {
-    /// The files, in the order of their names.
+    /// Sorted by name.
     pub files: Vec<PathBuf>,
-    /// What could not be looked into.
+    /// The directories that could not be read.
     pub troubles: Vec<LoadProblem>,
 }
 
-/// Finds the files in a folder and in the folders within, in the order of their names.
+/// Lists the files below a directory, sorted by name.
 pub(super) fn walk(folder: &Path) -> Result<Walked, SourceError> {
     let mut walk = Walk { found: Walked::default(), visited: BTreeSet::new(), root: folder };
     walk.folder(folder, DEPTH_MAX)?;
@@ -26,7 +25,7 @@ pub(super) fn walk(folder: &Path) -> Result<Walked, SourceError> {
 
 struct Walk<'a> {
     found: Walked,
-    /// The true names of the folders looked into, for links may lead in circles.
+    /// The canonical paths of visited directories, because symbolic links may form cycles.
     visited: BTreeSet<PathBuf>,
     root: &'a Path,
 }
@@ -68,7 +67,7 @@ impl Walk<'_> {
             Ok(metadata) if metadata.is_file() => self.found.files.push(path.to_owned()),
             // Reading a pipe or a device may never end.
             Ok(_) => {}
-            // Opening it will say why, where it matters.
+            // Opening the file reports the error, if the file is relevant.
             Err(_) => self.found.files.push(path.to_owned()),
         }
         if self.found.files.len() > FILES_MAX {
@@ -84,7 +83,7 @@ impl Walk<'_> {
     }
 }
 
-/// Tells a file or folder that is not looked at.
+/// Returns whether a file or directory is skipped as hidden.
 pub(super) fn is_hidden(name: &str) -> bool {
     name.starts_with('.') && name != "." && name != ".." || name == "__MACOSX"
 }

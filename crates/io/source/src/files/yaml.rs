@@ -4,7 +4,7 @@ use super::json;
 use crate::gather::{Document, Fault, File};
 use object::yaml::{Limits, NODES_MAX, YamlError, parse_documents};
 
-/// A text has no more nodes than bytes; only aliases could make more of them.
+/// Without aliases, a text has no more nodes than bytes.
 const NODES_PER_BYTE_MAX: usize = 1;
 
 /// What troubleshoot writes over addresses and credentials in a support bundle, without regard to YAML syntax.
@@ -15,13 +15,13 @@ pub(super) fn nodes_allowed(file: &str) -> usize {
     NODES_MAX.max(file.len().saturating_mul(NODES_PER_BYTE_MAX))
 }
 
-/// Tells whether a text can be read as a whole.
+/// Returns whether a whole text parses.
 pub(super) fn is_well_formed(text: &str) -> bool {
     parse_documents(text, limits(text, nodes_allowed(text))).is_ok()
 }
 
-/// Reads a document that stands behind so many lines. `nodes_left` is what its file may still have; nothing is left after a
-/// document that exceeds it.
+/// Reads a document that starts after `lines_before` lines. `nodes_left` is the file's remaining node budget,
+/// and becomes `None` when a document exceeds it.
 pub(super) fn read(text: &str, lines_before: usize, nodes_left: &mut Option<usize>, file: &mut File<'_>) {
     let error = match parse_documents(text, limits(text, nodes_left.unwrap_or_default())) {
         // Unquoted, the marker would be an alias.
@@ -43,7 +43,7 @@ pub(super) fn read(text: &str, lines_before: usize, nodes_left: &mut Option<usiz
             for document in documents {
                 let line = document.line + lines_before;
                 match document.value.as_str().filter(|text| json::is_likely(text)) {
-                    // JSON in the quotes of a shell.
+                    // JSON in shell quotes.
                     Some(text) => json::read(text, line - 1, file),
                     None => file.add(Document::whole(document.value, line)),
                 }
@@ -67,7 +67,7 @@ fn limits(text: &str, nodes_max: usize) -> Limits {
     Limits { bytes_max: text.len(), nodes_max, ..Limits::default() }
 }
 
-/// Gives the `apiVersion` and `kind` that a document which cannot be read seems to have.
+/// Guesses the `apiVersion` and `kind` of a document that does not parse.
 fn named_kind(text: &str) -> (String, String) {
     let of = |field: &str| {
         let line = text.lines().find_map(|line| line.strip_prefix(field)?.strip_prefix(':'));

@@ -1,4 +1,4 @@
-//! What was read, before it is looked at: objects with their places, Lists, faults.
+//! The raw result of parsing files: objects with their locations, Lists, and syntax errors.
 
 use super::{count_note, is_stored, kindless, listed, named};
 use crate::error::skipped_note;
@@ -7,37 +7,36 @@ use object::{ObjectExt, Value};
 use std::collections::BTreeSet;
 use view::inherit_kind;
 
-/// Lists nest no deeper than this.
+/// The nesting limit for Lists.
 const LIST_DEPTH_MAX: usize = 8;
 
-/// Everything that files held.
+/// The contents of all files.
 #[derive(Debug, Default)]
 pub(crate) struct Batch {
     pub files: Vec<FileName>,
     pub objects: Vec<Given>,
-    /// The Lists, of which an empty one says that there is nothing.
+    /// The complete Lists. An empty one proves that there are no objects of its kind.
     pub lists: Vec<SeenList>,
     pub troubles: Vec<LoadProblem>,
-    /// The kinds of what could not be read, as far as they can be told.
+    /// The kinds of unreadable documents, where they are known.
     pub broken: Vec<Lost>,
     /// Files that were skipped because of their names.
     pub skipped: usize,
-    /// What the user may want to know, one sentence each.
+    /// Informational notes, one sentence each.
     pub notes: Vec<String>,
-    /// Files of folders and archives that hold what never was an object of a cluster.
+    /// Files in directories and archives that contain something other than Kubernetes objects.
     pub strangers: Vec<String>,
-    /// Objects that said no kind, as what they were taken for.
+    /// Objects without a kind, named with the kind that was inferred.
     pub completed: Vec<String>,
-    /// The files and names of objects of which nobody knows the kind.
+    /// The files and names of objects whose kind could not be inferred.
     pub kindless: Vec<String>,
-    /// What copies say of themselves, each with its archive.
+    /// The metadata of cluster copies, each with the name of its archive.
     pub records: Vec<(String, Record)>,
 }
 
-/// A file's names.
 #[derive(Clone, Debug)]
 pub(crate) struct FileName {
-    /// The name it is spoken of by.
+    /// The display name.
     pub name: String,
     /// The last part of its path without the extension, which may be a resource's name.
     pub stem: String,
@@ -45,17 +44,17 @@ pub(crate) struct FileName {
     pub is_among: bool,
 }
 
-/// An object and where it was found.
+/// An object and its location.
 #[derive(Clone, Debug)]
 pub(crate) struct Given {
     pub object: Value,
     pub place: Place,
 }
 
-/// A place in the files.
+/// A location in the input.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Place {
-    /// Which of the files.
+    /// The index of the file.
     pub file: usize,
     /// The document, from 1.
     pub document: usize,
@@ -65,19 +64,19 @@ pub(crate) struct Place {
     pub item: Option<usize>,
 }
 
-/// A List that was read whole.
+/// A List that was read completely.
 #[derive(Clone, Debug)]
 pub(crate) struct SeenList {
     pub file: usize,
     /// The document within the file, from 1.
     pub document: usize,
     pub api_version: String,
-    /// `List` or the kind of its items followed by it.
+    /// `List`, or a typed kind such as `PodList`.
     pub kind: String,
     pub is_empty: bool,
 }
 
-/// A kind of which something could not be read.
+/// A kind of which some objects could not be read.
 #[derive(Clone, Debug)]
 pub(crate) struct Lost {
     pub file: usize,
@@ -86,7 +85,7 @@ pub(crate) struct Lost {
     pub reason: String,
 }
 
-/// Where a text went wrong.
+/// A syntax error and its position.
 #[derive(Clone, Debug)]
 pub(crate) struct Fault {
     /// From 1.
@@ -105,16 +104,14 @@ pub(crate) struct Document {
 }
 
 impl Document {
-    /// Makes a document of one value.
     pub(crate) fn whole(value: Value, line: usize) -> Self {
         Self { head: value, items: None, line }
     }
 }
 
 impl Batch {
-    /// Begins a file.
-    ///
-    /// One of a folder or an archive may hold other things than objects.
+    /// Starts a file. `is_among` is true in a directory or archive, where a file may contain other things
+    /// than objects.
     pub(crate) fn file(&mut self, name: &str, stem: &str, is_among: bool) -> File<'_> {
         let number = self.files.len();
         self.files.push(FileName { name: name.to_owned(), stem: stem.to_owned(), is_among });
@@ -122,13 +119,13 @@ impl Batch {
         File { batch: self, number, documents: 0, is_among, before }
     }
 
-    /// Tells how much it holds.
+    /// Returns the current size of the batch.
     pub(crate) fn mark(&self) -> Mark {
         let (objects, troubles) = (self.objects.len(), self.troubles.len());
         Mark { objects, others: self.lists.len() + self.strangers.len(), troubles }
     }
 
-    /// Gives what the copy says of itself that all these files are from, if they are.
+    /// Takes the metadata of the cluster copy, if all files come from one copy.
     pub(crate) fn take_record(&mut self) -> Option<Record> {
         let (archive, record) = self.records.pop()?;
         let is_alone =
@@ -161,17 +158,17 @@ impl Batch {
         }
     }
 
-    /// Tells how many files were read.
+    /// Returns how many files were read.
     pub(crate) fn files(&self) -> usize {
         self.files.len()
     }
 
-    /// Tells whether there was nothing at all, not even something wrong.
+    /// Returns whether the input had neither objects nor problems.
     pub(crate) fn holds_nothing(&self) -> bool {
         self.objects.is_empty() && self.lists.is_empty() && self.troubles.is_empty()
     }
 
-    /// Takes what there is to say of files as a whole.
+    /// Takes the notes about whole files.
     pub(super) fn take_notes(&mut self) -> Vec<String> {
         let mut notes = std::mem::take(&mut self.notes);
         notes.extend(count_note(&self.completed, "said no kind, which the path or the fields tell"));
@@ -184,7 +181,7 @@ impl Batch {
     }
 }
 
-/// A file being read.
+/// Adds the documents of one file to a batch.
 pub(crate) struct File<'a> {
     batch: &'a mut Batch,
     number: usize,
@@ -193,7 +190,7 @@ pub(crate) struct File<'a> {
     before: Mark,
 }
 
-/// How much a batch held at some point.
+/// The size of a batch at some point.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Mark {
     objects: usize,
@@ -202,19 +199,19 @@ pub(crate) struct Mark {
 }
 
 impl File<'_> {
-    /// Tells whether there was nothing in it so far that says to be an object.
+    /// Returns whether nothing in the file so far claims to be an object.
     pub(crate) fn holds_no_object(&self) -> bool {
         let objects = &self.batch.objects[self.before.objects..];
         objects.iter().all(|given| kindless::is_stranger(&given.object))
             && self.batch.mark().others == self.before.others
     }
 
-    /// Tells whether there was no document in it so far.
+    /// Returns whether the file has had no document so far.
     pub(crate) fn is_empty(&self) -> bool {
         self.documents == 0
     }
 
-    /// Says what it is instead, which is all there is to say of it.
+    /// Replaces everything recorded for the file by one message that says what it is.
     pub(crate) fn becomes_stranger(self, message: String) {
         let file = self.batch.files[self.number].name.clone();
         self.batch.objects.truncate(self.before.objects);
@@ -228,24 +225,22 @@ impl File<'_> {
         self.batch.lists.retain(|list| list.file != self.number);
     }
 
-    /// Says something of it that the user may want to know.
+    /// Adds an informational note about the file.
     pub(crate) fn note(&mut self, note: String) {
         self.batch.notes.push(format!("{}: {note}", self.batch.files[self.number].name));
     }
 
-    /// Adds a document.
     pub(crate) fn add(&mut self, document: Document) {
         self.documents += 1;
         let place = self.place(document.line);
         self.open(document.head, document.items, place, LIST_DEPTH_MAX);
     }
 
-    /// Adds what was read of a document before it broke off; a List of which items are missing is no List that says
-    /// how many there are.
+    /// Adds the part of a document before a syntax error. A truncated List does not count as complete.
     pub(crate) fn add_broken(&mut self, mut document: Document, fault: Fault) {
         let items = document.items.unwrap_or_default();
         if document.head.kind().is_empty() {
-            // The kind may stand after the items; the file's name may tell it too.
+            // `kind` may come after the items; the file name may reveal it too.
             document.head =
                 super::kinds::list_named(&self.batch.files[self.number].stem).unwrap_or(document.head);
         }
@@ -268,7 +263,7 @@ impl File<'_> {
         }
     }
 
-    /// Counts a document that cannot be read, and whose kinds, each an `apiVersion` and a `kind`, may be known.
+    /// Records an unreadable document, with its pairs of `apiVersion` and `kind` where they are known.
     pub(crate) fn broken(&mut self, fault: Fault, kinds: &[(String, String)]) {
         self.documents += 1;
         let trouble = LoadProblem {
@@ -292,13 +287,13 @@ impl File<'_> {
         Place { file: self.number, document: self.documents, line, item: None }
     }
 
-    /// Opens Lists and arrays, and adds the objects.
+    /// Flattens Lists and arrays, and adds the objects.
     fn open(&mut self, mut head: Value, items: Option<Vec<Value>>, place: Place, depth: usize) {
         let is_list = head.kind().ends_with("List") && (items.is_some() || holds_list(&head));
         let is_array = head.as_list().is_some() || head.is_null();
         if !is_list && !is_array || depth == 0 {
             if let Some(items) = items {
-                // It is no List after all.
+                // It is not a List after all.
                 let list: Value = items.into_iter().collect();
                 head.set(&["items"], list);
             }
@@ -310,7 +305,8 @@ impl File<'_> {
             list.items().to_vec()
         });
         let is_empty = items.is_empty();
-        // Where a tool writes arrays, the path tells of what; it writes an empty one, or null, where there is nothing.
+        // For tools that write arrays, the path identifies the resource. They write `[]` or `null` if it has
+        // no objects.
         let of_layout = || kindless::of_layout(&self.batch.files[self.number].name);
         let listed = if is_list {
             Some(kind_of(&head))
@@ -325,7 +321,7 @@ impl File<'_> {
             if is_list {
                 inherit_kind(&mut item, &head);
             }
-            // The items of a List within a List keep the outer one's number.
+            // The items of a nested List keep the item number of the outer one.
             let item_place = Place { item: place.item.or(Some(at + 1)), ..place };
             self.open(item, None, item_place, depth - 1);
         }
@@ -356,7 +352,7 @@ impl File<'_> {
     }
 }
 
-/// Tells whether a List's items are there, or are null, as Go writes none.
+/// Returns whether `items` is present, or is null, as Go writes an empty list.
 fn holds_list(head: &Value) -> bool {
     let items = head.get("items");
     items.is_some_and(|items| items.as_list().is_some() || items.is_null())
@@ -368,7 +364,7 @@ fn kind_of(value: &Value) -> (String, String) {
 }
 
 impl Place {
-    /// Says what is wrong at this place.
+    /// Returns a problem at this location.
     pub(crate) fn trouble(&self, files: &[FileName], message: String) -> LoadProblem {
         LoadProblem {
             file: files[self.file].name.clone(),
@@ -380,7 +376,7 @@ impl Place {
         }
     }
 
-    /// Names the place.
+    /// Formats the location.
     pub(crate) fn text(&self, files: &[FileName]) -> String {
         let item = self.item.map(|item| format!(", item {item}")).unwrap_or_default();
         format!("{}:{} (document {}{item})", files[self.file].name, self.line, self.document)

@@ -36,11 +36,11 @@ pub(super) struct Whole {
     by_namespace: BTreeSet<GroupResource>,
     /// Every namespace of the cluster, if the Namespaces were listed.
     all_namespaces: Option<BTreeSet<Text>>,
-    /// Whether the input has every resource that no cluster is without.
+    /// Whether the input has all the resources that are never empty in a cluster.
     pub is_cluster: bool,
-    /// Resources of which there is an object.
+    /// Resources with at least one object.
     pub met: BTreeSet<GroupResource>,
-    /// Files with an empty List that does not say of what.
+    /// Files with an empty List of an unknown resource.
     pub nameless: Vec<usize>,
 }
 
@@ -61,7 +61,7 @@ impl<'a> Listed<'a> {
         self.markers += usize::from(IN_EVERY_NAMESPACE.contains(&(object.kind(), object.name())));
     }
 
-    /// Gives the namespace if all objects are in the same one.
+    /// Returns the namespace if all objects are in the same one.
     fn namespace(&self) -> Option<&'a str> {
         self.namespaces.first().copied().filter(|only| self.namespaces.len() == 1 && !only.is_empty())
     }
@@ -130,8 +130,8 @@ impl Whole {
         }
         whole.add_lists(&listings, &seen, files);
 
-        // A dump with one file per object counts as one List. A tool that writes Lists where it lists has fetched its
-        // single objects by name.
+        // A dump with one file per object counts as one List. But if the tool also wrote Lists, it fetched
+        // the single objects by name.
         let is_selective = !whole.by_namespace.is_empty()
             || files.iter().any(|file| components(&file.name).any(|name| SELECTIVE.contains(&name)));
         let is_must_gather =
@@ -189,7 +189,7 @@ impl Whole {
         }
     }
 
-    /// Tells where the input has every object of a resource.
+    /// Returns where the input has every object of a resource.
     pub(super) fn coverage(&self, resource: &GroupResource) -> Coverage {
         let mut namespaces = match self.covered.get(resource) {
             Some(Coverage::Cluster) => return Coverage::Cluster,
@@ -200,7 +200,7 @@ impl Whole {
             if !self.by_namespace.contains(resource) {
                 return Coverage::Cluster;
             }
-            // An export of everything may omit empty Lists, but it says nothing about a namespace that it never listed.
+            // A full dump may omit empty Lists, but it says nothing about a namespace that it never listed.
             for coverage in self.covered.values() {
                 if let Coverage::Namespaces(listed) = coverage {
                     namespaces.extend(listed.iter().cloned());
@@ -213,7 +213,7 @@ impl Whole {
     }
 }
 
-/// Gives what a List with objects covers. kubectl lists either one namespace or all of them.
+/// Returns what a List with objects covers. kubectl lists either one namespace or all of them.
 fn coverage(listed: &Listed<'_>, seen: &BTreeSet<&str>) -> Coverage {
     let lacks_one = listed.markers == listed.namespaces.len() && !seen.is_subset(&listed.namespaces);
     if listed.namespace().is_some() || lacks_one {
@@ -223,7 +223,7 @@ fn coverage(listed: &Listed<'_>, seen: &BTreeSet<&str>) -> Coverage {
     }
 }
 
-/// Tells whether the Secrets were filtered: most of those that ServiceAccounts name are absent.
+/// Returns whether the Secrets were filtered: most of those that ServiceAccounts name are absent.
 fn lacks_token_secrets(kept: &[Given], coverage: &Coverage) -> bool {
     let is_covered = |account: &&Value| match coverage {
         Coverage::Cluster => true,
@@ -262,7 +262,7 @@ fn namespace_of<'a>(file: &'a FileName, seen: &BTreeSet<&str>) -> Option<&'a str
     labelled.or(in_bundle).or_else(|| last.into_iter().take(COMPONENTS_MAX).find(|name| seen.contains(name)))
 }
 
-/// Gives the components of a path, the last one first.
+/// Returns the components of a path, the last one first.
 fn components(path: &str) -> impl Iterator<Item = &str> {
     path.rsplit(['/', '\\'])
 }

@@ -1,17 +1,17 @@
-//! Objects that do not say what they are: some tools write them as they lie in memory, where the type says it.
+//! Infers the kind of objects that lack one. Some tools serialize Go structs whose `TypeMeta` is empty.
 
 use object::{ObjectExt, Value};
 use schema::{KubernetesVersion, Resource, Schema};
 
-/// Folders below which the next name is that of a resource: troubleshoot's support bundles
-/// (`cluster-resources/pods/NAMESPACE.json`, `pkg/collect/cluster_resources.go`) and the archives of OpenShift's Insights
-/// operator (`config/pod/NAMESPACE/NAME.json`, its `docs/gathered-data.md`).
+/// Directories whose children are named after resources: troubleshoot's support bundles
+/// (`cluster-resources/pods/NAMESPACE.json`, `pkg/collect/cluster_resources.go`) and the archives of
+/// OpenShift's Insights operator (`config/pod/NAMESPACE/NAME.json`, its `docs/gathered-data.md`).
 const LAYOUTS: [&str; 2] = ["cluster-resources", "config"];
 
-/// How many names of a path are tried where no layout is known, from the last one on.
+/// How many trailing path components are tried if the layout is unknown.
 const NAMES_TRIED: usize = 3;
 
-/// What only the objects of one kind have, the more telling first.
+/// Fields that identify a kind, the most specific first.
 const SHAPES: [(&[&str], &str); 16] = [
     (&["spec", "containers"], "Pod"),
     (&["status", "nodeInfo"], "Node"),
@@ -31,7 +31,7 @@ const SHAPES: [(&[&str], &str); 16] = [
     (&["spec", "finalizers"], "Namespace"),
 ];
 
-/// Gives a kind to an object that has none, by the file it lies in or by its shape; tells whether it could.
+/// Infers a missing kind from the file's path or the object's fields. Returns whether it could.
 pub(super) fn complete(object: &mut Value, path: &str) -> bool {
     if !object.kind().is_empty() || !object.api_version().is_empty() || object.name().is_empty() {
         return false;
@@ -45,32 +45,34 @@ pub(super) fn complete(object: &mut Value, path: &str) -> bool {
     true
 }
 
-/// Tells what never was an object of a cluster: settings, reports and answers lie beside objects.
+/// Returns whether a value is not a Kubernetes object at all. Dumps also contain settings, reports and API
+/// responses.
 pub(super) fn is_stranger(value: &Value) -> bool {
     let is_known = !value.api_version().is_empty() && called(value.kind()).is_some();
     value["metadata"].as_map().is_none() && !is_known && !is_for_kustomize(value)
 }
 
-/// Tells the instructions for kustomize, which lie beside manifests.
+/// Returns whether a value configures kustomize rather than a cluster.
 pub(super) fn is_for_kustomize(value: &Value) -> bool {
     value.api_version().starts_with("kustomize.config.k8s.io/")
 }
 
-/// Gives the resource of which a file in a known layout holds objects.
+/// Returns the resource that a file in a known layout contains.
 pub(super) fn of_layout(path: &str) -> Option<&'static Resource> {
     let names: Vec<&str> = path.split(['/', '\\']).collect();
     let mut below = names.windows(2).filter(|pair| LAYOUTS.contains(&pair[0]));
     below.find_map(|pair| called(stem(pair[1])))
 }
 
-/// Gives the resource of which a support bundle says in this file what it could not collect (`pods-errors.json`).
+/// Returns the resource that a support bundle failed to collect, if this is its error file
+/// (`pods-errors.json`).
 pub(super) fn refused(path: &str) -> Option<&'static Resource> {
     let (folder, file) = path.rsplit_once(['/', '\\'])?;
     let name = stem(file).strip_suffix("-errors").filter(|_| folder.ends_with(LAYOUTS[0]))?;
     called(name)
 }
 
-/// Says how a kind is written that is written wrongly; case counts.
+/// Checks the spelling of a kind, which is case-sensitive.
 pub(super) fn misspelt(group: &str, kind: &str) -> Option<String> {
     let is_kind = kind.chars().all(|letter| letter.is_ascii_alphanumeric() || letter == '-');
     let known = called(kind).filter(|known| *known.group == *group && kind.eq_ignore_ascii_case(&known.kind));
@@ -97,7 +99,7 @@ fn stem(name: &str) -> &str {
     name.rsplit_once('.').map_or(name, |(stem, _)| stem)
 }
 
-/// Finds a resource by any way of writing its name: `pods`, `pod-disruption-budgets`, `pvcs`.
+/// Finds a resource by any spelling of its name: `pods`, `pod-disruption-budgets`, `pvcs`.
 fn called(name: &str) -> Option<&'static Resource> {
     let [.., newest] = KubernetesVersion::ALL;
     let name = name.replace(['-', '_'], "").to_lowercase();

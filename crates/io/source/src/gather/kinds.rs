@@ -1,4 +1,4 @@
-//! What is known of kinds: their resources, and whether their objects lie in namespaces.
+//! The resource and scope of each kind.
 
 use super::batch::{FileName, SeenList};
 use object::{GroupResource, GroupVersion, ObjectExt, Text, Value, value};
@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 use view::Plurals;
 
-/// Every built-in resource that can be listed, of every release known.
+/// Every built-in resource that can be listed, in any known Kubernetes version.
 static BUILT_IN: LazyLock<BTreeSet<GroupResource>> = LazyLock::new(|| {
     let listed = |version: &KubernetesVersion| {
         let resources = Schema::for_version(*version).resources_by_default();
@@ -16,15 +16,15 @@ static BUILT_IN: LazyLock<BTreeSet<GroupResource>> = LazyLock::new(|| {
     KubernetesVersion::SUPPORTED.iter().flat_map(listed).collect()
 });
 
-/// Whether the objects of a built-in kind lie in namespaces, by group and kind.
+/// Whether a built-in kind is namespaced, by group and kind.
 static SCOPES: LazyLock<BTreeMap<(Text, Text), bool>> = LazyLock::new(|| {
     let resources =
         KubernetesVersion::SUPPORTED.iter().flat_map(|version| Schema::for_version(*version).resources());
     resources.map(|resource| ((resource.group.clone(), resource.kind.clone()), resource.namespaced)).collect()
 });
 
-/// Resources of which every cluster has objects from its first minute on: the API server, the controllers and the
-/// kubelets make them.
+/// Resources that are never empty, because the API server, controllers and kubelets create objects in every
+/// new cluster.
 const NEVER_EMPTY: [(&str, &str); 14] = [
     ("", "configmaps"),
     ("", "namespaces"),
@@ -42,20 +42,20 @@ const NEVER_EMPTY: [(&str, &str); 14] = [
     ("scheduling.k8s.io", "priorityclasses"),
 ];
 
-/// Resources that are often left out on purpose, being secret or many.
+/// Resources that dumps often omit on purpose, because they are secret or large.
 const OFTEN_LEFT_OUT: [(&str, &str); 3] = [("", "secrets"), ("", "events"), ("events.k8s.io", "events")];
 
-/// Tells whether files that hold these resources were made by exporting everything a cluster has.
+/// Returns whether input with these resources is a full cluster dump.
 pub(super) fn is_whole_cluster(read: &BTreeSet<GroupResource>) -> bool {
     NEVER_EMPTY.iter().all(|(group, resource)| read.contains(&GroupResource::new(group, resource)))
 }
 
-/// Tells whether a resource may be missing even from an export of everything.
+/// Returns whether even a full cluster dump may omit a resource.
 pub(super) fn is_often_left_out(resource: &GroupResource) -> bool {
     OFTEN_LEFT_OUT.iter().any(|(group, name)| *resource.group == **group && *resource.resource == **name)
 }
 
-/// Tells whether a resource is built in and has no namespaces.
+/// Returns whether a resource is built in and cluster-scoped.
 pub(super) fn is_cluster_scoped(resource: &GroupResource) -> bool {
     newest()
         .resources()
@@ -63,12 +63,12 @@ pub(super) fn is_cluster_scoped(resource: &GroupResource) -> bool {
         .any(|known| !known.namespaced && known.group == resource.group && known.plural == resource.resource)
 }
 
-/// Gives every built-in resource that can be listed.
+/// Returns every built-in resource that can be listed.
 pub(crate) fn built_in() -> impl Iterator<Item = GroupResource> {
     BUILT_IN.iter().cloned()
 }
 
-/// Gives the head of the List that a file named after a built-in resource would hold.
+/// Returns the `apiVersion` and `kind` of the List in a file that is named after a built-in resource.
 pub(super) fn list_named(stem: &str) -> Option<Value> {
     let resource = newest().find(stem)?;
     Some(value!({"apiVersion": resource.api_version(), "kind": format!("{}List", resource.kind)}))
@@ -79,18 +79,18 @@ fn newest() -> &'static Schema {
     Schema::for_version(newest)
 }
 
-/// What is known of the kinds of some objects.
+/// The built-in kinds, and those of the CRDs in the input.
 #[derive(Debug, Default)]
 pub(super) struct Kinds {
     pub plurals: Plurals,
-    /// Whether the objects of a kind lie in namespaces, by group and kind; of definitions that were given.
+    /// Whether the kind of a CRD is namespaced, by group and kind.
     defined: BTreeMap<(Text, Text), bool>,
-    /// The resources that were defined.
+    /// The resources of the CRDs.
     resources: BTreeSet<GroupResource>,
 }
 
 impl Kinds {
-    /// Learns from the definitions among some objects.
+    /// Collects the CRDs among some objects.
     pub(super) fn of<'a>(objects: impl Iterator<Item = &'a Value>) -> Self {
         let mut kinds = Self::default();
         for object in objects.filter(|object| object.kind() == "CustomResourceDefinition") {
@@ -103,19 +103,19 @@ impl Kinds {
         kinds
     }
 
-    /// Tells whether the objects of a kind lie in namespaces; of an unknown kind nobody knows.
+    /// Returns whether a kind is known to be namespaced.
     pub(super) fn is_namespaced(&self, group: &str, kind: &str) -> bool {
         let key = (group.into(), kind.into());
         self.defined.get(&key).or_else(|| SCOPES.get(&key)).copied().unwrap_or(false)
     }
 
-    /// Gives the resource of an object that has a kind.
+    /// Returns the resource of an object that has a kind.
     pub(super) fn resource(&self, object: &Value) -> GroupResource {
         let group = GroupVersion::parse(object.api_version()).map(|version| version.group);
         self.plurals.resource(&group.unwrap_or_default(), object.kind())
     }
 
-    /// Gives the resource of an `apiVersion` and a kind; none if they are not ones.
+    /// Returns the resource of an `apiVersion` and a kind, or `None` if they are malformed.
     pub(super) fn resource_named(&self, api_version: &str, kind: &str) -> Option<GroupResource> {
         let is_kind = kind.starts_with(|first: char| first.is_ascii_uppercase())
             && kind.chars().all(|letter| letter.is_ascii_alphanumeric());
@@ -124,9 +124,10 @@ impl Kinds {
         Some(self.plurals.resource(&version.group, kind))
     }
 
-    /// Gives the resource of which a typed or empty List is; none if it does not say.
+    /// Returns the resource of a typed or empty List, if it can be determined.
     ///
-    /// `kubectl get -o json` writes an untyped List also when there is nothing; then the file's name may tell of what.
+    /// `kubectl get -o json` writes an untyped List even if it is empty. Then the file name may identify the
+    /// resource.
     pub(super) fn of_list(&self, list: &SeenList, files: &[FileName]) -> Option<GroupResource> {
         let kind = list.kind.strip_suffix("List").unwrap_or_default();
         if !kind.is_empty() {

@@ -9,13 +9,13 @@ use object::{ObjectExt, Value};
 /// Metadata that only an API server writes.
 const SERVER_FIELDS: [&str; 5] = ["uid", "resourceVersion", "creationTimestamp", "managedFields", "selfLink"];
 
-/// Tells whether the metadata of an object shows that an API server stored it.
+/// Returns whether the metadata of an object shows that an API server stored it.
 pub(crate) fn is_stored(object: &Value) -> bool {
     let metadata = &object["metadata"];
     SERVER_FIELDS.iter().any(|field| !metadata[*field].is_empty())
 }
 
-/// Tells whether the API server will generate the name of an object.
+/// Returns whether the API server will generate the name of an object.
 pub(super) fn is_unnamed(object: &Value) -> bool {
     object.name().is_empty() && !object["metadata"]["generateName"].str().is_empty()
 }

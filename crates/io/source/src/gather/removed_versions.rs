@@ -1,12 +1,12 @@
-//! API versions that are gone: their objects are read as those of today, so that checks find them.
+//! Converts objects of removed API versions to the current ones, so that checks find them.
 
 use object::{GroupVersion, ObjectExt, Value, value};
 use schema::{KubernetesVersion, Schema};
 use view::group_of_today;
 
-/// Gives an object of a version that no known release serves the version of today; tells whether it did.
+/// Converts an object whose API version no known Kubernetes version serves. Returns whether it did.
 ///
-/// Where the fields differ, they are moved as the API server did while it served both (`pkg/apis/networking/v1beta1` and
+/// Fields are moved as the API server did while it served both versions (`pkg/apis/networking/v1beta1` and
 /// `pkg/apis/discovery/v1beta1` of Kubernetes 1.21, `conversion.go`).
 pub(super) fn renew(object: &mut Value) -> bool {
     let Ok(old) = GroupVersion::parse(object.api_version()) else { return false };
