@@ -52,6 +52,12 @@ impl From<SourceError> for Failure {
     }
 }
 
+impl From<host::secret::SecretError> for Failure {
+    fn from(error: host::secret::SecretError) -> Self {
+        Self::usage(error.to_string())
+    }
+}
+
 impl From<OpenError> for Failure {
     fn from(error: OpenError) -> Self {
         SourceError::Open(error).into()

@@ -1,7 +1,8 @@
-//! Files that are replaced whole or not at all, and directories that only their owner can enter.
+//! Size-limited reads, atomic writes and private temporary directories.
 
+use crate::text::{self, EncodingError};
 use std::fs::{self, DirBuilder, OpenOptions, Permissions};
-use std::io::{self, ErrorKind, Write};
+use std::io::{self, ErrorKind, Read, Write};
 use std::os::unix::fs::{DirBuilderExt, MetadataExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
@@ -10,7 +11,30 @@ pub use tempfile::TempDir;
 /// Linux follows this many symbolic links (`path_resolution(7)`).
 const LINKS_MAX: usize = 40;
 
-/// Who may read a file.
+/// Why a text file could not be read.
+#[derive(Debug, thiserror::Error)]
+pub enum ReadError {
+    #[error("{path} could not be read: {source}")]
+    Io { path: PathBuf, source: io::Error },
+    #[error("{path} could not be read: it has more than {bytes_max} bytes")]
+    TooLarge { path: PathBuf, bytes_max: u64 },
+    #[error("{path} could not be read: {source}")]
+    Encoding { path: PathBuf, source: EncodingError },
+}
+
+/// Reads a text file in any Unicode encoding. Of a file that is too large, no more than the limit is read.
+pub fn read_text(path: &Path, bytes_max: u64) -> Result<String, ReadError> {
+    let mut bytes = Vec::new();
+    let read =
+        fs::File::open(path).and_then(|file| file.take(bytes_max.saturating_add(1)).read_to_end(&mut bytes));
+    read.map_err(|source| ReadError::Io { path: path.to_owned(), source })?;
+    if bytes.len() as u64 > bytes_max {
+        return Err(ReadError::TooLarge { path: path.to_owned(), bytes_max });
+    }
+    text::decode(bytes).map_err(|source| ReadError::Encoding { path: path.to_owned(), source })
+}
+
+/// The permissions of a written file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Readers {
     /// Only its owner: mode 0600. For credentials and cluster objects.
@@ -95,7 +119,7 @@ pub fn temporary_directory(purpose: &str) -> io::Result<TempDir> {
     temporary_directory_in(&std::env::temp_dir(), purpose)
 }
 
-/// Does the same as [`temporary_directory`] below a given directory.
+/// Like [`temporary_directory`], but below `parent`.
 pub fn temporary_directory_in(parent: &Path, purpose: &str) -> io::Result<TempDir> {
     fs::create_dir_all(parent)?;
     let prefix = format!("seaworthy-{purpose}-");

@@ -1,4 +1,4 @@
-//! Access to the host that all commands share: files, child processes, signals, the clock, TLS and HTTP.
+//! Access to the host that all commands share: files, secret references, child processes, signals, the clock, TLS and HTTP.
 //!
 //! This crate knows nothing about the Kubernetes API, the contents of a file, or why a program runs. It builds no tokio
 //! runtime; its async functions run on the caller's.
@@ -13,6 +13,8 @@ pub mod clock;
 pub mod files;
 pub mod http;
 pub mod process;
+pub mod secret;
 pub mod shutdown;
+pub mod text;
 pub mod tls;
 pub mod url;

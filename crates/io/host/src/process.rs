@@ -150,7 +150,7 @@ pub fn output(command: &mut Command, limit: Duration) -> io::Result<Output> {
     Child::spawn_interactive(piped(command))?.output(limit, &|| false)
 }
 
-/// Gives a command no input, and pipes for its output.
+/// Connects a command's stdin to `/dev/null`, and its stdout and stderr to pipes.
 pub fn piped(command: &mut Command) -> &mut Command {
     command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped())
 }

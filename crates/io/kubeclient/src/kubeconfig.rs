@@ -5,7 +5,7 @@
 
 use crate::error::{KubeconfigEntryError as EntryError, KubeconfigError, OpenError};
 use crate::exec_plugin::Plugin;
-use base64ct::{Base64, Base64Unpadded, Encoding};
+use base64ct::{Base64, Encoding};
 use host::tls::{ClientCertificate, Trust};
 use host::url::Url;
 use object::{Value, value, yaml};
@@ -336,12 +336,9 @@ impl<'a> Entry<'a> {
     fn data(&self, field: &'static str) -> Result<Option<Vec<u8>>, OpenError> {
         let inline = self.text(&format!("{field}-data"))?;
         if !inline.is_empty() {
-            // Line breaks and missing padding are tolerated.
-            let compact =
-                inline.replace(|character: char| character.is_ascii_whitespace() || character == '=', "");
-            return Base64Unpadded::decode_vec(&compact)
+            return host::text::decode_base64(inline)
                 .map(Some)
-                .map_err(|_| self.invalid(EntryError::NotBase64 { field }));
+                .ok_or_else(|| self.invalid(EntryError::NotBase64 { field }));
         }
         let Some(path) = self.file(field)? else { return Ok(None) };
         let missing = |source| self.invalid(EntryError::UnreadableFile { field, path: path.clone(), source });

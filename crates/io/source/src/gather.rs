@@ -2,25 +2,25 @@
 //! resources are complete.
 
 mod batch;
-mod removed_versions;
+mod coverage;
 mod kindless;
 pub(crate) mod kinds;
 mod manifests;
-mod coverage;
+mod removed_versions;
 
-pub(crate) use batch::{Batch, Document, Fault, File};
+pub(crate) use batch::{Batch, Document, File, SyntaxError};
 pub(crate) use manifests::is_stored;
 
-use crate::parallel::by_parts;
 use crate::helm::keep_manifests;
+use crate::parallel::map_chunks;
 use crate::redact::redact;
 use crate::{LoadProblem, Loaded, NowFrom, Objects, Options, Origin, PlacedObject, Record, SourceError};
-use batch::{Given, Place};
+use batch::{Location, ParsedObject};
+use coverage::{Coverage, InputCoverage};
 use kinds::Kinds;
 use object::{GroupVersion, ObjectExt, Text, Time, Value};
 use std::collections::HashMap;
 use view::{Problem, Unread, View, latest_time, mend_times, newest_time};
-use coverage::{Coverage, Whole};
 
 /// The reason why a resource without objects counts as unread.
 const ABSENT: &str = "none were given, and there may be some that were not exported";
@@ -28,7 +28,7 @@ const ABSENT: &str = "none were given, and there may be some that were not expor
 const SOME: &str = "some were given, and there may be others that were not exported";
 
 /// The note for input that is treated as a full cluster dump.
-const WHOLE: &str = "taken for the export of a whole cluster, for it holds every resource that no cluster is without: \
+const FULL_DUMP_NOTE: &str = "taken for the export of a whole cluster, for it holds every resource that no cluster is without: \
                      of kinds it does not hold, Secrets and events aside, there are none";
 
 /// How many objects a note names; the rest are counted.
@@ -48,12 +48,16 @@ pub(crate) fn gather(mut batch: Batch, origin: Origin, options: &Options<'_>) ->
             keep_manifests(&mut given.object);
         }
     }
-    let gathering =
-        Gathering::of(objects, &files, Form { is_raw: false, secrets: options.secrets }, &mut troubles);
+    let gathering = Collector::of(
+        objects,
+        &files,
+        Normalization { is_raw: false, secrets: options.secrets },
+        &mut troubles,
+    );
     notes.extend(gathering.notes());
-    let Gathering { kinds, mut kept, .. } = gathering;
+    let Collector { kinds, mut kept, .. } = gathering;
 
-    let given = Whole::of(&kept, &lists, &kinds, &files);
+    let given = InputCoverage::of(&kept, &lists, &kinds, &files);
     let nameless = given.nameless.iter().map(|file| &files[*file].name);
     notes.extend(nameless.map(|name| format!("{name}: an empty List that does not say of what")));
     // Determine the time before filtering: the last event of a quiet namespace may be old.
@@ -66,7 +70,7 @@ pub(crate) fn gather(mut batch: Batch, origin: Origin, options: &Options<'_>) ->
         restrict(&mut kept, namespace, &origin)?;
     }
 
-    let (places, values): (Vec<Place>, Vec<Value>) =
+    let (places, values): (Vec<Location>, Vec<Value>) =
         kept.into_iter().map(|given| (given.place, given.object)).unzip();
     let objects = values.len();
     let mut view = View::from_objects_with(values, now, kinds.plurals.clone()).up_to(latest);
@@ -99,7 +103,7 @@ pub(crate) fn gather(mut batch: Batch, origin: Origin, options: &Options<'_>) ->
         });
     }
     if given.is_cluster {
-        notes.push(WHOLE.to_owned());
+        notes.push(FULL_DUMP_NOTE.to_owned());
     }
     for resource in kinds::built_in() {
         if let (Ok(()), Coverage::Namespaces(namespaces)) =
@@ -119,17 +123,18 @@ pub(crate) fn objects(mut batch: Batch) -> Objects {
     let record = batch.take_record();
     batch.drop_placeholders();
     let Batch { files, objects, mut troubles, .. } = batch;
-    let gathering = Gathering::of(objects, &files, Form { is_raw: true, secrets: true }, &mut troubles);
+    let gathering =
+        Collector::of(objects, &files, Normalization { is_raw: true, secrets: true }, &mut troubles);
     notes.extend(gathering.notes());
     let newest = newest_time(gathering.kept.iter().map(|given| &given.object));
-    let placed = |given: Given| PlacedObject { place: given.place.text(&files), object: given.object };
+    let placed = |given: ParsedObject| PlacedObject { place: given.place.text(&files), object: given.object };
     let objects = gathering.kept.into_iter().map(placed).collect();
     Objects { objects, newest, troubles: sorted(troubles), notes, record }
 }
 
 fn sorted(mut troubles: Vec<LoadProblem>) -> Vec<LoadProblem> {
     troubles.sort_by(|a, b| (&a.file, a.document, a.item).cmp(&(&b.file, b.document, b.item)));
-    let folded = fold_alike(troubles);
+    let folded = merge_identical(troubles);
     let of_file = |troubles: &[LoadProblem]| {
         let more = troubles.get(TROUBLES_PER_FILE_MAX).map(|next| LoadProblem {
             file: next.file.clone(),
@@ -143,7 +148,7 @@ fn sorted(mut troubles: Vec<LoadProblem>) -> Vec<LoadProblem> {
 
 /// How objects are normalized.
 #[derive(Clone, Copy)]
-struct Form {
+struct Normalization {
     /// Whether they are left as written, for loading into a cluster.
     is_raw: bool,
     /// Whether Secrets keep their values.
@@ -151,17 +156,17 @@ struct Form {
 }
 
 #[derive(Default)]
-struct Gathering<'a> {
+struct Collector<'a> {
     files: &'a [batch::FileName],
     /// Whether objects are left as written, for loading into a cluster.
     is_raw: bool,
     kinds: Kinds,
     /// Caches the group of each pair of apiVersion and kind that is still served.
     groups: HashMap<(Text, Text), Text>,
-    kept: Vec<Given>,
+    kept: Vec<ParsedObject>,
     /// The index in `kept` of each object, by group, kind, namespace and name.
     places: HashMap<(Text, Text, Text, Text), usize>,
-    doubles: Vec<String>,
+    duplicates: Vec<String>,
     older: Vec<String>,
     defaulted: Vec<String>,
     not_for_clusters: Vec<String>,
@@ -170,17 +175,17 @@ struct Gathering<'a> {
     conflicts: Vec<LoadProblem>,
 }
 
-impl<'a> Gathering<'a> {
+impl<'a> Collector<'a> {
     fn of(
-        mut objects: Vec<Given>,
+        mut objects: Vec<ParsedObject>,
         files: &'a [batch::FileName],
-        Form { is_raw, secrets }: Form,
+        Normalization { is_raw, secrets }: Normalization,
         troubles: &mut Vec<LoadProblem>,
     ) -> Self {
-        by_parts(&mut objects, |part| part.iter().for_each(|given| ::redact::learn(&given.object)));
+        map_chunks(&mut objects, |part| part.iter().for_each(|given| ::redact::learn(&given.object)));
         crate::redact::keep_names_visible(objects.iter().map(|given| &given.object));
         if !is_raw {
-            by_parts(&mut objects, |part| {
+            map_chunks(&mut objects, |part| {
                 for given in part {
                     if !secrets {
                         redact(&mut given.object);
@@ -203,7 +208,7 @@ impl<'a> Gathering<'a> {
     /// Returns notes about objects that were adjusted without losing anything.
     fn notes(&self) -> Vec<String> {
         let notes = [
-            count_note(&self.doubles, "came more than once, all alike"),
+            count_note(&self.duplicates, "came more than once, all alike"),
             count_note(&self.older, "came more than once; the newest revision of each is taken"),
             count_note(&self.defaulted, "named no namespace and count as in namespace default"),
             count_note(&self.renewed, "came in API versions that are gone and are read as those of today"),
@@ -213,13 +218,13 @@ impl<'a> Gathering<'a> {
         notes.into_iter().flatten().collect()
     }
 
-    fn add(&mut self, mut given: Given) -> Result<(), LoadProblem> {
+    fn add(&mut self, mut given: ParsedObject) -> Result<(), LoadProblem> {
         let object = &mut given.object;
         if kindless::is_for_kustomize(object) {
             self.not_for_clusters.push(self.files[given.place.file].name.clone());
             return Ok(());
         }
-        let wrong = |message| given.place.trouble(self.files, message);
+        let wrong = |error: ObjectError| given.place.trouble(self.files, error.to_string());
         let text = |value: &Value| value.as_text().cloned().unwrap_or_default();
         let kind = (text(&object["apiVersion"]), text(&object["kind"]));
         let group = match self.groups.get(&kind) {
@@ -261,17 +266,17 @@ impl<'a> Gathering<'a> {
                 self.places.insert(key, self.kept.len());
                 self.kept.push(given);
             }
-            Some(at) => self.double(*at, given),
+            Some(at) => self.resolve_duplicate(*at, given),
         }
         Ok(())
     }
 
     /// Chooses between two objects with the same identity.
-    fn double(&mut self, at: usize, given: Given) {
+    fn resolve_duplicate(&mut self, at: usize, given: ParsedObject) {
         let kept = &mut self.kept[at];
         let name = named(&kept.object);
         if kept.object == given.object {
-            self.doubles.push(name);
+            self.duplicates.push(name);
         } else if kept.object.revision() != given.object.revision()
             || is_same_state(&kept.object, &given.object)
         {
@@ -296,34 +301,61 @@ fn is_same_state(one: &Value, other: &Value) -> bool {
         && one.revision() == other.revision()
 }
 
+/// Why a document is not a valid Kubernetes object.
+#[derive(Debug, thiserror::Error)]
+enum ObjectError {
+    #[error("no object but a bare value")]
+    NotAMap,
+    #[error("no object of Kubernetes: it has no {field}")]
+    MissingField { field: &'static str },
+    #[error("{field} is no name: {value}")]
+    InvalidField { field: &'static str, value: Value },
+    #[error(transparent)]
+    InvalidApiVersion(#[from] object::GroupVersionError),
+    #[error("{kind:?} is no kind; kinds are written like Pod")]
+    InvalidKind { kind: String },
+    #[error("{kind:?} is no kind; it is written {expected}")]
+    MisspeltKind { kind: String, expected: String },
+    #[error("this {kind} has no metadata.name, only a generateName, so it cannot be told from others")]
+    OnlyGenerateName { kind: String },
+    #[error("this {kind} has no metadata.name")]
+    MissingName { kind: String },
+    #[error("metadata.name of this {kind} is no name: {name}")]
+    InvalidName { kind: String, name: Value },
+}
+
 /// Validates `apiVersion` and `kind`, and returns the API group.
-fn group_of(object: &Value) -> Result<Text, String> {
+fn group_of(object: &Value) -> Result<Text, ObjectError> {
     if object.as_map().is_none() {
-        return Err("no object but a bare value".to_owned());
+        return Err(ObjectError::NotAMap);
     }
     for field in ["apiVersion", "kind"] {
         match object[field].as_str() {
             Some("") | None if object[field].is_null() => {
-                return Err(format!("no object of Kubernetes: it has no {field}"));
+                return Err(ObjectError::MissingField { field });
             }
-            Some("") | None => return Err(format!("{field} is no name: {}", object[field])),
+            Some("") | None => return Err(ObjectError::InvalidField { field, value: object[field].clone() }),
             _ => {}
         }
     }
-    let group = GroupVersion::parse(object.api_version()).map_err(|error| error.to_string())?.group;
-    kindless::misspelt(&group, object.kind()).map_or(Ok(group), Err)
+    let group = GroupVersion::parse(object.api_version())?.group;
+    kindless::check_spelling(&group, object.kind())?;
+    Ok(group)
 }
 
-fn check_name(object: &Value) -> Result<(), String> {
-    let (kind, name) = (object.kind(), &object["metadata"]["name"]);
-    match name.as_str() {
-        Some("") | None if !object["metadata"]["generateName"].is_null() => Err(format!(
-            "this {kind} has no metadata.name, only a generateName, so it cannot be told from others"
-        )),
-        Some("") | None if name.is_null() => Err(format!("this {kind} has no metadata.name")),
-        Some("") | None => Err(format!("metadata.name of this {kind} is no name: {name}")),
-        Some(_) => Ok(()),
+fn check_name(object: &Value) -> Result<(), ObjectError> {
+    let name = &object["metadata"]["name"];
+    if name.as_str().is_some_and(|name| !name.is_empty()) {
+        return Ok(());
     }
+    let kind = object.kind().to_owned();
+    Err(if !object["metadata"]["generateName"].is_null() {
+        ObjectError::OnlyGenerateName { kind }
+    } else if name.is_null() {
+        ObjectError::MissingName { kind }
+    } else {
+        ObjectError::InvalidName { kind, name: name.clone() }
+    })
 }
 
 fn named(object: &Value) -> String {
@@ -331,7 +363,7 @@ fn named(object: &Value) -> String {
 }
 
 /// Drops the objects of other namespaces.
-fn restrict(kept: &mut Vec<Given>, namespace: &str, origin: &Origin) -> Result<(), SourceError> {
+fn restrict(kept: &mut Vec<ParsedObject>, namespace: &str, origin: &Origin) -> Result<(), SourceError> {
     let is_it = |object: &Value| {
         object.kind() == "Namespace" && object.api_version() == "v1" && object.name() == namespace
     };
@@ -342,7 +374,7 @@ fn restrict(kept: &mut Vec<Given>, namespace: &str, origin: &Origin) -> Result<(
         };
         return Err(SourceError::NoSuchNamespace { namespace: namespace.to_owned(), place });
     }
-    kept.retain(|Given { object, .. }| {
+    kept.retain(|ParsedObject { object, .. }| {
         let is_other_namespace =
             object.kind() == "Namespace" && object.api_version() == "v1" && object.name() != namespace;
         !is_other_namespace && (object.namespace().is_empty() || object.namespace() == namespace)
@@ -351,11 +383,11 @@ fn restrict(kept: &mut Vec<Given>, namespace: &str, origin: &Origin) -> Result<(
 }
 
 /// Returns the earliest and the latest time at which the objects can have been read, and the evidence for it.
-fn moment(at: Option<Time>, kept: &mut [Given]) -> (Time, Time, NowFrom) {
+fn moment(at: Option<Time>, kept: &mut [ParsedObject]) -> (Time, Time, NowFrom) {
     if let Some(at) = at {
         return (at, at, NowFrom::Caller);
     }
-    let newest = by_parts(kept, |part| newest_time(part.iter().map(|given| &given.object)));
+    let newest = map_chunks(kept, |part| newest_time(part.iter().map(|given| &given.object)));
     let objects = || kept.iter().map(|given| &given.object);
     match newest.into_iter().flatten().max() {
         Some(newest) => match latest_time(objects(), newest) {
@@ -367,7 +399,7 @@ fn moment(at: Option<Time>, kept: &mut [Given]) -> (Time, Time, NowFrom) {
 }
 
 /// Converts a problem that the view reports.
-fn refused(problem: &Problem, places: &[Place], files: &[batch::FileName]) -> LoadProblem {
+fn refused(problem: &Problem, places: &[Location], files: &[batch::FileName]) -> LoadProblem {
     match problem {
         Problem::NotAnObject { position, reason } => places[*position].trouble(files, reason.clone()),
         other => LoadProblem { message: other.to_string(), ..LoadProblem::default() },
@@ -375,7 +407,7 @@ fn refused(problem: &Problem, places: &[Place], files: &[batch::FileName]) -> Lo
 }
 
 /// Merges identical problems of many items of one List.
-fn fold_alike(troubles: Vec<LoadProblem>) -> Vec<LoadProblem> {
+fn merge_identical(troubles: Vec<LoadProblem>) -> Vec<LoadProblem> {
     let mut folded: Vec<(LoadProblem, usize)> = Vec::new();
     for trouble in troubles {
         match folded.last_mut() {

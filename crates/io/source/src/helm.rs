@@ -4,14 +4,32 @@
 //! (`pkg/storage/driver/util.go` of Helm). Only the manifests of the deployed release are kept, except for
 //! Secrets; values and templates are dropped.
 
-use crate::redact::{REDACTED_DATA, decode};
+use crate::redact::REDACTED_DATA;
 use base64ct::{Base64, Encoding};
 use flate2::{Compression, read::GzDecoder, write::GzEncoder};
+use host::text::decode_base64;
 use object::{ObjectExt, Value, json, value, yaml};
 use std::io::{Read, Write};
 
 /// The size limit for a decompressed release. A Secret holds 1 MiB.
 const RELEASE_BYTES_MAX: usize = 64 << 20;
+
+/// Why a release cannot be read.
+#[derive(Debug, thiserror::Error)]
+enum ReleaseError {
+    #[error("its Secret is redacted; take a new copy, which keeps Helm's manifests")]
+    Redacted,
+    #[error("it is not in base64, as Helm writes it")]
+    NotBase64,
+    #[error("it is packed, and cannot be unpacked")]
+    InvalidGzip(#[source] std::io::Error),
+    #[error("it unpacks to more than {} bytes", RELEASE_BYTES_MAX)]
+    TooLarge,
+    #[error(transparent)]
+    InvalidJson(#[from] json::JsonError),
+    #[error(transparent)]
+    InvalidManifest(#[from] yaml::YamlError),
+}
 
 /// Adds the installed objects to the Secret of a deployed release, in the field `release`. Other objects are
 /// unchanged.
@@ -21,7 +39,8 @@ pub(crate) fn keep_manifests(secret: &mut Value) {
         return;
     }
     let name = secret.label("name").unwrap_or(secret.name()).to_owned();
-    let release = read(secret["data"]["release"].str()).unwrap_or_else(|why| Some(value!({"error": why})));
+    let release = read(secret["data"]["release"].str())
+        .unwrap_or_else(|error| Some(value!({"error": error.to_string()})));
     if let Some(release) = release {
         secret.set(&["release"], release.with(&["name"], name));
     }
@@ -40,7 +59,7 @@ pub(crate) fn is_release_config_map(object: &Value) -> bool {
 pub(crate) fn without_secrets(object: &Value) -> Option<String> {
     let is_secret = object.kind() == "Secret" && object["type"] == "helm.sh/release.v1";
     let stored = object["data"]["release"].as_str().filter(|_| is_secret || is_release_config_map(object))?;
-    let whole = parse(&if is_secret { decode(stored)? } else { stored.as_bytes().to_vec() }).ok()?;
+    let whole = parse(&if is_secret { decode_base64(stored)? } else { stored.as_bytes().to_vec() }).ok()?;
     let mut release = value!({"chart": {"metadata": &whole["chart"]["metadata"]}});
     for field in ["name", "namespace", "version", "apply_method"] {
         release.set_or_omit(&[field], &whole[field]);
@@ -68,8 +87,8 @@ fn manifest_without_secrets(manifest: &str) -> String {
     yaml::to_string_all(&objects)
 }
 
-fn objects_of(manifest: &str) -> Result<Vec<Value>, String> {
-    let documents = yaml::parse_all(manifest).map_err(|error| error.to_string())?;
+fn objects_of(manifest: &str) -> Result<Vec<Value>, ReleaseError> {
+    let documents = yaml::parse_all(manifest)?;
     let open = |document: Value| match document["items"].items() {
         [] => vec![document],
         items => items.to_vec(),
@@ -77,19 +96,18 @@ fn objects_of(manifest: &str) -> Result<Vec<Value>, String> {
     Ok(documents.into_iter().flat_map(open).filter(|object| !object.kind().is_empty()).collect())
 }
 
-fn parse(stored: &[u8]) -> Result<Value, String> {
-    let packed =
-        std::str::from_utf8(stored).ok().and_then(decode).ok_or("it is not in base64, as Helm writes it")?;
+fn parse(stored: &[u8]) -> Result<Value, ReleaseError> {
+    let packed = std::str::from_utf8(stored).ok().and_then(decode_base64).ok_or(ReleaseError::NotBase64)?;
     let release = if packed.starts_with(&[0x1f, 0x8b]) { unpack(&packed)? } else { packed };
     let limits = json::Limits { bytes_max: RELEASE_BYTES_MAX, ..json::Limits::default() };
-    json::parse_within(&release, limits).map_err(|error| error.to_string())
+    Ok(json::parse_within(&release, limits)?)
 }
 
-fn read(text: &str) -> Result<Option<Value>, String> {
+fn read(text: &str) -> Result<Option<Value>, ReleaseError> {
     if text == REDACTED_DATA {
-        return Err("its Secret is redacted; take a new copy, which keeps Helm's manifests".to_owned());
+        return Err(ReleaseError::Redacted);
     }
-    let release = parse(&decode(text).ok_or("it is not in base64, as Helm writes it")?)?;
+    let release = parse(&decode_base64(text).ok_or(ReleaseError::NotBase64)?)?;
     if release["info"]["status"] != "deployed" {
         return Ok(None);
     }
@@ -98,12 +116,12 @@ fn read(text: &str) -> Result<Option<Value>, String> {
     Ok(Some(value!({"revision": release["version"].clone(), "objects": objects})))
 }
 
-fn unpack(packed: &[u8]) -> Result<Vec<u8>, String> {
+fn unpack(packed: &[u8]) -> Result<Vec<u8>, ReleaseError> {
     let mut release = Vec::new();
     let read = GzDecoder::new(packed).take(RELEASE_BYTES_MAX as u64 + 1).read_to_end(&mut release);
-    read.map_err(|_| "it is packed, and cannot be unpacked".to_owned())?;
+    read.map_err(ReleaseError::InvalidGzip)?;
     if release.len() > RELEASE_BYTES_MAX {
-        return Err(format!("it unpacks to more than {RELEASE_BYTES_MAX} bytes"));
+        return Err(ReleaseError::TooLarge);
     }
     Ok(release)
 }

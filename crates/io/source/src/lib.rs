@@ -39,12 +39,12 @@
 //! - This crate does not evaluate objects, print, or choose exit codes.
 
 mod cluster;
-mod parallel;
 mod error;
 mod files;
 mod gather;
 mod helm;
 mod loaded;
+mod parallel;
 mod record;
 pub mod redact;
 mod transition; // TRANSITION
@@ -54,8 +54,10 @@ pub use cluster::{
 };
 pub use error::SourceError;
 pub use files::{
-    FILE_BYTES_MAX, FILES_MAX, TOTAL_BYTES_MAX, read_objects, read_path, read_paths, read_stream, read_text,
+    FILE_BYTES_MAX, FILES_MAX, TOTAL_BYTES_MAX, read_objects, read_path, read_paths, read_stream,
 };
 pub use loaded::{CUSTOM, LoadProblem, Loaded, NowFrom, Objects, Options, Origin, PlacedObject, Progress};
-pub use record::{PLACEHOLDER_ANNOTATION, RECORD_FORMAT, RECORD_PATH, ReadList, Record, UnreadList};
+pub use record::{
+    PLACEHOLDER_ANNOTATION, RECORD_FORMAT, RECORD_PATH, ReadList, Record, RecordError, UnreadList,
+};
 pub use transition::*; // TRANSITION

@@ -47,14 +47,14 @@ impl Options<'_> {
     }
 
     /// Returns whether [`CUSTOM`] is requested.
-    pub(crate) fn glances(&self) -> bool {
+    pub(crate) fn samples(&self) -> bool {
         self.resources.is_some_and(|wanted| wanted.contains(&CUSTOM))
     }
 
     /// Returns whether any resource of an API group is requested.
-    pub(crate) fn wants_of(&self, group: &str) -> bool {
+    pub(crate) fn wants_group(&self, group: &str) -> bool {
         let of_group = |wanted: &&str| wanted.split_once('.').map_or("", |(_, group)| group) == group;
-        self.glances() || self.resources.is_none_or(|wanted| wanted.iter().any(of_group))
+        self.samples() || self.resources.is_none_or(|wanted| wanted.iter().any(of_group))
     }
 }
 

@@ -1,11 +1,12 @@
 //! Parallel processing of many objects.
 
 /// The number of objects that justifies another thread.
-const WORTH: usize = 1_000;
+const OBJECTS_PER_THREAD_MIN: usize = 1_000;
 
 /// Runs `work` on chunks of a list in parallel, and returns the results in order.
-pub(crate) fn by_parts<T: Send, R: Send>(list: &mut [T], work: impl Fn(&mut [T]) -> R + Sync) -> Vec<R> {
-    let cores = std::thread::available_parallelism().map_or(1, usize::from).min(list.len() / WORTH);
+pub(crate) fn map_chunks<T: Send, R: Send>(list: &mut [T], work: impl Fn(&mut [T]) -> R + Sync) -> Vec<R> {
+    let cores =
+        std::thread::available_parallelism().map_or(1, usize::from).min(list.len() / OBJECTS_PER_THREAD_MIN);
     if cores < 2 {
         return vec![work(list)];
     }
@@ -26,7 +27,7 @@ mod tests {
     fn every_part_is_worked_on_once_and_in_its_order() {
         for count in [0, 10, 10_001] {
             let mut list: Vec<usize> = (0..count).collect();
-            let seen = by_parts(&mut list, |part| {
+            let seen = map_chunks(&mut list, |part| {
                 for number in part.iter_mut() {
                     *number += 1;
                 }

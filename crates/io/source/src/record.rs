@@ -96,15 +96,26 @@ impl From<&Unread> for UnreadList {
     }
 }
 
+/// Why the metadata of a copy cannot be used.
+#[derive(Debug, thiserror::Error)]
+pub enum RecordError {
+    #[error(transparent)]
+    Unreadable(std::io::Error),
+    #[error(transparent)]
+    Malformed(#[from] serde_json::Error),
+    #[error(
+        "the copy is of format {format}, and this program knows up to {}: a newer one reads it",
+        RECORD_FORMAT
+    )]
+    NewerFormat { format: u32 },
+}
+
 impl Record {
     /// Parses the JSON file.
-    pub fn parse(text: &str) -> Result<Self, String> {
-        let record: Self = serde_json::from_str(text).map_err(|error| error.to_string())?;
+    pub fn parse(text: &str) -> Result<Self, RecordError> {
+        let record: Self = serde_json::from_str(text)?;
         if record.format > RECORD_FORMAT {
-            return Err(format!(
-                "the copy is of format {}, and this program knows up to {RECORD_FORMAT}: a newer one reads it",
-                record.format
-            ));
+            return Err(RecordError::NewerFormat { format: record.format });
         }
         Ok(record)
     }

@@ -10,6 +10,7 @@
 //! - annotations are dropped unless they are known to be harmless, because kubectl, kapp, Rancher and
 //!   OpenShift repeat the values there.
 
+use host::text::decode_base64;
 use object::{Key, ObjectExt, Value};
 
 /// The placeholder for a value of `data`: the base64 of `redacted`.
@@ -157,7 +158,7 @@ fn masked(value: &Value, is_base64: bool) -> Value {
         };
     };
     // Registry credentials must be a JSON object.
-    let plain = if is_base64 { decode(text).unwrap_or_default() } else { text.as_bytes().to_vec() };
+    let plain = if is_base64 { decode_base64(text).unwrap_or_default() } else { text.as_bytes().to_vec() };
     if object::json::parse(&plain).is_ok_and(|json| json.as_map().is_some()) {
         return if is_base64 { "e30=" } else { "{}" }.into();
     }
@@ -170,31 +171,9 @@ fn masked(value: &Value, is_base64: bool) -> Value {
 }
 
 fn is_public(value: &str, is_base64: bool, is_tls: bool) -> bool {
-    let text = if is_base64 { decode(value).unwrap_or_default() } else { value.as_bytes().to_vec() };
+    let text = if is_base64 { decode_base64(value).unwrap_or_default() } else { value.as_bytes().to_vec() };
     let holds = |needle: &str| text.windows(needle.len()).any(|window| window == needle.as_bytes());
     !holds("PRIVATE KEY") && (is_tls || holds("BEGIN CERTIFICATE"))
-}
-
-/// Decodes standard base64 with or without padding, line breaks allowed; `None` where it is none.
-pub(crate) fn decode(text: &str) -> Option<Vec<u8>> {
-    let (mut bytes, mut bits, mut count) = (Vec::with_capacity(text.len() / 4 * 3), 0_u32, 0_u32);
-    for byte in text.bytes().filter(|byte| !byte.is_ascii_whitespace() && *byte != b'=') {
-        let six = match byte {
-            b'A'..=b'Z' => byte - b'A',
-            b'a'..=b'z' => byte - b'a' + 26,
-            b'0'..=b'9' => byte - b'0' + 52,
-            b'+' => 62,
-            b'/' => 63,
-            _ => return None,
-        };
-        bits = bits << 6 | u32::from(six);
-        count += 6;
-        if count >= 8 {
-            count -= 8;
-            bytes.push((bits >> count & 0xff) as u8);
-        }
-    }
-    Some(bytes)
 }
 
 #[cfg(test)]

@@ -8,6 +8,7 @@ use std::io::{Read, Write};
 
 pub use crate::LoadProblem as Trouble;
 pub use host::clock::now as clock;
+pub use host::text::decode as read_text;
 pub use host::url::{Url, escape, unescape};
 pub use kubeclient::{BodyStream as Log, ClientConfig as Access, Container, OpenError, path_of};
 

@@ -95,7 +95,7 @@ pub(super) async fn get(
 
 /// Discovers the resources of the requested API groups.
 pub(super) async fn discover(client: &Client, options: &Options<'_>) -> Result<Discovered, SourceError> {
-    let mut found = Found::default();
+    let mut found = DiscoveryBuilder::default();
     let core = get(client, "/api", ACCEPT, false).await.map_err(|error| discovery_error(client, error))?;
     let mut places: Vec<(String, String, String)> = Vec::new();
     match core["kind"].str() {
@@ -110,10 +110,11 @@ pub(super) async fn discover(client: &Client, options: &Options<'_>) -> Result<D
     // A user who may read only the core group still sees pods.
     match get(client, "/apis", ACCEPT, false).await {
         Err(error) if matches!(error.code(), None | Some(401)) => return Err(discovery_error(client, error)),
-        Err(error) => found.lose(None, &error.to_string()),
+        Err(error) => found.mark_unread(None, &error.to_string()),
         Ok(groups) if groups["kind"] == "APIGroupDiscoveryList" => found.add_aggregated(&groups),
         Ok(groups) => {
-            for group in groups["groups"].items().iter().filter(|group| options.wants_of(group["name"].str()))
+            for group in
+                groups["groups"].items().iter().filter(|group| options.wants_group(group["name"].str()))
             {
                 let name = group["name"].str();
                 places.extend(versions(group).into_iter().map(|version| {
@@ -128,7 +129,7 @@ pub(super) async fn discover(client: &Client, options: &Options<'_>) -> Result<D
     for ((group, version, path), answer) in places.iter().zip(answers) {
         match answer {
             Ok(list) => found.add_list(group, version, &list),
-            Err(error) => found.lose(Some(group), &format!("{path}: {error}")),
+            Err(error) => found.mark_unread(Some(group), &format!("{path}: {error}")),
         }
     }
     Ok(found.finish())
@@ -161,12 +162,12 @@ fn versions(group: &Value) -> Vec<&Value> {
 
 /// The resources discovered so far, in all their versions.
 #[derive(Default)]
-struct Found {
+struct DiscoveryBuilder {
     resources: Vec<Resource>,
     unread: Vec<Unread>,
 }
 
-impl Found {
+impl DiscoveryBuilder {
     /// Adds an `APIGroupDiscoveryList`.
     fn add_aggregated(&mut self, list: &Value) {
         for group in list["items"].items() {
@@ -176,7 +177,7 @@ impl Found {
                 if version["freshness"] == "Stale" {
                     // The resources of a stale version may be out of date.
                     let reason = format!("the server behind {name}/{number} does not answer");
-                    self.lose(Some(name), &reason);
+                    self.mark_unread(Some(name), &reason);
                     continue;
                 }
                 for resource in version["resources"].items() {
@@ -198,7 +199,7 @@ impl Found {
 
     /// Records a group, or all groups but the core group, as unread, so that its built-in resources do not
     /// appear to be empty.
-    fn lose(&mut self, group: Option<&str>, reason: &str) {
+    fn mark_unread(&mut self, group: Option<&str>, reason: &str) {
         let whole =
             group.map_or_else(|| GroupResource::new("*", "*"), |group| GroupResource::new(group, "*"));
         let known = built_in()

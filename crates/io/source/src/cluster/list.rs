@@ -23,17 +23,17 @@ pub const OBJECTS_MAX: usize = 5_000_000;
 pub(super) const LISTS_AT_ONCE: usize = 6;
 
 /// After this many consecutive requests without a response, no more are sent.
-const SILENCES_MAX: u32 = 8;
+const UNANSWERED_MAX: u32 = 8;
 
 /// The page size of each attempt. A list whose continue token expires is restarted, the second time without
 /// pagination, as client-go's `tools/pager` does.
 const ATTEMPTS: [Option<usize>; 3] = [Some(PAGE_OBJECTS), Some(PAGE_OBJECTS), None];
 
 /// The limit for per-namespace lists after forbidden cluster-wide lists, over all resources.
-const SINGLE_LISTS_MAX: usize = 2_000;
+const NAMESPACE_LISTS_MAX: usize = 2_000;
 
 /// [`CUSTOM`](crate::CUSTOM) skips custom resources with more objects than this.
-const GLANCED_MAX: usize = 100;
+const SAMPLE_OBJECTS_MAX: usize = 100;
 
 /// Why a list is incomplete.
 #[derive(Clone, Debug, thiserror::Error)]
@@ -58,7 +58,7 @@ impl ListError {
 
 /// The result of all lists.
 #[derive(Debug, Default)]
-pub(super) struct Listed {
+pub(super) struct ListResults {
     pub objects: Vec<Value>,
     pub unread: Vec<Unread>,
     pub notes: Vec<String>,
@@ -69,14 +69,14 @@ pub(super) struct Listed {
 }
 
 /// Lists resources and reports progress.
-pub(super) struct Reader<'a> {
+pub(super) struct Lister<'a> {
     client: &'a Client,
     options: &'a Options<'a>,
     total: usize,
     objects: Cell<usize>,
     done: Cell<usize>,
     /// The number of consecutive requests without a response.
-    silences: Cell<u32>,
+    unanswered: Cell<u32>,
     /// Whether streaming lists are still tried.
     streams: Cell<bool>,
     /// Groups whose aggregated API server is down, with the error.
@@ -84,7 +84,7 @@ pub(super) struct Reader<'a> {
 }
 
 /// The objects of one list, and the error if it is incomplete.
-struct Outcome<'a> {
+struct ListOutcome<'a> {
     resource: &'a Resource,
     namespace: Option<String>,
     objects: Vec<Value>,
@@ -93,16 +93,16 @@ struct Outcome<'a> {
     is_stored_form: bool,
 }
 
-impl<'a> Reader<'a> {
+impl<'a> Lister<'a> {
     pub(super) fn new(client: &'a Client, options: &'a Options<'a>) -> Self {
-        let (objects, done, silences) = (Cell::new(0), Cell::new(0), Cell::new(0));
+        let (objects, done, unanswered) = (Cell::new(0), Cell::new(0), Cell::new(0));
         let (streams, down) = (Cell::new(true), RefCell::default());
-        Self { client, options, total: 0, objects, done, silences, streams, down }
+        Self { client, options, total: 0, objects, done, unanswered, streams, down }
     }
 
     /// Lists the requested resources among the discovered ones.
-    pub(super) async fn list_all(mut self, discovered: &Discovered) -> Result<Listed, SourceError> {
-        let mut listed = Listed::default();
+    pub(super) async fn list_all(mut self, discovered: &Discovered) -> Result<ListResults, SourceError> {
+        let mut listed = ListResults::default();
         let namespaces = discovered.resources.iter().find(|resource| is_namespace(&resource.name()));
         let is_wanted = |resource: &&Resource| {
             self.options.wants(&resource.name()) && (resource.is_stored || !self.options.stored_form)
@@ -127,8 +127,9 @@ impl<'a> Reader<'a> {
         let within =
             |resource: &Resource| self.options.namespace.filter(|_| resource.namespaced).map(str::to_owned);
         let lists = wanted.into_iter().map(|resource| self.list(resource, within(resource)));
-        let outcomes: Vec<Outcome<'_>> = stream::iter(lists).buffer_unordered(LISTS_AT_ONCE).collect().await;
-        let is_narrower = |outcome: &Outcome<'_>| {
+        let outcomes: Vec<ListOutcome<'_>> =
+            stream::iter(lists).buffer_unordered(LISTS_AT_ONCE).collect().await;
+        let is_narrower = |outcome: &ListOutcome<'_>| {
             let is_forbidden = outcome.error.as_ref().is_some_and(|error| error.has_code(403));
             is_forbidden && outcome.resource.namespaced && self.options.namespace.is_none()
         };
@@ -142,7 +143,7 @@ impl<'a> Reader<'a> {
             },
         };
         listed.extend(read);
-        self.list_single(refused, &names, &mut listed).await;
+        self.list_per_namespace(refused, &names, &mut listed).await;
         let named: Vec<&Resource> = named(&listed.objects, discovered)
             .into_iter()
             .filter(|resource| !self.options.wants(&resource.name()))
@@ -151,42 +152,47 @@ impl<'a> Reader<'a> {
         for resource in named {
             listed.add(self.list(resource, within(resource)).await);
         }
-        let is_in_passing = |resource: &&Resource| {
+        let is_sampled = |resource: &&Resource| {
             let is_read = self.options.wants(&resource.name()) || listed.named.contains(&resource.name());
-            self.options.glances() && resource.is_extension && !is_read
+            self.options.samples() && resource.is_extension && !is_read
         };
-        let in_passing = discovered.resources.iter().filter(is_in_passing);
-        let glances = in_passing.map(|resource| self.glance(resource, within(resource)));
-        let glances: Vec<Vec<Value>> = stream::iter(glances).buffer_unordered(LISTS_AT_ONCE).collect().await;
-        listed.objects.extend(glances.into_iter().flatten());
+        let sampled = discovered.resources.iter().filter(is_sampled);
+        let samples = sampled.map(|resource| self.sample(resource, within(resource)));
+        let samples: Vec<Vec<Value>> = stream::iter(samples).buffer_unordered(LISTS_AT_ONCE).collect().await;
+        listed.objects.extend(samples.into_iter().flatten());
         Ok(listed)
     }
 
     /// Reads one page of a custom resource that was not requested by name. The resource is skipped if the
     /// request fails, or if it has many objects, which suggests data rather than configuration.
-    async fn glance(&self, resource: &Resource, namespace: Option<String>) -> Vec<Value> {
-        let path = format!("{}?limit={GLANCED_MAX}", self.path(resource, namespace.as_deref()));
+    async fn sample(&self, resource: &Resource, namespace: Option<String>) -> Vec<Value> {
+        let path = format!("{}?limit={SAMPLE_OBJECTS_MAX}", self.path(resource, namespace.as_deref()));
         match self.page(&path, resource).await {
             Ok(answer) if answer["metadata"]["continue"].str().is_empty() => {
-                self.kept(items(&answer, resource))
+                self.redacted(items(&answer, resource))
             }
             _ => Vec::new(),
         }
     }
 
     /// Lists resources namespace by namespace after their cluster-wide lists were forbidden.
-    async fn list_single(&self, refused: Vec<Outcome<'_>>, namespaces: &[String], listed: &mut Listed) {
+    async fn list_per_namespace(
+        &self,
+        refused: Vec<ListOutcome<'_>>,
+        namespaces: &[String],
+        listed: &mut ListResults,
+    ) {
         let (mut tried, mut given_up) = (0, Vec::new());
         for outcome in refused {
             tried += namespaces.len();
-            if tried > SINGLE_LISTS_MAX {
+            if tried > NAMESPACE_LISTS_MAX {
                 given_up.push(outcome.resource.name().to_string());
                 listed.add(outcome);
                 continue;
             }
             let resource = outcome.resource;
             let lists = namespaces.iter().map(|namespace| self.list(resource, Some(namespace.clone())));
-            let single: Vec<Outcome<'_>> =
+            let single: Vec<ListOutcome<'_>> =
                 stream::iter(lists).buffer_unordered(LISTS_AT_ONCE).collect().await;
             if single.iter().all(|outcome| outcome.error.is_some() && outcome.objects.is_empty()) {
                 // Report one failure instead of one per namespace.
@@ -202,14 +208,14 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads one list completely, and restarts it if it expires.
-    async fn list<'r>(&self, resource: &'r Resource, namespace: Option<String>) -> Outcome<'r> {
+    async fn list<'r>(&self, resource: &'r Resource, namespace: Option<String>) -> ListOutcome<'r> {
         let path = self.path(resource, namespace.as_deref());
         let (objects, revision) = (Vec::new(), String::new());
         let mut outcome =
-            Outcome { resource, namespace, objects, error: None, revision, is_stored_form: false };
+            ListOutcome { resource, namespace, objects, error: None, revision, is_stored_form: false };
         if let Some((objects, revision)) = self.stream(&path).await {
             self.objects.set(self.objects.get() + objects.len());
-            (outcome.objects, outcome.revision) = (self.kept(objects), revision);
+            (outcome.objects, outcome.revision) = (self.redacted(objects), revision);
             outcome.is_stored_form = true;
             self.done.set((self.done.get() + 1).min(self.total));
             self.report(resource);
@@ -257,7 +263,7 @@ impl<'a> Reader<'a> {
         if let Some(error) = self.down.borrow().get(&resource.group) {
             return Err(error.clone());
         }
-        if self.silences.get() >= SILENCES_MAX {
+        if self.unanswered.get() >= UNANSWERED_MAX {
             return Err(ListError::Skipped);
         }
         let answer = discovery::get(self.client, path, JSON, resource.is_extension).await;
@@ -266,7 +272,7 @@ impl<'a> Reader<'a> {
             Err(error) if resource.is_extension && matches!(error.code(), None | Some(503)) => {
                 self.down.borrow_mut().insert(resource.group.clone(), error.clone().into());
             }
-            _ => self.silences.set(if code == Some(None) { self.silences.get() + 1 } else { 0 }),
+            _ => self.unanswered.set(if code == Some(None) { self.unanswered.get() + 1 } else { 0 }),
         }
         Ok(answer?)
     }
@@ -295,7 +301,7 @@ impl<'a> Reader<'a> {
             if answer["items"].as_list().is_none() && !answer["items"].is_null() {
                 return Err(ListError::NotAList);
             }
-            objects.extend(self.kept(items(&answer, resource)));
+            objects.extend(self.redacted(items(&answer, resource)));
             self.objects.set(self.objects.get() + answer["items"].items().len());
             if self.objects.get() > OBJECTS_MAX {
                 return Err(ListError::TooManyObjects);
@@ -312,7 +318,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Redacts objects as the options require.
-    fn kept(&self, mut objects: Vec<Value>) -> Vec<Value> {
+    fn redacted(&self, mut objects: Vec<Value>) -> Vec<Value> {
         for object in &mut objects {
             if self.options.releases {
                 keep_manifests(object);
@@ -366,14 +372,14 @@ fn named<'d>(objects: &[Value], discovered: &'d Discovered) -> Vec<&'d Resource>
     discovered.resources.iter().filter(is_named).collect()
 }
 
-impl Listed {
-    fn extend(&mut self, outcomes: Vec<Outcome<'_>>) {
+impl ListResults {
+    fn extend(&mut self, outcomes: Vec<ListOutcome<'_>>) {
         for outcome in outcomes {
             self.add(outcome);
         }
     }
 
-    fn add(&mut self, outcome: Outcome<'_>) {
+    fn add(&mut self, outcome: ListOutcome<'_>) {
         if let Some(error) = outcome.error {
             let read = outcome.objects.len();
             let reason = match read {

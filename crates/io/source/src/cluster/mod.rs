@@ -21,7 +21,7 @@ use futures::{StreamExt, stream};
 use kubeclient::{
     APPLY_PATCH, Client, ClientConfig, Method, OpenError, Request, RequestError, Retry, escape, path_of,
 };
-use list::{LISTS_AT_ONCE, Listed, Reader};
+use list::{LISTS_AT_ONCE, ListResults, Lister};
 use object::{GroupResource, GroupVersionResource, ObjectExt, Time, Value};
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -116,7 +116,7 @@ pub fn data_of(object: &Value) -> Vec<(String, Vec<u8>)> {
 pub async fn read_cluster(client: &Client, options: &Options<'_>) -> Result<Loaded, SourceError> {
     let version = discovery::version(client).await?;
     let discovered = discovery::discover(client, options).await?;
-    let mut listed = Reader::new(client, options).list_all(&discovered).await?;
+    let mut listed = Lister::new(client, options).list_all(&discovered).await?;
     tracing::debug!(
         context = client.context(),
         objects = listed.objects.len(),
@@ -161,8 +161,8 @@ fn with_facts(mut loaded: Loaded, version: Option<String>, unread: impl Iterator
     loaded
 }
 
-fn finish(listed: Listed, client: &Client, discovered: &Discovered, options: &Options<'_>) -> Loaded {
-    let Listed { objects, mut notes, .. } = listed;
+fn finish(listed: ListResults, client: &Client, discovered: &Discovered, options: &Options<'_>) -> Loaded {
+    let ListResults { objects, mut notes, .. } = listed;
     crate::redact::keep_names_visible(objects.iter());
     let newest = newest_time(&objects);
     let (now, now_from) = now(options.at, client.server_time(), newest);

@@ -21,17 +21,17 @@ pub(super) const HEAD_BYTES: usize = 4096;
 
 /// The format of a file, detected from its content.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Form {
+pub(super) enum FileFormat {
     Gzip,
     Tar,
     Zip,
     /// An unsupported compression format: its name, and the command that unpacks it.
-    Closed(&'static str, &'static str),
+    Unsupported(&'static str, &'static str),
     Plain,
 }
 
 /// The magic bytes, name and unpack command of each unsupported compression format.
-const CLOSED: [(&[u8], &str, &str); 6] = [
+const UNSUPPORTED_FORMATS: [(&[u8], &str, &str); 6] = [
     (b"\xfd7zXZ\0", "xz", "xz -d"),
     (b"\x28\xb5\x2f\xfd", "zstd", "zstd -d"),
     (b"BZh", "bzip2", "bunzip2"),
@@ -40,7 +40,7 @@ const CLOSED: [(&[u8], &str, &str); 6] = [
     (b"Rar!\x1a\x07", "RAR", "unrar x"),
 ];
 
-impl Form {
+impl FileFormat {
     /// Detects the format from the first [`HEAD_BYTES`].
     pub(super) fn of(head: &[u8]) -> Self {
         if head.starts_with(b"\x1f\x8b\x08") {
@@ -50,8 +50,8 @@ impl Form {
         } else if is_tar(head) {
             Self::Tar
         } else {
-            let closed = CLOSED.iter().find(|(magic, ..)| head.starts_with(magic));
-            closed.map_or(Self::Plain, |(_, name, command)| Self::Closed(name, command))
+            let closed = UNSUPPORTED_FORMATS.iter().find(|(magic, ..)| head.starts_with(magic));
+            closed.map_or(Self::Plain, |(_, name, command)| Self::Unsupported(name, command))
         }
     }
 }
@@ -67,15 +67,15 @@ fn is_tar(head: &[u8]) -> bool {
 
 /// Counts compressed and decompressed bytes across all nested archives of one file.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Expansion {
+pub(super) struct ExpansionCounter {
     taken: Rc<Cell<u64>>,
     given: Rc<Cell<u64>>,
 }
 
 /// Counts the bytes that are read.
-struct Counted<R>(R, Rc<Cell<u64>>);
+struct CountingReader<R>(R, Rc<Cell<u64>>);
 
-impl<R: Read> Read for Counted<R> {
+impl<R: Read> Read for CountingReader<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let length = self.0.read(buffer)?;
         self.1.set(self.1.get() + length as u64);
@@ -84,9 +84,9 @@ impl<R: Read> Read for Counted<R> {
 }
 
 /// Fails when the compression ratio exceeds the limit.
-struct Bounded<R>(Counted<R>, Rc<Cell<u64>>);
+struct RatioLimitedReader<R>(CountingReader<R>, Rc<Cell<u64>>);
 
-impl<R: Read> Read for Bounded<R> {
+impl<R: Read> Read for RatioLimitedReader<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let length = self.0.read(buffer)?;
         let (given, taken) = (self.0.1.get(), self.1.get());
@@ -99,10 +99,14 @@ impl<R: Read> Read for Bounded<R> {
     }
 }
 
-impl Expansion {
-    fn bounded<R, D>(&self, packed: R, decoder: impl FnOnce(Counted<R>) -> D) -> Bounded<D> {
-        let decoder = decoder(Counted(packed, self.taken.clone()));
-        Bounded(Counted(decoder, self.given.clone()), self.taken.clone())
+impl ExpansionCounter {
+    fn bounded<R, D>(
+        &self,
+        packed: R,
+        decoder: impl FnOnce(CountingReader<R>) -> D,
+    ) -> RatioLimitedReader<D> {
+        let decoder = decoder(CountingReader(packed, self.taken.clone()));
+        RatioLimitedReader(CountingReader(decoder, self.given.clone()), self.taken.clone())
     }
 
     /// Opens a gzip stream, which may have several members.
@@ -131,7 +135,7 @@ pub(super) fn each_of_tar(
 /// Calls `visit` with the name and content of each file in a zip.
 pub(super) fn each_of_zip(
     packed: &[u8],
-    expansion: &Expansion,
+    expansion: &ExpansionCounter,
     mut visit: impl FnMut(&str, &mut dyn Read) -> io::Result<()>,
 ) -> io::Result<()> {
     let archive = ZipArchive::from_slice(packed).map_err(io::Error::other)?;
@@ -145,22 +149,22 @@ pub(super) fn each_of_zip(
         let is_encrypted = entry.flags().is_encrypted();
         let file = archive.get_entry(entry.wayfinder()).map_err(io::Error::other)?;
         if is_encrypted {
-            visit(&name, &mut Refusing("it is encrypted; unpack it with its password first"))?;
+            visit(&name, &mut FailingReader("it is encrypted; unpack it with its password first"))?;
         } else if method == CompressionMethod::STORE {
             visit(&name, &mut file.verifying_reader(expansion.bounded(file.data(), |data| data)))?;
         } else if method == CompressionMethod::DEFLATE {
             visit(&name, &mut file.verifying_reader(expansion.bounded(file.data(), DeflateDecoder::new)))?;
         } else {
-            visit(&name, &mut Refusing("it is compressed in an unusual way; unpack it first"))?;
+            visit(&name, &mut FailingReader("it is compressed in an unusual way; unpack it first"))?;
         }
     }
     Ok(())
 }
 
 /// A reader that fails with this message.
-struct Refusing(&'static str);
+struct FailingReader(&'static str);
 
-impl Read for Refusing {
+impl Read for FailingReader {
     fn read(&mut self, _: &mut [u8]) -> io::Result<usize> {
         Err(io::Error::new(io::ErrorKind::Unsupported, self.0))
     }

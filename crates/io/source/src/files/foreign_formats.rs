@@ -4,13 +4,13 @@
 use super::split::is_klog;
 
 /// How many leading lines are examined.
-const LINES_LOOKED_AT: usize = 40;
+const LINES_EXAMINED: usize = 40;
 
 /// The hint that names a supported format.
-const BETTER: &str = "what can be read is the output of kubectl get with -o yaml";
+const SUPPORTED_FORMAT_HINT: &str = "what can be read is the output of kubectl get with -o yaml";
 
 /// The magic bytes of other file formats.
-const BEGINNINGS: [(&[u8], &str); 9] = [
+const MAGIC_BYTES: [(&[u8], &str); 9] = [
     (b"%PDF", "a PDF document"),
     (b"\x89PNG", "a picture"),
     (b"\xff\xd8\xff", "a picture"),
@@ -29,23 +29,25 @@ const OFFICE: [&[u8]; 2] = [b"[Content_Types].xml", b"mimetype"];
 pub(super) fn of_bytes(head: &[u8]) -> Option<String> {
     let is_binary = head.contains(&0) || std::str::from_utf8(head).is_err();
     let known =
-        BEGINNINGS.iter().find(|(begin, _)| head.starts_with(begin) && (is_binary || begin.len() > 2));
+        MAGIC_BYTES.iter().find(|(begin, _)| head.starts_with(begin) && (is_binary || begin.len() > 2));
     // The name follows the first 30 bytes of a zip's first header (APPNOTE.TXT, 4.3.7).
     let is_office =
         head.starts_with(b"PK") && OFFICE.iter().any(|name| head[30.min(head.len())..].starts_with(name));
     let what = known.map(|(_, what)| *what).or(is_office.then_some("an Office document"))?;
-    Some(format!("this is {what}; {BETTER}"))
+    Some(format!("this is {what}; {SUPPORTED_FORMAT_HINT}"))
 }
 
 /// Recognises a text that contained no object.
 pub(super) fn of_text(text: &str) -> Option<String> {
     let lines: Vec<&str> =
-        text.lines().map(str::trim_end).filter(|line| !line.is_empty()).take(LINES_LOOKED_AT).collect();
+        text.lines().map(str::trim_end).filter(|line| !line.is_empty()).take(LINES_EXAMINED).collect();
     let any = |is: fn(&str) -> bool| lines.iter().any(|line| is(line));
     let most = |is: fn(&str) -> bool| lines.iter().filter(|line| is(line)).count() * 2 > lines.len();
     let first = lines.first()?;
     let what = if first.to_lowercase().starts_with("<!doctype") || first.starts_with('<') {
-        return Some(format!("this is a page for a browser, maybe a login in place of the file; {BETTER}"));
+        return Some(format!(
+            "this is a page for a browser, maybe a login in place of the file; {SUPPORTED_FORMAT_HINT}"
+        ));
     } else if lines.contains(&"kind: Config") && lines.contains(&"clusters:") {
         return Some("this is a kubeconfig: --kubeconfig takes it, and looks at its cluster".to_owned());
     } else if any(is_described) {
@@ -63,7 +65,7 @@ pub(super) fn of_text(text: &str) -> Option<String> {
     } else {
         return None;
     };
-    Some(format!("this is {what}; {BETTER}"))
+    Some(format!("this is {what}; {SUPPORTED_FORMAT_HINT}"))
 }
 
 /// Recognises a line of `kubectl describe`, such as `Namespace:    shop`.
@@ -75,7 +77,7 @@ fn is_described(line: &str) -> bool {
 /// Recognises a table header, such as `NAMESPACE   NAME   READY`.
 fn is_header(line: &str) -> bool {
     let is_title =
-        |letter: char| letter.is_ascii_uppercase() || matches!(letter, ' ' | '-' | '(' | ')' | '%');
+        |character: char| character.is_ascii_uppercase() || matches!(character, ' ' | '-' | '(' | ')' | '%');
     line.contains("  ") && line.len() > 8 && line.chars().all(is_title)
 }
 

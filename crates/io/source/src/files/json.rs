@@ -1,7 +1,7 @@
 //! JSON files: one document, an array, or concatenated documents.
 
 use super::large;
-use crate::gather::{Document, Fault, File};
+use crate::gather::{Document, File, SyntaxError};
 use object::{Key, Map, Value};
 use serde::Deserialize;
 use serde::de::value::MapAccessDeserializer;
@@ -19,7 +19,7 @@ pub(super) fn is_likely(text: &str) -> bool {
 }
 
 /// Returns whether a text starts with a complete JSON document.
-pub(super) fn begins_well(text: &str) -> bool {
+pub(super) fn starts_with_document(text: &str) -> bool {
     let mut reader = reader(text.as_bytes());
     IgnoredAny::deserialize(&mut reader).is_ok()
 }
@@ -28,14 +28,14 @@ pub(super) fn begins_well(text: &str) -> bool {
 /// error are kept. After an error, reading resumes at the next line that starts a document.
 pub(super) fn read(text: &str, lines_before: usize, file: &mut File<'_>) {
     let text = text.as_bytes();
-    let mut place = Place { text, at: 0, lines_before };
+    let mut place = DocumentCursor { text, at: 0, lines_before };
     while place.skip_blank() {
         if let Some((document, length)) = large::read(&text[place.at..], place.lines_before + 1) {
             file.add(document);
             place.advance(length);
             continue;
         }
-        let mut found = Found::default();
+        let mut found = PartialDocument::default();
         let mut reader = reader(&text[place.at..]);
         match found.read(text[place.at], &mut reader) {
             Ok(()) => {
@@ -63,13 +63,13 @@ pub(super) fn reader(text: &[u8]) -> serde_json::Deserializer<serde_json::de::Sl
 }
 
 /// A position between two documents.
-struct Place<'a> {
+struct DocumentCursor<'a> {
     text: &'a [u8],
     at: usize,
     lines_before: usize,
 }
 
-impl Place<'_> {
+impl DocumentCursor<'_> {
     /// Advances to the next document. Returns false at the end.
     fn skip_blank(&mut self) -> bool {
         // 0x1e precedes each record of a JSON text sequence (RFC 7464).
@@ -85,7 +85,7 @@ impl Place<'_> {
         self.at += length;
     }
 
-    fn fault(&self, error: &serde_json::Error) -> Fault {
+    fn fault(&self, error: &serde_json::Error) -> SyntaxError {
         let column_before = if error.line() == 1 {
             self.text[..self.at].iter().rev().take_while(|byte| **byte != b'\n').count()
         } else {
@@ -93,7 +93,11 @@ impl Place<'_> {
         };
         let text = error.to_string();
         let message = text.rsplit_once(" at line ").map_or(text.as_str(), |(message, _)| message).to_owned();
-        Fault { line: self.lines_before + error.line(), column: column_before + error.column(), message }
+        SyntaxError {
+            line: self.lines_before + error.line(),
+            column: column_before + error.column(),
+            message,
+        }
     }
 
     /// Advances to the first line from `fault_line` on that starts a document. Returns false if there is
@@ -117,21 +121,21 @@ impl Place<'_> {
 
 /// The part of a document that has been parsed, which survives a syntax error.
 #[derive(Default)]
-struct Found {
+struct PartialDocument {
     pairs: Vec<(Key, Value)>,
     items: Option<Vec<Value>>,
     other: Value,
     is_map: bool,
 }
 
-impl Found {
+impl PartialDocument {
     fn read<'de, D: Deserializer<'de>>(&mut self, first: u8, reader: D) -> Result<(), D::Error> {
         match first {
             b'{' => {
                 self.is_map = true;
-                reader.deserialize_map(Whole(self))
+                reader.deserialize_map(DocumentVisitor(self))
             }
-            b'[' => Items(self.items.insert(Vec::new())).deserialize(reader),
+            b'[' => ItemsVisitor(self.items.insert(Vec::new())).deserialize(reader),
             _ => {
                 self.other = Value::deserialize(reader)?;
                 Ok(())
@@ -177,9 +181,9 @@ fn integers_of(value: &Value) -> Value {
 }
 
 /// Deserializes a map into a [`PartialDocument`], one item at a time.
-struct Whole<'a>(&'a mut Found);
+struct DocumentVisitor<'a>(&'a mut PartialDocument);
 
-impl<'de> Visitor<'de> for Whole<'_> {
+impl<'de> Visitor<'de> for DocumentVisitor<'_> {
     type Value = ();
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -191,7 +195,7 @@ impl<'de> Visitor<'de> for Whole<'_> {
             if key == "items" {
                 let mut items = Vec::new();
                 // The items live outside the seed, so that they survive a syntax error.
-                let read = map.next_value_seed(ListOrNot(&mut items));
+                let read = map.next_value_seed(OptionalListVisitor(&mut items));
                 match read {
                     Ok(None) => self.0.items = Some(items),
                     Ok(Some(value)) => self.0.pairs.push((Key::new(&key), value)),
@@ -209,9 +213,9 @@ impl<'de> Visitor<'de> for Whole<'_> {
 }
 
 /// Deserializes the elements of a list.
-struct Items<'a>(&'a mut Vec<Value>);
+struct ItemsVisitor<'a>(&'a mut Vec<Value>);
 
-impl<'de> DeserializeSeed<'de> for Items<'_> {
+impl<'de> DeserializeSeed<'de> for ItemsVisitor<'_> {
     type Value = ();
 
     fn deserialize<D: Deserializer<'de>>(self, reader: D) -> Result<(), D::Error> {
@@ -219,7 +223,7 @@ impl<'de> DeserializeSeed<'de> for Items<'_> {
     }
 }
 
-impl<'de> Visitor<'de> for Items<'_> {
+impl<'de> Visitor<'de> for ItemsVisitor<'_> {
     type Value = ();
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -236,9 +240,9 @@ impl<'de> Visitor<'de> for Items<'_> {
 
 /// Deserializes the elements of a list, or returns a value that is not a list. Null is an empty list, as Go
 /// writes it.
-struct ListOrNot<'a>(&'a mut Vec<Value>);
+struct OptionalListVisitor<'a>(&'a mut Vec<Value>);
 
-impl<'de> DeserializeSeed<'de> for ListOrNot<'_> {
+impl<'de> DeserializeSeed<'de> for OptionalListVisitor<'_> {
     type Value = Option<Value>;
 
     fn deserialize<D: Deserializer<'de>>(self, reader: D) -> Result<Self::Value, D::Error> {
@@ -246,7 +250,7 @@ impl<'de> DeserializeSeed<'de> for ListOrNot<'_> {
     }
 }
 
-impl<'de> Visitor<'de> for ListOrNot<'_> {
+impl<'de> Visitor<'de> for OptionalListVisitor<'_> {
     type Value = Option<Value>;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -254,7 +258,7 @@ impl<'de> Visitor<'de> for ListOrNot<'_> {
     }
 
     fn visit_seq<A: SeqAccess<'de>>(self, list: A) -> Result<Self::Value, A::Error> {
-        Items(self.0).visit_seq(list).map(|()| None)
+        ItemsVisitor(self.0).visit_seq(list).map(|()| None)
     }
 
     fn visit_unit<E: Error>(self) -> Result<Self::Value, E> {

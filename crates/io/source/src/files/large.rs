@@ -1,8 +1,8 @@
 //! Large JSON Lists: the items are located first and then parsed in parallel.
 
 use super::json::{reader, with_integers};
-use crate::parallel::by_parts;
 use crate::gather::Document;
+use crate::parallel::map_chunks;
 use object::{Key, Map, Pool, Value};
 use serde::Deserialize;
 use serde::de::IgnoredAny;
@@ -19,7 +19,7 @@ pub(super) fn read(text: &[u8], line: usize) -> Option<(Document, usize)> {
     }
     let mut cursor = Cursor { text, at: 0 };
     let (pairs, mut places) = cursor.outline()?;
-    let items = by_parts(&mut places, |part| {
+    let items = map_chunks(&mut places, |part| {
         // The pods of one workload share most of their fields.
         let mut pool = Pool::default();
         let mut read = |place: &Range<usize>| pool.read(&mut reader(&text[place.clone()])).map(with_integers);

@@ -2,18 +2,16 @@
 //! streams.
 
 mod archive;
-mod split;
+mod foreign_formats;
 mod json;
 mod large;
 mod names;
 mod reader;
-mod foreign_formats;
+mod split;
 mod text;
 mod unrendered;
 mod walk;
 mod yaml;
-
-pub use text::read_text;
 
 use crate::gather::{gather, objects};
 use crate::{Loaded, Objects, Options, Origin, Progress, SourceError};
@@ -37,7 +35,7 @@ const STREAM: &str = "stdin";
 /// The path that means stdin.
 const STDIN: &str = "-";
 
-type Report<'a> = Option<&'a dyn Fn(&Progress)>;
+type ProgressCallback<'a> = Option<&'a dyn Fn(&Progress)>;
 
 /// Reads one path, like [`read_paths`].
 pub fn read_path(path: &Path, options: &Options<'_>) -> Result<Loaded, SourceError> {
@@ -62,7 +60,7 @@ pub fn read_paths(paths: &[PathBuf], options: &Options<'_>) -> Result<Loaded, So
 
 /// Reads the same input as [`read_paths`], but returns the objects themselves: in order, unmodified, with
 /// Secret values, and each with its location.
-pub fn read_objects(paths: &[PathBuf], progress: Report<'_>) -> Result<Objects, SourceError> {
+pub fn read_objects(paths: &[PathBuf], progress: ProgressCallback<'_>) -> Result<Objects, SourceError> {
     Ok(objects(read_all(paths, progress)?))
 }
 

@@ -15,28 +15,28 @@ pub(super) fn listed(path: &Path) -> Vec<PathBuf> {
 
 /// Joins the display names of several paths.
 pub(super) fn names(paths: &[PathBuf]) -> String {
-    paths.iter().map(|path| called(path)).collect::<Vec<_>>().join(", ")
+    paths.iter().map(|path| display_name(path)).collect::<Vec<_>>().join(", ")
 }
 
 /// Returns the display name of a path.
-pub(super) fn called(path: &Path) -> String {
+pub(super) fn display_name(path: &Path) -> String {
     if path == Path::new(STDIN) { STREAM.to_owned() } else { path.display().to_string() }
 }
 
 /// The name of a file that is about to be read.
-pub(super) struct Named {
+pub(super) struct InputName {
     /// The display name: its path, preceded by the archive's path if it is in one.
     pub name: String,
     /// The last component, without a compression suffix.
     file: String,
     /// Whether it was found in a directory or archive, where not every file is a manifest.
-    pub is_among: bool,
+    pub is_discovered: bool,
 }
 
-impl Named {
-    pub(super) fn new(name: String, is_among: bool) -> Self {
+impl InputName {
+    pub(super) fn new(name: String, is_discovered: bool) -> Self {
         let file = name.rsplit(['/', '\\']).next().unwrap_or_default().to_owned();
-        Self { name, file, is_among }
+        Self { name, file, is_discovered }
     }
 
     /// Returns the name of an entry of this archive.
@@ -51,7 +51,7 @@ impl Named {
     /// Returns the name of this file after decompression.
     pub(super) fn unpacked(&self) -> Self {
         let file = self.file.strip_suffix(".gz").unwrap_or(&self.file).to_owned();
-        Self { name: self.name.clone(), file, is_among: self.is_among }
+        Self { name: self.name.clone(), file, is_discovered: self.is_discovered }
     }
 
     /// Returns the file stem, and the extension in lower case.

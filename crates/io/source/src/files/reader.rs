@@ -1,49 +1,51 @@
 //! Reads paths and streams into a [`Batch`]: opens archives, splits texts, and reports files without objects.
 
-use super::archive::{self, Expansion, Form};
-use super::names::{Named, called, listed, names};
-use super::text::{self, Text};
+use super::archive::{self, ExpansionCounter, FileFormat};
+use super::names::{InputName, display_name, listed, names};
+use super::text;
 use super::unrendered::Unrendered;
-use super::{FILE_BYTES_MAX, FILES_MAX, Report, STDIN, STREAM, TOTAL_BYTES_MAX};
-use super::{split, json, foreign_formats, walk, yaml};
+use super::{FILE_BYTES_MAX, FILES_MAX, ProgressCallback, STDIN, STREAM, TOTAL_BYTES_MAX};
+use super::{foreign_formats, json, split, walk, yaml};
 use crate::gather::{Batch, Document};
 use crate::record::RECORD_BYTES_MAX;
+use crate::record::RecordError;
 use crate::{LoadProblem, Progress, RECORD_PATH, Record, SourceError};
+use host::text::DecodedText;
 use object::Value;
 use std::io::{self, ErrorKind, Read};
 use std::path::{Path, PathBuf};
 
-pub(super) fn read_all(paths: &[PathBuf], progress: Report<'_>) -> Result<Batch, SourceError> {
+pub(super) fn read_all(paths: &[PathBuf], progress: ProgressCallback<'_>) -> Result<Batch, SourceError> {
     let paths: Vec<PathBuf> = paths.iter().flat_map(|path| listed(path)).collect();
-    let mut reader = Reader { progress, ..Reader::default() };
+    let mut reader = FileReader { progress, ..FileReader::default() };
     for path in &paths {
         let before = reader.batch.mark();
         reader.path(path)?;
         if paths.len() > 1 && reader.batch.mark() == before {
-            reader.trouble(&Named::new(called(path), false), "there is no object in it".to_owned());
+            reader.trouble(&InputName::new(display_name(path), false), "there is no object in it".to_owned());
         }
     }
     reader.finish(&paths)
 }
 
 pub(super) fn read_one(stream: impl Read) -> Result<Batch, SourceError> {
-    let mut reader = Reader::default();
+    let mut reader = FileReader::default();
     reader.stream(stream)?;
     reader.finish(&[STDIN.into()])
 }
 
 #[derive(Default)]
-struct Reader<'a> {
+struct FileReader<'a> {
     batch: Batch,
     unrendered: Unrendered,
-    progress: Report<'a>,
+    progress: ProgressCallback<'a>,
     /// The total size of the manifests so far.
     bytes: u64,
     /// The number of archive entries so far.
     packed_files: usize,
 }
 
-impl Reader<'_> {
+impl FileReader<'_> {
     fn path(&mut self, path: &Path) -> Result<(), SourceError> {
         let unreadable = |reason: io::Error| match reason.kind() {
             ErrorKind::NotFound => SourceError::NoSuchPath { path: path.to_owned() },
@@ -54,10 +56,10 @@ impl Reader<'_> {
         }
         if std::fs::metadata(path).map_err(unreadable)?.is_dir() {
             std::fs::read_dir(path).map_err(unreadable)?;
-            return self.folder(path);
+            return self.directory(path);
         }
         let mut file = std::fs::File::open(path).map_err(unreadable)?;
-        self.top(&Named::new(path.display().to_string(), false), &mut file);
+        self.top(&InputName::new(path.display().to_string(), false), &mut file);
         Ok(())
     }
 
@@ -66,16 +68,16 @@ impl Reader<'_> {
         let mut head = Vec::new();
         let read = stream.by_ref().take(archive::HEAD_BYTES as u64).read_to_end(&mut head);
         read.map_err(|reason| SourceError::Unreadable { path: STREAM.into(), reason })?;
-        self.top(&Named::new(STREAM.to_owned(), false), &mut head.as_slice().chain(stream));
+        self.top(&InputName::new(STREAM.to_owned(), false), &mut head.as_slice().chain(stream));
         Ok(())
     }
 
-    fn folder(&mut self, path: &Path) -> Result<(), SourceError> {
+    fn directory(&mut self, path: &Path) -> Result<(), SourceError> {
         let walked = walk::walk(path)?;
         self.batch.troubles.extend(walked.troubles);
         let total = walked.files.len();
         for (done, file) in walked.files.iter().enumerate() {
-            let named = Named::new(file.display().to_string(), true);
+            let named = InputName::new(file.display().to_string(), true);
             if let Some(report) = self.progress {
                 let (objects, last) = (self.batch.objects.len(), named.name.clone());
                 report(&Progress { done, total, objects, last });
@@ -96,8 +98,8 @@ impl Reader<'_> {
     }
 
     /// Reads a file that is not inside an archive. Any error is recorded and ends only this file.
-    fn top(&mut self, named: &Named, file: &mut dyn Read) {
-        if let Err(error) = self.file(named, file, &Expansion::default(), archive::NESTED_MAX) {
+    fn top(&mut self, named: &InputName, file: &mut dyn Read) {
+        if let Err(error) = self.file(named, file, &ExpansionCounter::default(), archive::NESTED_MAX) {
             self.trouble(named, error.to_string());
         }
     }
@@ -109,20 +111,20 @@ impl Reader<'_> {
     /// batch.
     fn file(
         &mut self,
-        named: &Named,
+        named: &InputName,
         file: &mut dyn Read,
-        expansion: &Expansion,
+        expansion: &ExpansionCounter,
         depth: usize,
     ) -> io::Result<()> {
         let mut head = Vec::new();
         if let Err(error) = (&mut *file).take(archive::HEAD_BYTES as u64).read_to_end(&mut head) {
             return self.failed(named, error);
         }
-        let form = Form::of(&head);
-        let is_archive = matches!(form, Form::Gzip | Form::Tar | Form::Zip);
-        let stranger = foreign_formats::of_bytes(&head);
+        let form = FileFormat::of(&head);
+        let is_archive = matches!(form, FileFormat::Gzip | FileFormat::Tar | FileFormat::Zip);
+        let foreign_format = foreign_formats::of_bytes(&head);
         let mut whole = head.as_slice().chain(file);
-        if is_archive && stranger.is_none() {
+        if is_archive && foreign_format.is_none() {
             let Some(depth) = depth.checked_sub(1) else {
                 let message =
                     format!("archives lie in each other deeper than the limit of {}", archive::NESTED_MAX);
@@ -131,15 +133,15 @@ impl Reader<'_> {
             let read = self.archive(form, named, &mut whole, expansion, depth);
             return read.or_else(|error| self.failed(named, error));
         }
-        if named.is_among && !named.is_manifest(&head) {
+        if named.is_discovered && !named.is_manifest(&head) {
             self.batch.skipped += 1;
             return Ok(());
         }
-        if let Form::Closed(name, command) = form {
+        if let FileFormat::Unsupported(name, command) = form {
             self.trouble(named, format!("it is compressed by {name}, which is not read: {command} opens it"));
             return Ok(());
         }
-        if let Some(message) = stranger {
+        if let Some(message) = foreign_format {
             self.trouble(named, message);
             return Ok(());
         }
@@ -153,17 +155,17 @@ impl Reader<'_> {
 
     fn archive(
         &mut self,
-        form: Form,
-        named: &Named,
+        form: FileFormat,
+        named: &InputName,
         packed: &mut dyn Read,
-        expansion: &Expansion,
+        expansion: &ExpansionCounter,
         depth: usize,
     ) -> io::Result<()> {
-        if form == Form::Gzip {
+        if form == FileFormat::Gzip {
             return self.file(&named.unpacked(), &mut expansion.gunzip(packed), expansion, depth);
         }
         // The central directory is at the end of a zip, so the whole file is needed.
-        let (bytes, error) = if form == Form::Zip { self.bytes(packed) } else { (Vec::new(), None) };
+        let (bytes, error) = if form == FileFormat::Zip { self.bytes(packed) } else { (Vec::new(), None) };
         if let Some(error) = error {
             return Err(error);
         }
@@ -177,24 +179,24 @@ impl Reader<'_> {
                 self.record(named, file);
                 return Ok(());
             }
-            if entry.split('/').any(walk::is_hidden) || is_said_elsewhere(entry) {
+            if entry.split('/').any(walk::is_hidden) || is_velero_duplicate(entry) {
                 return Ok(());
             }
             self.file(&named.within(entry), file, expansion, depth)
         };
         match form {
-            Form::Zip => archive::each_of_zip(&bytes, expansion, visit),
+            FileFormat::Zip => archive::each_of_zip(&bytes, expansion, visit),
             _ => archive::each_of_tar(packed, visit),
         }
     }
 
     /// Reads the metadata file of a cluster copy.
-    fn record(&mut self, archive: &Named, file: &mut dyn Read) {
+    fn record(&mut self, archive: &InputName, file: &mut dyn Read) {
         let mut text = String::new();
-        let read = file.take(RECORD_BYTES_MAX).read_to_string(&mut text).map_err(|error| error.to_string());
+        let read = file.take(RECORD_BYTES_MAX).read_to_string(&mut text).map_err(RecordError::Unreadable);
         match read.and_then(|_| Record::parse(&text)) {
             Ok(record) => self.batch.records.push((archive.name.clone(), record)),
-            Err(why) => self.trouble(&archive.within(RECORD_PATH), why),
+            Err(error) => self.trouble(&archive.within(RECORD_PATH), error.to_string()),
         }
     }
 
@@ -213,8 +215,8 @@ impl Reader<'_> {
     }
 
     /// Parses the objects in a text.
-    fn text(&mut self, named: &Named, bytes: Vec<u8>) {
-        let Text { text, damaged_line } = text::decode(bytes);
+    fn text(&mut self, named: &InputName, bytes: Vec<u8>) {
+        let DecodedText { text, damaged_line } = text::decode(bytes);
         let troubles = self.batch.troubles.len();
         self.documents(named, &text, damaged_line);
         self.unrendered.see(&named.name, &text);
@@ -223,10 +225,10 @@ impl Reader<'_> {
         }
     }
 
-    fn documents(&mut self, named: &Named, text: &str, damaged_line: Option<usize>) {
+    fn documents(&mut self, named: &InputName, text: &str, damaged_line: Option<usize>) {
         let cleared = split::clear(text);
         let (stem, extension) = named.parts();
-        let mut file = self.batch.file(&named.name, stem, named.is_among);
+        let mut file = self.batch.file(&named.name, stem, named.is_discovered);
         let mut nodes_left = Some(yaml::nodes_allowed(text));
         for (document, lines_before) in cleared.documents() {
             if nodes_left.is_none() {
@@ -234,7 +236,9 @@ impl Reader<'_> {
             }
             // The YAML parser also accepts JSON, but it is slower and loses a whole List on a syntax error.
             let is_json = json::is_likely(document)
-                && (extension == "json" || json::begins_well(document) || !yaml::is_well_formed(document));
+                && (extension == "json"
+                    || json::starts_with_document(document)
+                    || !yaml::is_well_formed(document));
             if is_json {
                 json::read(document, lines_before, &mut file);
             } else {
@@ -245,7 +249,7 @@ impl Reader<'_> {
             // Go writes an empty slice as `null`.
             file.add(Document::whole(Value::Null, 1));
         }
-        if named.is_among
+        if named.is_discovered
             && extension == "json"
             && file.is_empty()
             && let Ok(scalar) = object::json::parse(text.as_bytes())
@@ -257,7 +261,7 @@ impl Reader<'_> {
             let is_text = file.is_empty() && cleared.left_out.is_some();
             let only_text = is_text.then(|| "there is no object in it, only text".to_owned());
             if let Some(message) = foreign_formats::of_text(text).or(only_text) {
-                return file.becomes_stranger(message);
+                return file.mark_foreign(message);
             }
         }
         if let Some(line) = damaged_line {
@@ -271,7 +275,7 @@ impl Reader<'_> {
     }
 
     /// Records a read error, or propagates it if a limit was exceeded.
-    fn failed(&mut self, named: &Named, error: io::Error) -> io::Result<()> {
+    fn failed(&mut self, named: &InputName, error: io::Error) -> io::Result<()> {
         match error.kind() {
             ErrorKind::QuotaExceeded => return Err(error),
             ErrorKind::UnexpectedEof => {
@@ -282,7 +286,7 @@ impl Reader<'_> {
         Ok(())
     }
 
-    fn trouble(&mut self, named: &Named, message: String) {
+    fn trouble(&mut self, named: &InputName, message: String) {
         self.batch.troubles.push(LoadProblem { file: named.name.clone(), message, ..LoadProblem::default() });
     }
 
@@ -297,7 +301,7 @@ impl Reader<'_> {
 
 /// Returns whether a file of a Velero backup is a duplicate or contains no object. Velero stores each object
 /// in `resources/RESOURCE/cluster|namespaces/…`, and again below its preferred version.
-fn is_said_elsewhere(entry: &str) -> bool {
+fn is_velero_duplicate(entry: &str) -> bool {
     let mut parts = entry.trim_start_matches("./").split('/');
     match (parts.next(), parts.next(), parts.next()) {
         (Some("resources"), Some(_), Some(version)) => version.ends_with("-preferredversion"),

@@ -13,14 +13,14 @@ const LOG_BEGINS: &str = "==== START logs for container ";
 const LOG_ENDS: &str = "==== END logs for container ";
 
 /// How many characters of a kubectl message are quoted.
-const SAYS_MAX: usize = 200;
+const QUOTED_CHARACTERS_MAX: usize = 200;
 
 /// Prefixes of kubectl's and klog's stderr lines, which `2>&1` mixes into the output.
-const SAID: [&str; 5] =
+const STDERR_PREFIXES: [&str; 5] =
     ["Warning: ", "Error from server", "error: ", "No resources found", "Unable to connect"];
 
 /// Fields that kubectl's sorted output puts before `apiVersion`, with the kinds that have them.
-const EARLY: [(&str, &str); 5] = [
+const FIELDS_BEFORE_API_VERSION: [(&str, &str); 5] = [
     ("action", "Event"),
     ("addressType", "EndpointSlice"),
     ("aggregationRule", "ClusterRole"),
@@ -30,17 +30,17 @@ const EARLY: [(&str, &str); 5] = [
 
 /// A text that has been split into documents.
 #[derive(Debug)]
-pub(super) struct Cleared<'a> {
+pub(super) struct SplitText<'a> {
     /// The text with its noise blanked out.
     pub text: Cow<'a, str>,
     /// The offsets of the documents. The first is 0.
     pub starts: Vec<usize>,
-    pub left_out: Option<LeftOut>,
+    pub left_out: Option<SkippedLines>,
 }
 
 /// A summary of the lines that belong to no object.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct LeftOut {
+pub(super) struct SkippedLines {
     lines: usize,
     /// The number of the first such line, from 1.
     line: usize,
@@ -48,8 +48,8 @@ pub(super) struct LeftOut {
     said: Option<String>,
 }
 
-pub(super) fn clear(text: &str) -> Cleared<'_> {
-    let mut scan = Scan { starts: vec![0], is_preamble: true, ..Scan::default() };
+pub(super) fn clear(text: &str) -> SplitText<'_> {
+    let mut scan = Splitter { starts: vec![0], is_preamble: true, ..Splitter::default() };
     let mut at = 0;
     for line in text.split_inclusive('\n') {
         scan.line(line, at..at + line.len());
@@ -57,13 +57,13 @@ pub(super) fn clear(text: &str) -> Cleared<'_> {
     }
     scan.settle(true);
     scan.foreign.sort_by_key(|line| line.start);
-    let left_out = LeftOut::of(text, &scan.foreign);
-    Cleared { text: without(text, &scan.foreign), starts: scan.starts, left_out }
+    let left_out = SkippedLines::of(text, &scan.foreign);
+    SplitText { text: without(text, &scan.foreign), starts: scan.starts, left_out }
 }
 
 /// The classification of an unindented line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Edge<'a> {
+enum LineKind<'a> {
     /// A top-level field, with its name.
     Field(&'a str),
     /// The start of a JSON or flow-style YAML document.
@@ -75,32 +75,32 @@ enum Edge<'a> {
     /// Any other line that may belong to a document.
     Part,
     /// A line that ends a document: a Markdown fence, or a shell prompt with a command.
-    Border,
+    Separator,
     /// A line of kubectl's stderr.
-    Said,
-    Words,
+    Stderr,
+    Prose,
 }
 
-fn edge(line: &str) -> Edge<'_> {
+fn classify_line(line: &str) -> LineKind<'_> {
     let line = line.trim_end();
     match line.as_bytes() {
-        [b'-', b'-', b'-'] | [b'-', b'-', b'-', b' ' | b'\t', ..] => Edge::Document,
-        [b'#' | b'%', ..] => Edge::Preamble,
-        [b'`', b'`', b'`', ..] | [b'~', b'~', b'~', ..] => Edge::Border,
+        [b'-', b'-', b'-'] | [b'-', b'-', b'-', b' ' | b'\t', ..] => LineKind::Document,
+        [b'#' | b'%', ..] => LineKind::Preamble,
+        [b'`', b'`', b'`', ..] | [b'~', b'~', b'~', ..] => LineKind::Separator,
         // A template expression, not JSON.
-        [b'{', b'{', ..] => Edge::Part,
-        [b'{', ..] => Edge::Open,
-        [b'[', ..] if !is_prompt(line) => Edge::Open,
+        [b'{', b'{', ..] => LineKind::Part,
+        [b'{', ..] => LineKind::Open,
+        [b'[', ..] if !is_prompt(line) => LineKind::Open,
         // A document in shell quotes.
-        [b'"' | b'\'', b'{' | b'[', ..] => Edge::Open,
-        [b'-'] | [b'-', b' ' | b'\t', ..] | [b'.', b'.', b'.', ..] | [b'<', b'<', b':', ..] => Edge::Part,
-        [b'}' | b']' | b',' | b'?' | b'!' | b'&' | b'*' | b'|', ..] => Edge::Part,
-        _ if is_said(line) => Edge::Said,
+        [b'"' | b'\'', b'{' | b'[', ..] => LineKind::Open,
+        [b'-'] | [b'-', b' ' | b'\t', ..] | [b'.', b'.', b'.', ..] | [b'<', b'<', b':', ..] => LineKind::Part,
+        [b'}' | b']' | b',' | b'?' | b'!' | b'&' | b'*' | b'|', ..] => LineKind::Part,
+        _ if is_stderr(line) => LineKind::Stderr,
         _ => match field(line) {
-            Some(name) => Edge::Field(name),
-            None if is_name(line) => Edge::Part,
-            None if is_prompt(line) => Edge::Border,
-            None => Edge::Words,
+            Some(name) => LineKind::Field(name),
+            None if is_name(line) => LineKind::Part,
+            None if is_prompt(line) => LineKind::Separator,
+            None => LineKind::Prose,
         },
     }
 }
@@ -116,7 +116,8 @@ fn field(line: &str) -> Option<&str> {
 /// Returns whether this may be a field name; in Kubernetes objects they start in lower case. A missing colon
 /// is then a syntax error, not a reason to drop the following lines.
 fn is_name(text: &str) -> bool {
-    let is_part = |letter: char| letter.is_ascii_alphanumeric() || matches!(letter, '_' | '-' | '.' | '/');
+    let is_part =
+        |character: char| character.is_ascii_alphanumeric() || matches!(character, '_' | '-' | '.' | '/');
     text.starts_with(|first: char| first.is_ascii_lowercase()) && text.chars().all(is_part)
 }
 
@@ -132,8 +133,8 @@ fn is_prompt(line: &str) -> bool {
 }
 
 /// Recognises a line of kubectl's stderr.
-fn is_said(line: &str) -> bool {
-    SAID.iter().any(|begin| line.starts_with(begin)) || is_klog(line)
+fn is_stderr(line: &str) -> bool {
+    STDERR_PREFIXES.iter().any(|begin| line.starts_with(begin)) || is_klog(line)
 }
 
 /// Recognises a klog line: `W0131 09:30:00.000000   12 warnings.go:70] …`.
@@ -153,16 +154,18 @@ pub(super) fn begins_as_manifest(text: &str) -> bool {
     let mut lines = text.lines().filter(|line| !line.trim().is_empty() && !line.starts_with(['#', '%', '-']));
     let first = lines.next().unwrap_or_default();
     let is_object = text.contains("apiVersion") && text.contains("kind");
-    is_object && (matches!(edge(first), Edge::Field(_) | Edge::Open | Edge::Border) || begins_object(first))
+    is_object
+        && (matches!(classify_line(first), LineKind::Field(_) | LineKind::Open | LineKind::Separator)
+            || begins_object(first))
 }
 
 #[derive(Debug, Default)]
-struct Scan<'a> {
+struct Splitter<'a> {
     starts: Vec<usize>,
     /// Lines that belong to no object.
     foreign: Vec<Range<usize>>,
     /// Lines that may be noise, depending on what follows them.
-    doubtful: Vec<Range<usize>>,
+    undecided: Vec<Range<usize>>,
     /// The fields of the current object, with their offsets.
     fields: Vec<(&'a str, usize)>,
     kind: &'a str,
@@ -174,7 +177,7 @@ struct Scan<'a> {
     is_closed: bool,
 }
 
-impl<'a> Scan<'a> {
+impl<'a> Splitter<'a> {
     fn line(&mut self, line: &'a str, place: Range<usize>) {
         if self.is_log || line.starts_with(LOG_BEGINS) {
             // A log need not end with a newline, so the end marker may be in the middle of a line.
@@ -187,9 +190,9 @@ impl<'a> Scan<'a> {
             return;
         }
         if line.starts_with([' ', '\t', '\u{a0}']) {
-            match (self.doubtful.is_empty(), begins_object(line)) {
+            match (self.undecided.is_empty(), begins_object(line)) {
                 (true, _) => self.content(line, false),
-                (false, false) => self.doubtful.push(place),
+                (false, false) => self.undecided.push(place),
                 (false, true) => {
                     self.begin(place.start);
                     self.content(line, true);
@@ -198,27 +201,27 @@ impl<'a> Scan<'a> {
             return;
         }
         let is_within = self.is_flow && !self.is_closed;
-        match edge(line) {
-            Edge::Said => self.foreign.push(place),
-            Edge::Border => {
+        match classify_line(line) {
+            LineKind::Stderr => self.foreign.push(place),
+            LineKind::Separator => {
                 self.foreign.push(place.clone());
                 self.begin(place.end);
             }
-            Edge::Document if self.is_preamble => self.content(line, true),
-            Edge::Document => {
+            LineKind::Document if self.is_preamble => self.content(line, true),
+            LineKind::Document => {
                 self.begin(place.start);
                 self.content(line, true);
             }
-            Edge::Preamble => {}
+            LineKind::Preamble => {}
             _ if is_within => self.content(line, false),
-            Edge::Words => self.doubtful.push(place),
-            Edge::Open => {
+            LineKind::Prose => self.undecided.push(place),
+            LineKind::Open => {
                 self.begin(place.start);
                 self.content(line, true);
                 self.is_flow = true;
             }
-            Edge::Part => self.content(line, self.fields.is_empty()),
-            Edge::Field(name) => self.field(name, line, place.start),
+            LineKind::Part => self.content(line, self.fields.is_empty()),
+            LineKind::Field(name) => self.field(name, line, place.start),
         }
     }
 
@@ -250,7 +253,8 @@ impl<'a> Scan<'a> {
     fn take_early(&mut self) -> Vec<(&'a str, usize)> {
         let is_own = |at: &usize| {
             let name = self.fields[*at].0;
-            let owner = EARLY.iter().find(|(field, _)| *field == name).map(|(_, kind)| *kind);
+            let owner =
+                FIELDS_BEFORE_API_VERSION.iter().find(|(field, _)| *field == name).map(|(_, kind)| *kind);
             let is_repeated = self.fields[..*at].iter().any(|(known, _)| *known == name);
             !is_repeated && owner.is_none_or(|owner| owner == self.kind)
         };
@@ -273,9 +277,9 @@ impl<'a> Scan<'a> {
     /// them.
     fn settle(&mut self, are_foreign: bool) {
         if are_foreign {
-            self.foreign.append(&mut self.doubtful);
+            self.foreign.append(&mut self.undecided);
         }
-        self.doubtful.clear();
+        self.undecided.clear();
     }
 }
 
@@ -295,7 +299,7 @@ fn without<'a>(text: &'a str, lines: &[Range<usize>]) -> Cow<'a, str> {
     Cow::Owned(rest)
 }
 
-impl Cleared<'_> {
+impl SplitText<'_> {
     /// Returns the documents, each with the number of lines before it.
     pub(super) fn documents(&self) -> impl Iterator<Item = (&str, usize)> {
         let ends = self.starts.iter().skip(1).copied().chain([self.text.len()]);
@@ -308,16 +312,20 @@ impl Cleared<'_> {
     }
 }
 
-impl LeftOut {
+impl SkippedLines {
     fn of(text: &str, lines: &[Range<usize>]) -> Option<Self> {
         let first = lines.first()?;
         let line = 1 + memchr::memchr_iter(b'\n', &text.as_bytes()[..first.start]).count();
-        let said = lines.iter().map(|line| text[line.clone()].trim_end()).find(|line| is_said(line));
-        Some(Self { lines: lines.len(), line, said: said.map(|said| said.chars().take(SAYS_MAX).collect()) })
+        let said = lines.iter().map(|line| text[line.clone()].trim_end()).find(|line| is_stderr(line));
+        Some(Self {
+            lines: lines.len(),
+            line,
+            said: said.map(|said| said.chars().take(QUOTED_CHARACTERS_MAX).collect()),
+        })
     }
 }
 
-impl fmt::Display for LeftOut {
+impl fmt::Display for SkippedLines {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.lines {
             1 => write!(f, "line {} belongs to no object and was left out", self.line)?,

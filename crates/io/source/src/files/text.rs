@@ -1,75 +1,15 @@
 //! Decodes manifests, and undoes the damage done by terminals, chat programs and web pages.
 
 use super::split::begins_object;
-use memchr::{memchr, memchr_iter};
+use host::text::{DecodedText, decode_lossy};
+use memchr::memchr;
 
-const BYTE_ORDER_MARK: char = '\u{feff}';
 const NO_BREAK_SPACE: &str = "\u{a0}";
 
-/// A text, and what was lost on the way to it.
-#[derive(Debug)]
-pub(super) struct Text {
-    pub text: String,
-    /// The first line with bytes that mean no character in the text's encoding, from 1.
-    pub damaged_line: Option<usize>,
-}
-
-/// Reads a text as it stands, in any encoding of Unicode.
-///
-/// # Errors
-/// When it has bytes of another encoding, with their line.
-pub fn read_text(bytes: Vec<u8>) -> Result<String, String> {
-    let Text { text, damaged_line } = unicode(bytes);
-    let damaged = |line| format!("line {line} has bytes that are no character in UTF-8: save it as UTF-8");
-    damaged_line.map(damaged).map_or(Ok(text), Err)
-}
-
 /// Decodes a text that may have been copied and pasted, and cleans it up.
-pub(super) fn decode(bytes: Vec<u8>) -> Text {
-    let Text { text, damaged_line } = unicode(bytes);
-    Text { text: without_marks(without_colours(with_newlines(text))), damaged_line }
-}
-
-/// Reads UTF-8, UTF-16 and UTF-32, with and without a byte-order mark.
-///
-/// Without a mark the first character tells, as YAML has it (1.2.2, §5.2): it is an ASCII one. Bytes of a code page,
-/// which nobody can know, become replacement characters: names and states are ASCII in Kubernetes.
-fn unicode(bytes: Vec<u8>) -> Text {
-    let mut damaged_line = None;
-    let mut text = match bytes[..] {
-        [0, 0, 0xfe, 0xff, ..] | [0, 0, 0, _, ..] => utf32(&bytes, u32::from_be_bytes),
-        [0xff, 0xfe, 0, 0, ..] | [_, 0, 0, 0, ..] => utf32(&bytes, u32::from_le_bytes),
-        [0xfe, 0xff, ..] | [0, _, ..] => utf16(&bytes, u16::from_be_bytes),
-        [0xff, 0xfe, ..] | [_, 0, ..] => utf16(&bytes, u16::from_le_bytes),
-        _ => utf8(bytes, &mut damaged_line),
-    };
-    if text.starts_with(BYTE_ORDER_MARK) {
-        text.drain(..BYTE_ORDER_MARK.len_utf8());
-    }
-    Text { text, damaged_line }
-}
-
-fn utf8(bytes: Vec<u8>, damaged_line: &mut Option<usize>) -> String {
-    // PowerShell 5 appends (`>>`) in UTF-16 to whatever there is; the first of its characters is an ASCII one.
-    if let Some(at) = memchr(0, &bytes).filter(|at| *at > 0 && bytes.get(at + 2) == Some(&0)) {
-        let (before, after) = bytes.split_at(at - 1);
-        return String::from_utf8_lossy(before).into_owned() + &utf16(after, u16::from_le_bytes);
-    }
-    String::from_utf8(bytes).unwrap_or_else(|error| {
-        let before = &error.as_bytes()[..error.utf8_error().valid_up_to()];
-        *damaged_line = Some(1 + memchr_iter(b'\n', before).count());
-        String::from_utf8_lossy(error.as_bytes()).into_owned()
-    })
-}
-
-fn utf16(bytes: &[u8], read: fn([u8; 2]) -> u16) -> String {
-    let units = bytes.chunks_exact(2).map(|pair| read([pair[0], pair[1]]));
-    char::decode_utf16(units).map(|unit| unit.unwrap_or(char::REPLACEMENT_CHARACTER)).collect()
-}
-
-fn utf32(bytes: &[u8], read: fn([u8; 4]) -> u32) -> String {
-    let units = bytes.chunks_exact(4).map(|four| read([four[0], four[1], four[2], four[3]]));
-    units.map(|unit| char::from_u32(unit).unwrap_or(char::REPLACEMENT_CHARACTER)).collect()
+pub(super) fn decode(bytes: Vec<u8>) -> DecodedText {
+    let DecodedText { text, damaged_line } = decode_lossy(bytes);
+    DecodedText { text: without_marks(without_colours(with_newlines(text))), damaged_line }
 }
 
 /// Converts line endings that are a lone carriage return.
@@ -91,7 +31,7 @@ fn without_colours(text: String) -> String {
     let mut parts = text.split("\u{1b}[");
     let mut plain = parts.next().unwrap_or_default().to_owned();
     for part in parts {
-        let mut rest = part.trim_start_matches(|letter| (' '..='?').contains(&letter)).chars();
+        let mut rest = part.trim_start_matches(|character| (' '..='?').contains(&character)).chars();
         rest.next();
         plain.push_str(rest.as_str());
     }
@@ -112,7 +52,8 @@ fn without_marks(text: String) -> String {
         } else {
             line
         };
-        let end = line.find(|letter: char| !letter.is_whitespace() && letter != '-').unwrap_or(line.len());
+        let end =
+            line.find(|character: char| !character.is_whitespace() && character != '-').unwrap_or(line.len());
         let (indent, rest) = line.split_at(end);
         // A no-break space inside a value is kept.
         indent.replace(NO_BREAK_SPACE, " ") + &rest.replacen(&format!(":{NO_BREAK_SPACE}"), ": ", 1)
@@ -161,15 +102,6 @@ mod tests {
         let mut bytes = b"kind: Pod\n".to_vec();
         bytes.extend(wide("kind: Node\r\n", u16::to_le_bytes));
         check(bytes, "kind: Pod\nkind: Node\r\n", None);
-    }
-
-    #[test]
-    fn a_text_of_ours_is_read_as_it_stands() {
-        assert_eq!(read_text(wide("> a: ä\r\n", u16::to_le_bytes)), Ok("> a: ä\r\n".to_owned()));
-        assert_eq!(
-            read_text(b"a\nb\xe4".to_vec()).map_err(|error| error[..6].to_owned()),
-            Err("line 2".to_owned())
-        );
     }
 
     #[test]

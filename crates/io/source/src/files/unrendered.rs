@@ -140,7 +140,7 @@ fn flux(batch: &mut Batch, paths: &[PathBuf], troubles: &mut Vec<LoadProblem>) -
         ),
         None => helm.to_owned(),
     };
-    let Some(root) = paths.iter().find(|path| file.is_among && Path::new(&file.name).starts_with(path))
+    let Some(root) = paths.iter().find(|path| file.is_discovered && Path::new(&file.name).starts_with(path))
     else {
         let note = format!("{}: what Flux installs was not checked; render it first: {command}", file.name);
         batch.notes.push(note);

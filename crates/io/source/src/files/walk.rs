@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 const DEPTH_MAX: usize = 64;
 
 #[derive(Debug, Default)]
-pub(super) struct Walked {
+pub(super) struct DirectoryListing {
     /// Sorted by name.
     pub files: Vec<PathBuf>,
     /// The directories that could not be read.
@@ -17,39 +17,39 @@ pub(super) struct Walked {
 }
 
 /// Lists the files below a directory, sorted by name.
-pub(super) fn walk(folder: &Path) -> Result<Walked, SourceError> {
-    let mut walk = Walk { found: Walked::default(), visited: BTreeSet::new(), root: folder };
-    walk.folder(folder, DEPTH_MAX)?;
+pub(super) fn walk(directory: &Path) -> Result<DirectoryListing, SourceError> {
+    let mut walk = Walk { found: DirectoryListing::default(), visited: BTreeSet::new(), root: directory };
+    walk.directory(directory, DEPTH_MAX)?;
     Ok(walk.found)
 }
 
 struct Walk<'a> {
-    found: Walked,
+    found: DirectoryListing,
     /// The canonical paths of visited directories, because symbolic links may form cycles.
     visited: BTreeSet<PathBuf>,
     root: &'a Path,
 }
 
 impl Walk<'_> {
-    fn folder(&mut self, folder: &Path, depth: usize) -> Result<(), SourceError> {
-        if std::fs::canonicalize(folder).is_ok_and(|true_name| !self.visited.insert(true_name)) {
+    fn directory(&mut self, directory: &Path, depth: usize) -> Result<(), SourceError> {
+        if std::fs::canonicalize(directory).is_ok_and(|true_name| !self.visited.insert(true_name)) {
             return Ok(());
         }
         if depth == 0 {
-            self.trouble(folder, format!("folders lie deeper than the limit of {DEPTH_MAX}"));
+            self.trouble(directory, format!("folders lie deeper than the limit of {DEPTH_MAX}"));
             return Ok(());
         }
         let mut entries = Vec::new();
-        match std::fs::read_dir(folder) {
+        match std::fs::read_dir(directory) {
             Ok(read) => {
                 for entry in read {
                     match entry {
                         Ok(entry) => entries.push(entry.path()),
-                        Err(error) => self.trouble(folder, format!("could not be read: {error}")),
+                        Err(error) => self.trouble(directory, format!("could not be read: {error}")),
                     }
                 }
             }
-            Err(error) => self.trouble(folder, format!("could not be read: {error}")),
+            Err(error) => self.trouble(directory, format!("could not be read: {error}")),
         }
         entries.sort();
         for entry in entries {
@@ -63,7 +63,7 @@ impl Walk<'_> {
             return Ok(());
         }
         match std::fs::metadata(path) {
-            Ok(metadata) if metadata.is_dir() => return self.folder(path, depth - 1),
+            Ok(metadata) if metadata.is_dir() => return self.directory(path, depth - 1),
             Ok(metadata) if metadata.is_file() => self.found.files.push(path.to_owned()),
             // Reading a pipe or a device may never end.
             Ok(_) => {}

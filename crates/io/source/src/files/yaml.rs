@@ -1,7 +1,7 @@
 //! YAML documents.
 
 use super::json;
-use crate::gather::{Document, Fault, File};
+use crate::gather::{Document, File, SyntaxError};
 use object::yaml::{Limits, NODES_MAX, YamlError, parse_documents};
 
 /// Without aliases, a text has no more nodes than bytes.
@@ -58,7 +58,7 @@ pub(super) fn read(text: &str, lines_before: usize, nodes_left: &mut Option<usiz
     };
     let message = format!("{}{hint}", error.message);
     file.broken(
-        Fault { line: error.line + lines_before, column: error.column, message },
+        SyntaxError { line: error.line + lines_before, column: error.column, message },
         &[named_kind(text)],
     );
 }

@@ -14,18 +14,18 @@ const LIST_DEPTH_MAX: usize = 8;
 #[derive(Debug, Default)]
 pub(crate) struct Batch {
     pub files: Vec<FileName>,
-    pub objects: Vec<Given>,
+    pub objects: Vec<ParsedObject>,
     /// The complete Lists. An empty one proves that there are no objects of its kind.
-    pub lists: Vec<SeenList>,
+    pub lists: Vec<CompleteList>,
     pub troubles: Vec<LoadProblem>,
     /// The kinds of unreadable documents, where they are known.
-    pub broken: Vec<Lost>,
+    pub broken: Vec<UnreadableKind>,
     /// Files that were skipped because of their names.
     pub skipped: usize,
     /// Informational notes, one sentence each.
     pub notes: Vec<String>,
     /// Files in directories and archives that contain something other than Kubernetes objects.
-    pub strangers: Vec<String>,
+    pub foreign_files: Vec<String>,
     /// Objects without a kind, named with the kind that was inferred.
     pub completed: Vec<String>,
     /// The files and names of objects whose kind could not be inferred.
@@ -41,19 +41,19 @@ pub(crate) struct FileName {
     /// The last part of its path without the extension, which may be a resource's name.
     pub stem: String,
     /// Whether it is in a directory or an archive.
-    pub is_among: bool,
+    pub is_discovered: bool,
 }
 
 /// An object and its location.
 #[derive(Clone, Debug)]
-pub(crate) struct Given {
+pub(crate) struct ParsedObject {
     pub object: Value,
-    pub place: Place,
+    pub place: Location,
 }
 
 /// A location in the input.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Place {
+pub(crate) struct Location {
     /// The index of the file.
     pub file: usize,
     /// The document, from 1.
@@ -66,7 +66,7 @@ pub(crate) struct Place {
 
 /// A List that was read completely.
 #[derive(Clone, Debug)]
-pub(crate) struct SeenList {
+pub(crate) struct CompleteList {
     pub file: usize,
     /// The document within the file, from 1.
     pub document: usize,
@@ -78,7 +78,7 @@ pub(crate) struct SeenList {
 
 /// A kind of which some objects could not be read.
 #[derive(Clone, Debug)]
-pub(crate) struct Lost {
+pub(crate) struct UnreadableKind {
     pub file: usize,
     pub api_version: String,
     pub kind: String,
@@ -87,7 +87,7 @@ pub(crate) struct Lost {
 
 /// A syntax error and its position.
 #[derive(Clone, Debug)]
-pub(crate) struct Fault {
+pub(crate) struct SyntaxError {
     /// From 1.
     pub line: usize,
     /// From 1; 0 where unknown.
@@ -110,19 +110,19 @@ impl Document {
 }
 
 impl Batch {
-    /// Starts a file. `is_among` is true in a directory or archive, where a file may contain other things
+    /// Starts a file. `is_discovered` is true in a directory or archive, where a file may contain other things
     /// than objects.
-    pub(crate) fn file(&mut self, name: &str, stem: &str, is_among: bool) -> File<'_> {
+    pub(crate) fn file(&mut self, name: &str, stem: &str, is_discovered: bool) -> File<'_> {
         let number = self.files.len();
-        self.files.push(FileName { name: name.to_owned(), stem: stem.to_owned(), is_among });
+        self.files.push(FileName { name: name.to_owned(), stem: stem.to_owned(), is_discovered });
         let before = self.mark();
-        File { batch: self, number, documents: 0, is_among, before }
+        File { batch: self, number, documents: 0, is_discovered, before }
     }
 
     /// Returns the current size of the batch.
-    pub(crate) fn mark(&self) -> Mark {
+    pub(crate) fn mark(&self) -> BatchSize {
         let (objects, troubles) = (self.objects.len(), self.troubles.len());
-        Mark { objects, others: self.lists.len() + self.strangers.len(), troubles }
+        BatchSize { objects, others: self.lists.len() + self.foreign_files.len(), troubles }
     }
 
     /// Takes the metadata of the cluster copy, if all files come from one copy.
@@ -150,7 +150,7 @@ impl Batch {
         let files = self.files.iter().zip(&dropped).filter(|(_, dropped)| **dropped);
         let names: BTreeSet<&str> = files.map(|(file, _)| file.name.as_str()).collect();
         self.troubles.retain(|trouble| !names.contains(trouble.file.as_str()));
-        self.strangers.retain(|file| !names.contains(file.as_str()));
+        self.foreign_files.retain(|file| !names.contains(file.as_str()));
         self.notes.retain(|note| note.split_once(": ").is_none_or(|(file, _)| !names.contains(file)));
         self.kindless.retain(|note| note.split_once(" in ").is_none_or(|(_, file)| !names.contains(file)));
         if self.objects.is_empty() {
@@ -174,7 +174,7 @@ impl Batch {
         notes.extend(count_note(&self.completed, "said no kind, which the path or the fields tell"));
         notes.extend(count_note(&self.kindless, "said no kind, and nothing else tells it"));
         notes.extend(
-            listed(&self.strangers).map(|files| format!("there are no objects of a cluster in {files}")),
+            listed(&self.foreign_files).map(|files| format!("there are no objects of a cluster in {files}")),
         );
         notes.extend((self.skipped > 0).then(|| skipped_note(self.skipped)));
         notes
@@ -186,13 +186,13 @@ pub(crate) struct File<'a> {
     batch: &'a mut Batch,
     number: usize,
     documents: usize,
-    is_among: bool,
-    before: Mark,
+    is_discovered: bool,
+    before: BatchSize,
 }
 
 /// The size of a batch at some point.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Mark {
+pub(crate) struct BatchSize {
     objects: usize,
     others: usize,
     troubles: usize,
@@ -202,7 +202,7 @@ impl File<'_> {
     /// Returns whether nothing in the file so far claims to be an object.
     pub(crate) fn holds_no_object(&self) -> bool {
         let objects = &self.batch.objects[self.before.objects..];
-        objects.iter().all(|given| kindless::is_stranger(&given.object))
+        objects.iter().all(|given| kindless::is_foreign(&given.object))
             && self.batch.mark().others == self.before.others
     }
 
@@ -212,7 +212,7 @@ impl File<'_> {
     }
 
     /// Replaces everything recorded for the file by one message that says what it is.
-    pub(crate) fn becomes_stranger(self, message: String) {
+    pub(crate) fn mark_foreign(self, message: String) {
         let file = self.batch.files[self.number].name.clone();
         self.batch.objects.truncate(self.before.objects);
         self.batch.troubles.truncate(self.before.troubles);
@@ -237,7 +237,7 @@ impl File<'_> {
     }
 
     /// Adds the part of a document before a syntax error. A truncated List does not count as complete.
-    pub(crate) fn add_broken(&mut self, mut document: Document, fault: Fault) {
+    pub(crate) fn add_broken(&mut self, mut document: Document, fault: SyntaxError) {
         let items = document.items.unwrap_or_default();
         if document.head.kind().is_empty() {
             // `kind` may come after the items; the file name may reveal it too.
@@ -248,14 +248,14 @@ impl File<'_> {
         for item in &items {
             kinds.extend(Some(kind_of(item)).filter(|kind| !kinds.contains(kind)));
         }
-        let mut place = Place { document: self.documents + 1, ..self.place(document.line) };
+        let mut place = Location { document: self.documents + 1, ..self.place(document.line) };
         let saved = items.len();
         let message = match saved {
             0 => fault.message,
             1 => format!("{}; the item before it was read", fault.message),
             _ => format!("{}; the {saved} items before it were read", fault.message),
         };
-        self.broken(Fault { message, ..fault }, &kinds);
+        self.broken(SyntaxError { message, ..fault }, &kinds);
         for (at, mut item) in items.into_iter().enumerate() {
             inherit_kind(&mut item, &document.head);
             place.item = Some(at + 1);
@@ -264,7 +264,7 @@ impl File<'_> {
     }
 
     /// Records an unreadable document, with its pairs of `apiVersion` and `kind` where they are known.
-    pub(crate) fn broken(&mut self, fault: Fault, kinds: &[(String, String)]) {
+    pub(crate) fn broken(&mut self, fault: SyntaxError, kinds: &[(String, String)]) {
         self.documents += 1;
         let trouble = LoadProblem {
             file: self.batch.files[self.number].name.clone(),
@@ -278,17 +278,17 @@ impl File<'_> {
             let reason = format!("some of it is broken, {trouble}");
             let (api_version, kind) =
                 (api_version.clone(), kind.strip_suffix("List").unwrap_or(kind).to_owned());
-            self.batch.broken.push(Lost { file: self.number, api_version, kind, reason });
+            self.batch.broken.push(UnreadableKind { file: self.number, api_version, kind, reason });
         }
         self.batch.troubles.push(trouble);
     }
 
-    fn place(&self, line: usize) -> Place {
-        Place { file: self.number, document: self.documents, line, item: None }
+    fn place(&self, line: usize) -> Location {
+        Location { file: self.number, document: self.documents, line, item: None }
     }
 
     /// Flattens Lists and arrays, and adds the objects.
-    fn open(&mut self, mut head: Value, items: Option<Vec<Value>>, place: Place, depth: usize) {
+    fn open(&mut self, mut head: Value, items: Option<Vec<Value>>, place: Location, depth: usize) {
         let is_list = head.kind().ends_with("List") && (items.is_some() || holds_list(&head));
         let is_array = head.as_list().is_some() || head.is_null();
         if !is_list && !is_array || depth == 0 {
@@ -315,40 +315,40 @@ impl File<'_> {
         };
         if let Some((api_version, kind)) = listed {
             let (file, document) = (self.number, place.document);
-            self.batch.lists.push(SeenList { file, document, api_version, kind, is_empty });
+            self.batch.lists.push(CompleteList { file, document, api_version, kind, is_empty });
         }
         for (at, mut item) in items.into_iter().enumerate() {
             if is_list {
                 inherit_kind(&mut item, &head);
             }
             // The items of a nested List keep the item number of the outer one.
-            let item_place = Place { item: place.item.or(Some(at + 1)), ..place };
+            let item_place = Location { item: place.item.or(Some(at + 1)), ..place };
             self.open(item, None, item_place, depth - 1);
         }
     }
 
-    fn add_object(&mut self, mut object: Value, place: Place) {
+    fn add_object(&mut self, mut object: Value, place: Location) {
         let file = &self.batch.files[self.number].name;
         if let Some(resource) = kindless::refused(file) {
             let reason = format!("it was refused to the tool that wrote {file}: {object}");
             let (api_version, kind) = (resource.api_version(), resource.kind.to_string());
-            self.batch.broken.push(Lost { file: self.number, api_version, kind, reason });
+            self.batch.broken.push(UnreadableKind { file: self.number, api_version, kind, reason });
             return;
         }
         if kindless::complete(&mut object, file) {
             self.batch.completed.push(named(&object));
         }
-        if self.is_among && kindless::is_stranger(&object) {
-            if self.batch.strangers.last() != Some(file) {
-                self.batch.strangers.push(file.clone());
+        if self.is_discovered && kindless::is_foreign(&object) {
+            if self.batch.foreign_files.last() != Some(file) {
+                self.batch.foreign_files.push(file.clone());
             }
             return;
         }
-        if self.is_among && object.kind().is_empty() && object.api_version().is_empty() {
+        if self.is_discovered && object.kind().is_empty() && object.api_version().is_empty() {
             self.batch.kindless.push(format!("{} in {file}", object.full_name()));
             return;
         }
-        self.batch.objects.push(Given { object, place });
+        self.batch.objects.push(ParsedObject { object, place });
     }
 }
 
@@ -363,7 +363,7 @@ fn kind_of(value: &Value) -> (String, String) {
     (value.api_version().to_owned(), value.kind().to_owned())
 }
 
-impl Place {
+impl Location {
     /// Returns a problem at this location.
     pub(crate) fn trouble(&self, files: &[FileName], message: String) -> LoadProblem {
         LoadProblem {

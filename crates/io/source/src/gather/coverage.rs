@@ -1,6 +1,6 @@
 //! Which resources the input covers completely, and in which namespaces: one object of a kind is not all of its kind.
 
-use super::batch::{FileName, Given, SeenList};
+use super::batch::{CompleteList, FileName, ParsedObject};
 use super::kinds::{self, Kinds};
 use super::manifests::is_stored;
 use object::{GroupResource, ObjectExt, Text, Value};
@@ -30,7 +30,7 @@ pub(super) enum Coverage {
 
 /// What the input covers.
 #[derive(Debug, Default)]
-pub(super) struct Whole {
+pub(super) struct InputCoverage {
     covered: BTreeMap<GroupResource, Coverage>,
     /// Resources that were listed one namespace at a time.
     by_namespace: BTreeSet<GroupResource>,
@@ -46,7 +46,7 @@ pub(super) struct Whole {
 
 /// The objects of a resource in one List.
 #[derive(Default)]
-struct Listed<'a> {
+struct ListContents<'a> {
     objects: usize,
     /// `""` stands for a cluster-scoped object.
     namespaces: BTreeSet<&'a str>,
@@ -54,7 +54,7 @@ struct Listed<'a> {
     markers: usize,
 }
 
-impl<'a> Listed<'a> {
+impl<'a> ListContents<'a> {
     fn add(&mut self, object: &'a Value) {
         self.objects += 1;
         self.namespaces.insert(object.namespace());
@@ -71,18 +71,24 @@ impl<'a> Listed<'a> {
 struct Listing<'a> {
     resource: GroupResource,
     file: usize,
-    listed: Listed<'a>,
+    listed: ListContents<'a>,
 }
 
-impl Whole {
+impl InputCoverage {
     /// Derives the coverage from the objects and the Lists that they came in.
-    pub(super) fn of(kept: &[Given], lists: &[SeenList], kinds: &Kinds, files: &[FileName]) -> Self {
+    pub(super) fn of(
+        kept: &[ParsedObject],
+        lists: &[CompleteList],
+        kinds: &Kinds,
+        files: &[FileName],
+    ) -> Self {
         let mut whole = Self::default();
-        let mut in_lists: BTreeMap<(usize, usize), BTreeMap<GroupResource, Listed<'_>>> = BTreeMap::new();
-        let mut loose: BTreeMap<GroupResource, Listed<'_>> = BTreeMap::new();
+        let mut in_lists: BTreeMap<(usize, usize), BTreeMap<GroupResource, ListContents<'_>>> =
+            BTreeMap::new();
+        let mut loose: BTreeMap<GroupResource, ListContents<'_>> = BTreeMap::new();
         let mut resources: BTreeMap<(&str, &str), GroupResource> = BTreeMap::new();
         let (mut active, mut seen) = (BTreeSet::new(), BTreeSet::new());
-        for Given { object, place } in kept {
+        for ParsedObject { object, place } in kept {
             let kind = (object.api_version(), object.kind());
             let resource = resources.entry(kind).or_insert_with(|| kinds.resource(object)).clone();
             if place.item.is_some() {
@@ -92,7 +98,7 @@ impl Whole {
                     .entry(resource)
                     .or_default()
                     .add(object);
-            } else if files[place.file].is_among && is_stored(object) {
+            } else if files[place.file].is_discovered && is_stored(object) {
                 loose.entry(resource).or_default().add(object);
             }
             if kind == ("v1", "Namespace") && !object.is_deleting() {
@@ -107,7 +113,8 @@ impl Whole {
         );
 
         // Among manifests, a List only groups objects to apply, as the RoleList of kube-prometheus does.
-        let is_manifest = |given: &Given| !is_stored(&given.object) && given.object["status"].is_empty();
+        let is_manifest =
+            |given: &ParsedObject| !is_stored(&given.object) && given.object["status"].is_empty();
         let are_manifests =
             kept.iter().all(is_manifest) && kept.iter().any(|given| given.place.item.is_none());
         let mut listings = Vec::new();
@@ -120,7 +127,9 @@ impl Whole {
             items
                 .retain(|resource, listed| listed.objects >= OBJECTS_MIN || Some(resource) == named.as_ref());
             items.extend(
-                named.filter(|named| !items.contains_key(named)).map(|named| (named, Listed::default())),
+                named
+                    .filter(|named| !items.contains_key(named))
+                    .map(|named| (named, ListContents::default())),
             );
             listings.extend(items.into_iter().map(|(resource, listed)| Listing {
                 resource,
@@ -214,7 +223,7 @@ impl Whole {
 }
 
 /// Returns what a List with objects covers. kubectl lists either one namespace or all of them.
-fn coverage(listed: &Listed<'_>, seen: &BTreeSet<&str>) -> Coverage {
+fn coverage(listed: &ListContents<'_>, seen: &BTreeSet<&str>) -> Coverage {
     let lacks_one = listed.markers == listed.namespaces.len() && !seen.is_subset(&listed.namespaces);
     if listed.namespace().is_some() || lacks_one {
         Coverage::Namespaces(listed.namespaces.iter().copied().map(Text::from).collect())
@@ -224,7 +233,7 @@ fn coverage(listed: &Listed<'_>, seen: &BTreeSet<&str>) -> Coverage {
 }
 
 /// Returns whether the Secrets were filtered: most of those that ServiceAccounts name are absent.
-fn lacks_token_secrets(kept: &[Given], coverage: &Coverage) -> bool {
+fn lacks_token_secrets(kept: &[ParsedObject], coverage: &Coverage) -> bool {
     let is_covered = |account: &&Value| match coverage {
         Coverage::Cluster => true,
         Coverage::Namespaces(namespaces) => namespaces.contains(account.namespace()),

@@ -1,5 +1,6 @@
 //! Infers the kind of objects that lack one. Some tools serialize Go structs whose `TypeMeta` is empty.
 
+use super::ObjectError;
 use object::{ObjectExt, Value};
 use schema::{KubernetesVersion, Resource, Schema};
 
@@ -47,8 +48,8 @@ pub(super) fn complete(object: &mut Value, path: &str) -> bool {
 
 /// Returns whether a value is not a Kubernetes object at all. Dumps also contain settings, reports and API
 /// responses.
-pub(super) fn is_stranger(value: &Value) -> bool {
-    let is_known = !value.api_version().is_empty() && called(value.kind()).is_some();
+pub(super) fn is_foreign(value: &Value) -> bool {
+    let is_known = !value.api_version().is_empty() && find_resource(value.kind()).is_some();
     value["metadata"].as_map().is_none() && !is_known && !is_for_kustomize(value)
 }
 
@@ -61,38 +62,42 @@ pub(super) fn is_for_kustomize(value: &Value) -> bool {
 pub(super) fn of_layout(path: &str) -> Option<&'static Resource> {
     let names: Vec<&str> = path.split(['/', '\\']).collect();
     let mut below = names.windows(2).filter(|pair| LAYOUTS.contains(&pair[0]));
-    below.find_map(|pair| called(stem(pair[1])))
+    below.find_map(|pair| find_resource(stem(pair[1])))
 }
 
 /// Returns the resource that a support bundle failed to collect, if this is its error file
 /// (`pods-errors.json`).
 pub(super) fn refused(path: &str) -> Option<&'static Resource> {
-    let (folder, file) = path.rsplit_once(['/', '\\'])?;
-    let name = stem(file).strip_suffix("-errors").filter(|_| folder.ends_with(LAYOUTS[0]))?;
-    called(name)
+    let (directory, file) = path.rsplit_once(['/', '\\'])?;
+    let name = stem(file).strip_suffix("-errors").filter(|_| directory.ends_with(LAYOUTS[0]))?;
+    find_resource(name)
 }
 
 /// Checks the spelling of a kind, which is case-sensitive.
-pub(super) fn misspelt(group: &str, kind: &str) -> Option<String> {
-    let is_kind = kind.chars().all(|letter| letter.is_ascii_alphanumeric() || letter == '-');
-    let known = called(kind).filter(|known| *known.group == *group && kind.eq_ignore_ascii_case(&known.kind));
+pub(super) fn check_spelling(group: &str, kind: &str) -> Result<(), ObjectError> {
+    let is_kind = kind.chars().all(|character| character.is_ascii_alphanumeric() || character == '-');
+    let known =
+        find_resource(kind).filter(|known| *known.group == *group && kind.eq_ignore_ascii_case(&known.kind));
     let right = known.map_or(kind, |known| &*known.kind);
     let right = if kind.eq_ignore_ascii_case("List") { "List" } else { right };
     if !is_kind {
-        return Some(format!("{kind:?} is no kind; kinds are written like Pod"));
+        return Err(ObjectError::InvalidKind { kind: kind.to_owned() });
     }
-    (right != kind).then(|| format!("{kind:?} is no kind; it is written {right}"))
+    if right != kind {
+        return Err(ObjectError::MisspeltKind { kind: kind.to_owned(), expected: right.to_owned() });
+    }
+    Ok(())
 }
 
 fn of_path(path: &str, object: &Value) -> Option<&'static Resource> {
     let is_own = |name: &&str| *name == object.name() || *name == object.namespace();
     let names = path.rsplit(['/', '\\']).map(stem).filter(|name| !is_own(name));
-    of_layout(path).or_else(|| names.take(NAMES_TRIED).find_map(called))
+    of_layout(path).or_else(|| names.take(NAMES_TRIED).find_map(find_resource))
 }
 
 fn of_shape(object: &Value) -> Option<&'static Resource> {
     let has = |path: &&[&str]| !path.iter().fold(object, |value, name| &value[*name]).is_null();
-    SHAPES.iter().find(|(path, _)| has(path)).and_then(|(_, kind)| called(kind))
+    SHAPES.iter().find(|(path, _)| has(path)).and_then(|(_, kind)| find_resource(kind))
 }
 
 fn stem(name: &str) -> &str {
@@ -100,7 +105,7 @@ fn stem(name: &str) -> &str {
 }
 
 /// Finds a resource by any spelling of its name: `pods`, `pod-disruption-budgets`, `pvcs`.
-fn called(name: &str) -> Option<&'static Resource> {
+fn find_resource(name: &str) -> Option<&'static Resource> {
     let [.., newest] = KubernetesVersion::ALL;
     let name = name.replace(['-', '_'], "").to_lowercase();
     let find = |name: &str| Schema::for_version(newest).find(name);

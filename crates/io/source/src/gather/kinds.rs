@@ -1,6 +1,6 @@
 //! The resource and scope of each kind.
 
-use super::batch::{FileName, SeenList};
+use super::batch::{CompleteList, FileName};
 use object::{GroupResource, GroupVersion, ObjectExt, Text, Value, value};
 use schema::{KubernetesVersion, Schema, Verb};
 use std::collections::{BTreeMap, BTreeSet};
@@ -118,7 +118,7 @@ impl Kinds {
     /// Returns the resource of an `apiVersion` and a kind, or `None` if they are malformed.
     pub(super) fn resource_named(&self, api_version: &str, kind: &str) -> Option<GroupResource> {
         let is_kind = kind.starts_with(|first: char| first.is_ascii_uppercase())
-            && kind.chars().all(|letter| letter.is_ascii_alphanumeric());
+            && kind.chars().all(|character| character.is_ascii_alphanumeric());
         let version =
             GroupVersion::parse(api_version).ok().filter(|version| is_kind && !version.version.is_empty())?;
         Some(self.plurals.resource(&version.group, kind))
@@ -128,7 +128,7 @@ impl Kinds {
     ///
     /// `kubectl get -o json` writes an untyped List even if it is empty. Then the file name may identify the
     /// resource.
-    pub(super) fn of_list(&self, list: &SeenList, files: &[FileName]) -> Option<GroupResource> {
+    pub(super) fn of_list(&self, list: &CompleteList, files: &[FileName]) -> Option<GroupResource> {
         let kind = list.kind.strip_suffix("List").unwrap_or_default();
         if !kind.is_empty() {
             return self.resource_named(&list.api_version, kind);

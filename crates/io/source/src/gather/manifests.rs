@@ -1,6 +1,6 @@
 //! Manifests: objects that never were in a cluster. They are kept as written, so that an API server can validate them.
 
-use super::batch::{FileName, Given};
+use super::batch::{FileName, ParsedObject};
 use super::kindless;
 use crate::PlacedObject;
 use crate::redact::mask;
@@ -21,7 +21,11 @@ pub(super) fn is_unnamed(object: &Value) -> bool {
 }
 
 /// Copies the manifests among some objects, with the values of Secrets masked.
-pub(super) fn among(objects: &[Given], files: &[FileName], namespace: Option<&str>) -> Vec<PlacedObject> {
+pub(super) fn among(
+    objects: &[ParsedObject],
+    files: &[FileName],
+    namespace: Option<&str>,
+) -> Vec<PlacedObject> {
     let is_manifest = |object: &Value| {
         let is_object = !object.api_version().is_empty() && !object.kind().is_empty();
         let is_within = namespace.is_none_or(|only| ["", only].contains(&object.namespace()));
@@ -31,7 +35,7 @@ pub(super) fn among(objects: &[Given], files: &[FileName], namespace: Option<&st
             && !kindless::is_for_kustomize(object)
     };
     let manifests = objects.iter().filter(|given| !is_stored(&given.object) && is_manifest(&given.object));
-    let placed = |given: &Given| {
+    let placed = |given: &ParsedObject| {
         let mut object = given.object.clone();
         mask(&mut object);
         PlacedObject { object, place: given.place.text(files) }
