@@ -7,7 +7,7 @@
 //!
 //! - No error or log event contains a credential. The password, path and query of a URL passed to [`http::Client`] count
 //!   as credentials.
-//! - An HTTP request that is not idempotent is sent at most once.
+//! - An HTTP request that is not idempotent is never resent after a failure.
 
 pub mod clock;
 pub mod files;

@@ -9,6 +9,7 @@
 //! # Invariants
 //!
 //! - A write is sent at most once, unless the caller marks it [`Request::idempotent`].
+//!   Only a redirect, or a 401 after which a credential plugin returns new credentials, resends it.
 //! - No error or log event contains a credential, and the user's credentials are never sent without TLS.
 
 mod auth;
