@@ -178,10 +178,10 @@ fn runs_of_one_group_wait_for_each_other_or_end_each_other() {
         );
         cli.write(&format!("{name}.yaml"), text);
     };
-    file("first", "", &format!("echo yes > {}/began; sleep 60", cli.directory().display()));
+    file("first", "", "echo began; sleep 60");
     file("late", ", cancelInProgress: true", "\"true\"");
     let mut first = cli.spawn(["workflow", "run", "first.yaml"]);
-    first.wait_for_file("began");
+    first.wait_for_stderr("began");
     let ran = cli.run(["workflow", "run", "late.yaml"]);
     assert_eq!(ran.code, Some(0), "{}", ran.transcript());
     let ran = first.terminate();

@@ -209,6 +209,11 @@ impl RunningProcess<'_> {
         self.wait_for(words, |running| running.pipes[0].text().contains(words).then_some(()));
     }
 
+    /// Waits until the standard error contains `words`. Panics if the program exits first or times out.
+    pub fn wait_for_stderr(&mut self, words: &str) {
+        self.wait_for(words, |running| running.pipes[1].text().contains(words).then_some(()));
+    }
+
     fn wait_for<T>(&mut self, what: &str, look: impl Fn(&Self) -> Option<T>) -> T {
         let deadline = Instant::now() + self.cli.timeout;
         loop {
