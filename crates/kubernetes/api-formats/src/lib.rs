@@ -27,7 +27,6 @@ mod age;
 mod digest;
 mod discovery;
 mod health;
-mod jsonpath;
 mod library;
 mod node;
 mod openapi;
@@ -37,7 +36,7 @@ mod served;
 pub mod table;
 
 pub use age::human_duration;
-pub use jsonpath::JsonPath;
+pub use object::JsonPath; // TRANSITION
 pub use library::prepare;
 pub use openapi::RETURN_DELETED;
 pub use presenter::{Form, MetaVersion, NotAcceptable, Presenter};

@@ -22,9 +22,9 @@ pub(crate) struct Published {
 
 /// What a release publishes without custom resources.
 struct Shelf {
-    second: OnceLock<Arc<Published>>,
+    v2: OnceLock<Arc<Published>>,
     /// By name, in order.
-    third: Vec<(String, OnceLock<Arc<Published>>)>,
+    v3: Vec<(String, OnceLock<Arc<Published>>)>,
 }
 
 static SHELVES: [LazyLock<Shelf>; KubernetesVersion::SUPPORTED.len()] = [
@@ -47,14 +47,14 @@ impl Published {
 
     /// Gives the second edition as a protocol buffer.
     pub(crate) fn second_protobuf(&self, served: &Served<'_>) -> Arc<[u8]> {
-        let make = || openapi::protobuf::second(&openapi::second_document(served)).into();
+        let make = || openapi::protobuf::v2(&openapi::v2_document(served)).into();
         self.protobuf.get_or_init(make).clone()
     }
 
     /// Gives a document of the third edition as a protocol buffer.
     pub(crate) fn third_protobuf(&self, served: &Served<'_>, name: &str) -> Arc<[u8]> {
         let make = || {
-            openapi::third_document(served, name).map_or_else(Vec::new, |it| openapi::protobuf::third(&it))
+            openapi::v3_document(served, name).map_or_else(Vec::new, |it| openapi::protobuf::v3(&it))
         };
         self.protobuf.get_or_init(|| make().into()).clone()
     }
@@ -62,10 +62,10 @@ impl Published {
 
 impl Shelf {
     fn new(version: KubernetesVersion) -> Self {
-        let names = openapi::third_names(&own(Schema::for_version(version)));
+        let names = openapi::v3_names(&own(Schema::for_version(version)));
         Self {
-            second: OnceLock::new(),
-            third: names.into_iter().map(|name| (name, OnceLock::new())).collect(),
+            v2: OnceLock::new(),
+            v3: names.into_iter().map(|name| (name, OnceLock::new())).collect(),
         }
     }
 }
@@ -80,36 +80,36 @@ fn shelf(served: &Served<'_>) -> &'static Shelf {
 }
 
 /// Gives the document of the second edition.
-pub(crate) fn second(served: &Served<'_>) -> Arc<Published> {
-    let make = |served: &Served<'_>| Published::new(openapi::second_document(served).to_plain_json());
+pub(crate) fn v2(served: &Served<'_>) -> Arc<Published> {
+    let make = |served: &Served<'_>| Published::new(openapi::v2_document(served).to_plain_json());
     if served.custom.is_empty() {
-        return shelf(served).second.get_or_init(|| make(&own(served.schema))).clone();
+        return shelf(served).v2.get_or_init(|| make(&own(served.schema))).clone();
     }
     make(served)
 }
 
 /// Gives a document of the third edition by its name.
-pub(crate) fn third(served: &Served<'_>, name: &str) -> Option<Arc<Published>> {
+pub(crate) fn v3(served: &Served<'_>, name: &str) -> Option<Arc<Published>> {
     let shelf = shelf(served);
-    match shelf.third.binary_search_by(|(known, _)| (**known).cmp(name)) {
+    match shelf.v3.binary_search_by(|(known, _)| (**known).cmp(name)) {
         Ok(found) => {
-            let (name, document) = &shelf.third[found];
+            let (name, document) = &shelf.v3[found];
             let make =
-                || openapi::third_document(&own(served.schema), name).unwrap_or_else(|| Fields::new().into());
+                || openapi::v3_document(&own(served.schema), name).unwrap_or_else(|| Fields::new().into());
             Some(document.get_or_init(|| Published::new(make().to_json())).clone())
         }
-        Err(_) => openapi::third_document(served, name).map(|document| Published::new(document.to_json())),
+        Err(_) => openapi::v3_document(served, name).map(|document| Published::new(document.to_json())),
     }
 }
 
 /// Gives the index of the third edition: where each document is, by its digest.
 pub(crate) fn index(served: &Served<'_>) -> String {
     let place = |name: String| {
-        let digest = third(served, &name).map(|document| document.digest.clone()).unwrap_or_default();
+        let digest = v3(served, &name).map(|document| document.digest.clone()).unwrap_or_default();
         let place = Fields::new().with("serverRelativeURL", format!("/openapi/v3/{name}?hash={digest}"));
         (name.into(), place.into())
     };
-    let paths = openapi::third_names(served).into_iter().map(place).collect();
+    let paths = openapi::v3_names(served).into_iter().map(place).collect();
     Node::from(Fields::new().with("paths", Fields(paths))).to_json()
 }
 
@@ -118,5 +118,5 @@ pub(crate) fn index(served: &Served<'_>) -> String {
 /// It takes some tens of milliseconds; a front does it on a thread of its own when it starts.
 pub fn prepare(version: KubernetesVersion) {
     let served = own(Schema::for_version(version));
-    drop((index(&served), second(&served)));
+    drop((index(&served), v2(&served)));
 }

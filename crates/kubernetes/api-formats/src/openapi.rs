@@ -6,9 +6,9 @@ mod components;
 mod custom;
 pub(crate) mod protobuf;
 mod routes;
-mod second;
-mod third;
+mod v2;
+mod v3;
 
 pub use routes::RETURN_DELETED;
-pub(crate) use second::document as second_document;
-pub(crate) use third::{document as third_document, names as third_names};
+pub(crate) use v2::document as v2_document;
+pub(crate) use v3::{document as v3_document, names as v3_names};

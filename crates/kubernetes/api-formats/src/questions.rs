@@ -110,7 +110,7 @@ pub fn answer(served: &Served<'_>, question: &Question<'_>) -> Answer {
         }
         ["metrics"] if path == trimmed => metrics(served),
         ["openapi", "v2"] if path == trimmed => {
-            let document = library::second(served);
+            let document = library::v2(served);
             published(question, &document, "v2", || document.second_protobuf(served))
         }
         ["openapi", "v3"] if path == trimmed => {
@@ -120,7 +120,7 @@ pub fn answer(served: &Served<'_>, question: &Question<'_>) -> Answer {
         }
         ["openapi", "v3", ..] => {
             let name = path.strip_prefix("/openapi/v3/").unwrap_or_default();
-            match library::third(served, name) {
+            match library::v3(served, name) {
                 Some(document) => {
                     published(question, &document, "v3", || document.third_protobuf(served, name))
                 }

@@ -26,6 +26,7 @@ pub mod fnv;
 mod gvk;
 mod int_or_percent;
 pub mod json;
+mod jsonpath;
 mod key;
 mod literal;
 mod map;
@@ -51,6 +52,7 @@ pub use gvk::{
     GroupKind, GroupResource, GroupVersion, GroupVersionError, GroupVersionKind, GroupVersionResource,
 };
 pub use int_or_percent::{IntOrPercentError, int_or_percent, try_int_or_percent};
+pub use jsonpath::JsonPath;
 pub use key::Key;
 pub use map::Map;
 pub use meta::{ObjectExt, OwnerReference};

@@ -237,11 +237,11 @@ fn convert<'a>(schema: &Value, components: &mut Components<'a>, depth: usize) ->
     let int_or_string = schema["x-kubernetes-int-or-string"] == true
         && schema["anyOf"].is_null()
         && schema["allOf"].is_null();
-    let second = components.edition() == Edition::V2;
+    let is_v2 = components.edition() == Edition::V2;
     let mut inner = |schema: &Value| -> Node<'a> { convert(schema, components, depth + 1).into() };
     for name in ORDER {
         let value = &schema[name];
-        if second && is_left_out(schema, name) {
+        if is_v2 && is_left_out(schema, name) {
             continue;
         }
         let node = match (name, value) {
@@ -250,7 +250,7 @@ fn convert<'a>(schema: &Value, components: &mut Components<'a>, depth: usize) ->
                 Node::List(vec![one("integer"), one("string")])
             }
             (_, Value::Null) => continue,
-            ("required", Value::List(names)) if second => match required(schema, names.as_slice()) {
+            ("required", Value::List(names)) if is_v2 => match required(schema, names.as_slice()) {
                 names if names.is_empty() => continue,
                 names => names.into(),
             },
@@ -274,7 +274,7 @@ fn convert<'a>(schema: &Value, components: &mut Components<'a>, depth: usize) ->
     for (name, value) in schema.entries() {
         let said = *value != false && !value.is_null();
         if name.as_str().starts_with("x-kubernetes-") && said {
-            let is_rules = name.as_str() == "x-kubernetes-validations" && !second;
+            let is_rules = name.as_str() == "x-kubernetes-validations" && !is_v2;
             let node = if is_rules { rules(value) } else { Node::Tree(value.clone()) };
             fields = fields.with(name.as_str().to_owned(), node);
         }

@@ -35,7 +35,7 @@ const FIXED64: u32 = 1;
 const BYTES: u32 = 2;
 
 /// Writes a document of the second edition.
-pub(crate) fn second(document: &Node<'_>) -> Vec<u8> {
+pub(crate) fn v2(document: &Node<'_>) -> Vec<u8> {
     let mut out = Vec::new();
     let table: &Table = &[
         ("swagger", 1, Text),
@@ -51,7 +51,7 @@ pub(crate) fn second(document: &Node<'_>) -> Vec<u8> {
 }
 
 /// Writes a document of the third edition.
-pub(crate) fn third(document: &Node<'_>) -> Vec<u8> {
+pub(crate) fn v3(document: &Node<'_>) -> Vec<u8> {
     let mut out = Vec::new();
     let table: &Table = &[
         ("openapi", 1, Text),

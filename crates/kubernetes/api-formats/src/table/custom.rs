@@ -5,8 +5,7 @@
 use super::cells::Cells;
 use super::columns::definition;
 use crate::age::since;
-use crate::jsonpath::JsonPath;
-use object::{Time, Value, json, value};
+use object::{JsonPath, Time, Value, json, value};
 
 /// The cell of one declared column.
 #[derive(Clone, Debug, PartialEq)]

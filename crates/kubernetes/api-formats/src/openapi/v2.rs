@@ -7,7 +7,7 @@ use base64ct::{Base64Url, Encoding};
 use super::components::{Components, Edition};
 use super::custom;
 use super::routes::{self, Operation, Parameter, Paths, Returned, Texts};
-use super::third::{other_paths, split_common};
+use super::v3::{other_paths, split_common};
 use crate::node::{Fields, Node};
 use crate::served::Served;
 

@@ -5,7 +5,7 @@
 
 mod parse;
 
-use object::Value;
+use crate::Value;
 use std::cmp::Ordering;
 
 /// How deeply filters may stand within filters.
@@ -60,7 +60,7 @@ enum Comparison {
 
 /// Why a path has no result: an index out of bounds, or things that cannot be compared. Whoever asks shows nothing.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct NoResult;
+struct NoResult;
 
 type Found = Result<Vec<Value>, NoResult>;
 
@@ -71,7 +71,7 @@ impl JsonPath {
     }
 
     /// Gives the first value that the path leads to.
-    pub(crate) fn first(&self, object: &Value) -> Option<Value> {
+    pub fn first(&self, object: &Value) -> Option<Value> {
         self.all(object).into_iter().next()
     }
 
@@ -210,7 +210,7 @@ impl Comparison {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use object::value;
+    use crate::value;
 
     fn check(path: &str, expected: Option<Value>) {
         let object = value!({

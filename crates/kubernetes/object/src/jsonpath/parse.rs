@@ -1,7 +1,7 @@
 //! Reading JSON paths as upstream's `parser.go` does, whose oddities are part of what is accepted.
 
 use super::{Comparison, JsonPath, Slice, Step};
-use object::Value;
+use crate::Value;
 
 /// Reads a path within which filters stand at most `depth` deep.
 pub(super) fn parse(text: &str, depth: usize) -> Option<JsonPath> {
