@@ -36,8 +36,8 @@ mod served;
 pub mod table;
 
 pub use age::human_duration;
-pub use object::JsonPath; // TRANSITION
 pub use library::prepare;
+pub use object::JsonPath; // TRANSITION
 pub use openapi::RETURN_DELETED;
 pub use presenter::{Form, MetaVersion, NotAcceptable, Presenter};
 pub use questions::{Answer, Document, Question, answer};

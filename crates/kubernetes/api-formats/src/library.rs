@@ -53,9 +53,8 @@ impl Published {
 
     /// Gives a document of the third edition as a protocol buffer.
     pub(crate) fn third_protobuf(&self, served: &Served<'_>, name: &str) -> Arc<[u8]> {
-        let make = || {
-            openapi::v3_document(served, name).map_or_else(Vec::new, |it| openapi::protobuf::v3(&it))
-        };
+        let make =
+            || openapi::v3_document(served, name).map_or_else(Vec::new, |it| openapi::protobuf::v3(&it));
         self.protobuf.get_or_init(|| make().into()).clone()
     }
 }
@@ -63,10 +62,7 @@ impl Published {
 impl Shelf {
     fn new(version: KubernetesVersion) -> Self {
         let names = openapi::v3_names(&own(Schema::for_version(version)));
-        Self {
-            v2: OnceLock::new(),
-            v3: names.into_iter().map(|name| (name, OnceLock::new())).collect(),
-        }
+        Self { v2: OnceLock::new(), v3: names.into_iter().map(|name| (name, OnceLock::new())).collect() }
     }
 }
 

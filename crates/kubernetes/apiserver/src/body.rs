@@ -1,16 +1,14 @@
 //! From the bytes of a body to its tree: media types, and what is known of the text beside it.
 
-use crate::decode::check_delete_options;
 use crate::decode::document::Node;
-use crate::decode::go_yaml;
+use crate::decode::{check_delete_options, go_yaml};
 use crate::protobuf;
-use crate::request::{PatchType, Request, Verb};
 use crate::server::Server;
 use crate::status::Refusal;
+use api::{BodySource, PatchType, Request, Verb};
 use object::json::{self, JsonError, Limits};
 use object::{Value, value, yaml};
 use patch::go::quoted;
-use std::sync::Arc;
 
 /// The largest body, in bytes: upstream's limit for everything but some uploads.
 pub const BODY_BYTES_MAX: usize = 3 * 1024 * 1024;
@@ -20,26 +18,6 @@ const DEPTH_MAX: usize = 128;
 
 /// The most nodes of a body in YAML, where aliases can make much of little.
 const NODES_MAX: usize = 1 << 20;
-
-/// How much of a body is shown in a message, in bytes.
-const SHOWN_BYTES: usize = 30;
-
-/// What is known of a body beside its tree.
-///
-/// A body that cannot be read is refused by its verb and not before, as there may be other reasons to refuse it.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Source {
-    /// The text, if the body came as one.
-    pub(crate) text: Option<Arc<[u8]>>,
-    /// Whether the text is JSON, so that the order of its fields counts.
-    pub(crate) is_json: bool,
-    /// Whether a map in the JSON text names a field twice.
-    pub(crate) repeats: bool,
-    /// Fields that a map in the YAML text names twice, in the words of upstream's reader.
-    pub(crate) yaml_repeats: Vec<String>,
-    /// Why the text could not be read.
-    pub(crate) fault: Option<String>,
-}
 
 impl Server {
     /// Reads the body of a request that came over HTTP.
@@ -74,7 +52,7 @@ impl Server {
             Form::of(media_type)?
         };
         let mut source =
-            Source { text: Some(bytes.into()), is_json: form == Form::Json, ..Source::default() };
+            BodySource { text: Some(bytes.into()), is_json: form == Form::Json, ..BodySource::default() };
         let body = match form {
             Form::Json => read_json(bytes, &mut source),
             Form::Yaml => read_yaml(bytes, &mut source),
@@ -91,7 +69,7 @@ impl Server {
                     if form == Form::Json { "couldn't get version/kind; json parse error: " } else { "" };
                 return Err(Refusal::bad_request(format!("{frame}{why}")));
             }
-            Err(why) => source.fault = Some(why),
+            Err(why) => source.parse_error = Some(why),
         }
         request.source = source;
         Ok(request)
@@ -108,28 +86,6 @@ impl Server {
             (_, Some(part)) => format!("{}/{}", schema::api_version(&part.group, &part.version), part.kind),
             (Some(resource), None) => format!("{}/{}", resource.api_version(), resource.kind),
             (None, None) => String::new(),
-        }
-    }
-}
-
-impl Source {
-    /// Gives a body with its fields in the order of the text; without a JSON text, in that of their names.
-    pub(crate) fn document(&self, body: &Value) -> Node {
-        match self.text.as_deref().filter(|_| self.is_json).map(Node::parse) {
-            Some(Ok(document)) => document,
-            _ => Node::from(body),
-        }
-    }
-
-    /// Shows the beginning of the text, as upstream's `summarizeData` does.
-    pub(crate) fn summary(&self) -> String {
-        let text = self.text.as_deref().unwrap_or_default();
-        let shown = &text[..text.len().min(SHOWN_BYTES)];
-        let rest = if text.len() > SHOWN_BYTES { " ..." } else { "" };
-        match text.first() {
-            None => "<empty>".to_owned(),
-            Some(b'{') => format!("{}{rest}", String::from_utf8_lossy(shown)),
-            Some(_) => shown.iter().map(|byte| format!("{byte:02x}")).collect::<String>() + rest,
         }
     }
 }
@@ -158,11 +114,11 @@ impl Form {
     }
 }
 
-fn read_json(bytes: &[u8], source: &mut Source) -> Result<Value, String> {
+fn read_json(bytes: &[u8], source: &mut BodySource) -> Result<Value, String> {
     let limits = Limits { bytes_max: BODY_BYTES_MAX, depth_max: DEPTH_MAX };
     match json::parse_noting_repeats(bytes, limits) {
         Ok((body, repeats)) => {
-            source.repeats = repeats;
+            source.has_duplicate_fields = repeats;
             Ok(body)
         }
         Err(JsonError::Syntax(error)) => match Node::parse(bytes) {
@@ -173,7 +129,7 @@ fn read_json(bytes: &[u8], source: &mut Source) -> Result<Value, String> {
     }
 }
 
-fn read_yaml(bytes: &[u8], source: &mut Source) -> Result<Value, String> {
+fn read_yaml(bytes: &[u8], source: &mut BodySource) -> Result<Value, String> {
     let text = String::from_utf8_lossy(bytes);
     let limits = yaml::Limits { bytes_max: BODY_BYTES_MAX, depth_max: DEPTH_MAX, nodes_max: NODES_MAX };
     let read = yaml::parse_with_positions(&text, limits);
@@ -182,7 +138,7 @@ fn read_yaml(bytes: &[u8], source: &mut Source) -> Result<Value, String> {
         let key = pointer.rsplit('/').next().unwrap_or_default().replace("~1", "/").replace("~0", "~");
         format!("line {}: key {} already set in map", at.line, quoted(&key))
     });
-    source.yaml_repeats = repeats.collect();
+    source.yaml_duplicate_fields = repeats.collect();
     Ok(body)
 }
 
@@ -221,6 +177,6 @@ mod tests {
         let request = Request::new(Verb::Create, &GroupVersionResource::new("", "v1", "configmaps"), "a");
         let read =
             Server::new(KubernetesVersion::V1_36).with_body(request, "", &deep).expect("its verb refuses it");
-        assert!(read.body.is_none() && read.source.fault.is_some());
+        assert!(read.body.is_none() && read.source.parse_error.is_some());
     }
 }

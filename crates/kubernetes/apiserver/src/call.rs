@@ -3,11 +3,11 @@
 use crate::custom::CustomResource;
 use crate::driver::{CommitError, Driver, ReadAt, ReadError};
 use crate::kinds::{Strategy, stored_resource, strategy};
-use crate::request::Request;
 use crate::server::Server;
 use crate::status::Refusal;
 use crate::traits::Traits;
 use crate::watch::in_version;
+use api::Request;
 use object::{GroupKind, GroupResource, Text, Value};
 use schema::{Resource, TypeRef};
 use std::cell::RefCell;

@@ -5,9 +5,9 @@
 
 use crate::call::Call;
 use crate::driver::{Driver, ReadAt};
-use crate::request::Verb;
 use crate::response::{Body, List, Response};
 use crate::status::Refusal;
+use api::Verb;
 use object::{GroupResource, ObjectExt, Value, value};
 
 /// The programs on the server's own machine, and where they say whether they are well.

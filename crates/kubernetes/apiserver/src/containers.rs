@@ -4,9 +4,10 @@
 //! server sends, as it does the events of a watch. Upstream: `validateContainerLogStatus`, `GetExec` and `GetAttach` of
 //! `pkg/kubelet/kubelet_pods.go`.
 
-use crate::options::{Options, boolean};
+use crate::options::boolean;
 use crate::status::Refusal;
 use crate::watch::{WatchEvent, WatchEventKind};
+use api::Options;
 use object::{ObjectExt, Text, Time, Value, value};
 use std::time::Duration;
 
@@ -166,7 +167,7 @@ mod tests {
             let pod = value!({"metadata": {"name": "a"}, "status": {"containerStatuses": statuses}});
             let mut options = Options::default();
             if let Some((name, text)) = query.split_once('=') {
-                options.set_query(name, text).expect("an option");
+                crate::options::set_query(&mut options, name, text).expect("an option");
             }
             let read = log_options(&pod, "web", &options, Time::from_unix_seconds(100));
             read.map(|log| log.started.unix_seconds())

@@ -3,14 +3,15 @@
 //! The order is upstream's (`DefaultBuildHandlerChain` of `k8s.io/apiserver`): who asks, what they may do, which form of
 //! answer they take, and only then what they sent.
 
-use crate::access::{Attributes, User};
+use crate::access::Attributes;
 use crate::containers::ContainerCall;
 use crate::driver::Driver;
 use crate::http_form::{AnswerForm, EventForm};
-use crate::request::{Request, Upgrade};
 use crate::response::{List, Response};
+use crate::route::parse_request;
 use crate::server::Server;
 use crate::watch::WatchStart;
+use api::{Upgrade, User};
 use object::{GoDuration, Text, Time, Value, json};
 
 /// The protocols of WebSocket in which containers are spoken with, the newest first
@@ -128,7 +129,7 @@ impl Server {
             return self.answer_path(driver, http).await;
         }
         let content_type = http.header("content-type").unwrap_or("");
-        let mut request = Request::parse(&http.method, &http.target, content_type, None)?;
+        let mut request = parse_request(&http.method, &http.target, content_type, None)?;
         request.user_agent = http.header("user-agent").unwrap_or("").into();
         request.upgrade = http.upgrade();
         request.user = user;

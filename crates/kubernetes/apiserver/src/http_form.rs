@@ -4,11 +4,11 @@
 
 use crate::http::{HttpBody, HttpRequest, HttpResponse};
 use crate::protobuf;
-use crate::request::{Request, Upgrade, Verb};
 use crate::response::{Body, Response};
 use crate::server::Subject;
 use crate::status::Refusal;
 use crate::watch::WatchEvent;
+use api::{Request, Upgrade, Verb};
 use api_formats::accept::{Accepted, Encoding, Endpoint, is_for_people, negotiate, negotiate_watch};
 use api_formats::table::{Include, Printer};
 use api_formats::{Form, NotAcceptable, Presenter};

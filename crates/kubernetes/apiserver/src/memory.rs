@@ -4,9 +4,9 @@
 
 use crate::driver::{CommitError, Driver, ReadAt, ReadError};
 use crate::http::{HttpRequest, HttpResponse};
-use crate::request::Request;
 use crate::response::Response;
 use crate::server::Server;
+use api::Request;
 use object::{GroupResource, Text, Time, Value};
 use std::cell::{Cell, RefCell};
 use std::future::Future;

@@ -3,9 +3,9 @@
 //! Upstream: `k8s.io/metrics/pkg/apis/metrics/v1beta1`, and `pkg/api` of `sigs.k8s.io/metrics-server`.
 
 use crate::driver::{Driver, ReadAt};
-use crate::request::{Request, Verb};
 use crate::response::{Body, List, Response};
 use crate::status::Refusal;
+use api::{Request, Verb};
 use api_formats::CustomVersion;
 use object::{Format, GroupResource, ObjectExt, Quantity, Selector, Text, Value, value};
 use schema::{Resource, Verbs};

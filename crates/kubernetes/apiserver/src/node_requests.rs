@@ -8,10 +8,10 @@ use crate::call::Call;
 use crate::containers::{ContainerCall, Wants, is_running, log_options};
 use crate::driver::{Driver, ReadAt};
 use crate::field::{FieldError, FieldPath};
-use crate::options::{Options, boolean};
-use crate::request::Upgrade;
+use crate::options::boolean;
 use crate::response::{Body, Response};
 use crate::status::Refusal;
+use api::{Options, Upgrade};
 use object::{GroupKind, GroupResource, ObjectExt, Value};
 use std::net::IpAddr;
 

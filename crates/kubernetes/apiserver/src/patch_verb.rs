@@ -5,10 +5,10 @@ use crate::call::Call;
 use crate::decode::Validation;
 use crate::driver::Driver;
 use crate::managed::settled;
-use crate::request::PatchType;
 use crate::response::Response;
 use crate::status::Refusal;
 use crate::update::Half;
+use api::PatchType;
 use object::{Value, value};
 use patch::{JsonPatchError, StrategicError};
 
@@ -37,8 +37,8 @@ impl<D: Driver> Call<'_, D> {
     pub fn apply_patch(&self, object: &Value) -> Result<Value, Refusal> {
         let patch_type = self.request.patch_type;
         let source = &self.request.source;
-        if let Some(why) = &source.fault {
-            let is_judged_first = self.request.options.validation() != Validation::Ignore;
+        if let Some(why) = &source.parse_error {
+            let is_judged_first = Validation::of(&self.request.options) != Validation::Ignore;
             return Err(Refusal::bad_request(match patch_type {
                 Some(PatchType::Json | PatchType::Merge) if is_judged_first => {
                     format!("error decoding patch: {why}")

@@ -2,6 +2,7 @@
 
 use crate::containers::ContainerCall;
 use crate::watch::WatchStart;
+use api::ApiError;
 use object::{Text, Value, value};
 
 /// The answer to one request.
@@ -111,6 +112,27 @@ impl Response {
     /// Gives the items of a list; none when the body is no list.
     pub fn items(&self) -> &[Value] {
         if let Body::List(list) = &self.body { &list.items } else { &[] }
+    }
+
+    /// Converts a failed response into the error that a client sees.
+    ///
+    /// # Panics
+    /// If the body is a list or a stream, which a failed response never has.
+    pub fn to_error(&self) -> ApiError {
+        let mut error = match &self.body {
+            Body::Object(status) => ApiError::from_status(status),
+            Body::Text(text) => {
+                ApiError::from_status(&value!({"code": i64::from(self.code), "message": text.as_str()}))
+            }
+            Body::List(_) | Body::Watch(_) | Body::Container(_) => {
+                unreachable!("a failed response has neither a list nor a stream")
+            }
+        };
+        if let ApiError::Status { code, retry_after_s, .. } = &mut error {
+            *code = self.code;
+            *retry_after_s = self.retry_after_s;
+        }
+        error
     }
 
     /// Gives `reason` of a Status, `""` otherwise.

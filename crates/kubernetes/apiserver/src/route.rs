@@ -1,78 +1,74 @@
 //! From a method and a path to a [`Request`].
 
-use crate::access::User;
-use crate::body::Source;
-use crate::options::Options;
-use crate::request::{PatchType, Request, Verb};
+use crate::options::set_query;
 use crate::response::Response;
 use crate::status::Refusal;
+use api::{BodySource, Options, PatchType, Request, User, Verb};
 use object::{Text, Value};
 
 /// The longest path with query that is read, in bytes.
 const PATH_BYTES_MAX: usize = 64 * 1024;
 
-impl Request {
-    /// Takes apart what came over HTTP; `path_and_query` is still percent-encoded.
-    ///
-    /// `content_type` may be `""`, which means JSON. The user and the user agent are left empty.
-    ///
-    /// # Errors
-    /// With the answer to give: 404 in plain text for a path that is none of a resource, 405 for a method that makes
-    /// no sense there.
-    pub fn parse(
-        method: &str,
-        path_and_query: &str,
-        content_type: &str,
-        body: Option<Value>,
-    ) -> Result<Self, Response> {
-        if path_and_query.len() > PATH_BYTES_MAX {
-            return Err(Response::text(414, "request URI too long\n"));
-        }
-        let (path, query) = path_and_query.split_once('?').unwrap_or((path_and_query, ""));
-        let place = Place::parse(path).ok_or_else(|| Response::text(404, "404 page not found\n"))?;
-        let mut options = Options::default();
-        let mut is_watch = false;
-        for pair in query.split('&').filter(|pair| !pair.is_empty()) {
-            let (name, text) = pair.split_once('=').unwrap_or((pair, ""));
-            let (name, text) = (decoded(name, true), decoded(text, true));
-            match name.as_str() {
-                "watch" => is_watch = !matches!(text.as_str(), "false" | "0"),
-                _ => options.set_query(&name, &text)?,
-            }
-        }
-        let verb = match (method, place.name.is_empty()) {
-            ("GET" | "HEAD", false) => Verb::Get,
-            ("GET" | "HEAD", true) if is_watch => Verb::Watch,
-            ("GET" | "HEAD", true) => Verb::List,
-            ("POST", true) => Verb::Create,
-            ("POST", false) if !place.subresource.is_empty() => Verb::Create,
-            ("PUT", false) => Verb::Update,
-            ("PATCH", false) => Verb::Patch,
-            ("DELETE", false) => Verb::Delete,
-            ("DELETE", true) => Verb::DeleteCollection,
-            _ => return Err(Refusal::method_not_allowed().into()),
-        };
-        if let (Verb::Delete | Verb::DeleteCollection, Some(body)) = (verb, &body) {
-            options.read_delete_body(body);
-        }
-        let media_type = content_type.split(';').next().unwrap_or("").trim();
-        Ok(Self {
-            verb,
-            group: place.group,
-            version: place.version,
-            resource: place.resource,
-            namespace: place.namespace,
-            name: place.name,
-            subresource: place.subresource,
-            options,
-            body,
-            source: Source::default(),
-            patch_type: if verb == Verb::Patch { PatchType::from_media_type(media_type) } else { None },
-            user_agent: "".into(),
-            upgrade: None,
-            user: User::default(),
-        })
+/// Takes apart what came over HTTP; `path_and_query` is still percent-encoded.
+///
+/// `content_type` may be `""`, which means JSON. The user and the user agent are left empty.
+///
+/// # Errors
+/// With the answer to give: 404 in plain text for a path that is none of a resource, 405 for a method that makes
+/// no sense there.
+pub fn parse_request(
+    method: &str,
+    path_and_query: &str,
+    content_type: &str,
+    body: Option<Value>,
+) -> Result<Request, Response> {
+    if path_and_query.len() > PATH_BYTES_MAX {
+        return Err(Response::text(414, "request URI too long\n"));
     }
+    let (path, query) = path_and_query.split_once('?').unwrap_or((path_and_query, ""));
+    let place = Place::parse(path).ok_or_else(|| Response::text(404, "404 page not found\n"))?;
+    let mut options = Options::default();
+    let mut is_watch = false;
+    for pair in query.split('&').filter(|pair| !pair.is_empty()) {
+        let (name, text) = pair.split_once('=').unwrap_or((pair, ""));
+        let (name, text) = (decoded(name, true), decoded(text, true));
+        match name.as_str() {
+            "watch" => is_watch = !matches!(text.as_str(), "false" | "0"),
+            _ => set_query(&mut options, &name, &text)?,
+        }
+    }
+    let verb = match (method, place.name.is_empty()) {
+        ("GET" | "HEAD", false) => Verb::Get,
+        ("GET" | "HEAD", true) if is_watch => Verb::Watch,
+        ("GET" | "HEAD", true) => Verb::List,
+        ("POST", true) => Verb::Create,
+        ("POST", false) if !place.subresource.is_empty() => Verb::Create,
+        ("PUT", false) => Verb::Update,
+        ("PATCH", false) => Verb::Patch,
+        ("DELETE", false) => Verb::Delete,
+        ("DELETE", true) => Verb::DeleteCollection,
+        _ => return Err(Refusal::method_not_allowed().into()),
+    };
+    if let (Verb::Delete | Verb::DeleteCollection, Some(body)) = (verb, &body) {
+        options.read_delete_body(body);
+    }
+    let media_type = content_type.split(';').next().unwrap_or("").trim();
+    Ok(Request {
+        verb,
+        group: place.group,
+        version: place.version,
+        resource: place.resource,
+        namespace: place.namespace,
+        name: place.name,
+        subresource: place.subresource,
+        options,
+        body,
+        source: BodySource::default(),
+        patch_type: if verb == Verb::Patch { PatchType::from_media_type(media_type) } else { None },
+        user_agent: "".into(),
+        upgrade: None,
+        user: User::default(),
+    })
 }
 
 /// What a path names.
@@ -146,7 +142,7 @@ mod tests {
     use super::*;
 
     fn check(method: &str, path: &str, expected: &str) {
-        let shown = match Request::parse(method, path, "", None) {
+        let shown = match parse_request(method, path, "", None) {
             Ok(r) => format!(
                 "{} {}/{} ns={} {} name={} sub={}",
                 r.verb.as_str(),
@@ -196,10 +192,10 @@ mod tests {
     fn queries_become_options() {
         let path =
             "/api/v1/pods?labelSelector=a%20in%20(b),c&limit=5&dryRun=All&propagationPolicy=Orphan&x=y&watch";
-        let options = Request::parse("GET", path, "", None).expect("a good path").options;
+        let options = parse_request("GET", path, "", None).expect("a good path").options;
         assert_eq!(&*options.label_selector, "a in (b),c");
         assert_eq!((options.limit, options.is_dry_run()), (5, true));
         assert_eq!(options.propagation_policy.as_deref(), Some("Orphan"));
-        assert_eq!(Request::parse("GET", "/api/v1/pods?limit=x", "", None).expect_err("no number").code, 400);
+        assert_eq!(parse_request("GET", "/api/v1/pods?limit=x", "", None).expect_err("no number").code, 400);
     }
 }

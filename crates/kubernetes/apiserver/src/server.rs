@@ -6,10 +6,11 @@ use crate::call::Call;
 use crate::custom::{CustomResource, Known};
 use crate::driver::Driver;
 use crate::metrics;
-use crate::request::{Request, Verb};
+use crate::options;
 use crate::response::Response;
 use crate::status::Refusal;
 use crate::update::Half;
+use api::{Request, Verb};
 use object::{ObjectExt, Text};
 use schema::{KubernetesVersion, Resource, Schema};
 use std::collections::BTreeSet;
@@ -224,20 +225,20 @@ impl Server {
             _ => refusal,
         })?;
         if matches!(&*resource.group, "authentication.k8s.io" | "authorization.k8s.io") {
-            request.options.check(request.verb, request.patch_type)?;
+            options::validate(request)?;
             return call.review().await;
         }
         if &*resource.plural == "componentstatuses" {
             return call.component_statuses().await;
         }
         if !request.subresource.is_empty() {
-            request.options.check(request.verb, request.patch_type)?;
+            options::validate(request)?;
             return call.subresource().await;
         }
         if request.verb == Verb::Patch && request.patch_type.is_none() {
             return Err(Refusal::unsupported_patch_type());
         }
-        request.options.check(request.verb, request.patch_type)?;
+        options::validate(request)?;
         match request.verb {
             Verb::Get => call.get().await,
             Verb::List => call.list().await,

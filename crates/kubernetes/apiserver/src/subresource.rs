@@ -6,10 +6,10 @@ use crate::driver::{Driver, ReadAt};
 use crate::field::{FieldError, FieldPath, aggregate};
 use crate::kinds::set_pod_condition;
 use crate::managed::{set_entries, settled};
-use crate::request::Verb;
 use crate::response::Response;
 use crate::status::Refusal;
 use crate::update::Half;
+use api::Verb;
 use object::{GroupKind, GroupResource, ObjectExt, Selector, Value, value};
 
 impl<D: Driver> Call<'_, D> {

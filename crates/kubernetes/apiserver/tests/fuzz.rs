@@ -2,7 +2,7 @@
 //!
 //! A test run draws a little; `PROPTEST_CASES=1000000 cargo test --release -p seaworthy-apiserver --test fuzz` goes on.
 
-use apiserver::{BODY_BYTES_MAX, MemoryDriver, Request, Response, Server, ServerOptions};
+use apiserver::{BODY_BYTES_MAX, MemoryDriver, Response, Server, ServerOptions, parse_request};
 use object::{FieldSelector, Selector, Time, Value, value};
 use proptest::collection::vec;
 use proptest::prelude::any;
@@ -109,7 +109,7 @@ fn tree(bytes: &mut impl Iterator<Item = u8>, depth: usize) -> Value {
 
 fn ask(server: &Server, driver: &MemoryDriver, request: (&str, &str, &str), body: &[u8]) -> Response {
     let (method, path, content_type) = request;
-    let request = match Request::parse(method, path, content_type, None) {
+    let request = match parse_request(method, path, content_type, None) {
         Ok(request) => request,
         Err(response) => return response,
     };
@@ -198,7 +198,7 @@ fn any_path_is_routed_or_refused() {
         let built: String =
             bytes.iter().map(|byte| format!("/{}", parts[usize::from(*byte) % parts.len()])).collect();
         for path in [raw, built] {
-            match Request::parse("GET", &path, "", None) {
+            match parse_request("GET", &path, "", None) {
                 Ok(request) => assert!(!request.resource.is_empty(), "{path}"),
                 Err(response) => assert!(response.code >= 400, "{path}: {response:?}"),
             }

@@ -3,8 +3,8 @@
 //! Upstream: `RequestInfoFactory` in `k8s.io/apiserver/pkg/endpoints/request/requestinfo.go`, and the texts of
 //! `pkg/endpoints/handlers/responsewriters/errors.go`.
 
-use super::User;
 use crate::status::Refusal;
+use api::User;
 use object::{FieldSelector, GroupResource};
 
 /// What a request wants to do.

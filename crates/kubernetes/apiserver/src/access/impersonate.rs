@@ -3,11 +3,12 @@
 //! Upstream: `pkg/endpoints/filters/impersonation` of `k8s.io/apiserver`. Since 1.36 there are verbs for each kind of user
 //! and for what is done in their name (KEP-5284); who has the old verb `impersonate` needs none of them.
 
-use super::{Attributes, ResourceAttributes, User};
+use super::{Attributes, ResourceAttributes};
 use crate::driver::Driver;
 use crate::http::HttpRequest;
 use crate::server::Server;
 use crate::status::Refusal;
+use api::User;
 use object::Text;
 use schema::KubernetesVersion;
 

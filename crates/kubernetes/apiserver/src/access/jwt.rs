@@ -3,7 +3,8 @@
 //! The real server signs with a private key that it reads from a file; clients only pass its tokens on.
 
 use base64ct::{Base64UrlUnpadded, Encoding};
-use object::{Value, json, sha256::sha256, value};
+use object::sha256::sha256;
+use object::{Value, json, value};
 
 /// Signs claims.
 pub(super) fn sign(key: &[u8], claims: &Value) -> String {

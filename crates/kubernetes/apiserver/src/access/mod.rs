@@ -9,20 +9,21 @@ mod jwt;
 mod rbac;
 mod reviews;
 mod rules;
+mod token_table;
 mod tokens;
-mod user;
 
 use self::tokens::Known;
 use crate::driver::Driver;
 use crate::http::HttpRequest;
 use crate::server::Server;
 use crate::status::Refusal;
+use api::User;
 use object::Text;
 
 pub(crate) use attributes::{Attributes, ResourceAttributes};
 pub(crate) use rbac::Roles;
 pub(crate) use reviews::user_info;
-pub use user::{TokenTable, User};
+pub use token_table::TokenTable;
 
 impl Server {
     /// Finds out who sent a request.

@@ -3,19 +3,17 @@
 //! Upstream: `plugin/pkg/auth/authorizer/rbac` and `pkg/registry/rbac/validation/rule.go`.
 
 use super::rules::{allows, go_list, missing};
-use super::{Attributes, ResourceAttributes, User};
+use super::{Attributes, ResourceAttributes};
 use crate::admission::Ask;
 use crate::call::Call;
 use crate::driver::{Driver, ReadAt};
 use crate::server::Server;
 use crate::status::Refusal;
+use api::User;
 use object::{GroupResource, ObjectExt, Value, value};
 use store::Snapshot;
 
 const GROUP: &str = "rbac.authorization.k8s.io";
-
-/// The group whose members may do everything.
-const MASTERS: &str = "system:masters";
 
 /// A rule with the binding by which a user has it.
 pub(super) struct Grant {
@@ -156,13 +154,6 @@ impl Grant {
 /// Joins errors as upstream's aggregate does.
 fn aggregate(errors: &[String]) -> String {
     if let [error] = errors { error.clone() } else { format!("[{}]", errors.join(", ")) }
-}
-
-impl User {
-    /// Tells whether the user may do everything: an administrator, or a component of the simulation.
-    pub(crate) fn is_master(&self) -> bool {
-        self.name.is_empty() || self.is_in(MASTERS)
-    }
 }
 
 impl Server {

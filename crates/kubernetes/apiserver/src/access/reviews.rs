@@ -2,12 +2,13 @@
 //!
 //! Upstream: `pkg/registry/authorization` and `pkg/registry/authentication`.
 
-use super::{Attributes, ResourceAttributes, User};
+use super::{Attributes, ResourceAttributes};
 use crate::call::Call;
 use crate::driver::Driver;
 use crate::field::{FieldError, FieldPath};
 use crate::response::Response;
 use crate::status::Refusal;
+use api::User;
 use object::{GroupKind, ObjectExt, Selector, Text, Value, value};
 
 impl<D: Driver> Call<'_, D> {

@@ -122,7 +122,7 @@ pub(super) fn go_list<'a>(texts: impl Iterator<Item = &'a str>) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::access::User;
+    use api::User;
 
     fn check(rule: Value, method: &str, target: &str, expected: bool) {
         let user = User::default();

@@ -2,13 +2,14 @@
 //!
 //! Upstream: `pkg/registry/core/serviceaccount/storage/token.go` and `pkg/serviceaccount`.
 
-use super::{User, jwt};
+use super::jwt;
 use crate::call::Call;
 use crate::driver::{Driver, ReadAt};
 use crate::field::{FieldError, FieldPath};
 use crate::response::Response;
 use crate::server::Server;
 use crate::status::Refusal;
+use api::User;
 use object::{GroupKind, GroupResource, ObjectExt, Text, Value, value};
 use std::time::Duration;
 

@@ -4,10 +4,11 @@
 
 use super::Ask;
 use super::matching::Matched;
-use crate::access::{Attributes, ResourceAttributes, Roles, User};
+use crate::access::{Attributes, ResourceAttributes, Roles};
 use crate::call::Call;
 use crate::driver::Driver;
 use crate::status::Refusal;
+use api::User;
 use cel::{
     Authorizer, COST_MAX, Check, Decision, Environment, Fault, Form, Program, Question, Scope, Shape, Type,
     Val,

@@ -5,9 +5,9 @@
 use super::{Ask, Operation};
 use crate::call::Call;
 use crate::driver::{Driver, ReadAt};
-use crate::request::{Request, Verb};
 use crate::status::Refusal;
 use crate::watch::in_version;
+use api::{Request, Verb};
 use object::{GroupResource, ObjectExt, Selector, Text, Value, value};
 use schema::Resource;
 

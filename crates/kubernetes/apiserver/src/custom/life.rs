@@ -6,8 +6,8 @@
 
 use super::definition::{Approval, approval};
 use crate::driver::{Driver, ReadAt};
-use crate::request::Request;
 use crate::server::Server;
+use api::Request;
 use object::{GroupResource, GroupVersionResource, ObjectExt, Text, Time, Value, value};
 use std::collections::BTreeSet;
 

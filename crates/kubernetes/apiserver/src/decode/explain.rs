@@ -3,9 +3,8 @@
 //! Upstream: `sigs.k8s.io/json`, a case-sensitive copy of Go's `encoding/json`. A wrong type is noted and reading goes
 //! on, so the first one in the text counts; a quantity, a time or another value that reads itself ends it at once.
 
-use super::base64;
 use super::document::Node;
-use super::go_time;
+use super::{base64, go_time};
 use object::{Quantity, Time};
 use patch::go::quoted;
 use schema::{Form, Scalar, TypeRef};

@@ -10,10 +10,10 @@ mod go_time;
 pub(crate) mod go_yaml;
 mod patched;
 
-use crate::body::Source;
 use crate::call::Call;
 use crate::driver::Driver;
 use crate::status::Refusal;
+use api::{BodySource, Options};
 use conform::Conform;
 use document::Node;
 use object::{ObjectExt, Value, value};
@@ -25,6 +25,17 @@ pub(crate) enum Validation {
     Ignore,
     Warn,
     Strict,
+}
+
+impl Validation {
+    /// Returns the mode that the `fieldValidation` option selects.
+    pub fn of(options: &Options) -> Self {
+        match &*options.field_validation {
+            "Ignore" => Self::Ignore,
+            "Strict" => Self::Strict,
+            _ => Self::Warn,
+        }
+    }
 }
 
 /// A tree that is to become an object, with what its text says beyond it.
@@ -100,14 +111,15 @@ impl<D: Driver> Call<'_, D> {
     pub fn typed(&self, body: &Value, known: &Value) -> Result<Value, Refusal> {
         self.check_kind_is_text(body)?;
         let source = &self.request.source;
-        let document = || source.document(body);
-        let yaml = &source.yaml_repeats;
+        let document = || body_document(source, body);
+        let yaml = &source.yaml_duplicate_fields;
         let complaints = if yaml.is_empty() {
             Vec::new()
         } else {
             vec![format!("{YAML_COMPLAINT}  {}", yaml.join("\n  "))]
         };
-        let undecoded = Undecoded { tree: body, document: &document, repeats: source.repeats, complaints };
+        let undecoded =
+            Undecoded { tree: body, document: &document, repeats: source.has_duplicate_fields, complaints };
         self.decode(undecoded, known).map_err(|fault| match fault {
             Fault::Unreadable(why) => self.cannot_be_handled(body, &why),
             Fault::OtherVersion(why) => Refusal::bad_request(why),
@@ -173,7 +185,7 @@ impl<D: Driver> Call<'_, D> {
 
     /// Brings a tree into the form of its type, without what Go writes for fields that are not set.
     fn conformed(&self, undecoded: Undecoded<'_>, ty: TypeRef<'_>, known: &Value) -> Result<Value, String> {
-        let validation = self.request.options.validation();
+        let validation = Validation::of(&self.request.options);
         let mut conform = Conform::default();
         let outcome = conform.object(undecoded.tree, ty, known);
         let mut complaints = undecoded.complaints;
@@ -188,7 +200,7 @@ impl<D: Driver> Call<'_, D> {
 
     /// Warns of fields that are unknown or stand twice, or refuses them.
     pub fn judge(&self, complaints: Vec<String>) -> Result<(), String> {
-        match self.request.options.validation() {
+        match Validation::of(&self.request.options) {
             Validation::Strict if !complaints.is_empty() => {
                 Err(format!("strict decoding error: {}", complaints.join(", ")))
             }
@@ -273,7 +285,7 @@ impl<D: Driver> Call<'_, D> {
         Refusal::bad_request(format!(
             "the object provided is unrecognized (must be of type {}): {why} ({})",
             self.target().kind,
-            self.request.source.summary()
+            body_summary(&self.request.source)
         ))
     }
 
@@ -302,7 +314,7 @@ impl<D: Driver> Call<'_, D> {
             } else {
                 ""
             };
-            let why = source.fault.as_deref().unwrap_or("unexpected end of JSON input");
+            let why = source.parse_error.as_deref().unwrap_or("unexpected end of JSON input");
             self.unrecognized(&format!("{frame}{why}"))
         })
     }
@@ -325,6 +337,9 @@ impl<D: Driver> Call<'_, D> {
         Ok(())
     }
 }
+
+/// How much of a body is shown in a message, in bytes.
+const SHOWN_BYTES: usize = 30;
 
 /// What precedes the fields that stand twice in a YAML text.
 const YAML_COMPLAINT: &str = "yaml: unmarshal errors:\n";
@@ -350,7 +365,7 @@ fn type_meta_fault(body: &Value) -> Option<String> {
 ///
 /// # Errors
 /// With the decoder's words when it holds no `DeleteOptions`.
-pub(crate) fn check_delete_options(body: &Value, source: &Source, schema: &Schema) -> Result<(), String> {
+pub(crate) fn check_delete_options(body: &Value, source: &BodySource, schema: &Schema) -> Result<(), String> {
     if let Some(why) = type_meta_fault(body) {
         return Err(why);
     }
@@ -364,5 +379,25 @@ pub(crate) fn check_delete_options(body: &Value, source: &Source, schema: &Schem
     if Conform::default().object(body, ty, &Value::Null).is_ok() {
         return Ok(());
     }
-    explain::explain(&source.document(body), ty).map(drop)
+    explain::explain(&body_document(source, body), ty).map(drop)
+}
+
+/// Gives a body with its fields in the order of the text; without a JSON text, in that of their names.
+fn body_document(source: &BodySource, body: &Value) -> Node {
+    match source.text.as_deref().filter(|_| source.is_json).map(Node::parse) {
+        Some(Ok(document)) => document,
+        _ => Node::from(body),
+    }
+}
+
+/// Shows the beginning of the text, as upstream's `summarizeData` does.
+fn body_summary(source: &BodySource) -> String {
+    let text = source.text.as_deref().unwrap_or_default();
+    let shown = &text[..text.len().min(SHOWN_BYTES)];
+    let rest = if text.len() > SHOWN_BYTES { " ..." } else { "" };
+    match text.first() {
+        None => "<empty>".to_owned(),
+        Some(b'{') => format!("{}{rest}", String::from_utf8_lossy(shown)),
+        Some(_) => shown.iter().map(|byte| format!("{byte:02x}")).collect::<String>() + rest,
+    }
 }

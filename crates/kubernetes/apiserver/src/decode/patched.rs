@@ -2,12 +2,12 @@
 
 use super::convert::convert;
 use super::document::Node;
-use super::{Conform, Fault, Undecoded, explain};
+use super::{Conform, Fault, Undecoded, Validation, explain};
 use crate::call::Call;
 use crate::driver::Driver;
 use crate::field::{FieldError, FieldPath};
-use crate::request::PatchType;
 use crate::status::Refusal;
+use api::PatchType;
 use object::{GroupKind, Text, Value, value};
 use schema::{Form, TypeRef};
 
@@ -77,8 +77,8 @@ impl<D: Driver> Call<'_, D> {
     pub fn text_complaints(&self) -> Vec<String> {
         let source = &self.request.source;
         let is_list = self.request.patch_type == Some(PatchType::Json);
-        let validation = self.request.options.validation();
-        if validation == super::Validation::Ignore || !(source.repeats || is_list) {
+        let validation = Validation::of(&self.request.options);
+        if validation == Validation::Ignore || !(source.has_duplicate_fields || is_list) {
             return Vec::new();
         }
         let Some(Ok(patch)) = source.text.as_deref().map(Node::parse) else { return Vec::new() };

@@ -4,9 +4,9 @@
 
 use super::at::{At, Errors};
 use super::{DecodeError, Strategy, base64, differs_beside_metadata, rules};
-use crate::access::User;
 use crate::edit::{default_to, each, inside, keep};
 use crate::field::FieldError;
+use api::User;
 use object::{ObjectExt, Time, Value, names, value};
 
 const SPEC: At<'static> = At::root("spec");

@@ -6,7 +6,8 @@
 use super::addresses::{self, Range};
 use super::amounts::{self, Names};
 use super::at::{At, Errors};
-use super::pod::{placing, warnings::old_label};
+use super::pod::placing;
+use super::pod::warnings::old_label;
 use super::{DecodeError, Strategy, differs_beside_metadata, internal, rules};
 use crate::edit::{canonical_quantities, default_to, each, keep};
 use crate::field::FieldError;

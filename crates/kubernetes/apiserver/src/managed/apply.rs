@@ -90,7 +90,7 @@ impl<D: Driver> Call<'_, D> {
 
     pub(super) fn applied_to(&self, writer: &Writer<'_>, live: &Value) -> Result<Value, Refusal> {
         let source = &self.request.source;
-        if let Some(why) = &source.fault {
+        if let Some(why) = &source.parse_error {
             return Err(Refusal::bad_request(format!("error decoding YAML: {CONVERTING}{why}")));
         }
         let config = self.request.body.clone().unwrap_or_default();
@@ -102,8 +102,10 @@ impl<D: Driver> Call<'_, D> {
         }
         let force = self.request.options.force.unwrap_or(false);
         let applied = writer.apply(live, &config, live.kind(), force).map_err(refusal)?;
-        if self.request.options.validation() == Validation::Strict && !source.yaml_repeats.is_empty() {
-            let repeats = source.yaml_repeats.join("\n  ");
+        if Validation::of(&self.request.options) == Validation::Strict
+            && !source.yaml_duplicate_fields.is_empty()
+        {
+            let repeats = source.yaml_duplicate_fields.join("\n  ");
             return Err(Refusal::bad_request(format!(
                 "error strict decoding YAML: {CONVERTING}yaml: unmarshal errors:\n  {repeats}"
             )));

@@ -4,8 +4,8 @@
 
 use crate::call::Call;
 use crate::driver::Driver;
-use crate::request::PatchType;
 use crate::status::Refusal;
+use api::PatchType;
 use object::Value;
 use patch::apply::{Reset, Type, Writer, from_scale, to_scale};
 use schema::TypeRef;

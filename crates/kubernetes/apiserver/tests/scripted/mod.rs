@@ -2,7 +2,7 @@
 
 use apiserver::{
     Body, CommitError, Driver, MemoryDriver, ReadAt, ReadError, Request, Response, Server, ServerOptions,
-    WatchFrom,
+    WatchFrom, parse_request,
 };
 use object::{GroupResource, ObjectExt, Text, Time, Value, value};
 use schema::KubernetesVersion;
@@ -181,7 +181,7 @@ fn parse(line: &str) -> Result<Request, Response> {
         ("PATCH", _) => "application/merge-patch+json",
         _ => "application/json",
     };
-    Request::parse(method, path, content_type, body)
+    parse_request(method, path, content_type, body)
 }
 
 /// Tells an answer in one line.

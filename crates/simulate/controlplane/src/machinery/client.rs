@@ -158,7 +158,7 @@ impl Client {
                     tries += 1;
                     self.ctx.sleep(Duration::from_secs(seconds.into())).await;
                 }
-                _ => return Err(ApiError::from_response(&response)),
+                _ => return Err(response.to_error()),
             }
         }
     }

@@ -20,7 +20,7 @@ impl ApiServer {
         window: Rc<Window>,
     ) {
         // What names no resource is read; the request machine itself says what is wrong with it.
-        let about = Request::parse(&request.method, &request.target, "", None)
+        let about = apiserver::parse_request(&request.method, &request.target, "", None)
             .unwrap_or_else(|_| Request::new(Verb::Get, &GroupVersionResource::new("", "", ""), ""));
         let asked = self.asked(&connection, &about);
         let now = Time::from_nanos(self.ctx.wall());

@@ -214,7 +214,7 @@ impl Player {
     }
 
     async fn send(&self, method: &str, path: &str, kind: &str, body: Option<Value>) -> (u16, Value) {
-        let request = match Request::parse(method, path, kind, body) {
+        let request = match apiserver::parse_request(method, path, kind, body) {
             Ok(request) => request,
             Err(refusal) => return (refusal.code, Value::Null),
         };

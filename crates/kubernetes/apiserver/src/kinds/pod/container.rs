@@ -3,10 +3,9 @@
 use super::{environment, mount, probe, security};
 use crate::edit::{canonical_quantities, default_to, each, inside, omit_zeros};
 use crate::field::FieldError;
-use crate::kinds::DecodeError;
 use crate::kinds::amounts::{self, Names};
 use crate::kinds::at::{At, Errors};
-use crate::kinds::rules;
+use crate::kinds::{DecodeError, rules};
 use object::{Value, value};
 
 /// The most rules by which a container is restarted.

@@ -1,8 +1,8 @@
 //! What a client asks: the request, already taken apart.
 
-use crate::access::User;
-use crate::body::Source;
+use crate::body::BodySource;
 use crate::options::Options;
+use crate::user::User;
 use object::{GroupResource, GroupVersionResource, ObjectExt, Text, Value};
 pub use schema::Verb;
 
@@ -63,7 +63,7 @@ pub struct Request {
     /// The body of a write.
     pub body: Option<Value>,
     /// What is known of the body beside its tree.
-    pub source: Source,
+    pub source: BodySource,
     /// How the body of a patch is written; none if the media type is none of the four.
     pub patch_type: Option<PatchType>,
     /// The client's `User-Agent`.
@@ -87,7 +87,7 @@ impl Request {
             subresource: "".into(),
             options: Options::default(),
             body: None,
-            source: Source::default(),
+            source: BodySource::default(),
             patch_type: None,
             user_agent: "".into(),
             upgrade: None,

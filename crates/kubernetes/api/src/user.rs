@@ -1,4 +1,4 @@
-//! Users, and the table of tokens by which the server knows them.
+//! The authenticated identity of a request.
 
 use object::Text;
 use std::collections::BTreeMap;
@@ -42,26 +42,14 @@ impl User {
         self.groups.iter().any(|found| **found == *group)
     }
 
+    /// Returns whether the user bypasses authorization: a member of `system:masters`, or a simulated component, which
+    /// has no name.
+    pub fn is_master(&self) -> bool {
+        self.name.is_empty() || self.is_in("system:masters")
+    }
+
     /// Gives namespace and name of the service account that the user is.
     pub fn service_account(&self) -> Option<(&str, &str)> {
         self.name.strip_prefix("system:serviceaccount:")?.split_once(':')
-    }
-}
-
-/// Bearer tokens with the users that they stand for.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct TokenTable(BTreeMap<Text, User>);
-
-impl TokenTable {
-    /// Adds a token.
-    #[must_use]
-    pub fn with(mut self, token: &str, user: User) -> Self {
-        self.0.insert(token.into(), user);
-        self
-    }
-
-    /// Finds the user of a token.
-    pub fn user(&self, token: &str) -> Option<User> {
-        self.0.get(token).cloned()
     }
 }

@@ -1,6 +1,5 @@
 //! What a client of the API makes of an answer that is a failure, or of none.
 
-use crate::{Body, Response};
 use object::{Text, Value, value};
 
 /// Why a request did not succeed.
@@ -41,27 +40,6 @@ impl ApiError {
             status: status.clone(),
             retry_after_s: None,
         }
-    }
-
-    /// Reads an answer that is a failure.
-    ///
-    /// # Panics
-    /// If it is a list or a stream, which no failure is.
-    pub fn from_response(response: &Response) -> Self {
-        let mut error = match &response.body {
-            Body::Object(status) => Self::from_status(status),
-            Body::Text(text) => {
-                Self::from_status(&value!({"code": i64::from(response.code), "message": text.as_str()}))
-            }
-            Body::List(_) | Body::Watch(_) | Body::Container(_) => {
-                unreachable!("neither a list nor what goes on is a failure")
-            }
-        };
-        if let Self::Status { code, retry_after_s, .. } = &mut error {
-            *code = response.code;
-            *retry_after_s = response.retry_after_s;
-        }
-        error
     }
 
     /// Gives the HTTP status, 0 when there was no answer.
