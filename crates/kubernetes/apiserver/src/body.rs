@@ -1,6 +1,6 @@
 //! From the bytes of a body to its tree: media types, and what is known of the text beside it.
 
-use crate::decode::document::Node;
+use crate::decode::document::{Node, SyntaxError};
 use crate::decode::{check_delete_options, go_yaml};
 use crate::protobuf;
 use crate::server::Server;
@@ -18,6 +18,19 @@ const DEPTH_MAX: usize = 128;
 
 /// The most nodes of a body in YAML, where aliases can make much of little.
 const NODES_MAX: usize = 1 << 20;
+
+/// A body that is malformed in its media type.
+#[derive(Debug, thiserror::Error)]
+enum ParseError {
+    #[error(transparent)]
+    JsonSyntax(SyntaxError),
+    #[error(transparent)]
+    Json(JsonError),
+    #[error("{message}")]
+    Yaml { message: String },
+    #[error(transparent)]
+    Protobuf(protobuf::ProtobufError),
+}
 
 impl Server {
     /// Reads the body of a request that came over HTTP.
@@ -56,11 +69,13 @@ impl Server {
         let body = match form {
             Form::Json => read_json(bytes, &mut source),
             Form::Yaml => read_yaml(bytes, &mut source),
-            Form::Protobuf => protobuf::decode(bytes, self.schema(), &self.default_kind(&request)),
+            Form::Protobuf => protobuf::decode(bytes, self.schema(), &self.default_kind(&request))
+                .map_err(ParseError::Protobuf),
         };
         match body {
             Ok(body) if deletes => {
-                check_delete_options(&body, &source, self.schema()).map_err(Refusal::bad_request)?;
+                check_delete_options(&body, &source, self.schema())
+                    .map_err(|error| Refusal::bad_request(error.to_string()))?;
                 request.options.read_delete_body(&body);
             }
             Ok(body) => request.body = Some(body),
@@ -69,7 +84,7 @@ impl Server {
                     if form == Form::Json { "couldn't get version/kind; json parse error: " } else { "" };
                 return Err(Refusal::bad_request(format!("{frame}{why}")));
             }
-            Err(why) => source.parse_error = Some(why),
+            Err(why) => source.parse_error = Some(why.to_string()),
         }
         request.source = source;
         Ok(request)
@@ -114,26 +129,27 @@ impl Form {
     }
 }
 
-fn read_json(bytes: &[u8], source: &mut BodySource) -> Result<Value, String> {
+fn read_json(bytes: &[u8], source: &mut BodySource) -> Result<Value, ParseError> {
     let limits = Limits { bytes_max: BODY_BYTES_MAX, depth_max: DEPTH_MAX };
     match json::parse_noting_repeats(bytes, limits) {
         Ok((body, repeats)) => {
             source.has_duplicate_fields = repeats;
             Ok(body)
         }
-        Err(JsonError::Syntax(error)) => match Node::parse(bytes) {
-            Err(why) => Err(why),
-            Ok(_) => Err(error.to_string()),
+        Err(error @ JsonError::Syntax(_)) => match Node::parse(bytes) {
+            Err(error) => Err(ParseError::JsonSyntax(error)),
+            Ok(_) => Err(ParseError::Json(error)),
         },
-        Err(error) => Err(error.to_string()),
+        Err(error) => Err(ParseError::Json(error)),
     }
 }
 
-fn read_yaml(bytes: &[u8], source: &mut BodySource) -> Result<Value, String> {
+fn read_yaml(bytes: &[u8], source: &mut BodySource) -> Result<Value, ParseError> {
     let text = String::from_utf8_lossy(bytes);
     let limits = yaml::Limits { bytes_max: BODY_BYTES_MAX, depth_max: DEPTH_MAX, nodes_max: NODES_MAX };
     let read = yaml::parse_with_positions(&text, limits);
-    let (body, positions) = read.map_err(|error| go_yaml::message(&error, &text))?;
+    let (body, positions) =
+        read.map_err(|error| ParseError::Yaml { message: go_yaml::message(&error, &text) })?;
     let repeats = positions.duplicates().iter().map(|(pointer, at)| {
         let key = pointer.rsplit('/').next().unwrap_or_default().replace("~1", "/").replace("~0", "~");
         format!("line {}: key {} already set in map", at.line, quoted(&key))

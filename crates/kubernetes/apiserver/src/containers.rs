@@ -115,10 +115,7 @@ pub(crate) fn log_options(
     let number = |name: &str| options.other(name).and_then(|text| text.parse::<u64>().ok());
     let size =
         |name: &str| number(name).map_or(usize::MAX, |number| usize::try_from(number).unwrap_or(usize::MAX));
-    let run = run(pod, container, is_on("previous")).map_err(|why| {
-        let name = format!("container {container:?} in pod {:?}", pod.name());
-        Refusal::bad_request(why.replace("{}", &name))
-    })?;
+    let run = run(pod, container, is_on("previous"))?;
     let since = options.other("sinceTime").and_then(|text| Time::parse(text).ok());
     let since = since.or_else(|| number("sinceSeconds").map(|seconds| now - Duration::from_secs(seconds)));
     Ok(LogOptions {
@@ -131,24 +128,25 @@ pub(crate) fn log_options(
     })
 }
 
-/// Finds the run of a container whose log is meant; the error names the container by `{}`.
-fn run<'a>(pod: &'a Value, container: &str, previous: bool) -> Result<&'a Value, String> {
+/// Returns the state of the container run whose log is requested.
+fn run<'a>(pod: &'a Value, container: &str, previous: bool) -> Result<&'a Value, Refusal> {
     let status = status(pod, container);
     let (state, last) = (&status["state"], &status["lastState"]["terminated"]);
-    let waits = state["waiting"]["reason"].str();
-    match () {
-        () if status.is_null() => Err("{} is not available".to_owned()),
-        () if previous && last.is_null() => Err("previous terminated {} not found".to_owned()),
-        () if previous => Ok(last),
-        () if !state["running"].is_null() => Ok(&state["running"]),
-        () if !state["terminated"].is_null() => Ok(&state["terminated"]),
-        () if !last.is_null() => Ok(last),
-        () => Err(match waits {
-            "ErrImagePull" => "{} is waiting to start: image can't be pulled".to_owned(),
-            "ImagePullBackOff" => "{} is waiting to start: trying and failing to pull image".to_owned(),
-            reason => format!("{{}} is waiting to start: {reason}"),
-        }),
-    }
+    let name = format!("container {container:?} in pod {:?}", pod.name());
+    let message = match () {
+        () if status.is_null() => format!("{name} is not available"),
+        () if previous && last.is_null() => format!("previous terminated {name} not found"),
+        () if previous => return Ok(last),
+        () if !state["running"].is_null() => return Ok(&state["running"]),
+        () if !state["terminated"].is_null() => return Ok(&state["terminated"]),
+        () if !last.is_null() => return Ok(last),
+        () => match state["waiting"]["reason"].str() {
+            "ErrImagePull" => format!("{name} is waiting to start: image can't be pulled"),
+            "ImagePullBackOff" => format!("{name} is waiting to start: trying and failing to pull image"),
+            reason => format!("{name} is waiting to start: {reason}"),
+        },
+    };
+    Err(Refusal::bad_request(message))
 }
 
 /// Tells whether a container runs.

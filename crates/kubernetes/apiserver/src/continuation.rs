@@ -21,6 +21,25 @@ pub struct Continuation {
     pub after: String,
 }
 
+/// A continue token that this server did not issue.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum ContinueTokenError {
+    #[error("continue key is not valid: illegal base64 data")]
+    Base64,
+    #[error("continue key is not valid: unexpected end of JSON input")]
+    Empty,
+    #[error("continue key is not valid: invalid character in token")]
+    MalformedObject,
+    #[error("continue key is not valid: invalid character '{first}' looking for beginning of value")]
+    NotAnObject { first: char },
+    #[error("continue key is not valid: server does not recognize this encoded version {version:?}")]
+    UnknownVersion { version: String },
+    #[error("continue key is not valid: encoded start key empty (version meta.k8s.io/v1)")]
+    EmptyStartKey,
+    #[error("continue key is not valid: incorrect encoded start resourceVersion (version meta.k8s.io/v1)")]
+    InvalidRevision,
+}
+
 impl Continuation {
     /// Goes on after a key, at the revision of the list.
     pub fn new(revision: u64, after: &str) -> Self {
@@ -40,28 +59,19 @@ impl Continuation {
     }
 
     /// Reads a token; the error is what the server says of it.
-    pub fn decode(text: &str) -> Result<Self, String> {
+    pub fn decode(text: &str) -> Result<Self, ContinueTokenError> {
         let bytes = Some(text).filter(|text| text.len() <= TOKEN_BYTES_MAX).and_then(decode_base64);
-        let Some(bytes) = bytes else {
-            return Err("continue key is not valid: illegal base64 data".to_owned());
-        };
+        let bytes = bytes.ok_or(ContinueTokenError::Base64)?;
         let token = object::json::parse(&bytes).map_err(|_| not_json(&bytes))?;
         if token["v"] != VERSION {
-            let version = token["v"].str();
-            return Err(format!(
-                "continue key is not valid: server does not recognize this encoded version {version:?}"
-            ));
+            return Err(ContinueTokenError::UnknownVersion { version: token["v"].str().to_owned() });
         }
         let start = token["start"].str();
         if start.is_empty() {
-            return Err(format!("continue key is not valid: encoded start key empty (version {VERSION})"));
+            return Err(ContinueTokenError::EmptyStartKey);
         }
         let revision = match token["rv"].int() {
-            0 => {
-                return Err(format!(
-                    "continue key is not valid: incorrect encoded start resourceVersion (version {VERSION})"
-                ));
-            }
+            0 => return Err(ContinueTokenError::InvalidRevision),
             rv => u64::try_from(rv).ok(),
         };
         Ok(Self { revision, after: start.trim_start_matches('/').trim_end_matches('\0').to_owned() })
@@ -69,13 +79,12 @@ impl Continuation {
 }
 
 /// Says what Go's JSON decoder says of a text that does not begin like an object.
-fn not_json(bytes: &[u8]) -> String {
-    let why = match bytes.first() {
-        None => "unexpected end of JSON input".to_owned(),
-        Some(b'{') => "invalid character in token".to_owned(),
-        Some(byte) => format!("invalid character '{}' looking for beginning of value", char::from(*byte)),
-    };
-    format!("continue key is not valid: {why}")
+fn not_json(bytes: &[u8]) -> ContinueTokenError {
+    match bytes.first() {
+        None => ContinueTokenError::Empty,
+        Some(b'{') => ContinueTokenError::MalformedObject,
+        Some(byte) => ContinueTokenError::NotAnObject { first: char::from(*byte) },
+    }
 }
 
 /// Reads what Go's decoder reads, which passes over bits that no byte needs.
@@ -106,8 +115,9 @@ mod tests {
 
     #[test]
     fn garbage_is_refused_in_the_words_of_the_real_server() {
-        let check =
-            |token: &str, expected: &str| assert_eq!(Continuation::decode(token), Err(expected.to_owned()));
+        let check = |token: &str, expected: &str| {
+            assert_eq!(Continuation::decode(token).expect_err("an invalid token").to_string(), expected)
+        };
         check("zzz", "continue key is not valid: invalid character 'Ï' looking for beginning of value");
         check("!", "continue key is not valid: illegal base64 data");
         check(

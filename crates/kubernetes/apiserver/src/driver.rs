@@ -86,14 +86,25 @@ pub struct WebhookCall {
     pub timeout: Duration,
 }
 
+/// A webhook call that produced no usable response.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum WebhookError {
+    /// The request failed before a response arrived. `reason` is worded as by Go's HTTP client.
+    #[error("Post {url:?}: {reason}")]
+    Transport { url: String, reason: String },
+    /// The response has an error status or cannot be decoded. `message` is worded as by client-go.
+    #[error("{message}")]
+    BadResponse { message: String },
+}
+
 impl WebhookCall {
     /// Words an error as Go's HTTP client does: `Post "URL": …`.
-    pub fn failed(&self, why: impl fmt::Display) -> String {
-        format!("Post {:?}: {why}", self.url)
+    pub fn failed(&self, reason: impl fmt::Display) -> WebhookError {
+        WebhookError::Transport { url: self.url.clone(), reason: reason.to_string() }
     }
 
     /// Words that nobody listens.
-    pub fn refused(&self) -> String {
+    pub fn refused(&self) -> WebhookError {
         self.failed(format_args!("dial tcp {}: connect: connection refused", self.address))
     }
 }
@@ -137,7 +148,7 @@ pub trait Driver {
     /// Asks a program outside; the error is worded as Go's HTTP client words it: `Post "URL": …`.
     ///
     /// Where nothing outside can be reached, nobody listens.
-    async fn call_webhook(&self, call: WebhookCall) -> Result<Value, String> {
+    async fn call_webhook(&self, call: WebhookCall) -> Result<Value, WebhookError> {
         Err(call.refused())
     }
 

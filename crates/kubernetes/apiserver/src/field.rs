@@ -70,12 +70,22 @@ impl Shown for i64 {
     }
 }
 
+/// Marks a validation error that some requests are exempt from.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Exemption {
+    /// Not an error if the server allows privileged containers.
+    PrivilegedContainer,
+    /// Not an error in a custom resource.
+    UnqualifiedFinalizer,
+}
+
 /// One thing that is wrong with one field.
 #[derive(Clone, Debug, PartialEq)]
 pub struct FieldError {
     reason: &'static str,
     field: String,
     message: String,
+    exemption: Option<Exemption>,
 }
 
 impl FieldError {
@@ -182,7 +192,7 @@ impl FieldError {
                 message.push_str(part);
             }
         }
-        Self { reason, field: field.to_string(), message }
+        Self { reason, field: field.to_string(), message, exemption: None }
     }
 
     /// Gives what kind of error it is, as causes name it.
@@ -190,9 +200,12 @@ impl FieldError {
         self.reason
     }
 
-    /// Tells whether the error ends with this detail.
-    pub fn says(&self, detail: &str) -> bool {
-        self.message.ends_with(detail)
+    pub(crate) fn with_exemption(self, exemption: Exemption) -> Self {
+        Self { exemption: Some(exemption), ..self }
+    }
+
+    pub(crate) fn has_exemption(&self, exemption: Exemption) -> bool {
+        self.exemption == Some(exemption)
     }
 
     /// Gives the entry for `details.causes` of a Status.

@@ -72,7 +72,7 @@ impl AnswerForm {
             Form::Table(_) => Include::parse(http.query("includeObject").unwrap_or("")),
             _ => Ok(Include::default()),
         };
-        let include = include.map_err(Refusal::bad_request)?;
+        let include = include.map_err(|error| Refusal::bad_request(error.to_string()))?;
         let printer = match subject {
             _ if accepted.form == Form::Whole => return Ok(Self { accepted, ..Self::default() }),
             Subject::BuiltIn(_) if &*request.subresource == "scale" => Printer::of_kind("Scale"),

@@ -3,7 +3,7 @@
 //! Upstream: `rest.BeforeCreate`, `rest.BeforeUpdate`, `ValidateObjectMeta` and `ValidateObjectMetaUpdate`.
 
 use crate::edit::keep;
-use crate::field::{FieldError, FieldPath};
+use crate::field::{Exemption, FieldError, FieldPath};
 use crate::traits::{MetadataChecks, NameRule};
 use object::{GroupVersion, Value, names, value};
 
@@ -126,12 +126,9 @@ fn text(value: &Value) -> Value {
     value!(value.str())
 }
 
-/// What is wrong with a finalizer that only built-in kinds refuse.
-const UNQUALIFIED: &str = "name is neither a standard finalizer name nor is it fully qualified";
-
 /// Forgives what custom resources may do.
 pub fn forgive_custom(errors: &mut Vec<FieldError>) {
-    errors.retain(|error| !error.to_string().ends_with(UNQUALIFIED));
+    errors.retain(|error| !error.has_exemption(Exemption::UnqualifiedFinalizer));
 }
 
 fn validate_finalizers(finalizers: &Value, path: &FieldPath, errors: &mut Vec<FieldError>) {
@@ -142,7 +139,10 @@ fn validate_finalizers(finalizers: &Value, path: &FieldPath, errors: &mut Vec<Fi
         }
         let standard = matches!(finalizer.str(), ORPHAN | FOREGROUND | "kubernetes");
         if !finalizer.str().contains('/') && !standard {
-            errors.push(FieldError::invalid(path, finalizer, UNQUALIFIED));
+            let detail = "name is neither a standard finalizer name nor is it fully qualified";
+            errors.push(
+                FieldError::invalid(path, finalizer, detail).with_exemption(Exemption::UnqualifiedFinalizer),
+            );
         }
     }
     if has(ORPHAN) && has(FOREGROUND) {

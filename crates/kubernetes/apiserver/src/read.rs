@@ -17,7 +17,9 @@ impl<D: Driver> Call<'_, D> {
             "" => ReadAt::Latest,
             "0" => ReadAt::Any,
             // The list of the same resource answers 400; a get and a watch answer 500 without a reason.
-            text => ReadAt::NotOlderThan(revision(text).map_err(Refusal::internal)?),
+            text => {
+                ReadAt::NotOlderThan(revision(text).map_err(|error| Refusal::internal(error.to_string()))?)
+            }
         };
         Ok(Response::object(200, self.shown(self.read_present(at).await?)))
     }
@@ -28,7 +30,7 @@ impl<D: Driver> Call<'_, D> {
         let (labels, fields) = self.selectors()?;
         let asked = match &*options.resource_version {
             "" => None,
-            text => Some(revision(text).map_err(Refusal::internal)?),
+            text => Some(revision(text).map_err(|error| Refusal::internal(error.to_string()))?),
         };
         let initial = match asked {
             None => WatchFrom::Initial(ReadAt::Latest),
@@ -214,12 +216,20 @@ impl Plan {
     }
 }
 
+/// A `resourceVersion` that is not an unsigned 64-bit integer.
+#[derive(Debug, thiserror::Error)]
+#[error("resourceVersion: Invalid value: {text:?}: strconv.ParseUint: parsing {text:?}: {reason}")]
+struct ResourceVersionError {
+    text: String,
+    reason: &'static str,
+}
+
 /// Reads a resourceVersion; the message is Go's.
-fn revision(text: &str) -> Result<u64, String> {
-    let why = match text.parse::<u64>() {
+fn revision(text: &str) -> Result<u64, ResourceVersionError> {
+    let reason = match text.parse::<u64>() {
         Ok(revision) => return Ok(revision),
         Err(error) if *error.kind() == std::num::IntErrorKind::PosOverflow => "value out of range",
         Err(_) => "invalid syntax",
     };
-    Err(format!("resourceVersion: Invalid value: {text:?}: strconv.ParseUint: parsing {text:?}: {why}"))
+    Err(ResourceVersionError { text: text.to_owned(), reason })
 }

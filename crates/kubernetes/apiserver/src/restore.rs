@@ -6,12 +6,13 @@
 
 use crate::decode::conform::Conform;
 use crate::decode::document::Node;
+use crate::decode::error::{DecodeError, StrictError};
 use crate::decode::{explain, former};
 use crate::edit::default_to;
 use crate::kinds;
 use crate::server::Server;
 use crate::traits::Traits;
-use object::{ObjectExt, Selector, Text, Time, Value, fnv, value};
+use object::{ObjectExt, Selector, SelectorError, Text, Time, Value, fnv, value};
 use schema::{KubernetesVersion, Resource, TypeRef, split_api_version};
 
 /// Why an object cannot be in a cluster.
@@ -21,8 +22,13 @@ pub enum NotRestored {
     #[error("Kubernetes {0} does not serve this kind itself")]
     NotServed(KubernetesVersion),
     /// A value is not of its field's type.
-    #[error("{0}")]
-    Unreadable(String),
+    #[error(transparent)]
+    Undecodable(DecodeError),
+    /// A value does not fit the type of its field, and the decoder cannot say which.
+    #[error("a value is of another type than its field")]
+    WrongType,
+    #[error("spec.selector: {0}")]
+    InvalidSelector(#[source] SelectorError),
     /// Its controller would make pods, not know them for its own, and make more.
     #[error("spec.selector does not match the labels of spec.template")]
     SelectsOthers,
@@ -56,7 +62,7 @@ impl Server {
     pub fn restored(&self, object: Value, now: Time) -> Result<Value, NotRestored> {
         let (resource, object) = self.in_served_version(object)?;
         let api_version = Text::from(resource.api_version());
-        let unreadable = |error: kinds::DecodeError| NotRestored::Unreadable(error.to_string());
+        let unreadable = |error| NotRestored::Undecodable(DecodeError::Quantity(error));
         let ty = self.schema().type_for_kind(&resource.group, &resource.version, &resource.kind);
         let object = match ty {
             // Fields that nobody knows go: what is made from a template would lack them, and differ from it for ever.
@@ -82,9 +88,12 @@ impl Server {
         let (group, version) = split_api_version(object.api_version());
         let ty = self.schema().type_for_kind(group, version, object.kind());
         let complaints = ty.and_then(|ty| explain::explain(&Node::from(object), ty).ok()).unwrap_or_default();
-        let fields = complaints.iter().filter_map(|complaint| complaint.strip_prefix("unknown field \""));
+        let fields = complaints.iter().filter_map(|complaint| match complaint {
+            StrictError::UnknownField { path } => Some(patch::go::quoted(path)),
+            _ => None,
+        });
         let mut fields: Vec<String> =
-            fields.map(|field| without_places(field.trim_end_matches('"'))).collect();
+            fields.map(|field| without_places(field[1..].trim_end_matches('"'))).collect();
         fields.sort_unstable();
         fields.dedup();
         fields
@@ -124,8 +133,9 @@ fn without_places(path: &str) -> String {
 /// Brings an object into the form in which Go holds it, or writes it.
 fn in_form(object: &Value, ty: TypeRef<'_>, mut conform: Conform) -> Result<Value, NotRestored> {
     conform.object(object, ty, &Value::Null).map_err(|_| {
-        let why = explain::explain(&Node::from(object), ty).err();
-        NotRestored::Unreadable(why.unwrap_or_else(|| "a value is of another type than its field".to_owned()))
+        explain::explain(&Node::from(object), ty)
+            .err()
+            .map_or(NotRestored::WrongType, NotRestored::Undecodable)
     })
 }
 
@@ -184,7 +194,7 @@ fn complete_workload(object: &mut Value, resource: &Resource, now: Time) -> Resu
     match selector {
         Ok(selector) if selector.matches(&spec["template"]["metadata"]["labels"]) => Ok(()),
         Ok(_) => Err(NotRestored::SelectsOthers),
-        Err(error) => Err(NotRestored::Unreadable(format!("spec.selector: {error}"))),
+        Err(error) => Err(NotRestored::InvalidSelector(error)),
     }
 }
 

@@ -6,7 +6,7 @@ use crate::admission::Ask;
 use crate::allocate::Ranges;
 use crate::call::{Call, commit_refusal};
 use crate::driver::{CommitError, Driver, ReadAt};
-use crate::field::{FieldError, FieldPath};
+use crate::field::{Exemption, FieldError, FieldPath};
 use crate::managed::settled;
 use crate::meta;
 use crate::response::Response;
@@ -153,7 +153,7 @@ impl<D: Driver> Call<'_, D> {
     /// Refuses an object with which something is wrong.
     pub fn refuse(&self, mut errors: Vec<FieldError>, name: &str) -> Result<(), Refusal> {
         if self.server.options().allow_privileged {
-            errors.retain(|error| !error.says(crate::kinds::PRIVILEGED));
+            errors.retain(|error| !error.has_exemption(Exemption::PrivilegedContainer));
         }
         if errors.is_empty() { Ok(()) } else { Err(Refusal::invalid(&self.group_kind(), name, &errors)) }
     }

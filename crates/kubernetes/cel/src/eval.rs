@@ -66,7 +66,9 @@ impl<'a> Machine<'_, 'a> {
         }
         let found = match operand.find(&key) {
             // Whether a field is there does not depend on what it holds.
-            Err(Fault::Message(_)) if test && matches!(operand, Val::Dict(..)) => return Ok(Val::Bool(true)),
+            Err(Fault::Message(_) | Fault::NoSuchOverload(_)) if test && matches!(operand, Val::Dict(..)) => {
+                return Ok(Val::Bool(true));
+            }
             found => found.map_err(|fault| match operand {
                 Val::Dict(..) | Val::Entries(_) | Val::Scope(_) => fault,
                 _ => Fault::new(format!("no such key: {field}")),
@@ -243,14 +245,14 @@ impl<'a> Machine<'_, 'a> {
 /// Says that a function cannot take its arguments; some say which they are.
 fn unfit(function: &str, args: &[Val<'_>]) -> Fault {
     match function {
-        "size" => Fault::new("no such overload: size"),
+        "size" => Fault::NoSuchOverload(Some("size".into())),
         "startsWith" | "endsWith" | "contains" | "matches" => Fault::no_overload(),
         // So upstream says that a text is no address.
         "containsIP" if matches!(args, [Val::Cidr(_), Val::Str(_)]) => Fault::no_overload(),
         operator if !operator.starts_with(|first: char| first.is_ascii_alphabetic()) => Fault::no_overload(),
         _ => {
             let args: Vec<&str> = args.iter().map(Val::type_name).collect();
-            Fault::new(format!("no such overload: {function}({})", args.join(", ")))
+            Fault::NoSuchOverload(Some(format!("{function}({})", args.join(", ")).into()))
         }
     }
 }

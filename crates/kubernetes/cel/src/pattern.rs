@@ -18,18 +18,49 @@ const REPEAT_MAX: u32 = 1_000;
 #[derive(Clone, Debug)]
 pub struct Pattern(Regex);
 
+/// An invalid regular expression, worded as by Go's `regexp/syntax`. A variant holds the offending part.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum PatternError {
+    #[error("error parsing regexp: expression too large")]
+    TooLarge,
+    #[error("error parsing regexp: trailing backslash at end of expression: ``")]
+    TrailingBackslash,
+    #[error("error parsing regexp: unexpected ): `{0}`")]
+    UnexpectedParen(String),
+    #[error("error parsing regexp: missing closing ): `{0}`")]
+    MissingParen(String),
+    #[error("error parsing regexp: missing closing ]: `{0}`")]
+    MissingBracket(String),
+    #[error("error parsing regexp: missing argument to repetition operator: `{0}`")]
+    MissingRepeatArgument(String),
+    #[error("error parsing regexp: invalid nested repetition operator: `{0}`")]
+    NestedRepeat(String),
+    #[error("error parsing regexp: invalid repeat count: `{0}`")]
+    InvalidRepeatCount(String),
+    #[error("error parsing regexp: invalid named capture: `{0}`")]
+    InvalidNamedCapture(String),
+    #[error("error parsing regexp: invalid or unsupported Perl syntax: `{0}`")]
+    InvalidPerlSyntax(String),
+    #[error("error parsing regexp: invalid character class range: `{0}`")]
+    InvalidCharRange(String),
+    #[error("error parsing regexp: invalid escape sequence: `{0}`")]
+    InvalidEscape(String),
+    #[error("error parsing regexp: invalid regexp: `{0}`")]
+    Invalid(String),
+}
+
 impl Pattern {
     /// Compiles a pattern.
     ///
     /// # Errors
     /// When it is none, in Go's words.
-    pub fn new(text: &str) -> Result<Self, String> {
+    pub fn new(text: &str) -> Result<Self, PatternError> {
         if text.len() > BYTES_MAX {
-            return Err("error parsing regexp: expression too large".to_owned());
+            return Err(PatternError::TooLarge);
         }
-        let rewritten = rewrite(text).map_err(|why| format!("error parsing regexp: {why}"))?;
+        let rewritten = rewrite(text)?;
         let compiled = RegexBuilder::new(&rewritten).size_limit(COMPILED_BYTES_MAX).nest_limit(200).build();
-        compiled.map(Self).map_err(|_| format!("error parsing regexp: invalid regexp: `{text}`"))
+        compiled.map(Self).map_err(|_| PatternError::Invalid(text.to_owned()))
     }
 
     /// Tells whether the pattern is found anywhere in a text.
@@ -44,7 +75,7 @@ impl Pattern {
 }
 
 /// Rewrites a pattern of Go for the crate that runs it.
-fn rewrite(text: &str) -> Result<String, String> {
+fn rewrite(text: &str) -> Result<String, PatternError> {
     let mut out = String::with_capacity(text.len() + 16);
     let mut rest = text;
     let mut open = 0_usize;
@@ -68,7 +99,7 @@ fn rewrite(text: &str) -> Result<String, String> {
                 }
                 can_repeat = false;
             }
-            ')' if open == 0 => return Err(format!("unexpected ): `{text}`")),
+            ')' if open == 0 => return Err(PatternError::UnexpectedParen(text.to_owned())),
             ')' => {
                 open -= 1;
                 out.push(')');
@@ -83,13 +114,13 @@ fn rewrite(text: &str) -> Result<String, String> {
                     continue;
                 };
                 if !can_repeat {
-                    return Err(format!("missing argument to repetition operator: `{}`", &rest[..length]));
+                    return Err(PatternError::MissingRepeatArgument(rest[..length].to_owned()));
                 }
                 let lazy = usize::from(rest[length..].starts_with('?'));
                 let next = &rest[length + lazy..];
                 if repetition(next)?.is_some() {
                     let both = length + lazy + repetition(next)?.unwrap_or(0);
-                    return Err(format!("invalid nested repetition operator: `{}`", &rest[..both]));
+                    return Err(PatternError::NestedRepeat(rest[..both].to_owned()));
                 }
                 out.push_str(&rest[..length + lazy]);
                 taken = length + lazy;
@@ -108,11 +139,11 @@ fn rewrite(text: &str) -> Result<String, String> {
         }
         rest = &rest[taken..];
     }
-    if open > 0 { Err(format!("missing closing ): `{text}`")) } else { Ok(out) }
+    if open > 0 { Err(PatternError::MissingParen(text.to_owned())) } else { Ok(out) }
 }
 
 /// Measures a repetition; a brace that is none gives nothing.
-fn repetition(rest: &str) -> Result<Option<usize>, String> {
+fn repetition(rest: &str) -> Result<Option<usize>, PatternError> {
     match rest.as_bytes().first() {
         Some(b'*' | b'+' | b'?') => return Ok(Some(1)),
         Some(b'{') => {}
@@ -128,19 +159,23 @@ fn repetition(rest: &str) -> Result<Option<usize>, String> {
     let (least, most) = (number(least), if most.is_empty() { Some(REPEAT_MAX) } else { number(most) });
     match (least, most) {
         (Some(least), Some(most)) if least <= most => Ok(Some(end + 1)),
-        _ => Err(format!("invalid repeat count: `{}`", &rest[..=end])),
+        _ => Err(PatternError::InvalidRepeatCount(rest[..=end].to_owned())),
     }
 }
 
 /// Measures the beginning of a group, with its flags or name.
-fn group(rest: &str) -> Result<usize, String> {
+fn group(rest: &str) -> Result<usize, PatternError> {
     let Some(inside) = rest.strip_prefix("(?") else { return Ok(1) };
     let named = inside.strip_prefix("P<").or_else(|| inside.strip_prefix('<'));
     if let Some(name) = named {
-        let end = name.find('>').ok_or_else(|| format!("invalid named capture: `{rest}`"))?;
+        let end = name.find('>').ok_or_else(|| PatternError::InvalidNamedCapture(rest.to_owned()))?;
         let good = end > 0 && name[..end].bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_');
         let length = rest.len() - name.len() + end + 1;
-        return if good { Ok(length) } else { Err(format!("invalid named capture: `{}`", &rest[..length])) };
+        return if good {
+            Ok(length)
+        } else {
+            Err(PatternError::InvalidNamedCapture(rest[..length].to_owned()))
+        };
     }
     let flags = inside.bytes().take_while(|byte| b"imsU-".contains(byte)).count();
     match inside.as_bytes().get(flags) {
@@ -148,15 +183,15 @@ fn group(rest: &str) -> Result<usize, String> {
         _ => {
             let end = (3 + flags).min(rest.len());
             let shown = rest.get(..end).unwrap_or(rest);
-            Err(format!("invalid or unsupported Perl syntax: `{shown}`"))
+            Err(PatternError::InvalidPerlSyntax(shown.to_owned()))
         }
     }
 }
 
 /// Rewrites an escape sequence and measures it.
-fn escape(rest: &str, out: &mut String, in_class: bool) -> Result<usize, String> {
+fn escape(rest: &str, out: &mut String, in_class: bool) -> Result<usize, PatternError> {
     let Some(c) = rest[1..].chars().next() else {
-        return Err("trailing backslash at end of expression: ``".into());
+        return Err(PatternError::TrailingBackslash);
     };
     let plain = 1 + c.len_utf8();
     let (inside, outside) = match c {
@@ -181,14 +216,14 @@ fn escape(rest: &str, out: &mut String, in_class: bool) -> Result<usize, String>
                 Some(letter) => Some(2 + letter.len_utf8()),
                 None => None,
             };
-            let length = length.ok_or_else(|| format!("invalid character class range: `{rest}`"))?;
+            let length = length.ok_or_else(|| PatternError::InvalidCharRange(rest.to_owned()))?;
             out.push_str(&rest[..length]);
             return Ok(length);
         }
         'x' => {
             let length = if rest[2..].starts_with('{') { rest.find('}').map_or(0, |end| end + 1) } else { 4 };
             let sequence = rest.get(..length).filter(|text| text.len() > 2);
-            let sequence = sequence.ok_or_else(|| format!("invalid escape sequence: `{rest}`"))?;
+            let sequence = sequence.ok_or_else(|| PatternError::InvalidEscape(rest.to_owned()))?;
             out.push_str(sequence);
             return Ok(length);
         }
@@ -196,7 +231,7 @@ fn escape(rest: &str, out: &mut String, in_class: bool) -> Result<usize, String>
             out.push_str(&rest[..plain]);
             return Ok(plain);
         }
-        c if c.is_ascii_alphanumeric() => return Err(format!("invalid escape sequence: `\\{c}`")),
+        c if c.is_ascii_alphanumeric() => return Err(PatternError::InvalidEscape(format!("\\{c}"))),
         c => {
             out.push_str(&regex::escape(&c.to_string()));
             if in_class && matches!(c, '&' | '~' | '-') {
@@ -211,7 +246,7 @@ fn escape(rest: &str, out: &mut String, in_class: bool) -> Result<usize, String>
 }
 
 /// Rewrites what stands in brackets and measures it.
-fn class(text: &str, out: &mut String) -> Result<usize, String> {
+fn class(text: &str, out: &mut String) -> Result<usize, PatternError> {
     let mut at = 1;
     out.push('[');
     if text[at..].starts_with('^') {
@@ -223,7 +258,7 @@ fn class(text: &str, out: &mut String) -> Result<usize, String> {
     let (mut low, mut is_range) = (None, false);
     loop {
         let rest = &text[at..];
-        let Some(c) = rest.chars().next() else { return Err(format!("missing closing ]: `{text}`")) };
+        let Some(c) = rest.chars().next() else { return Err(PatternError::MissingBracket(text.to_owned())) };
         let single = match c {
             ']' if at > first => {
                 out.push(']');
@@ -258,7 +293,7 @@ fn class(text: &str, out: &mut String) -> Result<usize, String> {
             && ![from, to].contains(&'\\')
             && to < from
         {
-            return Err(format!("invalid character class range: `{from}-{to}`"));
+            return Err(PatternError::InvalidCharRange(format!("{from}-{to}")));
         }
         low = if is_range { None } else { single };
         is_range = false;
@@ -304,7 +339,7 @@ mod tests {
     fn what_is_no_pattern_is_told_in_words_of_go() {
         let check = |pattern: &str, expected: &str| {
             assert_eq!(
-                Pattern::new(pattern).expect_err("no pattern"),
+                Pattern::new(pattern).expect_err("no pattern").to_string(),
                 format!("error parsing regexp: {expected}")
             );
         };

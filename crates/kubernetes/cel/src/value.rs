@@ -17,6 +17,8 @@ use std::rc::Rc;
 pub enum Fault {
     /// Something cannot be computed, in the words of the real server.
     Message(Cow<'static, str>),
+    /// No overload of a function accepts the arguments. Holds the call where upstream names it.
+    NoSuchOverload(Option<Box<str>>),
     /// Evaluating costs more than is allowed.
     TooCostly,
 }
@@ -28,7 +30,12 @@ impl Fault {
     }
 
     pub(crate) fn no_overload() -> Self {
-        Self::new("no such overload")
+        Self::NoSuchOverload(None)
+    }
+
+    /// Converts the error of a library function.
+    pub(crate) fn of(error: impl std::error::Error) -> Self {
+        Self::new(error.to_string())
     }
 }
 
@@ -36,10 +43,14 @@ impl std::fmt::Display for Fault {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str(match self {
             Self::Message(message) => message,
+            Self::NoSuchOverload(None) => "no such overload",
+            Self::NoSuchOverload(Some(call)) => return write!(f, "no such overload: {call}"),
             Self::TooCostly => "operation cancelled: actual cost limit exceeded",
         })
     }
 }
+
+impl std::error::Error for Fault {}
 
 pub(crate) type Computed<'a> = Result<Val<'a>, Fault>;
 

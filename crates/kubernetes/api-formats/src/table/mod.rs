@@ -35,20 +35,27 @@ pub enum Include {
     Object,
 }
 
+/// An invalid value of the `includeObject` query parameter. The server responds with status 400.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error(
+    "Unable to convert to Table as requested: includeObject: Invalid value: {value:?}: must be 'Metadata', \
+     'Object', 'None', or empty"
+)]
+pub struct IncludeError {
+    value: String,
+}
+
 impl Include {
     /// Reads the query parameter.
     ///
     /// # Errors
     /// With the message of status 400.
-    pub fn parse(text: &str) -> Result<Self, String> {
+    pub fn parse(text: &str) -> Result<Self, IncludeError> {
         match text {
             "None" => Ok(Self::None),
             "" | "Metadata" => Ok(Self::Metadata),
             "Object" => Ok(Self::Object),
-            other => Err(format!(
-                "Unable to convert to Table as requested: includeObject: Invalid value: {other:?}: must be 'Metadata', \
-                 'Object', 'None', or empty"
-            )),
+            other => Err(IncludeError { value: other.to_owned() }),
         }
     }
 }

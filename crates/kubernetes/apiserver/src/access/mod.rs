@@ -12,7 +12,7 @@ mod rules;
 mod token_table;
 mod tokens;
 
-use self::tokens::Known;
+use self::tokens::{Known, TokenError};
 use crate::driver::Driver;
 use crate::http::HttpRequest;
 use crate::server::Server;
@@ -54,18 +54,18 @@ impl Server {
         driver: &impl Driver,
         token: &str,
         audiences: &[Text],
-    ) -> Result<Known, String> {
+    ) -> Result<Known, TokenError> {
         if let Some(user) = self.options().tokens.user(token) {
             // A token that names no audiences is meant for this server.
             let own = Text::from(tokens::ISSUER);
             return if audiences.is_empty() || audiences.contains(&own) {
                 Ok(Known { user: user.authenticated(), audiences: vec![own] })
             } else {
-                Err("invalid bearer token".to_owned())
+                Err(TokenError::Unknown)
             };
         }
         let known = self.service_account_of(driver, token, audiences).await?;
-        let known = known.ok_or_else(|| "invalid bearer token".to_owned())?;
+        let known = known.ok_or(TokenError::Unknown)?;
         Ok(Known { user: known.user.authenticated(), ..known })
     }
 

@@ -39,6 +39,15 @@ pub(crate) struct Roles {
     roles: Snapshot,
 }
 
+/// A `roleRef` that cannot be resolved.
+#[derive(Debug, thiserror::Error)]
+enum RoleRefError {
+    #[error("unsupported role reference kind: {0:?}")]
+    UnsupportedKind(String),
+    #[error("{kind}.rbac.authorization.k8s.io {name:?} not found")]
+    NotFound { kind: &'static str, name: String },
+}
+
 impl Roles {
     /// Reads what the server holds; nothing if it cannot.
     pub async fn read(driver: &impl Driver) -> Option<Self> {
@@ -53,16 +62,18 @@ impl Roles {
     }
 
     /// Finds the rules of the role that a binding names.
-    fn rules_of(&self, reference: &Value, namespace: &str) -> Result<Value, String> {
+    fn rules_of(&self, reference: &Value, namespace: &str) -> Result<Value, RoleRefError> {
         let name = reference["name"].str();
         let (found, kind) = match reference["kind"].str() {
             "Role" => (self.roles.get(&GroupResource::new(GROUP, "roles"), namespace, name), "role"),
             "ClusterRole" => {
                 (self.cluster_roles.get(&GroupResource::new(GROUP, "clusterroles"), "", name), "clusterrole")
             }
-            other => return Err(format!("unsupported role reference kind: {other:?}")),
+            other => return Err(RoleRefError::UnsupportedKind(other.to_owned())),
         };
-        found.map(|role| role["rules"].clone()).ok_or_else(|| format!("{kind}.{GROUP} {name:?} not found"))
+        found
+            .map(|role| role["rules"].clone())
+            .ok_or_else(|| RoleRefError::NotFound { kind, name: name.to_owned() })
     }
 
     /// Decides whether a user may do what the attributes describe, and says why.
@@ -107,7 +118,7 @@ impl Roles {
                 subject,
             })),
             Err(error) => {
-                grants.errors.push(error);
+                grants.errors.push(error.to_string());
                 grants.missing.push(binding["roleRef"]["name"].str().to_owned());
             }
         }

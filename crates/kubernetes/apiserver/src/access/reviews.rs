@@ -48,7 +48,7 @@ impl<D: Driver> Call<'_, D> {
                 "authenticated": true, "user": user_info(&known.user),
                 "audiences": known.audiences.into_iter().map(Value::from).collect::<Value>(),
             }),
-            Err(error) => value!({"user": {}, "error": error}),
+            Err(error) => value!({"user": {}, "error": error.to_string()}),
         };
         Ok(review.clone().with(&["status"], status))
     }

@@ -151,6 +151,23 @@ pub(super) struct Known {
     pub audiences: Vec<Text>,
 }
 
+/// Why a bearer token was rejected.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub(super) enum TokenError {
+    #[error("invalid bearer token")]
+    Unknown,
+    #[error("service account token has expired")]
+    Expired,
+    #[error("token audiences {} is invalid for the target audiences {}", go_list(.token), go_list(.target))]
+    WrongAudience { token: Vec<Text>, target: Vec<Text> },
+    #[error("service account token has been invalidated: {kind} {name:?} is gone")]
+    BoundObjectGone { kind: &'static str, name: String },
+}
+
+fn go_list(audiences: &[Text]) -> String {
+    super::rules::go_list(audiences.iter().map(|text| &**text))
+}
+
 impl Server {
     /// Finds the service account of a token; none if the token is not ours.
     ///
@@ -161,22 +178,17 @@ impl Server {
         driver: &impl Driver,
         token: &str,
         audiences: &[Text],
-    ) -> Result<Option<Known>, String> {
+    ) -> Result<Option<Known>, TokenError> {
         let Some(claims) = jwt::verified(self.options().token_key.as_bytes(), token) else { return Ok(None) };
         if claims["exp"].int() < driver.now().unix_seconds() {
-            return Err("service account token has expired".to_owned());
+            return Err(TokenError::Expired);
         }
         let own: Vec<Text> = claims["aud"].items().iter().filter_map(Value::as_text).cloned().collect();
         let default = [Text::from(ISSUER)];
         let asked = if audiences.is_empty() { &default } else { audiences };
         let met: Vec<Text> = asked.iter().filter(|one| own.contains(one)).cloned().collect();
         if met.is_empty() {
-            let quoted = |list: &[Text]| super::rules::go_list(list.iter().map(|text| &**text));
-            return Err(format!(
-                "token audiences {} is invalid for the target audiences {}",
-                quoted(&own),
-                quoted(asked)
-            ));
+            return Err(TokenError::WrongAudience { token: own, target: asked.to_vec() });
         }
         let bound = &claims["kubernetes.io"];
         let (namespace, account) = (bound["namespace"].str(), &bound["serviceaccount"]);
@@ -197,7 +209,7 @@ impl Server {
             let (resource, name) = (GroupResource::new("", plural), reference["name"].str());
             let found = driver.get(&resource, place, name, ReadAt::Latest).await.ok().flatten();
             if found.is_none_or(|found| found.uid() != reference["uid"].str()) {
-                return Err(format!("service account token has been invalidated: {field} {name:?} is gone"));
+                return Err(TokenError::BoundObjectGone { kind: field, name: name.to_owned() });
             }
         }
         for field in ["pod", "node"] {

@@ -10,8 +10,8 @@ use crate::driver::Driver;
 use crate::status::Refusal;
 use api::User;
 use cel::{
-    Authorizer, COST_MAX, Check, Decision, Environment, Fault, Form, Program, Question, Scope, Shape, Type,
-    Val,
+    Authorizer, COST_MAX, Check, Decision, Environment, Fault, Form, Issues, Program, Question, Scope, Shape,
+    Type, Val,
 };
 use object::{ObjectExt, Text, Value};
 use std::fmt;
@@ -146,13 +146,37 @@ pub(crate) fn environment() -> Environment {
 /// An expression with its program, or why it has none.
 pub(super) struct Compiled {
     source: String,
-    program: Result<Program, String>,
+    program: Result<Program, Issues>,
+}
+
+/// An expression that does not compile or fails at runtime.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum ExpressionError {
+    #[error("compilation failed: {0}")]
+    Compile(Issues),
+    #[error("expression '{expression}' resulted in error: {source}")]
+    Evaluate { expression: String, source: Fault },
+}
+
+/// The errors of all match conditions that could not be evaluated. Never empty.
+#[derive(Debug)]
+pub(super) struct ConditionErrors(Vec<ExpressionError>);
+
+impl fmt::Display for ConditionErrors {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &self.0[..] {
+            [error] => write!(f, "{error}"),
+            errors => {
+                write!(f, "[{}]", errors.iter().map(ToString::to_string).collect::<Vec<_>>().join(", "))
+            }
+        }
+    }
 }
 
 impl Compiled {
     /// Compiles an expression.
     pub fn new(environment: &Environment, source: &str) -> Self {
-        let program = environment.compile(source).map_err(|issues| format!("compilation failed: {issues}"));
+        let program = environment.compile(source);
         Self { source: source.to_owned(), program }
     }
 
@@ -162,10 +186,10 @@ impl Compiled {
     }
 
     /// Evaluates the expression; the error is worded as upstream words it.
-    fn evaluate<'a>(&'a self, inputs: &'a [Option<Val<'a>>]) -> Result<Val<'a>, String> {
-        let program = self.program.as_ref().map_err(Clone::clone)?;
+    fn evaluate<'a>(&'a self, inputs: &'a [Option<Val<'a>>]) -> Result<Val<'a>, ExpressionError> {
+        let program = self.program.as_ref().map_err(|issues| ExpressionError::Compile(issues.clone()))?;
         let outcome = program.evaluate(inputs, COST_MAX);
-        outcome.value.map_err(|fault| format!("expression '{}' resulted in error: {fault}", self.source))
+        outcome.value.map_err(|source| ExpressionError::Evaluate { expression: self.source.clone(), source })
     }
 }
 
@@ -188,7 +212,7 @@ impl Inputs {
     ///
     /// # Errors
     /// When none is false and one cannot be evaluated.
-    pub fn meets(&self, conditions: &[Compiled]) -> Result<bool, String> {
+    pub fn meets(&self, conditions: &[Compiled]) -> Result<bool, ConditionErrors> {
         let values = self.values(&Nothing);
         let mut errors = Vec::new();
         for condition in conditions {
@@ -198,11 +222,7 @@ impl Inputs {
                 Err(error) => errors.push(error),
             }
         }
-        match errors.len() {
-            0 => Ok(true),
-            1 => Err(errors.remove(0)),
-            _ => Err(format!("[{}]", errors.join(", "))),
-        }
+        if errors.is_empty() { Ok(true) } else { Err(ConditionErrors(errors)) }
     }
 
     /// Evaluates expressions beside variables; gives to each whether it is true, or text if it is text.
@@ -210,7 +230,7 @@ impl Inputs {
         &self,
         variables: &[(Text, Compiled)],
         expressions: &[Compiled],
-    ) -> Vec<Result<Found, String>> {
+    ) -> Vec<Result<Found, ExpressionError>> {
         self.after(variables, None, expressions)
     }
 
@@ -219,7 +239,7 @@ impl Inputs {
         variables: &[(Text, Compiled)],
         known: Option<&Known<'_>>,
         expressions: &[Compiled],
-    ) -> Vec<Result<Found, String>> {
+    ) -> Vec<Result<Found, ExpressionError>> {
         let scope: &dyn Scope = known.map_or(&Nothing, |known| known);
         let values = self.values(scope);
         let Some(((name, variable), rest)) = variables.split_first() else {
@@ -229,7 +249,7 @@ impl Inputs {
             return found.collect();
         };
         // Each variable may use those before it, so each is computed on what they were.
-        let value = variable.evaluate(&values).map_err(Fault::new);
+        let value = variable.evaluate(&values).map_err(|error| Fault::new(error.to_string()));
         self.after(rest, Some(&Known { name, value, before: known }), expressions)
     }
 }
@@ -269,6 +289,8 @@ mod tests {
             ("m".into(), Compiled::new(&environment, "variables.n + 1")),
         ];
         let found = inputs.evaluate_all(&variables, &[Compiled::new(&environment, expression)]);
+        let found: Vec<_> =
+            found.into_iter().map(|result| result.map_err(|error| error.to_string())).collect();
         assert_eq!(found, [expected.map_err(str::to_owned)], "{expression}");
     }
 

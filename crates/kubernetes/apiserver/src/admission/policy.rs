@@ -8,7 +8,7 @@ use super::matching::Matched;
 use crate::call::Call;
 use crate::driver::{Driver, ReadAt};
 use crate::status::Refusal;
-use object::{GroupResource, ObjectExt, Selector, Text, Value, value};
+use object::{GroupResource, ObjectExt, Selector, SelectorError, Text, Value, value};
 
 const GROUP: &str = "admissionregistration.k8s.io";
 
@@ -27,6 +27,21 @@ struct Program {
     variables: Vec<(Text, Compiled)>,
     validations: Vec<Compiled>,
     messages: Vec<Compiled>,
+}
+
+/// A binding whose `paramRef` cannot be resolved.
+#[derive(Debug, thiserror::Error)]
+enum ParamError {
+    #[error("paramKind kind `&ParamKind{{APIVersion:{api_version},Kind:{kind},}}` not known")]
+    UnknownKind { api_version: String, kind: String },
+    #[error("paramRef.namespace must not be provided for a cluster-scoped `paramKind`")]
+    NamespaceForClusterScopedKind,
+    #[error("cannot use namespaced paramRef in policy binding that matches cluster-scoped resources")]
+    NoNamespace,
+    #[error(transparent)]
+    Selector(SelectorError),
+    #[error("no params found for policy binding with `Deny` parameterNotFoundAction")]
+    NotFound,
 }
 
 impl Program {
@@ -155,7 +170,7 @@ impl<D: Driver> Call<'_, D> {
                 Ok(false) => continue,
                 Err(_) if fails_open => continue,
                 Err(error) => {
-                    denials.push(invalid(error));
+                    denials.push(invalid(error.to_string()));
                     continue;
                 }
             }
@@ -171,7 +186,7 @@ impl<D: Driver> Call<'_, D> {
                         denials.push(Denial { message, reason: reason.unwrap_or_else(|| "Invalid".into()) });
                     }
                     Err(_) if fails_open => {}
-                    Err(error) => denials.push(invalid(error)),
+                    Err(error) => denials.push(invalid(error.to_string())),
                 }
             }
         }
@@ -179,29 +194,27 @@ impl<D: Driver> Call<'_, D> {
     }
 
     /// Finds the parameters of a binding: nothing, once, where there are none; or says why they cannot be had.
-    async fn params(&self, policy: &Value, binding: &Value) -> Result<Result<Vec<Value>, String>, Refusal> {
+    async fn params(
+        &self,
+        policy: &Value,
+        binding: &Value,
+    ) -> Result<Result<Vec<Value>, ParamError>, Refusal> {
         let (kind, reference) = (&policy["spec"]["paramKind"], &binding["spec"]["paramRef"]);
         if kind.is_null() || reference.is_null() {
             return Ok(Ok(vec![Value::Null]));
         }
         let (group, version) = schema::split_api_version(kind["apiVersion"].str());
         let Some((resource, namespaced)) = self.resource_of_kind(group, version, kind.kind()).await? else {
-            let shown =
-                format!("&ParamKind{{APIVersion:{},Kind:{},}}", kind["apiVersion"].str(), kind.kind());
-            return Ok(Err(format!("paramKind kind `{shown}` not known")));
+            return Ok(Err(ParamError::UnknownKind {
+                api_version: kind.api_version().to_owned(),
+                kind: kind.kind().to_owned(),
+            }));
         };
         let own = reference["namespace"].str();
         let namespace = match (namespaced, own, &*self.request.namespace) {
             (false, "", _) => "",
-            (false, _, _) => {
-                let why = "paramRef.namespace must not be provided for a cluster-scoped `paramKind`";
-                return Ok(Err(why.to_owned()));
-            }
-            (true, "", "") => {
-                let why =
-                    "cannot use namespaced paramRef in policy binding that matches cluster-scoped resources";
-                return Ok(Err(why.to_owned()));
-            }
+            (false, _, _) => return Ok(Err(ParamError::NamespaceForClusterScopedKind)),
+            (true, "", "") => return Ok(Err(ParamError::NoNamespace)),
             (true, "", namespace) => namespace,
             (true, namespace, _) => namespace,
         };
@@ -210,7 +223,7 @@ impl<D: Driver> Call<'_, D> {
         let found: Vec<Value> = if name.is_empty() {
             let selector = match Selector::from_label_selector(&reference["selector"]) {
                 Ok(selector) => selector,
-                Err(error) => return Ok(Err(error.to_string())),
+                Err(error) => return Ok(Err(ParamError::Selector(error))),
             };
             let all = snapshot.list(&resource, namespaced.then_some(namespace));
             all.filter(|object| selector.matches(object.labels())).cloned().collect()
@@ -218,8 +231,7 @@ impl<D: Driver> Call<'_, D> {
             snapshot.get(&resource, namespace, name).cloned().into_iter().collect()
         };
         if found.is_empty() && reference["parameterNotFoundAction"] == "Deny" {
-            let why = "no params found for policy binding with `Deny` parameterNotFoundAction";
-            return Ok(Err(why.to_owned()));
+            return Ok(Err(ParamError::NotFound));
         }
         Ok(Ok(found))
     }

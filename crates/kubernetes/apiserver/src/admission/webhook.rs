@@ -6,7 +6,7 @@ use super::Ask;
 use super::conditions::{Compiled, environment};
 use super::matching::Matched;
 use crate::call::Call;
-use crate::driver::{Driver, ReadAt, WebhookCall, WebhookService};
+use crate::driver::{Driver, ReadAt, WebhookCall, WebhookError, WebhookService};
 use crate::status::Refusal;
 use base64ct::{Base64, Encoding};
 use object::{GroupResource, ObjectExt, Text, Value, json, value};
@@ -46,9 +46,49 @@ impl Rounds {
 /// Why a webhook did not let a request pass.
 enum Failure {
     /// It could not be asked, or gave no sensible answer: its failure policy decides.
-    Call(String),
+    Call(CallError),
     /// It refused, or nothing can be done with what it said.
     Refused(Refusal),
+}
+
+/// A failure to call a webhook, which `failurePolicy: Ignore` suppresses.
+#[derive(Debug, thiserror::Error)]
+enum CallError {
+    #[error(
+        "could not create admission objects: webhook does not accept known AdmissionReview versions (v1, \
+             v1beta1)"
+    )]
+    UnknownReviewVersions,
+    #[error("failed to call webhook: {0}")]
+    Request(#[source] WebhookError),
+    #[error("received invalid webhook response: {0}")]
+    InvalidResponse(#[source] ResponseError),
+    #[error("received undecodable patch in webhook response: {0}")]
+    PatchEncoding(base64ct::Error),
+    #[error("received undecodable patch in webhook response: {0}")]
+    PatchSyntax(#[source] json::JsonError),
+    #[error("unsupported patch type {0:?}")]
+    UnsupportedPatchType(String),
+}
+
+/// A malformed `AdmissionReview` response.
+#[derive(Debug, thiserror::Error)]
+enum ResponseError {
+    #[error("webhook response was absent")]
+    Absent,
+    #[error("expected response.uid={expected:?}, got {found:?}")]
+    WrongUid { expected: String, found: String },
+    #[error(
+        "expected webhook response of admission.k8s.io/v1, Kind=AdmissionReview, got {group}/{version}, \
+             Kind={kind}"
+    )]
+    WrongKind { group: String, version: String, kind: String },
+    #[error("webhook returned response.patch but not response.patchType")]
+    MissingPatchType,
+    #[error("webhook returned response.patchType but not response.patch")]
+    MissingPatch,
+    #[error("webhook returned invalid response.patchType of \"\"")]
+    EmptyPatchType,
 }
 
 impl<D: Driver> Call<'_, D> {
@@ -142,7 +182,7 @@ impl<D: Driver> Call<'_, D> {
         match self.inputs(ask, object, &matched, asks).await?.meets(&conditions) {
             Ok(meets) => Ok(meets.then_some(matched)),
             Err(_) if hook["failurePolicy"] == "Ignore" => Ok(None),
-            Err(why) => Err(self.forbidden(object, &why)),
+            Err(error) => Err(self.forbidden(object, &error.to_string())),
         }
     }
 
@@ -170,30 +210,30 @@ impl<D: Driver> Call<'_, D> {
         let [object, old] = self.as_matched(matched, object, ask.old).await.map_err(Failure::Refused)?;
         let response = self.answer_of(Ask { old: &old, ..ask }, &object, hook, matched).await?;
         let (patch, kind) = (&response["patch"], &response["patchType"]);
-        let invalid = |why: String| Failure::Call(format!("received invalid webhook response: {why}"));
+        let invalid = |error| Failure::Call(CallError::InvalidResponse(error));
         match (patch.is_empty(), kind.is_null()) {
             (true, true) => return Ok(None),
             (false, true) => {
-                return Err(invalid("webhook returned response.patch but not response.patchType".to_owned()));
+                return Err(invalid(ResponseError::MissingPatchType));
             }
             (true, false) => {
-                return Err(invalid("webhook returned response.patchType but not response.patch".to_owned()));
+                return Err(invalid(ResponseError::MissingPatch));
             }
             (false, false) if kind.is_empty() => {
-                return Err(invalid("webhook returned invalid response.patchType of \"\"".to_owned()));
+                return Err(invalid(ResponseError::EmptyPatchType));
             }
             (false, false) => {}
         }
-        let undecodable =
-            |why: String| Failure::Call(format!("received undecodable patch in webhook response: {why}"));
+
         // Go's decoder takes bytes as a list of numbers as well, and kube-rs writes them so.
         let listed =
             patch.as_list().map(|list| list.iter().map(|byte| u8::try_from(byte.int()).unwrap_or_default()));
         let bytes = match listed {
             Some(bytes) => bytes.collect(),
-            None => Base64::decode_vec(patch.str()).map_err(|error| undecodable(error.to_string()))?,
+            None => Base64::decode_vec(patch.str())
+                .map_err(|error| Failure::Call(CallError::PatchEncoding(error)))?,
         };
-        let operations = json::parse(&bytes).map_err(|error| undecodable(error.to_string()))?;
+        let operations = json::parse(&bytes).map_err(|error| Failure::Call(CallError::PatchSyntax(error)))?;
         if operations.is_empty() {
             return Ok(None);
         }
@@ -204,15 +244,15 @@ impl<D: Driver> Call<'_, D> {
             ))));
         }
         if *kind != "JSONPatch" {
-            return Err(Failure::Call(format!("unsupported patch type {:?}", kind.str())));
+            return Err(Failure::Call(CallError::UnsupportedPatchType(kind.str().to_owned())));
         }
         let patched = patch::json(&object, &operations);
         let mut patched =
             patched.map_err(|error| Failure::Refused(Refusal::internal_error(error.to_string())))?;
         self.convert(std::slice::from_mut(&mut patched)).await.map_err(Failure::Refused)?;
         let decoded = self.decoded(&self.shown(patched), None);
-        decoded.map(Some).map_err(|refusal| {
-            let status = refusal.to_status();
+        decoded.map(Some).map_err(|error| {
+            let status = Refusal::from(error).to_status();
             Failure::Refused(Refusal::internal_error(status["message"].str()))
         })
     }
@@ -236,11 +276,7 @@ impl<D: Driver> Call<'_, D> {
             .iter()
             .find(|version| matches!(version.str(), "v1" | "v1beta1"))
         else {
-            return Err(Failure::Call(
-                "could not create admission objects: webhook does not accept known AdmissionReview versions (v1, \
-                 v1beta1)"
-                    .to_owned(),
-            ));
+            return Err(Failure::Call(CallError::UnknownReviewVersions));
         };
         let uid = self.driver.uid();
         let review = self.review_of(ask, object, matched, &uid, version.str());
@@ -250,27 +286,27 @@ impl<D: Driver> Call<'_, D> {
             Ok(call) => self.driver.call_webhook(call).await,
             Err(error) => Err(error),
         };
-        let answer = answer.map_err(|error| Failure::Call(format!("failed to call webhook: {error}")))?;
+        let answer = answer.map_err(|error| Failure::Call(CallError::Request(error)))?;
         let response = &answer["response"];
-        let invalid = |why: String| Failure::Call(format!("received invalid webhook response: {why}"));
+        let invalid = |error| Failure::Call(CallError::InvalidResponse(error));
         if response.is_null() {
-            return Err(invalid("webhook response was absent".to_owned()));
+            return Err(invalid(ResponseError::Absent));
         }
         if *version == "v1" {
             if response["uid"] != *uid {
-                let why = format!("expected response.uid={:?}, got {:?}", &*uid, response["uid"].str());
-                return Err(invalid(why));
+                let found = response["uid"].str().to_owned();
+                return Err(invalid(ResponseError::WrongUid { expected: uid.to_string(), found }));
             }
             let is_review =
                 answer.kind() == "AdmissionReview" && answer.api_version() == "admission.k8s.io/v1";
             if !is_review {
                 let (group, version) =
                     answer.api_version().split_once('/').unwrap_or(("", answer.api_version()));
-                return Err(invalid(format!(
-                    "expected webhook response of admission.k8s.io/v1, Kind=AdmissionReview, got {group}/{version}, \
-                     Kind={}",
-                    answer.kind()
-                )));
+                return Err(invalid(ResponseError::WrongKind {
+                    group: group.to_owned(),
+                    version: version.to_owned(),
+                    kind: answer.kind().to_owned(),
+                }));
             }
         }
         for warning in response["warnings"].items() {
@@ -306,7 +342,7 @@ pub(crate) async fn webhook_call(
     client: &Value,
     body: Value,
     seconds: u64,
-) -> Result<WebhookCall, String> {
+) -> Result<WebhookCall, WebhookError> {
     let mut call = WebhookCall {
         url: String::new(),
         address: Text::default(),

@@ -5,8 +5,8 @@
 
 use crate::admission::{ANSWER_ANNOTATION, webhook_call};
 use crate::call::Call;
-use crate::driver::{CommitError, Driver};
-use crate::field::FieldPath;
+use crate::driver::{CommitError, Driver, WebhookError};
+use crate::field::{FieldError, FieldPath};
 use crate::meta;
 use crate::status::Refusal;
 use object::{ObjectExt, Value, value};
@@ -23,6 +23,36 @@ pub(crate) struct Converter {
     review_version: String,
     /// The `apiVersion` in which objects are stored.
     storage_version: String,
+}
+
+/// A conversion webhook call that failed.
+#[derive(Debug, thiserror::Error)]
+enum ConversionError {
+    #[error(transparent)]
+    Request(#[from] WebhookError),
+    #[error(
+        "expected webhook response of {expected_version}, Kind=ConversionReview, got {api_version}, Kind={kind}"
+    )]
+    WrongKind { expected_version: String, api_version: String, kind: String },
+    #[error("no response provided")]
+    NoResponse,
+    #[error("expected response.uid={expected:?}, got {found:?}")]
+    WrongUid { expected: String, found: String },
+    #[error("response.result.status was '{status}', not 'Success'")]
+    Unsuccessful { status: String },
+    #[error("{message}")]
+    Rejected { message: String },
+}
+
+/// A change that a conversion webhook is not allowed to make.
+#[derive(Debug, thiserror::Error)]
+enum InvalidConversion {
+    #[error("invalid {field} (expected {expected}, received {found})")]
+    WrongType { field: &'static str, expected: String, found: String },
+    #[error("must have the same {field}: {expected} != {found}")]
+    ChangedIdentity { field: &'static str, expected: String, found: String },
+    #[error("{0}")]
+    Metadata(FieldError),
 }
 
 impl Converter {
@@ -69,7 +99,7 @@ impl Converter {
     }
 
     /// Sends a review; gives the objects of its answer.
-    async fn ask(&self, driver: &impl Driver, objects: Value, to: &str) -> Result<Value, String> {
+    async fn ask(&self, driver: &impl Driver, objects: Value, to: &str) -> Result<Value, ConversionError> {
         let (uid, version) = (driver.uid(), self.review_version.as_str());
         let request = value!({"uid": &uid, "desiredAPIVersion": to, "objects": objects});
         let review = value!({"kind": "ConversionReview", "apiVersion": version, "request": request});
@@ -77,37 +107,51 @@ impl Converter {
         let answer = driver.call_webhook(call).await?;
         let (response, is_strict) = (&answer["response"], version.ends_with("/v1"));
         if is_strict && (answer.api_version(), answer.kind()) != (version, "ConversionReview") {
-            let got = format!("{}, Kind={}", answer.api_version(), answer.kind());
-            return Err(format!("expected webhook response of {version}, Kind=ConversionReview, got {got}"));
+            return Err(ConversionError::WrongKind {
+                expected_version: version.to_owned(),
+                api_version: answer.api_version().to_owned(),
+                kind: answer.kind().to_owned(),
+            });
         }
         if response.is_null() {
-            return Err("no response provided".to_owned());
+            return Err(ConversionError::NoResponse);
         }
         if is_strict && response["uid"] != *uid {
-            return Err(format!("expected response.uid={:?}, got {:?}", &*uid, response["uid"].str()));
+            return Err(ConversionError::WrongUid {
+                expected: uid.to_string(),
+                found: response["uid"].str().to_owned(),
+            });
         }
         match (response["result"]["status"].str(), response["result"]["message"].str()) {
             ("Success", _) => Ok(response["convertedObjects"].clone()),
-            (status, "") => Err(format!("response.result.status was '{status}', not 'Success'")),
-            (_, message) => Err(message.to_owned()),
+            (status, "") => Err(ConversionError::Unsuccessful { status: status.to_owned() }),
+            (_, message) => Err(ConversionError::Rejected { message: message.to_owned() }),
         }
     }
 }
 
 /// Takes what a webhook made of an object. Of the metadata it may change labels and annotations only.
-fn accept(original: &Value, converted: &Value, to: &str) -> Result<Value, String> {
+fn accept(original: &Value, converted: &Value, to: &str) -> Result<Value, InvalidConversion> {
     for (what, expected, found) in
         [("groupVersion", to, converted.api_version()), ("kind", original.kind(), converted.kind())]
     {
         if expected != found {
-            return Err(format!("invalid {what} (expected {expected}, received {found})"));
+            return Err(InvalidConversion::WrongType {
+                field: what,
+                expected: expected.to_owned(),
+                found: found.to_owned(),
+            });
         }
     }
     let mut metadata = original["metadata"].clone();
     for (what, field) in [("name", "name"), ("namespace", "namespace"), ("UID", "uid")] {
         let (expected, found) = (metadata[field].str(), converted["metadata"][field].str());
         if expected != found {
-            return Err(format!("must have the same {what}: {expected} != {found}"));
+            return Err(InvalidConversion::ChangedIdentity {
+                field: what,
+                expected: expected.to_owned(),
+                found: found.to_owned(),
+            });
         }
     }
     for field in ["labels", "annotations"] {
@@ -119,7 +163,7 @@ fn accept(original: &Value, converted: &Value, to: &str) -> Result<Value, String
         meta::forgive_custom(&mut errors);
     }
     match errors.first() {
-        Some(error) => Err(error.to_string()),
+        Some(error) => Err(InvalidConversion::Metadata(error.clone())),
         None => Ok(converted.clone().with(&["metadata"], metadata)),
     }
 }

@@ -6,12 +6,13 @@
 use super::schema::Schema;
 use super::{CustomResource, prune};
 use crate::call::Call;
+use crate::decode::BodyError;
+use crate::decode::error::{DecodeError, StrictError};
 use crate::driver::Driver;
 use crate::field::{FieldError, FieldPath};
 use crate::status::Refusal;
 use api::Verb;
 use object::{GroupKind, ObjectExt, Value};
-use patch::go::quoted;
 use schema::split_api_version;
 use std::time::Duration;
 
@@ -29,7 +30,7 @@ impl<D: Driver> Call<'_, D> {
     }
 
     /// Gives the body as an object of the resource, without what its schema does not know and with its defaults.
-    pub fn decoded_custom(&self, custom: &CustomResource, body: &Value) -> Result<Value, Refusal> {
+    pub fn decoded_custom(&self, custom: &CustomResource, body: &Value) -> Result<Value, BodyError> {
         let (kind, api_version) = (body.kind(), body.api_version());
         let wanted = &self.resource.kind;
         let (group, version) = split_api_version(api_version);
@@ -43,21 +44,23 @@ impl<D: Driver> Call<'_, D> {
             let metadata = self.server.schema().type_named("meta.v1.ObjectMeta");
             let read = prune::prune(body, schema, metadata, &mut unknown);
             let mut complaints = self.text_complaints();
-            complaints.extend(unknown.iter().map(|path| format!("unknown field {}", quoted(path))));
+            complaints.extend(unknown.into_iter().map(|path| StrictError::UnknownField { path }));
             let read = read.and_then(|read| self.judge(complaints).map(|()| read));
-            let read = read.map_err(|why| {
-                Refusal::bad_request(format!(
-                    "{kind} in version {version:?} cannot be handled as a {wanted}: {why}"
-                ))
+            let read = read.map_err(|error| BodyError::Undecodable {
+                kind: kind.to_owned(),
+                version: version.to_owned(),
+                expected_kind: wanted.to_string(),
+                source: Box::new(error),
             })?;
             if is_asked {
                 return Ok(prune::default(&read, schema));
             }
         }
-        Err(Refusal::bad_request(format!(
-            "the API version in the data ({api_version}) does not match the expected API version ({})",
-            self.api_version
-        )))
+        let error = DecodeError::WrongVersion {
+            found: api_version.to_owned(),
+            expected: self.api_version.to_string(),
+        };
+        Err(Refusal::bad_request(error.to_string()).into())
     }
 
     /// Checks that a custom resource says that it is what it was written as.

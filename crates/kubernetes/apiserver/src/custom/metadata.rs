@@ -2,6 +2,7 @@
 //!
 //! Upstream: `objectmeta/coerce.go` in `k8s.io/apiextensions-apiserver/pkg/apiserver/schema`.
 
+use crate::decode::error::DecodeError;
 use object::{Key, Time, Value};
 use schema::{Form, Scalar, TypeRef};
 
@@ -15,7 +16,7 @@ pub(crate) fn typed(
     ty: TypeRef<'_>,
     path: &str,
     dropped: &mut Vec<String>,
-) -> Result<Value, String> {
+) -> Result<Value, DecodeError> {
     Reader { dropped, field: "" }.value(value, ty, path)
 }
 
@@ -26,7 +27,7 @@ struct Reader<'a, 'b> {
 }
 
 impl<'b> Reader<'_, 'b> {
-    fn value(&mut self, value: &'b Value, ty: TypeRef<'_>, path: &str) -> Result<Value, String> {
+    fn value(&mut self, value: &'b Value, ty: TypeRef<'_>, path: &str) -> Result<Value, DecodeError> {
         match (ty.form(), value) {
             (Form::Object, Value::Map(map)) => {
                 let mut fields: Vec<(Key, Value)> = Vec::with_capacity(map.len());
@@ -55,7 +56,7 @@ impl<'b> Reader<'_, 'b> {
                     let found = if found.is_null() { "".into() } else { found.clone() };
                     Ok((key.clone(), self.check(found, values)?))
                 });
-                entries.collect::<Result<Vec<_>, String>>().map(|entries| entries.into_iter().collect())
+                entries.collect::<Result<Vec<_>, DecodeError>>().map(|entries| entries.into_iter().collect())
             }
             (Form::List(items), Value::List(list)) => {
                 let mut read = Vec::with_capacity(list.len());
@@ -69,16 +70,15 @@ impl<'b> Reader<'_, 'b> {
     }
 
     /// Checks the type of a value that holds no others.
-    fn check(&self, value: Value, ty: TypeRef<'_>) -> Result<Value, String> {
+    fn check(&self, value: Value, ty: TypeRef<'_>) -> Result<Value, DecodeError> {
         let fits = match (ty.form(), &value) {
             (Form::Scalar(Scalar::Raw), _) => true,
             (Form::Scalar(Scalar::Boolean), Value::Bool(_)) => true,
             (Form::Scalar(Scalar::Int32 | Scalar::Int64), Value::Int(_)) => true,
             (Form::Scalar(Scalar::Time), Value::Str(text)) => {
-                return Time::parse(text).map(|_| value.clone()).map_err(|_| {
-                    let layout = "2006-01-02T15:04:05Z07:00";
-                    format!("parsing time {text:?} as {layout:?}: cannot parse {text:?} as \"2006\"")
-                });
+                return Time::parse(text)
+                    .map(|_| value.clone())
+                    .map_err(|_| DecodeError::CustomResourceTime { text: text.to_string() });
             }
             (Form::Scalar(Scalar::String), Value::Str(_)) => true,
             _ => false,
@@ -104,9 +104,11 @@ impl<'b> Reader<'_, 'b> {
             Form::Scalar(_) if self.field == "uid" => "types.UID",
             Form::Scalar(_) => "string",
         };
-        Err(format!(
-            "json: cannot unmarshal {found} into Go struct field ObjectMeta.{} of type {wanted}",
-            self.field
-        ))
+        Err(DecodeError::WrongFieldType {
+            found: found.to_owned(),
+            structure: "ObjectMeta".to_owned(),
+            path: self.field.to_owned(),
+            go_type: wanted.to_owned(),
+        })
     }
 }

@@ -4,6 +4,25 @@
 
 use super::schema::Schema;
 
+/// A field path that is malformed or not in the schema.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum PathError {
+    #[error("unexpected end of JSON path")]
+    UnexpectedEnd,
+    #[error("array notation is not allowed")]
+    BracketsNotAllowed,
+    #[error("expected single quoted string but got {found}")]
+    ExpectedQuotedString { found: String },
+    #[error("expected ] but got {found}")]
+    ExpectedClosingBracket { found: String },
+    #[error("expected [ or . but got: {found}")]
+    ExpectedSeparator { found: String },
+    #[error("invalid string literal: invalid escape char \\{found}")]
+    InvalidEscape { found: String },
+    #[error("does not refer to a valid field")]
+    UnknownField,
+}
+
 /// Follows a path through a schema, and gives it as messages write it with the schema at its end.
 ///
 /// # Errors
@@ -12,35 +31,37 @@ pub(crate) fn resolve<'a>(
     path: &str,
     schema: &'a Schema,
     brackets: bool,
-) -> Result<(String, &'a Schema), String> {
+) -> Result<(String, &'a Schema), PathError> {
     let mut words = words(path).into_iter();
     let (mut shown, mut at) = (String::new(), schema);
-    let end = || "unexpected end of JSON path".to_owned();
     while let Some(word) = words.next() {
         let name = match &*word {
-            "." => words.next().ok_or_else(end)?,
-            "[" if !brackets => return Err("array notation is not allowed".to_owned()),
+            "." => words.next().ok_or(PathError::UnexpectedEnd)?,
+            "[" if !brackets => return Err(PathError::BracketsNotAllowed),
             "[" => {
-                let quoted = words.next().ok_or_else(end)?;
+                let quoted = words.next().ok_or(PathError::UnexpectedEnd)?;
                 let inner = quoted.strip_prefix('\'').and_then(|rest| rest.strip_suffix('\''));
                 let inner = inner
                     .filter(|_| quoted.len() > 1)
-                    .ok_or_else(|| format!("expected single quoted string but got {quoted}"))?;
+                    .ok_or_else(|| PathError::ExpectedQuotedString { found: quoted.clone() })?;
                 let name = unescape(inner)?;
-                match words.next().ok_or_else(end)? {
+                match words.next().ok_or(PathError::UnexpectedEnd)? {
                     close if close == "]" => name,
-                    other => return Err(format!("expected ] but got {other}")),
+                    found => return Err(PathError::ExpectedClosingBracket { found }),
                 }
             }
-            other => return Err(format!("expected [ or . but got: {other}")),
+            other => return Err(PathError::ExpectedSeparator { found: other.to_owned() }),
         };
-        let nowhere = || "does not refer to a valid field".to_owned();
         if !at.properties.is_empty() {
             shown = if shown.is_empty() { name.clone() } else { format!("{shown}.{name}") };
-            at = at.property(&name).ok_or_else(nowhere)?;
+            at = at.property(&name).ok_or(PathError::UnknownField)?;
         } else {
             shown = format!("{shown}[{name}]");
-            at = at.additional.as_ref().and_then(|more| more.schema.as_deref()).ok_or_else(nowhere)?;
+            at = at
+                .additional
+                .as_ref()
+                .and_then(|more| more.schema.as_deref())
+                .ok_or(PathError::UnknownField)?;
         }
     }
     Ok((shown, at))
@@ -71,7 +92,7 @@ fn words(path: &str) -> Vec<String> {
     words
 }
 
-fn unescape(text: &str) -> Result<String, String> {
+fn unescape(text: &str) -> Result<String, PathError> {
     let mut plain = String::new();
     let mut rest = text.chars();
     while let Some(c) = rest.next() {
@@ -88,10 +109,7 @@ fn unescape(text: &str) -> Result<String, String> {
             Some('t') => '\t',
             Some('v') => '\x0b',
             Some(c @ ('\'' | '\\')) => c,
-            other => {
-                let shown: String = other.into_iter().collect();
-                return Err(format!("invalid string literal: invalid escape char \\{shown}"));
-            }
+            other => return Err(PathError::InvalidEscape { found: other.into_iter().collect() }),
         });
     }
     Ok(plain)
@@ -107,7 +125,7 @@ mod tests {
         let schema = Schema::read(&value!({"properties": {
             "spec": {"properties": {"a.b": {"type": "string"}}}, "map": {"additionalProperties": {"type": "integer"}}}}));
         let check = |path: &str, expected: Result<(&str, &str), &str>| {
-            let found = resolve(path, &schema, true);
+            let found = resolve(path, &schema, true).map_err(|error| error.to_string());
             let found = found.as_ref().map(|(path, at)| (&**path, &*at.ty)).map_err(|why| &**why);
             assert_eq!(found, expected, "{path}");
         };

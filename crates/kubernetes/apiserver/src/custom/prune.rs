@@ -4,6 +4,7 @@
 
 use super::metadata;
 use super::schema::Schema;
+use crate::decode::error::DecodeError;
 use object::{Key, Value};
 use schema::TypeRef;
 
@@ -55,7 +56,7 @@ pub(crate) fn prune(
     schema: &Schema,
     metadata: Option<TypeRef<'_>>,
     dropped: &mut Vec<String>,
-) -> Result<Value, String> {
+) -> Result<Value, DecodeError> {
     let mut pruner = Pruner { dropped, metadata, path: String::new(), fault: None };
     let pruned = pruner.value(value, Some(schema), true);
     if let Some(fault) = pruner.fault {
@@ -78,7 +79,7 @@ struct Pruner<'a> {
     dropped: &'a mut Vec<String>,
     metadata: Option<TypeRef<'a>>,
     path: String,
-    fault: Option<String>,
+    fault: Option<DecodeError>,
 }
 
 impl Pruner<'_> {

@@ -6,7 +6,7 @@ use super::path;
 use super::schema::{Rule, Schema};
 use super::shape::shape;
 use crate::field::{FieldError, FieldPath};
-use cel::{COST_MAX, Environment, Fault, Form, Program, Shape, Type, Val};
+use cel::{COST_MAX, Environment, Fault, Form, Issues, Program, Shape, Type, Val};
 use object::{Key, Value};
 use std::sync::Arc;
 
@@ -35,11 +35,24 @@ pub(crate) struct Rules {
 pub(crate) struct Compiled {
     pub rule: Rule,
     /// The rule, or why it is none.
-    pub program: Result<Program, String>,
-    pub message: Option<Result<Program, String>>,
+    pub program: Result<Program, CompileError>,
+    pub message: Option<Result<Program, CompileError>>,
     pub uses_old_self: bool,
     /// Which field below the value is at fault.
     field: Option<String>,
+}
+
+/// A validation rule that does not compile.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum CompileError {
+    #[error("compilation failed: {0}")]
+    Rule(Issues),
+    #[error("cel expression must evaluate to a bool")]
+    RuleNotBool,
+    #[error("messageExpression compilation failed: {0}")]
+    Message(Issues),
+    #[error("messageExpression must evaluate to a string")]
+    MessageNotString,
 }
 
 /// Compiles one rule over values of a shape.
@@ -50,21 +63,20 @@ pub(crate) fn compile(rule: &Rule, schema: &Schema, shape: &Arc<Shape>) -> Compi
         shape.clone()
     };
     let environment = Environment::new().with("self", shape.clone()).with("oldSelf", old);
-    let program = environment
-        .compile(&rule.rule)
-        .map_err(|issues| format!("compilation failed: {issues}"))
-        .and_then(|program| match program.output() {
-            Type::Bool => Ok(program),
-            _ => Err("cel expression must evaluate to a bool".to_owned()),
+    let program =
+        environment.compile(&rule.rule).map_err(CompileError::Rule).and_then(|program| {
+            match program.output() {
+                Type::Bool => Ok(program),
+                _ => Err(CompileError::RuleNotBool),
+            }
         });
     let message = (!rule.message_expression.is_empty() && program.is_ok()).then(|| {
-        environment
-            .compile(&rule.message_expression)
-            .map_err(|issues| format!("messageExpression compilation failed: {issues}"))
-            .and_then(|program| match program.output() {
+        environment.compile(&rule.message_expression).map_err(CompileError::Message).and_then(|program| {
+            match program.output() {
                 Type::String => Ok(program),
-                _ => Err("messageExpression must evaluate to a string".to_owned()),
-            })
+                _ => Err(CompileError::MessageNotString),
+            }
+        })
     });
     let uses_old_self = program.as_ref().is_ok_and(|program| program.uses("oldSelf"));
     let field = (!rule.field_path.is_empty()).then(|| path::resolve(&rule.field_path, schema, true).ok());
@@ -223,7 +235,7 @@ impl Run {
                         Fault::TooCostly => format!(
                             "'{fault}': no further validation rules will be run due to call cost exceeds limit for rule: {shown}"
                         ),
-                        Fault::Message(text) if text.starts_with("no such overload") => format!(
+                        Fault::NoSuchOverload(_) => format!(
                             "'{fault}': call arguments did not match a supported operator, function or macro \
                              signature for rule: {shown}"
                         ),

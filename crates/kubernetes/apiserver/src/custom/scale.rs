@@ -31,12 +31,12 @@ impl Scale {
     /// # Errors
     /// With status 500 when a field has the wrong type, or the object does not say how many replicas it wants.
     pub fn show(&self, object: &Value) -> Result<Value, Refusal> {
-        let wanted = number(object, &self.spec).map_err(Refusal::internal)?;
+        let wanted = number(object, &self.spec)?;
         let Some(wanted) = wanted else {
             let why = format!("the spec replicas field {:?} does not exist", &*self.spec);
             return Err(Refusal::internal_error(why));
         };
-        let found = number(object, &self.status).map_err(Refusal::internal)?.unwrap_or(0);
+        let found = number(object, &self.status)?.unwrap_or(0);
         let mut metadata = value!({});
         for field in ["name", "namespace", "uid", "resourceVersion", "creationTimestamp"] {
             crate::edit::keep(&mut metadata, &object["metadata"], &[field]);
@@ -45,7 +45,7 @@ impl Scale {
         spec.set_or_omit(&["replicas"], wanted);
         let mut status = value!({"replicas": found});
         if let Some(selector) = &self.selector {
-            status.set_or_omit(&["selector"], text(object, selector).map_err(Refusal::internal)?);
+            status.set_or_omit(&["selector"], text(object, selector)?);
         }
         Ok(value!({
             "kind": "Scale", "apiVersion": "autoscaling/v1", "metadata": metadata, "spec": spec, "status": status,
@@ -71,7 +71,7 @@ impl Scale {
             let mut invalid =
                 |found: i64, why: &str| errors.push(FieldError::invalid(&field, &Value::from(found), why));
             match number(object, path) {
-                Err(why) => invalid(0, &why),
+                Err(error) => invalid(0, &error.to_string()),
                 Ok(Some(found)) if found < 0 => invalid(found, "should be a non-negative integer"),
                 Ok(Some(found)) if found > i64::from(i32::MAX) => {
                     invalid(found, &format!("should be less than or equal to {}", i32::MAX));
@@ -82,8 +82,24 @@ impl Scale {
         if let Some(path) = &self.selector
             && let Err(why) = text(object, path)
         {
-            errors.push(FieldError::invalid(&FieldPath::new(path), &Value::from(""), &why));
+            errors.push(FieldError::invalid(&FieldPath::new(path), &Value::from(""), &why.to_string()));
         }
+    }
+}
+
+/// A field of an unexpected type, worded as by the accessors of Go's `unstructured` package.
+#[derive(Debug, thiserror::Error)]
+#[error("{path} accessor error: {value} is of the type {found}, expected {expected}")]
+struct AccessorError {
+    path: String,
+    value: String,
+    found: &'static str,
+    expected: &'static str,
+}
+
+impl From<AccessorError> for Refusal {
+    fn from(error: AccessorError) -> Self {
+        Self::internal(error.to_string())
     }
 }
 
@@ -92,7 +108,7 @@ fn parts(path: &str) -> impl Iterator<Item = &str> {
 }
 
 /// Follows a path, `None` if it ends early.
-fn find<'a>(object: &'a Value, path: &str) -> Result<Option<&'a Value>, String> {
+fn find<'a>(object: &'a Value, path: &str) -> Result<Option<&'a Value>, AccessorError> {
     let mut at = object;
     let mut gone = String::new();
     for part in parts(path) {
@@ -110,22 +126,21 @@ fn find<'a>(object: &'a Value, path: &str) -> Result<Option<&'a Value>, String> 
     Ok(Some(at))
 }
 
-fn number(object: &Value, path: &str) -> Result<Option<i64>, String> {
+fn number(object: &Value, path: &str) -> Result<Option<i64>, AccessorError> {
     match find(object, path)? {
         None => Ok(None),
         Some(found) => found.as_i64().map(Some).ok_or_else(|| accessor_error(path, found, "int64")),
     }
 }
 
-fn text(object: &Value, path: &str) -> Result<String, String> {
+fn text(object: &Value, path: &str) -> Result<String, AccessorError> {
     match find(object, path)? {
         None => Ok(String::new()),
         Some(found) => found.as_str().map(str::to_owned).ok_or_else(|| accessor_error(path, found, "string")),
     }
 }
 
-/// Says that a field has another type, in the words of Go's helper for untyped objects.
-fn accessor_error(path: &str, found: &Value, wanted: &str) -> String {
+fn accessor_error(path: &str, found: &Value, expected: &'static str) -> AccessorError {
     let (shown, ty) = match found {
         Value::Null => ("<nil>".to_owned(), "<nil>"),
         Value::Bool(flag) => (flag.to_string(), "bool"),
@@ -136,7 +151,7 @@ fn accessor_error(path: &str, found: &Value, wanted: &str) -> String {
         Value::List(_) => (go_text(found), "[]interface {}"),
         Value::Map(_) => (go_text(found), "map[string]interface {}"),
     };
-    format!("{path} accessor error: {shown} is of the type {ty}, expected {wanted}")
+    AccessorError { path: path.to_owned(), value: shown, found: ty, expected }
 }
 
 /// Writes a value as Go's `%v` does.

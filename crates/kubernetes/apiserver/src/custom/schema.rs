@@ -2,7 +2,7 @@
 //!
 //! Upstream: `Structural` of `k8s.io/apiextensions-apiserver/pkg/apiserver/schema` and `JSONSchemaProps`.
 
-use cel::Pattern;
+use cel::{Pattern, PatternError};
 use object::{Key, Text, Value};
 
 /// A schema of OpenAPI v3 with the extensions of Kubernetes.
@@ -57,7 +57,7 @@ pub(crate) struct Limits {
     pub multiple_of: Option<f64>,
     pub length_max: Option<i64>,
     pub length_min: Option<i64>,
-    pub pattern: Option<(Text, Result<Pattern, String>)>,
+    pub pattern: Option<(Text, Result<Pattern, PatternError>)>,
     pub items_max: Option<i64>,
     pub items_min: Option<i64>,
     pub properties_max: Option<i64>,

@@ -5,18 +5,38 @@
 
 use super::base64;
 use super::document::Node;
+use super::error::{DecodeError, StrictError};
 use super::explain::{self, name};
 use object::{Map, Value};
 use schema::{Form, Scalar, TypeRef};
+
+/// A value that does not fit the type of its field.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum ConvertError {
+    #[error("cannot restore struct from: {found}")]
+    NotAStruct { found: &'static str },
+    #[error("cannot restore slice from {found}")]
+    NotASlice { found: &'static str },
+    #[error("cannot restore map from {found}")]
+    NotAMap { found: &'static str },
+    #[error("error decoding from json: illegal base64 data at input byte {offset}")]
+    Base64 { offset: usize },
+    #[error("cannot convert {found} to {go_type}")]
+    Number { found: &'static str, go_type: String },
+    #[error("unrecognized type: {go_type}")]
+    UnrecognizedType { go_type: &'static str },
+    #[error(transparent)]
+    Scalar(DecodeError),
+}
 
 /// Tells what is against an object as one of type `ty`; gives its unknown fields, sorted.
 ///
 /// # Errors
 /// With the text about the first value, in the order in which Go declares the fields, that has the wrong type.
-pub fn convert(object: &Value, ty: TypeRef<'_>) -> Result<Vec<String>, String> {
+pub fn convert(object: &Value, ty: TypeRef<'_>) -> Result<Vec<StrictError>, ConvertError> {
     let mut unknown = Vec::new();
     value(object, ty, &ty.go_type(), "", &mut unknown)?;
-    unknown.sort();
+    unknown.sort_by_cached_key(ToString::to_string);
     Ok(unknown)
 }
 
@@ -25,29 +45,34 @@ fn value(
     ty: TypeRef<'_>,
     go: &str,
     path: &str,
-    unknown: &mut Vec<String>,
-) -> Result<(), String> {
+    unknown: &mut Vec<StrictError>,
+) -> Result<(), ConvertError> {
     match (ty.form(), found) {
         (_, Value::Null) => Ok(()),
         (Form::Scalar(scalar), _) => convert_scalar(found, scalar, go),
         (Form::Object, Value::Map(map)) => fields(map, ty, path, unknown),
-        (Form::Object, _) => Err(format!("cannot restore struct from: {}", kind(found))),
+        (Form::Object, _) => Err(ConvertError::NotAStruct { found: kind(found) }),
         (Form::List(items), Value::List(list)) => {
             let go = go.strip_prefix("[]").unwrap_or("string");
             let mut all = list.iter().enumerate();
             all.try_for_each(|(at, item)| value(item, items, go, &format!("{path}[{at}]"), unknown))
         }
-        (Form::List(_), _) => Err(format!("cannot restore slice from {}", kind(found))),
+        (Form::List(_), _) => Err(ConvertError::NotASlice { found: kind(found) }),
         (Form::Map(values), Value::Map(map)) => {
             let go = go.split_once(']').map_or("string", |(_, go)| go);
             // The keys of a map are not part of the path.
             map.iter().try_for_each(|(_, entry)| value(entry, values, go, path, unknown))
         }
-        (Form::Map(_), _) => Err(format!("cannot restore map from {}", kind(found))),
+        (Form::Map(_), _) => Err(ConvertError::NotAMap { found: kind(found) }),
     }
 }
 
-fn fields(map: &Map, ty: TypeRef<'_>, path: &str, unknown: &mut Vec<String>) -> Result<(), String> {
+fn fields(
+    map: &Map,
+    ty: TypeRef<'_>,
+    path: &str,
+    unknown: &mut Vec<StrictError>,
+) -> Result<(), ConvertError> {
     let dot = if path.is_empty() { "" } else { "." };
     for field in ty.written_fields() {
         if let Some(found) = map.get(field.name()) {
@@ -56,22 +81,25 @@ fn fields(map: &Map, ty: TypeRef<'_>, path: &str, unknown: &mut Vec<String>) -> 
         }
     }
     let strange = map.iter().filter(|(key, _)| ty.field(key.as_str()).is_none());
-    unknown.extend(strange.map(|(key, _)| format!("unknown field \"{path}{dot}{}\"", key.as_str())));
+    unknown
+        .extend(strange.map(|(key, _)| StrictError::UnknownMergedField {
+            path: format!("{path}{dot}{}", key.as_str()),
+        }));
     Ok(())
 }
 
-fn convert_scalar(found: &Value, scalar: Scalar, go: &str) -> Result<(), String> {
+fn convert_scalar(found: &Value, scalar: Scalar, go: &str) -> Result<(), ConvertError> {
     let basic = match scalar {
         Scalar::Raw | Scalar::Any => return Ok(()),
         Scalar::Quantity | Scalar::Time | Scalar::MicroTime | Scalar::IntOrString => {
-            return explain::read_itself(&Node::from(found), scalar);
+            return explain::read_itself(&Node::from(found), scalar).map_err(ConvertError::Scalar);
         }
         Scalar::Byte => {
             let Value::Str(text) = found else {
-                return Err(format!("cannot restore slice from {}", kind(found)));
+                return Err(ConvertError::NotASlice { found: kind(found) });
             };
-            let fault = |at| format!("error decoding from json: illegal base64 data at input byte {at}");
-            return base64::decode(text).map(drop).map_err(fault);
+
+            return base64::decode(text).map(drop).map_err(|offset| ConvertError::Base64 { offset });
         }
         Scalar::String => "string",
         Scalar::Int32 => "int32",
@@ -84,11 +112,15 @@ fn convert_scalar(found: &Value, scalar: Scalar, go: &str) -> Result<(), String>
         Value::Str(_) if scalar == Scalar::String => Ok(()),
         Value::Bool(_) if scalar == Scalar::Boolean => Ok(()),
         Value::Int(_) if is_number => Ok(()),
-        Value::Int(_) if scalar == Scalar::String => Err(format!("cannot convert int64 to {go}")),
+        Value::Int(_) if scalar == Scalar::String => {
+            Err(ConvertError::Number { found: "int64", go_type: go.to_owned() })
+        }
         Value::Float(number) if is_number && (scalar == Scalar::Double || number.fract() == 0.0) => Ok(()),
         Value::UInt(_) if is_number => Ok(()),
-        Value::Float(_) if is_number => Err(format!("cannot convert float64 to {go}")),
-        _ => Err(format!("unrecognized type: {basic}")),
+        Value::Float(_) if is_number => {
+            Err(ConvertError::Number { found: "float64", go_type: go.to_owned() })
+        }
+        _ => Err(ConvertError::UnrecognizedType { go_type: basic }),
     }
 }
 
@@ -112,6 +144,8 @@ mod tests {
         let schema = Schema::for_version(KubernetesVersion::V1_36);
         let found =
             convert(&object, schema.type_for_kind("apps", "v1", "Deployment").expect("a built-in kind"));
+        let found = found.map(|all| all.iter().map(ToString::to_string).collect::<Vec<_>>());
+        let found = found.map_err(|error| error.to_string());
         let expected = expected.map(|all| all.iter().map(|text| (*text).to_owned()).collect());
         assert_eq!(found, expected.map_err(str::to_owned), "{object:?}");
     }

@@ -9,6 +9,17 @@ use patch::go;
 /// The deepest nesting: what is nested deeper was refused before.
 const DEPTH_MAX: usize = 256;
 
+/// A JSON syntax error, worded as by Go's `encoding/json`.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum SyntaxError {
+    #[error("unexpected end of JSON input")]
+    UnexpectedEnd,
+    #[error("exceeded max depth")]
+    TooDeep,
+    #[error("invalid character {character} {context}")]
+    InvalidCharacter { character: String, context: String },
+}
+
 /// One value of a text.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Node {
@@ -26,7 +37,7 @@ impl Node {
     ///
     /// # Errors
     /// In Go's words when it is no JSON.
-    pub fn parse(text: &[u8]) -> Result<Self, String> {
+    pub fn parse(text: &[u8]) -> Result<Self, SyntaxError> {
         let mut reader = Reader { text, at: 0 };
         let node = reader.value(DEPTH_MAX)?;
         match reader.peek() {
@@ -109,12 +120,8 @@ struct Reader<'a> {
     at: usize,
 }
 
-fn end() -> String {
-    "unexpected end of JSON input".to_owned()
-}
-
 /// Says which character was not expected, as Go quotes one.
-fn unexpected(byte: u8, place: &str) -> String {
+fn unexpected(byte: u8, context: &str) -> SyntaxError {
     let shown = match byte {
         b'\'' => r"'\''".to_owned(),
         b'"' => "'\"'".to_owned(),
@@ -123,7 +130,7 @@ fn unexpected(byte: u8, place: &str) -> String {
             format!("'{}'", &quoted[1..quoted.len() - 1])
         }
     };
-    format!("invalid character {shown} {place}")
+    SyntaxError::InvalidCharacter { character: shown, context: context.to_owned() }
 }
 
 impl Reader<'_> {
@@ -135,9 +142,9 @@ impl Reader<'_> {
         self.text.get(self.at).copied()
     }
 
-    fn value(&mut self, depth: usize) -> Result<Node, String> {
-        let depth = depth.checked_sub(1).ok_or("exceeded max depth")?;
-        match self.peek().ok_or_else(end)? {
+    fn value(&mut self, depth: usize) -> Result<Node, SyntaxError> {
+        let depth = depth.checked_sub(1).ok_or(SyntaxError::TooDeep)?;
+        match self.peek().ok_or(SyntaxError::UnexpectedEnd)? {
             b'{' => self.map(depth),
             b'[' => self.list(depth),
             b'"' => self.string().map(Node::Str),
@@ -149,7 +156,7 @@ impl Reader<'_> {
         }
     }
 
-    fn list(&mut self, depth: usize) -> Result<Node, String> {
+    fn list(&mut self, depth: usize) -> Result<Node, SyntaxError> {
         self.at += 1;
         let mut items = Vec::new();
         if self.peek() == Some(b']') {
@@ -158,7 +165,7 @@ impl Reader<'_> {
         }
         loop {
             items.push(self.value(depth)?);
-            let next = self.peek().ok_or_else(end)?;
+            let next = self.peek().ok_or(SyntaxError::UnexpectedEnd)?;
             self.at += 1;
             match next {
                 b',' => {}
@@ -168,7 +175,7 @@ impl Reader<'_> {
         }
     }
 
-    fn map(&mut self, depth: usize) -> Result<Node, String> {
+    fn map(&mut self, depth: usize) -> Result<Node, SyntaxError> {
         self.at += 1;
         let mut entries = Vec::new();
         if self.peek() == Some(b'}') {
@@ -176,17 +183,17 @@ impl Reader<'_> {
             return Ok(Node::Map(entries));
         }
         loop {
-            match self.peek().ok_or_else(end)? {
+            match self.peek().ok_or(SyntaxError::UnexpectedEnd)? {
                 b'"' => {}
                 other => return Err(unexpected(other, "looking for beginning of object key string")),
             }
             let key = self.string()?;
-            match self.peek().ok_or_else(end)? {
+            match self.peek().ok_or(SyntaxError::UnexpectedEnd)? {
                 b':' => self.at += 1,
                 other => return Err(unexpected(other, "after object key")),
             }
             entries.push((key, self.value(depth)?));
-            let next = self.peek().ok_or_else(end)?;
+            let next = self.peek().ok_or(SyntaxError::UnexpectedEnd)?;
             self.at += 1;
             match next {
                 b',' => {}
@@ -196,9 +203,9 @@ impl Reader<'_> {
         }
     }
 
-    fn literal(&mut self, word: &str) -> Result<(), String> {
+    fn literal(&mut self, word: &str) -> Result<(), SyntaxError> {
         for (at, wanted) in word.bytes().enumerate() {
-            let found = *self.text.get(self.at).ok_or_else(end)?;
+            let found = *self.text.get(self.at).ok_or(SyntaxError::UnexpectedEnd)?;
             if found != wanted {
                 let (wanted, before) = (char::from(wanted), &word[..at]);
                 debug_assert!(!before.is_empty(), "the first letter decided for the word");
@@ -209,11 +216,11 @@ impl Reader<'_> {
         Ok(())
     }
 
-    fn digits(&mut self, place: &str) -> Result<(), String> {
+    fn digits(&mut self, context: &str) -> Result<(), SyntaxError> {
         match self.text.get(self.at) {
             Some(b'0'..=b'9') => {}
-            Some(other) => return Err(unexpected(*other, place)),
-            None => return Err(end()),
+            Some(other) => return Err(unexpected(*other, context)),
+            None => return Err(SyntaxError::UnexpectedEnd),
         }
         while matches!(self.text.get(self.at), Some(b'0'..=b'9')) {
             self.at += 1;
@@ -221,7 +228,7 @@ impl Reader<'_> {
         Ok(())
     }
 
-    fn number(&mut self) -> Result<Node, String> {
+    fn number(&mut self) -> Result<Node, SyntaxError> {
         let start = self.at;
         if self.text[self.at] == b'-' {
             self.at += 1;
@@ -245,11 +252,11 @@ impl Reader<'_> {
         Ok(Node::Number(String::from_utf8_lossy(&self.text[start..self.at]).into()))
     }
 
-    fn string(&mut self) -> Result<Text, String> {
+    fn string(&mut self) -> Result<Text, SyntaxError> {
         let start = self.at;
         self.at += 1;
         loop {
-            let byte = *self.text.get(self.at).ok_or_else(end)?;
+            let byte = *self.text.get(self.at).ok_or(SyntaxError::UnexpectedEnd)?;
             self.at += 1;
             match byte {
                 b'"' => break,
@@ -261,8 +268,8 @@ impl Reader<'_> {
         Ok(unescaped(&self.text[start..self.at]))
     }
 
-    fn escape(&mut self) -> Result<(), String> {
-        let byte = *self.text.get(self.at).ok_or_else(end)?;
+    fn escape(&mut self) -> Result<(), SyntaxError> {
+        let byte = *self.text.get(self.at).ok_or(SyntaxError::UnexpectedEnd)?;
         self.at += 1;
         match byte {
             b'b' | b'f' | b'n' | b'r' | b't' | b'\\' | b'/' | b'"' => return Ok(()),
@@ -270,7 +277,7 @@ impl Reader<'_> {
             other => return Err(unexpected(other, "in string escape code")),
         }
         for _ in 0..4 {
-            let byte = *self.text.get(self.at).ok_or_else(end)?;
+            let byte = *self.text.get(self.at).ok_or(SyntaxError::UnexpectedEnd)?;
             self.at += 1;
             if !byte.is_ascii_hexdigit() {
                 return Err(unexpected(byte, "in \\u hexadecimal character escape"));
@@ -323,7 +330,7 @@ mod tests {
     use super::*;
 
     fn check(text: &str, expected: Result<&str, &str>) {
-        let read = Node::parse(text.as_bytes()).map(|node| node.to_json());
+        let read = Node::parse(text.as_bytes()).map(|node| node.to_json()).map_err(|error| error.to_string());
         assert_eq!(read.as_deref().map_err(String::as_str), expected, "{text}");
     }
 

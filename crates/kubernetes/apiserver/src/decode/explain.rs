@@ -4,9 +4,9 @@
 //! on, so the first one in the text counts; a quantity, a time or another value that reads itself ends it at once.
 
 use super::document::Node;
+use super::error::{DecodeError, StrictError};
 use super::{base64, go_time};
 use object::{Quantity, Time};
-use patch::go::quoted;
 use schema::{Form, Scalar, TypeRef};
 use std::collections::BTreeSet;
 
@@ -22,14 +22,14 @@ const MICRO_LAYOUT: &str = "2006-01-02T15:04:05.000000Z07:00";
 ///
 /// # Errors
 /// With the text about the value that cannot be read.
-pub fn explain(document: &Node, ty: TypeRef<'_>) -> Result<Vec<String>, String> {
+pub fn explain(document: &Node, ty: TypeRef<'_>) -> Result<Vec<StrictError>, DecodeError> {
     let mut decoder = Decoder::default();
     decoder.value(document, ty, &ty.go_type())?;
     decoder.wrong.map_or(Ok(decoder.complaints), Err)
 }
 
 /// Gives the duplicate fields of a document that has no type; all fields are known there.
-pub fn duplicates(document: &Node) -> Vec<String> {
+pub fn duplicates(document: &Node) -> Vec<StrictError> {
     let mut decoder = Decoder::default();
     decoder.untyped(document);
     decoder.complaints
@@ -44,28 +44,33 @@ struct Decoder<'a> {
     /// The same with them.
     path: String,
     /// The first wrong type.
-    wrong: Option<String>,
-    complaints: Vec<String>,
-    seen: BTreeSet<String>,
+    wrong: Option<DecodeError>,
+    complaints: Vec<StrictError>,
 }
 
 impl<'a> Decoder<'a> {
-    fn wrong(&self, found: &str, go: &str) -> String {
+    fn wrong(&self, found: &str, go: &str) -> DecodeError {
+        let (found, go_type) = (found.to_owned(), go.to_owned());
         if self.fields.is_empty() {
-            return format!("json: cannot unmarshal {found} into Go value of type {go}");
+            return DecodeError::WrongValueType { found, go_type };
         }
-        let (structure, fields) = (self.structure, self.fields.join("."));
-        format!("json: cannot unmarshal {found} into Go struct field {structure}.{fields} of type {go}")
+
+        DecodeError::WrongFieldType {
+            found,
+            structure: self.structure.to_owned(),
+            path: self.fields.join("."),
+            go_type,
+        }
     }
 
-    fn note(&mut self, error: String) {
+    fn note(&mut self, error: DecodeError) {
         self.wrong.get_or_insert(error);
     }
 
-    fn complain(&mut self, what: &str, field: &str) {
+    fn complain(&mut self, error: fn(String) -> StrictError, field: &str) {
         let dot = if self.path.is_empty() { "" } else { "." };
-        let complaint = format!("{what} {}", quoted(&format!("{}{dot}{field}", self.path)));
-        if self.complaints.len() < COMPLAINTS_MAX && self.seen.insert(complaint.clone()) {
+        let complaint = error(format!("{}{dot}{field}", self.path));
+        if self.complaints.len() < COMPLAINTS_MAX && !self.complaints.contains(&complaint) {
             self.complaints.push(complaint);
         }
     }
@@ -81,7 +86,7 @@ impl<'a> Decoder<'a> {
         outcome
     }
 
-    fn value(&mut self, node: &Node, ty: TypeRef<'a>, go: &str) -> Result<(), String> {
+    fn value(&mut self, node: &Node, ty: TypeRef<'a>, go: &str) -> Result<(), DecodeError> {
         match (ty.form(), node) {
             (Form::Scalar(scalar), _) => self.scalar(node, scalar, go),
             (_, Node::Null) => Ok(()),
@@ -98,7 +103,7 @@ impl<'a> Decoder<'a> {
                 let mut seen = BTreeSet::new();
                 for (key, value) in entries {
                     if !seen.insert(key) {
-                        self.complain("duplicate field", key);
+                        self.complain(|path| StrictError::DuplicateField { path }, key);
                     }
                     self.within(format_args!("{key}"), |decoder| decoder.value(value, values, go))?;
                 }
@@ -111,16 +116,16 @@ impl<'a> Decoder<'a> {
         }
     }
 
-    fn object(&mut self, entries: &[(object::Text, Node)], ty: TypeRef<'a>) -> Result<(), String> {
+    fn object(&mut self, entries: &[(object::Text, Node)], ty: TypeRef<'a>) -> Result<(), DecodeError> {
         let outer = self.structure;
         let mut seen = BTreeSet::new();
         for (key, value) in entries {
             let Some(field) = ty.field(key) else {
-                self.complain("unknown field", key);
+                self.complain(|path| StrictError::UnknownField { path }, key);
                 continue;
             };
             if !seen.insert(key) {
-                self.complain("duplicate field", key);
+                self.complain(|path| StrictError::DuplicateField { path }, key);
             }
             self.structure = ty.name().and_then(|name| name.rsplit('.').next()).unwrap_or_default();
             self.fields.push(field.name());
@@ -132,7 +137,7 @@ impl<'a> Decoder<'a> {
         Ok(())
     }
 
-    fn scalar(&mut self, node: &Node, scalar: Scalar, go: &str) -> Result<(), String> {
+    fn scalar(&mut self, node: &Node, scalar: Scalar, go: &str) -> Result<(), DecodeError> {
         let fits = match (scalar, node) {
             (Scalar::Raw | Scalar::Any, _) | (_, Node::Null) => true,
             (Scalar::Quantity, _) => return quantity(node),
@@ -145,8 +150,8 @@ impl<'a> Decoder<'a> {
             (Scalar::IntOrString, Node::Number(_)) => true,
             (Scalar::IntOrString, _) => return Err(self.wrong(name(node), "int32")),
             (Scalar::Byte, Node::Str(text)) => {
-                if let Err(at) = base64::decode(text) {
-                    self.note(format!("illegal base64 data at input byte {at}"));
+                if let Err(offset) = base64::decode(text) {
+                    self.note(DecodeError::Base64 { offset });
                 }
                 true
             }
@@ -167,7 +172,7 @@ impl<'a> Decoder<'a> {
         Ok(())
     }
 
-    fn integer(&mut self, text: &str, fits: bool, go: &str) -> Result<(), String> {
+    fn integer(&mut self, text: &str, fits: bool, go: &str) -> Result<(), DecodeError> {
         if !fits {
             self.note(self.wrong(&format!("number {text}"), go));
         }
@@ -185,7 +190,7 @@ impl<'a> Decoder<'a> {
                 let mut seen = BTreeSet::new();
                 for (key, value) in entries {
                     if !seen.insert(key) {
-                        self.complain("duplicate field", key);
+                        self.complain(|path| StrictError::DuplicateField { path }, key);
                     }
                     self.within(format_args!("{key}"), |decoder| decoder.untyped(value));
                 }
@@ -199,7 +204,7 @@ impl<'a> Decoder<'a> {
 ///
 /// # Errors
 /// With the text about it.
-pub fn read_itself(node: &Node, scalar: Scalar) -> Result<(), String> {
+pub fn read_itself(node: &Node, scalar: Scalar) -> Result<(), DecodeError> {
     Decoder::default().scalar(node, scalar, "")
 }
 
@@ -215,20 +220,20 @@ pub fn name(node: &Node) -> &'static str {
     }
 }
 
-fn quantity(node: &Node) -> Result<(), String> {
+fn quantity(node: &Node) -> Result<(), DecodeError> {
     let text = match node {
         Node::Null => return Ok(()),
         Node::Str(text) => text.to_string(),
         other => other.to_json(),
     };
-    Quantity::stored_form(&text).map(drop).map_err(|error| error.to_string())
+    Quantity::stored_form(&text).map(drop).map_err(DecodeError::from)
 }
 
-fn time(text: &str, scalar: Scalar) -> Result<(), String> {
+fn time(text: &str, scalar: Scalar) -> Result<(), DecodeError> {
     let is_micro = scalar == Scalar::MicroTime;
     if Time::parse(text).is_ok() && (!is_micro || go_time::has_micros(text)) {
         return Ok(());
     }
     let layout = if is_micro { MICRO_LAYOUT } else { "2006-01-02T15:04:05Z07:00" };
-    Err(go_time::error(text, layout))
+    Err(DecodeError::Time { text: text.to_owned(), layout })
 }

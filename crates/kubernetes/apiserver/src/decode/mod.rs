@@ -4,6 +4,7 @@ pub(crate) mod base64;
 pub(crate) mod conform;
 mod convert;
 pub(crate) mod document;
+pub(crate) mod error;
 pub(crate) mod explain;
 pub(crate) mod former;
 mod go_time;
@@ -16,6 +17,7 @@ use crate::status::Refusal;
 use api::{BodySource, Options};
 use conform::Conform;
 use document::Node;
+use error::{DecodeError, StrictError};
 use object::{ObjectExt, Value, value};
 use schema::{Schema, TypeRef, split_api_version};
 
@@ -46,7 +48,7 @@ struct Undecoded<'a> {
     /// Whether the text names a field twice.
     repeats: bool,
     /// What was found before, to be told with the rest.
-    complaints: Vec<String>,
+    complaints: Vec<StrictError>,
 }
 
 /// What a request's body must be: the resource's own kind, or that of a sub-resource such as `scale`.
@@ -59,17 +61,28 @@ pub(crate) struct Target<'a> {
     pub ty: Option<TypeRef<'a>>,
 }
 
-/// Why a tree is not what the request is about.
-enum Fault {
-    /// It cannot be read as anything, or not be converted.
-    Unreadable(String),
-    /// It is the same in another version.
-    OtherVersion(String),
+/// Why a request body was rejected.
+pub(crate) enum BodyError {
+    /// The body names a kind but cannot be decoded. Patch and apply report `source` in their own words.
+    Undecodable { kind: String, version: String, expected_kind: String, source: Box<DecodeError> },
+    /// An error that all verbs report in the same way.
+    Status(Refusal),
 }
 
-impl From<String> for Fault {
-    fn from(why: String) -> Self {
-        Self::Unreadable(why)
+impl From<Refusal> for BodyError {
+    fn from(status: Refusal) -> Self {
+        Self::Status(status)
+    }
+}
+
+impl From<BodyError> for Refusal {
+    fn from(error: BodyError) -> Self {
+        match error {
+            BodyError::Undecodable { kind, version, expected_kind, source } => Self::bad_request(format!(
+                "{kind} in version {version:?} cannot be handled as a {expected_kind}: {source}"
+            )),
+            BodyError::Status(status) => status,
+        }
     }
 }
 
@@ -95,20 +108,20 @@ impl<D: Driver> Call<'_, D> {
     ///
     /// # Errors
     /// With status 400 when the body is something else.
-    pub fn decoded(&self, body: &Value, old: Option<&Value>) -> Result<Value, Refusal> {
+    pub fn decoded(&self, body: &Value, old: Option<&Value>) -> Result<Value, BodyError> {
         if let Some(custom) = self.custom {
             self.check_kind_is_text(body)?;
             return self.decoded_custom(custom, body);
         }
         let object = self.typed(body, old.unwrap_or(&Value::Null))?;
-        self.with_defaults(object, old).map_err(|why| self.cannot_be_handled(body, &why))
+        self.with_defaults(object, old).map_err(|error| self.cannot_be_handled(body, error))
     }
 
     /// Gives the body as an object of the kind that the request wants, as Go holds it before defaults are set.
     ///
     /// # Errors
     /// With status 400 when the body is something else.
-    pub fn typed(&self, body: &Value, known: &Value) -> Result<Value, Refusal> {
+    pub fn typed(&self, body: &Value, known: &Value) -> Result<Value, BodyError> {
         self.check_kind_is_text(body)?;
         let source = &self.request.source;
         let document = || body_document(source, body);
@@ -116,20 +129,20 @@ impl<D: Driver> Call<'_, D> {
         let complaints = if yaml.is_empty() {
             Vec::new()
         } else {
-            vec![format!("{YAML_COMPLAINT}  {}", yaml.join("\n  "))]
+            vec![StrictError::DuplicateYamlKeys { messages: yaml.clone() }]
         };
         let undecoded =
             Undecoded { tree: body, document: &document, repeats: source.has_duplicate_fields, complaints };
-        self.decode(undecoded, known).map_err(|fault| match fault {
-            Fault::Unreadable(why) => self.cannot_be_handled(body, &why),
-            Fault::OtherVersion(why) => Refusal::bad_request(why),
+        self.decode(undecoded, known).map_err(|error| match error {
+            DecodeError::WrongVersion { .. } => Refusal::bad_request(error.to_string()).into(),
+            _ => self.cannot_be_handled(body, error),
         })
     }
 
     /// Reads a tree as an object of the kind that the request wants.
     ///
     /// The tree is read as what it says it is, and only then converted: so its own faults come first.
-    fn decode(&self, undecoded: Undecoded<'_>, known: &Value) -> Result<Value, Fault> {
+    fn decode(&self, undecoded: Undecoded<'_>, known: &Value) -> Result<Value, DecodeError> {
         let target = self.target();
         let tree = undecoded.tree;
         let kind = if tree.kind().is_empty() { target.kind } else { tree.kind() };
@@ -151,11 +164,9 @@ impl<D: Driver> Call<'_, D> {
             .filter(|_| is_same)
             .or_else(|| self.server.schema().type_for_kind(group, version, kind));
         let api_version = schema::api_version(group, version);
-        let other_version = || {
-            let expected = schema::api_version(target.group, target.version);
-            Fault::OtherVersion(format!(
-                "the API version in the data ({api_version}) does not match the expected API version ({expected})"
-            ))
+        let other_version = || DecodeError::WrongVersion {
+            found: api_version.clone(),
+            expected: schema::api_version(target.group, target.version),
         };
         let converts = kind == target.kind && former::group(group, version, kind) == Some(target.group);
         match ty {
@@ -171,20 +182,23 @@ impl<D: Driver> Call<'_, D> {
             None if converts => return Err(other_version()),
             None if kind == "List" && api_version == "v1" => {}
             None => {
-                return Err(Fault::Unreadable(format!(
-                    "no kind {kind:?} is registered for version {api_version:?} in scheme \"pkg/runtime/scheme.go:111\""
-                )));
+                return Err(DecodeError::NotRegistered { kind: kind.to_owned(), api_version });
             }
         }
         let package = target.group.split('.').next().filter(|name| !name.is_empty()).unwrap_or("core");
-        Err(Fault::Unreadable(format!(
-            "converting ({version}.{kind}) to ({package}.{}): unknown conversion",
-            target.kind
-        )))
+        Err(DecodeError::UnknownConversion {
+            from: format!("{version}.{kind}"),
+            to: format!("{package}.{}", target.kind),
+        })
     }
 
     /// Brings a tree into the form of its type, without what Go writes for fields that are not set.
-    fn conformed(&self, undecoded: Undecoded<'_>, ty: TypeRef<'_>, known: &Value) -> Result<Value, String> {
+    fn conformed(
+        &self,
+        undecoded: Undecoded<'_>,
+        ty: TypeRef<'_>,
+        known: &Value,
+    ) -> Result<Value, DecodeError> {
         let validation = Validation::of(&self.request.options);
         let mut conform = Conform::default();
         let outcome = conform.object(undecoded.tree, ty, known);
@@ -193,22 +207,24 @@ impl<D: Driver> Call<'_, D> {
         if outcome.is_err() || (has_complaints && validation != Validation::Ignore) {
             complaints.extend(explain::explain(&(undecoded.document)(), ty)?);
         }
-        let object = outcome.map_err(|_| "json: cannot unmarshal a value of another type".to_owned())?;
+        let object = outcome.map_err(|_| DecodeError::WrongType)?;
         self.judge(complaints)?;
         Ok(object)
     }
 
     /// Warns of fields that are unknown or stand twice, or refuses them.
-    pub fn judge(&self, complaints: Vec<String>) -> Result<(), String> {
+    pub fn judge(&self, complaints: Vec<StrictError>) -> Result<(), DecodeError> {
         match Validation::of(&self.request.options) {
-            Validation::Strict if !complaints.is_empty() => {
-                Err(format!("strict decoding error: {}", complaints.join(", ")))
-            }
+            Validation::Strict if !complaints.is_empty() => Err(DecodeError::Strict(complaints)),
             Validation::Warn => {
                 for complaint in complaints {
-                    match complaint.strip_prefix(YAML_COMPLAINT) {
-                        Some(lines) => lines.lines().for_each(|line| self.warn(line.trim().to_owned())),
-                        None => self.warn(complaint),
+                    match complaint {
+                        StrictError::DuplicateYamlKeys { messages } => {
+                            for message in messages {
+                                self.warn(message);
+                            }
+                        }
+                        other => self.warn(other.to_string()),
                     }
                 }
                 Ok(())
@@ -218,7 +234,7 @@ impl<D: Driver> Call<'_, D> {
     }
 
     /// Sets the defaults of an object's kind, and completes it by what Go always writes.
-    fn with_defaults(&self, mut object: Value, old: Option<&Value>) -> Result<Value, String> {
+    fn with_defaults(&self, mut object: Value, old: Option<&Value>) -> Result<Value, DecodeError> {
         if object.api_version().is_empty() {
             object.set(&["apiVersion"], &self.api_version);
         }
@@ -238,7 +254,7 @@ impl<D: Driver> Call<'_, D> {
         let outcome = if has_defaults { Ok(()) } else { strategy.default(&mut object) };
         let outcome =
             outcome.and_then(|()| if status_known { Ok(()) } else { strategy.shape_status(&mut object) });
-        outcome.map_err(|error| error.to_string())?;
+        outcome?;
         Ok(self.completed(object, old.unwrap_or(&Value::Null)))
     }
 
@@ -263,7 +279,7 @@ impl<D: Driver> Call<'_, D> {
     fn check_kind_is_text(&self, body: &Value) -> Result<(), Refusal> {
         match type_meta_fault(body) {
             None => self.check_names(body),
-            Some(why) => Err(self.unrecognized(&why)),
+            Some(error) => Err(self.unrecognized(&error.to_string())),
         }
     }
 
@@ -289,17 +305,19 @@ impl<D: Driver> Call<'_, D> {
         ))
     }
 
-    fn cannot_be_handled(&self, body: &Value, why: &str) -> Refusal {
+    fn cannot_be_handled(&self, body: &Value, error: DecodeError) -> BodyError {
         let target = self.target();
         let kind = if body.kind().is_empty() { target.kind } else { body.kind() };
         let version = match body.api_version() {
             "" => target.version,
             api_version => split_api_version(api_version).1,
         };
-        Refusal::bad_request(format!(
-            "{kind} in version {version:?} cannot be handled as a {}: {why}",
-            target.kind
-        ))
+        BodyError::Undecodable {
+            kind: kind.to_owned(),
+            version: version.to_owned(),
+            expected_kind: target.kind.to_owned(),
+            source: Box::new(error),
+        }
     }
 
     /// Gives the request's body.
@@ -341,39 +359,42 @@ impl<D: Driver> Call<'_, D> {
 /// How much of a body is shown in a message, in bytes.
 const SHOWN_BYTES: usize = 30;
 
-/// What precedes the fields that stand twice in a YAML text.
-const YAML_COMPLAINT: &str = "yaml: unmarshal errors:\n";
-
 /// Says why it cannot be told what kind a body is of, in the words of upstream's `SimpleMetaFactory`.
-fn type_meta_fault(body: &Value) -> Option<String> {
-    let name = |value: &Value| explain::name(&Node::from(value));
+fn type_meta_fault(body: &Value) -> Option<DecodeError> {
+    let name = |value: &Value| explain::name(&Node::from(value)).to_owned();
     let why = if body.as_map().is_none() && !body.is_null() {
-        format!(
-            "json: cannot unmarshal {} into Go value of type struct {{ APIVersion string \
-             \"json:\\\"apiVersion,omitempty\\\"\"; Kind string \"json:\\\"kind,omitempty\\\"\" }}",
-            name(body)
-        )
+        let go_type = r#"struct { APIVersion string "json:\"apiVersion,omitempty\""; Kind string "json:\"kind,omitempty\"" }"#;
+        DecodeError::WrongValueType { found: name(body), go_type: go_type.to_owned() }
     } else {
         let is_wrong = |field: &&str| body[*field].as_str().is_none() && !body[*field].is_null();
         let field = ["apiVersion", "kind"].into_iter().find(is_wrong)?;
-        format!("json: cannot unmarshal {} into Go struct field .{field} of type string", name(&body[field]))
+        DecodeError::WrongFieldType {
+            found: name(&body[field]),
+            structure: String::new(),
+            path: field.to_owned(),
+            go_type: "string".to_owned(),
+        }
     };
-    Some(format!("couldn't get version/kind; json parse error: {why}"))
+    Some(DecodeError::TypeMeta(Box::new(why)))
 }
 
 /// Checks the body of a deletion, which is read before anything is known of what it deletes.
 ///
 /// # Errors
 /// With the decoder's words when it holds no `DeleteOptions`.
-pub(crate) fn check_delete_options(body: &Value, source: &BodySource, schema: &Schema) -> Result<(), String> {
+pub(crate) fn check_delete_options(
+    body: &Value,
+    source: &BodySource,
+    schema: &Schema,
+) -> Result<(), DecodeError> {
     if let Some(why) = type_meta_fault(body) {
         return Err(why);
     }
     if !matches!(body.kind(), "" | "DeleteOptions") {
-        let (kind, api_version) = (body.kind(), body.api_version());
-        return Err(format!(
-            "no kind {kind:?} is registered for version {api_version:?} in scheme \"pkg/runtime/scheme.go:111\""
-        ));
+        return Err(DecodeError::NotRegistered {
+            kind: body.kind().to_owned(),
+            api_version: body.api_version().to_owned(),
+        });
     }
     let Some(ty) = schema.type_named("meta.v1.DeleteOptions") else { return Ok(()) };
     if Conform::default().object(body, ty, &Value::Null).is_ok() {

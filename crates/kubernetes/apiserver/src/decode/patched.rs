@@ -2,7 +2,8 @@
 
 use super::convert::convert;
 use super::document::Node;
-use super::{Conform, Fault, Undecoded, Validation, explain};
+use super::error::StrictError;
+use super::{BodyError, Conform, Undecoded, Validation, explain};
 use crate::call::Call;
 use crate::driver::Driver;
 use crate::field::{FieldError, FieldPath};
@@ -10,6 +11,7 @@ use crate::status::Refusal;
 use api::PatchType;
 use object::{GroupKind, Text, Value, value};
 use schema::{Form, TypeRef};
+use std::fmt::Display;
 
 impl<D: Driver> Call<'_, D> {
     /// Gives a patched object with its defaults; `old` is what is stored.
@@ -18,26 +20,24 @@ impl<D: Driver> Call<'_, D> {
     /// With status 422 when the patch made something else of it.
     pub fn decoded_patch(&self, patched: &Value, old: &Value) -> Result<Value, Refusal> {
         if let Some(custom) = self.custom {
-            return self.decoded_custom(custom, patched).map_err(|refusal| {
-                let status = refusal.to_status();
-                let message = status["message"].str();
-                let why =
-                    message.split_once(" cannot be handled as ").and_then(|(_, rest)| rest.split_once(": "));
-                why.map_or(refusal, |(_, why)| self.invalid_patch(Some(Node::from(patched)), why))
+            return self.decoded_custom(custom, patched).map_err(|error| match error {
+                BodyError::Undecodable { source, .. } => {
+                    self.invalid_patch(Some(Node::from(patched)), source)
+                }
+                BodyError::Status(status) => status,
             });
         }
         if self.request.patch_type == Some(PatchType::StrategicMerge) {
             let object = self.converted(patched, self.target().ty, old)?;
-            return self.with_defaults(object, Some(old)).map_err(|why| self.invalid_patch(None, &why));
+            return self.with_defaults(object, Some(old)).map_err(|error| self.invalid_patch(None, error));
         }
         let document = || self.patched_document(patched, self.target().ty);
         let complaints = self.text_complaints();
         let undecoded = Undecoded { tree: patched, document: &document, repeats: false, complaints };
-        let object = self.decode(undecoded, old).map_err(|fault| match fault {
-            Fault::Unreadable(why) | Fault::OtherVersion(why) => self.invalid_patch(Some(document()), &why),
-        })?;
+        let object =
+            self.decode(undecoded, old).map_err(|error| self.invalid_patch(Some(document()), error))?;
         let outcome = self.with_defaults(object, Some(old));
-        outcome.map_err(|why| self.invalid_patch(Some(document()), &why))
+        outcome.map_err(|error| self.invalid_patch(Some(document()), error))
     }
 
     /// Gives a patched object of a type that is not the resource's own, such as a `Scale`.
@@ -52,7 +52,8 @@ impl<D: Driver> Call<'_, D> {
         let document = || self.patched_document(patched, Some(ty));
         let complaints = self.text_complaints();
         let undecoded = Undecoded { tree: patched, document: &document, repeats: false, complaints };
-        self.conformed(undecoded, ty, &Value::Null).map_err(|why| self.invalid_patch(Some(document()), &why))
+        self.conformed(undecoded, ty, &Value::Null)
+            .map_err(|error| self.invalid_patch(Some(document()), error))
     }
 
     /// Reads a strategically merged tree, which the real server copies into the object field by field.
@@ -62,10 +63,10 @@ impl<D: Driver> Call<'_, D> {
         let outcome = conform.object(patched, ty, old);
         let mut complaints = self.text_complaints();
         if outcome.is_err() || conform.has_unknown {
-            complaints.extend(convert(patched, ty).map_err(|why| self.invalid_patch(None, &why))?);
+            complaints.extend(convert(patched, ty).map_err(|error| self.invalid_patch(None, error))?);
         }
         let judged = self.judge(complaints);
-        judged.map_err(|why| self.invalid_patch(None, &why))?;
+        judged.map_err(|error| self.invalid_patch(None, error))?;
         // The converter lets pass what a text could not say, such as a whole number with a fraction.
         outcome
             .or_else(|_| conform.object(&whole_numbers(patched), ty, old))
@@ -74,7 +75,7 @@ impl<D: Driver> Call<'_, D> {
 
     /// Gives the fields that stand twice in the text that a client sent, and the unknown ones of a JSON patch's
     /// operations: all that can be said of a text without knowing the type of what it holds.
-    pub fn text_complaints(&self) -> Vec<String> {
+    pub fn text_complaints(&self) -> Vec<StrictError> {
         let source = &self.request.source;
         let is_list = self.request.patch_type == Some(PatchType::Json);
         let validation = Validation::of(&self.request.options);
@@ -96,20 +97,20 @@ impl<D: Driver> Call<'_, D> {
     }
 
     /// Says that a patch made something of an object that it cannot be; `document` is what it made.
-    fn invalid_patch(&self, document: Option<Node>, why: &str) -> Refusal {
+    fn invalid_patch(&self, document: Option<Node>, error: impl Display) -> Refusal {
         let shown = match (document, &self.request.body) {
             (Some(document), _) => document.to_json(),
             (None, Some(patch)) => patch::go::printed(patch),
             (None, None) => String::new(),
         };
-        let error = FieldError::invalid(&FieldPath::new("patch"), &value!(shown), why);
+        let error = FieldError::invalid(&FieldPath::new("patch"), &value!(shown), &error.to_string());
         // The server knows neither kind nor name of what it cannot read.
         Refusal::invalid(&GroupKind::new("", ""), "", &[error])
     }
 }
 
 /// Gives the fields of a JSON patch's operations that have no meaning or stand twice.
-fn operation_complaints(patch: &Node) -> Vec<String> {
+fn operation_complaints(patch: &Node) -> Vec<StrictError> {
     let Node::List(operations) = patch else { return Vec::new() };
     let mut complaints = Vec::new();
     for (at, operation) in operations.iter().enumerate() {
@@ -117,12 +118,11 @@ fn operation_complaints(patch: &Node) -> Vec<String> {
         for (place, (field, _)) in fields.iter().enumerate() {
             let is_known = matches!(&**field, "op" | "path" | "from" | "value");
             let is_again = fields[..place].iter().any(|(other, _)| other == field);
-            let what = match (is_known, is_again) {
-                (false, _) => "unknown",
-                (true, true) => "duplicate",
+            let complaint = match (is_known, is_again) {
+                (false, _) => StrictError::UnknownPatchField { index: at, field: field.to_string() },
+                (true, true) => StrictError::DuplicatePatchField { index: at, field: field.to_string() },
                 (true, false) => continue,
             };
-            let complaint = format!("json patch {what} field \"[{at}].{field}\"");
             if !complaints.contains(&complaint) {
                 complaints.push(complaint);
             }

@@ -5,9 +5,9 @@
 mod metrics;
 
 use super::at::{At, Errors};
-use super::{DecodeError, Strategy, amounts, rules};
+use super::{Strategy, amounts, rules};
 use crate::edit::{canonical_quantity, default_to, each, omit_zeros, try_each};
-use object::{Value, value};
+use object::{QuantityError, Value, value};
 
 const SPEC: At<'static> = At::root("spec");
 /// The longest time over which a policy counts, in seconds.
@@ -18,7 +18,7 @@ const HESITATION_S_MAX: i64 = 3_600;
 pub(super) struct HorizontalPodAutoscaler;
 
 impl Strategy for HorizontalPodAutoscaler {
-    fn default(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn default(&self, object: &mut Value) -> Result<(), QuantityError> {
         default_to(object, &["spec", "minReplicas"], 1);
         if object["spec"]["metrics"].is_empty() {
             object.set(&["spec", "metrics"], value!([cpu_metric(80)]));
@@ -29,7 +29,7 @@ impl Strategy for HorizontalPodAutoscaler {
                     canonical_quantity(metric, &[source, "target", field])?;
                 }
             }
-            Ok::<(), DecodeError>(())
+            Ok::<(), QuantityError>(())
         })?;
         if object["spec"]["behavior"].is_null() {
             return Ok(());
@@ -48,7 +48,7 @@ impl Strategy for HorizontalPodAutoscaler {
         Ok(())
     }
 
-    fn shape_status(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn shape_status(&self, object: &mut Value) -> Result<(), QuantityError> {
         default_to(object, &["status", "desiredReplicas"], 0);
         default_to(object, &["status", "currentMetrics"], Value::Null);
         omit_zeros(object.slot(&["status"]), &["currentReplicas"]);

@@ -5,10 +5,10 @@ mod status;
 
 use super::at::{At, Errors};
 use super::pod::{spec, warnings};
-use super::{DecodeError, Strategy, internal, rules, schedule, template};
+use super::{Strategy, internal, rules, schedule, template};
 use crate::edit::{default_to, each, keep, omit_zeros};
 use crate::field::FieldError;
-use object::{ObjectExt, Schedule, Selector, Time, Value, names, value};
+use object::{ObjectExt, QuantityError, Schedule, Selector, Time, Value, names, value};
 
 /// The most pods of an indexed Job that run at once.
 const PARALLELISM_MAX: i64 = 100_000;
@@ -24,7 +24,7 @@ const SPEC: At<'static> = At::root("spec");
 pub(super) struct Job;
 
 impl Strategy for Job {
-    fn default(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn default(&self, object: &mut Value) -> Result<(), QuantityError> {
         let spec = object.slot(&["spec"]);
         if spec["completions"].is_null() && spec["parallelism"].is_null() {
             spec.set(&["completions"], 1);
@@ -43,7 +43,7 @@ impl Strategy for Job {
         Ok(())
     }
 
-    fn shape_status(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn shape_status(&self, object: &mut Value) -> Result<(), QuantityError> {
         default_to(object, &["status"], value!({}));
         let omitted = ["active", "succeeded", "failed", "completedIndexes"];
         omit_zeros(object.slot(&["status"]), &omitted);
@@ -353,7 +353,7 @@ fn template_change(new: &Value, old: &Value, errors: &mut Errors) {
 pub(super) struct CronJob;
 
 impl Strategy for CronJob {
-    fn default(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn default(&self, object: &mut Value) -> Result<(), QuantityError> {
         let spec = object.slot(&["spec"]);
         if spec["concurrencyPolicy"].is_empty() {
             spec.set(&["concurrencyPolicy"], "Allow");
@@ -367,7 +367,7 @@ impl Strategy for CronJob {
         template::default(spec.slot(&["jobTemplate", "spec", "template"]))
     }
 
-    fn shape_status(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn shape_status(&self, object: &mut Value) -> Result<(), QuantityError> {
         default_to(object, &["status"], value!({}));
         Ok(())
     }

@@ -3,11 +3,11 @@
 //! Upstream: `pkg/apis/certificates/validation`, `k8s.io/kube-aggregator/pkg/apis/apiregistration/validation`.
 
 use super::at::{At, Errors};
-use super::{DecodeError, Strategy, base64, differs_beside_metadata, rules};
+use super::{Strategy, base64, differs_beside_metadata, rules};
 use crate::edit::{default_to, each, inside, keep};
 use crate::field::FieldError;
 use api::User;
-use object::{ObjectExt, Time, Value, names, value};
+use object::{ObjectExt, QuantityError, Time, Value, names, value};
 
 const SPEC: At<'static> = At::root("spec");
 const STATUS: At<'static> = At::root("status");
@@ -42,7 +42,7 @@ const USAGES: [&str; 23] = [
 pub(super) struct SigningRequest;
 
 impl Strategy for SigningRequest {
-    fn shape_status(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn shape_status(&self, object: &mut Value) -> Result<(), QuantityError> {
         default_to(object, &["status"], value!({}));
         Ok(())
     }
@@ -197,7 +197,7 @@ fn signer_name(name: &str, at: &At<'_>, errors: &mut Errors) {
 pub(super) struct ApiService;
 
 impl Strategy for ApiService {
-    fn default(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn default(&self, object: &mut Value) -> Result<(), QuantityError> {
         inside(object, &["spec", "service"], |service| default_to(service, &["port"], 443));
         for field in ["groupPriorityMinimum", "versionPriority"] {
             default_to(object, &["spec", field], 0);
@@ -205,7 +205,7 @@ impl Strategy for ApiService {
         Ok(())
     }
 
-    fn shape_status(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn shape_status(&self, object: &mut Value) -> Result<(), QuantityError> {
         default_to(object, &["status"], value!({}));
         Ok(())
     }

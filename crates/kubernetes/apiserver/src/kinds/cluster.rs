@@ -8,10 +8,10 @@ use super::amounts::{self, Names};
 use super::at::{At, Errors};
 use super::pod::placing;
 use super::pod::warnings::old_label;
-use super::{DecodeError, Strategy, differs_beside_metadata, internal, rules};
+use super::{Strategy, differs_beside_metadata, internal, rules};
 use crate::edit::{canonical_quantities, default_to, each, keep};
 use crate::field::FieldError;
-use object::{ObjectExt, Time, Value, names, value};
+use object::{ObjectExt, QuantityError, Time, Value, names, value};
 
 const SPEC: At<'static> = At::root("spec");
 const STATUS: At<'static> = At::root("status");
@@ -34,7 +34,7 @@ const NODE_INFO: [&str; 10] = [
 ];
 
 impl Strategy for Node {
-    fn default(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn default(&self, object: &mut Value) -> Result<(), QuantityError> {
         default_to(object, &["spec"], value!({}));
         let (range, ranges) = (object["spec"]["podCIDR"].clone(), &object["spec"]["podCIDRs"]);
         if !range.is_empty() && ranges[0] != range {
@@ -46,7 +46,7 @@ impl Strategy for Node {
         Ok(())
     }
 
-    fn shape_status(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn shape_status(&self, object: &mut Value) -> Result<(), QuantityError> {
         default_to(object, &["status", "daemonEndpoints", "kubeletEndpoint", "Port"], 0);
         for field in NODE_INFO {
             default_to(object, &["status", "nodeInfo", field], "");
@@ -176,13 +176,13 @@ fn node_change(new: &Value, old: &Value, errors: &mut Errors) {
 pub(super) struct Namespace;
 
 impl Strategy for Namespace {
-    fn default(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn default(&self, object: &mut Value) -> Result<(), QuantityError> {
         default_to(object, &["spec"], value!({}));
         label_with_name(object);
         Ok(())
     }
 
-    fn shape_status(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn shape_status(&self, object: &mut Value) -> Result<(), QuantityError> {
         default_to(object, &["status", "phase"], "Active");
         Ok(())
     }
@@ -244,7 +244,7 @@ fn label_with_name(object: &mut Value) {
 pub(super) struct Lease;
 
 impl Strategy for Lease {
-    fn default(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn default(&self, object: &mut Value) -> Result<(), QuantityError> {
         default_to(object, &["spec"], value!({}));
         // What coordinated elections need is switched off.
         for field in ["strategy", "preferredHolder"] {
@@ -267,8 +267,8 @@ impl Strategy for Lease {
 pub(super) struct RuntimeClass;
 
 impl Strategy for RuntimeClass {
-    fn default(&self, object: &mut Value) -> Result<(), DecodeError> {
-        Ok(canonical_quantities(object, &["overhead", "podFixed"])?)
+    fn default(&self, object: &mut Value) -> Result<(), QuantityError> {
+        canonical_quantities(object, &["overhead", "podFixed"])
     }
 
     fn validate(&self, object: &Value, errors: &mut Errors) {

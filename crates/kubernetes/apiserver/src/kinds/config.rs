@@ -3,10 +3,10 @@
 //! Upstream: `ValidateConfigMap` and `ValidateSecret` of `pkg/apis/core/validation`, `pkg/registry/core/secret`.
 
 use super::at::{At, Errors};
-use super::{DecodeError, Strategy, base64, rules};
+use super::{Strategy, base64, rules};
 use crate::edit::each;
 use crate::field::FieldError;
-use object::{ObjectExt, Time, Value, json, value};
+use object::{ObjectExt, QuantityError, Time, Value, json, value};
 
 /// The most bytes that all values together may have.
 const BYTES_MAX: usize = 1024 * 1024;
@@ -61,7 +61,7 @@ fn frozen(new: &Value, old: &Value, maps: &[&str], errors: &mut Errors) {
 pub(super) struct Secret;
 
 impl Strategy for Secret {
-    fn default(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn default(&self, object: &mut Value) -> Result<(), QuantityError> {
         if object["type"].is_empty() {
             object.set(&["type"], "Opaque");
         }

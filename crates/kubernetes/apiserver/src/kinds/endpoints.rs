@@ -4,10 +4,10 @@
 
 use super::addresses::{self, warn_address};
 use super::at::{At, Errors};
-use super::{DecodeError, Strategy, differs_beside_metadata, rules};
+use super::{Strategy, differs_beside_metadata, rules};
 use crate::edit::{default_to, each};
 use crate::field::FieldError;
-use object::{ObjectExt, Time, Value, names, value};
+use object::{ObjectExt, QuantityError, Time, Value, names, value};
 
 const MANAGED_BY: &str = "endpointslice.kubernetes.io/managed-by";
 const PROTOCOLS: [&str; 3] = ["SCTP", "TCP", "UDP"];
@@ -19,7 +19,7 @@ const HINTS_MAX: usize = 8;
 pub(super) struct Endpoints;
 
 impl Strategy for Endpoints {
-    fn default(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn default(&self, object: &mut Value) -> Result<(), QuantityError> {
         each(object, &["subsets"], |subset| {
             each(subset, &["ports"], |port| default_to(port, &["protocol"], "TCP"));
         });
@@ -90,7 +90,7 @@ fn subset_port(port: &Value, is_named: bool, at: &At<'_>, errors: &mut Errors) {
 pub(super) struct EndpointSlice;
 
 impl Strategy for EndpointSlice {
-    fn default(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn default(&self, object: &mut Value) -> Result<(), QuantityError> {
         each(object, &["ports"], |port| {
             default_to(port, &["name"], "");
             default_to(port, &["protocol"], "TCP");

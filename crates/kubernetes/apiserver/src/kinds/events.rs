@@ -3,10 +3,10 @@
 //! Upstream: `pkg/apis/core/validation/events.go`.
 
 use super::at::{At, Errors};
-use super::{DecodeError, Strategy, internal, rules};
+use super::{Strategy, internal, rules};
 use crate::edit::default_to;
 use crate::field::FieldError;
-use object::{ObjectExt, Value, names, value};
+use object::{ObjectExt, QuantityError, Value, names, value};
 
 /// The longest reason, action, or name of who reported.
 const TEXT_LENGTH_MAX: usize = 128;
@@ -20,7 +20,7 @@ pub(super) struct Event {
 }
 
 impl Strategy for Event {
-    fn default(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn default(&self, object: &mut Value) -> Result<(), QuantityError> {
         for field in ["involvedObject", "source"] {
             default_to(object, &[field], value!({}));
         }

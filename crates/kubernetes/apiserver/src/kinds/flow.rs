@@ -3,10 +3,10 @@
 //! Upstream: `pkg/apis/flowcontrol/validation`.
 
 use super::at::{At, Errors};
-use super::{DecodeError, Strategy, differs_beside_metadata, internal, rules};
+use super::{Strategy, differs_beside_metadata, internal, rules};
 use crate::edit::{default_to, inside};
 use crate::field::FieldError;
-use object::{ObjectExt, Value, names, value};
+use object::{ObjectExt, QuantityError, Value, names, value};
 
 const SPEC: At<'static> = At::root("spec");
 const VERBS: [&str; 9] =
@@ -19,14 +19,14 @@ const HASH_BITS: i64 = 60;
 pub(super) struct FlowSchema;
 
 impl Strategy for FlowSchema {
-    fn default(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn default(&self, object: &mut Value) -> Result<(), QuantityError> {
         if object["spec"]["matchingPrecedence"].int() == 0 {
             object.set(&["spec", "matchingPrecedence"], 1_000);
         }
         Ok(())
     }
 
-    fn shape_status(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn shape_status(&self, object: &mut Value) -> Result<(), QuantityError> {
         default_to(object, &["status"], value!({}));
         Ok(())
     }
@@ -223,7 +223,7 @@ fn web_path(path: &str, at: &At<'_>, errors: &mut Errors) {
 pub(super) struct PriorityLevel;
 
 impl Strategy for PriorityLevel {
-    fn default(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn default(&self, object: &mut Value) -> Result<(), QuantityError> {
         for (kind, shares) in [("exempt", 0), ("limited", 30)] {
             inside(object, &["spec", kind], |level| {
                 default_to(level, &["nominalConcurrencyShares"], shares);
@@ -241,7 +241,7 @@ impl Strategy for PriorityLevel {
         Ok(())
     }
 
-    fn shape_status(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn shape_status(&self, object: &mut Value) -> Result<(), QuantityError> {
         default_to(object, &["status"], value!({}));
         Ok(())
     }

@@ -4,10 +4,10 @@
 
 use super::amounts::{self, Names};
 use super::at::{At, Errors};
-use super::{DecodeError, Strategy, rules};
+use super::{Strategy, rules};
 use crate::edit::{canonical_quantities, default_to, try_each};
 use crate::field::FieldError;
-use object::{ObjectExt, Quantity, Time, Value, names, value};
+use object::{ObjectExt, Quantity, QuantityError, Time, Value, names, value};
 
 const SPEC: At<'static> = At::root("spec");
 const SCOPES: [&str; 7] = [
@@ -23,12 +23,12 @@ const SCOPES: [&str; 7] = [
 pub(super) struct ResourceQuota;
 
 impl Strategy for ResourceQuota {
-    fn default(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn default(&self, object: &mut Value) -> Result<(), QuantityError> {
         default_to(object, &["spec"], value!({}));
-        Ok(canonical_quantities(object, &["spec", "hard"])?)
+        canonical_quantities(object, &["spec", "hard"])
     }
 
-    fn shape_status(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn shape_status(&self, object: &mut Value) -> Result<(), QuantityError> {
         default_to(object, &["status"], value!({}));
         canonical_quantities(object, &["status", "hard"])?;
         canonical_quantities(object, &["status", "used"])?;
@@ -176,7 +176,7 @@ pub(super) struct LimitRange;
 const MAPS: [&str; 5] = ["max", "min", "default", "defaultRequest", "maxLimitRequestRatio"];
 
 impl Strategy for LimitRange {
-    fn default(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn default(&self, object: &mut Value) -> Result<(), QuantityError> {
         default_to(object, &["spec", "limits"], Value::Null);
         try_each(object, &["spec", "limits"], |limit| {
             for map in MAPS {

@@ -33,7 +33,7 @@ mod workload;
 
 use crate::decode::base64;
 use crate::field::FieldError;
-use object::{GroupResource, Time, Value};
+use object::{GroupResource, QuantityError, Time, Value};
 
 pub(crate) use addresses::canonical_faults as address_faults;
 pub(crate) use certificates::{
@@ -41,7 +41,6 @@ pub(crate) use certificates::{
 };
 pub(crate) use cluster::validate_finalizers as validate_namespace_finalizers;
 pub(crate) use conversion::{from_gone, stored_resource, to_stored, to_version};
-pub(crate) use pod::security::PRIVILEGED;
 pub(crate) use pod::update::{
     by_debugger as validate_debugging, by_resizer as validate_resizing, part_of_pod,
 };
@@ -50,27 +49,16 @@ pub(crate) use pod::{
 };
 pub(crate) use service::{needs_health_port, settle_families};
 
-/// Says why a body cannot be an object of its kind, in the words that follow `… cannot be handled as a X: `.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{0}")]
-pub(crate) struct DecodeError(pub String);
-
-impl From<object::QuantityError> for DecodeError {
-    fn from(error: object::QuantityError) -> Self {
-        Self(error.to_string())
-    }
-}
-
 /// What a kind does to its objects on their way in.
 pub(crate) trait Strategy {
     /// Sets the defaults of what is wanted.
-    fn default(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn default(&self, object: &mut Value) -> Result<(), QuantityError> {
         let _ = object;
         Ok(())
     }
 
     /// Brings a status into the form in which Go writes it.
-    fn shape_status(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn shape_status(&self, object: &mut Value) -> Result<(), QuantityError> {
         let _ = object;
         Ok(())
     }

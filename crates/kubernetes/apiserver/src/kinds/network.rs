@@ -2,10 +2,10 @@
 
 use super::addresses::{self, Range};
 use super::at::{At, Errors};
-use super::{DecodeError, Strategy, internal, rules, service};
+use super::{Strategy, internal, rules, service};
 use crate::edit::{default_to, each};
 use crate::field::FieldError;
-use object::{Value, names, value};
+use object::{QuantityError, Value, names, value};
 
 const SPEC: At<'static> = At::root("spec");
 const CLASS: &str = "kubernetes.io/ingress.class";
@@ -15,7 +15,7 @@ const CONTROLLER_LENGTH_MAX: usize = 250;
 pub(super) struct Ingress;
 
 impl Strategy for Ingress {
-    fn default(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn default(&self, object: &mut Value) -> Result<(), QuantityError> {
         default_to(object, &["spec"], value!({}));
         each(object, &["spec", "rules"], |rule| {
             each(rule, &["http", "paths"], |path| crate::edit::omit_zeros(path, &["path"]));
@@ -23,7 +23,7 @@ impl Strategy for Ingress {
         Ok(())
     }
 
-    fn shape_status(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn shape_status(&self, object: &mut Value) -> Result<(), QuantityError> {
         default_to(object, &["status", "loadBalancer"], value!({}));
         Ok(())
     }
@@ -189,7 +189,7 @@ fn typed_reference(reference: &Value, at: &At<'_>, errors: &mut Errors) {
 pub(super) struct IngressClass;
 
 impl Strategy for IngressClass {
-    fn default(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn default(&self, object: &mut Value) -> Result<(), QuantityError> {
         default_to(object, &["spec"], value!({}));
         let parameters = &object["spec"]["parameters"];
         if !parameters.is_null() && parameters["scope"].is_null() {
@@ -237,7 +237,7 @@ impl Strategy for IngressClass {
 pub(super) struct NetworkPolicy;
 
 impl Strategy for NetworkPolicy {
-    fn default(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn default(&self, object: &mut Value) -> Result<(), QuantityError> {
         for direction in ["ingress", "egress"] {
             each(object, &["spec", direction], |rule| {
                 each(rule, &["ports"], |port| default_to(port, &["protocol"], "TCP"));
@@ -362,7 +362,7 @@ fn ip_block(block: &Value, at: &At<'_>, errors: &mut Errors) {
 pub(super) struct IpAddress;
 
 impl Strategy for IpAddress {
-    fn default(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn default(&self, object: &mut Value) -> Result<(), QuantityError> {
         default_to(object, &["spec"], value!({}));
         Ok(())
     }
@@ -391,12 +391,12 @@ impl Strategy for IpAddress {
 pub(super) struct ServiceCidr;
 
 impl Strategy for ServiceCidr {
-    fn default(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn default(&self, object: &mut Value) -> Result<(), QuantityError> {
         default_to(object, &["spec"], value!({}));
         Ok(())
     }
 
-    fn shape_status(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn shape_status(&self, object: &mut Value) -> Result<(), QuantityError> {
         default_to(object, &["status"], value!({}));
         Ok(())
     }

@@ -3,10 +3,10 @@
 //! Upstream: `pkg/apis/policy/validation`, `pkg/apis/scheduling/validation`.
 
 use super::at::{At, Errors};
-use super::{DecodeError, Strategy, internal, rules};
+use super::{Strategy, internal, rules};
 use crate::edit::{default_to, omit_zeros};
 use crate::field::FieldError;
-use object::{ObjectExt, Value, value};
+use object::{ObjectExt, QuantityError, Value, value};
 
 const SPEC: At<'static> = At::root("spec");
 /// The highest priority that users can give.
@@ -18,12 +18,12 @@ const SYSTEM_CLASSES: [(&str, i64); 2] =
 pub(super) struct PodDisruptionBudget;
 
 impl Strategy for PodDisruptionBudget {
-    fn default(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn default(&self, object: &mut Value) -> Result<(), QuantityError> {
         default_to(object, &["spec"], value!({}));
         Ok(())
     }
 
-    fn shape_status(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn shape_status(&self, object: &mut Value) -> Result<(), QuantityError> {
         for field in ["disruptionsAllowed", "currentHealthy", "desiredHealthy", "expectedPods"] {
             default_to(object, &["status", field], 0);
         }
@@ -58,7 +58,7 @@ impl Strategy for PodDisruptionBudget {
 pub(super) struct PriorityClass;
 
 impl Strategy for PriorityClass {
-    fn default(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn default(&self, object: &mut Value) -> Result<(), QuantityError> {
         default_to(object, &["preemptionPolicy"], "PreemptLowerPriority");
         default_to(object, &["value"], 0);
         omit_zeros(object, &["globalDefault", "description"]);

@@ -3,10 +3,10 @@
 //! Upstream: `pkg/apis/rbac/validation`.
 
 use super::at::{At, Errors};
-use super::{DecodeError, Strategy, differs_beside_metadata, internal, rules};
+use super::{Strategy, differs_beside_metadata, internal, rules};
 use crate::edit::{default_to, each};
 use crate::field::FieldError;
-use object::{Selector, Value, names};
+use object::{QuantityError, Selector, Value, names};
 
 const GROUP: &str = "rbac.authorization.k8s.io";
 
@@ -16,7 +16,7 @@ pub(super) struct Role {
 }
 
 impl Strategy for Role {
-    fn default(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn default(&self, object: &mut Value) -> Result<(), QuantityError> {
         default_to(object, &["rules"], Value::Null);
         Ok(())
     }
@@ -77,7 +77,7 @@ pub(super) struct Binding {
 }
 
 impl Strategy for Binding {
-    fn default(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn default(&self, object: &mut Value) -> Result<(), QuantityError> {
         if object["roleRef"]["apiGroup"].is_empty() {
             object.set(&["roleRef", "apiGroup"], GROUP);
         }

@@ -5,10 +5,10 @@ mod families;
 pub(crate) use families::settle as settle_families;
 
 use super::at::{At, Errors};
-use super::{DecodeError, Strategy, addresses, internal, rules};
+use super::{Strategy, addresses, internal, rules};
 use crate::edit::{default_to, each, keep, omit_zeros};
 use crate::field::FieldError;
-use object::{Value, value};
+use object::{QuantityError, Value, value};
 
 const SPEC: At<'static> = At::root("spec");
 /// The longest time for which a client stays with its pod, in seconds.
@@ -44,7 +44,7 @@ fn is_headless(spec: &Value) -> bool {
 }
 
 impl Strategy for Service {
-    fn default(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn default(&self, object: &mut Value) -> Result<(), QuantityError> {
         let spec = object.slot(&["spec"]);
         if spec["sessionAffinity"].is_empty() {
             spec.set(&["sessionAffinity"], "None");
@@ -96,7 +96,7 @@ impl Strategy for Service {
         Ok(())
     }
 
-    fn shape_status(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn shape_status(&self, object: &mut Value) -> Result<(), QuantityError> {
         default_to(object, &["status", "loadBalancer"], value!({}));
         if object["spec"]["type"] == "LoadBalancer" {
             let lacks_mode = |entry: &Value| !entry["ip"].is_empty() && entry["ipMode"].is_null();

@@ -6,10 +6,10 @@
 use super::at::{At, Errors};
 use super::pod::volume::{self, Owner};
 use super::pod::{placing, warnings as pod_warnings};
-use super::{DecodeError, Strategy, amounts, differs_beside_metadata, internal, rules};
+use super::{Strategy, amounts, differs_beside_metadata, internal, rules};
 use crate::edit::{canonical_quantities, default_to, inside, keep};
 use crate::field::FieldError;
-use object::{ObjectExt, Quantity, Time, Value, names, value};
+use object::{ObjectExt, Quantity, QuantityError, Time, Value, names, value};
 
 const SPEC: At<'static> = At::root("spec");
 const ACCESS_MODES: [&str; 4] = ["ReadOnlyMany", "ReadWriteMany", "ReadWriteOnce", "ReadWriteOncePod"];
@@ -22,7 +22,7 @@ const INLINE: &str = "may not be specified in the context of inline volumes";
 const DRIVER_LENGTH_MAX: usize = 63;
 
 /// Sets the defaults of a claim, be it stored, in a StatefulSet or within a volume.
-pub fn default_claim_spec(claim: &mut Value) -> Result<(), DecodeError> {
+pub fn default_claim_spec(claim: &mut Value) -> Result<(), QuantityError> {
     default_to(claim, &["spec", "volumeMode"], "Filesystem");
     canonical_quantities(claim, &["spec", "resources", "requests"])?;
     canonical_quantities(claim, &["spec", "resources", "limits"])?;
@@ -152,11 +152,11 @@ fn agree_on_source(spec: &mut Value, old: &Value) {
 pub(super) struct PersistentVolumeClaim;
 
 impl Strategy for PersistentVolumeClaim {
-    fn default(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn default(&self, object: &mut Value) -> Result<(), QuantityError> {
         default_claim_spec(object)
     }
 
-    fn shape_status(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn shape_status(&self, object: &mut Value) -> Result<(), QuantityError> {
         default_to(object, &["status", "phase"], "Pending");
         for field in ["capacity", "allocatedResources"] {
             canonical_quantities(object, &["status", field])?;
@@ -276,14 +276,14 @@ fn claim_change(new: &Value, old: &Value, errors: &mut Errors) {
 pub(super) struct PersistentVolume;
 
 impl Strategy for PersistentVolume {
-    fn default(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn default(&self, object: &mut Value) -> Result<(), QuantityError> {
         default_to(object, &["spec", "persistentVolumeReclaimPolicy"], "Retain");
         default_to(object, &["spec", "volumeMode"], "Filesystem");
         volume::default_source(object.slot(&["spec"]));
-        Ok(canonical_quantities(object, &["spec", "capacity"])?)
+        canonical_quantities(object, &["spec", "capacity"])
     }
 
-    fn shape_status(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn shape_status(&self, object: &mut Value) -> Result<(), QuantityError> {
         default_to(object, &["status", "phase"], "Pending");
         Ok(())
     }

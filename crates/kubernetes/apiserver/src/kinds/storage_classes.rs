@@ -4,10 +4,10 @@
 
 use super::at::{At, Errors};
 use super::pod::warnings::old_label;
-use super::{DecodeError, Strategy, amounts, differs_beside_metadata, internal, rules, storage};
+use super::{Strategy, amounts, differs_beside_metadata, internal, rules, storage};
 use crate::edit::{canonical_quantities, canonical_quantity, default_to, keep};
 use crate::field::FieldError;
-use object::{ObjectExt, Time, Value, names, value};
+use object::{ObjectExt, QuantityError, Time, Value, names, value};
 
 const SPEC: At<'static> = At::root("spec");
 /// The most parameters of a class.
@@ -22,7 +22,7 @@ const NODE_ID_LENGTH_MAX: usize = 256;
 pub(super) struct StorageClass;
 
 impl Strategy for StorageClass {
-    fn default(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn default(&self, object: &mut Value) -> Result<(), QuantityError> {
         default_to(object, &["reclaimPolicy"], "Delete");
         default_to(object, &["volumeBindingMode"], "Immediate");
         Ok(())
@@ -163,7 +163,7 @@ impl Strategy for VolumeAttributesClass {
 pub(super) struct CsiDriver;
 
 impl Strategy for CsiDriver {
-    fn default(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn default(&self, object: &mut Value) -> Result<(), QuantityError> {
         let spec = object.slot(&["spec"]);
         default_to(spec, &["attachRequired"], true);
         for field in ["podInfoOnMount", "storageCapacity", "requiresRepublish", "seLinuxMount"] {
@@ -244,7 +244,7 @@ impl Strategy for CsiDriver {
 pub(super) struct CsiNode;
 
 impl Strategy for CsiNode {
-    fn default(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn default(&self, object: &mut Value) -> Result<(), QuantityError> {
         default_to(object, &["spec", "drivers"], Value::Null);
         Ok(())
     }
@@ -301,7 +301,7 @@ impl Strategy for CsiNode {
 pub(super) struct CsiStorageCapacity;
 
 impl Strategy for CsiStorageCapacity {
-    fn default(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn default(&self, object: &mut Value) -> Result<(), QuantityError> {
         default_to(object, &["storageClassName"], "");
         for field in ["capacity", "maximumVolumeSize"] {
             canonical_quantity(object, &[field])?;
@@ -347,7 +347,7 @@ impl Strategy for CsiStorageCapacity {
 pub(super) struct VolumeAttachment;
 
 impl Strategy for VolumeAttachment {
-    fn default(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn default(&self, object: &mut Value) -> Result<(), QuantityError> {
         let volume = ["spec", "source", "inlineVolumeSpec"];
         if !object.at(&volume).is_null() {
             super::pod::volume::default_source(object.slot(&volume));
@@ -356,7 +356,7 @@ impl Strategy for VolumeAttachment {
         Ok(())
     }
 
-    fn shape_status(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn shape_status(&self, object: &mut Value) -> Result<(), QuantityError> {
         default_to(object, &["status", "attached"], false);
         Ok(())
     }

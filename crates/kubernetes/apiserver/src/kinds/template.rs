@@ -2,16 +2,16 @@
 
 use super::at::{At, Errors};
 use super::pod::{annotations, spec, warnings};
-use super::{DecodeError, Strategy, internal, rules};
+use super::{Strategy, internal, rules};
 use crate::edit::default_to;
 use crate::field::FieldError;
-use object::{Selector, Value, value};
+use object::{QuantityError, Selector, Value, value};
 
 /// The kind whose objects are nothing but a template.
 pub(super) struct PodTemplate;
 
 impl Strategy for PodTemplate {
-    fn default(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn default(&self, object: &mut Value) -> Result<(), QuantityError> {
         default(object.slot(&["template"]))
     }
 
@@ -29,7 +29,7 @@ impl Strategy for PodTemplate {
 }
 
 /// Sets the defaults of a template.
-pub fn default(template: &mut Value) -> Result<(), DecodeError> {
+pub fn default(template: &mut Value) -> Result<(), QuantityError> {
     default_to(template, &["metadata"], value!({}));
     spec::default(template.slot(&["spec"]))
 }

@@ -8,10 +8,10 @@ pub(super) use stateful::StatefulSet;
 
 use super::at::{At, Errors};
 use super::pod::{spec, warnings};
-use super::{DecodeError, Strategy, differs_beside_metadata, internal, rules, template};
+use super::{Strategy, differs_beside_metadata, internal, rules, template};
 use crate::edit::{default_to, keep, omit_zeros};
 use crate::field::FieldError;
-use object::{Selector, Time, Value, names, value};
+use object::{QuantityError, Selector, Time, Value, names, value};
 
 const SPEC: At<'static> = At::root("spec");
 const STATUS: At<'static> = At::root("status");
@@ -77,7 +77,7 @@ pub(super) fn warn_name(new: &Value, warnings: &mut Vec<String>) {
 pub(super) struct Deployment;
 
 impl Strategy for Deployment {
-    fn default(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn default(&self, object: &mut Value) -> Result<(), QuantityError> {
         let spec = object.slot(&["spec"]);
         default_to(spec, &["replicas"], 1);
         if spec["strategy"]["type"].is_empty() {
@@ -93,7 +93,7 @@ impl Strategy for Deployment {
         template::default(spec.slot(&["template"]))
     }
 
-    fn shape_status(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn shape_status(&self, object: &mut Value) -> Result<(), QuantityError> {
         let omitted = [
             "observedGeneration",
             "replicas",
@@ -219,7 +219,7 @@ const REPLICA_COUNTS: [&str; 6] = [
 const REPLICA_PARTS: [&str; 3] = ["fullyLabeledReplicas", "readyReplicas", "availableReplicas"];
 
 /// Sets what a ReplicaSet and its predecessor have in common.
-fn default_replicas_and_template(object: &mut Value) -> Result<(), DecodeError> {
+fn default_replicas_and_template(object: &mut Value) -> Result<(), QuantityError> {
     let spec = object.slot(&["spec"]);
     default_to(spec, &["replicas"], 1);
     omit_zeros(spec, &["minReadySeconds"]);
@@ -227,12 +227,12 @@ fn default_replicas_and_template(object: &mut Value) -> Result<(), DecodeError> 
 }
 
 impl Strategy for ReplicaSet {
-    fn default(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn default(&self, object: &mut Value) -> Result<(), QuantityError> {
         default_to(object, &["spec", "template"], value!({}));
         default_replicas_and_template(object)
     }
 
-    fn shape_status(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn shape_status(&self, object: &mut Value) -> Result<(), QuantityError> {
         shape(object, &["replicas"], &REPLICA_ZEROS);
         Ok(())
     }
@@ -272,7 +272,7 @@ impl Strategy for ReplicaSet {
 pub(super) struct ReplicationController;
 
 impl Strategy for ReplicationController {
-    fn default(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn default(&self, object: &mut Value) -> Result<(), QuantityError> {
         let labels = object["spec"]["template"]["metadata"]["labels"].clone();
         if !labels.is_null() {
             if object["spec"]["selector"].is_empty() {
@@ -285,7 +285,7 @@ impl Strategy for ReplicationController {
         default_replicas_and_template(object)
     }
 
-    fn shape_status(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn shape_status(&self, object: &mut Value) -> Result<(), QuantityError> {
         shape(object, &["replicas"], &REPLICA_ZEROS);
         Ok(())
     }
@@ -325,7 +325,7 @@ impl Strategy for ReplicationController {
 pub(super) struct ControllerRevision;
 
 impl Strategy for ControllerRevision {
-    fn default(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn default(&self, object: &mut Value) -> Result<(), QuantityError> {
         default_to(object, &["revision"], 0);
         default_to(object, &["data"], Value::Null);
         Ok(())

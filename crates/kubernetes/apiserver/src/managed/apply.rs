@@ -5,7 +5,7 @@
 use super::{set_entries, settled};
 use crate::admission::Ask;
 use crate::call::Call;
-use crate::decode::Validation;
+use crate::decode::{BodyError, Validation};
 use crate::driver::{Driver, ReadAt};
 use crate::patch_verb::no_map;
 use crate::response::Response;
@@ -65,12 +65,11 @@ impl<D: Driver> Call<'_, D> {
 
     /// Gives an applied object with its defaults. What cannot be one is an error of the server's own, says the real one.
     fn decoded_apply(&self, applied: &Value, old: Option<&Value>) -> Result<Value, Refusal> {
-        self.decoded(applied, old).map_err(|refusal| {
-            let status = refusal.to_status();
-            let message = status["message"].str();
-            let why =
-                message.split_once(" cannot be handled as ").and_then(|(_, rest)| rest.split_once(": "));
-            let Some((_, why)) = why else { return refusal };
+        self.decoded(applied, old).map_err(|error| {
+            let why = match error {
+                BodyError::Undecodable { source, .. } => source,
+                BodyError::Status(status) => return status,
+            };
             let config = self.request.body.as_ref().unwrap_or(applied);
             let (group, version) = schema::split_api_version(config.api_version());
             let kind = format!("{group}/{version}, Kind={}", config.kind());

@@ -3,30 +3,19 @@
 //! Upstream: `k8s.io/apimachinery/pkg/runtime/serializer/protobuf` and the `generated.proto` files beside the API's
 //! types, whose field numbers the tables hold. An object stands in an envelope, `runtime.Unknown`, that names its type.
 
+mod envelope;
+mod error;
 mod read;
 mod scalar;
 mod wire;
 mod write;
 
+pub use error::ProtobufError;
 pub use read::decode;
 pub use write::encode;
 
 /// The media type.
 pub const MEDIA_TYPE: &str = "application/vnd.kubernetes.protobuf";
-
-/// What every object in this form begins with.
-const MAGIC: &[u8] = b"k8s\0";
-
-/// The deepest nesting of messages.
-const DEPTH_MAX: usize = 128;
-
-/// The numbers of the envelope's fields.
-mod envelope {
-    pub const TYPE: u32 = 1;
-    pub const RAW: u32 = 2;
-    pub const API_VERSION: u32 = 1;
-    pub const KIND: u32 = 2;
-}
 
 #[cfg(test)]
 mod tests {

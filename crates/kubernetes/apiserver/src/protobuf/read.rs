@@ -1,9 +1,14 @@
 //! From bytes to objects.
 
+use super::envelope::{self, MAGIC};
+use super::error::ProtobufError;
+use super::scalar;
 use super::wire::{Fields, Wire, packed};
-use super::{DEPTH_MAX, MAGIC, envelope, scalar};
 use object::{Key, Value};
 use schema::{Field, Form, Schema, TypeRef, split_api_version};
+
+/// The maximum nesting depth of messages.
+const DEPTH_MAX: usize = 128;
 
 /// Reads an object; `default_kind` is its kind as `GROUP/VERSION/KIND`, should the envelope not say it.
 ///
@@ -11,13 +16,8 @@ use schema::{Field, Form, Schema, TypeRef, split_api_version};
 ///
 /// # Errors
 /// When the bytes are malformed, or the kind is unknown.
-pub fn decode(bytes: &[u8], schema: &Schema, default_kind: &str) -> Result<Value, String> {
-    let Some(unknown) = bytes.strip_prefix(MAGIC) else {
-        return Err(format!(
-            "provided data does not appear to be a protobuf message, expected prefix [{}]",
-            MAGIC.iter().map(u8::to_string).collect::<Vec<_>>().join(" ")
-        ));
-    };
+pub fn decode(bytes: &[u8], schema: &Schema, default_kind: &str) -> Result<Value, ProtobufError> {
+    let unknown = bytes.strip_prefix(MAGIC).ok_or(ProtobufError::MissingPrefix)?;
     let (mut api_version, mut kind, mut raw) = (String::new(), String::new(), &[][..]);
     for field in Fields::of(unknown) {
         match field? {
@@ -38,9 +38,10 @@ pub fn decode(bytes: &[u8], schema: &Schema, default_kind: &str) -> Result<Value
     let api_version = if api_version.is_empty() { default_version } else { &api_version };
     let kind = if kind.is_empty() { default_kind } else { &kind };
     let (group, version) = split_api_version(api_version);
-    let ty = schema
-        .type_for_kind(group, version, kind)
-        .ok_or_else(|| format!("no kind {kind:?} is registered for version {api_version:?}"))?;
+    let ty = schema.type_for_kind(group, version, kind).ok_or_else(|| ProtobufError::NotRegistered {
+        kind: kind.to_owned(),
+        api_version: api_version.to_owned(),
+    })?;
     let mut object = message(raw, ty, DEPTH_MAX)?;
     if !kind.is_empty() {
         object.set(&["apiVersion"], api_version);
@@ -62,7 +63,7 @@ enum Part {
 
 type Parts<'a> = Vec<(&'a Key, Part)>;
 
-pub(super) fn message(bytes: &[u8], ty: TypeRef<'_>, depth: usize) -> Result<Value, String> {
+pub(super) fn message(bytes: &[u8], ty: TypeRef<'_>, depth: usize) -> Result<Value, ProtobufError> {
     let mut parts = Parts::new();
     fields(bytes, ty, &mut Vec::new(), &mut parts, depth)?;
     let value = |part| match part {
@@ -81,8 +82,8 @@ fn fields<'a>(
     outer: &mut Vec<u32>,
     parts: &mut Parts<'a>,
     depth: usize,
-) -> Result<(), String> {
-    let depth = depth.checked_sub(1).ok_or("nested too deeply")?;
+) -> Result<(), ProtobufError> {
+    let depth = depth.checked_sub(1).ok_or(ProtobufError::TooDeep)?;
     for field in Fields::of(bytes) {
         let (number, content) = field?;
         outer.push(number);
@@ -97,7 +98,12 @@ fn fields<'a>(
     Ok(())
 }
 
-fn part<'a>(field: Field<'a>, content: Wire<'_>, parts: &mut Parts<'a>, depth: usize) -> Result<(), String> {
+fn part<'a>(
+    field: Field<'a>,
+    content: Wire<'_>,
+    parts: &mut Parts<'a>,
+    depth: usize,
+) -> Result<(), ProtobufError> {
     let ty = field.ty();
     // What belongs together mostly stands together.
     let at = parts.iter().rposition(|(key, _)| *key == field.key());
@@ -145,29 +151,34 @@ fn part<'a>(field: Field<'a>, content: Wire<'_>, parts: &mut Parts<'a>, depth: u
     Ok(())
 }
 
-fn value(content: Wire<'_>, ty: TypeRef<'_>, go: &str, depth: usize) -> Result<Value, String> {
+fn value(content: Wire<'_>, ty: TypeRef<'_>, go: &str, depth: usize) -> Result<Value, ProtobufError> {
     match (ty.form(), content) {
         (Form::Scalar(_), Wire::Bytes(bytes)) if go.contains(SCHEMA_OR) => {
-            let schema = ty.sibling(SCHEMA).ok_or("no schemas are known")?;
+            let schema = ty.sibling(SCHEMA).ok_or(ProtobufError::UnknownSchemaType)?;
             schema_or(bytes, schema, go.ends_with("Bool"), depth)
         }
         (Form::Scalar(scalar), _) => scalar::read(content, scalar, depth),
         (Form::Object, Wire::Bytes(bytes)) => message(bytes, ty, depth),
         // A list within a map or a list is a message of its own, whose only field has the items.
         (Form::List(items), Wire::Bytes(bytes)) => {
-            let depth = depth.checked_sub(1).ok_or("nested too deeply")?;
+            let depth = depth.checked_sub(1).ok_or(ProtobufError::TooDeep)?;
             let mut list = Vec::new();
             for field in Fields::of(bytes) {
                 list.push(value(field?.1, items, "", depth)?);
             }
             Ok(list.into())
         }
-        _ => Err("proto: wrong wireType".to_owned()),
+        _ => Err(ProtobufError::WrongWireType),
     }
 }
 
 /// Reads what is a schema, or else a boolean, or a list of schemas or texts.
-fn schema_or(bytes: &[u8], schema: TypeRef<'_>, is_boolean: bool, depth: usize) -> Result<Value, String> {
+fn schema_or(
+    bytes: &[u8],
+    schema: TypeRef<'_>,
+    is_boolean: bool,
+    depth: usize,
+) -> Result<Value, ProtobufError> {
     let (mut allows, mut found, mut list) = (false, None, Vec::new());
     for field in Fields::of(bytes) {
         match field? {

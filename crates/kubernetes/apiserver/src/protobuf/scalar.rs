@@ -1,5 +1,6 @@
 //! Values that are scalars in the tables; some are messages in protobuf.
 
+use super::error::ProtobufError;
 use super::wire::{Fields, Wire, put_bytes, put_fixed64, put_number};
 use crate::decode::base64;
 use object::json::{self, Limits};
@@ -20,7 +21,7 @@ pub fn is_number(scalar: Scalar) -> bool {
 }
 
 /// Reads a scalar.
-pub fn read(content: Wire<'_>, scalar: Scalar, depth: usize) -> Result<Value, String> {
+pub fn read(content: Wire<'_>, scalar: Scalar, depth: usize) -> Result<Value, ProtobufError> {
     Ok(match (scalar, content) {
         (Scalar::String, Wire::Bytes(bytes)) => Value::from(text(bytes)),
         (Scalar::Byte, Wire::Bytes(bytes)) => Value::from(base64::encode(bytes)),
@@ -30,7 +31,7 @@ pub fn read(content: Wire<'_>, scalar: Scalar, depth: usize) -> Result<Value, St
         (Scalar::Double, Wire::Fixed64(bits)) => Value::from(f64::from_bits(bits)),
         (Scalar::Quantity, Wire::Bytes(bytes)) => {
             let amount = Parts::of(bytes)?.first;
-            Value::from(Quantity::stored_form(&text(amount)).map_err(|error| error.to_string())?)
+            Value::from(Quantity::stored_form(&text(amount))?)
         }
         (Scalar::Time | Scalar::MicroTime, Wire::Bytes([])) => Value::Null,
         (Scalar::Time | Scalar::MicroTime, Wire::Bytes(bytes)) => {
@@ -58,9 +59,9 @@ pub fn read(content: Wire<'_>, scalar: Scalar, depth: usize) -> Result<Value, St
                 return Ok(Value::Null);
             }
             let limits = Limits { bytes_max: RAW_BYTES_MAX, depth_max: depth };
-            json::parse_within(raw, limits).map_err(|error| error.to_string())?
+            json::parse_within(raw, limits)?
         }
-        _ => return Err("proto: wrong wireType".to_owned()),
+        _ => return Err(ProtobufError::WrongWireType),
     })
 }
 
@@ -74,7 +75,7 @@ struct Parts<'a> {
 }
 
 impl<'a> Parts<'a> {
-    fn of(bytes: &'a [u8]) -> Result<Self, String> {
+    fn of(bytes: &'a [u8]) -> Result<Self, ProtobufError> {
         let mut parts = Self::default();
         for field in Fields::of(bytes) {
             match field? {

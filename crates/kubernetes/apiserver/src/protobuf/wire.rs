@@ -1,5 +1,7 @@
 //! Protobuf's wire format: numbered fields, each a number or a run of bytes.
 
+use super::error::ProtobufError;
+
 /// The content of one field.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Wire<'a> {
@@ -56,7 +58,7 @@ impl<'a> Fields<'a> {
 }
 
 impl<'a> Iterator for Fields<'a> {
-    type Item = Result<(u32, Wire<'a>), String>;
+    type Item = Result<(u32, Wire<'a>), ProtobufError>;
 
     fn next(&mut self) -> Option<Self::Item> {
         if self.rest.is_empty() {
@@ -66,7 +68,7 @@ impl<'a> Iterator for Fields<'a> {
         if field.is_none() {
             self.rest = &[];
         }
-        Some(field.ok_or_else(|| "unexpected EOF".to_owned()))
+        Some(field.ok_or(ProtobufError::UnexpectedEnd))
     }
 }
 

@@ -1,7 +1,8 @@
 //! From objects to bytes.
 
+use super::envelope::{self, MAGIC};
+use super::scalar;
 use super::wire::{put_bytes, put_number};
-use super::{MAGIC, envelope, scalar};
 use object::{ObjectExt, Value};
 use schema::{Field, Form, Schema, TypeRef, split_api_version};
 

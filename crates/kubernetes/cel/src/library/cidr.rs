@@ -10,22 +10,54 @@ pub struct Cidr {
     pub(crate) bits: u8,
 }
 
+/// A string that is not an acceptable IP address.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum IpError {
+    #[error("IP Address {text:?} parse error during conversion from string: ParseAddr({text:?}): {reason}")]
+    Syntax { text: String, reason: &'static str },
+    #[error("IP address {text:?} with zone value is not allowed")]
+    Zone { text: String },
+    #[error("IPv4-mapped IPv6 address {text:?} is not allowed")]
+    Ipv4Mapped { text: String },
+}
+
+/// A string that is not a CIDR. Upstream repeats the prefix of the message.
+#[derive(Debug, thiserror::Error)]
+#[error(
+    "network address parse error during conversion from string: network address parse error during conversion \
+     from string: netip.ParsePrefix({text:?}): {source}"
+)]
+pub(crate) struct CidrError {
+    text: String,
+    source: PrefixError,
+}
+
+/// The cause of a [`CidrError`].
+#[derive(Debug, thiserror::Error)]
+enum PrefixError {
+    #[error("no '/'")]
+    NoSlash,
+    #[error("ParseAddr({text:?}): {reason}")]
+    Address { text: String, reason: &'static str },
+    #[error("bad bits after slash: {text:?}")]
+    InvalidLength { text: String },
+    #[error("prefix length out of range")]
+    LengthOutOfRange,
+}
+
 /// Reads an address.
-pub(crate) fn parse_ip(text: &str) -> Result<IpAddr, String> {
-    let fails = |why: &str| {
-        format!("IP Address {text:?} parse error during conversion from string: ParseAddr({text:?}): {why}")
-    };
+pub(crate) fn parse_ip(text: &str) -> Result<IpAddr, IpError> {
     if let Some((address, _)) = text.split_once('%')
         && address.parse::<Ipv6Addr>().is_ok()
     {
-        return Err(format!("IP address {text:?} with zone value is not allowed"));
+        return Err(IpError::Zone { text: text.to_owned() });
     }
     match text.parse::<IpAddr>() {
         Ok(IpAddr::V6(address)) if address.to_ipv4_mapped().is_some() => {
-            Err(format!("IPv4-mapped IPv6 address {text:?} is not allowed"))
+            Err(IpError::Ipv4Mapped { text: text.to_owned() })
         }
         Ok(address) => Ok(address),
-        Err(_) => Err(fails(complaint(text))),
+        Err(_) => Err(IpError::Syntax { text: text.to_owned(), reason: complaint(text) }),
     }
 }
 
@@ -54,19 +86,19 @@ fn complaint(text: &str) -> &'static str {
 }
 
 impl Cidr {
-    pub(crate) fn parse(text: &str) -> Result<Self, String> {
-        let head = "network address parse error during conversion from string";
-        let fails = |why: &str| format!("{head}: {head}: netip.ParsePrefix({text:?}): {why}");
-        let (address, bits) = text.rsplit_once('/').ok_or_else(|| fails("no '/'"))?;
-        let address: IpAddr =
-            address.parse().map_err(|_| fails(&format!("ParseAddr({address:?}): {}", complaint(address))))?;
+    pub(crate) fn parse(text: &str) -> Result<Self, CidrError> {
+        let fails = |source| CidrError { text: text.to_owned(), source };
+        let (address, bits) = text.rsplit_once('/').ok_or_else(|| fails(PrefixError::NoSlash))?;
+        let address: IpAddr = address.parse().map_err(|_| {
+            fails(PrefixError::Address { text: address.to_owned(), reason: complaint(address) })
+        })?;
         let plain = !bits.is_empty() && bits.bytes().all(|byte| byte.is_ascii_digit());
         if !plain || (bits.len() > 1 && bits.starts_with('0')) {
-            return Err(fails(&format!("bad bits after slash: {bits:?}")));
+            return Err(fails(PrefixError::InvalidLength { text: bits.to_owned() }));
         }
         let bits_max = if address.is_ipv4() { 32 } else { 128 };
         let bits = bits.parse().ok().filter(|bits| *bits <= bits_max);
-        let bits = bits.ok_or_else(|| fails("prefix length out of range"))?;
+        let bits = bits.ok_or_else(|| fails(PrefixError::LengthOutOfRange))?;
         Ok(Self { address, bits })
     }
 

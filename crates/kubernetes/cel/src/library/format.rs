@@ -73,7 +73,7 @@ impl NamedFormat {
             "dns1123SubdomainPrefix" => names::dns1123_subdomain_errors(&prefix),
             "qualifiedName" => names::qualified_name_errors(text),
             "labelValue" => names::label_value_errors(text),
-            "uri" => Url::parse(text).err().into_iter().collect(),
+            "uri" => Url::parse(text).err().iter().map(ToString::to_string).collect(),
             "uuid" => unless(is_uuid(text), "does not match the UUID format"),
             "byte" => unless(!text.is_empty() && is_base64(text), "invalid base64"),
             "date" => unless(Time::parse(&format!("{text}T00:00:00Z")).is_ok(), "invalid date"),

@@ -2,7 +2,7 @@
 //!
 //! Upstream: `cel/validator.go` and `stringFormatValidator` in `ext/formatting.go` of `cel-go`.
 
-use super::printf::{self, Part};
+use super::printf::{self, FormatError, Part};
 use crate::ast::{Call, Expr, Literal, Node};
 use crate::issue::Issue;
 use crate::pattern::Pattern;
@@ -84,7 +84,7 @@ fn arguments(expr: &Expr, call: &Call, types: &[Type], issues: &mut Vec<Issue>) 
             if let (Some(format), [Expr { node: Node::List(values), .. }]) = (text, rest) {
                 let values: Vec<&Expr> = values.iter().map(|(value, _)| value).collect();
                 if let Err((at, why)) = formatted(format, &values, types) {
-                    report(at.unwrap_or(expr), why, issues);
+                    report(at.unwrap_or(expr), why.to_string(), issues);
                 }
             }
         }
@@ -97,21 +97,19 @@ fn formatted<'a>(
     format: &str,
     values: &[&'a Expr],
     types: &[Type],
-) -> Result<(), (Option<&'a Expr>, String)> {
+) -> Result<(), (Option<&'a Expr>, FormatError)> {
     let mut next = 0;
     for part in printf::parts(format).map_err(|why| (None, why))? {
         let Part::Clause(letter, _) = part else { continue };
-        let value = values.get(next).ok_or_else(|| (None, format!("index {next} out of range")))?;
+        let value = values.get(next).ok_or((None, FormatError::MissingArgument { index: next }))?;
         next += 1;
         if let Some(wrong) = misfit(letter, value, types) {
             let why = printf::complaint(letter, types[wrong.id as usize].runtime_name());
-            return Err((Some(wrong), format!("error during formatting: {why}")));
+            return Err((Some(wrong), why.into()));
         }
     }
     if values.len() > next {
-        let given = values.len();
-        let why = format!("too many arguments supplied to string.format (expected {next}, got {given})");
-        return Err((None, why));
+        return Err((None, FormatError::TooManyArguments { expected: next, given: values.len() }));
     }
     Ok(())
 }

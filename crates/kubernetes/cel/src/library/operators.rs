@@ -154,7 +154,9 @@ fn contains<'a>(range: &Val<'a>, item: &Val<'a>) -> Computed<'a> {
     let Some(size) = range.size().filter(|_| matches!(range, Val::Array(..) | Val::List(..))) else {
         return match range.find(item) {
             // A key is there also where its value cannot be read.
-            Err(Fault::Message(_)) if matches!(range, Val::Dict(..)) => Ok(Val::Bool(true)),
+            Err(Fault::Message(_) | Fault::NoSuchOverload(_)) if matches!(range, Val::Dict(..)) => {
+                Ok(Val::Bool(true))
+            }
             found => Ok(Val::Bool(found?.is_some())),
         };
     };

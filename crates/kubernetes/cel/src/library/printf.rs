@@ -3,7 +3,7 @@
 //! Upstream: `ext/formatting.go` of `cel-go`.
 
 use super::convert::text_of;
-use crate::value::Val;
+use crate::value::{Fault, Val};
 
 const PRECISION: usize = 6;
 
@@ -15,8 +15,42 @@ pub(crate) enum Part<'a> {
     Clause(char, Option<usize>),
 }
 
+/// A format string that is malformed or does not match its arguments.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum FormatError {
+    #[error(
+        "could not parse formatting clause: error while parsing precision: could not find end of precision \
+             specifier"
+    )]
+    UnterminatedPrecision,
+    #[error(
+        "could not parse formatting clause: error while parsing precision: error while converting precision to \
+             integer: strconv.Atoi: parsing {0:?}: invalid syntax"
+    )]
+    InvalidPrecision(String),
+    #[error("could not parse formatting clause: unrecognized formatting clause \"{0}\"")]
+    UnknownClause(char),
+    #[error("unexpected end of string")]
+    UnexpectedEnd,
+    #[error("index {index} out of range")]
+    MissingArgument { index: usize },
+    #[error("too many arguments supplied to string.format (expected {expected}, got {given})")]
+    TooManyArguments { expected: usize, given: usize },
+    #[error("error during formatting: {0}")]
+    Argument(#[from] ArgumentError),
+}
+
+/// An argument that cannot be formatted.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum ArgumentError {
+    #[error("{rule}, was given {found}")]
+    WrongType { rule: &'static str, found: String },
+    #[error(transparent)]
+    Evaluation(#[from] Fault),
+}
+
 /// Takes a format string apart.
-pub(crate) fn parts(format: &str) -> Result<Vec<Part<'_>>, String> {
+pub(crate) fn parts(format: &str) -> Result<Vec<Part<'_>>, FormatError> {
     let mut parts = Vec::new();
     let mut rest = format;
     while let Some(at) = rest.find('%') {
@@ -28,25 +62,17 @@ pub(crate) fn parts(format: &str) -> Result<Vec<Part<'_>>, String> {
             continue;
         }
         let mut precision = None;
-        let fails = |why: &str| format!("could not parse formatting clause: {why}");
         if let Some(after) = rest.strip_prefix('.') {
             let end = after.find(|c: char| !c.is_ascii_digit());
-            let end = end.ok_or_else(|| {
-                fails("error while parsing precision: could not find end of precision specifier")
-            })?;
+            let end = end.ok_or(FormatError::UnterminatedPrecision)?;
             let digits = &after[..end];
             let number = digits.parse().ok().filter(|number| *number <= 1_000);
-            precision = Some(number.ok_or_else(|| {
-                let why = format!("strconv.Atoi: parsing {digits:?}: invalid syntax");
-                fails(&format!(
-                    "error while parsing precision: error while converting precision to integer: {why}"
-                ))
-            })?);
+            precision = Some(number.ok_or_else(|| FormatError::InvalidPrecision(digits.to_owned()))?);
             rest = &after[end..];
         }
-        let Some(letter) = rest.chars().next() else { return Err("unexpected end of string".to_owned()) };
+        let Some(letter) = rest.chars().next() else { return Err(FormatError::UnexpectedEnd) };
         if !"sdfebxXo".contains(letter) {
-            return Err(fails(&format!("unrecognized formatting clause \"{letter}\"")));
+            return Err(FormatError::UnknownClause(letter));
         }
         parts.push(Part::Clause(letter, precision));
         rest = &rest[letter.len_utf8()..];
@@ -56,16 +82,16 @@ pub(crate) fn parts(format: &str) -> Result<Vec<Part<'_>>, String> {
 }
 
 /// Puts values into a format string.
-pub(super) fn format(format: &str, values: &[Val<'_>]) -> Result<String, String> {
+pub(super) fn format(format: &str, values: &[Val<'_>]) -> Result<String, FormatError> {
     let mut written = String::new();
     let mut next = 0;
     for part in parts(format)? {
         match part {
             Part::Text(text) => written.push_str(text),
             Part::Clause(letter, precision) => {
-                let value = values.get(next).ok_or_else(|| format!("index {next} out of range"))?;
+                let value = values.get(next).ok_or(FormatError::MissingArgument { index: next })?;
                 let text = clause(letter, precision, value);
-                written.push_str(&text.map_err(|why| format!("error during formatting: {why}"))?);
+                written.push_str(&text?);
                 next += 1;
             }
         }
@@ -73,7 +99,7 @@ pub(super) fn format(format: &str, values: &[Val<'_>]) -> Result<String, String>
     Ok(written)
 }
 
-fn clause(letter: char, precision: Option<usize>, value: &Val<'_>) -> Result<String, String> {
+fn clause(letter: char, precision: Option<usize>, value: &Val<'_>) -> Result<String, ArgumentError> {
     let digits = precision.unwrap_or(PRECISION);
     let found = value.type_name();
     match (letter, value) {
@@ -109,7 +135,7 @@ fn clause(letter: char, precision: Option<usize>, value: &Val<'_>) -> Result<Str
     }
 }
 
-pub(super) fn complaint(letter: char, found: &str) -> String {
+pub(super) fn complaint(letter: char, found: &str) -> ArgumentError {
     let rule = match letter {
         's' => {
             "string clause can only be used on strings, bools, bytes, ints, doubles, maps, lists, types, durations, \
@@ -122,7 +148,7 @@ pub(super) fn complaint(letter: char, found: &str) -> String {
         'o' => "octal clause can only be used on integers",
         _ => "only integers, byte buffers, and strings can be formatted as hex",
     };
-    format!("{rule}, was given {found}")
+    ArgumentError::WrongType { rule, found: found.to_owned() }
 }
 
 fn signed(number: i64, digits: &str) -> String {
@@ -153,7 +179,7 @@ fn scientific(number: f64) -> String {
     format!("{mantissa}×10{sign}{exponent}")
 }
 
-fn text(value: &Val<'_>) -> Result<String, String> {
+fn text(value: &Val<'_>) -> Result<String, ArgumentError> {
     match value {
         Val::Null => Ok("null".to_owned()),
         Val::Array(..) | Val::List(..) | Val::Dict(..) | Val::Entries(_) => inner(value),
@@ -162,7 +188,7 @@ fn text(value: &Val<'_>) -> Result<String, String> {
 }
 
 /// Writes a value within a list or map.
-fn inner(value: &Val<'_>) -> Result<String, String> {
+fn inner(value: &Val<'_>) -> Result<String, ArgumentError> {
     Ok(match value {
         Val::Str(text) => format!("{:?}", &**text),
         Val::Bytes(_) => format!("b{:?}", text(value)?),
@@ -170,14 +196,14 @@ fn inner(value: &Val<'_>) -> Result<String, String> {
         Val::Timestamp(_) => format!("timestamp({:?})", text(value)?),
         Val::Duration(_) => format!("duration({:?})", text(value)?),
         Val::Array(..) | Val::List(..) => {
-            let items = value.items().unwrap_or(Ok(Vec::new())).map_err(|fault| fault.to_string())?;
-            let items: Result<Vec<String>, String> = items.iter().map(inner).collect();
+            let items = value.items().unwrap_or(Ok(Vec::new()))?;
+            let items: Result<Vec<String>, ArgumentError> = items.iter().map(inner).collect();
             format!("[{}]", items?.join(", "))
         }
         Val::Dict(..) | Val::Entries(_) => {
-            let pairs = value.pairs().unwrap_or(Ok(Vec::new())).map_err(|fault| fault.to_string())?;
+            let pairs = value.pairs().unwrap_or(Ok(Vec::new()))?;
             let pairs = pairs.iter().map(|(key, value)| Ok(format!("{}:{}", inner(key)?, inner(value)?)));
-            let mut pairs = pairs.collect::<Result<Vec<String>, String>>()?;
+            let mut pairs = pairs.collect::<Result<Vec<String>, ArgumentError>>()?;
             pairs.sort();
             format!("{{{}}}", pairs.join(", "))
         }

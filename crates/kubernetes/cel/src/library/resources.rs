@@ -37,7 +37,7 @@ fn quantities(name: &str) -> Option<Native> {
         "compareTo" => |args| Ok(Val::Int(ordinal(compare(args)?))),
         "semver" => |args| {
             let parsed = Semver::parse(text(args, 0)?, loosely(args)?);
-            parsed.map(|version| Val::Semver(Rc::new(version))).map_err(Fault::new)
+            parsed.map(|version| Val::Semver(Rc::new(version))).map_err(Fault::of)
         },
         "isSemver" => |args| Ok(Val::Bool(Semver::parse(text(args, 0)?, loosely(args)?).is_ok())),
         "major" => |args| version_part(&args[0], 0),
@@ -118,12 +118,12 @@ fn addresses(name: &str) -> Option<Native> {
     Some(match name {
         "ip" => |args| match &args[0] {
             Val::Cidr(range) => Ok(Val::Ip(range.address)),
-            _ => cidr::parse_ip(text(args, 0)?).map(Val::Ip).map_err(Fault::new),
+            _ => cidr::parse_ip(text(args, 0)?).map(Val::Ip).map_err(Fault::of),
         },
         "isIP" => |args| Ok(Val::Bool(cidr::parse_ip(text(args, 0)?).is_ok())),
         "ip.isCanonical" => |args| {
             let written = text(args, 0)?;
-            let address = cidr::parse_ip(written).map_err(Fault::new)?;
+            let address = cidr::parse_ip(written).map_err(Fault::of)?;
             Ok(Val::Bool(address.to_string() == written))
         },
         "family" => |args| Ok(Val::Int(if ip(&args[0])?.is_ipv4() { 4 } else { 6 })),
@@ -132,7 +132,7 @@ fn addresses(name: &str) -> Option<Native> {
         "isLinkLocalMulticast" => |args| Ok(Val::Bool(cidr::is_link_local_multicast(ip(&args[0])?))),
         "isLinkLocalUnicast" => |args| Ok(Val::Bool(cidr::is_link_local_unicast(ip(&args[0])?))),
         "isGlobalUnicast" => |args| Ok(Val::Bool(cidr::is_global_unicast(ip(&args[0])?))),
-        "cidr" => |args| Cidr::parse(text(args, 0)?).map(Val::Cidr).map_err(Fault::new),
+        "cidr" => |args| Cidr::parse(text(args, 0)?).map(Val::Cidr).map_err(Fault::of),
         "isCIDR" => |args| Ok(Val::Bool(Cidr::parse(text(args, 0)?).is_ok())),
         "masked" => |args| Ok(Val::Cidr(range(&args[0])?.masked())),
         "prefixLength" => |args| Ok(Val::Int(i64::from(range(&args[0])?.bits))),
@@ -140,14 +140,14 @@ fn addresses(name: &str) -> Option<Native> {
             let address = match &args[1] {
                 Val::Ip(address) => *address,
                 // A text that is no address is told less about than one that is no range.
-                _ => cidr::parse_ip(text(args, 1)?).map_err(|_| Fault::new("no such overload"))?,
+                _ => cidr::parse_ip(text(args, 1)?).map_err(|_| Fault::no_overload())?,
             };
             Ok(Val::Bool(range(&args[0])?.contains(address)))
         },
         "containsCIDR" => |args| {
             let inner = match &args[1] {
                 Val::Cidr(inner) => *inner,
-                _ => Cidr::parse(text(args, 1)?).map_err(Fault::new)?,
+                _ => Cidr::parse(text(args, 1)?).map_err(Fault::of)?,
             };
             let outer = range(&args[0])?;
             Ok(Val::Bool(outer.bits <= inner.bits && outer.contains(inner.masked().address)))

@@ -13,19 +13,46 @@ pub struct Semver {
     before: Vec<String>,
 }
 
+/// A string that is not a semantic version.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum SemverError {
+    #[error("Version string empty")]
+    Empty,
+    #[error("No Major.Minor.Patch elements found")]
+    MissingParts,
+    #[error("Prerelease is empty")]
+    EmptyPrerelease,
+    #[error("Build meta data is empty")]
+    EmptyBuild,
+    #[error("short version cannot contain PreRelease/Build meta data")]
+    ShortWithSuffix,
+    #[error("Invalid character(s) found in prerelease {0:?}")]
+    InvalidPrerelease(String),
+    #[error("Numeric PreRelease version must not contain leading zeroes {0:?}")]
+    PrereleaseLeadingZero(String),
+    #[error("Invalid character(s) found in build meta data {0:?}")]
+    InvalidBuild(String),
+    #[error("Invalid character(s) found in {name} number {text:?}")]
+    InvalidNumber { name: &'static str, text: String },
+    #[error("{title} number must not contain leading zeroes {text:?}")]
+    LeadingZero { title: &'static str, text: String },
+    #[error("strconv.ParseUint: parsing {0:?}: value out of range")]
+    OutOfRange(String),
+}
+
 impl Semver {
     /// Reads a version; `loosely` takes `v1` for `1.0.0`.
-    pub(crate) fn parse(text: &str, loosely: bool) -> Result<Self, String> {
+    pub(crate) fn parse(text: &str, loosely: bool) -> Result<Self, SemverError> {
         if loosely { Self::read(&complete(text)?) } else { Self::read(text) }
     }
 
-    fn read(text: &str) -> Result<Self, String> {
+    fn read(text: &str) -> Result<Self, SemverError> {
         if text.is_empty() {
-            return Err("Version string empty".to_owned());
+            return Err(SemverError::Empty);
         }
         let parts: Vec<&str> = text.splitn(3, '.').collect();
         let [major, minor, rest] = parts.as_slice() else {
-            return Err("No Major.Minor.Patch elements found".to_owned());
+            return Err(SemverError::MissingParts);
         };
         let (rest, build) = rest.split_once('+').map_or((*rest, None), |(rest, build)| (rest, Some(build)));
         let (patch, before) =
@@ -39,21 +66,21 @@ impl Semver {
             before.map(|before| before.split('.').map(str::to_owned).collect()).unwrap_or_default();
         for part in &before {
             if part.is_empty() {
-                return Err("Prerelease is empty".to_owned());
+                return Err(SemverError::EmptyPrerelease);
             }
             if !is_word(part) {
-                return Err(format!("Invalid character(s) found in prerelease {part:?}"));
+                return Err(SemverError::InvalidPrerelease(part.clone()));
             }
             if is_number(part) && part.len() > 1 && part.starts_with('0') {
-                return Err(format!("Numeric PreRelease version must not contain leading zeroes {part:?}"));
+                return Err(SemverError::PrereleaseLeadingZero(part.clone()));
             }
         }
         for part in build.into_iter().flat_map(|build| build.split('.')) {
             if part.is_empty() {
-                return Err("Build meta data is empty".to_owned());
+                return Err(SemverError::EmptyBuild);
             }
             if !is_word(part) {
-                return Err(format!("Invalid character(s) found in build meta data {part:?}"));
+                return Err(SemverError::InvalidBuild(part.to_owned()));
             }
         }
         Ok(Self { numbers, before })
@@ -99,18 +126,18 @@ fn is_word(text: &str) -> bool {
     text.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-')
 }
 
-fn number(text: &str, name: &str, title: &str) -> Result<u64, String> {
+fn number(text: &str, name: &'static str, title: &'static str) -> Result<u64, SemverError> {
     if !is_number(text) {
-        return Err(format!("Invalid character(s) found in {name} number {text:?}"));
+        return Err(SemverError::InvalidNumber { name, text: text.to_owned() });
     }
     if text.len() > 1 && text.starts_with('0') {
-        return Err(format!("{title} number must not contain leading zeroes {text:?}"));
+        return Err(SemverError::LeadingZero { title, text: text.to_owned() });
     }
-    text.parse().map_err(|_| format!("strconv.ParseUint: parsing {text:?}: value out of range"))
+    text.parse().map_err(|_| SemverError::OutOfRange(text.to_owned()))
 }
 
 /// Drops a leading `v` and zeroes, and adds the numbers that are missing.
-fn complete(text: &str) -> Result<String, String> {
+fn complete(text: &str) -> Result<String, SemverError> {
     let text = text.strip_prefix('v').unwrap_or(text);
     let mut parts: Vec<String> = text
         .splitn(3, '.')
@@ -127,7 +154,7 @@ fn complete(text: &str) -> Result<String, String> {
         })
         .collect();
     if parts.len() < 3 && parts.last().is_some_and(|last| last.contains(['+', '-'])) {
-        return Err("short version cannot contain PreRelease/Build meta data".to_owned());
+        return Err(SemverError::ShortWithSuffix);
     }
     parts.resize(3, "0".to_owned());
     Ok(parts.join("."))

@@ -22,7 +22,7 @@ pub(super) fn find(name: &str) -> Option<Native> {
         "endsWith" => |args| Ok(Val::Bool(text(args, 0)?.ends_with(text(args, 1)?))),
         "format" => |args| {
             let items = args[1].items().ok_or_else(Fault::no_overload)??;
-            printf::format(text(args, 0)?, &items).map(Val::text).map_err(Fault::new)
+            printf::format(text(args, 0)?, &items).map(Val::text).map_err(Fault::of)
         },
         "join" => |args| {
             let items = args[0].items().ok_or_else(Fault::no_overload)??;

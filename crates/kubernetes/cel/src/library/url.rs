@@ -14,13 +14,42 @@ pub struct Url {
     query: String,
 }
 
+/// A string that is not a URL, worded as by Go's `net/url`.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("parse {text:?}: {source}")]
+pub struct UrlError {
+    text: String,
+    source: UrlSyntaxError,
+}
+
+/// The cause of a [`UrlError`].
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+enum UrlSyntaxError {
+    #[error("net/url: invalid control character in URL")]
+    ControlCharacter,
+    #[error("empty url")]
+    Empty,
+    #[error("invalid URI for request")]
+    Relative,
+    #[error("missing protocol scheme")]
+    MissingScheme,
+    #[error("missing ']' in host")]
+    MissingBracket,
+    #[error("invalid port {0:?} after host")]
+    InvalidPort(String),
+    #[error("invalid character {0:?} in host name")]
+    InvalidHostCharacter(String),
+    #[error("invalid URL escape {0:?}")]
+    InvalidEscape(String),
+}
+
 impl Url {
     /// Reads a URL.
     ///
     /// # Errors
     /// When it is none, in Go's words.
-    pub fn parse(text: &str) -> Result<Self, String> {
-        read(text).map_err(|why| format!("parse {text:?}: {why}"))
+    pub fn parse(text: &str) -> Result<Self, UrlError> {
+        read(text).map_err(|source| UrlError { text: text.to_owned(), source })
     }
 
     /// Gives the URL as it was written.
@@ -54,18 +83,18 @@ impl Url {
     }
 }
 
-fn read(text: &str) -> Result<Url, String> {
+fn read(text: &str) -> Result<Url, UrlSyntaxError> {
     if text.bytes().any(|byte| byte < b' ' || byte == 0x7f) {
-        return Err("net/url: invalid control character in URL".to_owned());
+        return Err(UrlSyntaxError::ControlCharacter);
     }
     if text.is_empty() {
-        return Err("empty url".to_owned());
+        return Err(UrlSyntaxError::Empty);
     }
     let (scheme, rest) = split_scheme(text)?;
     let (rest, query) = rest.split_once('?').unwrap_or((rest, ""));
     if !rest.starts_with('/') {
         if scheme.is_empty() {
-            return Err("invalid URI for request".to_owned());
+            return Err(UrlSyntaxError::Relative);
         }
         // Such as `mailto:somebody`: there is neither host nor path.
         let (host, path) = (String::new(), String::new());
@@ -84,12 +113,12 @@ fn read(text: &str) -> Result<Url, String> {
     Ok(Url { text: text.to_owned(), scheme, host, path, query: query.to_owned() })
 }
 
-fn split_scheme(text: &str) -> Result<(String, &str), String> {
+fn split_scheme(text: &str) -> Result<(String, &str), UrlSyntaxError> {
     for (at, byte) in text.bytes().enumerate() {
         match byte {
             b'a'..=b'z' | b'A'..=b'Z' => {}
             b'0'..=b'9' | b'+' | b'-' | b'.' if at > 0 => {}
-            b':' if at == 0 => return Err("missing protocol scheme".to_owned()),
+            b':' if at == 0 => return Err(UrlSyntaxError::MissingScheme),
             b':' => return Ok((text[..at].to_lowercase(), &text[at + 1..])),
             _ => break,
         }
@@ -97,22 +126,22 @@ fn split_scheme(text: &str) -> Result<(String, &str), String> {
     Ok((String::new(), text))
 }
 
-fn host_of(authority: &str) -> Result<String, String> {
+fn host_of(authority: &str) -> Result<String, UrlSyntaxError> {
     let host = authority.rsplit_once('@').map_or(authority, |(_, host)| host);
     let after = match host.strip_prefix('[') {
         Some(inside) => match inside.find(']') {
             Some(end) => &inside[end + 1..],
-            None => return Err("missing ']' in host".to_owned()),
+            None => return Err(UrlSyntaxError::MissingBracket),
         },
         None => host.find(':').map_or("", |at| &host[at..]),
     };
     let port_is_good = after.is_empty()
         || after.strip_prefix(':').is_some_and(|port| port.bytes().all(|byte| byte.is_ascii_digit()));
     if !port_is_good {
-        return Err(format!("invalid port {after:?} after host"));
+        return Err(UrlSyntaxError::InvalidPort(after.to_owned()));
     }
     if let Some(wrong) = host.chars().find(|c| " \"<>^`{}|\\".contains(*c)) {
-        return Err(format!("invalid character {:?} in host name", wrong.to_string()));
+        return Err(UrlSyntaxError::InvalidHostCharacter(wrong.to_string()));
     }
     unescape(host, false).ok_or_else(|| bad_escape(host))
 }
@@ -128,14 +157,13 @@ fn escape(path: &str) -> String {
         .collect()
 }
 
-fn bad_escape(text: &str) -> String {
+fn bad_escape(text: &str) -> UrlSyntaxError {
     let is_bad = |at: &usize| {
         let digits = text.as_bytes().get(at + 1..at + 3);
         !digits.is_some_and(|digits| digits.iter().all(u8::is_ascii_hexdigit))
     };
     let at = text.match_indices('%').map(|(at, _)| at).find(is_bad).unwrap_or(0);
-    let shown: String = text[at..].chars().take(3).collect();
-    format!("invalid URL escape {shown:?}")
+    UrlSyntaxError::InvalidEscape(text[at..].chars().take(3).collect())
 }
 
 fn unescape(text: &str, plus: bool) -> Option<String> {
@@ -166,7 +194,7 @@ mod tests {
         assert_eq!((&*url.host, url.hostname(), url.port(), &*url.path), ("[::1]:80", "::1", "80", "/a%20b"));
         assert_eq!(url.queries()["x"], ["1", "2"]);
         assert_eq!(Url::parse("/a").expect("a path").path, "/a");
-        let why = |text: &str| Url::parse(text).expect_err("no URL");
+        let why = |text: &str| Url::parse(text).expect_err("no URL").to_string();
         assert_eq!(why("x"), "parse \"x\": invalid URI for request");
         assert_eq!(why("https://a:b/"), "parse \"https://a:b/\": invalid port \":b\" after host");
         assert_eq!(why("/%zz"), "parse \"/%zz\": invalid URL escape \"%zz\"");

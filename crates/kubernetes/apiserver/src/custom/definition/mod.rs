@@ -17,14 +17,14 @@ pub(crate) use approval::{Approval, approval};
 use super::formats;
 use crate::edit::default_to;
 use crate::field::{FieldError, FieldPath};
-use crate::kinds::{DecodeError, Strategy};
-use object::{ObjectExt, Time, Value, value};
+use crate::kinds::Strategy;
+use object::{ObjectExt, QuantityError, Time, Value, value};
 
 /// The rules of CustomResourceDefinition.
 pub(crate) struct Definition;
 
 impl Strategy for Definition {
-    fn default(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn default(&self, object: &mut Value) -> Result<(), QuantityError> {
         let kind = object["spec"]["names"]["kind"].str().to_owned();
         let names = &object["spec"]["names"];
         let (singular, list_kind) = (names["singular"].is_empty(), names["listKind"].is_empty());
@@ -41,7 +41,7 @@ impl Strategy for Definition {
         Ok(())
     }
 
-    fn shape_status(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn shape_status(&self, object: &mut Value) -> Result<(), QuantityError> {
         if object["status"]["storedVersions"].is_empty()
             && object["status"].as_map().is_some()
             && let Some(version) = storage_version(object)

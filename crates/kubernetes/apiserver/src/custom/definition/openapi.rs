@@ -338,7 +338,11 @@ impl Checker {
                 self.about_rules.extend(self.budget.add(cost, &rule_path, "estimated rule cost"));
             }
             Err(why) => {
-                self.about_rules.push(FieldError::invalid_shown(&rule_path, &shown::rule(raw), why));
+                self.about_rules.push(FieldError::invalid_shown(
+                    &rule_path,
+                    &shown::rule(raw),
+                    &why.to_string(),
+                ));
             }
         }
         let message_path = path.child("messageExpression");
@@ -349,7 +353,11 @@ impl Checker {
                 self.about_rules.extend(self.budget.add(cost, &message_path, name));
             }
             Some(Err(why)) => {
-                self.about_rules.push(FieldError::invalid_shown(&message_path, &shown::rule(raw), why));
+                self.about_rules.push(FieldError::invalid_shown(
+                    &message_path,
+                    &shown::rule(raw),
+                    &why.to_string(),
+                ));
             }
             None => {}
         }

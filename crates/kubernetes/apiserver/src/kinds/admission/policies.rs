@@ -3,9 +3,9 @@
 use super::matching;
 use crate::edit::{default_to, inside, keep};
 use crate::kinds::at::{At, Errors};
-use crate::kinds::{DecodeError, Strategy, differs_beside_metadata, rules};
+use crate::kinds::{Strategy, differs_beside_metadata, rules};
 use cel::Type;
-use object::{GroupVersion, ObjectExt, Time, Value, names, value};
+use object::{GroupVersion, ObjectExt, QuantityError, Time, Value, names, value};
 
 const SPEC: At<'static> = At::root("spec");
 const ANNOTATIONS_MAX: usize = 20;
@@ -37,13 +37,13 @@ const RESERVED: [&str; 21] = [
 pub(in crate::kinds) struct ValidatingPolicy;
 
 impl Strategy for ValidatingPolicy {
-    fn default(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn default(&self, object: &mut Value) -> Result<(), QuantityError> {
         default_to(object, &["spec", "failurePolicy"], "Fail");
         inside(object, &["spec", "matchConstraints"], matching::default);
         Ok(())
     }
 
-    fn shape_status(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn shape_status(&self, object: &mut Value) -> Result<(), QuantityError> {
         default_to(object, &["status"], value!({}));
         Ok(())
     }
@@ -182,7 +182,7 @@ fn validate_check(check: &Value, check_at: &At<'_>, errors: &mut Errors) {
 pub(in crate::kinds) struct MutatingPolicy;
 
 impl Strategy for MutatingPolicy {
-    fn default(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn default(&self, object: &mut Value) -> Result<(), QuantityError> {
         default_to(object, &["spec", "failurePolicy"], "Fail");
         inside(object, &["spec", "matchConstraints"], matching::default);
         Ok(())
@@ -244,7 +244,7 @@ pub(in crate::kinds) struct Binding {
 }
 
 impl Strategy for Binding {
-    fn default(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn default(&self, object: &mut Value) -> Result<(), QuantityError> {
         inside(object, &["spec", "matchResources"], matching::default);
         Ok(())
     }

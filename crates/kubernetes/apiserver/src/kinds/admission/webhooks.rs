@@ -3,8 +3,8 @@
 use super::matching;
 use crate::edit::{default_to, each, inside};
 use crate::kinds::at::{At, Errors};
-use crate::kinds::{DecodeError, Strategy, differs_beside_metadata, rules};
-use object::{Value, names};
+use crate::kinds::{Strategy, differs_beside_metadata, rules};
+use object::{QuantityError, Value, names};
 
 /// The longest time that a webhook may take, in seconds.
 const TIMEOUT_S_MAX: i64 = 30;
@@ -16,7 +16,7 @@ pub(in crate::kinds) struct Webhooks {
 }
 
 impl Strategy for Webhooks {
-    fn default(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn default(&self, object: &mut Value) -> Result<(), QuantityError> {
         each(object, &["webhooks"], |hook| {
             default_to(hook, &["failurePolicy"], "Fail");
             default_to(hook, &["timeoutSeconds"], 10);

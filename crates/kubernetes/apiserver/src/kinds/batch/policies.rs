@@ -143,8 +143,24 @@ fn success_rule(rule: &Value, completions: i64, at: &At<'_>, errors: &mut Errors
     }
 }
 
+/// A malformed list of Job completion indexes.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum IndexesError {
+    #[error(
+        "the fragment {interval:?} violates the requirement that an index interval can have at most two parts \
+             separated by '-'"
+    )]
+    TooManyParts { interval: String },
+    #[error("cannot convert string to integer for index: {index:?}")]
+    NotAnInteger { index: String },
+    #[error("too large index: {index:?}")]
+    TooLarge { index: String },
+    #[error("non-increasing order, previous: {previous}, current: {current}")]
+    NotIncreasing { previous: i64, current: i64 },
+}
+
 /// Counts the indexes of a text such as `1,3-5`.
-pub fn count_indexes(text: &str, completions: i64) -> Result<i64, String> {
+pub fn count_indexes(text: &str, completions: i64) -> Result<i64, IndexesError> {
     let (mut last, mut total) = (-1, 0);
     if text.is_empty() {
         return Ok(0);
@@ -152,25 +168,22 @@ pub fn count_indexes(text: &str, completions: i64) -> Result<i64, String> {
     for interval in text.split(',') {
         let limits: Vec<&str> = interval.split('-').collect();
         if limits.len() > 2 {
-            return Err(format!(
-                "the fragment {interval:?} violates the requirement that an index interval can have at most two parts \
-                 separated by '-'"
-            ));
+            return Err(IndexesError::TooManyParts { interval: interval.to_owned() });
         }
         let mut ends = [0; 2];
         for (end, limit) in ends.iter_mut().zip(limits.iter().chain(limits.last())) {
-            let fault = |_| format!("cannot convert string to integer for index: {limit:?}");
+            let fault = |_| IndexesError::NotAnInteger { index: (*limit).to_owned() };
             *end = limit.parse::<i64>().map_err(fault)?;
             if *end >= completions {
-                return Err(format!("too large index: {limit:?}"));
+                return Err(IndexesError::TooLarge { index: (*limit).to_owned() });
             }
         }
         let [first, end] = ends;
         if limits.len() == 2 && first >= end {
-            return Err(format!("non-increasing order, previous: {first}, current: {end}"));
+            return Err(IndexesError::NotIncreasing { previous: first, current: end });
         }
         if last >= first {
-            return Err(format!("non-increasing order, previous: {last}, current: {first}"));
+            return Err(IndexesError::NotIncreasing { previous: last, current: first });
         }
         total += end - first + 1;
         last = end;
@@ -185,8 +198,9 @@ mod tests {
     #[test]
     fn indexes_are_counted() {
         assert_eq!(count_indexes("0,2-4", 5), Ok(4));
-        assert_eq!(count_indexes("5", 5), Err("too large index: \"5\"".to_owned()));
-        assert_eq!(count_indexes("3-1", 5), Err("non-increasing order, previous: 3, current: 1".to_owned()));
-        assert!(count_indexes("x", 5).is_err_and(|fault| fault.starts_with("cannot convert")));
+        let error = |text| count_indexes(text, 5).expect_err("invalid indexes").to_string();
+        assert_eq!(error("5"), "too large index: \"5\"");
+        assert_eq!(error("3-1"), "non-increasing order, previous: 3, current: 1");
+        assert!(error("x").starts_with("cannot convert"));
     }
 }

@@ -5,8 +5,8 @@ use crate::edit::{canonical_quantities, default_to, each, inside, omit_zeros};
 use crate::field::FieldError;
 use crate::kinds::amounts::{self, Names};
 use crate::kinds::at::{At, Errors};
-use crate::kinds::{DecodeError, rules};
-use object::{Value, value};
+use crate::kinds::rules;
+use object::{QuantityError, Value, value};
 
 /// The most rules by which a container is restarted.
 const RESTART_RULES_MAX: usize = 20;
@@ -14,7 +14,7 @@ const RESTART_RULES_MAX: usize = 20;
 const EXIT_CODES_MAX: usize = 255;
 
 /// Sets the defaults of one container.
-pub fn default(container: &mut Value) -> Result<(), DecodeError> {
+pub fn default(container: &mut Value) -> Result<(), QuantityError> {
     each(container, &["ports"], |port| default_to(port, &["protocol"], "TCP"));
     if container["imagePullPolicy"].is_empty() {
         container.set(&["imagePullPolicy"], pull_policy(container["image"].str()));

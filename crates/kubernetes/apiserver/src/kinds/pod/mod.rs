@@ -14,15 +14,15 @@ pub(crate) mod update;
 pub(super) mod volume;
 pub(super) mod warnings;
 
+use super::Strategy;
 use super::at::{At, Errors};
-use super::{DecodeError, Strategy};
 use crate::edit::{default_to, each, keep, omit_zeros};
-use object::{Time, Value, value};
+use object::{QuantityError, Time, Value, value};
 
 pub(super) struct Pod;
 
 impl Strategy for Pod {
-    fn default(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn default(&self, object: &mut Value) -> Result<(), QuantityError> {
         // Whatever is less than nothing is read as 1 (`Convert_v1_Pod_To_core_Pod`).
         if object["spec"]["terminationGracePeriodSeconds"].int() < 0 {
             object.set(&["spec", "terminationGracePeriodSeconds"], 1);
@@ -36,7 +36,7 @@ impl Strategy for Pod {
         Ok(())
     }
 
-    fn shape_status(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn shape_status(&self, object: &mut Value) -> Result<(), QuantityError> {
         default_to(object, &["status"], value!({}));
         let lacks_time = |condition: &Value| {
             condition.get("lastProbeTime").is_none() || condition.get("lastTransitionTime").is_none()

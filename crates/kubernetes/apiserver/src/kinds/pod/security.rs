@@ -1,6 +1,6 @@
 //! Whom a pod's processes run as, and what they may do.
 
-use crate::field::FieldError;
+use crate::field::{Exemption, FieldError};
 use crate::kinds::at::{At, Errors};
 use crate::kinds::{internal, rules};
 use object::{Value, names};
@@ -9,9 +9,6 @@ use object::{Value, names};
 const SYSCTL_LENGTH_MAX: usize = 253;
 /// The longest path of a profile on the node.
 const PROFILE_LENGTH_MAX: usize = 4_095;
-
-/// What is said of privileged containers, unless the server's options allow them.
-pub(crate) const PRIVILEGED: &str = "disallowed by cluster policy";
 
 /// Gives the lists of a pod's containers in the order in which upstream visits them.
 pub const VISITED: [&str; 3] = ["initContainers", "containers", "ephemeralContainers"];
@@ -53,7 +50,8 @@ pub fn container(container: &Value, pod: &Value, at: &At<'_>, errors: &mut Error
         return;
     }
     if context["privileged"].bool() {
-        at.field("privileged").forbidden(errors, PRIVILEGED);
+        let error = FieldError::forbidden(&at.field("privileged"), "disallowed by cluster policy");
+        errors.push(error.with_exemption(Exemption::PrivilegedContainer));
     }
     id(&context["runAsUser"], &at.field("runAsUser"), errors);
     id(&context["runAsGroup"], &at.field("runAsGroup"), errors);

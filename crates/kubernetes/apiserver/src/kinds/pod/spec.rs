@@ -6,8 +6,8 @@ use crate::edit::{canonical_quantities, default_to, each, omit_zeros, try_each};
 use crate::field::FieldError;
 use crate::kinds::amounts::{self, Names};
 use crate::kinds::at::{At, Errors};
-use crate::kinds::{DecodeError, addresses, rules};
-use object::{Value, names, value};
+use crate::kinds::{addresses, rules};
+use object::{QuantityError, Value, names, value};
 
 const HOST_NAME_LENGTH_MAX: usize = 64;
 const NAMESERVERS_MAX: usize = 3;
@@ -15,7 +15,7 @@ const SEARCHES_MAX: usize = 32;
 const SEARCH_LETTERS_MAX: usize = 2_048;
 
 /// Sets the defaults of a spec.
-pub fn default(spec: &mut Value) -> Result<(), DecodeError> {
+pub fn default(spec: &mut Value) -> Result<(), QuantityError> {
     for list in security::VISITED {
         try_each(spec, &[list], container::default)?;
     }

@@ -6,8 +6,8 @@ mod projected;
 use super::container;
 use crate::edit::{canonical_quantity, default_to, each, inside};
 use crate::kinds::at::{At, Errors};
-use crate::kinds::{DecodeError, rules, storage};
-use object::{Quantity, Value, names, value};
+use crate::kinds::{rules, storage};
+use object::{Quantity, QuantityError, Value, names, value};
 
 /// The mode of files made of texts: 0644.
 const FILE_MODE: i64 = 0o644;
@@ -15,7 +15,7 @@ const FILE_MODE: i64 = 0o644;
 const FILE_MODE_MAX: i64 = 0o777;
 
 /// Sets the defaults of one volume.
-pub fn default(volume: &mut Value) -> Result<(), DecodeError> {
+pub fn default(volume: &mut Value) -> Result<(), QuantityError> {
     if volume.entries().all(|(key, _)| key.as_str() == "name") {
         volume.set(&["emptyDir"], value!({}));
     }
@@ -34,7 +34,7 @@ pub fn default(volume: &mut Value) -> Result<(), DecodeError> {
             image.set(&["pullPolicy"], policy);
         }
     });
-    let mut outcome = canonical_quantity(volume, &["emptyDir", "sizeLimit"]).map_err(DecodeError::from);
+    let mut outcome = canonical_quantity(volume, &["emptyDir", "sizeLimit"]).map_err(QuantityError::from);
     inside(volume, &["ephemeral", "volumeClaimTemplate"], |claim| {
         outcome = std::mem::replace(&mut outcome, Ok(())).and_then(|()| storage::default_claim_spec(claim));
         default_to(claim, &["metadata"], value!({}));

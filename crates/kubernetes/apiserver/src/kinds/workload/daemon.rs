@@ -5,8 +5,8 @@ use crate::edit::{default_to, omit_zeros};
 use crate::field::FieldError;
 use crate::kinds::at::{At, Errors};
 use crate::kinds::pod::{spec, warnings};
-use crate::kinds::{DecodeError, Strategy, internal, rules, template};
-use object::{ObjectExt, Selector, Time, Value};
+use crate::kinds::{Strategy, internal, rules, template};
+use object::{ObjectExt, QuantityError, Selector, Time, Value};
 
 pub(in crate::kinds) struct DaemonSet;
 
@@ -14,7 +14,7 @@ pub(in crate::kinds) struct DaemonSet;
 const TEMPLATE_GENERATION: &str = "deprecated.daemonset.template.generation";
 
 impl Strategy for DaemonSet {
-    fn default(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn default(&self, object: &mut Value) -> Result<(), QuantityError> {
         let spec = object.slot(&["spec"]);
         if spec["updateStrategy"]["type"].is_empty() {
             spec.set(&["updateStrategy", "type"], "RollingUpdate");
@@ -28,7 +28,7 @@ impl Strategy for DaemonSet {
         template::default(spec.slot(&["template"]))
     }
 
-    fn shape_status(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn shape_status(&self, object: &mut Value) -> Result<(), QuantityError> {
         let always =
             ["currentNumberScheduled", "numberMisscheduled", "desiredNumberScheduled", "numberReady"];
         let omitted =

@@ -5,8 +5,8 @@ use crate::edit::{default_to, keep, omit_zeros, try_each};
 use crate::field::FieldError;
 use crate::kinds::at::{At, Errors};
 use crate::kinds::pod::{annotations, spec, warnings};
-use crate::kinds::{DecodeError, Strategy, internal, rules, storage, template};
-use object::{Time, Value, value};
+use crate::kinds::{Strategy, internal, rules, storage, template};
+use object::{QuantityError, Time, Value, value};
 
 pub(in crate::kinds) struct StatefulSet;
 
@@ -21,7 +21,7 @@ const CHANGEABLE: [&str; 7] = [
 ];
 
 impl Strategy for StatefulSet {
-    fn default(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn default(&self, object: &mut Value) -> Result<(), QuantityError> {
         default_to(object, &["spec", "serviceName"], "");
         let spec = object.slot(&["spec"]);
         if spec["podManagementPolicy"].is_empty() {
@@ -55,7 +55,7 @@ impl Strategy for StatefulSet {
         template::default(spec.slot(&["template"]))
     }
 
-    fn shape_status(&self, object: &mut Value) -> Result<(), DecodeError> {
+    fn shape_status(&self, object: &mut Value) -> Result<(), QuantityError> {
         let omitted = [
             "observedGeneration",
             "readyReplicas",
