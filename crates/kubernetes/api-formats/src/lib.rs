@@ -27,18 +27,18 @@ mod age;
 mod digest;
 mod discovery;
 mod health;
-mod library;
 mod node;
+mod non_resource;
 mod openapi;
+mod openapi_cache;
 mod presenter;
-mod questions;
 mod served;
 pub mod table;
 
 pub use age::human_duration;
-pub use library::prepare;
+pub use non_resource::{Answer, Document, Question, answer};
 pub use object::JsonPath; // TRANSITION
 pub use openapi::RETURN_DELETED;
+pub use openapi_cache::prepare;
 pub use presenter::{Form, MetaVersion, NotAcceptable, Presenter};
-pub use questions::{Answer, Document, Question, answer};
 pub use served::{CustomVersion, Served};

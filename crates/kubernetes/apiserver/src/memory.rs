@@ -3,7 +3,8 @@
 //! For tests, examples and whatever needs the API's semantics without a cluster around it.
 
 use crate::driver::{CommitError, Driver, ReadAt, ReadError};
-use crate::http::{HttpRequest, HttpResponse};
+use crate::http::HttpResponse;
+use crate::http_request::HttpRequest;
 use crate::response::Response;
 use crate::server::Server;
 use api::Request;

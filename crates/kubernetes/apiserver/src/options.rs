@@ -2,7 +2,7 @@
 //!
 //! Upstream: `metav1.{Get,List,Create,Update,Patch,Delete}Options` and `k8s.io/apimachinery/pkg/apis/meta/*/validation`.
 
-use crate::field::{FieldError, FieldPath};
+use crate::field_error::{FieldError, FieldPath};
 use crate::status::Refusal;
 use api::{Options, PatchType, Request, Verb};
 use object::{Value, value};

@@ -8,8 +8,7 @@ mod evaluate;
 pub(crate) use evaluate::pod_amounts;
 pub use evaluate::{Usage, amounts, counts, in_scope, is_alive, is_terminating, usage_of};
 
-use crate::admission::Ask;
-use crate::call::{Call, commit_refusal};
+use crate::call::{Ask, Call, commit_refusal};
 use crate::driver::{CommitError, Driver, ReadAt};
 use crate::status::Refusal;
 use object::{GroupResource, ObjectExt, Quantity, Value};

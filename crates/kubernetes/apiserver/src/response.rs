@@ -1,6 +1,7 @@
 //! What the server answers.
 
-use crate::containers::ContainerCall;
+use crate::container_stream::ContainerCall;
+use crate::status::Refusal;
 use crate::watch::WatchStart;
 use api::ApiError;
 use object::{Text, Value, value};
@@ -139,5 +140,16 @@ impl Response {
     pub fn reason(&self) -> &str {
         let body = self.value();
         if body["kind"] == "Status" { body["reason"].str() } else { "" }
+    }
+}
+
+impl From<Refusal> for Response {
+    fn from(refusal: Refusal) -> Self {
+        Self {
+            code: refusal.code(),
+            body: Body::Object(refusal.to_status()),
+            warnings: Vec::new(),
+            retry_after_s: refusal.retry_after_s(),
+        }
     }
 }

@@ -7,11 +7,12 @@
 use crate::decode::conform::Conform;
 use crate::decode::document::Node;
 use crate::decode::error::{DecodeError, StrictError};
-use crate::decode::{explain, former};
+use crate::decode::{diagnose, former_groups};
 use crate::edit::default_to;
 use crate::kinds;
+use crate::registry;
+use crate::resource_traits::Traits;
 use crate::server::Server;
-use crate::traits::Traits;
 use object::{ObjectExt, Selector, SelectorError, Text, Time, Value, fnv, value};
 use schema::{KubernetesVersion, Resource, TypeRef, split_api_version};
 
@@ -70,7 +71,7 @@ impl Server {
             None => object,
         };
         let mut object = kinds::to_stored(object, &api_version);
-        let strategy = kinds::strategy(&resource.group_resource());
+        let strategy = registry::strategy(&resource.group_resource());
         strategy.default(&mut object).map_err(unreadable)?;
         strategy.shape_status(&mut object).map_err(unreadable)?;
         complete_metadata(&mut object, resource, self.version(), now);
@@ -87,7 +88,8 @@ impl Server {
     pub fn unknown_fields(&self, object: &Value) -> Vec<String> {
         let (group, version) = split_api_version(object.api_version());
         let ty = self.schema().type_for_kind(group, version, object.kind());
-        let complaints = ty.and_then(|ty| explain::explain(&Node::from(object), ty).ok()).unwrap_or_default();
+        let complaints =
+            ty.and_then(|ty| diagnose::explain(&Node::from(object), ty).ok()).unwrap_or_default();
         let fields = complaints.iter().filter_map(|complaint| match complaint {
             StrictError::UnknownField { path } => Some(patch::go::quoted(path)),
             _ => None,
@@ -110,7 +112,7 @@ impl Server {
             ("autoscaling", "v2beta1" | "v2beta2", "HorizontalPodAutoscaler") => Some("autoscaling"),
             // Too much of them is different.
             (_, _, "CustomResourceDefinition" | "Event") | ("resource.k8s.io", _, _) => None,
-            (group, version, kind) => former::group(group, version, kind)
+            (group, version, kind) => former_groups::group(group, version, kind)
                 .or_else(|| schema::lifecycle(group, version, kind).map(|_| group)),
         };
         let resource = successor.and_then(|group| {
@@ -133,7 +135,7 @@ fn without_places(path: &str) -> String {
 /// Brings an object into the form in which Go holds it, or writes it.
 fn in_form(object: &Value, ty: TypeRef<'_>, mut conform: Conform) -> Result<Value, NotRestored> {
     conform.object(object, ty, &Value::Null).map_err(|_| {
-        explain::explain(&Node::from(object), ty)
+        diagnose::explain(&Node::from(object), ty)
             .err()
             .map_or(NotRestored::WrongType, NotRestored::Undecodable)
     })
@@ -168,7 +170,7 @@ fn complete_metadata(object: &mut Value, resource: &Resource, version: Kubernete
 
 /// Gives what makes pods a selector that selects them.
 fn complete_workload(object: &mut Value, resource: &Resource, now: Time) -> Result<(), NotRestored> {
-    let strategy = kinds::strategy(&resource.group_resource());
+    let strategy = registry::strategy(&resource.group_resource());
     match &*resource.group {
         "apps" if !object["spec"]["template"].is_null() => {
             let labels = object["spec"]["template"]["metadata"]["labels"].clone();

@@ -3,8 +3,7 @@
 //! Upstream: `k8s.io/apimachinery/pkg/api/errors`. `details.kind` holds the resource of what was not found, was there
 //! already, conflicts or is forbidden, but the kind of what is invalid: so does the real server.
 
-use crate::field::{FieldError, aggregate};
-use crate::response::{Body, Response};
+use crate::field_error::{FieldError, aggregate};
 use object::{GroupKind, GroupResource, Value, value};
 
 /// The message of a write whose `resourceVersion` is no longer current.
@@ -213,6 +212,11 @@ impl Refusal {
         self.code
     }
 
+    /// Returns the value of the `Retry-After` header, in seconds.
+    pub(crate) fn retry_after_s(&self) -> Option<u32> {
+        self.retry_after_s
+    }
+
     /// Gives the machine-readable reason.
     pub fn reason(&self) -> &str {
         self.reason
@@ -243,21 +247,10 @@ impl Refusal {
     }
 }
 
-impl From<Refusal> for Response {
-    fn from(refusal: Refusal) -> Self {
-        Self {
-            code: refusal.code,
-            body: Body::Object(refusal.to_status()),
-            warnings: Vec::new(),
-            retry_after_s: refusal.retry_after_s,
-        }
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::field::FieldPath;
+    use crate::field_error::FieldPath;
 
     fn check(refusal: Refusal, expected: Value) {
         assert_eq!(refusal.to_status(), expected);

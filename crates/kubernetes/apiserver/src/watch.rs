@@ -2,7 +2,7 @@
 
 use crate::custom::CustomResource;
 use crate::driver::{Driver, ReadAt};
-use crate::fields;
+use crate::field_selectors;
 use crate::status::Refusal;
 use object::{FieldSelector, GroupResource, ObjectExt, Selector, Text, Value, value};
 use std::sync::Arc;
@@ -152,7 +152,7 @@ impl WatchFilter {
     pub fn matches(&self, object: &Value) -> bool {
         (self.namespace.is_empty() || *self.namespace == *object.namespace())
             && (self.labels.is_everything() || self.labels.matches(object.labels()))
-            && (self.fields.is_everything() || fields::matches(&self.resource, &self.fields, object))
+            && (self.fields.is_everything() || field_selectors::matches(&self.resource, &self.fields, object))
     }
 
     /// Gives what the client is told of an event; nothing if it concerns no object in view, before or after.

@@ -3,6 +3,7 @@
 //! Upstream: `RequestInfoFactory` in `k8s.io/apiserver/pkg/endpoints/request/requestinfo.go`, and the texts of
 //! `pkg/endpoints/handlers/responsewriters/errors.go`.
 
+use crate::http_request::percent_decode;
 use crate::status::Refusal;
 use api::User;
 use object::{FieldSelector, GroupResource};
@@ -133,7 +134,7 @@ impl ResourceAttributes {
 fn selected_name(query: &str) -> String {
     let selectors = query.split('&').filter_map(|pair| pair.strip_prefix("fieldSelector="));
     let mut names = selectors.filter_map(|selector| {
-        let selector = FieldSelector::parse(&crate::route::decoded(selector, true)).ok()?;
+        let selector = FieldSelector::parse(&percent_decode(selector, true)).ok()?;
         selector.exact("metadata.name").map(str::to_owned)
     });
     names.next().unwrap_or_default()

@@ -5,7 +5,7 @@
 
 use super::{Attributes, ResourceAttributes};
 use crate::driver::Driver;
-use crate::http::HttpRequest;
+use crate::http_request::{HttpRequest, percent_decode};
 use crate::server::Server;
 use crate::status::Refusal;
 use api::User;
@@ -115,7 +115,7 @@ fn wanted(request: &HttpRequest) -> User {
         if &**name == "impersonate-group" {
             wanted.groups.push(value.clone());
         } else if let Some(key) = name.strip_prefix(EXTRA) {
-            let key = crate::route::decoded(key, false);
+            let key = percent_decode(key, false);
             wanted.extra.entry(key.as_str().into()).or_default().push(value.clone());
         }
     }

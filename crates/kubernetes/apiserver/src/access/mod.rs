@@ -9,12 +9,11 @@ mod jwt;
 mod rbac;
 mod reviews;
 mod rules;
-mod token_table;
 mod tokens;
 
 use self::tokens::{Known, TokenError};
 use crate::driver::Driver;
-use crate::http::HttpRequest;
+use crate::http_request::HttpRequest;
 use crate::server::Server;
 use crate::status::Refusal;
 use api::User;
@@ -23,7 +22,6 @@ use object::Text;
 pub(crate) use attributes::{Attributes, ResourceAttributes};
 pub(crate) use rbac::Roles;
 pub(crate) use reviews::user_info;
-pub use token_table::TokenTable;
 
 impl Server {
     /// Finds out who sent a request.

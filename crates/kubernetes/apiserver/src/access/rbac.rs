@@ -4,8 +4,7 @@
 
 use super::rules::{allows, go_list, missing};
 use super::{Attributes, ResourceAttributes};
-use crate::admission::Ask;
-use crate::call::Call;
+use crate::call::{Ask, Call};
 use crate::driver::{Driver, ReadAt};
 use crate::server::Server;
 use crate::status::Refusal;

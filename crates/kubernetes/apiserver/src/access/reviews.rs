@@ -5,7 +5,7 @@
 use super::{Attributes, ResourceAttributes};
 use crate::call::Call;
 use crate::driver::Driver;
-use crate::field::{FieldError, FieldPath};
+use crate::field_error::{FieldError, FieldPath};
 use crate::response::Response;
 use crate::status::Refusal;
 use api::User;

@@ -5,7 +5,7 @@
 use super::jwt;
 use crate::call::Call;
 use crate::driver::{Driver, ReadAt};
-use crate::field::{FieldError, FieldPath};
+use crate::field_error::{FieldError, FieldPath};
 use crate::response::Response;
 use crate::server::Server;
 use crate::status::Refusal;

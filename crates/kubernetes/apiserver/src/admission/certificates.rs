@@ -1,8 +1,7 @@
 //! CertificateApproval, CertificateSigning and CertificateSubjectRestriction: who may make whom trusted.
 
-use super::Ask;
 use crate::access::{Attributes, ResourceAttributes};
-use crate::call::Call;
+use crate::call::{Ask, Call};
 use crate::driver::Driver;
 use crate::status::Refusal;
 use base64ct::{Base64, Encoding};

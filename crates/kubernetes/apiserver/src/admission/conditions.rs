@@ -2,17 +2,13 @@
 //!
 //! Upstream: `pkg/admission/plugin/cel` and `plugin/webhook/matchconditions` of `k8s.io/apiserver`.
 
-use super::Ask;
 use super::matching::Matched;
 use crate::access::{Attributes, ResourceAttributes, Roles};
-use crate::call::Call;
+use crate::call::{Ask, Call};
 use crate::driver::Driver;
 use crate::status::Refusal;
 use api::User;
-use cel::{
-    Authorizer, COST_MAX, Check, Decision, Environment, Fault, Form, Issues, Program, Question, Scope, Shape,
-    Type, Val,
-};
+use cel::{Authorizer, COST_MAX, Check, Decision, Environment, Fault, Issues, Program, Question, Scope, Val};
 use object::{ObjectExt, Text, Value};
 use std::fmt;
 
@@ -126,21 +122,6 @@ impl Scope for Nothing {
     fn get<'a>(&'a self, _: &str) -> Option<Result<Val<'a>, Fault>> {
         None
     }
-}
-
-/// Gives the environment in which the expressions of webhooks and policies are compiled.
-pub(crate) fn environment() -> Environment {
-    let library =
-        |name: &str| Shape::new(Form::Library(Type::opaque(&format!("kubernetes.authorization.{name}"))));
-    Environment::new()
-        .with("object", Shape::any())
-        .with("oldObject", Shape::any())
-        .with("request", Shape::any())
-        .with("namespaceObject", Shape::any())
-        .with("params", Shape::any())
-        .with("variables", Shape::any())
-        .with("authorizer", library("Authorizer"))
-        .with("authorizer.requestResource", library("ResourceCheck"))
 }
 
 /// An expression with its program, or why it has none.
@@ -275,10 +256,11 @@ impl Found {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::kinds::admission_environment;
     use object::value;
 
     fn check(expression: &str, expected: Result<Found, &str>) {
-        let environment = environment();
+        let environment = admission_environment();
         let inputs = Inputs {
             object: value!({"data": {"a": "b", "c": "d"}}),
             request: value!({"userInfo": {"username": "alice"}}),

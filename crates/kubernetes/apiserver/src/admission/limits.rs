@@ -1,7 +1,6 @@
 //! LimitRanger: containers get the amounts that their namespace has as defaults, and stay within its limits.
 
-use super::Ask;
-use crate::call::Call;
+use crate::call::{Ask, Call};
 use crate::driver::{Driver, ReadAt};
 use crate::edit::each;
 use crate::quota::pod_amounts;

@@ -2,8 +2,7 @@
 //!
 //! Upstream: `pkg/admission/plugin/webhook/predicates` and `plugin/policy/matching` of `k8s.io/apiserver`.
 
-use super::{Ask, Operation};
-use crate::call::Call;
+use crate::call::{Ask, Call, Operation};
 use crate::driver::{Driver, ReadAt};
 use crate::status::Refusal;
 use crate::watch::in_version;

@@ -9,7 +9,6 @@ mod limits;
 mod matching;
 mod namespace;
 mod node;
-mod plugin;
 mod pod_security;
 mod policy;
 mod priority;
@@ -19,61 +18,12 @@ mod storage;
 mod tolerations;
 mod webhook;
 
-pub(crate) use conditions::environment;
-pub use plugin::AdmissionPlugin;
-pub use webhook::ANSWER_ANNOTATION;
-pub(crate) use webhook::webhook_call;
-
 use self::webhook::Rounds;
-use crate::call::Call;
+use crate::call::{Ask, Call};
 use crate::driver::Driver;
+use crate::server::AdmissionPlugin;
 use crate::status::Refusal;
 use object::{ObjectExt, Value};
-
-/// What is done to the object.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Operation {
-    /// It, or something in a sub-resource of it, is created.
-    Create,
-    /// It is changed.
-    Update,
-    /// It is deleted.
-    Delete,
-}
-
-/// What admission is asked to judge, beside the object.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Ask<'a> {
-    /// What is done.
-    pub operation: Operation,
-    /// The object as it is stored; null if it is not.
-    pub old: &'a Value,
-}
-
-impl<'a> Ask<'a> {
-    /// Asks about a new object.
-    pub const CREATE: Ask<'static> = Ask { operation: Operation::Create, old: &Value::Null };
-
-    /// Asks about a change.
-    pub fn update(old: &'a Value) -> Self {
-        Self { operation: Operation::Update, old }
-    }
-
-    /// Asks about a deletion.
-    pub fn delete(old: &'a Value) -> Self {
-        Self { operation: Operation::Delete, old }
-    }
-
-    /// Tells whether the object is new.
-    pub fn creates(&self) -> bool {
-        self.operation == Operation::Create
-    }
-
-    /// Tells whether the object is changed.
-    pub fn updates(&self) -> bool {
-        self.operation == Operation::Update
-    }
-}
 
 impl<D: Driver> Call<'_, D> {
     /// Has the plugins change an object, or refuse to.

@@ -1,7 +1,6 @@
 //! NamespaceLifecycle: nothing is made in a namespace that is not there, or that goes.
 
-use super::{Ask, Operation};
-use crate::call::Call;
+use crate::call::{Ask, Call, Operation};
 use crate::driver::{Driver, ReadAt};
 use crate::status::Refusal;
 use object::{GroupResource, ObjectExt, Value, value};

@@ -1,7 +1,6 @@
 //! TaintNodesByCondition and PodTopologyLabels.
 
-use super::Ask;
-use crate::call::Call;
+use crate::call::{Ask, Call};
 use crate::driver::{Driver, ReadAt};
 use crate::status::Refusal;
 use object::{GroupResource, ObjectExt, Value, value};

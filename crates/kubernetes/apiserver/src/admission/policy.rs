@@ -2,11 +2,11 @@
 //!
 //! Upstream: `pkg/admission/plugin/policy` of `k8s.io/apiserver`. What is only audited leaves no trace in an answer.
 
-use super::Ask;
-use super::conditions::{Compiled, Found, environment};
+use super::conditions::{Compiled, Found};
 use super::matching::Matched;
-use crate::call::Call;
+use crate::call::{Ask, Call};
 use crate::driver::{Driver, ReadAt};
+use crate::kinds::admission_environment;
 use crate::status::Refusal;
 use object::{GroupResource, ObjectExt, Selector, SelectorError, Text, Value, value};
 
@@ -46,7 +46,7 @@ enum ParamError {
 
 impl Program {
     fn of(policy: &Value) -> Self {
-        let (environment, spec) = (environment(), &policy["spec"]);
+        let (environment, spec) = (admission_environment(), &policy["spec"]);
         let compiled = |list: &str, field: &str| {
             let items = spec[list].items().iter();
             items.map(|item| Compiled::new(&environment, item[field].str())).collect::<Vec<_>>()

@@ -1,7 +1,6 @@
 //! Priority: pods get the number that their priority class stands for.
 
-use super::Ask;
-use crate::call::Call;
+use crate::call::{Ask, Call};
 use crate::driver::{Driver, ReadAt};
 use crate::edit::keep;
 use crate::status::Refusal;

@@ -1,7 +1,6 @@
 //! RuntimeClass: pods carry the overhead and the constraints of the runtime they name.
 
-use super::Ask;
-use crate::call::Call;
+use crate::call::{Ask, Call};
 use crate::driver::{Driver, ReadAt};
 use crate::status::Refusal;
 use object::{GroupResource, Value};

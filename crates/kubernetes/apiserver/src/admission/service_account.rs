@@ -1,7 +1,6 @@
 //! ServiceAccount: every pod has an account, and mounts a token of it.
 
-use super::Ask;
-use crate::call::Call;
+use crate::call::{Ask, Call};
 use crate::driver::{Driver, ReadAt};
 use crate::edit::each;
 use crate::status::Refusal;

@@ -1,7 +1,6 @@
 //! DefaultStorageClass, StorageObjectInUseProtection, PersistentVolumeClaimResize and DefaultIngressClass.
 
-use super::Ask;
-use crate::call::Call;
+use crate::call::{Ask, Call};
 use crate::driver::{Driver, ReadAt};
 use crate::status::Refusal;
 use object::{GroupResource, ObjectExt, Quantity, Value};

@@ -1,7 +1,6 @@
 //! DefaultTolerationSeconds: pods stay for five minutes on a node that is lost.
 
-use super::Ask;
-use crate::call::Call;
+use crate::call::{Ask, Call};
 use crate::driver::Driver;
 use object::{Value, value};
 

@@ -2,24 +2,20 @@
 //!
 //! Upstream: `pkg/admission/plugin/webhook` of `k8s.io/apiserver`.
 
-use super::Ask;
-use super::conditions::{Compiled, environment};
+use super::conditions::Compiled;
 use super::matching::Matched;
-use crate::call::Call;
-use crate::driver::{Driver, ReadAt, WebhookCall, WebhookError, WebhookService};
+use crate::call::{Ask, Call};
+use crate::driver::{Driver, ReadAt, WebhookError};
+use crate::kinds::admission_environment;
 use crate::status::Refusal;
+use crate::webhook_client::{ANSWER_ANNOTATION, webhook_call};
 use base64ct::{Base64, Encoding};
 use object::{GroupResource, ObjectExt, Text, Value, json, value};
 use std::future::poll_fn;
 use std::pin::Pin;
 use std::task::Poll;
-use std::time::Duration;
 
 const GROUP: &str = "admissionregistration.k8s.io";
-
-/// The annotation that says what a program answers as a webhook without being asked: of a pod `allow`, `deny`, or `hang`
-/// for nothing; of a configuration or a definition `allow`, so that a copy of a cluster asks nobody who belongs to the original.
-pub const ANSWER_ANNOTATION: &str = "webhook.seaworthy.dev/answer";
 
 /// Which webhooks were asked about a request, and which are to be asked again because the object changed since.
 #[derive(Default)]
@@ -172,7 +168,7 @@ impl<D: Driver> Call<'_, D> {
             return Ok(None);
         }
         let conditions = hook["matchConditions"].items().iter();
-        let environment = environment();
+        let environment = admission_environment();
         let conditions: Vec<Compiled> =
             conditions.map(|condition| Compiled::new(&environment, condition["expression"].str())).collect();
         if conditions.is_empty() {
@@ -334,55 +330,6 @@ impl<D: Driver> Call<'_, D> {
         request.set(&["oldObject"], ask.old);
         value!({"kind": "AdmissionReview", "apiVersion": format!("admission.k8s.io/{version}"), "request": request})
     }
-}
-
-/// Says where a webhook is asked, and what.
-pub(crate) async fn webhook_call(
-    driver: &impl Driver,
-    client: &Value,
-    body: Value,
-    seconds: u64,
-) -> Result<WebhookCall, WebhookError> {
-    let mut call = WebhookCall {
-        url: String::new(),
-        address: Text::default(),
-        service: None,
-        ca_bundle: client["caBundle"].str().into(),
-        body,
-        timeout: Duration::from_secs(seconds),
-    };
-    let service = &client["service"];
-    if service.is_null() {
-        let url = client["url"].str();
-        let separator = if url.contains('?') { '&' } else { '?' };
-        let host = url.split(['/', '?']).nth(2).unwrap_or_default();
-        let has_port = host.rsplit(']').next().is_some_and(|end| end.contains(':'));
-        call.address = if has_port { host.into() } else { format!("{host}:443").into() };
-        call.url = format!("{url}{separator}timeout={seconds}s");
-        return Ok(call);
-    }
-    let (namespace, name) = (service["namespace"].str(), service["name"].str());
-    let port = service["port"].as_i64().unwrap_or(443);
-    let path = service["path"].str().trim_start_matches('/');
-    call.url = format!("https://{name}.{namespace}.svc:{port}/{path}?timeout={seconds}s");
-    let services = GroupResource::new("", "services");
-    let found = driver.get(&services, namespace, name, ReadAt::Any).await.ok().flatten();
-    let found = found.ok_or_else(|| call.failed(format_args!("service {name:?} not found")))?;
-    // As `ResolveCluster` in `k8s.io/apiserver/pkg/util/proxy` has it.
-    let spec = &found["spec"];
-    if spec["type"] == "ExternalName" {
-        call.address = format!("{}:{port}", spec["externalName"].str()).into();
-        return Ok(call);
-    }
-    if spec["clusterIP"] == "None" {
-        return Err(call.failed("cannot route to service with ClusterIP \"None\""));
-    }
-    if !spec["ports"].items().iter().any(|served| served["port"] == port) {
-        return Err(call.failed(format_args!("no service port {port} found for service {name:?}")));
-    }
-    call.address = format!("{}:{port}", spec["clusterIP"].str()).into();
-    call.service = Some(WebhookService { namespace: namespace.into(), name: name.into(), port });
-    Ok(call)
 }
 
 /// Waits for all futures together; gives what came of them, in the order in which they were ready.

@@ -3,14 +3,12 @@
 //! A request works on objects in the version that it asks for: they are converted when they are read, and back when they are
 //! written. Upstream: `k8s.io/apiextensions-apiserver/pkg/apiserver/conversion/webhook_converter.go`.
 
-use crate::admission::{ANSWER_ANNOTATION, webhook_call};
-use crate::call::Call;
-use crate::driver::{CommitError, Driver, WebhookError};
-use crate::field::{FieldError, FieldPath};
-use crate::meta;
+use crate::driver::{Driver, WebhookError};
+use crate::field_error::{FieldError, FieldPath};
+use crate::object_meta;
 use crate::status::Refusal;
+use crate::webhook_client::{ANSWER_ANNOTATION, webhook_call};
 use object::{ObjectExt, Value, value};
-use store::{Committed, Op, Transaction};
 
 /// How long a webhook may take (`defaultRequestTimeout` of `k8s.io/apiserver/pkg/util/webhook`).
 const TIMEOUT_SECONDS: u64 = 30;
@@ -22,7 +20,7 @@ pub(crate) struct Converter {
     /// The `apiVersion` of the reviews that it takes.
     review_version: String,
     /// The `apiVersion` in which objects are stored.
-    storage_version: String,
+    pub storage_version: String,
 }
 
 /// A conversion webhook call that failed.
@@ -159,49 +157,11 @@ fn accept(original: &Value, converted: &Value, to: &str) -> Result<Value, Invali
     }
     let mut errors = Vec::new();
     if metadata != original["metadata"] {
-        meta::validate_embedded(&metadata, &FieldPath::new("metadata"), &mut errors);
-        meta::forgive_custom(&mut errors);
+        object_meta::validate_embedded(&metadata, &FieldPath::new("metadata"), &mut errors);
+        object_meta::forgive_custom(&mut errors);
     }
     match errors.first() {
         Some(error) => Err(InvalidConversion::Metadata(error.clone())),
         None => Ok(converted.clone().with(&["metadata"], metadata)),
-    }
-}
-
-impl<D: Driver> Call<'_, D> {
-    /// Gives the webhook that converts the request's objects, if there is one to ask.
-    pub fn converter(&self) -> Option<&Converter> {
-        self.custom?.converter.as_ref().filter(|_| self.driver.asks_converters())
-    }
-
-    /// Brings objects into the version asked for, where that takes a webhook.
-    pub async fn convert(&self, objects: &mut [Value]) -> Result<(), Refusal> {
-        let Some(converter) = self.converter() else { return Ok(()) };
-        converter.convert(self.driver, objects, &self.api_version).await?;
-        for object in objects {
-            *object = self.shown(object.clone());
-        }
-        Ok(())
-    }
-
-    /// Writes an object of the request's resource. What goes in and what comes out is in the version asked for.
-    pub async fn commit(
-        &self,
-        mut transaction: Transaction,
-    ) -> Result<Result<Committed, CommitError>, Refusal> {
-        if let (Some(converter), Some(custom), Op::Put(object)) =
-            (self.converter(), self.custom, &mut transaction.op)
-        {
-            converter.convert(self.driver, std::slice::from_mut(object), &converter.storage_version).await?;
-            *object = custom.pruned_for_storage(object);
-        }
-        let mut outcome = self.driver.commit(transaction).await;
-        let stored = match &mut outcome {
-            Ok(committed) => std::slice::from_mut(&mut committed.object),
-            Err(CommitError::Conflict(conflict)) => conflict.current.as_mut_slice(),
-            Err(_) => &mut [],
-        };
-        self.convert(stored).await?;
-        Ok(outcome)
     }
 }

@@ -3,8 +3,8 @@
 //! Upstream: `objectmeta/` in `k8s.io/apiextensions-apiserver/pkg/apiserver/schema`.
 
 use super::schema::Schema;
-use crate::field::{FieldError, FieldPath};
-use crate::meta;
+use crate::field_error::{FieldError, FieldPath};
+use crate::object_meta;
 use object::{GroupVersion, Value, names};
 
 /// Finds what is wrong with the type and metadata of embedded objects.
@@ -58,6 +58,6 @@ fn object(value: &Value, path: &FieldPath, errors: &mut Vec<FieldError>) {
         }
     }
     if value["metadata"].as_map().is_some() {
-        meta::validate_embedded(&value["metadata"], &path.child("metadata"), errors);
+        object_meta::validate_embedded(&value["metadata"], &path.child("metadata"), errors);
     }
 }

@@ -3,7 +3,7 @@
 //! Upstream: `k8s.io/apiextensions-apiserver/pkg/apiserver/schema/listtype/validation.go`.
 
 use super::schema::Schema;
-use crate::field::{FieldError, FieldPath};
+use crate::field_error::{FieldError, FieldPath};
 use object::{Key, Value};
 use std::collections::BTreeMap;
 

@@ -2,12 +2,11 @@
 //!
 //! Upstream: `k8s.io/apiextensions-apiserver/pkg/apiserver/customresource_handler.go`.
 
+mod cache;
 mod conversion;
-mod decode;
 mod definition;
 mod embedded;
 mod formats;
-mod life;
 mod lists;
 mod metadata;
 mod object;
@@ -16,18 +15,17 @@ mod prune;
 mod rules;
 mod scale;
 mod schema;
-mod served;
 mod shape;
 mod validate;
 
-pub(crate) use self::definition::Definition;
-pub(crate) use self::life::condemned;
-pub(crate) use self::served::Known;
+pub(crate) use self::cache::{Known, definitions};
+pub(crate) use self::conversion::Converter;
+pub(crate) use self::definition::{Approval, Definition, approval};
 
-use self::conversion::Converter;
 use self::rules::Rules;
 use self::scale::Scale;
 use self::schema::Schema;
+use crate::decode::error::DecodeError;
 use crate::status::Refusal;
 use ::api_formats::table::Printer;
 use ::object::{FieldSelector, ObjectExt, Text, Time, Value};
@@ -139,13 +137,31 @@ impl CustomResource {
         pruned.map_or_else(|_| object.clone(), |pruned| prune::default(&pruned, &self.schema))
     }
 
+    /// Prunes an object from a request body and collects the paths of its unknown fields. In a version that the CRD does
+    /// not define, every field is unknown.
+    pub fn pruned(
+        &self,
+        object: &Value,
+        is_this_version: bool,
+        metadata: Option<TypeRef<'_>>,
+        unknown: &mut Vec<String>,
+    ) -> Result<Value, DecodeError> {
+        let empty = Schema::default();
+        prune::prune(object, if is_this_version { &self.schema } else { &empty }, metadata, unknown)
+    }
+
+    /// Applies the defaults of the schema.
+    pub fn with_defaults(&self, object: &Value) -> Value {
+        prune::default(object, &self.schema)
+    }
+
     /// Gives an object as it is stored, unless a webhook has to convert it first.
     pub fn stored(&self, object: &Value) -> Value {
         if self.converter.is_some() { object.clone() } else { self.pruned_for_storage(object) }
     }
 
     /// Drops what the version of the storage does not know.
-    fn pruned_for_storage(&self, object: &Value) -> Value {
+    pub fn pruned_for_storage(&self, object: &Value) -> Value {
         let pruned = self.stored.as_ref().map(|schema| prune::prune(object, schema, None, &mut Vec::new()));
         pruned.and_then(Result::ok).unwrap_or_else(|| object.clone())
     }

@@ -4,9 +4,7 @@
 
 use super::schema::Schema;
 use super::{CustomResource, embedded, lists, validate};
-use crate::call::Call;
-use crate::driver::Driver;
-use crate::field::{FieldError, FieldPath};
+use crate::field_error::{FieldError, FieldPath};
 use crate::kinds::Strategy;
 use object::{Time, Value, names};
 
@@ -77,18 +75,6 @@ impl CustomResource {
                 validate::validate(status, before, schema, &FieldPath::new("status"))
             }
             _ => Vec::new(),
-        }
-    }
-}
-
-impl<D: Driver> Call<'_, D> {
-    /// Finds what is wrong with an update, and tells what was wrong before.
-    pub fn judge_custom(&self, new: &Value, old: &Value, status: bool, errors: &mut Vec<FieldError>) {
-        let Some(custom) = self.custom else { return };
-        let (found, known) = custom.judge(new, Some(old), status);
-        errors.extend(found);
-        for text in known {
-            self.warn(text);
         }
     }
 }

@@ -5,7 +5,7 @@
 use super::path;
 use super::schema::{Rule, Schema};
 use super::shape::shape;
-use crate::field::{FieldError, FieldPath};
+use crate::field_error::{FieldError, FieldPath};
 use cel::{COST_MAX, Environment, Fault, Form, Issues, Program, Shape, Type, Val};
 use object::{Key, Value};
 use std::sync::Arc;

@@ -2,7 +2,7 @@
 //!
 //! Upstream: `ScaleREST` in `k8s.io/apiextensions-apiserver/pkg/registry/customresource/etcd.go`, and `validator.go`.
 
-use crate::field::{FieldError, FieldPath};
+use crate::field_error::{FieldError, FieldPath};
 use crate::status::Refusal;
 use cel::number_text;
 use object::{Text, Value, value};

@@ -5,7 +5,7 @@
 
 use super::formats;
 use super::schema::{Limits, Schema};
-use crate::field::{FieldError, FieldPath};
+use crate::field_error::{FieldError, FieldPath};
 use cel::number_text;
 use object::Value;
 

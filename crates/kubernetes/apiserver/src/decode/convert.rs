@@ -4,9 +4,9 @@
 //! `k8s.io/apimachinery/pkg/runtime/converter.go`.
 
 use super::base64;
+use super::diagnose::{self, name};
 use super::document::Node;
 use super::error::{DecodeError, StrictError};
-use super::explain::{self, name};
 use object::{Map, Value};
 use schema::{Form, Scalar, TypeRef};
 
@@ -92,7 +92,7 @@ fn convert_scalar(found: &Value, scalar: Scalar, go: &str) -> Result<(), Convert
     let basic = match scalar {
         Scalar::Raw | Scalar::Any => return Ok(()),
         Scalar::Quantity | Scalar::Time | Scalar::MicroTime | Scalar::IntOrString => {
-            return explain::read_itself(&Node::from(found), scalar).map_err(ConvertError::Scalar);
+            return diagnose::read_itself(&Node::from(found), scalar).map_err(ConvertError::Scalar);
         }
         Scalar::Byte => {
             let Value::Str(text) = found else {

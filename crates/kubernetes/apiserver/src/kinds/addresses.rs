@@ -2,7 +2,7 @@
 //!
 //! Upstream: `k8s.io/apimachinery/pkg/util/validation/ip.go`.
 
-use super::at::{At, Errors};
+use super::path::{At, Errors};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 /// How an address was written.

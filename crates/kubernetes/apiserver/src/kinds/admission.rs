@@ -2,9 +2,11 @@
 //!
 //! Upstream: `pkg/apis/admissionregistration/validation`.
 
+mod environment;
 mod matching;
 mod policies;
 mod webhooks;
 
+pub(crate) use environment::environment;
 pub(super) use policies::{Binding, MutatingPolicy, ValidatingPolicy};
 pub(super) use webhooks::Webhooks;

@@ -4,8 +4,9 @@
 
 mod metrics;
 
-use super::at::{At, Errors};
-use super::{Strategy, amounts, rules};
+use super::path::{At, Errors};
+use super::strategy::Strategy;
+use super::{resource_lists, rules};
 use crate::edit::{canonical_quantity, default_to, each, omit_zeros, try_each};
 use object::{QuantityError, Value, value};
 
@@ -148,7 +149,7 @@ fn scaling(scaling: &Value, at: &At<'_>, errors: &mut Errors) {
             at.field("periodSeconds").invalid(errors, period, &fault);
         }
     }
-    let tolerance = amounts::read(&scaling["tolerance"]);
+    let tolerance = resource_lists::read(&scaling["tolerance"]);
     if tolerance.is_negative() {
         at.field("tolerance").invalid(errors, &*tolerance.to_string(), rules::NEGATIVE);
     }

@@ -3,11 +3,12 @@
 mod policies;
 mod status;
 
-use super::at::{At, Errors};
+use super::path::{At, Errors};
 use super::pod::{spec, warnings};
-use super::{Strategy, internal, rules, schedule, template};
+use super::strategy::Strategy;
+use super::{go_format, rules, schedule, template};
 use crate::edit::{default_to, each, keep, omit_zeros};
-use crate::field::FieldError;
+use crate::field_error::FieldError;
 use object::{ObjectExt, QuantityError, Schedule, Selector, Time, Value, names, value};
 
 /// The most pods of an indexed Job that run at once.
@@ -181,7 +182,7 @@ fn generated_selector(object: &Value, errors: &mut Errors) {
     }
     let made: Value = expected.iter().map(|(key, text)| ((*key).into(), (*text).into())).collect();
     if Selector::from_label_selector(&spec["selector"]).is_ok_and(|selector| !selector.matches(&made)) {
-        let shown = internal::shown("meta.LabelSelector", &spec["selector"]);
+        let shown = go_format::shown("meta.LabelSelector", &spec["selector"]);
         let at = SPEC.field("selector");
         errors.push(FieldError::invalid_shown(&at, &shown, "`selector` not auto-generated"));
     }
@@ -295,9 +296,9 @@ fn immutable(new: &Value, old: &Value, fields: &[&str], errors: &mut Errors) {
     for field in fields.iter().filter(|field| new["spec"][**field] != old["spec"][**field]) {
         let found = &new["spec"][*field];
         let shown = match *field {
-            "selector" => internal::shown_pointer("meta.LabelSelector", found),
-            "podFailurePolicy" => internal::shown_pointer("batch.PodFailurePolicy", found),
-            "successPolicy" => internal::shown_pointer("batch.SuccessPolicy", found),
+            "selector" => go_format::shown_pointer("meta.LabelSelector", found),
+            "podFailurePolicy" => go_format::shown_pointer("batch.PodFailurePolicy", found),
+            "successPolicy" => go_format::shown_pointer("batch.SuccessPolicy", found),
             _ => object::json::to_string(found),
         };
         errors.push(FieldError::invalid_shown(&SPEC.field(field), &shown, rules::IMMUTABLE));
@@ -331,7 +332,7 @@ fn template_change(new: &Value, old: &Value, errors: &mut Errors) {
     }
     if !suspended {
         if expected != *now {
-            let shown = internal::shown("core.PodTemplateSpec", now);
+            let shown = go_format::shown("core.PodTemplateSpec", now);
             errors.push(FieldError::invalid_shown(&SPEC.field("template"), &shown, rules::IMMUTABLE));
         }
         return;
@@ -345,7 +346,7 @@ fn template_change(new: &Value, old: &Value, errors: &mut Errors) {
         });
     }
     if expected["spec"] != now["spec"] {
-        let shown = internal::shown("core.PodSpec", &now["spec"]);
+        let shown = go_format::shown("core.PodSpec", &now["spec"]);
         errors.push(FieldError::invalid_shown(&SPEC.field("template.spec"), &shown, rules::IMMUTABLE));
     }
 }
@@ -438,7 +439,7 @@ fn cron_spec(spec: &Value, old: &Value, errors: &mut Errors) {
     let job_at = job_at.field("spec");
     validate_spec(job, &job_at, errors);
     if !job["selector"].is_null() {
-        let shown = internal::shown("meta.LabelSelector", &job["selector"]);
+        let shown = go_format::shown("meta.LabelSelector", &job["selector"]);
         let fault = "`selector` will be auto-generated";
         errors.push(FieldError::invalid_shown(&job_at.field("selector"), &shown, fault));
     }

@@ -2,10 +2,12 @@
 //!
 //! Upstream: `pkg/apis/certificates/validation`, `k8s.io/kube-aggregator/pkg/apis/apiregistration/validation`.
 
-use super::at::{At, Errors};
-use super::{Strategy, base64, differs_beside_metadata, rules};
+use super::path::{At, Errors};
+use super::rules;
+use super::strategy::{Strategy, differs_beside_metadata};
+use crate::decode::base64;
 use crate::edit::{default_to, each, inside, keep};
-use crate::field::FieldError;
+use crate::field_error::FieldError;
 use api::User;
 use object::{ObjectExt, QuantityError, Time, Value, names, value};
 

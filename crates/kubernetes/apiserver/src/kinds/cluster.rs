@@ -4,13 +4,14 @@
 //! `pkg/apis/node/validation`.
 
 use super::addresses::{self, Range};
-use super::amounts::{self, Names};
-use super::at::{At, Errors};
-use super::pod::placing;
+use super::path::{At, Errors};
+use super::pod::scheduling;
 use super::pod::warnings::old_label;
-use super::{Strategy, differs_beside_metadata, internal, rules};
+use super::resource_lists::{self, Names};
+use super::strategy::{Strategy, differs_beside_metadata};
+use super::{go_format, rules};
 use crate::edit::{canonical_quantities, default_to, each, keep};
-use crate::field::FieldError;
+use crate::field_error::FieldError;
 use object::{ObjectExt, QuantityError, Time, Value, names, value};
 
 const SPEC: At<'static> = At::root("spec");
@@ -83,7 +84,7 @@ impl Strategy for Node {
     }
 
     fn validate(&self, object: &Value, errors: &mut Errors) {
-        placing::taints(&object["spec"]["taints"], &METADATA.field("taints"), errors);
+        scheduling::taints(&object["spec"]["taints"], &METADATA.field("taints"), errors);
         resources(object, errors);
         let (ranges, at) = (object["spec"]["podCIDRs"].items(), SPEC.field("podCIDRs"));
         for (place, range) in ranges.iter().enumerate() {
@@ -136,7 +137,7 @@ fn resources(node: &Value, errors: &mut Errors) {
     for field in ["capacity", "allocatable"] {
         let at = STATUS.field(field);
         for (key, amount) in node["status"][field].entries() {
-            amounts::quantity(key.as_str(), amount, &at.field(key.as_str()), errors);
+            resource_lists::quantity(key.as_str(), amount, &at.field(key.as_str()), errors);
         }
     }
 }
@@ -147,7 +148,7 @@ fn node_change(new: &Value, old: &Value, errors: &mut Errors) {
     for (place, address) in
         list.iter().enumerate().filter(|(place, address)| list[..*place].contains(address))
     {
-        let shown = internal::shown("core.NodeAddress", address);
+        let shown = go_format::shown("core.NodeAddress", address);
         errors.push(FieldError::duplicate_shown(&at.index(place), &shown));
     }
     let (now, before) = (&new["spec"], &old["spec"]);
@@ -167,7 +168,7 @@ fn node_change(new: &Value, old: &Value, errors: &mut Errors) {
         let fault = "node updates may not change providerID except from \"\" to valid";
         SPEC.field("providerID").forbidden(errors, fault);
     }
-    placing::taints(&now["taints"], &METADATA.field("taints"), errors);
+    scheduling::taints(&now["taints"], &METADATA.field("taints"), errors);
     if now["externalID"] != before["externalID"] {
         SPEC.field("externalID").forbidden(errors, "may not be updated");
     }
@@ -275,12 +276,12 @@ impl Strategy for RuntimeClass {
         rules::given_label(object["handler"].str(), &At::root("handler"), errors);
         if !object["overhead"].is_null() {
             let limits = value!({"limits": &object["overhead"]["podFixed"]});
-            amounts::requirements(&limits, Names::Container, &At::root("overhead"), errors);
+            resource_lists::requirements(&limits, Names::Container, &At::root("overhead"), errors);
         }
         let (scheduling, at) = (&object["scheduling"], At::root("scheduling"));
         rules::labels(&scheduling["nodeSelector"], &at.field("nodeSelector"), errors);
         let (list, at) = (&scheduling["tolerations"], at.field("tolerations"));
-        placing::tolerations(list, &at, errors);
+        scheduling::tolerations(list, &at, errors);
         let list = list.items();
         for (place, toleration) in list.iter().enumerate() {
             let same = |other: &Value| {
@@ -288,7 +289,7 @@ impl Strategy for RuntimeClass {
                 fields.iter().all(|field| other[*field].str() == toleration[*field].str())
             };
             if list[..place].iter().any(same) {
-                let shown = internal::shown("core.Toleration", toleration);
+                let shown = go_format::shown("core.Toleration", toleration);
                 errors.push(FieldError::duplicate_shown(&at.index(place), &shown));
             }
         }

@@ -2,10 +2,12 @@
 //!
 //! Upstream: `ValidateConfigMap` and `ValidateSecret` of `pkg/apis/core/validation`, `pkg/registry/core/secret`.
 
-use super::at::{At, Errors};
-use super::{Strategy, base64, rules};
+use super::path::{At, Errors};
+use super::rules;
+use super::strategy::Strategy;
+use crate::decode::base64;
 use crate::edit::each;
-use crate::field::FieldError;
+use crate::field_error::FieldError;
 use object::{ObjectExt, QuantityError, Time, Value, json, value};
 
 /// The most bytes that all values together may have.

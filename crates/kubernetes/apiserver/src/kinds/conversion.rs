@@ -3,11 +3,11 @@
 //! All other kinds differ by the name of the version only.
 
 mod events;
-mod gone;
-mod scaler;
+mod hpa;
+mod removed_versions;
 
-pub(crate) use gone::from_gone;
 use object::{GroupResource, ObjectExt, Text, Value};
+pub(crate) use removed_versions::from_gone;
 
 /// Gives where the objects of a resource are stored, and what messages call them.
 ///
@@ -21,7 +21,7 @@ pub(crate) fn stored_resource(served: GroupResource) -> GroupResource {
 pub(crate) fn to_stored(object: Value, api_version: &Text) -> Value {
     match (object.api_version(), object.kind()) {
         ("autoscaling/v1", "HorizontalPodAutoscaler") => {
-            scaler::from_v1(object).with(&["apiVersion"], "autoscaling/v2")
+            hpa::from_v1(object).with(&["apiVersion"], "autoscaling/v2")
         }
         ("events.k8s.io/v1", "Event") => events::to_core(object).with(&["apiVersion"], "v1"),
         ("autoscaling/v2", "HorizontalPodAutoscaler") | ("v1", "Event") => object,
@@ -34,7 +34,7 @@ pub(crate) fn to_stored(object: Value, api_version: &Text) -> Value {
 /// Gives a stored object in the form of a version; its kind and version are those asked for already.
 pub(crate) fn to_version(object: Value) -> Value {
     match (object.api_version(), object.kind()) {
-        ("autoscaling/v1", "HorizontalPodAutoscaler") => scaler::to_v1(object),
+        ("autoscaling/v1", "HorizontalPodAutoscaler") => hpa::to_v1(object),
         ("events.k8s.io/v1", "Event") => events::from_core(object),
         _ => object,
     }

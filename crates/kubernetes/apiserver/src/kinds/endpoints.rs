@@ -3,10 +3,11 @@
 //! Upstream: `validateEndpointSubsets` of `pkg/apis/core/validation`, `pkg/apis/discovery/validation`.
 
 use super::addresses::{self, warn_address};
-use super::at::{At, Errors};
-use super::{Strategy, differs_beside_metadata, rules};
+use super::path::{At, Errors};
+use super::rules;
+use super::strategy::{Strategy, differs_beside_metadata};
 use crate::edit::{default_to, each};
-use crate::field::FieldError;
+use crate::field_error::FieldError;
 use object::{ObjectExt, QuantityError, Time, Value, names, value};
 
 const MANAGED_BY: &str = "endpointslice.kubernetes.io/managed-by";

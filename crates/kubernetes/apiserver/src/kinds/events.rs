@@ -2,10 +2,11 @@
 //!
 //! Upstream: `pkg/apis/core/validation/events.go`.
 
-use super::at::{At, Errors};
-use super::{Strategy, internal, rules};
+use super::path::{At, Errors};
+use super::strategy::Strategy;
+use super::{go_format, rules};
 use crate::edit::default_to;
-use crate::field::FieldError;
+use crate::field_error::FieldError;
 use object::{ObjectExt, QuantityError, Value, names, value};
 
 /// The longest reason, action, or name of who reported.
@@ -89,7 +90,7 @@ impl Strategy for Event {
                 "" if now.is_null() && field == "count" => "0".to_owned(),
                 "" if now.is_null() && !field.ends_with("Time") => "\"\"".to_owned(),
                 "" => object::json::to_string(now),
-                name => internal::shown_pointer(name, now),
+                name => go_format::shown_pointer(name, now),
             };
             let field = if field == "reportingComponent" { "reportingController" } else { field };
             errors.push(FieldError::invalid_shown(&At::root(field), &shown, rules::IMMUTABLE));

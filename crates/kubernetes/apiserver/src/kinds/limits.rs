@@ -2,11 +2,12 @@
 //!
 //! Upstream: `ValidateResourceQuota` and `ValidateLimitRange` of `pkg/apis/core/validation`.
 
-use super::amounts::{self, Names};
-use super::at::{At, Errors};
-use super::{Strategy, rules};
+use super::path::{At, Errors};
+use super::resource_lists::{self, Names};
+use super::rules;
+use super::strategy::Strategy;
 use crate::edit::{canonical_quantities, default_to, try_each};
-use crate::field::FieldError;
+use crate::field_error::FieldError;
 use object::{ObjectExt, Quantity, QuantityError, Time, Value, names, value};
 
 const SPEC: At<'static> = At::root("spec");
@@ -37,7 +38,7 @@ impl Strategy for ResourceQuota {
 
     fn validate(&self, object: &Value, errors: &mut Errors) {
         let spec = &object["spec"];
-        amounts::map(&spec["hard"], Names::Quota, &SPEC.field("hard"), errors);
+        resource_lists::map(&spec["hard"], Names::Quota, &SPEC.field("hard"), errors);
         scopes(spec, errors);
         scope_selector(spec, errors);
     }
@@ -58,7 +59,7 @@ impl Strategy for ResourceQuota {
     fn validate_status(&self, new: &Value, _: &Value, errors: &mut Errors) {
         let at = At::root("status");
         for field in ["hard", "used"] {
-            amounts::map(&new["status"][field], Names::Quota, &at.field(field), errors);
+            resource_lists::map(&new["status"][field], Names::Quota, &at.field(field), errors);
         }
     }
 
@@ -73,7 +74,8 @@ impl Strategy for ResourceQuota {
                 name.clone_into(&mut request);
             }
             let (asked, most) = (&hard[request.as_str()], &hard[limit.as_str()]);
-            if !asked.is_null() && !most.is_null() && amounts::read(asked) > amounts::read(most) {
+            if !asked.is_null() && !most.is_null() && resource_lists::read(asked) > resource_lists::read(most)
+            {
                 let (asked, most) = (asked.str(), most.str());
                 warnings
                     .push(format!("ResourceQuota {request} ({asked}) should be less than {limit} ({most})"));
@@ -100,7 +102,7 @@ fn scope_fits(scope: &str, resource: &str) -> bool {
 /// Counts the resources that a scope does not fit.
 fn misfits(scope: &str, hard: &Value) -> usize {
     let names = hard.entries().map(|(key, _)| key.as_str());
-    names.filter(|name| amounts::is_for_quotas(name) && !scope_fits(scope, name)).count()
+    names.filter(|name| resource_lists::is_for_quotas(name) && !scope_fits(scope, name)).count()
 }
 
 fn scopes(spec: &Value, errors: &mut Errors) {
@@ -141,7 +143,7 @@ fn scope_selector(spec: &Value, errors: &mut Errors) {
             at.field("scopeName").invalid(errors, scope, "unsupported scope");
         }
         for _ in 0..misfits(scope, &spec["hard"]) {
-            let shown = super::internal::shown("core.ScopeSelector", selector);
+            let shown = super::go_format::shown("core.ScopeSelector", selector);
             let fault = "unsupported scope applied to resource";
             errors.push(FieldError::invalid_shown(&at, &shown, fault));
         }
@@ -247,7 +249,7 @@ fn validate_limit(limit: &Value, before: &[Value], at: &At<'_>, errors: &mut Err
             continue;
         }
         for (key, _) in limit[map].entries() {
-            amounts::name(key.as_str(), allowed, &map_at.key(key.as_str()), errors);
+            resource_lists::name(key.as_str(), allowed, &map_at.key(key.as_str()), errors);
             keys.push(key.as_str());
         }
     }
@@ -264,7 +266,7 @@ fn compare(limit: &Value, key: &str, at: &At<'_>, errors: &mut Errors) {
     let amount = |map: &str| {
         let ignored = is_pod && matches!(map, "default" | "defaultRequest");
         let found = &limit[map][key];
-        (!found.is_null() && !ignored).then(|| amounts::read(found))
+        (!found.is_null() && !ignored).then(|| resource_lists::read(found))
     };
     let [max, min, default, request, ratio] = MAPS.map(amount);
     let mut exceeds =
@@ -298,7 +300,7 @@ fn compare(limit: &Value, key: &str, at: &At<'_>, errors: &mut Errors) {
         }
     }
     if let (Some(default), Some(request)) = (default, request)
-        && !amounts::can_overcommit(key)
+        && !resource_lists::can_overcommit(key)
         && default != request
     {
         let detail = format!("default value {default} must equal to defaultRequest value {request} in {key}");

@@ -5,8 +5,6 @@
 
 mod addresses;
 mod admission;
-mod amounts;
-mod at;
 mod autoscaler;
 mod batch;
 mod certificates;
@@ -15,27 +13,29 @@ mod config;
 mod conversion;
 mod endpoints;
 mod events;
-mod flow;
-mod internal;
+mod flow_control;
+mod go_format;
 mod limits;
-mod lines;
+mod line_diff;
 mod network;
+mod path;
 mod pod;
 mod policy;
 mod rbac;
+mod resource_lists;
 mod rules;
 mod schedule;
 mod service;
 mod storage;
 mod storage_classes;
+mod strategy;
 mod template;
 mod workload;
 
-use crate::decode::base64;
-use crate::field::FieldError;
-use object::{GroupResource, QuantityError, Time, Value};
+use object::GroupResource;
 
 pub(crate) use addresses::canonical_faults as address_faults;
+pub(crate) use admission::environment as admission_environment;
 pub(crate) use certificates::{
     ask_as as ask_certificate_as, validate_approval as validate_certificate_approval,
 };
@@ -48,71 +48,7 @@ pub(crate) use pod::{
     is_finished as pod_is_finished, is_ready as pod_is_ready, set_condition as set_pod_condition,
 };
 pub(crate) use service::{needs_health_port, settle_families};
-
-/// What a kind does to its objects on their way in.
-pub(crate) trait Strategy {
-    /// Sets the defaults of what is wanted.
-    fn default(&self, object: &mut Value) -> Result<(), QuantityError> {
-        let _ = object;
-        Ok(())
-    }
-
-    /// Brings a status into the form in which Go writes it.
-    fn shape_status(&self, object: &mut Value) -> Result<(), QuantityError> {
-        let _ = object;
-        Ok(())
-    }
-
-    /// Drops and sets what a client may not set when creating. The status is already dropped where it is split off.
-    fn prepare_create(&self, object: &mut Value, now: Time) {
-        let _ = (object, now);
-    }
-
-    /// Drops and sets what a client may not change in an update. Status and generation are already those of `old`.
-    fn prepare_update(&self, new: &mut Value, old: &Value) {
-        let _ = (new, old);
-    }
-
-    /// Tells whether an update changes what is wanted, so that the generation rises.
-    fn changes_intent(&self, new: &Value, old: &Value) -> bool {
-        differs_beside_metadata(new, old)
-    }
-
-    /// Keeps in a write to the status what such a write may not change.
-    fn prepare_status(&self, new: &mut Value, old: &Value, now: Time) {
-        let _ = now;
-        crate::edit::keep(new, old, &["spec"]);
-    }
-
-    /// Finds what is wrong with a new object; metadata is checked for all kinds alike.
-    fn validate(&self, object: &Value, errors: &mut Vec<FieldError>) {
-        let _ = (object, errors);
-    }
-
-    /// Finds what is wrong with a change, and with the object that it makes; what did not change need not be looked at.
-    fn validate_update(&self, new: &Value, old: &Value, errors: &mut Vec<FieldError>) {
-        if differs_beside_metadata(new, old) {
-            self.validate(new, errors);
-        }
-    }
-
-    /// Finds what is wrong with a write to the status.
-    fn validate_status(&self, new: &Value, old: &Value, errors: &mut Vec<FieldError>) {
-        let _ = (new, old, errors);
-    }
-
-    /// Says what works but should not be relied upon, in a new object or in a change of an `old` one.
-    fn warn(&self, new: &Value, old: Option<&Value>, warnings: &mut Vec<String>) {
-        let _ = (new, old, warnings);
-    }
-}
-
-/// Compares all fields except metadata, status and the type's name.
-fn differs_beside_metadata(new: &Value, old: &Value) -> bool {
-    let counts = |key: &str| !matches!(key, "metadata" | "status" | "kind" | "apiVersion");
-    let gone = old.entries().any(|(key, _)| counts(key.as_str()) && new.get(key.as_str()).is_none());
-    gone || new.entries().any(|(key, field)| counts(key.as_str()) && old[key.as_str()] != *field)
-}
+pub(crate) use strategy::Strategy;
 
 /// A kind without rules of its own.
 struct Plain;
@@ -120,7 +56,7 @@ struct Plain;
 impl Strategy for Plain {}
 
 /// Finds the rules of a resource.
-pub(crate) fn strategy(resource: &GroupResource) -> &'static dyn Strategy {
+pub(crate) fn built_in_strategy(resource: &GroupResource) -> &'static dyn Strategy {
     match (&*resource.group, &*resource.resource) {
         ("", core) => core_strategy(core),
         ("admissionregistration.k8s.io", "mutatingadmissionpolicies") => &admission::MutatingPolicy,
@@ -137,7 +73,6 @@ pub(crate) fn strategy(resource: &GroupResource) -> &'static dyn Strategy {
         ("admissionregistration.k8s.io", "validatingwebhookconfigurations") => {
             &admission::Webhooks { is_mutating: false }
         }
-        ("apiextensions.k8s.io", "customresourcedefinitions") => &crate::custom::Definition,
         ("apiregistration.k8s.io", "apiservices") => &certificates::ApiService,
         ("apps", "controllerrevisions") => &workload::ControllerRevision,
         ("apps", "daemonsets") => &workload::DaemonSet,
@@ -151,8 +86,8 @@ pub(crate) fn strategy(resource: &GroupResource) -> &'static dyn Strategy {
         ("coordination.k8s.io", "leases") => &cluster::Lease,
         ("discovery.k8s.io", "endpointslices") => &endpoints::EndpointSlice,
         ("events.k8s.io", "events") => &events::Event { is_strict: true },
-        ("flowcontrol.apiserver.k8s.io", "flowschemas") => &flow::FlowSchema,
-        ("flowcontrol.apiserver.k8s.io", "prioritylevelconfigurations") => &flow::PriorityLevel,
+        ("flowcontrol.apiserver.k8s.io", "flowschemas") => &flow_control::FlowSchema,
+        ("flowcontrol.apiserver.k8s.io", "prioritylevelconfigurations") => &flow_control::PriorityLevel,
         ("networking.k8s.io", "ingressclasses") => &network::IngressClass,
         ("networking.k8s.io", "ingresses") => &network::Ingress,
         ("networking.k8s.io", "ipaddresses") => &network::IpAddress,

@@ -1,10 +1,11 @@
 //! Ingresses and their classes, NetworkPolicies, IPAddresses, ServiceCIDRs.
 
 use super::addresses::{self, Range};
-use super::at::{At, Errors};
-use super::{Strategy, internal, rules, service};
+use super::path::{At, Errors};
+use super::strategy::Strategy;
+use super::{go_format, rules, service};
 use crate::edit::{default_to, each};
-use crate::field::FieldError;
+use crate::field_error::FieldError;
 use object::{QuantityError, Value, names, value};
 
 const SPEC: At<'static> = At::root("spec");
@@ -382,7 +383,7 @@ impl Strategy for IpAddress {
     fn validate_update(&self, new: &Value, old: &Value, errors: &mut Errors) {
         let (now, before) = (&new["spec"]["parentRef"], &old["spec"]["parentRef"]);
         if now != before {
-            let shown = internal::shown_pointer("networking.ParentReference", now);
+            let shown = go_format::shown_pointer("networking.ParentReference", now);
             errors.push(FieldError::invalid_shown(&SPEC.field("parentRef"), &shown, rules::IMMUTABLE));
         }
     }
@@ -407,7 +408,7 @@ impl Strategy for ServiceCidr {
             return at.required(errors, "at least one CIDR required");
         }
         if ranges.len() > 2 {
-            let shown = internal::shown("networking.ServiceCIDRSpec", &object["spec"]);
+            let shown = go_format::shown("networking.ServiceCIDRSpec", &object["spec"]);
             return errors.push(FieldError::invalid_shown(&at, &shown, "may only hold up to 2 values"));
         }
         for (place, range) in ranges.iter().enumerate() {

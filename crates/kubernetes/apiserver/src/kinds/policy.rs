@@ -2,10 +2,11 @@
 //!
 //! Upstream: `pkg/apis/policy/validation`, `pkg/apis/scheduling/validation`.
 
-use super::at::{At, Errors};
-use super::{Strategy, internal, rules};
+use super::path::{At, Errors};
+use super::strategy::Strategy;
+use super::{go_format, rules};
 use crate::edit::{default_to, omit_zeros};
-use crate::field::FieldError;
+use crate::field_error::FieldError;
 use object::{ObjectExt, QuantityError, Value, value};
 
 const SPEC: At<'static> = At::root("spec");
@@ -34,7 +35,7 @@ impl Strategy for PodDisruptionBudget {
     fn validate(&self, object: &Value, errors: &mut Errors) {
         let spec = &object["spec"];
         if !spec["minAvailable"].is_null() && !spec["maxUnavailable"].is_null() {
-            let shown = internal::shown("policy.PodDisruptionBudgetSpec", spec);
+            let shown = go_format::shown("policy.PodDisruptionBudgetSpec", spec);
             let fault = "minAvailable and maxUnavailable cannot be both set";
             errors.push(FieldError::invalid_shown(&SPEC, &shown, fault));
         }

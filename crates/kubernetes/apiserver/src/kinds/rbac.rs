@@ -2,10 +2,11 @@
 //!
 //! Upstream: `pkg/apis/rbac/validation`.
 
-use super::at::{At, Errors};
-use super::{Strategy, differs_beside_metadata, internal, rules};
+use super::path::{At, Errors};
+use super::strategy::{Strategy, differs_beside_metadata};
+use super::{go_format, rules};
 use crate::edit::{default_to, each};
-use crate::field::FieldError;
+use crate::field_error::FieldError;
 use object::{QuantityError, Selector, Value, names};
 
 const GROUP: &str = "rbac.authorization.k8s.io";
@@ -107,7 +108,7 @@ impl Strategy for Binding {
         }
         self.validate(new, errors);
         if new["roleRef"] != old["roleRef"] {
-            let shown = internal::shown("rbac.RoleRef", &new["roleRef"]);
+            let shown = go_format::shown("rbac.RoleRef", &new["roleRef"]);
             errors.push(FieldError::invalid_shown(&At::root("roleRef"), &shown, "cannot change roleRef"));
         }
     }

@@ -3,8 +3,8 @@
 //! Upstream: `k8s.io/apimachinery/pkg/util/validation` and the small helpers of `pkg/apis/core/validation`. Nothing
 //! here knows a kind.
 
-use super::at::{At, Errors};
-use crate::field::FieldError;
+use super::path::{At, Errors};
+use crate::field_error::FieldError;
 use object::{Value, names};
 
 /// The longest name of a config key, in bytes.

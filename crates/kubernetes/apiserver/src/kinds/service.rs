@@ -1,13 +1,14 @@
-//! Services. Addresses and ports on nodes are given out by [`crate::allocate`].
+//! Services. Addresses and ports on nodes are given out by [`crate::handlers::service_allocation`].
 
 mod families;
 
 pub(crate) use families::settle as settle_families;
 
-use super::at::{At, Errors};
-use super::{Strategy, addresses, internal, rules};
+use super::path::{At, Errors};
+use super::strategy::Strategy;
+use super::{addresses, go_format, rules};
 use crate::edit::{default_to, each, keep, omit_zeros};
-use crate::field::FieldError;
+use crate::field_error::FieldError;
 use object::{QuantityError, Value, value};
 
 const SPEC: At<'static> = At::root("spec");
@@ -398,7 +399,7 @@ fn node_ports(spec: &Value, at: &At<'_>, errors: &mut Errors) {
     for (place, port) in ports.iter().enumerate() {
         if ports[..place].iter().any(|other| same(other, port, "port")) {
             let key = value!({"protocol": &port["protocol"], "port": &port["port"]});
-            let shown = internal::shown("core.ServicePort", &key);
+            let shown = go_format::shown("core.ServicePort", &key);
             errors.push(FieldError::duplicate_shown(&at.index(place), &shown));
         }
     }

@@ -3,12 +3,13 @@
 //! Upstream: `pkg/api/persistentvolume`, `pkg/api/persistentvolumeclaim`, `ValidatePersistentVolume*` of
 //! `pkg/apis/core/validation`.
 
-use super::at::{At, Errors};
+use super::path::{At, Errors};
 use super::pod::volume::{self, Owner};
-use super::pod::{placing, warnings as pod_warnings};
-use super::{Strategy, amounts, differs_beside_metadata, internal, rules};
+use super::pod::{scheduling, warnings as pod_warnings};
+use super::strategy::{Strategy, differs_beside_metadata};
+use super::{go_format, resource_lists, rules};
 use crate::edit::{canonical_quantities, default_to, inside, keep};
-use crate::field::FieldError;
+use crate::field_error::FieldError;
 use object::{ObjectExt, Quantity, QuantityError, Time, Value, names, value};
 
 const SPEC: At<'static> = At::root("spec");
@@ -70,7 +71,11 @@ pub fn validate_claim_spec(spec: &Value, at: &At<'_>, errors: &mut Errors) {
 pub fn warn_of_claim_spec(spec: &Value, at: &At<'_>, warnings: &mut Vec<String>) {
     let at = at.field("resources");
     for list in ["requests", "limits"] {
-        amounts::warn_fraction(&spec["resources"][list]["storage"], &at.field(list).key("storage"), warnings);
+        resource_lists::warn_fraction(
+            &spec["resources"][list]["storage"],
+            &at.field(list).key("storage"),
+            warnings,
+        );
     }
 }
 
@@ -97,7 +102,7 @@ fn access_modes(modes: &Value, at: &At<'_>, errors: &mut Errors) {
 }
 
 fn positive(size: &Value, at: &At<'_>, errors: &mut Errors) {
-    let size = amounts::read(size);
+    let size = resource_lists::read(size);
     if size <= Quantity::ZERO {
         at.invalid(errors, &*size.to_string(), "must be greater than zero");
     }
@@ -193,7 +198,7 @@ impl Strategy for PersistentVolumeClaim {
         for field in ["capacity", "allocatedResources"] {
             let at = status.field(field);
             for (key, size) in new["status"][field].entries() {
-                let size = amounts::read(size);
+                let size = resource_lists::read(size);
                 if size.is_negative() {
                     let fault = "must be a valid resource quantity";
                     at.key(key.as_str()).invalid(errors, size.value(), fault);
@@ -244,16 +249,16 @@ fn claim_change(new: &Value, old: &Value, errors: &mut Errors) {
         keep(&mut kept, before, &["volumeAttributesClassName"]);
     }
     if kept != reference {
-        let difference = internal::difference("core.PersistentVolumeClaimSpec", &reference, &kept);
+        let difference = go_format::difference("core.PersistentVolumeClaimSpec", &reference, &kept);
         let fault = format!(
             "spec is immutable after creation except resources.requests and volumeAttributesClassName for bound \
              claims\n{difference}"
         );
         SPEC.forbidden(errors, &fault);
     }
-    let size_now = amounts::read(now.at(&size));
-    if size_now < amounts::read(before.at(&size))
-        && size_now <= amounts::read(&old["status"]["capacity"]["storage"])
+    let size_now = resource_lists::read(now.at(&size));
+    if size_now < resource_lists::read(before.at(&size))
+        && size_now <= resource_lists::read(&old["status"]["capacity"]["storage"])
     {
         let at = SPEC.field("resources");
         let at = at.field("requests");
@@ -406,7 +411,7 @@ pub fn validate_volume_spec(spec: &Value, is_inline: bool, at: &At<'_>, errors: 
         if affinity["required"].is_null() {
             at.required(errors, "must specify required node constraints");
         } else {
-            placing::node_selector(&affinity["required"], &at, errors);
+            scheduling::node_selector(&affinity["required"], &at, errors);
         }
     }
     volume::sources(spec, Owner::Persistent, at, errors);
@@ -440,7 +445,7 @@ fn capacity(capacity: &Value, at: &At<'_>, errors: &mut Errors) {
         at.unsupported(errors, capacity, &["storage"]);
     }
     for (key, size) in capacity.entries() {
-        let (at, amount) = (at.key(key.as_str()), amounts::read(size));
+        let (at, amount) = (at.key(key.as_str()), resource_lists::read(size));
         if amount.value() < 0 {
             at.invalid(errors, amount.value(), "must be a valid resource quantity");
         }
@@ -467,14 +472,14 @@ fn volume_change(now: &Value, before: &Value, errors: &mut Errors) {
         kept.remove(&expansion);
     }
     if volume::PERSISTENT.iter().any(|source| kept[*source] != before[*source]) {
-        let difference = internal::difference("core.PersistentVolumeSource", before, &kept);
+        let difference = go_format::difference("core.PersistentVolumeSource", before, &kept);
         let fault = format!("spec.persistentvolumesource is immutable after creation\n{difference}");
         SPEC.field("persistentvolumesource").forbidden(errors, &fault);
     }
     rules::unchanged(&now["volumeMode"], &before["volumeMode"], &At::root("volumeMode"), errors);
     let (affinity, old) = (&now["nodeAffinity"], &before["nodeAffinity"]);
     if !old.is_null() && affinity != old && !only_renamed(affinity, old) {
-        let shown = internal::shown_pointer("core.VolumeNodeAffinity", affinity);
+        let shown = go_format::shown_pointer("core.VolumeNodeAffinity", affinity);
         let fault = "field is immutable, except for updating from beta label to GA";
         errors.push(FieldError::invalid_shown(&At::root("nodeAffinity"), &shown, fault));
     }

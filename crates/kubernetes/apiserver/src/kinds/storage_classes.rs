@@ -2,11 +2,12 @@
 //!
 //! Upstream: `pkg/apis/storage/validation`, `pkg/api/storage`.
 
-use super::at::{At, Errors};
+use super::path::{At, Errors};
 use super::pod::warnings::old_label;
-use super::{Strategy, amounts, differs_beside_metadata, internal, rules, storage};
+use super::strategy::{Strategy, differs_beside_metadata};
+use super::{go_format, resource_lists, rules, storage};
 use crate::edit::{canonical_quantities, canonical_quantity, default_to, keep};
-use crate::field::FieldError;
+use crate::field_error::FieldError;
 use object::{ObjectExt, QuantityError, Time, Value, names, value};
 
 const SPEC: At<'static> = At::root("spec");
@@ -289,7 +290,7 @@ impl Strategy for CsiNode {
                 keep(&mut kept, before, &["allocatable"]);
                 if kept != *before {
                     kept.remove(&["allocatable"]);
-                    let shown = internal::shown("storage.CSINodeDriver", &kept);
+                    let shown = go_format::shown("storage.CSINodeDriver", &kept);
                     let at = SPEC.field("drivers");
                     errors.push(FieldError::invalid_shown(&at, &shown, rules::IMMUTABLE));
                 }
@@ -312,7 +313,7 @@ impl Strategy for CsiStorageCapacity {
     fn validate(&self, object: &Value, errors: &mut Errors) {
         rules::selector(&object["nodeTopology"], &At::root("nodeTopology"), errors);
         rules::subdomain(object["storageClassName"].str(), &At::root("storageClassName"), errors);
-        let size = amounts::read(&object["capacity"]);
+        let size = resource_lists::read(&object["capacity"]);
         if size.is_negative() {
             At::root("capacity").invalid(errors, &*size.to_string(), rules::NEGATIVE);
         }
@@ -396,7 +397,7 @@ impl Strategy for VolumeAttachment {
         if !new["spec"].same(&old["spec"]) {
             self.validate(new, errors);
             if new["spec"] != old["spec"] {
-                let shown = internal::shown("storage.VolumeAttachmentSpec", &new["spec"]);
+                let shown = go_format::shown("storage.VolumeAttachmentSpec", &new["spec"]);
                 errors.push(FieldError::invalid_shown(&SPEC, &shown, rules::IMMUTABLE));
             }
         }

@@ -1,10 +1,11 @@
 //! Pod templates: within workloads, and as a kind of their own.
 
-use super::at::{At, Errors};
+use super::path::{At, Errors};
 use super::pod::{annotations, spec, warnings};
-use super::{Strategy, internal, rules};
+use super::strategy::Strategy;
+use super::{go_format, rules};
 use crate::edit::default_to;
-use crate::field::FieldError;
+use crate::field_error::FieldError;
 use object::{QuantityError, Selector, Value, value};
 
 /// The kind whose objects are nothing but a template.
@@ -75,14 +76,14 @@ pub fn selector(spec: &Value, kind: &str, at: &At<'_>, errors: &mut Errors) -> O
             let fault = format!("empty selector is invalid for {kind}");
             errors.push(FieldError::invalid_shown(
                 &at,
-                &internal::shown("meta.LabelSelector", selector),
+                &go_format::shown("meta.LabelSelector", selector),
                 &fault,
             ));
         }
     }
     let parsed = Selector::from_label_selector(selector).ok();
     if parsed.is_none() {
-        let shown = internal::shown("meta.LabelSelector", selector);
+        let shown = go_format::shown("meta.LabelSelector", selector);
         let fault = if kind == "statefulset" { "" } else { "invalid label selector" };
         errors.push(FieldError::invalid_shown(&at, &shown, fault));
     }

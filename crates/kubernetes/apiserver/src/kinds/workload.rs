@@ -6,11 +6,12 @@ mod stateful;
 pub(super) use daemon::DaemonSet;
 pub(super) use stateful::StatefulSet;
 
-use super::at::{At, Errors};
+use super::path::{At, Errors};
 use super::pod::{spec, warnings};
-use super::{Strategy, differs_beside_metadata, internal, rules, template};
+use super::strategy::{Strategy, differs_beside_metadata};
+use super::{go_format, rules, template};
 use crate::edit::{default_to, keep, omit_zeros};
-use crate::field::FieldError;
+use crate::field_error::FieldError;
 use object::{QuantityError, Selector, Time, Value, names, value};
 
 const SPEC: At<'static> = At::root("spec");
@@ -172,7 +173,7 @@ impl Strategy for Deployment {
 fn selector_unchanged(new: &Value, old: &Value, errors: &mut Errors) {
     let (now, before) = (&new["spec"]["selector"], &old["spec"]["selector"]);
     if now != before {
-        let shown = internal::shown_pointer("meta.LabelSelector", now);
+        let shown = go_format::shown_pointer("meta.LabelSelector", now);
         errors.push(FieldError::invalid_shown(&SPEC.field("selector"), &shown, rules::IMMUTABLE));
     }
 }
@@ -195,7 +196,7 @@ fn validate_rolling(strategy: &Value, at: &At<'_>, errors: &mut Errors) {
             rules::at_most_all(off, &off_at, errors);
         }
         _ => {
-            let shown = internal::shown("apps.DeploymentStrategy", strategy);
+            let shown = go_format::shown("apps.DeploymentStrategy", strategy);
             errors.push(FieldError::not_supported_shown(at, &shown, &["Recreate", "RollingUpdate"]));
         }
     }

@@ -9,8 +9,7 @@ mod restricted;
 
 use self::checks::Finding;
 use self::policy::{Level, LevelVersion, Policy};
-use super::Ask;
-use crate::call::Call;
+use crate::call::{Ask, Call};
 use crate::driver::{Driver, ReadAt};
 use crate::status::Refusal;
 use object::{GroupResource, ObjectExt, Value};

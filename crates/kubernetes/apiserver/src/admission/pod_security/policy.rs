@@ -1,6 +1,6 @@
 //! What a namespace's labels ask of its pods.
 
-use crate::field::{FieldError, FieldPath};
+use crate::field_error::{FieldError, FieldPath};
 use object::Value;
 use std::fmt::{self, Display};
 

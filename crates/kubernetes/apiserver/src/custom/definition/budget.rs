@@ -2,7 +2,7 @@
 //!
 //! Upstream: `cel_validation.go` in `k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/validation`.
 
-use crate::field::{FieldError, FieldPath};
+use crate::field_error::{FieldError, FieldPath};
 
 /// What one rule may cost.
 const RULE_MAX: u64 = 10_000_000;

@@ -7,7 +7,7 @@ use crate::custom::prune::unknown;
 use crate::custom::rules::Rules;
 use crate::custom::schema::Schema;
 use crate::custom::validate::validate as validate_value;
-use crate::field::{FieldError, FieldPath};
+use crate::field_error::{FieldError, FieldPath};
 
 /// Finds what is wrong with the defaults of a schema. Those of metadata are not looked at: they are forbidden at the
 /// top, and elsewhere rare.

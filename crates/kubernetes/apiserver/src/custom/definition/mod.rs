@@ -7,8 +7,8 @@
 mod approval;
 mod budget;
 mod defaults;
+mod go_format;
 mod openapi;
-mod shown;
 mod spec;
 mod structural;
 
@@ -16,7 +16,7 @@ pub(crate) use approval::{Approval, approval};
 
 use super::formats;
 use crate::edit::default_to;
-use crate::field::{FieldError, FieldPath};
+use crate::field_error::{FieldError, FieldPath};
 use crate::kinds::Strategy;
 use object::{ObjectExt, QuantityError, Time, Value, value};
 

@@ -4,12 +4,12 @@
 //! `k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/validation`.
 
 use super::budget::{Budget, times};
-use super::shown;
+use super::go_format;
 use crate::custom::path;
 use crate::custom::rules::{Compiled, compile};
 use crate::custom::schema::{Rule, Schema};
 use crate::custom::shape::{count_max, shape};
-use crate::field::{FieldError, FieldPath};
+use crate::field_error::{FieldError, FieldPath};
 use object::Value;
 use std::sync::Arc;
 
@@ -340,7 +340,7 @@ impl Checker {
             Err(why) => {
                 self.about_rules.push(FieldError::invalid_shown(
                     &rule_path,
-                    &shown::rule(raw),
+                    &go_format::rule(raw),
                     &why.to_string(),
                 ));
             }
@@ -355,7 +355,7 @@ impl Checker {
             Some(Err(why)) => {
                 self.about_rules.push(FieldError::invalid_shown(
                     &message_path,
-                    &shown::rule(raw),
+                    &go_format::rule(raw),
                     &why.to_string(),
                 ));
             }

@@ -3,10 +3,10 @@
 //! Upstream: `validation.go` of `k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/validation`.
 
 use super::approval::{self, Approval};
-use super::{defaults, openapi, shared, shown, structural};
+use super::{defaults, go_format, openapi, shared, structural};
 use crate::custom::path;
 use crate::custom::schema::Schema;
-use crate::field::{FieldError, FieldPath};
+use crate::field_error::{FieldError, FieldPath};
 use object::{Value, names};
 
 const COLUMN_TYPES: &str = "boolean,date,integer,number,string";
@@ -84,7 +84,7 @@ pub(super) fn validate(spec: &Value, errors: &mut Vec<FieldError>) {
         if spec["versions"].is_null() && spec["group"].is_empty() {
             "null".to_owned()
         } else {
-            shown::versions(&without_shared(spec))
+            go_format::versions(&without_shared(spec))
         }
     };
     let is_named = |at: usize| versions[..at].iter().any(|other| other["name"] == versions[at]["name"]);
@@ -227,7 +227,7 @@ fn validate_schema(schema: &Value, has_status: bool, path: &FieldPath, errors: &
             let rule = format!(
                 "only [{AT_ROOT}] fields are allowed at the root of the schema if the status subresource is enabled"
             );
-            errors.push(FieldError::invalid_shown(path, &shown::schema(schema), &rule));
+            errors.push(FieldError::invalid_shown(path, &go_format::schema(schema), &rule));
         }
     }
     if schema["nullable"].bool() {

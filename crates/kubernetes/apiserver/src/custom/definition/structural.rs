@@ -3,7 +3,7 @@
 //! Upstream: `validation.go` and `complete.go` in `k8s.io/apiextensions-apiserver/pkg/apiserver/schema`.
 
 use crate::custom::schema::Schema;
-use crate::field::{FieldError, FieldPath};
+use crate::field_error::{FieldError, FieldPath};
 use object::Value;
 
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -1,9 +1,9 @@
 //! Which requests webhooks and policies are asked about, and what their expressions must be.
 
-use crate::admission::environment;
+use super::environment::environment;
 use crate::edit::{default_to, each};
-use crate::field::FieldError;
-use crate::kinds::at::{At, Errors};
+use crate::field_error::FieldError;
+use crate::kinds::path::{At, Errors};
 use crate::kinds::rules;
 use cel::Type;
 use object::{Value, names, value};

@@ -2,8 +2,9 @@
 
 use super::matching;
 use crate::edit::{default_to, inside, keep};
-use crate::kinds::at::{At, Errors};
-use crate::kinds::{Strategy, differs_beside_metadata, rules};
+use crate::kinds::path::{At, Errors};
+use crate::kinds::rules;
+use crate::kinds::strategy::{Strategy, differs_beside_metadata};
 use cel::Type;
 use object::{GroupVersion, ObjectExt, QuantityError, Time, Value, names, value};
 

@@ -2,8 +2,9 @@
 
 use super::matching;
 use crate::edit::{default_to, each, inside};
-use crate::kinds::at::{At, Errors};
-use crate::kinds::{Strategy, differs_beside_metadata, rules};
+use crate::kinds::path::{At, Errors};
+use crate::kinds::rules;
+use crate::kinds::strategy::{Strategy, differs_beside_metadata};
 use object::{QuantityError, Value, names};
 
 /// The longest time that a webhook may take, in seconds.

@@ -1,7 +1,7 @@
 //! What an autoscaler looks at.
 
-use crate::kinds::amounts::{self, Names};
-use crate::kinds::at::{At, Errors};
+use crate::kinds::path::{At, Errors};
+use crate::kinds::resource_lists::{self, Names};
 use crate::kinds::rules;
 use object::{GroupVersion, Quantity, Value};
 
@@ -93,7 +93,7 @@ fn resource(kind: &str, source: &Value, at: &At<'_>, errors: &mut Errors) {
     if name.is_empty() {
         at.field("name").required(errors, "must specify a resource name");
     } else if kind == "containerResource" {
-        amounts::name(name, Names::Container, &at.field("name"), errors);
+        resource_lists::name(name, Names::Container, &at.field("name"), errors);
     }
     if kind == "containerResource" {
         if container.is_empty() {
@@ -113,7 +113,7 @@ fn validate_target(target: &Value, at: &At<'_>, errors: &mut Errors) {
         type_at.invalid(errors, kind, "must be either Utilization, Value, or AverageValue");
     }
     for field in ["value", "averageValue"] {
-        let amount = amounts::read(&target[field]);
+        let amount = resource_lists::read(&target[field]);
         if !target[field].is_null() && amount <= Quantity::ZERO {
             at.field(field).invalid(errors, &*amount.to_string(), "must be positive");
         }

@@ -1,8 +1,8 @@
 //! When a Job has failed, when it has succeeded, and when its pods are replaced.
 
-use crate::field::FieldError;
-use crate::kinds::at::{At, Errors};
-use crate::kinds::{internal, rules};
+use crate::field_error::FieldError;
+use crate::kinds::path::{At, Errors};
+use crate::kinds::{go_format, rules};
 use object::Value;
 
 const RULES_MAX: usize = 20;
@@ -23,7 +23,7 @@ pub fn validate(spec: &Value, at: &At<'_>, errors: &mut Errors) {
     }
     let (success, success_at) = (&spec["successPolicy"], at.field("successPolicy"));
     if !success.is_null() && spec["completionMode"] != "Indexed" {
-        let shown = internal::shown("batch.SuccessPolicy", success);
+        let shown = go_format::shown("batch.SuccessPolicy", success);
         errors.push(FieldError::invalid_shown(&success_at, &shown, "requires indexed completion mode"));
     } else if !success.is_null() {
         let (rules, at) = (success["rules"].items(), success_at.field("rules"));

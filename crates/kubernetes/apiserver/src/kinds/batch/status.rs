@@ -1,9 +1,9 @@
 //! What the status of a Job may say.
 
 use super::policies::count_indexes;
-use crate::field::FieldError;
-use crate::kinds::at::{At, Errors};
-use crate::kinds::{internal, rules};
+use crate::field_error::FieldError;
+use crate::kinds::path::{At, Errors};
+use crate::kinds::{go_format, rules};
 use object::Value;
 
 const STATUS: At<'static> = At::root("status");
@@ -56,7 +56,7 @@ pub fn validate(new: &Value, old: &Value, errors: &mut Errors) {
     }
     let uncounted = &status["uncountedTerminatedPods"];
     if finished && ["failed", "succeeded"].iter().any(|list| !uncounted[*list].is_empty()) {
-        let shown = internal::shown("batch.UncountedTerminatedPods", uncounted);
+        let shown = go_format::shown("batch.UncountedTerminatedPods", uncounted);
         let at = STATUS.field("uncountedTerminatedPods");
         errors.push(FieldError::invalid_shown(&at, &shown, "must be empty for finished job"));
     }

@@ -2,7 +2,7 @@
 
 use super::security::VISITED;
 use crate::edit::each;
-use crate::kinds::at::{At, Errors};
+use crate::kinds::path::{At, Errors};
 use crate::kinds::rules;
 use object::{Value, value};
 

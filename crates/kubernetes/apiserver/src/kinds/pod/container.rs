@@ -2,9 +2,9 @@
 
 use super::{environment, mount, probe, security};
 use crate::edit::{canonical_quantities, default_to, each, inside, omit_zeros};
-use crate::field::FieldError;
-use crate::kinds::amounts::{self, Names};
-use crate::kinds::at::{At, Errors};
+use crate::field_error::FieldError;
+use crate::kinds::path::{At, Errors};
+use crate::kinds::resource_lists::{self, Names};
 use crate::kinds::rules;
 use object::{QuantityError, Value, value};
 
@@ -203,9 +203,9 @@ fn common(container: &Value, around: &Surroundings<'_>, at: &At<'_>, errors: &mu
     let pulls = ["Always", "IfNotPresent", "Never"];
     rules::given_one_of(&container["imagePullPolicy"], &pulls, &at.field("imagePullPolicy"), errors);
     let (resources, resources_at) = (&container["resources"], at.field("resources"));
-    amounts::requirements(resources, Names::Container, &resources_at, errors);
+    resource_lists::requirements(resources, Names::Container, &resources_at, errors);
     let claims = &around.spec["resourceClaims"];
-    amounts::claims(&resources["claims"], claims, &resources_at.field("claims"), errors);
+    resource_lists::claims(&resources["claims"], claims, &resources_at.field("claims"), errors);
     resize_policies(container, around.spec, &at.field("resizePolicy"), errors);
     security::container(container, around.spec, &at.field("securityContext"), errors);
 }

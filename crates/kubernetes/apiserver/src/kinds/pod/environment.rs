@@ -1,6 +1,6 @@
 //! Where a container's environment comes from.
 
-use crate::kinds::at::{At, Errors};
+use crate::kinds::path::{At, Errors};
 use crate::kinds::rules;
 use object::{Quantity, Value, names};
 
@@ -208,7 +208,7 @@ pub fn whole_sources(list: &Value, at: &At<'_>, errors: &mut Errors) {
                 name_at.required(errors, "");
             } else {
                 // Upstream takes the name for the beginning of one.
-                name_at.faults(errors, name, crate::traits::NameRule::Subdomain.prefix_faults(name));
+                name_at.faults(errors, name, crate::resource_traits::NameRule::Subdomain.prefix_faults(name));
             }
         }
         match count {

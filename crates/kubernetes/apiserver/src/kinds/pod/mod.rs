@@ -5,17 +5,17 @@ pub(super) mod container;
 mod environment;
 mod mount;
 mod overlaps;
-pub(super) mod placing;
 mod probe;
 mod resources;
+pub(super) mod scheduling;
 pub(crate) mod security;
 pub(super) mod spec;
 pub(crate) mod update;
 pub(super) mod volume;
 pub(super) mod warnings;
 
-use super::Strategy;
-use super::at::{At, Errors};
+use super::path::{At, Errors};
+use super::strategy::Strategy;
 use crate::edit::{default_to, each, keep, omit_zeros};
 use object::{QuantityError, Time, Value, value};
 
@@ -77,7 +77,7 @@ impl Strategy for Pod {
             status.set(&["conditions"], value!([gated]));
         }
         object.set(&["status"], status);
-        placing::take_own_labels(object);
+        scheduling::take_own_labels(object);
         annotations::spread_app_armor(object);
     }
 

@@ -1,7 +1,7 @@
 //! Volumes within a container: as folders, and as raw devices.
 
-use crate::field::FieldError;
-use crate::kinds::at::{At, Errors};
+use crate::field_error::FieldError;
+use crate::kinds::path::{At, Errors};
 use crate::kinds::rules;
 use object::Value;
 

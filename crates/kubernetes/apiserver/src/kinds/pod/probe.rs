@@ -1,8 +1,8 @@
 //! What the kubelet does to a container: probes, and hooks at its start and end.
 
 use crate::edit::{default_to, inside, omit_zeros};
-use crate::field::FieldError;
-use crate::kinds::at::{At, Errors};
+use crate::field_error::FieldError;
+use crate::kinds::path::{At, Errors};
 use crate::kinds::rules;
 use object::Value;
 

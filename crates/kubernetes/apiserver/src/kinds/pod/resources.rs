@@ -1,10 +1,10 @@
 //! What a pod as a whole may use, and the devices that it claims.
 
 use super::security::VISITED;
-use crate::field::FieldError;
-use crate::kinds::amounts::{self, Names};
-use crate::kinds::at::{At, Errors};
-use crate::kinds::{internal, rules};
+use crate::field_error::FieldError;
+use crate::kinds::path::{At, Errors};
+use crate::kinds::resource_lists::{self, Names};
+use crate::kinds::{go_format, rules};
 use object::{Quantity, Value};
 use std::collections::BTreeMap;
 
@@ -30,7 +30,7 @@ pub fn claims(list: &Value, at: &At<'_>, errors: &mut Errors) {
             _ => None,
         };
         if let Some(fault) = fault {
-            let shown = internal::shown("core.PodResourceClaim", claim);
+            let shown = go_format::shown("core.PodResourceClaim", claim);
             errors.push(FieldError::invalid_shown(&at, &shown, fault));
         }
         for field in ["resourceClaimName", "resourceClaimTemplateName"] {
@@ -50,7 +50,7 @@ fn sums(spec: &Value, list: &str) -> BTreeMap<String, Quantity> {
     let amounts = |item: &'_ Value| -> Vec<(String, Quantity)> {
         item["resources"][list]
             .entries()
-            .map(|(name, value)| (name.to_string(), amounts::read(value)))
+            .map(|(name, value)| (name.to_string(), resource_lists::read(value)))
             .collect()
     };
     for (name, amount) in spec["containers"].items().iter().flat_map(amounts) {
@@ -119,13 +119,13 @@ pub fn pod(spec: &Value, at: &At<'_>, errors: &mut Errors) {
     if !resources["claims"].is_null() {
         at.field("claims").forbidden(errors, "claims may not be set for Resources at pod-level");
     }
-    amounts::requirements(resources, Names::Pod, &at, errors);
+    resource_lists::requirements(resources, Names::Pod, &at, errors);
     let requests = at.field("requests");
     for (name, sum) in sums(spec, "requests") {
         let whole = &resources["requests"][name.as_str()];
-        if !whole.is_null() && sum > amounts::read(whole) {
+        if !whole.is_null() && sum > resource_lists::read(whole) {
             let fault = format!("must be greater than or equal to aggregate container requests of {sum}");
-            requests.key(&name).invalid(errors, &*amounts::read(whole).to_string(), &fault);
+            requests.key(&name).invalid(errors, &*resource_lists::read(whole).to_string(), &fault);
         }
     }
     let containers = at.field("containers");
@@ -133,7 +133,7 @@ pub fn pod(spec: &Value, at: &At<'_>, errors: &mut Errors) {
         let container_at = containers.index(place);
         for (name, limit) in container["resources"]["limits"].entries() {
             let whole = &resources["limits"][name.as_str()];
-            let (part, whole_amount) = (amounts::read(limit), amounts::read(whole));
+            let (part, whole_amount) = (resource_lists::read(limit), resource_lists::read(whole));
             if !whole.is_null() && part > whole_amount {
                 let fault = format!("must be less than or equal to pod limits of {whole_amount}");
                 let at = container_at.key(name.as_str());
@@ -152,8 +152,9 @@ pub fn quality(pod: &Value) -> &'static str {
     let containers = || VISITED[..2].iter().flat_map(|list| spec[*list].items());
     let owners: Vec<&Value> =
         if spec["resources"].is_empty() { containers().collect() } else { whole.iter().collect() };
-    let amount =
-        |owner: &Value, list: &str, name: &str| amounts::read(&owner["resources"][list][name]).nano_value();
+    let amount = |owner: &Value, list: &str, name: &str| {
+        resource_lists::read(&owner["resources"][list][name]).nano_value()
+    };
     let names = ["cpu", "memory"];
     let any = owners.iter().any(|owner| {
         ["limits", "requests"].iter().any(|list| names.iter().any(|name| amount(owner, list, name) > 0))

@@ -1,8 +1,8 @@
 //! Whom a pod's processes run as, and what they may do.
 
-use crate::field::{Exemption, FieldError};
-use crate::kinds::at::{At, Errors};
-use crate::kinds::{internal, rules};
+use crate::field_error::{Exemption, FieldError};
+use crate::kinds::path::{At, Errors};
+use crate::kinds::{go_format, rules};
 use object::{Value, names};
 
 /// The longest name of a kernel parameter.
@@ -62,7 +62,7 @@ pub fn container(container: &Value, pod: &Value, at: &At<'_>, errors: &mut Error
     }
     seccomp(&context["seccompProfile"], &at.field("seccompProfile"), errors);
     if context["allowPrivilegeEscalation"].as_bool() == Some(false) {
-        let shown = || internal::shown("core.SecurityContext", context);
+        let shown = || go_format::shown("core.SecurityContext", context);
         let mut refuse = |what: &str| {
             let fault = format!("cannot set `allowPrivilegeEscalation` to false and {what}");
             errors.push(FieldError::invalid_shown(at, &shown(), &fault));
@@ -104,7 +104,7 @@ fn seccomp(profile: &Value, at: &At<'_>, errors: &mut Errors) {
             rules::descending_path(path.str(), &path_at, errors);
         }
     } else if !path.is_null() {
-        let shown = internal::shown("core.SeccompProfile", profile);
+        let shown = go_format::shown("core.SeccompProfile", profile);
         let fault = "can only be set when seccomp type is Localhost";
         errors.push(FieldError::invalid_shown(&path_at, &shown, fault));
     }

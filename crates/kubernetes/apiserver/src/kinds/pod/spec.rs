@@ -1,11 +1,11 @@
 //! Defaults and checks of `PodSpec`, in Pods and in templates.
 
 use super::container::{self, Surroundings};
-use super::{placing, resources, security, volume};
+use super::{resources, scheduling, security, volume};
 use crate::edit::{canonical_quantities, default_to, each, omit_zeros, try_each};
-use crate::field::FieldError;
-use crate::kinds::amounts::{self, Names};
-use crate::kinds::at::{At, Errors};
+use crate::field_error::FieldError;
+use crate::kinds::path::{At, Errors};
+use crate::kinds::resource_lists::{self, Names};
 use crate::kinds::{addresses, rules};
 use object::{QuantityError, Value, names, value};
 
@@ -129,7 +129,7 @@ pub fn validate(spec: &Value, pod: &str, at: &At<'_>, errors: &mut Errors) {
     rules::given_one_of(&spec["dnsPolicy"], &policies, &at.field("dnsPolicy"), errors);
     rules::labels(&spec["nodeSelector"], &at.field("nodeSelector"), errors);
     security::pod(spec, &at.field("securityContext"), errors);
-    placing::affinity(&spec["affinity"], &at.field("affinity"), errors);
+    scheduling::affinity(&spec["affinity"], &at.field("affinity"), errors);
     dns(spec, &at.field("dnsConfig"), errors);
     let gates = at.field("readinessGates");
     for (place, gate) in spec["readinessGates"].items().iter().enumerate() {
@@ -145,7 +145,7 @@ pub fn validate(spec: &Value, pod: &str, at: &At<'_>, errors: &mut Errors) {
         }
     }
     let spread_at = at.field("topologySpreadConstraints");
-    placing::spread(&spec["topologySpreadConstraints"], &spread_at, errors);
+    scheduling::spread(&spec["topologySpreadConstraints"], &spread_at, errors);
     host_users(spec, at, errors);
     host_name(spec, &at.field("hostnameOverride"), errors);
     validate_rest(spec, at, errors);
@@ -166,7 +166,7 @@ fn validate_rest(spec: &Value, at: &At<'_>, errors: &mut Errors) {
             rules::label(text, &at.field(field), errors);
         }
     }
-    placing::tolerations(&spec["tolerations"], &at.field("tolerations"), errors);
+    scheduling::tolerations(&spec["tolerations"], &at.field("tolerations"), errors);
     let aliases = at.field("hostAliases");
     for (place, alias) in spec["hostAliases"].items().iter().enumerate() {
         let at = aliases.index(place);
@@ -187,7 +187,7 @@ fn validate_rest(spec: &Value, at: &At<'_>, errors: &mut Errors) {
     }
     if !spec["overhead"].is_null() {
         let as_limits = value!({"limits": spec["overhead"].clone()});
-        amounts::requirements(&as_limits, Names::Container, &at.field("overhead"), errors);
+        resource_lists::requirements(&as_limits, Names::Container, &at.field("overhead"), errors);
     }
     security::system(spec, at, errors);
     file_references(spec, at, errors);

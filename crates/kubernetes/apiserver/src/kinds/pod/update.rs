@@ -2,11 +2,11 @@
 //!
 //! Upstream: `ValidatePodUpdate` and its relatives in `pkg/apis/core/validation`.
 
-use super::{annotations, container, placing, resources, spec};
+use super::{annotations, container, resources, scheduling, spec};
 use crate::edit::{each, keep};
-use crate::field::FieldError;
-use crate::kinds::at::{At, Errors};
-use crate::kinds::{internal, rules};
+use crate::field_error::FieldError;
+use crate::kinds::path::{At, Errors};
+use crate::kinds::{go_format, rules};
 use object::{ObjectExt, Value};
 
 /// What may be changed of a pod's spec, in the words of the refusal.
@@ -88,7 +88,7 @@ pub fn by_owner(new: &Value, old: &Value, errors: &mut Errors) {
         narrowed(&mut allowed, old, errors);
     }
     if allowed != *old {
-        let difference = internal::difference("core.PodSpec", old, &allowed);
+        let difference = go_format::difference("core.PodSpec", old, &allowed);
         SPEC.forbidden(errors, &format!("{CHANGEABLE}\n{difference}"));
     }
 }
@@ -145,7 +145,7 @@ fn added_tolerations(new: &Value, old: &Value, errors: &mut Errors) {
         let fault = "existing toleration can not be modified except its tolerationSeconds";
         return at.forbidden(errors, fault);
     }
-    placing::tolerations(&new["tolerations"], &at, errors);
+    scheduling::tolerations(&new["tolerations"], &at, errors);
 }
 
 fn removed_gates(new: &Value, old: &Value, errors: &mut Errors) {
@@ -182,14 +182,14 @@ fn narrowed(allowed: &mut Value, old: &Value, errors: &mut Errors) {
     let at = at.field("nodeSelectorTerms");
     if !before.is_empty() && now.items().len() != before.items().len() {
         let shown: Vec<String> =
-            now.items().iter().map(|term| internal::shown("core.NodeSelectorTerm", term)).collect();
+            now.items().iter().map(|term| go_format::shown("core.NodeSelectorTerm", term)).collect();
         let shown = if now.is_null() { "null".to_owned() } else { format!("[{}]", shown.join(",")) };
         let fault = "no additions/deletions to non-empty NodeSelectorTerms list are allowed";
         errors.push(FieldError::invalid_shown(&at, &shown, fault));
     } else {
         for (place, (now, before)) in now.items().iter().zip(before.items()).enumerate() {
             if !only_adds(now, before) {
-                let shown = internal::shown("core.NodeSelectorTerm", now);
+                let shown = go_format::shown("core.NodeSelectorTerm", now);
                 let fault = "only additions are allowed (no mutations or deletions)";
                 errors.push(FieldError::invalid_shown(&at.index(place), &shown, fault));
             }
@@ -222,7 +222,7 @@ pub fn by_debugger(new: &Value, old: &Value, errors: &mut Errors) {
                 at.forbidden(errors, &fault);
             }
             Some(after) if after != before => {
-                let difference = internal::difference("core.EphemeralContainer", before, after);
+                let difference = go_format::difference("core.EphemeralContainer", before, after);
                 let fault =
                     format!("existing ephemeral containers {name:?} may not be changed\n{difference}");
                 at.forbidden(errors, &fault);

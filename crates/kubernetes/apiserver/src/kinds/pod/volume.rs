@@ -1,11 +1,11 @@
 //! Defaults of a pod's volumes, and checks of where volumes come from.
 
-mod old;
+mod in_tree;
 mod projected;
 
 use super::container;
 use crate::edit::{canonical_quantity, default_to, each, inside};
-use crate::kinds::at::{At, Errors};
+use crate::kinds::path::{At, Errors};
 use crate::kinds::{rules, storage};
 use object::{Quantity, QuantityError, Value, names, value};
 
@@ -259,7 +259,7 @@ fn source(name: &str, source: &Value, owner: Owner<'_>, at: &At<'_>, errors: &mu
             }
             rules::no_backsteps(source["path"].str(), &at.field("path"), errors);
         }
-        _ => old::validate(name, source, owner, at, errors),
+        _ => in_tree::validate(name, source, owner, at, errors),
     }
 }
 

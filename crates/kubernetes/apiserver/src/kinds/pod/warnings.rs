@@ -4,8 +4,8 @@
 
 use super::annotations::{self, APP_ARMOR, CONTAINER_SECCOMP, SECCOMP};
 use super::environment;
-use crate::kinds::at::At;
-use crate::kinds::{addresses, amounts, storage};
+use crate::kinds::path::At;
+use crate::kinds::{addresses, resource_lists, storage};
 use object::{Value, names};
 
 const REQUIRED: &str = "requiredDuringSchedulingIgnoredDuringExecution";
@@ -122,7 +122,7 @@ fn all(spec: &Value, metadata: &Value, is_template: bool, at: &At<'_>, warnings:
     }
     let overhead = spec_at.field("overhead");
     for name in ["memory", "ephemeral-storage"] {
-        amounts::warn_fraction(&spec["overhead"][name], &overhead.key(name), warnings);
+        resource_lists::warn_fraction(&spec["overhead"][name], &overhead.key(name), warnings);
     }
     if spec["securityContext"]["seccompProfile"].is_null() && annotations.get(SECCOMP).is_some() {
         let at = annotations_at.key(SECCOMP);
@@ -147,7 +147,7 @@ fn all(spec: &Value, metadata: &Value, is_template: bool, at: &At<'_>, warnings:
         for name in ["memory", "ephemeral-storage"] {
             for list in ["limits", "requests"] {
                 let at = resources_at.field(list);
-                amounts::warn_fraction(&container["resources"][list][name], &at.key(name), warnings);
+                resource_lists::warn_fraction(&container["resources"][list][name], &at.key(name), warnings);
             }
         }
         environment::warn_hidden(&container["env"], &at.field("env"), warnings);

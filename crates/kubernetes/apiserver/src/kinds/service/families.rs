@@ -3,7 +3,7 @@
 //! Upstream: `initIPFamilyFields` in `pkg/registry/core/service/storage/alloc.go`.
 
 use super::{SPEC, is_headless};
-use crate::kinds::at::Errors;
+use crate::kinds::path::Errors;
 use crate::kinds::{addresses, rules};
 use object::{Value, value};
 

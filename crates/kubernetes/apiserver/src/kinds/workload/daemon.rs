@@ -2,10 +2,11 @@
 
 use super::{SPEC, STATUS, collisions, selector_unchanged, shape};
 use crate::edit::{default_to, omit_zeros};
-use crate::field::FieldError;
-use crate::kinds::at::{At, Errors};
+use crate::field_error::FieldError;
+use crate::kinds::path::{At, Errors};
 use crate::kinds::pod::{spec, warnings};
-use crate::kinds::{Strategy, internal, rules, template};
+use crate::kinds::strategy::Strategy;
+use crate::kinds::{go_format, rules, template};
 use object::{ObjectExt, QuantityError, Selector, Time, Value};
 
 pub(in crate::kinds) struct DaemonSet;
@@ -64,7 +65,7 @@ impl Strategy for DaemonSet {
             template::matches(&parsed, &spec["template"], &template_at, errors);
         }
         if !selector.is_null() && rules::selects_all(selector) {
-            let shown = internal::shown("meta.LabelSelector", selector);
+            let shown = go_format::shown("meta.LabelSelector", selector);
             let fault = "empty selector is invalid for daemonset";
             errors.push(FieldError::invalid_shown(&selector_at, &shown, fault));
         }
@@ -129,7 +130,7 @@ fn strategy(strategy: &Value, at: &At<'_>, errors: &mut Errors) {
             }
         }
         _ => {
-            let shown = internal::shown("apps.DaemonSetUpdateStrategy", strategy);
+            let shown = go_format::shown("apps.DaemonSetUpdateStrategy", strategy);
             errors.push(FieldError::not_supported_shown(at, &shown, &["RollingUpdate", "OnDelete"]));
         }
     }

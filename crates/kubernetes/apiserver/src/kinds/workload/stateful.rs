@@ -2,10 +2,11 @@
 
 use super::{SPEC, collisions, counts, shape};
 use crate::edit::{default_to, keep, omit_zeros, try_each};
-use crate::field::FieldError;
-use crate::kinds::at::{At, Errors};
+use crate::field_error::FieldError;
+use crate::kinds::path::{At, Errors};
 use crate::kinds::pod::{annotations, spec, warnings};
-use crate::kinds::{Strategy, internal, rules, storage, template};
+use crate::kinds::strategy::Strategy;
+use crate::kinds::{go_format, rules, storage, template};
 use object::{QuantityError, Time, Value, value};
 
 pub(in crate::kinds) struct StatefulSet;
@@ -201,7 +202,7 @@ fn strategy(strategy: &Value, at: &At<'_>, errors: &mut Errors) {
     match strategy["type"].str() {
         "OnDelete" => {
             if !rolling.is_null() {
-                let shown = internal::shown("apps.RollingUpdateStatefulSetStrategy", rolling);
+                let shown = go_format::shown("apps.RollingUpdateStatefulSetStrategy", rolling);
                 let fault = "only allowed for updateStrategy 'RollingUpdate'";
                 errors.push(FieldError::invalid_shown(&rolling_at, &shown, fault));
             }
@@ -218,7 +219,7 @@ fn strategy(strategy: &Value, at: &At<'_>, errors: &mut Errors) {
             }
         }
         _ => {
-            let shown = internal::shown("apps.StatefulSetUpdateStrategy", strategy);
+            let shown = go_format::shown("apps.StatefulSetUpdateStrategy", strategy);
             errors.push(FieldError::invalid_shown(at, &shown, "must be 'RollingUpdate' or 'OnDelete'"));
         }
     }

@@ -1,7 +1,7 @@
 //! Volumes that put several sources into one folder.
 
 use super::{given, key, mode};
-use crate::kinds::at::{At, Errors};
+use crate::kinds::path::{At, Errors};
 use crate::kinds::pod::environment;
 use crate::kinds::rules;
 use object::Value;

@@ -1,0 +1,368 @@
+//! What clients ask that is about no object: which resources there are, how they look, and whether the server is well.
+//!
+//! A [`Question`] goes in, an [`Answer`] comes out; whoever speaks HTTP turns refusals into a `Status`.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use object::{Time, Value, json, yaml};
+
+use crate::accept::{self, Encoding};
+use crate::digest;
+use crate::discovery;
+use crate::health::Family;
+use crate::node::{Fields, Node};
+use crate::openapi_cache::{self, Published};
+use crate::presenter::NotAcceptable;
+use crate::served::Served;
+
+/// A request for a path that names no resource.
+#[derive(Clone, Copy, Debug)]
+pub struct Question<'a> {
+    /// The method, in upper case.
+    pub method: &'a str,
+    /// The path, decoded, without the query.
+    pub path: &'a str,
+    /// The query's names and values, decoded, in order.
+    pub query: &'a [(String, String)],
+    /// The header `Accept`, empty if there is none.
+    pub accept: &'a str,
+    /// The header `If-None-Match`, empty if there is none.
+    pub if_none_match: &'a str,
+    /// Whether documents are broken into lines, as for people.
+    pub pretty: bool,
+    /// Where clients reach the server: `127.0.0.1:6443`.
+    pub server_address: &'a str,
+    /// The moment, from which the life of what may be kept is counted.
+    pub now: Time,
+}
+
+/// What is answered to a [`Question`].
+#[derive(Clone, Debug, PartialEq)]
+pub enum Answer {
+    /// This document.
+    Document(Document),
+    /// The server has no such path; said in plain text.
+    NoSuchPath,
+    /// The server has no such resource; said as a `Status`.
+    NoSuchResource,
+    /// The path does not know the method; said as a `Status`.
+    MethodNotAllowed,
+    /// The client accepts nothing that there is; said as a `Status`.
+    NotAcceptable(NotAcceptable),
+}
+
+/// A document with what HTTP says of it.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Document {
+    /// The status: 200, 301, 304, 404 or 406.
+    pub code: u16,
+    /// The headers, names in lower case.
+    pub headers: Vec<(&'static str, String)>,
+    /// The text, shared with whoever else asked for it.
+    pub body: Arc<[u8]>,
+}
+
+impl Document {
+    fn new(code: u16, body: impl Into<Arc<[u8]>>) -> Self {
+        Self { code, headers: Vec::new(), body: body.into() }
+    }
+
+    fn with(mut self, header: &'static str, value: impl Into<String>) -> Self {
+        self.headers.push((header, value.into()));
+        self
+    }
+
+    fn plain(text: &str) -> Answer {
+        let document = Self::new(200, text.as_bytes()).with("content-type", "text/plain; charset=utf-8");
+        Answer::Document(document.with("x-content-type-options", "nosniff"))
+    }
+}
+
+const JSON: &str = "application/json";
+const AGGREGATED: &str = "g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList";
+const ROUTED: &str = "406: Not Acceptable\n\nAvailable representations: ";
+
+/// How long clients may keep what its address names by digest.
+const KEPT: Duration = Duration::from_hours(365 * 24);
+
+/// Answers a question.
+///
+/// Which paths look at the method and which do not is upstream's: some are routes, others are handlers around them.
+pub fn answer(served: &Served<'_>, question: &Question<'_>) -> Answer {
+    let path = question.path;
+    let trimmed = path.strip_suffix('/').unwrap_or(path);
+    let parts: Vec<&str> = trimmed.split('/').skip(1).collect();
+    match parts[..] {
+        [] | ["index.html"] if path != "/index.html/" => indented(&root(served)),
+        ["api"] => aggregated_or(served, question, true),
+        ["apis"] => aggregated_or(served, question, false),
+        ["apis", group] => match discovery::group(served, group) {
+            Some(node) => negotiated(question, &node),
+            None => Answer::NoSuchPath,
+        },
+        ["api", version] => resources(served, question, "", version),
+        ["apis", group, version] => resources(served, question, group, version),
+        ["version"] => routed(question, &[Encoding::Json], |_| indented(&version(served))),
+        [".well-known", "openid-configuration"] => keys(JSON, &issuer(question.server_address)),
+        ["openid", "v1", "jwks"] => {
+            keys("application/jwk-set+json", &Fields::new().with("keys", Vec::new()).into())
+        }
+        ["metrics"] if path == trimmed => metrics(served),
+        ["openapi", "v2"] if path == trimmed => {
+            let document = openapi_cache::v2(served);
+            published(question, &document, "v2", || document.second_protobuf(served))
+        }
+        ["openapi", "v3"] if path == trimmed => {
+            let document = Document::new(200, openapi_cache::index(served).into_bytes())
+                .with("content-type", "text/plain; charset=utf-8");
+            Answer::Document(document)
+        }
+        ["openapi", "v3", ..] => {
+            let name = path.strip_prefix("/openapi/v3/").unwrap_or_default();
+            match openapi_cache::v3(served, name) {
+                Some(document) => {
+                    published(question, &document, "v3", || document.third_protobuf(served, name))
+                }
+                None => Answer::Document(Document::new(404, Vec::new())),
+            }
+        }
+        ["api", ..] => Answer::NoSuchResource,
+        [family, ..] if path == trimmed => match Family::ALL.into_iter().find(|it| it.name() == family) {
+            Some(family) => health(family, &parts[1..].join("/"), question.query),
+            None => Answer::NoSuchPath,
+        },
+        _ => Answer::NoSuchPath,
+    }
+}
+
+fn indented(node: &Node<'_>) -> Answer {
+    Answer::Document(Document::new(200, node.to_json_indented().into_bytes()).with("content-type", JSON))
+}
+
+/// Lists the paths that there are.
+fn root<'a>(served: &Served<'a>) -> Node<'a> {
+    let others = "/.well-known/openid-configuration /api /api/v1 /apis /apis/ /flagz /metrics /metrics/slis /openapi/v2 \
+                  /openapi/v3 /openapi/v3/ /openid/v1/jwks /statusz /version";
+    let mut paths: Vec<String> = others.split(' ').map(str::to_owned).collect();
+    for group in served.groups() {
+        paths.push(format!("/apis/{}", group.name));
+        paths.extend(group.versions.iter().map(|version| format!("/apis/{}/{version}", group.name)));
+    }
+    for family in Family::ALL {
+        paths.push(format!("/{}", family.name()));
+        paths.extend(family.checks().map(|check| format!("/{}/{check}", family.name())));
+    }
+    paths.sort_unstable();
+    Fields::new().with("paths", Node::texts(paths)).into()
+}
+
+/// Gives what `GET /version` says; everything of the build that clients could tell apart is that of a release.
+fn version(served: &Served<'_>) -> Node<'static> {
+    let release = served.schema.version();
+    let minor = release.minor();
+    let since_1_33 = |number: u8| (minor >= 33).then(|| number.to_string());
+    Fields::new()
+        .with("major", "1")
+        .with("minor", minor.to_string())
+        .with_some("emulationMajor", since_1_33(1))
+        .with_some("emulationMinor", since_1_33(minor))
+        .with_some("minCompatibilityMajor", since_1_33(1))
+        .with_some("minCompatibilityMinor", since_1_33(minor - 1))
+        .with("gitVersion", served.schema.patch_version())
+        .with("gitCommit", "$Format:%H$")
+        .with("gitTreeState", "clean")
+        .with("buildDate", "1970-01-01T00:00:00Z")
+        .with("goVersion", "go1.26.8")
+        .with("compiler", "gc")
+        .with("platform", "linux/amd64")
+        .into()
+}
+
+/// Says where the keys are with which tokens of service accounts are signed.
+fn issuer(server_address: &str) -> Node<'_> {
+    Fields::new()
+        .with("issuer", "https://kubernetes.default.svc")
+        .with("jwks_uri", format!("https://{server_address}/openid/v1/jwks"))
+        .with("response_types_supported", Node::texts(["id_token"]))
+        .with("subject_types_supported", Node::texts(["public"]))
+        .with("id_token_signing_alg_values_supported", Node::texts(["RS256"]))
+        .into()
+}
+
+fn keys(content_type: &str, node: &Node<'_>) -> Answer {
+    let document = Document::new(200, node.to_json().into_bytes()).with("content-type", content_type);
+    Answer::Document(document.with("cache-control", "public, max-age=3600"))
+}
+
+/// Gives the one metric that is the same for every server of a release.
+fn metrics(served: &Served<'_>) -> Answer {
+    let labels: Vec<String> = match version(served) {
+        Node::Map(fields) => fields
+            .0
+            .iter()
+            .filter(|(name, _)| !name.contains("ulation") && !name.contains("Compat"))
+            .map(|(name, value)| {
+                let snake = name.chars().flat_map(|letter| {
+                    letter.is_uppercase().then_some('_').into_iter().chain(letter.to_lowercase())
+                });
+                format!("{}={}", snake.collect::<String>(), value.to_json())
+            })
+            .collect(),
+        _ => Vec::new(),
+    };
+    let text = format!(
+        "# HELP kubernetes_build_info [ALPHA] A metric with a constant '1' value labeled by major, minor, git version, git \
+         commit, git tree state, build date, Go version, and compiler from which Kubernetes was built, and platform on \
+         which it is running.\n# TYPE kubernetes_build_info gauge\nkubernetes_build_info{{{}}} 1\n",
+        labels.join(",")
+    );
+    let document = Document::new(200, text.into_bytes());
+    Answer::Document(document.with("content-type", "text/plain; version=0.0.4; charset=utf-8"))
+}
+
+fn health(family: Family, check: &str, query: &[(String, String)]) -> Answer {
+    if !check.is_empty() {
+        let known = family.checks().any(|known| known == check);
+        return if known { Document::plain("ok") } else { Answer::NoSuchPath };
+    }
+    if query.iter().all(|(name, _)| name != "verbose") {
+        return Document::plain("ok");
+    }
+    let excluded: Vec<String> =
+        query.iter().filter(|(name, _)| name == "exclude").map(|(_, value)| value.clone()).collect();
+    Document::plain(&family.verbose(&excluded))
+}
+
+/// Answers on a route: it knows only `GET` and looks at the media types by name before it lets anybody in.
+fn routed(question: &Question<'_>, produces: &[Encoding], serve: impl Fn(&Question<'_>) -> Answer) -> Answer {
+    if question.method != "GET" {
+        return Answer::MethodNotAllowed;
+    }
+    let named = |clause: &str| {
+        let name = clause.split(';').next().unwrap_or_default().trim();
+        name == "*/*" || produces.iter().any(|encoding| encoding.media_type() == name)
+    };
+    if !question.accept.is_empty() && !question.accept.split(',').any(named) {
+        let available: Vec<&str> = produces.iter().map(|encoding| encoding.media_type()).collect();
+        return Answer::NotAcceptable(NotAcceptable::by_router(format!("{ROUTED}{}", available.join(", "))));
+    }
+    serve(question)
+}
+
+/// Answers with the form of a document that the client accepts.
+fn negotiated(question: &Question<'_>, node: &Node<'_>) -> Answer {
+    let clauses = accept::clauses(question.accept);
+    let chosen = if question.accept.is_empty() {
+        Some(Encoding::Json)
+    } else {
+        let allows =
+            |encoding, target: Option<accept::Target<'_>>| target.is_none() && encoding != Encoding::Protobuf;
+        accept::choose(&clauses, None, allows).map(|(_, encoding)| encoding)
+    };
+    match chosen {
+        Some(encoding) => written(question, node, encoding, encoding.media_type().to_owned()),
+        None => Answer::NotAcceptable(accept::nothing_fits()),
+    }
+}
+
+fn written(question: &Question<'_>, node: &Node<'_>, encoding: Encoding, content_type: String) -> Answer {
+    let text = match encoding {
+        Encoding::Yaml => yaml::to_string(&json::parse(node.to_json().as_bytes()).unwrap_or(Value::Null)),
+        _ if question.pretty => node.to_json_indented(),
+        _ => node.to_json() + "\n",
+    };
+    Answer::Document(Document::new(200, text.into_bytes()).with("content-type", content_type))
+}
+
+fn resources(served: &Served<'_>, question: &Question<'_>, group: &str, version: &str) -> Answer {
+    if let Some(node) = discovery::resource_list(served, group, version) {
+        return routed(question, &Encoding::ALL, |question| negotiated(question, &node));
+    }
+    // Below a group that there is, paths are taken for resources.
+    if group.is_empty() || discovery::group(served, group).is_some() {
+        Answer::NoSuchResource
+    } else {
+        Answer::NoSuchPath
+    }
+}
+
+/// Answers `/api` and `/apis`: with everything at once if the client accepts that, with a list of names otherwise.
+fn aggregated_or(served: &Served<'_>, question: &Question<'_>, core: bool) -> Answer {
+    let clauses = accept::clauses(question.accept);
+    let is_aggregated = |target: &accept::Target<'_>| {
+        (target.group, target.version, target.kind) == ("apidiscovery.k8s.io", "v2", "APIGroupDiscoveryList")
+    };
+    let allows = |encoding, target: Option<accept::Target<'_>>| {
+        encoding != Encoding::Protobuf && target.is_none_or(|target| is_aggregated(&target))
+    };
+    let chosen = accept::choose(&clauses, None, allows).filter(|(clause, _)| clause.target().is_some());
+    let serve = |question: &Question<'_>| match chosen {
+        Some((_, encoding)) => aggregated(served, question, core, encoding),
+        None if core => negotiated(question, &discovery::api_versions(question.server_address)),
+        None => negotiated(question, &discovery::group_list(served)),
+    };
+    if core { routed(question, &Encoding::ALL, serve) } else { serve(question) }
+}
+
+fn aggregated(served: &Served<'_>, question: &Question<'_>, core: bool, encoding: Encoding) -> Answer {
+    let items = discovery::aggregated(served, core);
+    let bare = Fields::new().with("metadata", Fields::new()).with("items", items);
+    let etag = format!("{:?}", digest::document(Node::from(bare.clone()).to_json().as_bytes()));
+    let said = |document: Document| {
+        let document = document.with("etag", etag.clone()).with("vary", "Accept");
+        Answer::Document(document.with("cache-control", "public"))
+    };
+    if question.if_none_match == etag {
+        return said(Document::new(304, Vec::new()));
+    }
+    let mut list =
+        Fields::new().with("kind", "APIGroupDiscoveryList").with("apiVersion", "apidiscovery.k8s.io/v2");
+    list.0.extend(bare.0);
+    match written(question, &list.into(), encoding, format!("{};{AGGREGATED}", encoding.media_type())) {
+        Answer::Document(document) => said(document),
+        other => other,
+    }
+}
+
+/// Answers with a published schema (`pkg/handler` and `pkg/handler3` of `kube-openapi`).
+fn published(
+    question: &Question<'_>,
+    document: &Published,
+    edition: &str,
+    to_protobuf: impl FnOnce() -> Arc<[u8]>,
+) -> Answer {
+    let protobuf = format!("application/com.github.proto-openapi.spec.{edition}.v1.0+protobuf");
+    let older = format!("application/com.github.proto-openapi.spec.{edition}@v1.0+protobuf");
+    let header = if question.accept.is_empty() { "*/*" } else { question.accept };
+    let clauses = accept::clauses(header);
+    let wants = |name: &str| clauses.iter().position(|clause| clause.names(name));
+    let (as_json, as_protobuf) = (wants(JSON), [wants(&protobuf), wants(&older)].into_iter().flatten().min());
+    let vary = |document: Document| Answer::Document(document.with("vary", "Accept"));
+    let (content_type, body) = match (as_json, as_protobuf) {
+        (None, None) => return vary(Document::new(406, Vec::new())),
+        (Some(json), other) if other.is_none_or(|other| json <= other) => {
+            (JSON.to_owned(), document.text.clone())
+        }
+        _ => (protobuf, to_protobuf()),
+    };
+    let etag = format!("{:?}", document.digest);
+    let hash =
+        question.query.iter().find(|(name, value)| edition == "v3" && name == "hash" && !value.is_empty());
+    if hash.is_some_and(|(_, hash)| *hash != document.digest) {
+        let place = format!("{}?hash={}", question.path, document.digest);
+        let moved = Document::new(301, Vec::new()).with("content-type", content_type);
+        return vary(moved.with("etag", etag).with("location", place));
+    }
+    let found = if question.if_none_match == etag {
+        Document::new(304, Vec::new())
+    } else {
+        Document::new(200, body).with("content-type", content_type)
+    };
+    let found = found.with("etag", etag);
+    if hash.is_none() {
+        return vary(found);
+    }
+    let expires = (question.now + KEPT).rfc1123();
+    vary(found.with("cache-control", "public, immutable").with("expires", expires))
+}

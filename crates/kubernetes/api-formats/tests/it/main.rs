@@ -1,0 +1,4 @@
+//! Integration tests of `api-formats`.
+
+mod documents;
+mod recorded;

@@ -1,0 +1,78 @@
+//! Objects are shown as upstream's server showed them: see `fixtures/README.md`.
+
+use api_formats::accept::{Endpoint, negotiate};
+use api_formats::table::{Include, Printer};
+use api_formats::{Form, MetaVersion, Presenter};
+use object::{Time, Value, json, value};
+
+fn lines(text: &str) -> impl Iterator<Item = Value> {
+    text.lines().map(|line| json::parse(line.as_bytes()).expect("a line of a recording is JSON"))
+}
+
+/// Gives the printer of what a plain answer holds.
+fn printer(line: &Value, kind: &str) -> Printer {
+    match line.get("declared") {
+        Some(declared) => Printer::custom(declared),
+        None => Printer::of_kind(kind.strip_suffix("List").unwrap_or(kind)).clone(),
+    }
+}
+
+fn now(line: &Value) -> Time {
+    Time::from_unix_seconds(line["now"].int())
+}
+
+/// Notes where our answer is not the real one.
+fn compare(what: &str, ours: &Value, real: &Value, wrong: &mut Vec<String>) {
+    if ours != real {
+        wrong.push(format!("{what}:\n{}", object::diff::readable(real, ours)));
+    }
+}
+
+#[test]
+fn tables_have_the_columns_and_cells_of_the_real_server() {
+    let (mut rows, mut wrong) = (0, Vec::new());
+    for line in lines(include_str!("../fixtures/tables.jsonl")) {
+        let (path, list) = (line["path"].str(), &line["list"]);
+        let printer = printer(&line, list["kind"].str());
+        let presenter = Presenter::new(&printer, Form::Table(MetaVersion::V1)).including(Include::None);
+        let table = presenter.list(list, now(&line)).expect("a list can be a table");
+        compare(path, &table["columnDefinitions"], &line["columns"], &mut wrong);
+        assert_eq!(table["rows"].items().len(), line["rows"].items().len(), "{path}");
+        for (row, real) in table["rows"].items().iter().zip(line["rows"].items()) {
+            rows += 1;
+            compare(path, row, &real.clone().with(&["object"], Value::Null), &mut wrong);
+        }
+    }
+    assert!(wrong.is_empty(), "{} differences\n{}", wrong.len(), wrong.join("\n"));
+    assert!(rows >= 200, "only {rows} rows were compared");
+}
+
+#[test]
+fn answers_have_the_form_that_was_asked_for() {
+    let mut wrong = Vec::new();
+    for line in lines(include_str!("../fixtures/forms.jsonl")) {
+        let (name, path, plain) = (line["name"].str(), line["path"].str(), &line["plain"]);
+        let events = plain.as_list().map(|events| events.as_slice());
+        let first = events.map_or(plain, |events| &events[0]["object"]);
+        let printer = printer(&line, first["kind"].str());
+        let include = path.split(['?', '&']).find_map(|part| part.strip_prefix("includeObject="));
+        let include = Include::parse(include.unwrap_or_default()).expect("the parameter is right");
+        let accepted = negotiate(line["accept"].str(), Endpoint::Collection).expect("it is acceptable");
+        let mut presenter = Presenter::new(&printer, accepted.form).including(include);
+        let shown = match events {
+            Some(events) => {
+                let event = |event: &Value| {
+                    let object = presenter.event(&event["object"], now(&line)).ok()?;
+                    Some(value!({"type": &event["type"], "object": object}))
+                };
+                events.iter().map_while(event).collect()
+            }
+            None if plain.get("items").is_some() => {
+                presenter.list(plain, now(&line)).unwrap_or_else(|error| error.status())
+            }
+            None => presenter.object(plain, now(&line)).unwrap_or_else(|error| error.status()),
+        };
+        compare(name, &shown, &line["shown"], &mut wrong);
+    }
+    assert!(wrong.is_empty(), "{} differences\n{}", wrong.len(), wrong.join("\n"));
+}

@@ -1,0 +1,46 @@
+//! Converts the objects of a request between the requested version and the storage version of a CRD.
+
+use crate::call::Call;
+use crate::custom::Converter;
+use crate::driver::{CommitError, Driver};
+use crate::status::Refusal;
+use object::Value;
+use store::{Committed, Op, Transaction};
+
+impl<D: Driver> Call<'_, D> {
+    /// Gives the webhook that converts the request's objects, if there is one to ask.
+    pub fn converter(&self) -> Option<&Converter> {
+        self.custom?.converter.as_ref().filter(|_| self.driver.asks_converters())
+    }
+
+    /// Brings objects into the version asked for, where that takes a webhook.
+    pub async fn convert(&self, objects: &mut [Value]) -> Result<(), Refusal> {
+        let Some(converter) = self.converter() else { return Ok(()) };
+        converter.convert(self.driver, objects, &self.api_version).await?;
+        for object in objects {
+            *object = self.shown(object.clone());
+        }
+        Ok(())
+    }
+
+    /// Writes an object of the request's resource. What goes in and what comes out is in the version asked for.
+    pub async fn commit(
+        &self,
+        mut transaction: Transaction,
+    ) -> Result<Result<Committed, CommitError>, Refusal> {
+        if let (Some(converter), Some(custom), Op::Put(object)) =
+            (self.converter(), self.custom, &mut transaction.op)
+        {
+            converter.convert(self.driver, std::slice::from_mut(object), &converter.storage_version).await?;
+            *object = custom.pruned_for_storage(object);
+        }
+        let mut outcome = self.driver.commit(transaction).await;
+        let stored = match &mut outcome {
+            Ok(committed) => std::slice::from_mut(&mut committed.object),
+            Err(CommitError::Conflict(conflict)) => conflict.current.as_mut_slice(),
+            Err(_) => &mut [],
+        };
+        self.convert(stored).await?;
+        Ok(outcome)
+    }
+}

@@ -1,0 +1,86 @@
+//! From a body to an object of a custom resource.
+//!
+//! Upstream: `schemaCoercingDecoder` and `unstructuredDefaulter` in
+//! `k8s.io/apiextensions-apiserver/pkg/apiserver/customresource_handler.go`.
+
+use super::decode::BodyError;
+use crate::call::Call;
+use crate::custom::CustomResource;
+use crate::decode::error::{DecodeError, StrictError};
+use crate::driver::Driver;
+use crate::field_error::{FieldError, FieldPath};
+use crate::status::Refusal;
+use api::Verb;
+use object::{GroupKind, ObjectExt, Value};
+use schema::split_api_version;
+use std::time::Duration;
+
+/// How long the first objects of a new resource wait, so that every server has learned of it.
+const SETTLING: Duration = Duration::from_secs(2);
+
+impl<D: Driver> Call<'_, D> {
+    /// Waits if the resource was established a moment ago.
+    pub async fn settle(&self) {
+        if let Some(since) = self.custom.and_then(|custom| custom.established)
+            && self.driver.now().since(since) < SETTLING
+        {
+            self.driver.sleep(SETTLING).await;
+        }
+    }
+
+    /// Gives the body as an object of the resource, without what its schema does not know and with its defaults.
+    pub fn decoded_custom(&self, custom: &CustomResource, body: &Value) -> Result<Value, BodyError> {
+        let (kind, api_version) = (body.kind(), body.api_version());
+        let wanted = &self.resource.kind;
+        let (group, version) = split_api_version(api_version);
+        // What a patch made of the version is judged with the object.
+        let is_asked = api_version == &*self.api_version || self.request.verb == Verb::Patch;
+        if is_asked || group == &*self.resource.group {
+            let mut unknown = Vec::new();
+            let metadata = self.server.schema().type_named("meta.v1.ObjectMeta");
+            let read = custom.pruned(body, is_asked, metadata, &mut unknown);
+            let mut complaints = self.text_complaints();
+            complaints.extend(unknown.into_iter().map(|path| StrictError::UnknownField { path }));
+            let read = read.and_then(|read| self.judge(complaints).map(|()| read));
+            let read = read.map_err(|error| BodyError::Undecodable {
+                kind: kind.to_owned(),
+                version: version.to_owned(),
+                expected_kind: wanted.to_string(),
+                source: Box::new(error),
+            })?;
+            if is_asked {
+                return Ok(custom.with_defaults(&read));
+            }
+        }
+        let error = DecodeError::WrongVersion {
+            found: api_version.to_owned(),
+            expected: self.api_version.to_string(),
+        };
+        Err(Refusal::bad_request(error.to_string()).into())
+    }
+
+    /// Checks that a custom resource says that it is what it was written as.
+    pub fn check_sent_type(&self, object: &Value) -> Result<(), Refusal> {
+        let wanted = [("kind", &self.resource.kind), ("apiVersion", &self.api_version)];
+        let wrong = wanted.into_iter().filter(|(field, wanted)| object[*field] != ***wanted);
+        let errors: Vec<FieldError> = wrong
+            .map(|(field, wanted)| {
+                FieldError::invalid(&FieldPath::new(field), &object[field], &format!("must be {wanted}"))
+            })
+            .collect();
+        if self.custom.is_none() || errors.is_empty() {
+            return Ok(());
+        }
+        Err(Refusal::invalid(&GroupKind::new(&self.storage.group, object.kind()), object.name(), &errors))
+    }
+
+    /// Finds what is wrong with an update, and tells what was wrong before.
+    pub fn judge_custom(&self, new: &Value, old: &Value, status: bool, errors: &mut Vec<FieldError>) {
+        let Some(custom) = self.custom else { return };
+        let (found, known) = custom.judge(new, Some(old), status);
+        errors.extend(found);
+        for text in known {
+            self.warn(text);
+        }
+    }
+}

@@ -1,0 +1,415 @@
+//! From a body to an object of the kind that the request is about.
+
+use crate::call::Call;
+use crate::decode::conform::Conform;
+use crate::decode::document::Node;
+use crate::decode::error::{DecodeError, StrictError};
+use crate::decode::{diagnose, former_groups};
+use crate::driver::Driver;
+use crate::status::Refusal;
+use api::{BodySource, Options};
+use object::{ObjectExt, Value, value};
+use schema::{Schema, TypeRef, split_api_version};
+
+/// What becomes of fields that are unknown or stand twice.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Validation {
+    Ignore,
+    Warn,
+    Strict,
+}
+
+impl Validation {
+    /// Returns the mode that the `fieldValidation` option selects.
+    pub fn of(options: &Options) -> Self {
+        match &*options.field_validation {
+            "Ignore" => Self::Ignore,
+            "Strict" => Self::Strict,
+            _ => Self::Warn,
+        }
+    }
+}
+
+/// A tree that is to become an object, with what its text says beyond it.
+pub(super) struct Undecoded<'a> {
+    pub tree: &'a Value,
+    /// Gives the text's fields in their order, should something have to be said about them.
+    pub document: &'a dyn Fn() -> Node,
+    /// Whether the text names a field twice.
+    pub repeats: bool,
+    /// What was found before, to be told with the rest.
+    pub complaints: Vec<StrictError>,
+}
+
+/// What a request's body must be: the resource's own kind, or that of a sub-resource such as `scale`.
+#[derive(Clone, Copy)]
+pub(crate) struct Target<'a> {
+    pub group: &'a str,
+    pub version: &'a str,
+    pub kind: &'a str,
+    /// Nothing where the kind's fields are not known.
+    pub ty: Option<TypeRef<'a>>,
+}
+
+/// Why a request body was rejected.
+pub(crate) enum BodyError {
+    /// The body names a kind but cannot be decoded. Patch and apply report `source` in their own words.
+    Undecodable { kind: String, version: String, expected_kind: String, source: Box<DecodeError> },
+    /// An error that all verbs report in the same way.
+    Status(Refusal),
+}
+
+impl From<Refusal> for BodyError {
+    fn from(status: Refusal) -> Self {
+        Self::Status(status)
+    }
+}
+
+impl From<BodyError> for Refusal {
+    fn from(error: BodyError) -> Self {
+        match error {
+            BodyError::Undecodable { kind, version, expected_kind, source } => Self::bad_request(format!(
+                "{kind} in version {version:?} cannot be handled as a {expected_kind}: {source}"
+            )),
+            BodyError::Status(status) => status,
+        }
+    }
+}
+
+impl<D: Driver> Call<'_, D> {
+    /// Gives what the request's body must be.
+    pub fn target(&self) -> Target<'_> {
+        let resource = self.resource;
+        match resource.subresource(&self.request.subresource) {
+            Some(part) if part.kind != resource.kind => {
+                let (group, version, kind) = (&*part.group, &*part.version, &*part.kind);
+                Target { group, version, kind, ty: self.server.schema().type_for_kind(group, version, kind) }
+            }
+            _ => Target {
+                group: &resource.group,
+                version: &resource.version,
+                kind: &resource.kind,
+                ty: self.object_type.filter(|_| self.custom.is_none()),
+            },
+        }
+    }
+
+    /// Gives the body as an object of the resource's kind, with its defaults; `old` is what is stored.
+    ///
+    /// # Errors
+    /// With status 400 when the body is something else.
+    pub fn decoded(&self, body: &Value, old: Option<&Value>) -> Result<Value, BodyError> {
+        if let Some(custom) = self.custom {
+            self.check_kind_is_text(body)?;
+            return self.decoded_custom(custom, body);
+        }
+        let object = self.typed(body, old.unwrap_or(&Value::Null))?;
+        self.with_defaults(object, old).map_err(|error| self.cannot_be_handled(body, error))
+    }
+
+    /// Gives the body as an object of the kind that the request wants, as Go holds it before defaults are set.
+    ///
+    /// # Errors
+    /// With status 400 when the body is something else.
+    pub fn typed(&self, body: &Value, known: &Value) -> Result<Value, BodyError> {
+        self.check_kind_is_text(body)?;
+        let source = &self.request.source;
+        let document = || body_document(source, body);
+        let yaml = &source.yaml_duplicate_fields;
+        let complaints = if yaml.is_empty() {
+            Vec::new()
+        } else {
+            vec![StrictError::DuplicateYamlKeys { messages: yaml.clone() }]
+        };
+        let undecoded =
+            Undecoded { tree: body, document: &document, repeats: source.has_duplicate_fields, complaints };
+        self.decode(undecoded, known).map_err(|error| match error {
+            DecodeError::WrongVersion { .. } => Refusal::bad_request(error.to_string()).into(),
+            _ => self.cannot_be_handled(body, error),
+        })
+    }
+
+    /// Reads a tree as an object of the kind that the request wants.
+    ///
+    /// The tree is read as what it says it is, and only then converted: so its own faults come first.
+    pub(super) fn decode(&self, undecoded: Undecoded<'_>, known: &Value) -> Result<Value, DecodeError> {
+        let target = self.target();
+        let tree = undecoded.tree;
+        let kind = if tree.kind().is_empty() { target.kind } else { tree.kind() };
+        let (group, version) = match tree.api_version() {
+            "" => (target.group, target.version),
+            // Evictions are taken in their former version, too.
+            "policy/v1beta1" if kind == "Eviction" => (target.group, target.version),
+            api_version => split_api_version(api_version),
+        };
+        let is_same = (group, version, kind) == (target.group, target.version, target.kind);
+        if is_same && target.ty.is_none() {
+            let complaints =
+                if undecoded.repeats { diagnose::duplicates(&(undecoded.document)()) } else { Vec::new() };
+            self.judge(complaints)?;
+            return Ok(tree.clone());
+        }
+        let ty = target
+            .ty
+            .filter(|_| is_same)
+            .or_else(|| self.server.schema().type_for_kind(group, version, kind));
+        let api_version = schema::api_version(group, version);
+        let other_version = || DecodeError::WrongVersion {
+            found: api_version.clone(),
+            expected: schema::api_version(target.group, target.version),
+        };
+        let converts =
+            kind == target.kind && former_groups::group(group, version, kind) == Some(target.group);
+        match ty {
+            Some(ty) => {
+                let object = self.conformed(undecoded, ty, known)?;
+                if is_same {
+                    return Ok(object);
+                }
+                if converts || (kind == target.kind && group == target.group) {
+                    return Err(other_version());
+                }
+            }
+            None if converts => return Err(other_version()),
+            None if kind == "List" && api_version == "v1" => {}
+            None => {
+                return Err(DecodeError::NotRegistered { kind: kind.to_owned(), api_version });
+            }
+        }
+        let package = target.group.split('.').next().filter(|name| !name.is_empty()).unwrap_or("core");
+        Err(DecodeError::UnknownConversion {
+            from: format!("{version}.{kind}"),
+            to: format!("{package}.{}", target.kind),
+        })
+    }
+
+    /// Brings a tree into the form of its type, without what Go writes for fields that are not set.
+    pub(super) fn conformed(
+        &self,
+        undecoded: Undecoded<'_>,
+        ty: TypeRef<'_>,
+        known: &Value,
+    ) -> Result<Value, DecodeError> {
+        let validation = Validation::of(&self.request.options);
+        let mut conform = Conform::default();
+        let outcome = conform.object(undecoded.tree, ty, known);
+        let mut complaints = undecoded.complaints;
+        let has_complaints = conform.has_unknown || undecoded.repeats;
+        if outcome.is_err() || (has_complaints && validation != Validation::Ignore) {
+            complaints.extend(diagnose::explain(&(undecoded.document)(), ty)?);
+        }
+        let object = outcome.map_err(|_| DecodeError::WrongType)?;
+        self.judge(complaints)?;
+        Ok(object)
+    }
+
+    /// Warns of fields that are unknown or stand twice, or refuses them.
+    pub fn judge(&self, complaints: Vec<StrictError>) -> Result<(), DecodeError> {
+        match Validation::of(&self.request.options) {
+            Validation::Strict if !complaints.is_empty() => Err(DecodeError::Strict(complaints)),
+            Validation::Warn => {
+                for complaint in complaints {
+                    match complaint {
+                        StrictError::DuplicateYamlKeys { messages } => {
+                            for message in messages {
+                                self.warn(message);
+                            }
+                        }
+                        other => self.warn(other.to_string()),
+                    }
+                }
+                Ok(())
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Sets the defaults of an object's kind, and completes it by what Go always writes.
+    pub(super) fn with_defaults(&self, mut object: Value, old: Option<&Value>) -> Result<Value, DecodeError> {
+        if object.api_version().is_empty() {
+            object.set(&["apiVersion"], &self.api_version);
+        }
+        if object.kind().is_empty() {
+            object.set(&["kind"], &self.resource.kind);
+        }
+        let mut object = crate::kinds::to_stored(object, &self.api_version);
+        if object["metadata"].as_map().is_none() {
+            object.set(&["metadata"], value!({}));
+        }
+        let known =
+            |field: &str| old.is_some_and(|old| old[field].same(&object[field]) && !old[field].is_null());
+        let (spec_known, status_known) = (known("spec"), known("status"));
+        let strategy = self.strategy;
+        // Defaults are those of the spec; only a namespace's label is not, and that follows its metadata.
+        let has_defaults = spec_known && (known("metadata") || &*self.resource.plural != "namespaces");
+        let outcome = if has_defaults { Ok(()) } else { strategy.default(&mut object) };
+        let outcome =
+            outcome.and_then(|()| if status_known { Ok(()) } else { strategy.shape_status(&mut object) });
+        outcome?;
+        Ok(self.completed(object, old.unwrap_or(&Value::Null)))
+    }
+
+    /// Gives an object as Go writes it; what `known` has in the same memory is in that form.
+    pub fn completed(&self, object: Value, known: &Value) -> Value {
+        if self.custom.is_some() {
+            return object;
+        }
+        let ty = if object["apiVersion"] == *self.api_version {
+            self.object_type
+        } else {
+            // It is stored in the form of another version.
+            let (group, version) = split_api_version(object.api_version());
+            self.server.schema().type_for_kind(group, version, &self.resource.kind)
+        };
+        let Some(ty) = ty else { return object };
+        let mut conform = Conform { completes: true, ..Conform::default() };
+        conform.object(&object, ty, known).unwrap_or(object)
+    }
+
+    /// Checks that kind and version can be read at all, which is done before anything else.
+    fn check_kind_is_text(&self, body: &Value) -> Result<(), Refusal> {
+        match type_meta_fault(body) {
+            None => self.check_names(body),
+            Some(error) => Err(self.unrecognized(&error.to_string())),
+        }
+    }
+
+    fn check_names(&self, body: &Value) -> Result<(), Refusal> {
+        let api_version = body.api_version();
+        if self.custom.is_some() && body.kind().is_empty() {
+            // Nothing else says what the object is.
+            let text = self.request.source.text.as_deref().map(String::from_utf8_lossy);
+            let text = text.map_or_else(|| body.to_string(), String::from);
+            return Err(self.unrecognized(&format!("Object 'Kind' is missing in '{text}'")));
+        }
+        if api_version.matches('/').count() < 2 {
+            return Ok(());
+        }
+        Err(self.unrecognized(&format!("unexpected GroupVersion string: {api_version}")))
+    }
+
+    fn unrecognized(&self, why: &str) -> Refusal {
+        Refusal::bad_request(format!(
+            "the object provided is unrecognized (must be of type {}): {why} ({})",
+            self.target().kind,
+            body_summary(&self.request.source)
+        ))
+    }
+
+    fn cannot_be_handled(&self, body: &Value, error: DecodeError) -> BodyError {
+        let target = self.target();
+        let kind = if body.kind().is_empty() { target.kind } else { body.kind() };
+        let version = match body.api_version() {
+            "" => target.version,
+            api_version => split_api_version(api_version).1,
+        };
+        BodyError::Undecodable {
+            kind: kind.to_owned(),
+            version: version.to_owned(),
+            expected_kind: target.kind.to_owned(),
+            source: Box::new(error),
+        }
+    }
+
+    /// Gives the request's body.
+    ///
+    /// # Errors
+    /// With status 400 when there is none, or its text could not be read.
+    pub fn body(&self) -> Result<&Value, Refusal> {
+        self.request.body.as_ref().ok_or_else(|| {
+            let source = &self.request.source;
+            let frame = if source.is_json || source.text.is_none() {
+                "couldn't get version/kind; json parse error: "
+            } else {
+                ""
+            };
+            let why = source.parse_error.as_deref().unwrap_or("unexpected end of JSON input");
+            self.unrecognized(&format!("{frame}{why}"))
+        })
+    }
+
+    /// Makes the object lie in the namespace of the request.
+    ///
+    /// # Errors
+    /// With status 400 when it says that it lies elsewhere.
+    pub fn place(&self, object: &mut Value) -> Result<(), Refusal> {
+        let asked = &self.request.namespace;
+        if !self.resource.namespaced {
+            object.remove(&["metadata", "namespace"]);
+        } else if object.namespace().is_empty() {
+            object.set(&["metadata", "namespace"], asked);
+        } else if object.namespace() != &**asked {
+            let message =
+                "the namespace of the provided object does not match the namespace sent on the request";
+            return Err(Refusal::bad_request(message));
+        }
+        Ok(())
+    }
+}
+
+/// How much of a body is shown in a message, in bytes.
+const SHOWN_BYTES: usize = 30;
+
+/// Says why it cannot be told what kind a body is of, in the words of upstream's `SimpleMetaFactory`.
+fn type_meta_fault(body: &Value) -> Option<DecodeError> {
+    let name = |value: &Value| diagnose::name(&Node::from(value)).to_owned();
+    let why = if body.as_map().is_none() && !body.is_null() {
+        let go_type = r#"struct { APIVersion string "json:\"apiVersion,omitempty\""; Kind string "json:\"kind,omitempty\"" }"#;
+        DecodeError::WrongValueType { found: name(body), go_type: go_type.to_owned() }
+    } else {
+        let is_wrong = |field: &&str| body[*field].as_str().is_none() && !body[*field].is_null();
+        let field = ["apiVersion", "kind"].into_iter().find(is_wrong)?;
+        DecodeError::WrongFieldType {
+            found: name(&body[field]),
+            structure: String::new(),
+            path: field.to_owned(),
+            go_type: "string".to_owned(),
+        }
+    };
+    Some(DecodeError::TypeMeta(Box::new(why)))
+}
+
+/// Checks the body of a deletion, which is read before anything is known of what it deletes.
+///
+/// # Errors
+/// With the decoder's words when it holds no `DeleteOptions`.
+pub(crate) fn check_delete_options(
+    body: &Value,
+    source: &BodySource,
+    schema: &Schema,
+) -> Result<(), DecodeError> {
+    if let Some(why) = type_meta_fault(body) {
+        return Err(why);
+    }
+    if !matches!(body.kind(), "" | "DeleteOptions") {
+        return Err(DecodeError::NotRegistered {
+            kind: body.kind().to_owned(),
+            api_version: body.api_version().to_owned(),
+        });
+    }
+    let Some(ty) = schema.type_named("meta.v1.DeleteOptions") else { return Ok(()) };
+    if Conform::default().object(body, ty, &Value::Null).is_ok() {
+        return Ok(());
+    }
+    diagnose::explain(&body_document(source, body), ty).map(drop)
+}
+
+/// Gives a body with its fields in the order of the text; without a JSON text, in that of their names.
+fn body_document(source: &BodySource, body: &Value) -> Node {
+    match source.text.as_deref().filter(|_| source.is_json).map(Node::parse) {
+        Some(Ok(document)) => document,
+        _ => Node::from(body),
+    }
+}
+
+/// Shows the beginning of the text, as upstream's `summarizeData` does.
+fn body_summary(source: &BodySource) -> String {
+    let text = source.text.as_deref().unwrap_or_default();
+    let shown = &text[..text.len().min(SHOWN_BYTES)];
+    let rest = if text.len() > SHOWN_BYTES { " ..." } else { "" };
+    match text.first() {
+        None => "<empty>".to_owned(),
+        Some(b'{') => format!("{}{rest}", String::from_utf8_lossy(shown)),
+        Some(_) => shown.iter().map(|byte| format!("{byte:02x}")).collect::<String>() + rest,
+    }
+}

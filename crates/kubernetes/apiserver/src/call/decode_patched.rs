@@ -1,0 +1,204 @@
+//! From a patched tree to an object, and what is said when it is none.
+
+use super::decode::{BodyError, Undecoded, Validation};
+use crate::call::Call;
+use crate::decode::conform::Conform;
+use crate::decode::convert::convert;
+use crate::decode::diagnose;
+use crate::decode::document::Node;
+use crate::decode::error::StrictError;
+use crate::driver::Driver;
+use crate::field_error::{FieldError, FieldPath};
+use crate::status::Refusal;
+use api::PatchType;
+use object::{GroupKind, Text, Value, value};
+use schema::{Form, TypeRef};
+use std::fmt::Display;
+
+impl<D: Driver> Call<'_, D> {
+    /// Gives a patched object with its defaults; `old` is what is stored.
+    ///
+    /// # Errors
+    /// With status 422 when the patch made something else of it.
+    pub fn decoded_patch(&self, patched: &Value, old: &Value) -> Result<Value, Refusal> {
+        if let Some(custom) = self.custom {
+            return self.decoded_custom(custom, patched).map_err(|error| match error {
+                BodyError::Undecodable { source, .. } => {
+                    self.invalid_patch(Some(Node::from(patched)), source)
+                }
+                BodyError::Status(status) => status,
+            });
+        }
+        if self.request.patch_type == Some(PatchType::StrategicMerge) {
+            let object = self.converted(patched, self.target().ty, old)?;
+            return self.with_defaults(object, Some(old)).map_err(|error| self.invalid_patch(None, error));
+        }
+        let document = || self.patched_document(patched, self.target().ty);
+        let complaints = self.text_complaints();
+        let undecoded = Undecoded { tree: patched, document: &document, repeats: false, complaints };
+        let object =
+            self.decode(undecoded, old).map_err(|error| self.invalid_patch(Some(document()), error))?;
+        let outcome = self.with_defaults(object, Some(old));
+        outcome.map_err(|error| self.invalid_patch(Some(document()), error))
+    }
+
+    /// Gives a patched object of a type that is not the resource's own, such as a `Scale`.
+    ///
+    /// # Errors
+    /// With status 422 when the patch made something else of it.
+    pub fn decoded_part(&self, patched: &Value) -> Result<Value, Refusal> {
+        let Some(ty) = self.target().ty else { return Ok(patched.clone()) };
+        if self.request.patch_type == Some(PatchType::StrategicMerge) {
+            return self.converted(patched, Some(ty), &Value::Null);
+        }
+        let document = || self.patched_document(patched, Some(ty));
+        let complaints = self.text_complaints();
+        let undecoded = Undecoded { tree: patched, document: &document, repeats: false, complaints };
+        self.conformed(undecoded, ty, &Value::Null)
+            .map_err(|error| self.invalid_patch(Some(document()), error))
+    }
+
+    /// Reads a strategically merged tree, which the real server copies into the object field by field.
+    fn converted(&self, patched: &Value, ty: Option<TypeRef<'_>>, old: &Value) -> Result<Value, Refusal> {
+        let Some(ty) = ty else { return Ok(patched.clone()) };
+        let mut conform = Conform::default();
+        let outcome = conform.object(patched, ty, old);
+        let mut complaints = self.text_complaints();
+        if outcome.is_err() || conform.has_unknown {
+            complaints.extend(convert(patched, ty).map_err(|error| self.invalid_patch(None, error))?);
+        }
+        let judged = self.judge(complaints);
+        judged.map_err(|error| self.invalid_patch(None, error))?;
+        // The converter lets pass what a text could not say, such as a whole number with a fraction.
+        outcome
+            .or_else(|_| conform.object(&whole_numbers(patched), ty, old))
+            .map_err(|_| self.invalid_patch(None, "cannot convert a value of another type"))
+    }
+
+    /// Gives the fields that stand twice in the text that a client sent, and the unknown ones of a JSON patch's
+    /// operations: all that can be said of a text without knowing the type of what it holds.
+    pub fn text_complaints(&self) -> Vec<StrictError> {
+        let source = &self.request.source;
+        let is_list = self.request.patch_type == Some(PatchType::Json);
+        let validation = Validation::of(&self.request.options);
+        if validation == Validation::Ignore || !(source.has_duplicate_fields || is_list) {
+            return Vec::new();
+        }
+        let Some(Ok(patch)) = source.text.as_deref().map(Node::parse) else { return Vec::new() };
+        if is_list { operation_complaints(&patch) } else { diagnose::duplicates(&patch) }
+    }
+
+    /// Gives a patched object as the text that the real server makes of it.
+    fn patched_document(&self, patched: &Value, ty: Option<TypeRef<'_>>) -> Node {
+        let patch = self.request.body.as_ref().unwrap_or(&Value::Null);
+        let touched = match patch {
+            Value::List(operations) => touched_by(operations.as_slice()),
+            patch => patch.clone(),
+        };
+        written(patched, ty, Some(&touched))
+    }
+
+    /// Says that a patch made something of an object that it cannot be; `document` is what it made.
+    fn invalid_patch(&self, document: Option<Node>, error: impl Display) -> Refusal {
+        let shown = match (document, &self.request.body) {
+            (Some(document), _) => document.to_json(),
+            (None, Some(patch)) => patch::go::printed(patch),
+            (None, None) => String::new(),
+        };
+        let error = FieldError::invalid(&FieldPath::new("patch"), &value!(shown), &error.to_string());
+        // The server knows neither kind nor name of what it cannot read.
+        Refusal::invalid(&GroupKind::new("", ""), "", &[error])
+    }
+}
+
+/// Gives the fields of a JSON patch's operations that have no meaning or stand twice.
+fn operation_complaints(patch: &Node) -> Vec<StrictError> {
+    let Node::List(operations) = patch else { return Vec::new() };
+    let mut complaints = Vec::new();
+    for (at, operation) in operations.iter().enumerate() {
+        let Node::Map(fields) = operation else { continue };
+        for (place, (field, _)) in fields.iter().enumerate() {
+            let is_known = matches!(&**field, "op" | "path" | "from" | "value");
+            let is_again = fields[..place].iter().any(|(other, _)| other == field);
+            let complaint = match (is_known, is_again) {
+                (false, _) => StrictError::UnknownPatchField { index: at, field: field.to_string() },
+                (true, true) => StrictError::DuplicatePatchField { index: at, field: field.to_string() },
+                (true, false) => continue,
+            };
+            if !complaints.contains(&complaint) {
+                complaints.push(complaint);
+            }
+        }
+    }
+    complaints
+}
+
+/// Gives the maps and lists that a JSON patch goes through, as nested maps.
+fn touched_by(operations: &[Value]) -> Value {
+    let mut touched = Value::map();
+    for operation in operations {
+        for pointer in ["path", "from"].map(|field| operation[field].str()) {
+            let parts: Vec<String> =
+                pointer.split('/').skip(1).map(|part| part.replace("~1", "/").replace("~0", "~")).collect();
+            let path: Vec<&str> = parts.iter().map(String::as_str).collect();
+            if path.split_last().is_some_and(|(_, parents)| touched.at(parents).is_null()) {
+                touched.set(&path[..path.len() - 1], Value::map());
+            }
+        }
+    }
+    touched
+}
+
+/// Writes a value as the server has it: `touched` maps in the order of their names, as the patch's library writes them,
+/// all others as Go writes their types.
+fn written(value: &Value, ty: Option<TypeRef<'_>>, touched: Option<&Value>) -> Node {
+    let below = |key: &str| touched.and_then(|touched| touched.get(key));
+    match (value, ty.map(TypeRef::form), touched) {
+        (_, _, Some(Value::List(_))) => Node::from(value),
+        (Value::Map(map), form, Some(Value::Map(_))) => {
+            let entry = |key: &str, value: &Value| {
+                let ty = match form {
+                    Some(Form::Object) => ty.and_then(|ty| ty.field(key)).map(schema::Field::ty),
+                    Some(Form::Map(values)) => Some(values),
+                    _ => None,
+                };
+                (Text::from(key), written(value, ty, below(key)))
+            };
+            Node::Map(map.iter().map(|(key, value)| entry(key.as_str(), value)).collect())
+        }
+        (Value::List(list), Some(Form::List(items)), _) => {
+            let all = list.iter().enumerate();
+            Node::List(all.map(|(at, item)| written(item, Some(items), below(&at.to_string()))).collect())
+        }
+        (Value::Map(map), Some(Form::Object), _) => {
+            let fields = ty.into_iter().flat_map(TypeRef::written_fields);
+            let present = fields.filter_map(|field| Some((field, map.get(field.name())?)));
+            Node::Map(
+                present
+                    .map(|(field, value)| (field.name().into(), written(value, Some(field.ty()), None)))
+                    .collect(),
+            )
+        }
+        (Value::Map(map), Some(Form::Map(values)), _) => {
+            let entry = |(key, value): (&object::Key, &Value)| {
+                (key.as_str().into(), written(value, Some(values), None))
+            };
+            Node::Map(map.iter().map(entry).collect())
+        }
+        _ => Node::from(value),
+    }
+}
+
+/// Gives a tree in which `2.0` is `2`.
+fn whole_numbers(value: &Value) -> Value {
+    /// Beyond it a float no longer holds every whole number.
+    const EXACT_BELOW: f64 = 9e15;
+    match value {
+        Value::Float(number) if number.fract() == 0.0 && number.abs() < EXACT_BELOW => {
+            Value::from(*number as i64)
+        }
+        Value::List(list) => list.iter().map(whole_numbers).collect(),
+        Value::Map(map) => map.iter().map(|(key, value)| (key.clone(), whole_numbers(value))).collect(),
+        other => other.clone(),
+    }
+}

@@ -1,0 +1,253 @@
+//! Requests that a real server hands on to a pod's node or to the pod itself: logs, commands, ports, proxies.
+//!
+//! Whatever the real server finds wrong before it connects is found here, too. Then kubelets that answer are asked for logs
+//! and commands, and all other connections are refused. Upstream: `LogLocation`, `streamLocation` and `ResourceLocation` of
+//! `pkg/registry/core/{pod,node,service}`, and `pkg/kubelet/client`.
+
+use crate::call::Call;
+use crate::container_stream::{ContainerCall, Wants, is_running, log_options};
+use crate::driver::{Driver, ReadAt};
+use crate::field_error::{FieldError, FieldPath};
+use crate::options::boolean;
+use crate::response::{Body, Response};
+use crate::status::Refusal;
+use api::{Options, Upgrade};
+use object::{GroupKind, GroupResource, ObjectExt, Value};
+use std::net::IpAddr;
+
+/// The port of a kubelet that names no other one.
+const KUBELET_PORT: i64 = 10_250;
+/// The addresses of a node in the order in which they are tried: kubeadm's `--kubelet-preferred-address-types`.
+const ADDRESS_TYPES: &[&str] = &["InternalIP", "ExternalIP", "Hostname"];
+/// What a kubelet is told of the logs that are wanted, in the order of an encoded query, and whether it is a switch.
+const LOG_OPTIONS: &[(&str, bool)] = &[
+    ("follow", true),
+    ("limitBytes", false),
+    ("previous", true),
+    ("sinceSeconds", false),
+    ("sinceTime", false),
+    ("tailLines", false),
+    ("timestamps", true),
+];
+
+impl<D: Driver> Call<'_, D> {
+    /// Answers a request for a sub-resource that only nodes and pods have.
+    pub async fn ask_node(&self) -> Result<Response, Refusal> {
+        match (&*self.storage.resource, &*self.request.subresource) {
+            ("nodes", _) => self.proxy_to_node().await,
+            ("pods", "log") => self.logs().await,
+            ("pods", "proxy") => self.proxy_to_pod().await,
+            ("pods", _) => self.stream().await,
+            _ => self.proxy_to_service().await,
+        }
+    }
+
+    async fn logs(&self) -> Result<Response, Refusal> {
+        let options = &self.request.options;
+        check_log_options(&self.request.name, options)?;
+        let pod = self.read_present(ReadAt::Latest).await?;
+        let container = container(&pod, options.other("container").unwrap_or(""))?;
+        if pod["spec"]["nodeName"].is_empty() {
+            return Ok(Response::text(204, ""));
+        }
+        let host = self.kubelet_of(&pod).await?;
+        if self.driver.reaches_kubelet(pod.node_name()).await {
+            let log = log_options(&pod, container, options, self.driver.now())?;
+            return Ok(asked(&pod, container, Wants::Log(log)));
+        }
+        let path = format!("/containerLogs/{}/{}/{container}", pod.namespace(), pod.name());
+        let refused = refused(&host);
+        Err(Refusal::internal(format!("Get \"https://{host}{path}{}\": {refused}", log_query(options))))
+    }
+
+    /// Answers requests to run a command, to attach to a container and to forward ports.
+    async fn stream(&self) -> Result<Response, Refusal> {
+        let pod = self.read_present(ReadAt::Latest).await?;
+        let (options, subresource) = (&self.request.options, &*self.request.subresource);
+        let container = match subresource {
+            "portforward" => "",
+            _ => container(&pod, options.other("container").unwrap_or(""))?,
+        };
+        if pod["spec"]["nodeName"].is_empty() {
+            return Err(Refusal::bad_request(format!("pod {} does not have a host assigned", pod.name())));
+        }
+        let host = self.kubelet_of(&pod).await?;
+        let upgrade = self.request.upgrade.ok_or_else(|| Refusal::bad_request("Upgrade request required"))?;
+        if !container.is_empty() && self.driver.reaches_kubelet(pod.node_name()).await {
+            return match upgrade {
+                Upgrade::Other => Err(Refusal::bad_request(
+                    "containers of this simulated cluster are spoken with by WebSocket alone, with the protocol \
+                     v5.channel.k8s.io or v4.channel.k8s.io, as kubectl does since 1.31",
+                )),
+                Upgrade::Channels(_) if !is_running(&pod, container) => {
+                    Err(Refusal::internal_error(format_args!("container not found ({container:?})")))
+                }
+                Upgrade::Channels(_) if subresource == "attach" => Ok(asked(&pod, container, Wants::Output)),
+                Upgrade::Channels(_) => {
+                    let words = options.others.iter().filter(|(name, _)| &**name == "command");
+                    let words = words.map(|(_, word)| word.clone()).collect();
+                    Ok(asked(&pod, container, Wants::Command(words)))
+                }
+            };
+        }
+        Err(Refusal::internal(format!("error dialing backend: {}", refused(&host))))
+    }
+
+    /// Finds where the kubelet of a pod's node should listen.
+    async fn kubelet_of(&self, pod: &Value) -> Result<String, Refusal> {
+        let name = pod.node_name();
+        let node = self.read_other(&GroupResource::new("", "nodes"), "", name, ReadAt::Latest).await?;
+        // The real server speaks of the resource asked for, though it is the node that it does not find.
+        let node = node.ok_or_else(|| Refusal::not_found(&self.storage, name))?;
+        let (host, port) = kubelet_address(&node)?;
+        Ok(host_and_port(host, port))
+    }
+
+    async fn proxy_to_node(&self) -> Result<Response, Refusal> {
+        let (name, port) = name_and_port(&self.request.name);
+        let node = self.read_named(name, ReadAt::Latest).await?;
+        let node = node.ok_or_else(|| Refusal::not_found(&self.storage, name))?;
+        let (host, kubelet_port) = kubelet_address(&node)?;
+        Err(out_of_reach(host, port.map_or_else(|| kubelet_port.to_string(), str::to_owned)))
+    }
+
+    async fn proxy_to_pod(&self) -> Result<Response, Refusal> {
+        let (name, port) = name_and_port(&self.request.name);
+        let pod = self.read_named(name, ReadAt::Latest).await?;
+        let pod = pod.ok_or_else(|| Refusal::not_found(&self.storage, name))?;
+        let mut ports = pod["spec"]["containers"].items().iter().map(|container| &container["ports"][0]);
+        let declared = ports.find_map(|port| port["containerPort"].as_i64()).unwrap_or(80);
+        let port = port.map_or_else(|| declared.to_string(), str::to_owned);
+        Err(out_of_reach(pod["status"]["podIP"].str(), port))
+    }
+
+    async fn proxy_to_service(&self) -> Result<Response, Refusal> {
+        let (name, port) = name_and_port(&self.request.name);
+        let service = self.read_named(name, ReadAt::Latest).await?;
+        let service = service.ok_or_else(|| Refusal::not_found(&self.storage, name))?;
+        // A port can be given by its number or by its name; endpoints know it by its name.
+        let port = match port.unwrap_or("").parse::<i64>() {
+            Err(_) => port.unwrap_or(""),
+            Ok(number) => {
+                let found = service["spec"]["ports"].items().iter().find(|port| port["port"] == number);
+                let why = || format!("no service port {number} found for service {name:?}");
+                found.ok_or_else(|| Refusal::unavailable(&why()))?["name"].str()
+            }
+        };
+        let resource = GroupResource::new("discovery.k8s.io", "endpointslices");
+        let slices = self.list_other(&resource, ReadAt::Latest).await?;
+        let slices = slices.list(&resource, Some(&self.request.namespace));
+        let mut endpoints = slices
+            .filter(|slice| slice.labels()["kubernetes.io/service-name"] == *name)
+            .filter_map(|slice| {
+                let port = slice["ports"].items().iter().find(|found| found["name"].str() == port)?;
+                let is_ready = |endpoint: &&Value| endpoint["conditions"]["ready"] != false;
+                let endpoint = slice["endpoints"].items().iter().find(is_ready)?;
+                Some((endpoint["addresses"][0].str(), port["port"].int().to_string()))
+            });
+        match endpoints.next() {
+            Some((host, port)) => Err(out_of_reach(host, port)),
+            None => Err(Refusal::unavailable(&format!("no endpoints available for service {name:?}"))),
+        }
+    }
+}
+
+/// Hands on what is asked of a container.
+fn asked(pod: &Value, container: &str, wants: Wants) -> Response {
+    let code = if matches!(wants, Wants::Log(_)) { 200 } else { 101 };
+    let call = ContainerCall { pod: pod.clone(), container: container.into(), wants };
+    Response { body: Body::Container(Box::new(call)), ..Response::text(code, "") }
+}
+
+fn host_and_port(host: &str, port: impl std::fmt::Display) -> String {
+    if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") }
+}
+
+/// Says that nothing listens, as Go does.
+fn refused(host: &str) -> String {
+    format!("dial tcp {host}: connect: connection refused")
+}
+
+/// Says of a proxy that nothing listens there, or that it leads to nowhere outside.
+fn out_of_reach(host: &str, port: String) -> Refusal {
+    let is_outside = host.parse::<IpAddr>().is_ok_and(|ip| {
+        let is_link_local = match ip {
+            IpAddr::V4(ip) => ip.is_link_local(),
+            IpAddr::V6(ip) => ip.is_unicast_link_local(),
+        };
+        !(ip.is_loopback() || ip.is_unspecified() || ip.is_multicast() || is_link_local)
+    });
+    if !is_outside {
+        return Refusal::bad_request("address not allowed");
+    }
+    Refusal::unavailable(&format!("error trying to reach service: {}", refused(&host_and_port(host, port))))
+}
+
+/// Takes `name`, `name:port` or `scheme:name:port` apart.
+fn name_and_port(text: &str) -> (&str, Option<&str>) {
+    match text.split(':').collect::<Vec<_>>()[..] {
+        [name, port] | [_, name, port] => (name, Some(port).filter(|port| !port.is_empty())),
+        _ => (text, None),
+    }
+}
+
+/// Gives the address and the port of a node's kubelet.
+fn kubelet_address(node: &Value) -> Result<(&str, i64), Refusal> {
+    let known = node["status"]["addresses"].items();
+    let found = ADDRESS_TYPES.iter().find_map(|wanted| known.iter().find(|known| known["type"] == **wanted));
+    let found = found.ok_or_else(|| {
+        let known: Vec<String> =
+            known.iter().map(|it| format!("{{{} {}}}", it["type"].str(), it["address"].str())).collect();
+        Refusal::internal(format!("no preferred addresses found; known addresses: [{}]", known.join(" ")))
+    })?;
+    let port = node["status"]["daemonEndpoints"]["kubeletEndpoint"]["Port"].int();
+    Ok((found["address"].str(), if port == 0 { KUBELET_PORT } else { port }))
+}
+
+/// Gives the query with which a kubelet is asked for logs.
+fn log_query(options: &Options) -> String {
+    let told = LOG_OPTIONS.iter().filter_map(|(name, is_switch)| {
+        let text = options.other(name)?;
+        match is_switch {
+            true => boolean(text).then(|| format!("{name}=true")),
+            false => Some(format!("{name}={}", text.replace(':', "%3A"))),
+        }
+    });
+    let told: Vec<String> = told.collect();
+    if told.is_empty() { String::new() } else { format!("?{}", told.join("&")) }
+}
+
+/// Upstream: `ValidatePodLogOptions`.
+fn check_log_options(pod: &str, options: &Options) -> Result<(), Refusal> {
+    let mut errors = Vec::new();
+    let rules = [("tailLines", 0, "or equal to "), ("limitBytes", 1, ""), ("sinceSeconds", 1, "")];
+    for (name, least, or_equal) in rules {
+        let number = options.other(name).and_then(|text| text.parse::<i64>().ok());
+        if let Some(number) = number.filter(|number| *number < least) {
+            let fault = format!("must be greater than {or_equal}0");
+            errors.push(FieldError::invalid(&FieldPath::new(name), number, &fault));
+        }
+    }
+    if errors.is_empty() {
+        Ok(())
+    } else {
+        Err(Refusal::invalid(&GroupKind::new("", "PodLogOptions"), pod, &errors))
+    }
+}
+
+/// Finds the container that is meant.
+fn container<'a>(pod: &'a Value, asked: &'a str) -> Result<&'a str, Refusal> {
+    let lists = ["initContainers", "containers", "ephemeralContainers"];
+    let all = lists.iter().flat_map(|list| pod["spec"][*list].items());
+    let names: Vec<&str> = all.map(|container| container["name"].str()).collect();
+    let name = pod.name();
+    match (asked, pod["spec"]["containers"].items()) {
+        ("", [only]) => Ok(only["name"].str()),
+        ("", _) => Err(Refusal::bad_request(format!(
+            "a container name must be specified for pod {name}, choose one of: [{}]",
+            names.join(" ")
+        ))),
+        _ if names.contains(&asked) => Ok(asked),
+        _ => Err(Refusal::bad_request(format!("container {asked} is not valid for pod {name}"))),
+    }
+}

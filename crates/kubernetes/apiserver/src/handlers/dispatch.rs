@@ -1,0 +1,166 @@
+//! Resolves the resource of a request and passes the request to the handler of its verb.
+
+use super::metrics;
+use super::update::Half;
+use crate::call::Call;
+use crate::custom::CustomResource;
+use crate::driver::Driver;
+use crate::options;
+use crate::response::Response;
+use crate::server::Server;
+use crate::status::Refusal;
+use api::{Request, Verb};
+use object::ObjectExt;
+use schema::Resource;
+use std::sync::Arc;
+
+/// What a request is about.
+#[derive(Clone, Debug)]
+pub(crate) enum Subject {
+    /// A built-in resource.
+    BuiltIn(&'static Resource),
+    /// A resource that a definition describes.
+    Custom(Arc<CustomResource>),
+    /// Nothing that is served.
+    Unknown,
+}
+
+impl Server {
+    /// Answers a request.
+    ///
+    /// Every outcome is an answer: what the client did wrong, what it lost against another, and what the server could
+    /// not do.
+    pub async fn handle(&self, driver: &impl Driver, request: Request) -> Response {
+        let subject = self.subject(driver, &request).await;
+        self.handle_about(driver, request, subject).await
+    }
+
+    /// Finds what a request is about.
+    pub(crate) async fn subject(&self, driver: &impl Driver, request: &Request) -> Subject {
+        let (group, version, plural) = (&*request.group, &*request.version, &*request.resource);
+        match self.resource(group, version, plural) {
+            Some(resource) => Subject::BuiltIn(resource),
+            None => match self.custom_resource(driver, group, version, plural).await {
+                Some(custom) => Subject::Custom(custom),
+                None => Subject::Unknown,
+            },
+        }
+    }
+
+    /// Answers a request whose subject was found.
+    pub(crate) async fn handle_about(
+        &self,
+        driver: &impl Driver,
+        request: Request,
+        subject: Subject,
+    ) -> Response {
+        match &subject {
+            Subject::BuiltIn(resource) if &*resource.plural == "bindings" && request.verb == Verb::Create => {
+                let name = request.body.as_ref().map_or("", ObjectExt::name).into();
+                let (resource, subresource) = ("pods".into(), "binding".into());
+                // The older way to bind a pod, whose name stands in the body alone (`LegacyBindingREST`).
+                let request = Request { resource, name, subresource, ..request };
+                Box::pin(self.handle(driver, request)).await
+            }
+            Subject::BuiltIn(resource) => {
+                self.answer(&Call::built_in(self, driver, &request, resource)).await
+            }
+            Subject::Custom(custom) => self.answer(&Call::custom(self, driver, &request, custom)).await,
+            Subject::Unknown if &*request.group == metrics::GROUP => {
+                let measured = metrics::answer(driver, &request).await;
+                measured
+                    .map_or_else(|| self.unknown(&request), |answer| answer.unwrap_or_else(Response::from))
+            }
+            Subject::Unknown => self.unknown(&request),
+        }
+    }
+
+    async fn answer<D: Driver>(&self, call: &Call<'_, D>) -> Response {
+        call.traits.deprecation.into_iter().for_each(|text| call.warn(text.to_owned()));
+        if let Some(text) = call.custom.and_then(|custom| custom.deprecation.clone()) {
+            call.warn(text);
+        }
+        let mut response = self.carried_out(call).await.unwrap_or_else(Response::from);
+        response.warnings.splice(0..0, call.take_warnings());
+        response
+    }
+
+    async fn carried_out<D: Driver>(&self, call: &Call<'_, D>) -> Result<Response, Refusal> {
+        let (request, resource) = (call.request, call.resource);
+        self.check_place(request, resource).map_err(|refusal| match call.custom {
+            Some(_)
+                if resource.subresource(&request.subresource).is_none()
+                    && !request.subresource.is_empty() =>
+            {
+                call.not_found()
+            }
+            _ => refusal,
+        })?;
+        if matches!(&*resource.group, "authentication.k8s.io" | "authorization.k8s.io") {
+            options::validate(request)?;
+            return call.review().await;
+        }
+        if &*resource.plural == "componentstatuses" {
+            return call.component_statuses().await;
+        }
+        if !request.subresource.is_empty() {
+            options::validate(request)?;
+            return call.subresource().await;
+        }
+        if request.verb == Verb::Patch && request.patch_type.is_none() {
+            return Err(Refusal::unsupported_patch_type());
+        }
+        options::validate(request)?;
+        match request.verb {
+            Verb::Get => call.get().await,
+            Verb::List => call.list().await,
+            Verb::Watch => call.watch(),
+            Verb::Create => call.create().await,
+            Verb::Update => call.update(Half::Main).await,
+            Verb::Patch => call.patch(Half::Main).await,
+            Verb::Delete => call.delete().await,
+            Verb::DeleteCollection => call.delete_collection().await,
+        }
+    }
+
+    /// Answers a request for a resource that is not served.
+    fn unknown(&self, request: &Request) -> Response {
+        // Whatever the version: below the path of a group, everything is taken for a resource.
+        let group_is_known = request.group.is_empty()
+            || self
+                .schema()
+                .group_versions()
+                .any(|(group, version, _)| group == &*request.group && self.serves(group, version));
+        if group_is_known {
+            Refusal::no_such_resource().into()
+        } else {
+            Response::text(404, "404 page not found\n")
+        }
+    }
+
+    /// Checks that the resource knows the verb and lies where the path says.
+    fn check_place(&self, request: &Request, resource: &Resource) -> Result<(), Refusal> {
+        let verbs = if request.subresource.is_empty() {
+            resource.verbs
+        } else {
+            resource.subresource(&request.subresource).ok_or_else(Refusal::no_such_resource)?.verbs
+        };
+        let in_namespace = !request.namespace.is_empty();
+        if in_namespace && !resource.namespaced {
+            return Err(Refusal::no_such_resource());
+        }
+        if !in_namespace && resource.namespaced && !matches!(request.verb, Verb::List | Verb::Watch) {
+            // A namespaced resource has only collection paths outside of namespaces, for reading.
+            let named = !request.name.is_empty();
+            return Err(if named { Refusal::no_such_resource() } else { Refusal::method_not_allowed() });
+        }
+        if verbs.contains(request.verb) {
+            return Ok(());
+        }
+        // What is only asked, as a review of access, has no objects that a path could name.
+        let is_stored =
+            [Verb::Get, Verb::Update, Verb::Patch, Verb::Delete].iter().any(|v| verbs.contains(*v));
+        let names_nothing = !request.name.is_empty() && request.subresource.is_empty() && !is_stored;
+        Err(if names_nothing { Refusal::no_such_resource() } else { Refusal::method_not_allowed() })
+    }
+}

@@ -1,0 +1,130 @@
+//! The verb patch with server-side apply.
+//!
+//! Upstream: `applyPatcher` in `k8s.io/apiserver/pkg/endpoints/handlers/patch.go`.
+
+use super::{set_entries, settled};
+use crate::call::{Ask, BodyError, Call, Validation};
+use crate::driver::{Driver, ReadAt};
+use crate::handlers::patch::no_map;
+use crate::handlers::update::Half;
+use crate::response::Response;
+use crate::status::Refusal;
+use object::{ObjectExt, Value, value};
+use patch::apply::{ApplyError, Conflict, Writer};
+
+/// How the library that reads YAML begins its messages.
+const CONVERTING: &str = "error converting YAML to JSON: ";
+
+impl<D: Driver> Call<'_, D> {
+    /// Answers with the object as it is after the apply, which creates it if it is not there.
+    pub async fn apply(&self, half: Half) -> Result<Response, Refusal> {
+        if self.request.subresource.is_empty() && self.read(ReadAt::Latest).await?.is_none() {
+            match self.apply_new().await {
+                // Somebody else created it in the meantime.
+                Err(refusal) if refusal.reason() == "AlreadyExists" => {}
+                outcome => return outcome,
+            }
+        }
+        let ranges = if half == Half::Main { self.ranges().await? } else { None };
+        let applied = self.change(None, async |old| {
+            let applied = self.applied(&self.shown(old.clone()))?;
+            let entries = applied["metadata"]["managedFields"].clone();
+            let mut new = self.decoded_apply(&applied, Some(old))?;
+            self.place(&mut new)?;
+            self.check_name(&new)?;
+            set_entries(&mut new, entries);
+            self.admit(Ask::update(old), &mut new).await?;
+            let new = self.prepared(new, old, half, ranges.as_ref())?;
+            self.vet(Ask::update(old), &new).await?;
+            Ok(settled(new, old))
+        });
+        Ok(Response::object(200, self.shown(applied.await?)))
+    }
+
+    /// Creates the object that is applied.
+    async fn apply_new(&self) -> Result<Response, Refusal> {
+        let applied = self.with_writer(|writer| self.applied_to(writer, writer.empty))?;
+        let entries = applied["metadata"]["managedFields"].clone();
+        let mut object = self.decoded_apply(&applied, None)?;
+        if !object.uid().is_empty() {
+            let why = format!(
+                "uid mismatch: the provided object specified uid {}, and no existing object was found",
+                object.uid()
+            );
+            return Err(Refusal::conflict(&self.storage, &self.request.name, &why));
+        }
+        self.place(&mut object)?;
+        self.check_name(&object)?;
+        object.remove(&["metadata", "resourceVersion"]);
+        set_entries(&mut object, entries);
+        let created = self.create_object(object).await?;
+        Ok(Response::object(201, self.shown(created)))
+    }
+
+    /// Gives an applied object with its defaults. What cannot be one is an error of the server's own, says the real one.
+    fn decoded_apply(&self, applied: &Value, old: Option<&Value>) -> Result<Value, Refusal> {
+        self.decoded(applied, old).map_err(|error| {
+            let why = match error {
+                BodyError::Undecodable { source, .. } => source,
+                BodyError::Status(status) => return status,
+            };
+            let config = self.request.body.as_ref().unwrap_or(applied);
+            let (group, version) = schema::split_api_version(config.api_version());
+            let kind = format!("{group}/{version}, Kind={}", config.kind());
+            Refusal::internal(format!(
+                "failed to convert new object ({}/{}; {kind}) to proper version: unable to convert unstructured object \
+                 to {kind}: {why}",
+                config.namespace(),
+                config.name(),
+            ))
+        })
+    }
+
+    /// Gives a live object with what the request applies, and its managed fields.
+    fn applied(&self, live: &Value) -> Result<Value, Refusal> {
+        self.with_writer(|writer| self.applied_to(writer, live))
+    }
+
+    pub(super) fn applied_to(&self, writer: &Writer<'_>, live: &Value) -> Result<Value, Refusal> {
+        let source = &self.request.source;
+        if let Some(why) = &source.parse_error {
+            return Err(Refusal::bad_request(format!("error decoding YAML: {CONVERTING}{why}")));
+        }
+        let config = self.request.body.clone().unwrap_or_default();
+        if config.as_map().is_none() && !config.is_null() {
+            return Err(Refusal::bad_request(format!(
+                "error decoding YAML: error unmarshaling JSON: while decoding JSON: {}",
+                no_map(&config)
+            )));
+        }
+        let force = self.request.options.force.unwrap_or(false);
+        let applied = writer.apply(live, &config, live.kind(), force).map_err(refusal)?;
+        if Validation::of(&self.request.options) == Validation::Strict
+            && !source.yaml_duplicate_fields.is_empty()
+        {
+            let repeats = source.yaml_duplicate_fields.join("\n  ");
+            return Err(Refusal::bad_request(format!(
+                "error strict decoding YAML: {CONVERTING}yaml: unmarshal errors:\n  {repeats}"
+            )));
+        }
+        Ok(applied)
+    }
+}
+
+fn refusal(error: ApplyError) -> Refusal {
+    match error {
+        ApplyError::BadRequest(message) => Refusal::bad_request(message),
+        ApplyError::Unfit(message) => Refusal::internal(message),
+        ApplyError::Conflicts(conflicts) => {
+            let causes = conflicts.iter().map(|conflict| {
+                value!({
+                    "reason": "FieldManagerConflict",
+                    "message": format!("conflict with {}", conflict.manager()),
+                    "field": conflict.field(),
+                })
+            });
+            let details = value!({"causes": causes.collect::<Value>()});
+            Refusal::new(409, "Conflict", Conflict::message(&conflicts)).with_details(details)
+        }
+    }
+}

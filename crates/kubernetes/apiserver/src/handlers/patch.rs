@@ -1,0 +1,107 @@
+//! The verb patch: a change computed by the server from what is stored.
+
+use super::managed_fields::settled;
+use super::update::Half;
+use crate::call::{Ask, Call, Validation};
+use crate::driver::Driver;
+use crate::response::Response;
+use crate::status::Refusal;
+use api::PatchType;
+use object::{Value, value};
+use patch::{JsonPatchError, StrategicError};
+
+impl<D: Driver> Call<'_, D> {
+    /// Answers with the object as it is after the patch.
+    pub async fn patch(&self, half: Half) -> Result<Response, Refusal> {
+        if self.request.patch_type == Some(PatchType::Apply) {
+            return self.apply(half).await;
+        }
+        let ranges = if half == Half::Main { self.ranges().await? } else { None };
+        let patched = self.change(None, async |old| {
+            let object = self.apply_patch(&self.shown(old.clone()))?;
+            let mut new = self.decoded_patch(&object, old)?;
+            self.place(&mut new)?;
+            self.check_name(&new)?;
+            self.track(&mut new, Some(old), &object["metadata"]["managedFields"]);
+            self.admit(Ask::update(old), &mut new).await?;
+            let new = self.prepared(new, old, half, ranges.as_ref())?;
+            self.vet(Ask::update(old), &new).await?;
+            Ok(settled(new, old))
+        });
+        Ok(Response::object(200, self.shown(patched.await?)))
+    }
+
+    /// Applies the request's patch to an object; what comes out is not yet decoded.
+    pub fn apply_patch(&self, object: &Value) -> Result<Value, Refusal> {
+        let patch_type = self.request.patch_type;
+        let source = &self.request.source;
+        if let Some(why) = &source.parse_error {
+            let is_judged_first = Validation::of(&self.request.options) != Validation::Ignore;
+            return Err(Refusal::bad_request(match patch_type {
+                Some(PatchType::Json | PatchType::Merge) if is_judged_first => {
+                    format!("error decoding patch: {why}")
+                }
+                Some(PatchType::Merge) => "Invalid JSON Patch".to_owned(),
+                _ => why.clone(),
+            }));
+        }
+        let body = self.request.body.as_ref().unwrap_or(&Value::Null);
+        match (patch_type, self.target().ty) {
+            (Some(PatchType::StrategicMerge), _) if self.custom.is_some() => Err(Refusal::untyped_patch()),
+            (Some(PatchType::Json), _) => apply_json(object, body),
+            (Some(PatchType::Merge), _) if body.as_map().is_none() => {
+                Err(Refusal::bad_request(format!("error decoding patch: {}", no_map(body))))
+            }
+            (Some(PatchType::Merge), _) => Ok(patch::merge(object, body)),
+            (Some(PatchType::StrategicMerge), Some(_)) if body.as_map().is_none() => {
+                Err(Refusal::bad_request(no_map(body)))
+            }
+            (Some(PatchType::StrategicMerge), Some(ty)) => {
+                patch::strategic(object, body, ty).map_err(|error| strategic_refusal(&error))
+            }
+            _ => Err(Refusal::unsupported_patch_type()),
+        }
+    }
+}
+
+/// Says that a body is no map, in the words of Go's decoder.
+pub(crate) fn no_map(body: &Value) -> String {
+    let name = match body {
+        Value::List(_) => "array",
+        Value::Str(_) => "string",
+        Value::Bool(_) => "bool",
+        Value::Null => "null",
+        _ => "number",
+    };
+    format!("json: cannot unmarshal {name} into Go value of type map[string]interface {{}}")
+}
+
+/// Words why a strategic merge patch does not apply.
+///
+/// Upstream: `interpretStrategicMergePatchError` in `pkg/endpoints/handlers/patch.go` of `k8s.io/apiserver`, which takes
+/// what it does not know for the server's own failure.
+fn strategic_refusal(error: &StrategicError) -> Refusal {
+    match error {
+        StrategicError::ListOfLists => Refusal::patch_does_not_apply(),
+        _ if error.is_malformed() => Refusal::bad_request(error.to_string()),
+        _ => Refusal::internal(error.to_string()),
+    }
+}
+
+fn apply_json(object: &Value, body: &Value) -> Result<Value, Refusal> {
+    // The library behind the real server cannot address the whole document.
+    if body.items().iter().any(|operation| operation["path"].is_empty()) {
+        return Err(Refusal::patch_does_not_apply());
+    }
+    patch::json(object, body).map_err(|error| match error {
+        JsonPatchError::NoList(found) => Refusal::bad_request(format!(
+            "error decoding patch: json: cannot unmarshal {found} into Go value of type []handlers.jsonPatchOp"
+        )),
+        JsonPatchError::TooManyOperations(found) => {
+            let limit = patch::MAX_OPERATIONS;
+            let message = format!("The allowed maximum operations in a JSON patch is {limit}, got {found}");
+            Refusal::new(413, "RequestEntityTooLarge", message).with_details(value!({}))
+        }
+        _ => Refusal::patch_does_not_apply(),
+    })
+}

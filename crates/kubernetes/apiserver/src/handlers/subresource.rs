@@ -1,0 +1,168 @@
+//! Sub-resources: which there are, and `scale` and `binding`.
+
+use super::managed_fields::{set_entries, settled};
+use super::update::Half;
+use crate::call::{Ask, Call};
+use crate::driver::{Driver, ReadAt};
+use crate::field_error::{FieldError, FieldPath, aggregate};
+use crate::kinds::set_pod_condition;
+use crate::response::Response;
+use crate::status::Refusal;
+use api::Verb;
+use object::{GroupKind, GroupResource, ObjectExt, Selector, Value, value};
+
+impl<D: Driver> Call<'_, D> {
+    /// Answers a request for a sub-resource.
+    pub async fn subresource(&self) -> Result<Response, Refusal> {
+        if self.request.verb == Verb::Patch && self.request.patch_type.is_none() {
+            return Err(Refusal::unsupported_patch_type());
+        }
+        match (&*self.request.subresource, self.request.verb) {
+            ("status", Verb::Get) => self.get().await,
+            ("status", Verb::Update) => self.update(Half::Status).await,
+            ("status", Verb::Patch) => self.patch(Half::Status).await,
+            ("approval", Verb::Get) => self.get().await,
+            ("approval", Verb::Update) => self.update(Half::Approval).await,
+            ("approval", Verb::Patch) => self.patch(Half::Approval).await,
+            ("finalize", Verb::Update) => self.update(Half::Finalize).await,
+            ("ephemeralcontainers" | "resize", Verb::Get) => self.get().await,
+            ("ephemeralcontainers", Verb::Update) => self.update(Half::Debug).await,
+            ("ephemeralcontainers", Verb::Patch) => self.patch(Half::Debug).await,
+            ("resize", Verb::Update) => self.update(Half::Resize).await,
+            ("resize", Verb::Patch) => self.patch(Half::Resize).await,
+            ("log" | "exec" | "attach" | "portforward" | "proxy", _) => self.ask_node().await,
+            ("scale", Verb::Get) => {
+                Ok(Response::object(200, self.scale_of(&self.read_present(ReadAt::Latest).await?)?))
+            }
+            ("scale", Verb::Update | Verb::Patch) => self.rescale().await,
+            ("binding", Verb::Create) => self.bind().await,
+            ("eviction", Verb::Create) => self.evict().await,
+            ("token", Verb::Create) => self.issue_token().await,
+            _ => Err(Refusal::no_such_resource()),
+        }
+    }
+
+    /// Changes how many replicas are wanted.
+    async fn rescale(&self) -> Result<Response, Refusal> {
+        let changed = self.change(None, async |old| {
+            let (scale, entries) = self.rescaled(old, &self.scale_of(old)?)?;
+            self.check_name(&scale)?;
+            self.check_scale(&scale, old)?;
+            let mut new = old.clone();
+            let replicas = scale["spec"]["replicas"].int();
+            match self.custom {
+                Some(custom) => custom.rescale(&mut new, replicas),
+                None => new.set(&["spec", "replicas"], replicas),
+            }
+            new.set(&["metadata", "resourceVersion"], scale["metadata"]["resourceVersion"].str());
+            set_entries(&mut new, entries);
+            Ok(settled(self.prepared(new, old, Half::Main, None)?, old))
+        });
+        Ok(Response::object(200, self.scale_of(&changed.await?)?))
+    }
+
+    /// Shows an object as what scales it.
+    fn scale_of(&self, object: &Value) -> Result<Value, Refusal> {
+        self.custom.map_or_else(|| Ok(scale_of(object)), |custom| custom.scale_of(object))
+    }
+
+    fn check_scale(&self, scale: &Value, old: &Value) -> Result<(), Refusal> {
+        let replicas = &scale["spec"]["replicas"];
+        // What a custom resource may want, its schema says.
+        if replicas.int() < 0 && self.custom.is_none() {
+            let path = FieldPath::new("spec").child("replicas");
+            let error = FieldError::invalid(&path, replicas, "must be greater than or equal to 0");
+            return Err(Refusal::invalid(&GroupKind::new("autoscaling", "Scale"), old.name(), &[error]));
+        }
+        let uid = scale.uid();
+        if !uid.is_empty() && uid != old.uid() {
+            let resource =
+                GroupResource::new(&self.storage.group, &format!("{}/scale", self.storage.resource));
+            let why =
+                format!("Precondition failed: UID in precondition: {uid}, UID in object meta: {}", old.uid());
+            return Err(Refusal::conflict(&resource, old.name(), &why));
+        }
+        Ok(())
+    }
+
+    /// Gives a pod its node.
+    async fn bind(&self) -> Result<Response, Refusal> {
+        let binding = &self.typed(self.body()?, &Value::Null)?;
+        if binding.name() != &*self.request.name {
+            return Err(Refusal::bad_request("name in URL does not match name in Binding object"));
+        }
+        let mut binding = binding.clone();
+        self.admit(Ask::CREATE, &mut binding).await?;
+        check_target(&binding)?;
+        self.vet(Ask::CREATE, &binding).await?;
+        let node = binding["target"]["name"].str();
+        let uid = binding["metadata"]["uid"].as_text().filter(|uid| !uid.is_empty());
+        let now = self.driver.now();
+        let bound = self.change(uid, async |old| {
+            let bindings = GroupResource::new("", "pods/binding");
+            let refuse = |why: String| Err(Refusal::conflict(&bindings, old.name(), &why));
+            let name = old.name();
+            if old.is_deleting() {
+                return refuse(format!("pod {name} is being deleted, cannot be assigned to a host"));
+            }
+            if !old["spec"]["nodeName"].is_empty() {
+                let assigned = old.node_name();
+                return refuse(format!("pod {name} is already assigned to node {assigned:?}"));
+            }
+            if !old["spec"]["schedulingGates"].is_empty() {
+                return refuse(format!("pod {name} has non-empty .spec.schedulingGates"));
+            }
+            let mut new = old.clone();
+            new.set(&["spec", "nodeName"], node);
+            for (key, text) in binding["metadata"]["annotations"].entries() {
+                new.set(&["metadata", "annotations", key.as_str()], text);
+            }
+            for (key, text) in binding.labels().entries() {
+                // What the pod is labelled with already stays.
+                crate::edit::default_to(&mut new, &["metadata", "labels", key.as_str()], text);
+            }
+            // A pod that has its node needs no nomination (`ClearingNominatedNodeNameAfterBinding`, KEP-5278).
+            new.remove(&["status", "nominatedNodeName"]);
+            set_pod_condition(&mut new, value!({"type": "PodScheduled", "status": "True"}), now);
+            Ok(new)
+        });
+        bound.await?;
+        Ok(Response::success(201))
+    }
+}
+
+fn check_target(binding: &Value) -> Result<(), Refusal> {
+    let path = FieldPath::new("target");
+    let target = &binding["target"];
+    let mut errors = Vec::new();
+    if !matches!(target["kind"].str(), "" | "Node") {
+        errors.push(FieldError::not_supported(&path.child("kind"), &target["kind"], &["Node", "<empty>"]));
+    }
+    if target["name"].is_empty() {
+        errors.push(FieldError::required(&path.child("name"), ""));
+    }
+    // The real server gives these errors no status of their own.
+    if errors.is_empty() { Ok(()) } else { Err(Refusal::internal(aggregate(&errors))) }
+}
+
+/// Shows a workload as what scales it.
+fn scale_of(object: &Value) -> Value {
+    let selector = &object["spec"]["selector"];
+    let is_plain = object.kind() == "ReplicationController";
+    let selector = if is_plain {
+        Selector::from_map(selector)
+    } else {
+        Selector::from_label_selector(selector).unwrap_or_else(|_| Selector::nothing())
+    };
+    let mut metadata = value!({});
+    for field in ["name", "namespace", "uid", "resourceVersion", "creationTimestamp"] {
+        crate::edit::keep(&mut metadata, &object["metadata"], &[field]);
+    }
+    let mut spec = value!({});
+    spec.set_or_omit(&["replicas"], &object["spec"]["replicas"]);
+    let mut status = value!({"replicas": object["status"]["replicas"].int()});
+    status.set_or_omit(&["selector"], selector.to_string());
+    value!({
+        "kind": "Scale", "apiVersion": "autoscaling/v1", "metadata": metadata, "spec": spec, "status": status,
+    })
+}

@@ -1,0 +1,75 @@
+//! Paths that name no resource: discovery, published schemas, the version, health.
+
+use super::response::{HttpBody, HttpResponse};
+use crate::driver::{Driver, ReadAt};
+use crate::handlers::metrics;
+use crate::http_request::{HttpRequest, percent_decode};
+use crate::response::Response;
+use crate::server::Server;
+use crate::status::Refusal;
+use api_formats::{Answer, CustomVersion, Question, Served, accept};
+use object::GroupResource;
+
+/// Where a client that does not say so has reached the server.
+const ADDRESS: &str = "127.0.0.1:6443";
+
+impl Server {
+    /// Answers a request for a path that names no resource.
+    ///
+    /// # Errors
+    /// With a refusal.
+    pub(crate) async fn answer_path(
+        &self,
+        driver: &impl Driver,
+        http: &HttpRequest,
+    ) -> Result<HttpResponse, Response> {
+        let (path, query) = http.target.split_once('?').unwrap_or((&http.target, ""));
+        let pair = |pair: &str| {
+            let (name, value) = pair.split_once('=').unwrap_or((pair, ""));
+            (percent_decode(name, true), percent_decode(value, true))
+        };
+        let query: Vec<(String, String)> =
+            query.split('&').filter(|pair| !pair.is_empty()).map(pair).collect();
+        let pretty = query.iter().find(|(name, _)| name == "pretty").map(|(_, value)| &**value);
+        // Whether the server is well does not depend on what it can read.
+        let mut custom = Vec::new();
+        if !path.ends_with('z') {
+            custom = custom_versions(driver).await;
+            custom.extend(metrics::versions(driver).await);
+        }
+        let question = Question {
+            method: &http.method,
+            path: &percent_decode(path, false),
+            query: &query,
+            accept: http.header("accept").unwrap_or_default(),
+            if_none_match: http.header("if-none-match").unwrap_or_default(),
+            pretty: accept::is_for_people(pretty, http.header("user-agent").unwrap_or_default()),
+            server_address: http.header("host").unwrap_or(ADDRESS),
+            now: driver.now(),
+        };
+        let served = Served { schema: self.schema(), custom: &custom };
+        let document = match api_formats::answer(&served, &question) {
+            Answer::Document(document) => document,
+            Answer::NoSuchPath => return Err(Response::text(404, "404 page not found\n")),
+            Answer::NoSuchResource => return Err(Refusal::no_such_resource().into()),
+            Answer::MethodNotAllowed => return Err(Refusal::method_not_allowed().into()),
+            Answer::NotAcceptable(refusal) => {
+                return Err(Response::object(refusal.code(), refusal.status()));
+            }
+        };
+        let mut headers = document.headers;
+        if headers.iter().all(|(name, _)| *name != "cache-control") {
+            headers.push(("cache-control", "no-cache, private".to_owned()));
+        }
+        Ok(HttpResponse { code: document.code, headers, body: HttpBody::Bytes(document.body.to_vec()) })
+    }
+}
+
+/// Lists what the stored definitions add to what is served; nothing while they cannot be read.
+async fn custom_versions(driver: &impl Driver) -> Vec<CustomVersion> {
+    let definitions = GroupResource::new("apiextensions.k8s.io", "customresourcedefinitions");
+    match driver.list(&definitions, ReadAt::Any).await {
+        Ok(snapshot) => snapshot.list(&definitions, None).flat_map(CustomVersion::all).collect(),
+        Err(_) => Vec::new(),
+    }
+}

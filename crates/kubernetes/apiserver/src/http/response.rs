@@ -1,0 +1,348 @@
+//! The form of an answer over HTTP: what of an object the client wants to see, and how it is written.
+//!
+//! Upstream: `pkg/endpoints/handlers/response.go` and `responsewriters/writers.go` of `k8s.io/apiserver`.
+
+use crate::container_stream::ContainerCall;
+use crate::handlers::Subject;
+use crate::http_request::HttpRequest;
+use crate::protobuf;
+use crate::response::{Body, List, Response};
+use crate::status::Refusal;
+use crate::watch::{WatchEvent, WatchStart};
+use api::{Request, Upgrade, Verb};
+use api_formats::accept::{Accepted, Encoding, Endpoint, is_for_people, negotiate, negotiate_watch};
+use api_formats::table::{Include, Printer};
+use api_formats::{Form, NotAcceptable, Presenter};
+use object::{Time, Value, json, yaml};
+use schema::Schema;
+
+/// The answer to an [`HttpRequest`].
+#[derive(Clone, Debug, PartialEq)]
+pub struct HttpResponse {
+    /// The HTTP status.
+    pub code: u16,
+    /// The headers, names in lower case. Length and transfer are the front's.
+    pub headers: Vec<(&'static str, String)>,
+    /// The body.
+    pub body: HttpBody,
+}
+
+/// The body of an answer, not yet written out: that costs time, and another thread may spend it.
+#[derive(Clone, Debug, PartialEq)]
+pub enum HttpBody {
+    /// These bytes.
+    Bytes(Vec<u8>),
+    /// An object as JSON.
+    Object(Value),
+    /// A list as JSON.
+    List(Box<List>),
+    /// The events of a watch as they come; see [`EventForm`].
+    Watch(Box<WatchStart>, EventForm),
+    /// What a container writes, as it comes.
+    Container(Box<ContainerCall>, EventForm),
+}
+
+impl HttpResponse {
+    /// Writes an answer that was decided without looking at the request, such as that of a server at its limits.
+    pub fn of(response: Response, request: &HttpRequest, now: Time) -> Self {
+        AnswerForm::default().write(response, request, now)
+    }
+}
+
+impl HttpBody {
+    /// Writes the body out; nothing if events follow.
+    pub fn into_bytes(self) -> Vec<u8> {
+        let line = |value: &Value| {
+            let mut bytes = json::to_vec(value);
+            bytes.push(b'\n');
+            bytes
+        };
+        match self {
+            Self::Bytes(bytes) => bytes,
+            Self::Object(object) => line(&object),
+            Self::List(list) => line(&list.to_value()),
+            Self::Watch(..) | Self::Container(..) => Vec::new(),
+        }
+    }
+
+    /// Gives how events are written that follow; none if this is all.
+    pub fn events(&self) -> Option<&EventForm> {
+        match self {
+            Self::Watch(_, form) | Self::Container(_, form) => Some(form),
+            Self::Bytes(_) | Self::Object(_) | Self::List(_) => None,
+        }
+    }
+}
+
+/// The form that a client asked for.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct AnswerForm {
+    accepted: Accepted,
+    /// None if objects are shown whole.
+    presenter: Option<Presenter<'static>>,
+    /// The types of what is answered, where it can be written as protobuf.
+    schema: Option<&'static Schema>,
+}
+
+/// How events are written that follow an answer.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub enum EventForm {
+    /// Those of a watch, with their objects whole.
+    #[default]
+    Whole,
+    /// Those of a watch, with their objects in the form that the client asked for.
+    Shown(Box<Presenter<'static>>),
+    /// What a container writes, as it is.
+    Text,
+    /// What a container writes, each part behind the number of its channel.
+    Channels,
+}
+
+impl EventForm {
+    /// Writes an event as it goes over the wire; `now` is the moment to which ages are relative.
+    pub fn write(&mut self, event: &WatchEvent, now: Time) -> Vec<u8> {
+        let text = event.object["text"].str().as_bytes();
+        match self {
+            Self::Whole => line(&event.to_value()),
+            Self::Shown(presenter) => match presenter.event(&event.object, now) {
+                Ok(shown) => line(&event.to_value().with(&["object"], shown)),
+                Err(_) => Vec::new(),
+            },
+            Self::Text => text.to_vec(),
+            Self::Channels => {
+                let channel = u8::try_from(event.object["channel"].int()).unwrap_or_default();
+                [&[channel], text].concat()
+            }
+        }
+    }
+}
+
+impl AnswerForm {
+    /// Chooses the form of the answer to a request.
+    ///
+    /// # Errors
+    /// With the answer to give when the server has none that the client accepts.
+    pub fn choose(http: &HttpRequest, request: &Request, subject: &Subject) -> Result<Self, Response> {
+        let Some(endpoint) = endpoint(request, subject) else { return Ok(Self::default()) };
+        let accept = http.header("accept").unwrap_or("");
+        let choose = if request.verb == Verb::Watch { negotiate_watch } else { negotiate };
+        let accepted = choose(accept, endpoint).map_err(|refused| refusal(&refused))?;
+        let include = match accepted.form {
+            Form::Table(_) => Include::parse(http.query("includeObject").unwrap_or("")),
+            _ => Ok(Include::default()),
+        };
+        let include = include.map_err(|error| Refusal::bad_request(error.to_string()))?;
+        let printer = match subject {
+            _ if accepted.form == Form::Whole => return Ok(Self { accepted, ..Self::default() }),
+            Subject::BuiltIn(_) if &*request.subresource == "scale" => Printer::of_kind("Scale"),
+            Subject::BuiltIn(resource) => Printer::of_kind(&resource.kind),
+            Subject::Custom(resource) => &resource.printer,
+            Subject::Unknown => return Ok(Self::default()),
+        };
+        let presenter = Presenter::new(printer, accepted.form).including(include).into_owned();
+        Ok(Self { accepted, presenter: Some(presenter), schema: None })
+    }
+
+    /// Adds the types of a release, without which nothing is written as protobuf.
+    #[must_use]
+    pub fn of(self, schema: &'static Schema) -> Self {
+        Self { schema: Some(schema), ..self }
+    }
+
+    /// Gives an answer this form, and the headers that it has over HTTP.
+    pub fn write(self, response: Response, http: &HttpRequest, now: Time) -> HttpResponse {
+        let (code, warnings, retry_after_s) = (response.code, response.warnings, response.retry_after_s);
+        let written = match response.body {
+            Body::Text(text) => Written {
+                code,
+                content_type: "text/plain; charset=utf-8",
+                body: HttpBody::Bytes(text.into_bytes()),
+            },
+            Body::Object(status) if code >= 400 => Written::refusal(code, status, http),
+            Body::Object(object) => match self.presenter.as_ref().map(|it| it.object(&object, now)) {
+                None => self.written(code, object, http),
+                Some(Ok(shown)) => self.written(code, shown, http),
+                Some(Err(refused)) => Written::refusal(refused.code(), refused.status(), http),
+            },
+            Body::List(list) => match self.presenter.as_ref().map(|it| it.list(&list.to_value(), now)) {
+                None if self.is_plain(http) => {
+                    Written { code, content_type: Encoding::Json.media_type(), body: HttpBody::List(list) }
+                }
+                None => self.written(code, list.to_value(), http),
+                Some(Ok(shown)) => self.written(code, shown, http),
+                Some(Err(refused)) => Written::refusal(refused.code(), refused.status(), http),
+            },
+            Body::Watch(start) => {
+                let form = self.presenter.map_or(EventForm::Whole, |it| EventForm::Shown(Box::new(it)));
+                Written {
+                    code,
+                    content_type: Encoding::Json.watch_media_type(),
+                    body: HttpBody::Watch(start, form),
+                }
+            }
+            Body::Container(call) => {
+                let form = if code == 101 { EventForm::Channels } else { EventForm::Text };
+                Written { code, content_type: "text/plain", body: HttpBody::Container(call, form) }
+            }
+        };
+        let mut headers = vec![
+            ("cache-control", "no-cache, private".to_owned()),
+            ("content-type", written.content_type.to_owned()),
+        ];
+        // An answer without content has no type.
+        headers.retain(|(name, _)| !matches!(code, 101 | 204) || *name != "content-type");
+        if let (101, Some(Upgrade::Channels(protocol))) = (code, http.upgrade()) {
+            let answers =
+                [("connection", "Upgrade"), ("upgrade", "websocket"), ("sec-websocket-protocol", protocol)];
+            headers.extend(answers.map(|(name, value)| (name, value.to_owned())));
+        }
+        headers.extend(warnings.iter().map(|text| ("warning", format!("299 - {text:?}"))));
+        headers.extend(retry_after_s.map(|seconds| ("retry-after", seconds.to_string())));
+        HttpResponse { code: written.code, headers, body: written.body }
+    }
+
+    /// Tells whether the answer is JSON on one line.
+    fn is_plain(&self, http: &HttpRequest) -> bool {
+        self.accepted.encoding != Encoding::Yaml
+            && !self.accepted.pretty
+            && !http.is_for_people()
+            && self.protobuf(http).is_none()
+    }
+
+    /// Gives the types by which the answer is written as protobuf, if the client accepts nothing else.
+    fn protobuf(&self, http: &HttpRequest) -> Option<&'static Schema> {
+        let accepts_json = http.header("accept").unwrap_or("").contains("json");
+        self.schema.filter(|_| self.accepted.encoding == Encoding::Protobuf && !accepts_json)
+    }
+
+    fn written(&self, code: u16, object: Value, http: &HttpRequest) -> Written {
+        if self.accepted.encoding == Encoding::Yaml {
+            let body = HttpBody::Bytes(yaml::to_string(&object).into_bytes());
+            return Written { code, content_type: Encoding::Yaml.media_type(), body };
+        }
+        if let Some(bytes) = self.protobuf(http).and_then(|schema| protobuf::encode(&object, schema)) {
+            let body = HttpBody::Bytes(bytes);
+            return Written { code, content_type: Encoding::Protobuf.media_type(), body };
+        }
+        // Whoever accepts both gets JSON, which every client of Kubernetes reads by its content type.
+        let body = if self.is_plain(http) {
+            HttpBody::Object(object)
+        } else {
+            HttpBody::Bytes(json::to_string_pretty(&object).into_bytes())
+        };
+        Written { code, content_type: Encoding::Json.media_type(), body }
+    }
+}
+
+/// An answer on its way out, without the headers that do not depend on its form.
+struct Written {
+    code: u16,
+    content_type: &'static str,
+    body: HttpBody,
+}
+
+impl Written {
+    /// Writes a refusal, for which a client's wishes count as far as they can be met.
+    fn refusal(code: u16, status: Value, http: &HttpRequest) -> Self {
+        let accepted = negotiate(http.header("accept").unwrap_or(""), Endpoint::Plain).unwrap_or_default();
+        AnswerForm { accepted, ..AnswerForm::default() }.written(code, status, http)
+    }
+}
+
+impl HttpRequest {
+    /// Tells whether a person is likely to read the answer.
+    fn is_for_people(&self) -> bool {
+        is_for_people(self.query("pretty"), self.header("user-agent").unwrap_or(""))
+    }
+}
+
+/// Gives which forms the answer to a request may have; none where that is not negotiated: unknown resources, and
+/// sub-resources that are streams.
+fn endpoint(request: &Request, subject: &Subject) -> Option<Endpoint> {
+    Some(match (subject, &*request.subresource) {
+        (Subject::Unknown, _) | (_, "log" | "exec" | "attach" | "portforward" | "proxy") => return None,
+        (Subject::Custom(_), _) => Endpoint::Custom,
+        (Subject::BuiltIn(resource), _)
+            if matches!(&*resource.group, "authentication.k8s.io" | "authorization.k8s.io") =>
+        {
+            Endpoint::Action
+        }
+        (_, "") if matches!(request.verb, Verb::List | Verb::Watch) => Endpoint::Collection,
+        (_, "" | "status" | "scale") => Endpoint::Object,
+        _ => Endpoint::Action,
+    })
+}
+
+fn refusal(refused: &NotAcceptable) -> Response {
+    Response::object(refused.code(), refused.status())
+}
+
+fn line(value: &Value) -> Vec<u8> {
+    let mut bytes = json::to_vec(value);
+    bytes.push(b'\n');
+    bytes
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::memory::MemoryDriver;
+    use crate::server::Server;
+    use crate::watch::WatchEventKind;
+    use crate::{ServerOptions, TokenTable, User};
+    use object::value;
+    use schema::KubernetesVersion;
+
+    fn get(accept: &str, target: &str) -> HttpResponse {
+        let tokens = TokenTable::default().with("t", User::new("admin", &["system:masters"]));
+        let options = ServerOptions { tokens, ..ServerOptions::default() };
+        let server = Server::new(KubernetesVersion::V1_36).with_options(options);
+        let headers = [("authorization", "Bearer t"), ("accept", accept)];
+        let request = HttpRequest {
+            method: "GET".into(),
+            target: target.into(),
+            headers: headers.map(|(name, value)| (name.into(), value.into())).into(),
+            ..HttpRequest::default()
+        };
+        MemoryDriver::new(Time::from_unix_seconds(1_790_000_000)).handle_http(&server, request)
+    }
+
+    fn content_type(response: &HttpResponse) -> &str {
+        let found = response.headers.iter().find(|(name, _)| *name == "content-type");
+        found.map_or("", |(_, value)| value)
+    }
+
+    #[test]
+    fn whoever_prefers_protobuf_gets_json() {
+        let response = get("application/vnd.kubernetes.protobuf,application/json", "/api/v1/pods");
+        assert_eq!((response.code, content_type(&response)), (200, "application/json"));
+        assert!(response.body.into_bytes().starts_with(b"{"));
+    }
+
+    #[test]
+    fn whoever_accepts_nothing_but_protobuf_gets_it() {
+        for (target, kind) in [("/api/v1/pods", "PodList"), ("/api/v1/namespaces/x", "Status")] {
+            let response = get("application/vnd.kubernetes.protobuf", target);
+            let content_type = content_type(&response).to_owned();
+            let bytes = response.body.into_bytes();
+            let schema = Schema::for_version(KubernetesVersion::V1_36);
+            let read =
+                protobuf::decode(&bytes, schema, "").unwrap_or_else(|_| json::parse(&bytes).expect("JSON"));
+            assert_eq!(read["kind"], kind, "{content_type}");
+            assert_eq!(content_type.ends_with("protobuf"), response.code == 200, "{target}");
+        }
+    }
+
+    #[test]
+    fn only_the_first_event_of_a_watch_tells_the_columns() {
+        let response = get("application/json;as=Table;v=v1;g=meta.k8s.io", "/api/v1/pods?watch=1");
+        let HttpBody::Watch(_, mut form) = response.body else { panic!("it is a watch") };
+        let pod = value!({"kind": "Pod", "apiVersion": "v1", "metadata": {"name": "a"}});
+        let event = WatchEvent { kind: WatchEventKind::Added, object: pod };
+        let mut written = || json::parse(&form.write(&event, Time::UNIX_EPOCH)).expect("an event is JSON");
+        let (first, second) = (written(), written());
+        assert_eq!(first["object"]["columnDefinitions"].items().len(), 9);
+        assert_eq!(second["object"]["columnDefinitions"], Value::Null);
+        assert_eq!(second["object"]["rows"][0]["cells"][0], "a");
+    }
+}

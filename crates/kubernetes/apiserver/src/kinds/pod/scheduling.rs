@@ -1,0 +1,305 @@
+//! Where a pod may run: affinity, tolerations, spreading.
+
+use crate::kinds::path::{At, Errors};
+use crate::kinds::rules;
+use object::{Value, names};
+
+const REQUIRED: &str = "requiredDuringSchedulingIgnoredDuringExecution";
+const PREFERRED: &str = "preferredDuringSchedulingIgnoredDuringExecution";
+/// What taints do to pods that do not tolerate them.
+const EFFECTS: [&str; 3] = ["NoSchedule", "PreferNoSchedule", "NoExecute"];
+
+/// Checks all affinities of a pod.
+pub fn affinity(affinity: &Value, at: &At<'_>, errors: &mut Errors) {
+    let (node, node_at) = (&affinity["nodeAffinity"], at.field("nodeAffinity"));
+    if !node[REQUIRED].is_null() {
+        node_selector(&node[REQUIRED], &node_at.field(REQUIRED), errors);
+    }
+    let preferred_at = node_at.field(PREFERRED);
+    for (place, term) in node[PREFERRED].items().iter().enumerate() {
+        let at = preferred_at.index(place);
+        weight(term, &at, errors);
+        // The values of what is only preferred are not looked at.
+        node_term(&term["preference"], false, &at.field("preference"), errors);
+    }
+    for kind in ["podAffinity", "podAntiAffinity"] {
+        let (terms, at) = (&affinity[kind], at.field(kind));
+        let (required, preferred) = (at.field(REQUIRED), at.field(PREFERRED));
+        for (place, term) in terms[REQUIRED].items().iter().enumerate() {
+            pod_term(term, &required.index(place), errors);
+        }
+        for (place, term) in terms[PREFERRED].items().iter().enumerate() {
+            let at = preferred.index(place);
+            weight(term, &at, errors);
+            pod_term(&term["podAffinityTerm"], &at.field("podAffinityTerm"), errors);
+        }
+    }
+}
+
+fn weight(term: &Value, at: &At<'_>, errors: &mut Errors) {
+    if !(1..=100).contains(&term["weight"].int()) {
+        at.field("weight").invalid(errors, term["weight"].int(), "must be in the range 1-100");
+    }
+}
+
+/// Checks which nodes are selected.
+pub fn node_selector(selector: &Value, at: &At<'_>, errors: &mut Errors) {
+    let (terms, at) = (selector["nodeSelectorTerms"].items(), at.field("nodeSelectorTerms"));
+    if terms.is_empty() {
+        at.required(errors, "must have at least one node selector term");
+    }
+    for (place, term) in terms.iter().enumerate() {
+        node_term(term, true, &at.index(place), errors);
+    }
+}
+
+fn node_term(term: &Value, with_values: bool, at: &At<'_>, errors: &mut Errors) {
+    let expressions = at.field("matchExpressions");
+    for (place, rule) in term["matchExpressions"].items().iter().enumerate() {
+        node_rule(rule, with_values, &expressions.index(place), errors);
+    }
+    let fields = at.field("matchFields");
+    for (place, rule) in term["matchFields"].items().iter().enumerate() {
+        let (at, values) = (fields.index(place), rule["values"].items());
+        match rule["operator"].str() {
+            "In" | "NotIn" if values.len() != 1 => {
+                let fault =
+                    "must be only one value when `operator` is 'In' or 'NotIn' for node field selector";
+                at.field("values").required(errors, fault);
+            }
+            "In" | "NotIn" => {}
+            other => at.field("operator").invalid(errors, other, "not a valid selector operator"),
+        }
+        if rule["key"] == "metadata.name" {
+            for (place, name) in values.iter().enumerate() {
+                rules::subdomain(name.str(), &at.field("values").index(place), errors);
+            }
+        } else {
+            at.field("key").invalid(errors, rule["key"].str(), "not a valid field selector key");
+        }
+    }
+}
+
+fn node_rule(rule: &Value, with_values: bool, at: &At<'_>, errors: &mut Errors) {
+    let (values, values_at) = (rule["values"].items(), at.field("values"));
+    match rule["operator"].str() {
+        "In" | "NotIn" => {
+            if values.is_empty() {
+                values_at.required(errors, "must be specified when `operator` is 'In' or 'NotIn'");
+            }
+        }
+        "Exists" | "DoesNotExist" => {
+            if !values.is_empty() {
+                let fault = "may not be specified when `operator` is 'Exists' or 'DoesNotExist'";
+                values_at.forbidden(errors, fault);
+            }
+        }
+        "Gt" | "Lt" => {
+            if values.len() != 1 {
+                values_at.required(errors, "must be specified single value when `operator` is 'Lt' or 'Gt'");
+            }
+        }
+        other => at.field("operator").invalid(errors, other, "not a valid selector operator"),
+    }
+    rules::qualified(rule["key"].str(), &at.field("key"), errors);
+    if with_values {
+        for (place, text) in values.iter().enumerate() {
+            values_at.index(place).faults(errors, text.str(), names::label_value_errors(text.str()));
+        }
+    }
+}
+
+fn pod_term(term: &Value, at: &At<'_>, errors: &mut Errors) {
+    for field in ["labelSelector", "namespaceSelector"] {
+        rules::selector(&term[field], &at.field(field), errors);
+    }
+    for name in term["namespaces"].items() {
+        rules::label(name.str(), &at.field("namespace"), errors);
+    }
+    label_keys(term, at, errors);
+    let key = term["topologyKey"].str();
+    if key.is_empty() {
+        at.field("topologyKey").required(errors, "can not be empty");
+    }
+    rules::qualified(key, &at.field("topologyKey"), errors);
+}
+
+/// Checks the labels whose values are taken from the pod itself.
+fn label_keys(term: &Value, at: &At<'_>, errors: &mut Errors) {
+    let selector = &term["labelSelector"];
+    for field in ["matchLabelKeys", "mismatchLabelKeys"] {
+        let (keys, at) = (term[field].items(), at.field(field));
+        if !keys.is_empty() && selector.is_null() {
+            at.forbidden(errors, "must not be specified when labelSelector is not set");
+            continue;
+        }
+        for (place, key) in keys.iter().enumerate() {
+            rules::qualified(key.str(), &at.index(place), errors);
+        }
+    }
+    let keys = term["matchLabelKeys"].items();
+    let mut selected: Vec<&str> = selector["matchLabels"].entries().map(|(key, _)| key.as_str()).collect();
+    for rule in selector["matchExpressions"].items() {
+        let key = rule["key"].str();
+        if let Some(place) = keys.iter().rposition(|other| *other == key).filter(|_| selected.contains(&key))
+        {
+            let fault = "exists in both matchLabelKeys and labelSelector";
+            at.index(place).invalid(errors, key, fault);
+        }
+        selected.push(key);
+    }
+    for (place, key) in keys.iter().enumerate() {
+        if term["mismatchLabelKeys"].items().contains(key) {
+            let fault = "exists in both matchLabelKeys and mismatchLabelKeys";
+            at.field("matchLabelKeys").index(place).invalid(errors, key.str(), fault);
+        }
+    }
+}
+
+/// Checks which taints are tolerated.
+pub fn tolerations(list: &Value, at: &At<'_>, errors: &mut Errors) {
+    for (place, toleration) in list.items().iter().enumerate() {
+        let at = at.index(place);
+        let text = |field: &str| toleration[field].str();
+        let (key, operator, value, effect) = (text("key"), text("operator"), text("value"), text("effect"));
+        let operator_at = at.field("operator");
+        if !key.is_empty() {
+            rules::qualified(key, &at.field("key"), errors);
+        } else if operator != "Exists" {
+            let fault =
+                "operator must be Exists when `key` is empty, which means \"match all values and all keys\"";
+            operator_at.invalid(errors, operator, fault);
+        }
+        if !toleration["tolerationSeconds"].is_null() && effect != "NoExecute" {
+            let fault = "effect must be 'NoExecute' when `tolerationSeconds` is set";
+            at.field("effect").invalid(errors, effect, fault);
+        }
+        match operator {
+            "Equal" | "" => {
+                let faults = names::label_value_errors(value);
+                if !faults.is_empty() {
+                    operator_at.invalid(errors, value, &faults.join(";"));
+                }
+            }
+            "Exists" => {
+                if !value.is_empty() {
+                    operator_at.invalid(errors, value, "value must be empty when `operator` is 'Exists'");
+                }
+            }
+            "Lt" | "Gt" => operator_at.unsupported(errors, operator, &["Equal", "Exists", "Lt", "Gt"]),
+            _ => operator_at.unsupported(errors, operator, &["Equal", "Exists"]),
+        }
+        if !effect.is_empty() {
+            rules::one_of(&toleration["effect"], &EFFECTS, &at.field("effect"), errors);
+        }
+    }
+}
+
+/// Checks the taints of a node.
+pub fn taints(list: &Value, at: &At<'_>, errors: &mut Errors) {
+    let items = list.items();
+    for (place, taint) in items.iter().enumerate() {
+        let at = at.index(place);
+        rules::qualified(taint["key"].str(), &at.field("key"), errors);
+        let faults = names::label_value_errors(taint["value"].str());
+        if !faults.is_empty() {
+            at.field("value").invalid(errors, taint["value"].str(), &faults.join(";"));
+        }
+        rules::given_one_of(&taint["effect"], &EFFECTS, &at.field("effect"), errors);
+        let same = |other: &Value| {
+            other["key"].str() == taint["key"].str() && other["effect"].str() == taint["effect"].str()
+        };
+        if items[..place].iter().any(same) {
+            let shown = crate::kinds::go_format::shown("core.Taint", taint);
+            let error = crate::field_error::FieldError::duplicate_shown(&at, &shown);
+            errors.push(error.with_detail("taints must be unique by key and effect pair"));
+        }
+    }
+}
+
+/// Checks how pods are spread.
+pub fn spread(list: &Value, at: &At<'_>, errors: &mut Errors) {
+    let items = list.items();
+    let actions = ["DoNotSchedule", "ScheduleAnyway"];
+    for (place, rule) in items.iter().enumerate() {
+        let at = at.index(place);
+        positive(&rule["maxSkew"], &at.field("maxSkew"), errors);
+        let (key, action) = (rule["topologyKey"].str(), rule["whenUnsatisfiable"].str());
+        if key.is_empty() {
+            at.field("topologyKey").required(errors, "can not be empty");
+        }
+        rules::one_of(&rule["whenUnsatisfiable"], &actions, &at.field("whenUnsatisfiable"), errors);
+        let same =
+            |other: &Value| other["topologyKey"].str() == key && other["whenUnsatisfiable"].str() == action;
+        if items[place + 1..].iter().any(same) {
+            let both = format!("{{{key}, {action}}}");
+            at.field("{topologyKey, whenUnsatisfiable}").duplicate(errors, &*both);
+        }
+        let (domains, domains_at) = (&rule["minDomains"], at.field("minDomains"));
+        if !domains.is_null() {
+            positive(domains, &domains_at, errors);
+            if action != "DoNotSchedule" {
+                let fault =
+                    format!("can only use minDomains if whenUnsatisfiable=DoNotSchedule, not {action}");
+                domains_at.invalid(errors, domains, &fault);
+            }
+        }
+        for field in ["nodeAffinityPolicy", "nodeTaintsPolicy"] {
+            rules::any_one_of(&rule[field], &["Honor", "Ignore"], &at.field(field), errors);
+        }
+        label_keys(rule, &at, errors);
+        rules::selector(&rule["labelSelector"], &at.field("labelSelector"), errors);
+    }
+}
+
+fn positive(number: &Value, at: &At<'_>, errors: &mut Errors) {
+    if number.int() <= 0 {
+        at.invalid(errors, number.int(), "must be greater than zero");
+    }
+}
+
+/// Adds to the pod's selectors the values that its own labels have for the keys named there.
+///
+/// Upstream: `mutatePodAffinity` and `mutateTopologySpreadConstraints` of the pod's strategy.
+pub fn take_own_labels(pod: &mut Value) {
+    let labels = pod["metadata"]["labels"].clone();
+    let concerned = |term: &Value| {
+        let has_keys = !term["matchLabelKeys"].is_empty() || !term["mismatchLabelKeys"].is_empty();
+        has_keys && !term["labelSelector"].is_null()
+    };
+    let add = |term: &mut Value| {
+        for (field, operator) in [("matchLabelKeys", "In"), ("mismatchLabelKeys", "NotIn")] {
+            for key in term[field].clone().items() {
+                if let Some(label) = labels.get(key.str()) {
+                    let rule = object::value!({"key": key, "operator": operator, "values": [label]});
+                    term.push(&["labelSelector", "matchExpressions"], rule);
+                }
+            }
+        }
+    };
+    for kind in ["podAffinity", "podAntiAffinity"] {
+        let terms = &pod["spec"]["affinity"][kind];
+        if terms[REQUIRED].items().iter().any(concerned) {
+            crate::edit::each(pod, &["spec", "affinity", kind, REQUIRED], |term| {
+                if concerned(term) {
+                    add(term);
+                }
+            });
+        }
+        let terms = &pod["spec"]["affinity"][kind];
+        if terms[PREFERRED].items().iter().any(|term| concerned(&term["podAffinityTerm"])) {
+            crate::edit::each(pod, &["spec", "affinity", kind, PREFERRED], |term| {
+                if concerned(&term["podAffinityTerm"]) {
+                    add(term.slot(&["podAffinityTerm"]));
+                }
+            });
+        }
+    }
+    if pod["spec"]["topologySpreadConstraints"].items().iter().any(concerned) {
+        crate::edit::each(pod, &["spec", "topologySpreadConstraints"], |term| {
+            if concerned(term) {
+                add(term);
+            }
+        });
+    }
+}

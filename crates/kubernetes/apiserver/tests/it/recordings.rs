@@ -1,0 +1,49 @@
+//! Replays recorded answers of a real API server (upstream Kubernetes 1.36.3) and compares ours with them.
+//!
+//! Each line of `recordings/NAME.jsonl` is a request with the answer it got, normalised; ours is normalised alike. A
+//! recording begins on a fresh server. Beside it, `NAME.differs` says how many answers are equal and names each that is
+//! not: `UPDATE_EXPECT=1` writes it, and a row that is new there is a regression. `SHOW=NAME` prints the differences of
+//! one recording, `SHOW=category/case` those of one row.
+
+use crate::replay::{self, Player, Row};
+use object::{Value, value};
+use std::fmt::Write;
+
+#[test]
+fn answers_are_those_of_the_real_server() {
+    testkit::each_text(env!("CARGO_MANIFEST_DIR"), "tests/recordings", "jsonl", |name, text| {
+        let mut player = Player::new();
+        let (mut rows, mut same_status, mut same) = (0_u32, 0, 0);
+        let mut differing = String::new();
+        for line in text.lines() {
+            let row = Row::parse(line);
+            let ours = player.play(&row);
+            if row.recorded()["status"].is_null() {
+                continue;
+            }
+            rows += 1;
+            same_status += u32::from(ours["status"] == row.recorded()["status"]);
+            if player.same(&ours, row.recorded()) {
+                same += 1;
+                continue;
+            }
+            writeln!(differing, "{}", row.name()).expect("a String takes everything");
+            if testkit::shows(name) || testkit::shows(row.name()) {
+                println!("{}", difference(&row, &ours));
+            }
+        }
+        let summary = format!("{rows} answers, {same_status} statuses equal, {same} whole answers equal\n");
+        println!("{name}: {summary}");
+        let pinned = name.replace(".jsonl", ".differs");
+        testkit::expect_file(env!("CARGO_MANIFEST_DIR"), &pinned, &(summary + &differing));
+    });
+}
+
+/// Shows where an answer differs from the recorded one.
+fn difference(row: &Row, ours: &Value) -> String {
+    let recorded = row.recorded();
+    let body = replay::normalised(&recorded["body"], "");
+    let real = value!({"status": &recorded["status"], "headers": &recorded["headers"], "body": body});
+    let request = object::json::to_string(&recorded["request"]);
+    format!("{} {request}\n{}", row.name(), object::diff::readable(&real, ours))
+}

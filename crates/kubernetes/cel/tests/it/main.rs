@@ -1,0 +1,4 @@
+//! Integration tests of `cel`.
+
+mod fuzz;
+mod recorded;

@@ -1,0 +1,107 @@
+//! Replays expressions that the real implementation was asked about: cel-go with the environment of a Kubernetes
+//! 1.36.3 API server. Each line holds the expression and its compile error, or its type, the least and the most that it
+//! may cost, and its value or why it has none.
+
+use cel::{COST_MAX, Environment, Val, number_text};
+use object::{Value, json, value};
+use std::fmt::Write;
+
+/// What differs, and why.
+const DIFFERENT: [(&str, &str); 5] = [
+    ("*", "upstream's parser complains once more about where it goes on"),
+    ("a.in", "upstream's parser complains once more about where it goes on"),
+    (
+        "timestamp('2020-01-01T00:00:00.123456789+02:00')",
+        "a moment does not know in which zone it was written",
+    ),
+    (
+        "string(timestamp('2020-01-01T00:00:00.5+02:00'))",
+        "a moment does not know in which zone it was written",
+    ),
+    ("Foo{a: 1}", "there are no messages to be made"),
+];
+
+#[test]
+fn expressions_are_what_the_real_server_makes_of_them() {
+    let mut differences = String::new();
+    let (mut equal, mut unlike) = (0, Vec::new());
+    for line in include_str!("../recorded/expressions.jsonl").lines() {
+        let row = json::parse(line.as_bytes()).expect("a recorded line is JSON");
+        let source = row["expr"].str();
+        let (expected, actual) = (recorded(&row), answer(source, !row["estimate"].is_null()));
+        if expected == actual {
+            equal += 1;
+        } else {
+            unlike.push(source.to_owned());
+            if !DIFFERENT.iter().any(|(known, _)| *known == source) {
+                writeln!(differences, "{source}\n  expected {expected}\n  actual   {actual}").expect("text");
+            }
+        }
+    }
+    assert!(differences.is_empty(), "{equal} are equal, {} are not:\n{differences}", unlike.len());
+    assert_eq!(unlike, DIFFERENT.map(|(source, _)| source), "no difference is listed that is gone");
+}
+
+/// Gives what the recorder noted: an error, or the type, the estimated costs, and what became of it.
+fn recorded(row: &Value) -> String {
+    let (error, fault) = (row["error"].str(), row["evalError"].str());
+    // Calls on literals are computed before the first evaluation there.
+    let fault = error.strip_prefix("program: ").unwrap_or(fault);
+    if row["type"].is_null() {
+        return error.to_owned();
+    }
+    let outcome = if fault.is_empty() { row["value"].str().to_owned() } else { format!("fault {fault}") };
+    format!("{} {:?} {outcome}", row["type"].str(), row["estimate"])
+}
+
+fn answer(source: &str, with_estimate: bool) -> String {
+    let program = match Environment::new().compile(source) {
+        Ok(program) => program,
+        Err(issues) => return issues.to_string(),
+    };
+    let outcome = match program.evaluate(&[], COST_MAX).value {
+        Ok(value) => show(&value),
+        Err(fault) => format!("fault {fault}"),
+    };
+    let (min, max) = program.cost();
+    let estimate = if with_estimate { value!([min, max]) } else { Value::Null };
+    format!("{} {estimate:?} {outcome}", program.output())
+}
+
+/// Writes a value as the recorder does.
+fn show(value: &Val<'_>) -> String {
+    if let Some(items) = value.items() {
+        let items: Vec<String> = items.expect("computed items").iter().map(show).collect();
+        return format!("[{}]", items.join(", "));
+    }
+    if let Some(pairs) = value.pairs() {
+        let pairs = pairs.expect("computed entries");
+        let mut pairs: Vec<String> =
+            pairs.iter().map(|(key, value)| format!("{}: {}", show(key), show(value))).collect();
+        pairs.sort();
+        return format!("{{{}}}", pairs.join(", "));
+    }
+    match value {
+        Val::Null => "null".into(),
+        Val::Bool(flag) => flag.to_string(),
+        Val::Int(number) => number.to_string(),
+        Val::Uint(number) => format!("{number}u"),
+        Val::Double(number) => format!("double({})", number_text(*number)),
+        Val::Str(text) => format!("{:?}", &**text),
+        Val::Bytes(bytes) => match std::str::from_utf8(bytes) {
+            Ok(text) => format!("b{text:?}"),
+            Err(_) => format!("b\"{}\"", bytes.escape_ascii()),
+        },
+        Val::Duration(nanos) => format!("duration({})", object::GoDuration::from_nanos(*nanos)),
+        Val::Timestamp(time) => format!("timestamp({})", time.rfc3339_nanos()),
+        Val::Optional(Some(inner)) => format!("some({})", show(inner)),
+        Val::Optional(None) => "none".into(),
+        Val::Type(name) => format!("type({name})"),
+        Val::Quantity(quantity) => format!("quantity({quantity})"),
+        Val::Ip(address) => format!("net.IP({address})"),
+        Val::Cidr(cidr) => format!("net.CIDR({cidr})"),
+        Val::Semver(version) => format!("kubernetes.Semver({version})"),
+        Val::Url(url) => format!("kubernetes.URL({})", url.text()),
+        other => format!("{other:?}"),
+    }
+}
