@@ -2,7 +2,7 @@
 //!
 //! Upstream: `pkg/endpoints/handlers/negotiation` of `k8s.io/apiserver` and `github.com/munnerz/goautoneg`.
 
-use crate::presenter::{Form, MetaVersion, NotAcceptable};
+use crate::presenter::{MetaVersion, NotAcceptable, OutputForm};
 
 /// How an answer is written.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -61,18 +61,18 @@ pub enum Endpoint {
 
 /// What was chosen of a client's wishes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Accepted {
+pub struct Negotiated {
     /// How the answer is written.
     pub encoding: Encoding,
     /// What it is turned into before.
-    pub form: Form,
+    pub form: OutputForm,
     /// The media type asked for an answer that is fit to be read.
     pub pretty: bool,
 }
 
 /// One kind of answer that a client accepts, with what it says of it.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Clause<'a> {
+pub struct MediaRange<'a> {
     media_type: [&'a str; 2],
     quality: f32,
     parameters: Vec<(&'a str, &'a str)>,
@@ -89,7 +89,7 @@ pub struct Target<'a> {
     pub kind: &'a str,
 }
 
-impl Clause<'_> {
+impl MediaRange<'_> {
     fn covers(&self, encoding: Encoding) -> bool {
         let [ty, subtype] = self.media_type;
         match (ty, subtype) {
@@ -120,8 +120,8 @@ impl Clause<'_> {
 }
 
 /// Reads the header `Accept`, the preferred clause first. What is malformed is left out.
-pub fn clauses(header: &str) -> Vec<Clause<'_>> {
-    let mut clauses: Vec<Clause<'_>> = header.split(',').filter_map(clause).collect();
+pub fn clauses(header: &str) -> Vec<MediaRange<'_>> {
+    let mut clauses: Vec<MediaRange<'_>> = header.split(',').filter_map(clause).collect();
     // The order of preference is no order: a wildcard comes after what it is compared with even if it weighs more. So
     // the steps of sorting count, which for up to twelve clauses are these.
     for at in 1..clauses.len() {
@@ -134,12 +134,12 @@ pub fn clauses(header: &str) -> Vec<Clause<'_>> {
     clauses
 }
 
-fn comes_before(a: &Clause<'_>, b: &Clause<'_>) -> bool {
+fn comes_before(a: &MediaRange<'_>, b: &MediaRange<'_>) -> bool {
     let more_exact = |part: usize| a.media_type[part] != "*" && b.media_type[part] == "*";
     a.quality > b.quality || more_exact(0) || more_exact(1)
 }
 
-fn clause(text: &str) -> Option<Clause<'_>> {
+fn clause(text: &str) -> Option<MediaRange<'_>> {
     let mut parts = text.trim_matches(' ').split(';');
     let media_type = parts.next()?;
     let media_type = match media_type.split_once('/') {
@@ -153,7 +153,7 @@ fn clause(text: &str) -> Option<Clause<'_>> {
             [ty.trim_matches(' '), subtype.trim_matches(' ')]
         }
     };
-    let mut clause = Clause { media_type, quality: 1.0, parameters: Vec::new() };
+    let mut clause = MediaRange { media_type, quality: 1.0, parameters: Vec::new() };
     for part in parts {
         let Some((name, value)) = part.split_once('=') else { continue };
         if value.is_empty() || value.trim_end_matches('=').contains('=') {
@@ -172,11 +172,11 @@ fn clause(text: &str) -> Option<Clause<'_>> {
 /// `allows` is asked about an encoding and what the answer is to be turned into; `server_version` is the version that
 /// the parameter `sv` may name. A client that says nothing gets JSON.
 pub fn choose<'a>(
-    clauses: &'a [Clause<'a>],
+    clauses: &'a [MediaRange<'a>],
     server_version: Option<&str>,
     allows: impl Fn(Encoding, Option<Target<'_>>) -> bool,
-) -> Option<(&'a Clause<'a>, Encoding)> {
-    let fits = |clause: &Clause<'_>, encoding: Encoding| {
+) -> Option<(&'a MediaRange<'a>, Encoding)> {
+    let fits = |clause: &MediaRange<'_>, encoding: Encoding| {
         let stream = clause.parameter("stream").unwrap_or_default();
         let version = clause.parameter("sv").unwrap_or_default();
         clause.covers(encoding)
@@ -193,9 +193,9 @@ pub fn choose<'a>(
 ///
 /// # Errors
 /// When nothing fits; the message lists the media types that would.
-pub fn negotiate(header: &str, endpoint: Endpoint) -> Result<Accepted, NotAcceptable> {
+pub fn negotiate(header: &str, endpoint: Endpoint) -> Result<Negotiated, NotAcceptable> {
     if header.is_empty() {
-        return Ok(Accepted::default());
+        return Ok(Negotiated::default());
     }
     let built_in = matches!(endpoint, Endpoint::Object | Endpoint::Collection | Endpoint::Action);
     if built_in && !router_accepts(header) {
@@ -206,19 +206,19 @@ pub fn negotiate(header: &str, endpoint: Endpoint) -> Result<Accepted, NotAccept
     let allows = |encoding, target: Option<Target<'_>>| match target.map(|target| form(encoding, target)) {
         None => endpoint != Endpoint::Custom || encoding != Encoding::Protobuf,
         Some(None) => false,
-        Some(Some(Form::Table(_))) => !matches!(endpoint, Endpoint::Plain | Endpoint::Action),
+        Some(Some(OutputForm::Table(_))) => !matches!(endpoint, Endpoint::Plain | Endpoint::Action),
         Some(Some(_)) => endpoint != Endpoint::Plain,
     };
     let (clause, encoding) = choose(&clauses, server_version, allows).ok_or_else(nothing_fits)?;
     let form = clause.target().and_then(|target| form(encoding, target)).unwrap_or_default();
-    Ok(Accepted { encoding, form, pretty: clause.parameter("pretty") == Some("1") })
+    Ok(Negotiated { encoding, form, pretty: clause.parameter("pretty") == Some("1") })
 }
 
 /// Chooses how a watch is shown.
 ///
 /// # Errors
 /// As [`negotiate`]; also when only an encoding fits that cannot write a sequence.
-pub fn negotiate_watch(header: &str, endpoint: Endpoint) -> Result<Accepted, NotAcceptable> {
+pub fn negotiate_watch(header: &str, endpoint: Endpoint) -> Result<Negotiated, NotAcceptable> {
     let accepted = negotiate(header, endpoint)?;
     if accepted.encoding.streams() {
         return Ok(accepted);
@@ -260,22 +260,22 @@ fn refused_by_router(is_collection: bool) -> NotAcceptable {
 }
 
 /// Gives the form that a target names, if the server has it in an encoding.
-fn form(encoding: Encoding, target: Target<'_>) -> Option<Form> {
+fn form(encoding: Encoding, target: Target<'_>) -> Option<OutputForm> {
     let version = match (target.group, target.version) {
         ("meta.k8s.io", "v1") => MetaVersion::V1,
         ("meta.k8s.io", "v1beta1") => MetaVersion::V1Beta1,
         _ => return None,
     };
     match target.kind {
-        "Table" if encoding != Encoding::Protobuf => Some(Form::Table(version)),
-        "PartialObjectMetadata" => Some(Form::Metadata(version)),
-        "PartialObjectMetadataList" => Some(Form::MetadataList(version)),
+        "Table" if encoding != Encoding::Protobuf => Some(OutputForm::Table(version)),
+        "PartialObjectMetadata" => Some(OutputForm::Metadata(version)),
+        "PartialObjectMetadataList" => Some(OutputForm::MetadataList(version)),
         _ => None,
     }
 }
 
 /// Tells whether JSON is indented for a request: by its query parameter `pretty`, or because people use such clients.
-pub fn is_for_people(pretty: Option<&str>, user_agent: &str) -> bool {
+pub fn wants_pretty(pretty: Option<&str>, user_agent: &str) -> bool {
     match pretty.filter(|text| !text.is_empty()) {
         Some(text) => matches!(text, "1" | "t" | "T" | "true" | "TRUE" | "True"),
         None => ["curl", "Wget", "Mozilla/5.0"].iter().any(|known| user_agent.starts_with(known)),
@@ -291,7 +291,7 @@ mod tests {
 
     fn check(header: &str, endpoint: Endpoint, expected: &str) {
         let shown = match negotiate(header, endpoint) {
-            Ok(Accepted { encoding, form, pretty }) => {
+            Ok(Negotiated { encoding, form, pretty }) => {
                 format!("{encoding:?} {form:?}{}", if pretty { " pretty" } else { "" })
             }
             Err(error) => error.to_string(),
@@ -358,9 +358,9 @@ mod tests {
 
     #[test]
     fn people_get_json_that_can_be_read() {
-        assert!(is_for_people(None, "curl/8.5"));
-        assert!(!is_for_people(Some("false"), "curl/8.5"));
-        assert!(is_for_people(Some("1"), "kubectl"));
-        assert!(!is_for_people(None, "kubectl/v1.36"));
+        assert!(wants_pretty(None, "curl/8.5"));
+        assert!(!wants_pretty(Some("false"), "curl/8.5"));
+        assert!(wants_pretty(Some("1"), "kubectl"));
+        assert!(!wants_pretty(None, "kubectl/v1.36"));
     }
 }

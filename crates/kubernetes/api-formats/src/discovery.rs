@@ -8,7 +8,7 @@ use schema::{KubernetesVersion, Resource, Subresource, Verb, Verbs};
 
 use crate::digest;
 use crate::node::{Fields, Node};
-use crate::served::{CustomVersion, Group, Served, storage_version};
+use crate::served::{CustomVersion, Group, ServedApis, storage_version};
 
 /// The verbs of a custom resource, in the order of upstream's `customresource_discovery_controller.go`.
 const CUSTOM_VERBS: [&str; 8] =
@@ -28,7 +28,7 @@ pub(crate) fn api_versions(server_address: &str) -> Node<'_> {
 }
 
 /// Gives `GET /apis`: the groups with their versions.
-pub(crate) fn group_list<'a>(served: &Served<'a>) -> Node<'a> {
+pub(crate) fn group_list<'a>(served: &ServedApis<'a>) -> Node<'a> {
     let groups = served.groups().iter().map(|group| group_fields(Fields::new(), group).into()).collect();
     Fields::new()
         .with("kind", "APIGroupList")
@@ -38,7 +38,7 @@ pub(crate) fn group_list<'a>(served: &Served<'a>) -> Node<'a> {
 }
 
 /// Gives `GET /apis/GROUP`.
-pub(crate) fn group<'a>(served: &Served<'a>, name: &str) -> Option<Node<'a>> {
+pub(crate) fn group<'a>(served: &ServedApis<'a>, name: &str) -> Option<Node<'a>> {
     let groups = served.groups();
     let group = groups.iter().find(|group| group.name == name)?;
     Some(group_fields(Fields::new().with("kind", "APIGroup").with("apiVersion", "v1"), group).into())
@@ -56,7 +56,11 @@ fn group_fields<'a>(fields: Fields<'a>, group: &Group<'a>) -> Fields<'a> {
 }
 
 /// Gives `GET /api/v1` or `GET /apis/GROUP/VERSION`: the resources and sub-resources of a group-version.
-pub(crate) fn resource_list<'a>(served: &Served<'a>, group: &'a str, version: &'a str) -> Option<Node<'a>> {
+pub(crate) fn resource_list<'a>(
+    served: &ServedApis<'a>,
+    group: &'a str,
+    version: &'a str,
+) -> Option<Node<'a>> {
     let release = served.schema.version().minor();
     let mut built_in: Vec<(String, Node<'a>)> = Vec::new();
     for resource in served.built_in(group, version) {
@@ -116,7 +120,7 @@ fn subresource_entry<'a>(resource: &'a Resource, sub: &'a Subresource) -> Node<'
 }
 
 /// Gives the items of the aggregated form: the core group for `/api`, all others for `/apis`.
-pub(crate) fn aggregated<'a>(served: &Served<'a>, core: bool) -> Node<'a> {
+pub(crate) fn aggregated<'a>(served: &ServedApis<'a>, core: bool) -> Node<'a> {
     let groups = if core { vec![Group { name: "", versions: vec!["v1"] }] } else { served.groups() };
     let item = |group: &Group<'a>| -> Node<'a> {
         let versions =
@@ -131,7 +135,7 @@ pub(crate) fn aggregated<'a>(served: &Served<'a>, core: bool) -> Node<'a> {
     Node::List(groups.iter().map(item).collect())
 }
 
-fn aggregated_version<'a>(served: &Served<'a>, group: &'a str, version: &'a str) -> Node<'a> {
+fn aggregated_version<'a>(served: &ServedApis<'a>, group: &'a str, version: &'a str) -> Node<'a> {
     let own = served
         .built_in(group, version)
         .map(|resource| aggregated_resource(resource, verbs(resource.verbs), false));

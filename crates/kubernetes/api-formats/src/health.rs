@@ -2,7 +2,7 @@
 
 /// A family of checks: the path that asks for all of them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Family {
+pub(crate) enum HealthEndpoint {
     Healthz,
     Livez,
     Readyz,
@@ -46,7 +46,7 @@ const HOOKS: [&str; 30] = [
     "poststarthook/apiservice-openapiv3-controller",
 ];
 
-impl Family {
+impl HealthEndpoint {
     pub(crate) const ALL: [Self; 3] = [Self::Healthz, Self::Livez, Self::Readyz];
 
     pub(crate) fn name(self) -> &'static str {

@@ -6,17 +6,17 @@
 //!
 //! ```
 //! use object::{Time, value};
-//! use api_formats::{Form, MetaVersion, Presenter, table::Printer};
+//! use api_formats::{OutputForm, MetaVersion, Presenter, table::Printer};
 //!
 //! let pod = value!({"metadata": {"name": "cart"}, "status": {"phase": "Pending"}, "spec": {"containers": [{}]}});
-//! let presenter = Presenter::new(Printer::of_kind("Pod"), Form::Table(MetaVersion::V1));
+//! let presenter = Presenter::new(Printer::of_kind("Pod"), OutputForm::Table(MetaVersion::V1));
 //! let table = presenter.object(&pod, Time::UNIX_EPOCH)?;
 //! assert_eq!(table["columnDefinitions"][2]["name"], "Status");
 //! assert_eq!(table["rows"][0]["cells"][2], "Pending");
 //! # Ok::<(), api_formats::NotAcceptable>(())
 //! ```
 //!
-//! What clients ask before they ask for objects is answered here, too: a [`Question`] about what is [`Served`] gets its
+//! What clients ask before they ask for objects is answered here, too: a [`NonResourceRequest`] about what is [`ServedApis`] gets its
 //! [`answer`], be it discovery, the published schemas or the server's health.
 //!
 //! This crate must never know where objects come from, what a request may do, or what time it is: ages are relative to
@@ -36,9 +36,9 @@ mod served;
 pub mod table;
 
 pub use age::human_duration;
-pub use non_resource::{Answer, Document, Question, answer};
+pub use non_resource::{Document, NonResourceRequest, NonResourceResponse, answer};
 pub use object::JsonPath; // TRANSITION
 pub use openapi::RETURN_DELETED;
 pub use openapi_cache::prepare;
-pub use presenter::{Form, MetaVersion, NotAcceptable, Presenter};
-pub use served::{CustomVersion, Served};
+pub use presenter::{MetaVersion, NotAcceptable, OutputForm, Presenter};
+pub use served::{CustomVersion, ServedApis};

@@ -1,6 +1,6 @@
 //! What clients ask that is about no object: which resources there are, how they look, and whether the server is well.
 //!
-//! A [`Question`] goes in, an [`Answer`] comes out; whoever speaks HTTP turns refusals into a `Status`.
+//! A [`NonResourceRequest`] goes in, an [`NonResourceResponse`] comes out; whoever speaks HTTP turns refusals into a `Status`.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,15 +10,15 @@ use object::{Time, Value, json, yaml};
 use crate::accept::{self, Encoding};
 use crate::digest;
 use crate::discovery;
-use crate::health::Family;
+use crate::health::HealthEndpoint;
 use crate::node::{Fields, Node};
-use crate::openapi_cache::{self, Published};
+use crate::openapi_cache::{self, CachedDocument};
 use crate::presenter::NotAcceptable;
-use crate::served::Served;
+use crate::served::ServedApis;
 
 /// A request for a path that names no resource.
 #[derive(Clone, Copy, Debug)]
-pub struct Question<'a> {
+pub struct NonResourceRequest<'a> {
     /// The method, in upper case.
     pub method: &'a str,
     /// The path, decoded, without the query.
@@ -37,9 +37,9 @@ pub struct Question<'a> {
     pub now: Time,
 }
 
-/// What is answered to a [`Question`].
+/// What is answered to a [`NonResourceRequest`].
 #[derive(Clone, Debug, PartialEq)]
-pub enum Answer {
+pub enum NonResourceResponse {
     /// This document.
     Document(Document),
     /// The server has no such path; said in plain text.
@@ -73,9 +73,9 @@ impl Document {
         self
     }
 
-    fn plain(text: &str) -> Answer {
+    fn plain(text: &str) -> NonResourceResponse {
         let document = Self::new(200, text.as_bytes()).with("content-type", "text/plain; charset=utf-8");
-        Answer::Document(document.with("x-content-type-options", "nosniff"))
+        NonResourceResponse::Document(document.with("x-content-type-options", "nosniff"))
     }
 }
 
@@ -89,7 +89,7 @@ const KEPT: Duration = Duration::from_hours(365 * 24);
 /// Answers a question.
 ///
 /// Which paths look at the method and which do not is upstream's: some are routes, others are handlers around them.
-pub fn answer(served: &Served<'_>, question: &Question<'_>) -> Answer {
+pub fn answer(served: &ServedApis<'_>, question: &NonResourceRequest<'_>) -> NonResourceResponse {
     let path = question.path;
     let trimmed = path.strip_suffix('/').unwrap_or(path);
     let parts: Vec<&str> = trimmed.split('/').skip(1).collect();
@@ -99,7 +99,7 @@ pub fn answer(served: &Served<'_>, question: &Question<'_>) -> Answer {
         ["apis"] => aggregated_or(served, question, false),
         ["apis", group] => match discovery::group(served, group) {
             Some(node) => negotiated(question, &node),
-            None => Answer::NoSuchPath,
+            None => NonResourceResponse::NoSuchPath,
         },
         ["api", version] => resources(served, question, "", version),
         ["apis", group, version] => resources(served, question, group, version),
@@ -111,37 +111,39 @@ pub fn answer(served: &Served<'_>, question: &Question<'_>) -> Answer {
         ["metrics"] if path == trimmed => metrics(served),
         ["openapi", "v2"] if path == trimmed => {
             let document = openapi_cache::v2(served);
-            published(question, &document, "v2", || document.second_protobuf(served))
+            published(question, &document, "v2", || document.v2_protobuf(served))
         }
         ["openapi", "v3"] if path == trimmed => {
             let document = Document::new(200, openapi_cache::index(served).into_bytes())
                 .with("content-type", "text/plain; charset=utf-8");
-            Answer::Document(document)
+            NonResourceResponse::Document(document)
         }
         ["openapi", "v3", ..] => {
             let name = path.strip_prefix("/openapi/v3/").unwrap_or_default();
             match openapi_cache::v3(served, name) {
-                Some(document) => {
-                    published(question, &document, "v3", || document.third_protobuf(served, name))
-                }
-                None => Answer::Document(Document::new(404, Vec::new())),
+                Some(document) => published(question, &document, "v3", || document.v3_protobuf(served, name)),
+                None => NonResourceResponse::Document(Document::new(404, Vec::new())),
             }
         }
-        ["api", ..] => Answer::NoSuchResource,
-        [family, ..] if path == trimmed => match Family::ALL.into_iter().find(|it| it.name() == family) {
-            Some(family) => health(family, &parts[1..].join("/"), question.query),
-            None => Answer::NoSuchPath,
-        },
-        _ => Answer::NoSuchPath,
+        ["api", ..] => NonResourceResponse::NoSuchResource,
+        [family, ..] if path == trimmed => {
+            match HealthEndpoint::ALL.into_iter().find(|it| it.name() == family) {
+                Some(family) => health(family, &parts[1..].join("/"), question.query),
+                None => NonResourceResponse::NoSuchPath,
+            }
+        }
+        _ => NonResourceResponse::NoSuchPath,
     }
 }
 
-fn indented(node: &Node<'_>) -> Answer {
-    Answer::Document(Document::new(200, node.to_json_indented().into_bytes()).with("content-type", JSON))
+fn indented(node: &Node<'_>) -> NonResourceResponse {
+    NonResourceResponse::Document(
+        Document::new(200, node.to_json_indented().into_bytes()).with("content-type", JSON),
+    )
 }
 
 /// Lists the paths that there are.
-fn root<'a>(served: &Served<'a>) -> Node<'a> {
+fn root<'a>(served: &ServedApis<'a>) -> Node<'a> {
     let others = "/.well-known/openid-configuration /api /api/v1 /apis /apis/ /flagz /metrics /metrics/slis /openapi/v2 \
                   /openapi/v3 /openapi/v3/ /openid/v1/jwks /statusz /version";
     let mut paths: Vec<String> = others.split(' ').map(str::to_owned).collect();
@@ -149,7 +151,7 @@ fn root<'a>(served: &Served<'a>) -> Node<'a> {
         paths.push(format!("/apis/{}", group.name));
         paths.extend(group.versions.iter().map(|version| format!("/apis/{}/{version}", group.name)));
     }
-    for family in Family::ALL {
+    for family in HealthEndpoint::ALL {
         paths.push(format!("/{}", family.name()));
         paths.extend(family.checks().map(|check| format!("/{}/{check}", family.name())));
     }
@@ -158,7 +160,7 @@ fn root<'a>(served: &Served<'a>) -> Node<'a> {
 }
 
 /// Gives what `GET /version` says; everything of the build that clients could tell apart is that of a release.
-fn version(served: &Served<'_>) -> Node<'static> {
+fn version(served: &ServedApis<'_>) -> Node<'static> {
     let release = served.schema.version();
     let minor = release.minor();
     let since_1_33 = |number: u8| (minor >= 33).then(|| number.to_string());
@@ -190,13 +192,13 @@ fn issuer(server_address: &str) -> Node<'_> {
         .into()
 }
 
-fn keys(content_type: &str, node: &Node<'_>) -> Answer {
+fn keys(content_type: &str, node: &Node<'_>) -> NonResourceResponse {
     let document = Document::new(200, node.to_json().into_bytes()).with("content-type", content_type);
-    Answer::Document(document.with("cache-control", "public, max-age=3600"))
+    NonResourceResponse::Document(document.with("cache-control", "public, max-age=3600"))
 }
 
 /// Gives the one metric that is the same for every server of a release.
-fn metrics(served: &Served<'_>) -> Answer {
+fn metrics(served: &ServedApis<'_>) -> NonResourceResponse {
     let labels: Vec<String> = match version(served) {
         Node::Map(fields) => fields
             .0
@@ -218,13 +220,13 @@ fn metrics(served: &Served<'_>) -> Answer {
         labels.join(",")
     );
     let document = Document::new(200, text.into_bytes());
-    Answer::Document(document.with("content-type", "text/plain; version=0.0.4; charset=utf-8"))
+    NonResourceResponse::Document(document.with("content-type", "text/plain; version=0.0.4; charset=utf-8"))
 }
 
-fn health(family: Family, check: &str, query: &[(String, String)]) -> Answer {
+fn health(family: HealthEndpoint, check: &str, query: &[(String, String)]) -> NonResourceResponse {
     if !check.is_empty() {
         let known = family.checks().any(|known| known == check);
-        return if known { Document::plain("ok") } else { Answer::NoSuchPath };
+        return if known { Document::plain("ok") } else { NonResourceResponse::NoSuchPath };
     }
     if query.iter().all(|(name, _)| name != "verbose") {
         return Document::plain("ok");
@@ -235,9 +237,13 @@ fn health(family: Family, check: &str, query: &[(String, String)]) -> Answer {
 }
 
 /// Answers on a route: it knows only `GET` and looks at the media types by name before it lets anybody in.
-fn routed(question: &Question<'_>, produces: &[Encoding], serve: impl Fn(&Question<'_>) -> Answer) -> Answer {
+fn routed(
+    question: &NonResourceRequest<'_>,
+    produces: &[Encoding],
+    serve: impl Fn(&NonResourceRequest<'_>) -> NonResourceResponse,
+) -> NonResourceResponse {
     if question.method != "GET" {
-        return Answer::MethodNotAllowed;
+        return NonResourceResponse::MethodNotAllowed;
     }
     let named = |clause: &str| {
         let name = clause.split(';').next().unwrap_or_default().trim();
@@ -245,13 +251,16 @@ fn routed(question: &Question<'_>, produces: &[Encoding], serve: impl Fn(&Questi
     };
     if !question.accept.is_empty() && !question.accept.split(',').any(named) {
         let available: Vec<&str> = produces.iter().map(|encoding| encoding.media_type()).collect();
-        return Answer::NotAcceptable(NotAcceptable::by_router(format!("{ROUTED}{}", available.join(", "))));
+        return NonResourceResponse::NotAcceptable(NotAcceptable::by_router(format!(
+            "{ROUTED}{}",
+            available.join(", ")
+        )));
     }
     serve(question)
 }
 
 /// Answers with the form of a document that the client accepts.
-fn negotiated(question: &Question<'_>, node: &Node<'_>) -> Answer {
+fn negotiated(question: &NonResourceRequest<'_>, node: &Node<'_>) -> NonResourceResponse {
     let clauses = accept::clauses(question.accept);
     let chosen = if question.accept.is_empty() {
         Some(Encoding::Json)
@@ -262,33 +271,47 @@ fn negotiated(question: &Question<'_>, node: &Node<'_>) -> Answer {
     };
     match chosen {
         Some(encoding) => written(question, node, encoding, encoding.media_type().to_owned()),
-        None => Answer::NotAcceptable(accept::nothing_fits()),
+        None => NonResourceResponse::NotAcceptable(accept::nothing_fits()),
     }
 }
 
-fn written(question: &Question<'_>, node: &Node<'_>, encoding: Encoding, content_type: String) -> Answer {
+fn written(
+    question: &NonResourceRequest<'_>,
+    node: &Node<'_>,
+    encoding: Encoding,
+    content_type: String,
+) -> NonResourceResponse {
     let text = match encoding {
         Encoding::Yaml => yaml::to_string(&json::parse(node.to_json().as_bytes()).unwrap_or(Value::Null)),
         _ if question.pretty => node.to_json_indented(),
         _ => node.to_json() + "\n",
     };
-    Answer::Document(Document::new(200, text.into_bytes()).with("content-type", content_type))
+    NonResourceResponse::Document(Document::new(200, text.into_bytes()).with("content-type", content_type))
 }
 
-fn resources(served: &Served<'_>, question: &Question<'_>, group: &str, version: &str) -> Answer {
+fn resources(
+    served: &ServedApis<'_>,
+    question: &NonResourceRequest<'_>,
+    group: &str,
+    version: &str,
+) -> NonResourceResponse {
     if let Some(node) = discovery::resource_list(served, group, version) {
         return routed(question, &Encoding::ALL, |question| negotiated(question, &node));
     }
     // Below a group that there is, paths are taken for resources.
     if group.is_empty() || discovery::group(served, group).is_some() {
-        Answer::NoSuchResource
+        NonResourceResponse::NoSuchResource
     } else {
-        Answer::NoSuchPath
+        NonResourceResponse::NoSuchPath
     }
 }
 
 /// Answers `/api` and `/apis`: with everything at once if the client accepts that, with a list of names otherwise.
-fn aggregated_or(served: &Served<'_>, question: &Question<'_>, core: bool) -> Answer {
+fn aggregated_or(
+    served: &ServedApis<'_>,
+    question: &NonResourceRequest<'_>,
+    core: bool,
+) -> NonResourceResponse {
     let clauses = accept::clauses(question.accept);
     let is_aggregated = |target: &accept::Target<'_>| {
         (target.group, target.version, target.kind) == ("apidiscovery.k8s.io", "v2", "APIGroupDiscoveryList")
@@ -297,7 +320,7 @@ fn aggregated_or(served: &Served<'_>, question: &Question<'_>, core: bool) -> An
         encoding != Encoding::Protobuf && target.is_none_or(|target| is_aggregated(&target))
     };
     let chosen = accept::choose(&clauses, None, allows).filter(|(clause, _)| clause.target().is_some());
-    let serve = |question: &Question<'_>| match chosen {
+    let serve = |question: &NonResourceRequest<'_>| match chosen {
         Some((_, encoding)) => aggregated(served, question, core, encoding),
         None if core => negotiated(question, &discovery::api_versions(question.server_address)),
         None => negotiated(question, &discovery::group_list(served)),
@@ -305,13 +328,18 @@ fn aggregated_or(served: &Served<'_>, question: &Question<'_>, core: bool) -> An
     if core { routed(question, &Encoding::ALL, serve) } else { serve(question) }
 }
 
-fn aggregated(served: &Served<'_>, question: &Question<'_>, core: bool, encoding: Encoding) -> Answer {
+fn aggregated(
+    served: &ServedApis<'_>,
+    question: &NonResourceRequest<'_>,
+    core: bool,
+    encoding: Encoding,
+) -> NonResourceResponse {
     let items = discovery::aggregated(served, core);
     let bare = Fields::new().with("metadata", Fields::new()).with("items", items);
     let etag = format!("{:?}", digest::document(Node::from(bare.clone()).to_json().as_bytes()));
     let said = |document: Document| {
         let document = document.with("etag", etag.clone()).with("vary", "Accept");
-        Answer::Document(document.with("cache-control", "public"))
+        NonResourceResponse::Document(document.with("cache-control", "public"))
     };
     if question.if_none_match == etag {
         return said(Document::new(304, Vec::new()));
@@ -320,25 +348,25 @@ fn aggregated(served: &Served<'_>, question: &Question<'_>, core: bool, encoding
         Fields::new().with("kind", "APIGroupDiscoveryList").with("apiVersion", "apidiscovery.k8s.io/v2");
     list.0.extend(bare.0);
     match written(question, &list.into(), encoding, format!("{};{AGGREGATED}", encoding.media_type())) {
-        Answer::Document(document) => said(document),
+        NonResourceResponse::Document(document) => said(document),
         other => other,
     }
 }
 
 /// Answers with a published schema (`pkg/handler` and `pkg/handler3` of `kube-openapi`).
 fn published(
-    question: &Question<'_>,
-    document: &Published,
+    question: &NonResourceRequest<'_>,
+    document: &CachedDocument,
     edition: &str,
     to_protobuf: impl FnOnce() -> Arc<[u8]>,
-) -> Answer {
+) -> NonResourceResponse {
     let protobuf = format!("application/com.github.proto-openapi.spec.{edition}.v1.0+protobuf");
     let older = format!("application/com.github.proto-openapi.spec.{edition}@v1.0+protobuf");
     let header = if question.accept.is_empty() { "*/*" } else { question.accept };
     let clauses = accept::clauses(header);
     let wants = |name: &str| clauses.iter().position(|clause| clause.names(name));
     let (as_json, as_protobuf) = (wants(JSON), [wants(&protobuf), wants(&older)].into_iter().flatten().min());
-    let vary = |document: Document| Answer::Document(document.with("vary", "Accept"));
+    let vary = |document: Document| NonResourceResponse::Document(document.with("vary", "Accept"));
     let (content_type, body) = match (as_json, as_protobuf) {
         (None, None) => return vary(Document::new(406, Vec::new())),
         (Some(json), other) if other.is_none_or(|other| json <= other) => {

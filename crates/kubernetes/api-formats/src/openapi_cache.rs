@@ -9,11 +9,11 @@ use schema::{KubernetesVersion, Schema};
 use crate::digest;
 use crate::node::{Fields, Node};
 use crate::openapi;
-use crate::served::Served;
+use crate::served::ServedApis;
 
 /// A document with its digest.
 #[derive(Debug)]
-pub(crate) struct Published {
+pub(crate) struct CachedDocument {
     pub(crate) text: Arc<[u8]>,
     pub(crate) digest: String,
     /// The same as a protocol buffer, once somebody asked for it.
@@ -21,45 +21,45 @@ pub(crate) struct Published {
 }
 
 /// What a release publishes without custom resources.
-struct Shelf {
-    v2: OnceLock<Arc<Published>>,
+struct VersionDocuments {
+    v2: OnceLock<Arc<CachedDocument>>,
     /// By name, in order.
-    v3: Vec<(String, OnceLock<Arc<Published>>)>,
+    v3: Vec<(String, OnceLock<Arc<CachedDocument>>)>,
 }
 
-static SHELVES: [LazyLock<Shelf>; KubernetesVersion::SUPPORTED.len()] = [
-    LazyLock::new(|| Shelf::new(KubernetesVersion::V1_29)),
-    LazyLock::new(|| Shelf::new(KubernetesVersion::V1_30)),
-    LazyLock::new(|| Shelf::new(KubernetesVersion::V1_31)),
-    LazyLock::new(|| Shelf::new(KubernetesVersion::V1_32)),
-    LazyLock::new(|| Shelf::new(KubernetesVersion::V1_33)),
-    LazyLock::new(|| Shelf::new(KubernetesVersion::V1_34)),
-    LazyLock::new(|| Shelf::new(KubernetesVersion::V1_35)),
-    LazyLock::new(|| Shelf::new(KubernetesVersion::V1_36)),
-    LazyLock::new(|| Shelf::new(KubernetesVersion::V1_37)),
+static DOCUMENTS: [LazyLock<VersionDocuments>; KubernetesVersion::SUPPORTED.len()] = [
+    LazyLock::new(|| VersionDocuments::new(KubernetesVersion::V1_29)),
+    LazyLock::new(|| VersionDocuments::new(KubernetesVersion::V1_30)),
+    LazyLock::new(|| VersionDocuments::new(KubernetesVersion::V1_31)),
+    LazyLock::new(|| VersionDocuments::new(KubernetesVersion::V1_32)),
+    LazyLock::new(|| VersionDocuments::new(KubernetesVersion::V1_33)),
+    LazyLock::new(|| VersionDocuments::new(KubernetesVersion::V1_34)),
+    LazyLock::new(|| VersionDocuments::new(KubernetesVersion::V1_35)),
+    LazyLock::new(|| VersionDocuments::new(KubernetesVersion::V1_36)),
+    LazyLock::new(|| VersionDocuments::new(KubernetesVersion::V1_37)),
 ];
 
-impl Published {
+impl CachedDocument {
     fn new(text: String) -> Arc<Self> {
         let text = text.into_bytes();
         Arc::new(Self { digest: digest::document(&text), text: text.into(), protobuf: OnceLock::new() })
     }
 
     /// Gives the second edition as a protocol buffer.
-    pub(crate) fn second_protobuf(&self, served: &Served<'_>) -> Arc<[u8]> {
+    pub(crate) fn v2_protobuf(&self, served: &ServedApis<'_>) -> Arc<[u8]> {
         let make = || openapi::protobuf::v2(&openapi::v2_document(served)).into();
         self.protobuf.get_or_init(make).clone()
     }
 
     /// Gives a document of the third edition as a protocol buffer.
-    pub(crate) fn third_protobuf(&self, served: &Served<'_>, name: &str) -> Arc<[u8]> {
+    pub(crate) fn v3_protobuf(&self, served: &ServedApis<'_>, name: &str) -> Arc<[u8]> {
         let make =
             || openapi::v3_document(served, name).map_or_else(Vec::new, |it| openapi::protobuf::v3(&it));
         self.protobuf.get_or_init(|| make().into()).clone()
     }
 }
 
-impl Shelf {
+impl VersionDocuments {
     fn new(version: KubernetesVersion) -> Self {
         let names = openapi::v3_names(&own(Schema::for_version(version)));
         Self { v2: OnceLock::new(), v3: names.into_iter().map(|name| (name, OnceLock::new())).collect() }
@@ -67,39 +67,39 @@ impl Shelf {
 }
 
 /// Gives what is served without custom resources.
-fn own(schema: &'static Schema) -> Served<'static> {
-    Served { schema, custom: &[] }
+fn own(schema: &'static Schema) -> ServedApis<'static> {
+    ServedApis { schema, custom: &[] }
 }
 
-fn shelf(served: &Served<'_>) -> &'static Shelf {
-    &SHELVES[served.schema.version().index()]
+fn documents_of(served: &ServedApis<'_>) -> &'static VersionDocuments {
+    &DOCUMENTS[served.schema.version().index()]
 }
 
 /// Gives the document of the second edition.
-pub(crate) fn v2(served: &Served<'_>) -> Arc<Published> {
-    let make = |served: &Served<'_>| Published::new(openapi::v2_document(served).to_plain_json());
+pub(crate) fn v2(served: &ServedApis<'_>) -> Arc<CachedDocument> {
+    let make = |served: &ServedApis<'_>| CachedDocument::new(openapi::v2_document(served).to_plain_json());
     if served.custom.is_empty() {
-        return shelf(served).v2.get_or_init(|| make(&own(served.schema))).clone();
+        return documents_of(served).v2.get_or_init(|| make(&own(served.schema))).clone();
     }
     make(served)
 }
 
 /// Gives a document of the third edition by its name.
-pub(crate) fn v3(served: &Served<'_>, name: &str) -> Option<Arc<Published>> {
-    let shelf = shelf(served);
-    match shelf.v3.binary_search_by(|(known, _)| (**known).cmp(name)) {
+pub(crate) fn v3(served: &ServedApis<'_>, name: &str) -> Option<Arc<CachedDocument>> {
+    let documents_of = documents_of(served);
+    match documents_of.v3.binary_search_by(|(known, _)| (**known).cmp(name)) {
         Ok(found) => {
-            let (name, document) = &shelf.v3[found];
+            let (name, document) = &documents_of.v3[found];
             let make =
                 || openapi::v3_document(&own(served.schema), name).unwrap_or_else(|| Fields::new().into());
-            Some(document.get_or_init(|| Published::new(make().to_json())).clone())
+            Some(document.get_or_init(|| CachedDocument::new(make().to_json())).clone())
         }
-        Err(_) => openapi::v3_document(served, name).map(|document| Published::new(document.to_json())),
+        Err(_) => openapi::v3_document(served, name).map(|document| CachedDocument::new(document.to_json())),
     }
 }
 
 /// Gives the index of the third edition: where each document is, by its digest.
-pub(crate) fn index(served: &Served<'_>) -> String {
+pub(crate) fn index(served: &ServedApis<'_>) -> String {
     let place = |name: String| {
         let digest = v3(served, &name).map(|document| document.digest.clone()).unwrap_or_default();
         let place = Fields::new().with("serverRelativeURL", format!("/openapi/v3/{name}?hash={digest}"));

@@ -27,7 +27,7 @@ impl MetaVersion {
 
 /// What objects are turned into before they are written.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Form {
+pub enum OutputForm {
     /// Nothing: they are written whole.
     #[default]
     Whole,
@@ -90,7 +90,7 @@ impl std::error::Error for NotAcceptable {}
 #[derive(Clone, Debug, PartialEq)]
 pub struct Presenter<'a> {
     printer: Cow<'a, Printer>,
-    form: Form,
+    form: OutputForm,
     include: Include,
     /// The columns were told, as they are once in a watch.
     headless: bool,
@@ -98,7 +98,7 @@ pub struct Presenter<'a> {
 
 impl<'a> Presenter<'a> {
     /// Makes a presenter of one kind; rows carry the metadata of their object.
-    pub fn new(printer: &'a Printer, form: Form) -> Self {
+    pub fn new(printer: &'a Printer, form: OutputForm) -> Self {
         Self { printer: Cow::Borrowed(printer), form, include: Include::default(), headless: false }
     }
 
@@ -116,7 +116,7 @@ impl<'a> Presenter<'a> {
     }
 
     /// Gives the form.
-    pub fn form(&self) -> Form {
+    pub fn form(&self) -> OutputForm {
         self.form
     }
 
@@ -128,16 +128,18 @@ impl<'a> Presenter<'a> {
         let is_status = object["kind"] == "Status" && object["apiVersion"] == "v1";
         match self.form {
             _ if is_status => Ok(object.clone()),
-            Form::Whole => Ok(object.clone()),
-            Form::Metadata(version) => Ok(metadata_of(object, self.printer.hidden_annotations(), version)),
-            Form::MetadataList(_) if self.printer.is_custom() => {
+            OutputForm::Whole => Ok(object.clone()),
+            OutputForm::Metadata(version) => {
+                Ok(metadata_of(object, self.printer.hidden_annotations(), version))
+            }
+            OutputForm::MetadataList(_) if self.printer.is_custom() => {
                 Err(NotAcceptable { code: 500, ..NotAcceptable::new("content is not a list".to_owned()) })
             }
-            Form::MetadataList(_) => Err(NotAcceptable::new(format!(
+            OutputForm::MetadataList(_) => Err(NotAcceptable::new(format!(
                 "you requested PartialObjectMetadataList, but the requested object is not a list ({})",
                 self.go_type(object)
             ))),
-            Form::Table(version) => {
+            OutputForm::Table(version) => {
                 let metadata = match &object["metadata"]["resourceVersion"] {
                     Value::Null => Value::map(),
                     revision => value!({"resourceVersion": revision}),
@@ -154,12 +156,12 @@ impl<'a> Presenter<'a> {
     pub fn list(&self, list: &Value, now: Time) -> Result<Value, NotAcceptable> {
         let items = list["items"].items();
         match self.form {
-            Form::Whole => Ok(list.clone()),
-            Form::Metadata(_) => Err(NotAcceptable::new(format!(
+            OutputForm::Whole => Ok(list.clone()),
+            OutputForm::Metadata(_) => Err(NotAcceptable::new(format!(
                 "you requested PartialObjectMetadata, but the requested object is a list ({})",
                 self.go_type(list)
             ))),
-            Form::MetadataList(version) => {
+            OutputForm::MetadataList(version) => {
                 let hidden = self.printer.hidden_annotations();
                 let metadata: List = items.iter().map(|item| metadata_of(item, hidden, version)).collect();
                 Ok(value!({
@@ -168,7 +170,7 @@ impl<'a> Presenter<'a> {
                     "items": if items.is_empty() { Value::Null } else { metadata.into() },
                 }))
             }
-            Form::Table(version) if self.include == Include::Object => {
+            OutputForm::Table(version) if self.include == Include::Object => {
                 let kind = list["kind"].str();
                 let kind = kind.strip_suffix("List").unwrap_or(kind);
                 let named = |item: &Value| {
@@ -177,7 +179,7 @@ impl<'a> Presenter<'a> {
                 let items: Vec<Value> = items.iter().map(named).collect();
                 Ok(self.table(&items, of_list(list), version, now))
             }
-            Form::Table(version) => Ok(self.table(items, of_list(list), version, now)),
+            OutputForm::Table(version) => Ok(self.table(items, of_list(list), version, now)),
         }
     }
 

@@ -5,7 +5,7 @@ use schema::{Resource, Schema, Subresource, Verb, Verbs};
 
 /// What a server serves, as discovery and the published schemas show it.
 #[derive(Clone, Copy, Debug)]
-pub struct Served<'a> {
+pub struct ServedApis<'a> {
     /// The release: its group-versions that are on by default are served.
     pub schema: &'static Schema,
     /// The served versions of established custom resources, in any order.
@@ -93,7 +93,7 @@ pub(crate) struct Group<'a> {
     pub(crate) versions: Vec<&'a str>,
 }
 
-impl<'a> Served<'a> {
+impl<'a> ServedApis<'a> {
     /// Lists the groups but for the core group, in the order of `/apis`.
     ///
     /// Groups of the release precede those of definitions, whose priority is lower than any of theirs

@@ -5,7 +5,7 @@
 //! `pkg/kubelet/kubelet_pods.go`.
 
 use crate::options::boolean;
-use crate::status::Refusal;
+use crate::status::StatusError;
 use crate::watch::{WatchEvent, WatchEventKind};
 use api::Options;
 use object::{ObjectExt, Text, Time, Value, value};
@@ -13,18 +13,18 @@ use std::time::Duration;
 
 /// What a client asks of a container.
 #[derive(Clone, Debug, PartialEq)]
-pub struct ContainerCall {
+pub struct ContainerRequest {
     /// The pod, as it was then.
     pub pod: Value,
     /// The container's name.
     pub container: Text,
     /// What is asked.
-    pub wants: Wants,
+    pub wants: ContainerStream,
 }
 
 /// What is wanted of a container.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Wants {
+pub enum ContainerStream {
     /// What it has written to its log.
     Log(LogOptions),
     /// What it writes from now on.
@@ -60,7 +60,7 @@ pub enum Channel {
     End = 3,
 }
 
-impl ContainerCall {
+impl ContainerRequest {
     /// Gives the container as the pod declares it.
     pub fn spec(&self) -> &Value {
         let lists = ["containers", "initContainers", "ephemeralContainers"];
@@ -110,7 +110,7 @@ pub(crate) fn log_options(
     container: &str,
     options: &Options,
     now: Time,
-) -> Result<LogOptions, Refusal> {
+) -> Result<LogOptions, StatusError> {
     let is_on = |name: &str| options.other(name).is_some_and(boolean);
     let number = |name: &str| options.other(name).and_then(|text| text.parse::<u64>().ok());
     let size =
@@ -129,7 +129,7 @@ pub(crate) fn log_options(
 }
 
 /// Returns the state of the container run whose log is requested.
-fn run<'a>(pod: &'a Value, container: &str, previous: bool) -> Result<&'a Value, Refusal> {
+fn run<'a>(pod: &'a Value, container: &str, previous: bool) -> Result<&'a Value, StatusError> {
     let status = status(pod, container);
     let (state, last) = (&status["state"], &status["lastState"]["terminated"]);
     let name = format!("container {container:?} in pod {:?}", pod.name());
@@ -146,7 +146,7 @@ fn run<'a>(pod: &'a Value, container: &str, previous: bool) -> Result<&'a Value,
             reason => format!("{name} is waiting to start: {reason}"),
         },
     };
-    Err(Refusal::bad_request(message))
+    Err(StatusError::bad_request(message))
 }
 
 /// Tells whether a container runs.

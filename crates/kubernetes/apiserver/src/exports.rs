@@ -10,13 +10,13 @@ use std::collections::BTreeMap;
 
 /// Finds the places of exported objects, those of custom kinds by the definitions among them.
 #[derive(Clone, Debug)]
-pub struct Exports {
+pub struct StorageLocator {
     schema: &'static Schema,
     /// The resources of custom kinds, by group and kind.
     custom: BTreeMap<(Text, Text), GroupResource>,
 }
 
-impl Exports {
+impl StorageLocator {
     /// Learns the definitions of custom resources among the objects.
     pub fn of<'a>(schema: &'static Schema, objects: impl IntoIterator<Item = &'a Value>) -> Self {
         let is_definition = |object: &&Value| object.kind() == "CustomResourceDefinition";
@@ -62,7 +62,7 @@ mod tests {
             "apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition",
             "spec": {"group": "sea.io", "names": {"plural": "ships", "kind": "Ship"}},
         });
-        let exports = Exports::of(Schema::for_version(KubernetesVersion::V1_36), [&definition]);
+        let exports = StorageLocator::of(Schema::for_version(KubernetesVersion::V1_36), [&definition]);
         let check = |api_version: &str, kind: &str, expected: Option<&str>| {
             let object =
                 value!({"apiVersion": api_version, "kind": kind, "metadata": {"name": "a"}, "note": "n"});

@@ -47,24 +47,24 @@ impl Display for FieldPath {
 }
 
 /// A value as messages show it: texts quoted, everything else as JSON.
-pub trait Shown {
+pub trait ErrorValue {
     /// Writes the value.
     fn shown(&self) -> String;
 }
 
-impl Shown for &Value {
+impl ErrorValue for &Value {
     fn shown(&self) -> String {
         object::json::to_string(self)
     }
 }
 
-impl Shown for &str {
+impl ErrorValue for &str {
     fn shown(&self) -> String {
         object::json::to_string(&value!(*self))
     }
 }
 
-impl Shown for i64 {
+impl ErrorValue for i64 {
     fn shown(&self) -> String {
         self.to_string()
     }
@@ -95,7 +95,7 @@ impl FieldError {
     }
 
     /// Says that a field has a value that it may not have.
-    pub fn invalid(field: &impl Display, found: impl Shown, detail: &str) -> Self {
+    pub fn invalid(field: &impl Display, found: impl ErrorValue, detail: &str) -> Self {
         Self::invalid_shown(field, &found.shown(), detail)
     }
 
@@ -110,7 +110,7 @@ impl FieldError {
     }
 
     /// Says that a field has a value of the wrong type.
-    pub fn type_invalid(field: &impl Display, found: impl Shown, detail: &str) -> Self {
+    pub fn type_invalid(field: &impl Display, found: impl ErrorValue, detail: &str) -> Self {
         Self::make("FieldValueTypeInvalid", field, "Invalid value", Some(&found.shown()), detail)
     }
 
@@ -128,7 +128,7 @@ impl FieldError {
     }
 
     /// Says that a value occurs twice.
-    pub fn duplicate(field: &impl Display, found: impl Shown) -> Self {
+    pub fn duplicate(field: &impl Display, found: impl ErrorValue) -> Self {
         Self::make("FieldValueDuplicate", field, "Duplicate value", Some(&found.shown()), "")
     }
 
@@ -143,12 +143,12 @@ impl FieldError {
     }
 
     /// Says that a field refers to nothing.
-    pub fn not_found(field: &impl Display, found: impl Shown) -> Self {
+    pub fn not_found(field: &impl Display, found: impl ErrorValue) -> Self {
         Self::make("FieldValueNotFound", field, "Not found", Some(&found.shown()), "")
     }
 
     /// Says that a value is none of those that are supported.
-    pub fn not_supported(field: &impl Display, found: impl Shown, supported: &[&str]) -> Self {
+    pub fn not_supported(field: &impl Display, found: impl ErrorValue, supported: &[&str]) -> Self {
         Self::not_supported_shown(field, &found.shown(), supported)
     }
 

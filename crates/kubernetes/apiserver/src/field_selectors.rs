@@ -2,12 +2,12 @@
 //!
 //! Upstream: the field label conversions in `pkg/apis/*/v1/conversion.go` and `GetAttrs` of each strategy.
 
-use crate::status::Refusal;
+use crate::status::StatusError;
 use object::{FieldSelector, GroupResource, Value};
 use std::borrow::Cow;
 
 /// The words for a field that is not known.
-enum Complaint {
+enum UnknownFieldMessage {
     /// `field label not supported: x`
     Plain,
     /// `field label "x" not supported for Job`
@@ -56,20 +56,24 @@ const EVENT_RENAMED: [(&str, &str); 8] = [
 ];
 
 /// Gives the fields of a resource besides name and namespace.
-fn known(resource: &GroupResource) -> (&'static [&'static str], Complaint) {
+fn known(resource: &GroupResource) -> (&'static [&'static str], UnknownFieldMessage) {
     match (&*resource.group, &*resource.resource) {
-        ("", "pods") => (POD, Complaint::Plain),
-        ("", "events") => (EVENT, Complaint::Plain),
-        ("", "nodes") => (&["spec.unschedulable"], Complaint::Plain),
-        ("", "namespaces") => (&["status.phase"], Complaint::Plain),
-        ("", "replicationcontrollers") => (&["status.replicas"], Complaint::Plain),
-        ("", "secrets") => (&["type"], Complaint::Plain),
-        ("", "services") => (&["spec.clusterIP", "spec.type"], Complaint::Plain),
-        ("batch", "jobs") => (&["status.successful"], Complaint::Job),
-        ("apps", "statefulsets") => (&["status.successful"], Complaint::Plain),
-        ("certificates.k8s.io", "certificatesigningrequests") => (&["spec.signerName"], Complaint::Plain),
-        ("resource.k8s.io", "resourceslices") => (&["spec.nodeName", "spec.driver"], Complaint::Plain),
-        _ => (&[], Complaint::Generic),
+        ("", "pods") => (POD, UnknownFieldMessage::Plain),
+        ("", "events") => (EVENT, UnknownFieldMessage::Plain),
+        ("", "nodes") => (&["spec.unschedulable"], UnknownFieldMessage::Plain),
+        ("", "namespaces") => (&["status.phase"], UnknownFieldMessage::Plain),
+        ("", "replicationcontrollers") => (&["status.replicas"], UnknownFieldMessage::Plain),
+        ("", "secrets") => (&["type"], UnknownFieldMessage::Plain),
+        ("", "services") => (&["spec.clusterIP", "spec.type"], UnknownFieldMessage::Plain),
+        ("batch", "jobs") => (&["status.successful"], UnknownFieldMessage::Job),
+        ("apps", "statefulsets") => (&["status.successful"], UnknownFieldMessage::Plain),
+        ("certificates.k8s.io", "certificatesigningrequests") => {
+            (&["spec.signerName"], UnknownFieldMessage::Plain)
+        }
+        ("resource.k8s.io", "resourceslices") => {
+            (&["spec.nodeName", "spec.driver"], UnknownFieldMessage::Plain)
+        }
+        _ => (&[], UnknownFieldMessage::Generic),
     }
 }
 
@@ -77,7 +81,7 @@ fn known(resource: &GroupResource) -> (&'static [&'static str], Complaint) {
 ///
 /// # Errors
 /// With status 400 and the words of the resource's conversion when it does not.
-pub fn check(resource: &GroupResource, group: &str, selector: &FieldSelector) -> Result<(), Refusal> {
+pub fn check(resource: &GroupResource, group: &str, selector: &FieldSelector) -> Result<(), StatusError> {
     let (fields, complaint) = known(resource);
     let always = ["metadata.name", "metadata.namespace"];
     let is_served = |field: &str| {
@@ -93,10 +97,10 @@ pub fn check(resource: &GroupResource, group: &str, selector: &FieldSelector) ->
             !always.contains(field) && !is_known
         });
     let Some(field) = unknown else { return Ok(()) };
-    Err(Refusal::bad_request(match complaint {
-        Complaint::Plain => format!("field label not supported: {field}"),
-        Complaint::Job => format!("field label {field:?} not supported for Job"),
-        Complaint::Generic => {
+    Err(StatusError::bad_request(match complaint {
+        UnknownFieldMessage::Plain => format!("field label not supported: {field}"),
+        UnknownFieldMessage::Job => format!("field label {field:?} not supported for Job"),
+        UnknownFieldMessage::Generic => {
             format!("{field:?} is not a known field selector: only \"metadata.name\", \"metadata.namespace\"")
         }
     }))

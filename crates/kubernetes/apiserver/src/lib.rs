@@ -52,17 +52,24 @@ mod webhook_client;
 
 pub use api::{ApiError, Options, PatchType, Preconditions, Request, User, Verb};
 pub use bootstrap::{initial_objects, initial_objects_of};
-pub use container_stream::{Channel, ContainerCall, LogOptions, Wants};
+pub use container_stream::{Channel, ContainerRequest, ContainerStream, LogOptions};
 pub use decode::error::{DecodeError, StrictError};
 pub use driver::{CommitError, Driver, ReadAt, ReadError, WebhookCall, WebhookError, WebhookService};
-pub use exports::Exports;
+pub use exports::StorageLocator;
 pub use field_error::{FieldError, FieldPath};
-pub use http::{BODY_BYTES_MAX, EventForm, HttpBody, HttpResponse, parse_request};
+pub use http::{BODY_BYTES_MAX, EventEncoder, HttpBody, HttpResponse, parse_request};
 pub use http_request::HttpRequest;
 pub use memory::MemoryDriver;
 pub use response::{Body, List, Response};
-pub use restore::{NotRestored, was_stored};
+pub use restore::{RestoreError, was_stored};
 pub use server::{AdmissionPlugin, Server, ServerOptions, TokenTable};
-pub use status::{OPTIMISTIC_LOCK, Refusal};
+pub use status::{OPTIMISTIC_LOCK, StatusError};
 pub use watch::{WatchEvent, WatchEventKind, WatchFilter, WatchFrom, WatchStart};
 pub use webhook_client::ANSWER_ANNOTATION;
+
+pub use ContainerRequest as ContainerCall; // TRANSITION
+pub use ContainerStream as Wants; // TRANSITION
+pub use EventEncoder as EventForm; // TRANSITION
+pub use RestoreError as NotRestored; // TRANSITION
+pub use StatusError as Refusal; // TRANSITION
+pub use StorageLocator as Exports; // TRANSITION

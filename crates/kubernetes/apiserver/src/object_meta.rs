@@ -21,7 +21,7 @@ pub fn validate(object: &Value, rule: NameRule, errors: &mut Vec<FieldError>) {
     let metadata = &object["metadata"];
     let base = &metadata["generateName"];
     if !base.is_empty() {
-        for fault in rule.prefix_faults(base.str()) {
+        for fault in rule.prefix_errors(base.str()) {
             errors.push(FieldError::invalid(&path.child("generateName"), base, &fault));
         }
     }
@@ -29,7 +29,7 @@ pub fn validate(object: &Value, rule: NameRule, errors: &mut Vec<FieldError>) {
     if name.is_empty() {
         errors.push(FieldError::required(&path.child("name"), "name or generateName is required"));
     } else {
-        for fault in rule.faults(name.str()) {
+        for fault in rule.messages(name.str()) {
             errors.push(FieldError::invalid(&path.child("name"), name, &fault));
         }
     }
@@ -127,7 +127,7 @@ fn text(value: &Value) -> Value {
 }
 
 /// Forgives what custom resources may do.
-pub fn forgive_custom(errors: &mut Vec<FieldError>) {
+pub fn drop_errors_exempt_for_custom_resources(errors: &mut Vec<FieldError>) {
     errors.retain(|error| !error.has_exemption(Exemption::UnqualifiedFinalizer));
 }
 

@@ -3,7 +3,7 @@
 //! Upstream: `metav1.{Get,List,Create,Update,Patch,Delete}Options` and `k8s.io/apimachinery/pkg/apis/meta/*/validation`.
 
 use crate::field_error::{FieldError, FieldPath};
-use crate::status::Refusal;
+use crate::status::StatusError;
 use api::{Options, PatchType, Request, Verb};
 use object::{Value, value};
 
@@ -14,7 +14,7 @@ pub(crate) const MANAGER_BYTES_MAX: usize = 128;
 ///
 /// # Errors
 /// When a number or boolean cannot be read.
-pub(crate) fn set_query(options: &mut Options, name: &str, text: &str) -> Result<(), Refusal> {
+pub(crate) fn set_query(options: &mut Options, name: &str, text: &str) -> Result<(), StatusError> {
     match name {
         "labelSelector" => options.label_selector = text.into(),
         "fieldSelector" => options.field_selector = text.into(),
@@ -41,7 +41,7 @@ pub(crate) fn set_query(options: &mut Options, name: &str, text: &str) -> Result
 ///
 /// # Errors
 /// With status 422 when one breaks its rule.
-pub(crate) fn validate(request: &Request) -> Result<(), Refusal> {
+pub(crate) fn validate(request: &Request) -> Result<(), StatusError> {
     let (options, verb, patch_type) = (&request.options, request.verb, request.patch_type);
     let mut errors = Vec::new();
     let kind = match verb {
@@ -67,7 +67,7 @@ pub(crate) fn validate(request: &Request) -> Result<(), Refusal> {
             }
         }
     };
-    if errors.is_empty() { Ok(()) } else { Err(Refusal::invalid_options(kind, &errors)) }
+    if errors.is_empty() { Ok(()) } else { Err(StatusError::invalid_options(kind, &errors)) }
 }
 
 fn check_dry_run(options: &Options, errors: &mut Vec<FieldError>) {
@@ -167,9 +167,9 @@ fn check_watch(options: &Options, errors: &mut Vec<FieldError>) {
     }
 }
 
-fn number(text: &str) -> Result<i64, Refusal> {
+fn number(text: &str) -> Result<i64, StatusError> {
     text.parse()
-        .map_err(|_| Refusal::bad_request(format!("strconv.ParseInt: parsing {text:?}: invalid syntax")))
+        .map_err(|_| StatusError::bad_request(format!("strconv.ParseInt: parsing {text:?}: invalid syntax")))
 }
 
 /// Reads a boolean of a query: an empty one is true, and so is all but `false` and `0`.

@@ -8,9 +8,9 @@ mod evaluate;
 pub(crate) use evaluate::pod_amounts;
 pub use evaluate::{Usage, amounts, counts, in_scope, is_alive, is_terminating, usage_of};
 
-use crate::call::{Ask, Call, commit_refusal};
+use crate::call::{AdmissionRequest, Call, commit_error_status};
 use crate::driver::{CommitError, Driver, ReadAt};
-use crate::status::Refusal;
+use crate::status::StatusError;
 use object::{GroupResource, ObjectExt, Quantity, Value};
 use std::collections::BTreeMap;
 use store::{Precondition, Transaction};
@@ -20,10 +20,14 @@ const ATTEMPTS_MAX: usize = 3;
 
 impl<D: Driver> Call<'_, D> {
     /// Charges a new object, or what a changed one uses more, to the quotas of its namespace; or refuses it.
-    pub async fn charge_quota(&self, ask: Ask<'_>, object: &Value) -> Result<(), Refusal> {
+    pub async fn charge_quota(
+        &self,
+        admission: AdmissionRequest<'_>,
+        object: &Value,
+    ) -> Result<(), StatusError> {
         let quotas = GroupResource::new("", "resourcequotas");
         let namespace = &*self.request.namespace;
-        if namespace.is_empty() || !self.may_use_more(ask, object) {
+        if namespace.is_empty() || !self.may_use_more(admission, object) {
             return Ok(());
         }
         let held = self.list_other(&quotas, ReadAt::Any).await?;
@@ -35,7 +39,7 @@ impl<D: Driver> Call<'_, D> {
             let present = self.list_other(&quotas, ReadAt::Latest).await?;
             let mut charged = Vec::new();
             for quota in present.list(&quotas, Some(namespace)) {
-                charged.extend(self.charged(ask, quota, object, &usage)?);
+                charged.extend(self.charged(admission, quota, object, &usage)?);
             }
             if self.request.options.is_dry_run() {
                 return Ok(());
@@ -46,19 +50,23 @@ impl<D: Driver> Call<'_, D> {
                 false => {}
             }
         }
-        Err(Refusal::conflict(&quotas, object.name(), crate::status::OPTIMISTIC_LOCK))
+        Err(StatusError::conflict(&quotas, object.name(), crate::status::OPTIMISTIC_LOCK))
     }
 
     /// Tells whether the write can make an object use more: `Handles` of upstream's evaluators.
-    fn may_use_more(&self, ask: Ask<'_>, object: &Value) -> bool {
+    fn may_use_more(&self, admission: AdmissionRequest<'_>, object: &Value) -> bool {
         let is_core = self.storage.group.is_empty();
         match (&*self.request.subresource, &*self.storage.resource) {
             // Its scope may change with the limit of its life.
-            ("", "pods") if is_core && ask.updates() => is_terminating(object) != is_terminating(ask.old),
-            ("resize", "pods") if is_core => ask.updates(),
-            ("", "services" | "persistentvolumeclaims") if is_core => ask.creates() || ask.updates(),
+            ("", "pods") if is_core && admission.updates() => {
+                is_terminating(object) != is_terminating(admission.old)
+            }
+            ("resize", "pods") if is_core => admission.updates(),
+            ("", "services" | "persistentvolumeclaims") if is_core => {
+                admission.creates() || admission.updates()
+            }
             ("", "events") => false,
-            ("", _) => ask.creates(),
+            ("", _) => admission.creates(),
             _ => false,
         }
     }
@@ -66,11 +74,11 @@ impl<D: Driver> Call<'_, D> {
     /// Gives the quota after it was charged, `None` if it does not count the object.
     fn charged(
         &self,
-        ask: Ask<'_>,
+        admission: AdmissionRequest<'_>,
         quota: &Value,
         object: &Value,
         usage: &Usage,
-    ) -> Result<Option<Value>, Refusal> {
+    ) -> Result<Option<Value>, StatusError> {
         let is_pod = self.storage.group.is_empty() && &*self.storage.resource == "pods";
         if !in_scope(quota, &self.storage, object) {
             return Ok(None);
@@ -96,8 +104,8 @@ impl<D: Driver> Call<'_, D> {
             let list = asked.join(",");
             return refuse(format!("status unknown for quota: {}, resources: {list}", quota.name()));
         }
-        if !ask.old.is_null() && in_scope(quota, &self.storage, ask.old) {
-            let before = usage_of(&self.storage, ask.old, self.driver.now());
+        if !admission.old.is_null() && in_scope(quota, &self.storage, admission.old) {
+            let before = usage_of(&self.storage, admission.old, self.driver.now());
             for (name, amount) in &mut counted {
                 // What is used less is given back by the quota's controller.
                 *amount = (*amount - *before.get(name).unwrap_or(&Quantity::ZERO)).max(Quantity::ZERO);
@@ -135,13 +143,13 @@ impl<D: Driver> Call<'_, D> {
     }
 
     /// Stores what was charged; gives whether nothing came first.
-    async fn store_charges(&self, quotas: &GroupResource, charged: Vec<Value>) -> Result<bool, Refusal> {
+    async fn store_charges(&self, quotas: &GroupResource, charged: Vec<Value>) -> Result<bool, StatusError> {
         for quota in charged {
             let precondition = Precondition::revision(quota.revision());
             match self.driver.commit(Transaction::put(quotas, quota).when(precondition)).await {
                 Ok(_) => {}
                 Err(CommitError::Conflict(_)) => return Ok(false),
-                Err(error) => return Err(commit_refusal(error)),
+                Err(error) => return Err(commit_error_status(error)),
             }
         }
         Ok(true)

@@ -1,13 +1,13 @@
 //! Selects the strategy of a built-in resource.
 
-use crate::custom::Definition;
+use crate::custom::CrdStrategy;
 use crate::kinds::{Strategy, built_in_strategy};
 use object::GroupResource;
 
 /// Returns the strategy of a built-in resource, including CustomResourceDefinitions.
 pub(crate) fn strategy(resource: &GroupResource) -> &'static dyn Strategy {
     match (&*resource.group, &*resource.resource) {
-        ("apiextensions.k8s.io", "customresourcedefinitions") => &Definition,
+        ("apiextensions.k8s.io", "customresourcedefinitions") => &CrdStrategy,
         _ => built_in_strategy(resource),
     }
 }

@@ -32,7 +32,7 @@ pub enum NameRule {
 
 /// The facts about one kind.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Traits {
+pub struct ResourceTraits {
     /// Whether `metadata.generation` counts the changes of what is wanted.
     pub tracks_generation: bool,
     /// Whether the status has its own sub-resource, and the two halves ignore each other.
@@ -160,7 +160,7 @@ const WHOLE_CHECKED: &[&str] = &[
     "storage.k8s.io/volumeattributesclasses",
 ];
 
-impl Traits {
+impl ResourceTraits {
     /// Gives the facts about a resource in a version of Kubernetes.
     pub fn of(resource: &Resource, version: KubernetesVersion) -> Self {
         let name = if resource.group.is_empty() {
@@ -218,7 +218,7 @@ impl Traits {
     }
 }
 
-impl Traits {
+impl ResourceTraits {
     /// Gives the facts about a custom resource.
     ///
     /// Upstream: `customResourceStrategy` of `k8s.io/apiextensions-apiserver`.
@@ -239,27 +239,27 @@ impl Traits {
 
 impl NameRule {
     /// Says what is wrong with a name; nothing for a good one.
-    pub fn faults(self, name: &str) -> Vec<String> {
+    pub fn messages(self, name: &str) -> Vec<String> {
         match self {
             Self::Subdomain => names::dns1123_subdomain_errors(name),
             Self::Label => names::dns1123_label_errors(name),
-            Self::Address => crate::kinds::address_faults(name),
-            Self::PathSegment => path_segment_faults(name),
+            Self::Address => crate::kinds::address_errors(name),
+            Self::PathSegment => path_segment_errors(name),
         }
     }
 
     /// Says what is wrong with the beginning of a name, to which a suffix is still to be added.
-    pub fn prefix_faults(self, prefix: &str) -> Vec<String> {
+    pub fn prefix_errors(self, prefix: &str) -> Vec<String> {
         match (self, prefix.strip_suffix('-')) {
             (Self::PathSegment, _) => Vec::new(),
             // A dash may stand at the end, because more follows it.
-            (_, Some(stem)) => self.faults(&format!("{stem}a")),
-            (_, None) => self.faults(prefix),
+            (_, Some(stem)) => self.messages(&format!("{stem}a")),
+            (_, None) => self.messages(prefix),
         }
     }
 }
 
-fn path_segment_faults(name: &str) -> Vec<String> {
+fn path_segment_errors(name: &str) -> Vec<String> {
     if matches!(name, "." | "..") {
         return vec![format!("may not be '{name}'")];
     }
@@ -272,7 +272,7 @@ mod tests {
     use super::*;
 
     fn check(rule: NameRule, name: &str, good: bool) {
-        assert_eq!(rule.faults(name).is_empty(), good, "{rule:?} {name:?}: {:?}", rule.faults(name));
+        assert_eq!(rule.messages(name).is_empty(), good, "{rule:?} {name:?}: {:?}", rule.messages(name));
     }
 
     #[test]
@@ -286,7 +286,7 @@ mod tests {
             ("storage.k8s.io", "VolumeAttributesClass", true),
         ] {
             let resource = schema.resource_for_kind(group, "v1", kind).expect("it is served");
-            assert_eq!(Traits::of(resource, schema.version()).returns_deleted, returns, "{kind}");
+            assert_eq!(ResourceTraits::of(resource, schema.version()).returns_deleted, returns, "{kind}");
         }
     }
 
@@ -301,7 +301,7 @@ mod tests {
         check(NameRule::Address, "10.0.0", false);
         check(NameRule::PathSegment, "system:node", true);
         check(NameRule::PathSegment, "a/b", false);
-        assert!(NameRule::Subdomain.prefix_faults("web-").is_empty());
-        assert!(!NameRule::Subdomain.prefix_faults("Web-").is_empty());
+        assert!(NameRule::Subdomain.prefix_errors("web-").is_empty());
+        assert!(!NameRule::Subdomain.prefix_errors("Web-").is_empty());
     }
 }

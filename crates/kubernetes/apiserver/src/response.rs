@@ -1,7 +1,7 @@
 //! What the server answers.
 
-use crate::container_stream::ContainerCall;
-use crate::status::Refusal;
+use crate::container_stream::ContainerRequest;
+use crate::status::StatusError;
 use crate::watch::WatchStart;
 use api::ApiError;
 use object::{Text, Value, value};
@@ -31,7 +31,7 @@ pub enum Body {
     /// The beginning of a watch; its events are for the driver's owner to send.
     Watch(Box<WatchStart>),
     /// What a container writes, which is for the driver's owner to send, too.
-    Container(Box<ContainerCall>),
+    Container(Box<ContainerRequest>),
 }
 
 /// A list of objects that share their kind.
@@ -143,8 +143,8 @@ impl Response {
     }
 }
 
-impl From<Refusal> for Response {
-    fn from(refusal: Refusal) -> Self {
+impl From<StatusError> for Response {
+    fn from(refusal: StatusError) -> Self {
         Self {
             code: refusal.code(),
             body: Body::Object(refusal.to_status()),

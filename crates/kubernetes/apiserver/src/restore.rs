@@ -4,21 +4,21 @@
 //! Nothing is created here, so nothing is refused for what a real cluster took: no admission, and of all rules only those
 //! without which an object cannot be read, or would keep its controller busy for ever.
 
-use crate::decode::conform::Conform;
+use crate::decode::conform::Normalizer;
 use crate::decode::document::Node;
 use crate::decode::error::{DecodeError, StrictError};
 use crate::decode::{diagnose, former_groups};
 use crate::edit::default_to;
 use crate::kinds;
 use crate::registry;
-use crate::resource_traits::Traits;
+use crate::resource_traits::ResourceTraits;
 use crate::server::Server;
 use object::{ObjectExt, Selector, SelectorError, Text, Time, Value, fnv, value};
 use schema::{KubernetesVersion, Resource, TypeRef, split_api_version};
 
 /// Why an object cannot be in a cluster.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum NotRestored {
+pub enum RestoreError {
     /// The release has no such kind; a definition may.
     #[error("Kubernetes {0} does not serve this kind itself")]
     NotServed(KubernetesVersion),
@@ -39,14 +39,14 @@ pub enum NotRestored {
 pub fn was_stored(object: &Value) -> bool {
     let metadata = &object["metadata"];
     ["uid", "resourceVersion", "creationTimestamp"].iter().any(|field| !metadata[*field].is_empty())
-        || says_something(&object["status"])
+        || has_content(&object["status"])
 }
 
 /// Tells whether a value is more than the empty frame that tools write for a status: `{loadBalancer: {}}`, `{replicas: 0}`.
-fn says_something(value: &Value) -> bool {
+fn has_content(value: &Value) -> bool {
     match value {
-        Value::Map(map) => map.iter().any(|(_, field)| says_something(field)),
-        Value::List(list) => list.iter().any(says_something),
+        Value::Map(map) => map.iter().any(|(_, field)| has_content(field)),
+        Value::List(list) => list.iter().any(has_content),
         Value::Int(0) | Value::Bool(false) => false,
         other => !other.is_empty(),
     }
@@ -59,26 +59,26 @@ impl Server {
     /// `now` is when an object was created that does not say. One without a uid gets one that follows from its name.
     ///
     /// # Errors
-    /// [`NotRestored`] for what no server of this release could hold.
-    pub fn restored(&self, object: Value, now: Time) -> Result<Value, NotRestored> {
+    /// [`RestoreError`] for what no server of this release could hold.
+    pub fn restored(&self, object: Value, now: Time) -> Result<Value, RestoreError> {
         let (resource, object) = self.in_served_version(object)?;
         let api_version = Text::from(resource.api_version());
-        let unreadable = |error| NotRestored::Undecodable(DecodeError::Quantity(error));
+        let unreadable = |error| RestoreError::Undecodable(DecodeError::Quantity(error));
         let ty = self.schema().type_for_kind(&resource.group, &resource.version, &resource.kind);
         let object = match ty {
             // Fields that nobody knows go: what is made from a template would lack them, and differ from it for ever.
-            Some(ty) => in_form(&object, ty, Conform::default())?,
+            Some(ty) => in_form(&object, ty, Normalizer::default())?,
             None => object,
         };
         let mut object = kinds::to_stored(object, &api_version);
         let strategy = registry::strategy(&resource.group_resource());
         strategy.default(&mut object).map_err(unreadable)?;
-        strategy.shape_status(&mut object).map_err(unreadable)?;
+        strategy.normalize_status(&mut object).map_err(unreadable)?;
         complete_metadata(&mut object, resource, self.version(), now);
         complete_workload(&mut object, resource, now)?;
         let (group, version) = split_api_version(object.api_version());
         match self.schema().type_for_kind(group, version, &resource.kind) {
-            Some(ty) => in_form(&object, ty, Conform { completes: true, ..Conform::default() }),
+            Some(ty) => in_form(&object, ty, Normalizer { completes: true, ..Normalizer::default() }),
             None => Ok(object),
         }
     }
@@ -88,21 +88,21 @@ impl Server {
     pub fn unknown_fields(&self, object: &Value) -> Vec<String> {
         let (group, version) = split_api_version(object.api_version());
         let ty = self.schema().type_for_kind(group, version, object.kind());
-        let complaints =
+        let strict_errors =
             ty.and_then(|ty| diagnose::explain(&Node::from(object), ty).ok()).unwrap_or_default();
-        let fields = complaints.iter().filter_map(|complaint| match complaint {
+        let fields = strict_errors.iter().filter_map(|complaint| match complaint {
             StrictError::UnknownField { path } => Some(patch::go::quoted(path)),
             _ => None,
         });
         let mut fields: Vec<String> =
-            fields.map(|field| without_places(field[1..].trim_end_matches('"'))).collect();
+            fields.map(|field| without_indexes(field[1..].trim_end_matches('"'))).collect();
         fields.sort_unstable();
         fields.dedup();
         fields
     }
 
     /// Finds the resource of an object, and converts one of a version that is gone.
-    fn in_served_version(&self, object: Value) -> Result<(&'static Resource, Value), NotRestored> {
+    fn in_served_version(&self, object: Value) -> Result<(&'static Resource, Value), RestoreError> {
         let schema = self.schema();
         let (group, version) = split_api_version(object.api_version());
         if let Some(resource) = schema.resource_for_kind(group, version, object.kind()) {
@@ -118,14 +118,14 @@ impl Server {
         let resource = successor.and_then(|group| {
             schema.resource_for_kind(group, schema.preferred_version(group)?, object.kind())
         });
-        let resource = resource.ok_or(NotRestored::NotServed(self.version()))?;
-        let object = kinds::from_gone(object).with(&["apiVersion"], resource.api_version());
+        let resource = resource.ok_or(RestoreError::NotServed(self.version()))?;
+        let object = kinds::from_removed_version(object).with(&["apiVersion"], resource.api_version());
         Ok((resource, object))
     }
 }
 
 /// Leaves the places in lists out of a path: `spec.containers[0].image` becomes `spec.containers.image`.
-fn without_places(path: &str) -> String {
+fn without_indexes(path: &str) -> String {
     let steps = path.split('[').enumerate();
     steps
         .map(|(at, step)| if at == 0 { step } else { step.split_once(']').map_or(step, |(_, rest)| rest) })
@@ -133,11 +133,11 @@ fn without_places(path: &str) -> String {
 }
 
 /// Brings an object into the form in which Go holds it, or writes it.
-fn in_form(object: &Value, ty: TypeRef<'_>, mut conform: Conform) -> Result<Value, NotRestored> {
+fn in_form(object: &Value, ty: TypeRef<'_>, mut conform: Normalizer) -> Result<Value, RestoreError> {
     conform.object(object, ty, &Value::Null).map_err(|_| {
         diagnose::explain(&Node::from(object), ty)
             .err()
-            .map_or(NotRestored::WrongType, NotRestored::Undecodable)
+            .map_or(RestoreError::WrongType, RestoreError::Undecodable)
     })
 }
 
@@ -153,7 +153,7 @@ fn complete_metadata(object: &mut Value, resource: &Resource, version: Kubernete
     }
     default_to(object, &["metadata", "creationTimestamp"], now);
     // Pods had no generation until 1.33.
-    if Traits::of(resource, version).tracks_generation
+    if ResourceTraits::of(resource, version).tracks_generation
         && &*resource.plural != "pods"
         && object.generation() == 0
     {
@@ -169,7 +169,7 @@ fn complete_metadata(object: &mut Value, resource: &Resource, version: Kubernete
 }
 
 /// Gives what makes pods a selector that selects them.
-fn complete_workload(object: &mut Value, resource: &Resource, now: Time) -> Result<(), NotRestored> {
+fn complete_workload(object: &mut Value, resource: &Resource, now: Time) -> Result<(), RestoreError> {
     let strategy = registry::strategy(&resource.group_resource());
     match &*resource.group {
         "apps" if !object["spec"]["template"].is_null() => {
@@ -195,8 +195,8 @@ fn complete_workload(object: &mut Value, resource: &Resource, now: Time) -> Resu
     };
     match selector {
         Ok(selector) if selector.matches(&spec["template"]["metadata"]["labels"]) => Ok(()),
-        Ok(_) => Err(NotRestored::SelectsOthers),
-        Err(error) => Err(NotRestored::InvalidSelector(error)),
+        Ok(_) => Err(RestoreError::SelectsOthers),
+        Err(error) => Err(RestoreError::InvalidSelector(error)),
     }
 }
 

@@ -12,7 +12,7 @@ pub const OPTIMISTIC_LOCK: &str =
 
 /// What the server answers instead of doing what was asked.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Refusal {
+pub struct StatusError {
     code: u16,
     reason: &'static str,
     message: String,
@@ -31,7 +31,7 @@ fn details(name: &str, group: &str, kind: &str) -> Value {
     details
 }
 
-impl Refusal {
+impl StatusError {
     /// Makes a refusal without details.
     pub fn new(code: u16, reason: &'static str, message: impl Into<String>) -> Self {
         Self {
@@ -252,7 +252,7 @@ mod tests {
     use super::*;
     use crate::field_error::FieldPath;
 
-    fn check(refusal: Refusal, expected: Value) {
+    fn check(refusal: StatusError, expected: Value) {
         assert_eq!(refusal.to_status(), expected);
     }
 
@@ -260,7 +260,7 @@ mod tests {
     #[test]
     fn bodies_are_those_of_the_real_server() {
         check(
-            Refusal::not_found(&GroupResource::new("apps", "deployments"), "nope"),
+            StatusError::not_found(&GroupResource::new("apps", "deployments"), "nope"),
             value!({
                 "kind": "Status", "apiVersion": "v1", "metadata": {}, "status": "Failure",
                 "message": "deployments.apps \"nope\" not found", "reason": "NotFound",
@@ -268,7 +268,7 @@ mod tests {
             }),
         );
         check(
-            Refusal::future_revision(99_999_999, 7),
+            StatusError::future_revision(99_999_999, 7),
             value!({
                 "kind": "Status", "apiVersion": "v1", "metadata": {}, "status": "Failure",
                 "message": "Timeout: Too large resource version: 99999999, current: 7", "reason": "Timeout",
@@ -284,7 +284,7 @@ mod tests {
             "name or generateName is required",
         );
         check(
-            Refusal::invalid(&GroupKind::new("", "ConfigMap"), "", &[error]),
+            StatusError::invalid(&GroupKind::new("", "ConfigMap"), "", &[error]),
             value!({
                 "kind": "Status", "apiVersion": "v1", "metadata": {}, "status": "Failure",
                 "message": "ConfigMap \"\" is invalid: metadata.name: Required value: name or generateName is required",

@@ -3,7 +3,7 @@
 use crate::custom::CustomResource;
 use crate::driver::{Driver, ReadAt};
 use crate::field_selectors;
-use crate::status::Refusal;
+use crate::status::StatusError;
 use object::{FieldSelector, GroupResource, ObjectExt, Selector, Text, Value, value};
 use std::sync::Arc;
 use store::{Event, EventKind, Snapshot};
@@ -81,11 +81,11 @@ impl WatchEvent {
 
     /// Says that the revision a watch was to begin after is no longer known; the watch ends with this.
     pub fn expired(asked: u64, oldest: u64) -> Self {
-        Self::error(&Refusal::expired(format!("too old resource version: {asked} ({oldest})")))
+        Self::error(&StatusError::expired(format!("too old resource version: {asked} ({oldest})")))
     }
 
     /// Ends a watch with a refusal.
-    pub fn error(refusal: &Refusal) -> Self {
+    pub fn error(refusal: &StatusError) -> Self {
         Self { kind: WatchEventKind::Error, object: refusal.to_status() }
     }
 }
@@ -99,16 +99,16 @@ pub struct WatchFilter {
     namespace: Text,
     labels: Selector,
     fields: FieldSelector,
-    custom: Option<Definition>,
+    custom: Option<SharedCustomResource>,
     /// Whether objects of other versions are left to [`Self::convert`].
     converts: bool,
 }
 
 /// What a definition says of the objects watched. Two are equal if they are one.
 #[derive(Clone, Debug)]
-struct Definition(Arc<CustomResource>);
+struct SharedCustomResource(Arc<CustomResource>);
 
-impl PartialEq for Definition {
+impl PartialEq for SharedCustomResource {
     fn eq(&self, other: &Self) -> bool {
         Arc::ptr_eq(&self.0, &other.0)
     }
@@ -129,7 +129,7 @@ impl WatchFilter {
 
     /// Has objects read as a definition says.
     pub(crate) fn reading(self, custom: Option<Arc<CustomResource>>, converts: bool) -> Self {
-        Self { custom: custom.map(Definition), converts, ..self }
+        Self { custom: custom.map(SharedCustomResource), converts, ..self }
     }
 
     /// Gives the namespace watched, `""` for all.

@@ -1,6 +1,6 @@
 //! What rules cost: compiling them once per definition, and evaluating them on every write of an object.
 
-use cel::{COST_MAX, Environment, Field, Fields, Form, ListIdentity, Program, Shape, Val};
+use cel::{COST_MAX, Environment, Field, Fields, ListIdentity, Program, Shape, ShapeKind, Val};
 use divan::{Bencher, black_box};
 use object::{Value, value};
 use std::sync::Arc;
@@ -23,18 +23,18 @@ fn object(name: &str, fields: Vec<(&str, Shape)>) -> Shape {
         key: name.into(),
         shape: Arc::new(shape),
     });
-    Shape::new(Form::Object(Arc::new(Fields::new(name, fields.collect()))))
+    Shape::new(ShapeKind::Object(Arc::new(Fields::new(name, fields.collect()))))
 }
 
 fn shape() -> Shape {
-    let port = object("port", vec![("name", Shape::text(63)), ("port", Shape::new(Form::Int))]);
-    let ports = Form::List(Arc::new(port), ListIdentity::Place);
+    let port = object("port", vec![("name", Shape::text(63)), ("port", Shape::new(ShapeKind::Int))]);
+    let ports = ShapeKind::List(Arc::new(port), ListIdentity::Place);
     object(
         "spec",
         vec![
             ("name", Shape::text(63)),
-            ("replicas", Shape::new(Form::Int)),
-            ("maxReplicas", Shape::new(Form::Int)),
+            ("replicas", Shape::new(ShapeKind::Int)),
+            ("maxReplicas", Shape::new(ShapeKind::Int)),
             ("ports", Shape { elements_max: 100, ..Shape::new(ports) }),
         ],
     )

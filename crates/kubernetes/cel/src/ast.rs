@@ -1,6 +1,6 @@
 //! The tree of an expression after its macros were written out.
 
-use crate::library::Native;
+use crate::library::NativeFunction;
 use crate::pattern::Pattern;
 use object::Text;
 
@@ -68,7 +68,7 @@ pub(crate) struct Call {
     pub member: bool,
     pub args: Vec<Expr>,
     /// What computes it; found by the checker.
-    pub native: Option<Native>,
+    pub native: Option<NativeFunction>,
     /// The regular expression among its arguments, if it is a literal one.
     pub pattern: Option<Pattern>,
 }

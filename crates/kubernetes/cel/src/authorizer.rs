@@ -2,18 +2,18 @@
 //!
 //! Upstream: `k8s.io/apiserver/pkg/cel/library/authz.go`.
 
-use crate::value::{Computed, Fault, Val};
+use crate::value::{EvalError, EvalResult, Val};
 use std::rc::Rc;
 
 /// Answers whether somebody may do something.
 pub trait Authorizer: std::fmt::Debug {
     /// Decides on a question.
-    fn decide(&self, question: &Question) -> Decision;
+    fn decide(&self, question: &AccessRequest) -> Decision;
 }
 
 /// What the authorizer is asked.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Question {
+pub struct AccessRequest {
     /// Namespace and name of a service account that is asked about instead of who made the request.
     pub service_account: Option<(String, String)>,
     /// The path, if it is no question about a resource.
@@ -52,7 +52,7 @@ pub struct Decision {
 pub struct Check<'a> {
     authorizer: &'a dyn Authorizer,
     stage: Stage,
-    question: Question,
+    question: AccessRequest,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -66,11 +66,11 @@ enum Stage {
 impl<'a> Check<'a> {
     /// Makes the value of the variable `authorizer`.
     pub fn begin(authorizer: &'a dyn Authorizer) -> Val<'a> {
-        Val::Check(Rc::new(Self { authorizer, stage: Stage::Begin, question: Question::default() }))
+        Val::Check(Rc::new(Self { authorizer, stage: Stage::Begin, question: AccessRequest::default() }))
     }
 
     /// Makes the value of the variable `authorizer.requestResource`.
-    pub fn of_resource(authorizer: &'a dyn Authorizer, question: Question) -> Val<'a> {
+    pub fn of_resource(authorizer: &'a dyn Authorizer, question: AccessRequest) -> Val<'a> {
         Val::Check(Rc::new(Self { authorizer, stage: Stage::Resource, question }))
     }
 
@@ -84,13 +84,15 @@ impl<'a> Check<'a> {
     }
 
     /// Goes on with a question by one of its functions.
-    pub(crate) fn call(&self, function: &str, args: &[Val<'a>]) -> Computed<'a> {
+    pub(crate) fn call(&self, function: &str, args: &[Val<'a>]) -> EvalResult<'a> {
         let texts: Option<Vec<String>> = args.iter().map(|arg| arg.as_str().map(str::to_owned)).collect();
-        let mut texts = texts.ok_or_else(Fault::no_overload)?.into_iter();
+        let mut texts = texts.ok_or_else(EvalError::no_overload)?.into_iter();
         let first = texts.next().unwrap_or_default();
         let mut next = self.clone();
         match (function, self.stage) {
-            ("path", Stage::Begin) if first.is_empty() => return Err(Fault::new("path must not be empty")),
+            ("path", Stage::Begin) if first.is_empty() => {
+                return Err(EvalError::new("path must not be empty"));
+            }
             ("path", Stage::Begin) => (next.stage, next.question.path) = (Stage::Path, Some(first)),
             ("group", Stage::Begin) => (next.stage, next.question.group) = (Stage::Group, first),
             ("serviceAccount", Stage::Begin) => {
@@ -106,7 +108,7 @@ impl<'a> Check<'a> {
                 next.question.verb = first;
                 return Ok(Val::Decision(Rc::new(self.authorizer.decide(&next.question))));
             }
-            _ => return Err(Fault::no_overload()),
+            _ => return Err(EvalError::no_overload()),
         }
         Ok(Val::Check(Rc::new(next)))
     }

@@ -7,13 +7,13 @@ use crate::functions::{self, Overload};
 use crate::issue::Issue;
 use crate::library;
 use crate::pattern::Pattern;
-use crate::types::{Mapping, Type, more_general};
+use crate::types::{Type, TypeBindings, more_general};
 use object::Text;
 use std::sync::Arc;
 
 /// What was found out about each part of an expression, by its id.
 #[derive(Clone, Debug)]
-pub(crate) struct Checked {
+pub(crate) struct CheckedExpr {
     pub types: Vec<Type>,
     pub overloads: Vec<Vec<&'static Overload>>,
 }
@@ -22,14 +22,18 @@ pub(crate) struct Checked {
 ///
 /// # Errors
 /// With everything that is wrong with it.
-pub(crate) fn check(expr: &mut Expr, ids: u32, variables: &[(Text, Type)]) -> Result<Checked, Vec<Issue>> {
+pub(crate) fn check(
+    expr: &mut Expr,
+    ids: u32,
+    variables: &[(Text, Type)],
+) -> Result<CheckedExpr, Vec<Issue>> {
     let types = vec![Type::Error; ids as usize];
     let overloads = vec![Vec::new(); ids as usize];
     let mut checker = Checker {
         variables,
         locals: Vec::new(),
-        mapping: Mapping::default(),
-        checked: Checked { types, overloads },
+        mapping: TypeBindings::default(),
+        checked: CheckedExpr { types, overloads },
         issues: Vec::new(),
     };
     checker.check(expr);
@@ -47,8 +51,8 @@ struct Checker<'s> {
     variables: &'s [(Text, Type)],
     /// What folds hold, outermost first: the order in which evaluation keeps them.
     locals: Vec<(Text, Type)>,
-    mapping: Mapping,
-    checked: Checked,
+    mapping: TypeBindings,
+    checked: CheckedExpr,
     issues: Vec<Issue>,
 }
 

@@ -6,8 +6,8 @@
 mod calls;
 
 use crate::ast::{Call, Expr, Fold, Literal, Node, Slot};
-use crate::checker::Checked;
-use crate::shape::{Form, Shape};
+use crate::checker::CheckedExpr;
+use crate::shape::{Shape, ShapeKind};
 use crate::types::Type;
 use object::Text;
 use std::collections::BTreeMap;
@@ -73,7 +73,7 @@ struct Local {
 }
 
 struct Estimate<'s> {
-    checked: &'s Checked,
+    checked: &'s CheckedExpr,
     variables: &'s [(Text, Arc<Shape>)],
     locals: Vec<Local>,
     paths: BTreeMap<u32, Vec<Text>>,
@@ -82,7 +82,7 @@ struct Estimate<'s> {
 }
 
 /// Gives the least and the most that an expression can cost.
-pub(crate) fn estimate(expr: &Expr, checked: &Checked, variables: &[(Text, Arc<Shape>)]) -> (u64, u64) {
+pub(crate) fn estimate(expr: &Expr, checked: &CheckedExpr, variables: &[(Text, Arc<Shape>)]) -> (u64, u64) {
     let mut estimate = Estimate {
         checked,
         variables,
@@ -294,7 +294,7 @@ impl Estimate<'_> {
         let known = self.variables.iter().find(|(name, _)| name == first);
         // Upstream takes names of types for the first variable: without that, comparing types would cost too much.
         let (_, root) = known.or_else(|| self.variables.first())?;
-        let root = if let Form::Optional(inner) = &root.form { inner } else { root };
+        let root = if let ShapeKind::Optional(inner) = &root.form { inner } else { root };
         let shape = rest.iter().try_fold(&**root, |shape, name| shape.step(name))?;
         Some(Range { min: 0, max: shape.elements_max })
     }

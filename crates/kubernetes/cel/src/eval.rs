@@ -5,28 +5,28 @@
 
 use crate::ast::{Call, Expr, Fold, Literal, Node, Slot};
 use crate::library;
-use crate::value::{Computed, Fault, Str, Val};
+use crate::value::{EvalError, EvalResult, Str, Val};
 use std::rc::Rc;
 
 const LIST_COST: u64 = 10;
 const MAP_COST: u64 = 30;
 
 /// One evaluation.
-pub(crate) struct Machine<'i, 'a> {
+pub(crate) struct Interpreter<'i, 'a> {
     pub inputs: &'i [Option<Val<'a>>],
     /// What folds hold, outermost first.
-    pub locals: Vec<Computed<'a>>,
+    pub locals: Vec<EvalResult<'a>>,
     pub cost: u64,
     pub cost_max: u64,
 }
 
-impl<'a> Machine<'_, 'a> {
-    pub fn spend(&mut self, cost: u64) -> Result<(), Fault> {
+impl<'a> Interpreter<'_, 'a> {
+    pub fn spend(&mut self, cost: u64) -> Result<(), EvalError> {
         self.cost = self.cost.saturating_add(cost);
-        if self.cost > self.cost_max { Err(Fault::TooCostly) } else { Ok(()) }
+        if self.cost > self.cost_max { Err(EvalError::CostLimitExceeded) } else { Ok(()) }
     }
 
-    pub fn eval(&mut self, expr: &'a Expr) -> Computed<'a> {
+    pub fn eval(&mut self, expr: &'a Expr) -> EvalResult<'a> {
         match &expr.node {
             Node::Literal(literal) => Ok(literal_value(literal)),
             Node::Ident(name, slot) => {
@@ -35,10 +35,10 @@ impl<'a> Machine<'_, 'a> {
                     Slot::Local(at) => self.locals[*at].clone(),
                     Slot::Input(at) => match self.inputs.get(*at) {
                         Some(Some(value)) => Ok(value.clone()),
-                        _ => Err(Fault::new(format!("no such attribute(s): {name}"))),
+                        _ => Err(EvalError::new(format!("no such attribute(s): {name}"))),
                     },
                     Slot::Type => Ok(Val::Type(name.clone())),
-                    Slot::Unknown => Err(Fault::new(format!("no such attribute(s): {name}"))),
+                    Slot::Unknown => Err(EvalError::new(format!("no such attribute(s): {name}"))),
                 }
             }
             Node::Select { operand, field, test } => self.select(operand, field, *test),
@@ -46,11 +46,11 @@ impl<'a> Machine<'_, 'a> {
             Node::List(items) => self.list(items),
             Node::Map(entries) => self.map(entries),
             Node::Fold(fold) => self.fold(fold),
-            Node::Faulty => Err(Fault::no_overload()),
+            Node::Faulty => Err(EvalError::no_overload()),
         }
     }
 
-    fn select(&mut self, operand: &'a Expr, field: &'a str, test: bool) -> Computed<'a> {
+    fn select(&mut self, operand: &'a Expr, field: &'a str, test: bool) -> EvalResult<'a> {
         let operand = self.eval(operand)?;
         self.spend(u64::from(!test))?;
         let key = Val::Str(Str::Borrowed(field));
@@ -59,40 +59,42 @@ impl<'a> Machine<'_, 'a> {
             return Ok(if test { Val::Bool(found.is_some()) } else { Val::Optional(found.map(Rc::new)) });
         }
         if test && matches!(operand, Val::Array(..) | Val::List(..)) {
-            return Err(Fault::new("unsupported index type 'string' in list"));
+            return Err(EvalError::new("unsupported index type 'string' in list"));
         }
         if test && !matches!(operand, Val::Dict(..) | Val::Entries(_) | Val::Scope(_)) {
             return Ok(Val::Bool(false));
         }
         let found = match operand.find(&key) {
             // Whether a field is there does not depend on what it holds.
-            Err(Fault::Message(_) | Fault::NoSuchOverload(_)) if test && matches!(operand, Val::Dict(..)) => {
+            Err(EvalError::Message(_) | EvalError::NoSuchOverload(_))
+                if test && matches!(operand, Val::Dict(..)) =>
+            {
                 return Ok(Val::Bool(true));
             }
             found => found.map_err(|fault| match operand {
                 Val::Dict(..) | Val::Entries(_) | Val::Scope(_) => fault,
-                _ => Fault::new(format!("no such key: {field}")),
+                _ => EvalError::new(format!("no such key: {field}")),
             })?,
         };
         if test {
             return Ok(Val::Bool(found.is_some()));
         }
-        found.ok_or_else(|| Fault::new(format!("no such key: {field}")))
+        found.ok_or_else(|| EvalError::new(format!("no such key: {field}")))
     }
 
-    fn call(&mut self, call: &'a Call) -> Computed<'a> {
+    fn call(&mut self, call: &'a Call) -> EvalResult<'a> {
         match &*call.function {
             "_&&_" => return self.logical(&call.args, false),
             "_||_" => return self.logical(&call.args, true),
             "_?_:_" => {
-                let Val::Bool(yes) = self.eval(&call.args[0])? else { return Err(Fault::no_overload()) };
+                let Val::Bool(yes) = self.eval(&call.args[0])? else { return Err(EvalError::no_overload()) };
                 return self.eval(&call.args[if yes { 1 } else { 2 }]);
             }
             "@not_strictly_false" => {
                 let found = self.eval(&call.args[0]);
                 self.spend(1)?;
                 return match found {
-                    Err(Fault::TooCostly) => Err(Fault::TooCostly),
+                    Err(EvalError::CostLimitExceeded) => Err(EvalError::CostLimitExceeded),
                     Ok(Val::Bool(false)) => Ok(Val::Bool(false)),
                     _ => Ok(Val::Bool(true)),
                 };
@@ -107,18 +109,18 @@ impl<'a> Machine<'_, 'a> {
         let result = match (&call.pattern, call.native) {
             (Some(pattern), _) => library::strings::with_pattern(&call.function, &args, pattern),
             (None, Some(native)) => native(&args),
-            (None, None) => Err(Fault::no_overload()),
+            (None, None) => Err(EvalError::no_overload()),
         };
         let result = result.map_err(|fault| {
             self.cost += 1;
-            if fault == Fault::no_overload() { unfit(&call.function, &args) } else { fault }
+            if fault == EvalError::no_overload() { no_overload_for(&call.function, &args) } else { fault }
         })?;
         self.spend(library::cost::of_call(&call.function, &args, &result))?;
         Ok(result)
     }
 
     /// Adds one item to the list that a fold is making, without copying that.
-    fn append(&mut self, call: &'a Call) -> Option<Computed<'a>> {
+    fn append(&mut self, call: &'a Call) -> Option<EvalResult<'a>> {
         let [into, one] = call.args.as_slice() else { return None };
         let (Node::Ident(name, Slot::Local(at)), Node::List(items)) = (&into.node, &one.node) else {
             return None;
@@ -136,22 +138,22 @@ impl<'a> Machine<'_, 'a> {
         }
         let Ok(Val::List(mut list, identity)) = std::mem::replace(&mut self.locals[*at], Ok(Val::Null))
         else {
-            return Some(Err(Fault::no_overload()));
+            return Some(Err(EvalError::no_overload()));
         };
         Rc::make_mut(&mut list).push(item);
         Some(Ok(Val::List(list, identity)))
     }
 
     /// Joins truth values. What decides alone decides, whatever is wrong with the others.
-    fn logical(&mut self, args: &'a [Expr], decisive: bool) -> Computed<'a> {
+    fn logical(&mut self, args: &'a [Expr], decisive: bool) -> EvalResult<'a> {
         let mut fault = None;
         for arg in args {
             match self.eval(arg) {
                 Ok(Val::Bool(found)) if found == decisive => return Ok(Val::Bool(decisive)),
                 Ok(Val::Bool(_)) => {}
-                Err(Fault::TooCostly) => return Err(Fault::TooCostly),
+                Err(EvalError::CostLimitExceeded) => return Err(EvalError::CostLimitExceeded),
                 Err(found) => fault = fault.or(Some(found)),
-                Ok(_) => fault = fault.or_else(|| Some(Fault::no_overload())),
+                Ok(_) => fault = fault.or_else(|| Some(EvalError::no_overload())),
             }
         }
         match fault {
@@ -160,7 +162,7 @@ impl<'a> Machine<'_, 'a> {
         }
     }
 
-    fn list(&mut self, items: &'a [(Expr, bool)]) -> Computed<'a> {
+    fn list(&mut self, items: &'a [(Expr, bool)]) -> EvalResult<'a> {
         let mut list = Vec::with_capacity(items.len());
         for (item, optional) in items {
             match self.eval(item)? {
@@ -173,7 +175,7 @@ impl<'a> Machine<'_, 'a> {
         Ok(Val::list(list))
     }
 
-    fn map(&mut self, entries: &'a [(Expr, Expr, bool)]) -> Computed<'a> {
+    fn map(&mut self, entries: &'a [(Expr, Expr, bool)]) -> EvalResult<'a> {
         let mut map: Vec<(Val<'a>, Val<'a>)> = Vec::with_capacity(entries.len());
         for (key, value, optional) in entries {
             let key = self.eval(key)?;
@@ -189,10 +191,10 @@ impl<'a> Machine<'_, 'a> {
         Ok(Val::Entries(Rc::new(map)))
     }
 
-    fn fold(&mut self, fold: &'a Fold) -> Computed<'a> {
+    fn fold(&mut self, fold: &'a Fold) -> EvalResult<'a> {
         let range = self.eval(&fold.range)?;
         let start = self.eval(&fold.start);
-        if matches!(start, Err(Fault::TooCostly)) {
+        if matches!(start, Err(EvalError::CostLimitExceeded)) {
             return start;
         }
         let outside = self.locals.len();
@@ -204,12 +206,12 @@ impl<'a> Machine<'_, 'a> {
         result
     }
 
-    fn steps(&mut self, fold: &'a Fold, range: &Val<'a>, slot: usize) -> Result<(), Fault> {
+    fn steps(&mut self, fold: &'a Fold, range: &Val<'a>, slot: usize) -> Result<(), EvalError> {
         let two = fold.names.1.is_some();
         let pairs = match range {
             Val::Dict(..) | Val::Entries(_) => range.pairs().transpose()?,
             Val::Array(..) | Val::List(..) => None,
-            other => return Err(Fault::new(format!("got '{}', expected iterable type", go_type(other)))),
+            other => return Err(EvalError::new(format!("got '{}', expected iterable type", go_type(other)))),
         };
         let count = pairs.as_ref().map_or_else(|| range.size().unwrap_or_default(), Vec::len);
         for at in 0..count {
@@ -233,8 +235,8 @@ impl<'a> Machine<'_, 'a> {
                 _ => break,
             }
             let next = self.eval(&fold.step);
-            if matches!(next, Err(Fault::TooCostly)) {
-                return Err(Fault::TooCostly);
+            if matches!(next, Err(EvalError::CostLimitExceeded)) {
+                return Err(EvalError::CostLimitExceeded);
             }
             self.locals[slot] = next;
         }
@@ -243,16 +245,18 @@ impl<'a> Machine<'_, 'a> {
 }
 
 /// Says that a function cannot take its arguments; some say which they are.
-fn unfit(function: &str, args: &[Val<'_>]) -> Fault {
+fn no_overload_for(function: &str, args: &[Val<'_>]) -> EvalError {
     match function {
-        "size" => Fault::NoSuchOverload(Some("size".into())),
-        "startsWith" | "endsWith" | "contains" | "matches" => Fault::no_overload(),
+        "size" => EvalError::NoSuchOverload(Some("size".into())),
+        "startsWith" | "endsWith" | "contains" | "matches" => EvalError::no_overload(),
         // So upstream says that a text is no address.
-        "containsIP" if matches!(args, [Val::Cidr(_), Val::Str(_)]) => Fault::no_overload(),
-        operator if !operator.starts_with(|first: char| first.is_ascii_alphabetic()) => Fault::no_overload(),
+        "containsIP" if matches!(args, [Val::Cidr(_), Val::Str(_)]) => EvalError::no_overload(),
+        operator if !operator.starts_with(|first: char| first.is_ascii_alphabetic()) => {
+            EvalError::no_overload()
+        }
         _ => {
             let args: Vec<&str> = args.iter().map(Val::type_name).collect();
-            Fault::NoSuchOverload(Some(format!("{function}({})", args.join(", ")).into()))
+            EvalError::NoSuchOverload(Some(format!("{function}({})", args.join(", ")).into()))
         }
     }
 }

@@ -8,14 +8,14 @@ use std::fmt::{self, Display};
 /// A word with its place.
 #[derive(Clone, Debug)]
 pub(crate) struct Token {
-    pub kind: Kind,
+    pub kind: TokenKind,
     pub at: usize,
     /// As it was written.
     pub text: String,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Kind {
+pub(crate) enum TokenKind {
     /// An operator, a bracket, or one of the words `in`, `true`, `false` and `null`.
     Sign(&'static str),
     Identifier,
@@ -32,7 +32,7 @@ pub(crate) enum Kind {
 /// Writes the token as syntax errors name it.
 impl Display for Token {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if self.kind == Kind::End { f.write_str("<EOF>") } else { f.write_str(&self.text) }
+        if self.kind == TokenKind::End { f.write_str("<EOF>") } else { f.write_str(&self.text) }
     }
 }
 
@@ -68,12 +68,12 @@ pub(crate) fn tokens(source: &[char], issues: &mut Vec<Issue>) -> Vec<Token> {
             }
         }
     }
-    tokens.push(Token { kind: Kind::End, at: source.len(), text: String::new() });
+    tokens.push(Token { kind: TokenKind::End, at: source.len(), text: String::new() });
     tokens
 }
 
 /// Reads one word: its kind and length, or how much is no word.
-fn next(rest: &[char]) -> Result<(Kind, usize), usize> {
+fn next(rest: &[char]) -> Result<(TokenKind, usize), usize> {
     if let Some((kind, length)) = number(rest) {
         return Ok((kind, length));
     }
@@ -88,7 +88,7 @@ fn next(rest: &[char]) -> Result<(Kind, usize), usize> {
         let length = rest.iter().take_while(|c| c.is_ascii_alphanumeric() || **c == '_').count();
         let word: String = rest[..length].iter().collect();
         let sign = WORDS.into_iter().find(|sign| **sign == word);
-        return Ok((sign.map_or(Kind::Identifier, Kind::Sign), length));
+        return Ok((sign.map_or(TokenKind::Identifier, TokenKind::Sign), length));
     }
     if matches!(first, '"' | '\'') {
         return Err(string(rest, false).err().unwrap_or(1));
@@ -97,11 +97,11 @@ fn next(rest: &[char]) -> Result<(Kind, usize), usize> {
         let inner = |c: &&char| c.is_ascii_alphanumeric() || "_.-/ ".contains(**c);
         let length = rest[1..].iter().take_while(inner).count();
         let closed = length > 0 && rest.get(length + 1) == Some(&'`');
-        return if closed { Ok((Kind::Escaped, length + 2)) } else { Err((length + 2).min(rest.len())) };
+        return if closed { Ok((TokenKind::Escaped, length + 2)) } else { Err((length + 2).min(rest.len())) };
     }
     let starts = |sign: &&str| sign.chars().eq(rest.iter().copied().take(sign.len()));
     match SIGNS.into_iter().find(starts) {
-        Some(sign) => Ok((Kind::Sign(sign), sign.len())),
+        Some(sign) => Ok((TokenKind::Sign(sign), sign.len())),
         // Half of a sign swallows what stands where its other half should be.
         None if matches!(first, '=' | '&' | '|') => Err(2.min(rest.len())),
         None => Err(1),
@@ -109,12 +109,12 @@ fn next(rest: &[char]) -> Result<(Kind, usize), usize> {
 }
 
 /// Finds letters before a quote: `b`, `r` or both.
-fn string_prefix(rest: &[char]) -> Option<(Kind, usize)> {
+fn string_prefix(rest: &[char]) -> Option<(TokenKind, usize)> {
     let quote = rest.iter().take(3).position(|c| matches!(c, '"' | '\''))?;
     let prefix: String = rest[..quote].iter().map(char::to_ascii_lowercase).collect();
     match &*prefix {
-        "" | "r" => Some((Kind::Str, quote)),
-        "b" | "br" => Some((Kind::Bytes, quote)),
+        "" | "r" => Some((TokenKind::Str, quote)),
+        "b" | "br" => Some((TokenKind::Bytes, quote)),
         _ => None,
     }
 }
@@ -165,14 +165,14 @@ fn escape_length(rest: &[char]) -> Option<usize> {
     }
 }
 
-fn number(rest: &[char]) -> Option<(Kind, usize)> {
+fn number(rest: &[char]) -> Option<(TokenKind, usize)> {
     let count = |from: usize, base: u32| {
         rest.get(from..).unwrap_or_default().iter().take_while(|c| c.is_digit(base)).count()
     };
     let unsigned = |length: usize| matches!(rest.get(length), Some('u' | 'U'));
     if rest.starts_with(&['0', 'x']) && count(2, 16) > 0 {
         let length = 2 + count(2, 16);
-        return Some(if unsigned(length) { (Kind::Uint, length + 1) } else { (Kind::Int, length) });
+        return Some(if unsigned(length) { (TokenKind::Uint, length + 1) } else { (TokenKind::Int, length) });
     }
     let whole = count(0, 10);
     let fraction = if rest.get(whole) == Some(&'.') { count(whole + 1, 10) } else { 0 };
@@ -190,9 +190,9 @@ fn number(rest: &[char]) -> Option<(Kind, usize)> {
         }
     }
     Some(match float {
-        true => (Kind::Float, length),
-        false if unsigned(length) => (Kind::Uint, length + 1),
-        false => (Kind::Int, length),
+        true => (TokenKind::Float, length),
+        false if unsigned(length) => (TokenKind::Uint, length + 1),
+        false => (TokenKind::Int, length),
     })
 }
 

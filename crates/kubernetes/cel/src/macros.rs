@@ -29,7 +29,7 @@ pub(crate) fn expand(
         | ("transformList" | "transformMap" | "transformMapEntry", 3 | 4) => 2,
         _ => return Err(args),
     };
-    let mut writer = Writer { parser, at };
+    let mut writer = MacroExpander { parser, at };
     Ok(writer.member(function, names, args))
 }
 
@@ -47,12 +47,12 @@ fn presence(parser: &mut Parser, at: u32, mut args: Vec<Expr>) -> Expr {
     }
 }
 
-struct Writer<'a> {
+struct MacroExpander<'a> {
     parser: &'a mut Parser,
     at: u32,
 }
 
-impl Writer<'_> {
+impl MacroExpander<'_> {
     fn make(&mut self, node: Node) -> Expr {
         self.parser.make(self.at, node)
     }

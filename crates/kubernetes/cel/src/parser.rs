@@ -4,7 +4,7 @@
 
 use crate::ast::{Call, Expr, Literal, Node, Slot};
 use crate::issue::Issue;
-use crate::lexer::{self, Kind, Token};
+use crate::lexer::{self, Token, TokenKind};
 use crate::macros;
 use object::Text;
 
@@ -17,9 +17,9 @@ const DEPTH_MAX: u32 = 250;
 const OPERAND: &str = "'[', '{', '(', '.', '-', '!', 'true', 'false', 'null', NUM_FLOAT, NUM_INT, NUM_UINT, STRING, BYTES, IDENTIFIER";
 
 /// Says that parsing cannot go on; what is wrong is among the issues.
-pub(crate) struct Stop;
+pub(crate) struct ParseAbort;
 
-type Parsed<T> = Result<T, Stop>;
+type Parsed<T> = Result<T, ParseAbort>;
 
 /// Parses an expression.
 ///
@@ -56,8 +56,8 @@ impl Parser {
         &self.tokens[self.next]
     }
 
-    fn after(&self) -> Kind {
-        self.tokens.get(self.next + 1).map_or(Kind::End, |token| token.kind)
+    fn after(&self) -> TokenKind {
+        self.tokens.get(self.next + 1).map_or(TokenKind::End, |token| token.kind)
     }
 
     fn take(&mut self) -> Token {
@@ -67,7 +67,7 @@ impl Parser {
     }
 
     fn is(&self, sign: &str) -> bool {
-        matches!(self.peek().kind, Kind::Sign(found) if found == sign)
+        matches!(self.peek().kind, TokenKind::Sign(found) if found == sign)
     }
 
     fn takes(&mut self, sign: &str) -> bool {
@@ -103,9 +103,9 @@ impl Parser {
         if expr.depth > DEPTH_MAX * 2 { Err(self.too_deep()) } else { Ok(expr) }
     }
 
-    fn too_deep(&mut self) -> Stop {
+    fn too_deep(&mut self) -> ParseAbort {
         self.report(0, format!("expression recursion limit exceeded: {DEPTH_MAX}"));
-        Stop
+        ParseAbort
     }
 
     /// Makes a call, or what the macro of that name makes of it.
@@ -118,12 +118,12 @@ impl Parser {
     }
 
     /// Takes a sign that must come, in the way in which the generated parser recovers from its absence.
-    fn expect(&mut self, sign: &str, expecting: &str, follows: fn(Kind) -> bool) -> Parsed<()> {
+    fn expect(&mut self, sign: &str, expecting: &str, follows: fn(TokenKind) -> bool) -> Parsed<()> {
         if self.takes(sign) {
             return Ok(());
         }
         let found = self.peek().clone();
-        if matches!(self.after(), Kind::Sign(next) if next == sign) && found.kind != Kind::End {
+        if matches!(self.after(), TokenKind::Sign(next) if next == sign) && found.kind != TokenKind::End {
             self.syntax(&format!("extraneous input '{found}' expecting {expecting}"));
             self.take();
             self.take();
@@ -134,17 +134,17 @@ impl Parser {
             return Ok(());
         }
         self.syntax(&format!("mismatched input '{found}' expecting {expecting}"));
-        Err(Stop)
+        Err(ParseAbort)
     }
 
     fn end(&mut self) -> Parsed<()> {
         let found = self.peek().clone();
-        if found.kind == Kind::End {
+        if found.kind == TokenKind::End {
             return Ok(());
         }
-        let how = if self.after() == Kind::End { "extraneous" } else { "mismatched" };
+        let how = if self.after() == TokenKind::End { "extraneous" } else { "mismatched" };
         self.syntax(&format!("{how} input '{found}' expecting <EOF>"));
-        Err(Stop)
+        Err(ParseAbort)
     }
 
     /// `or ? or : expression`
@@ -183,7 +183,7 @@ impl Parser {
 
     fn balanced(&mut self, function: &str, terms: &mut [Option<Expr>], signs: &[u32]) -> Parsed<Expr> {
         if let [only] = terms {
-            return only.take().ok_or(Stop);
+            return only.take().ok_or(ParseAbort);
         }
         let middle = signs.len() / 2;
         let (left, right) = terms.split_at_mut(middle + 1);
@@ -223,7 +223,7 @@ impl Parser {
             let at = self.peek().at as u32;
             // One minus before a number is part of the number.
             while self.is(sign)
-                && !(sign == "-" && count == 0 && matches!(self.after(), Kind::Int | Kind::Float))
+                && !(sign == "-" && count == 0 && matches!(self.after(), TokenKind::Int | TokenKind::Float))
             {
                 self.take();
                 count += 1;
@@ -253,7 +253,7 @@ impl Parser {
                     let found = self.peek().clone();
                     let expecting = OPERAND.replace("'!', ", "'!', '?', ");
                     self.syntax(&format!("mismatched input '{found}' expecting {{{expecting}}}"));
-                    return Err(Stop);
+                    return Err(ParseAbort);
                 }
                 let index = self.expression()?;
                 self.expect("]", "']'", follows_operand)?;
@@ -269,20 +269,20 @@ impl Parser {
         let optional = self.takes("?");
         let name = self.peek().clone();
         match name.kind {
-            Kind::Identifier | Kind::Escaped => {}
-            Kind::Sign("true" | "false" | "null") => {
+            TokenKind::Identifier | TokenKind::Escaped => {}
+            TokenKind::Sign("true" | "false" | "null") => {
                 self.syntax(&format!("mismatched input '{name}' expecting IDENTIFIER"));
-                return Err(Stop);
+                return Err(ParseAbort);
             }
             _ => {
                 self.syntax(&format!("no viable alternative at input '.{}'", name.text));
-                return Err(Stop);
+                return Err(ParseAbort);
             }
         }
         self.take();
-        if name.kind == Kind::Escaped {
+        if name.kind == TokenKind::Escaped {
             self.report(name.at as u32, "unsupported syntax: '`'");
-            return Err(Stop);
+            return Err(ParseAbort);
         }
         let field: Text = name.text.as_str().into();
         if optional {
@@ -306,7 +306,7 @@ impl Parser {
             let found = self.peek().clone();
             let expecting = OPERAND.replace("'(', ", "'(', ')', ");
             self.syntax(&format!("extraneous input '{found}' expecting {{{expecting}}}"));
-            return Err(Stop);
+            return Err(ParseAbort);
         }
         loop {
             args.push(self.expression()?);
@@ -320,37 +320,37 @@ impl Parser {
         let found = self.peek().clone();
         let at = found.at as u32;
         match found.kind {
-            Kind::Sign("(") => {
+            TokenKind::Sign("(") => {
                 self.take();
                 let inner = self.expression()?;
                 self.expect(")", "')'", follows_operand)?;
                 Ok(inner)
             }
-            Kind::Sign("[") => self.list(),
-            Kind::Sign("{") => self.map(),
-            Kind::Sign(".") if self.after() == Kind::Identifier => {
+            TokenKind::Sign("[") => self.list(),
+            TokenKind::Sign("{") => self.map(),
+            TokenKind::Sign(".") if self.after() == TokenKind::Identifier => {
                 self.take();
                 self.name()
             }
-            Kind::Identifier => self.name(),
-            Kind::Sign("-") if matches!(self.after(), Kind::Int | Kind::Float) => {
+            TokenKind::Identifier => self.name(),
+            TokenKind::Sign("-") if matches!(self.after(), TokenKind::Int | TokenKind::Float) => {
                 self.take();
                 let number = self.take();
                 self.literal(at, number.kind, &format!("-{}", number.text))
             }
-            kind if starts_operand(kind) && !matches!(kind, Kind::Sign("-" | "!" | ".")) => {
+            kind if starts_operand(kind) && !matches!(kind, TokenKind::Sign("-" | "!" | ".")) => {
                 self.take();
                 self.literal(at, kind, &found.text)
             }
             _ => {
                 // One word too many is skipped, if what follows it can begin an operand.
-                if found.kind != Kind::End && starts_operand(self.after()) {
+                if found.kind != TokenKind::End && starts_operand(self.after()) {
                     self.syntax(&format!("extraneous input '{found}' expecting {{{OPERAND}}}"));
                     self.take();
                     return self.unary();
                 }
                 self.syntax(&format!("mismatched input '{found}' expecting {{{OPERAND}}}"));
-                Err(Stop)
+                Err(ParseAbort)
             }
         }
     }
@@ -360,7 +360,7 @@ impl Parser {
         let at = name.at as u32;
         if crate::escape::is_reserved(&name.text) {
             self.report(at, format!("reserved identifier: {}", name.text));
-            return Err(Stop);
+            return Err(ParseAbort);
         }
         if self.is("(") {
             let open = self.take().at as u32;
@@ -401,27 +401,27 @@ impl Parser {
         self.grow(at, Node::Map(entries))
     }
 
-    fn literal(&mut self, at: u32, kind: Kind, text: &str) -> Parsed<Expr> {
+    fn literal(&mut self, at: u32, kind: TokenKind, text: &str) -> Parsed<Expr> {
         let whole = |text: &str| match text.replacen("0x", "", 1) {
             hex if hex.len() < text.len() => i128::from_str_radix(&hex, 16),
             decimal => decimal.parse(),
         };
         let (literal, name) = match kind {
-            Kind::Sign("true") => (Some(Literal::Bool(true)), ""),
-            Kind::Sign("false") => (Some(Literal::Bool(false)), ""),
-            Kind::Sign(_) => (Some(Literal::Null), ""),
-            Kind::Int => {
+            TokenKind::Sign("true") => (Some(Literal::Bool(true)), ""),
+            TokenKind::Sign("false") => (Some(Literal::Bool(false)), ""),
+            TokenKind::Sign(_) => (Some(Literal::Null), ""),
+            TokenKind::Int => {
                 (whole(text).ok().and_then(|number| i64::try_from(number).ok()).map(Literal::Int), "int")
             }
-            Kind::Uint => {
+            TokenKind::Uint => {
                 let digits = &text[..text.len() - 1];
                 let number = whole(digits).ok().and_then(|number| u64::try_from(number).ok());
                 (number.map(Literal::Uint), "uint")
             }
-            Kind::Float => {
+            TokenKind::Float => {
                 (text.parse().ok().filter(|number: &f64| number.is_finite()).map(Literal::Double), "double")
             }
-            Kind::Bytes => (lexer::unescape(text, true).map(Literal::Bytes), "bytes"),
+            TokenKind::Bytes => (lexer::unescape(text, true).map(Literal::Bytes), "bytes"),
             _ => {
                 let text = lexer::unescape(text, false).and_then(|bytes| String::from_utf8(bytes).ok());
                 (text.map(|text| Literal::Str(text.into())), "string")
@@ -429,24 +429,26 @@ impl Parser {
         };
         let Some(literal) = literal else {
             self.report(at, format!("invalid {name} literal"));
-            return Err(Stop);
+            return Err(ParseAbort);
         };
         Ok(self.make(at, Node::Literal(literal)))
     }
 }
 
-fn starts_operand(kind: Kind) -> bool {
+fn starts_operand(kind: TokenKind) -> bool {
     match kind {
-        Kind::Sign(sign) => matches!(sign, "[" | "{" | "(" | "." | "-" | "!" | "true" | "false" | "null"),
-        Kind::End | Kind::Escaped => false,
+        TokenKind::Sign(sign) => {
+            matches!(sign, "[" | "{" | "(" | "." | "-" | "!" | "true" | "false" | "null")
+        }
+        TokenKind::End | TokenKind::Escaped => false,
         _ => true,
     }
 }
 
 /// Tells whether a word can stand after an operand, so that a closing bracket was only forgotten.
-fn follows_operand(kind: Kind) -> bool {
+fn follows_operand(kind: TokenKind) -> bool {
     match kind {
-        Kind::Sign(sign) => !matches!(sign, "{" | "(" | "!" | "true" | "false" | "null"),
-        kind => kind == Kind::End,
+        TokenKind::Sign(sign) => !matches!(sign, "{" | "(" | "!" | "true" | "false" | "null"),
+        kind => kind == TokenKind::End,
     }
 }

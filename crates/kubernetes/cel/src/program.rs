@@ -3,12 +3,12 @@
 use crate::ast::Expr;
 use crate::checker;
 use crate::cost;
-use crate::eval::Machine;
+use crate::eval::Interpreter;
 use crate::issue::Issues;
 use crate::parser;
 use crate::shape::Shape;
 use crate::types::Type;
-use crate::value::{Fault, Val};
+use crate::value::{EvalError, Val};
 use object::Text;
 use std::sync::Arc;
 
@@ -59,9 +59,9 @@ pub struct Program {
 
 /// What became of an evaluation.
 #[derive(Clone, Debug)]
-pub struct Outcome<'a> {
+pub struct Evaluation<'a> {
     /// The value, or why there is none.
-    pub value: Result<Val<'a>, Fault>,
+    pub value: Result<Val<'a>, EvalError>,
     /// What it cost, in upstream's units.
     pub cost: u64,
 }
@@ -83,9 +83,9 @@ impl Program {
     }
 
     /// Evaluates it on the values of its variables, which may cost so much.
-    pub fn evaluate<'a>(&'a self, inputs: &[Option<Val<'a>>], cost_max: u64) -> Outcome<'a> {
-        let mut machine = Machine { inputs, locals: Vec::new(), cost: 0, cost_max };
+    pub fn evaluate<'a>(&'a self, inputs: &[Option<Val<'a>>], cost_max: u64) -> Evaluation<'a> {
+        let mut machine = Interpreter { inputs, locals: Vec::new(), cost: 0, cost_max };
         let value = machine.eval(&self.expr);
-        Outcome { value, cost: machine.cost }
+        Evaluation { value, cost: machine.cost }
     }
 }

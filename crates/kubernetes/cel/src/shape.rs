@@ -14,7 +14,7 @@ pub const REQUEST_BYTES_MAX: u64 = 3 * 1024 * 1024;
 #[derive(Clone, Debug)]
 pub struct Shape {
     /// What it is made of.
-    pub form: Form,
+    pub form: ShapeKind,
     /// How many characters, items or entries it may have.
     pub elements_max: u64,
     /// How many bytes it takes at least, as JSON.
@@ -25,7 +25,7 @@ pub struct Shape {
 
 /// What a declared type is made of.
 #[derive(Clone, Debug)]
-pub enum Form {
+pub enum ShapeKind {
     /// Any value, typed by what is found.
     Any,
     /// A whole number or text.
@@ -128,10 +128,10 @@ impl Fields {
 
 impl Shape {
     /// Makes a shape of a form that has no size.
-    pub fn new(form: Form) -> Self {
+    pub fn new(form: ShapeKind) -> Self {
         let (elements_max, bytes_min) = match form {
-            Form::Bool => (0, 4),
-            Form::Int | Form::Double | Form::Any | Form::IntOrString => (0, 1),
+            ShapeKind::Bool => (0, 4),
+            ShapeKind::Int | ShapeKind::Double | ShapeKind::Any | ShapeKind::IntOrString => (0, 1),
             _ => (0, 2),
         };
         Self { form, elements_max, bytes_min, nullable: false }
@@ -139,40 +139,40 @@ impl Shape {
 
     /// Makes text of at most so many bytes.
     pub fn text(bytes_max: u64) -> Self {
-        Self { elements_max: bytes_max, ..Self::new(Form::String) }
+        Self { elements_max: bytes_max, ..Self::new(ShapeKind::String) }
     }
 
     /// Makes a shape for any value.
     pub fn any() -> Self {
-        Self { elements_max: REQUEST_BYTES_MAX, nullable: true, ..Self::new(Form::Any) }
+        Self { elements_max: REQUEST_BYTES_MAX, nullable: true, ..Self::new(ShapeKind::Any) }
     }
 
     /// Gives the type that expressions see.
     pub fn ty(&self) -> Type {
         match &self.form {
-            Form::Any | Form::IntOrString => Type::Dyn,
-            Form::Bool => Type::Bool,
-            Form::Int => Type::Int,
-            Form::Double => Type::Double,
-            Form::String => Type::String,
-            Form::Bytes => Type::Bytes,
-            Form::Duration => Type::Duration,
-            Form::Date | Form::Timestamp => Type::Timestamp,
-            Form::List(items, _) => Type::list(items.ty()),
-            Form::Map(values) => Type::map(Type::String, values.ty()),
-            Form::Object(fields) => Type::Object(fields.clone()),
-            Form::Optional(inner) => Type::optional(inner.ty()),
-            Form::Library(ty) => ty.clone(),
+            ShapeKind::Any | ShapeKind::IntOrString => Type::Dyn,
+            ShapeKind::Bool => Type::Bool,
+            ShapeKind::Int => Type::Int,
+            ShapeKind::Double => Type::Double,
+            ShapeKind::String => Type::String,
+            ShapeKind::Bytes => Type::Bytes,
+            ShapeKind::Duration => Type::Duration,
+            ShapeKind::Date | ShapeKind::Timestamp => Type::Timestamp,
+            ShapeKind::List(items, _) => Type::list(items.ty()),
+            ShapeKind::Map(values) => Type::map(Type::String, values.ty()),
+            ShapeKind::Object(fields) => Type::Object(fields.clone()),
+            ShapeKind::Optional(inner) => Type::optional(inner.ty()),
+            ShapeKind::Library(ty) => ty.clone(),
         }
     }
 
     /// Follows one step of a path through declared types: `@items`, `@values`, `@keys` or a field.
     pub(crate) fn step(&self, name: &str) -> Option<&Self> {
-        static KEY: LazyLock<Shape> = LazyLock::new(|| Shape::new(Form::String));
+        static KEY: LazyLock<Shape> = LazyLock::new(|| Shape::new(ShapeKind::String));
         match (&self.form, name) {
-            (Form::List(inner, _) | Form::Map(inner), "@items" | "@values") => Some(inner),
-            (Form::Map(_), "@keys") => Some(&KEY),
-            (Form::Object(fields), _) => fields.find(name).map(|field| &*field.shape),
+            (ShapeKind::List(inner, _) | ShapeKind::Map(inner), "@items" | "@values") => Some(inner),
+            (ShapeKind::Map(_), "@keys") => Some(&KEY),
+            (ShapeKind::Object(fields), _) => fields.find(name).map(|field| &*field.shape),
             _ => None,
         }
     }

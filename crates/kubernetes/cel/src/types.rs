@@ -184,9 +184,9 @@ impl Display for Type {
 
 /// What is known of the types that were not known at first.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Mapping(Vec<Option<Type>>);
+pub(crate) struct TypeBindings(Vec<Option<Type>>);
 
-impl Mapping {
+impl TypeBindings {
     /// Gives a new type that is not known yet.
     pub fn fresh(&mut self) -> Type {
         self.0.push(None);

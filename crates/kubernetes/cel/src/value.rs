@@ -4,7 +4,7 @@
 
 use crate::authorizer::{Check, Decision};
 use crate::library::{base64, cidr::Cidr, format::NamedFormat, semver::Semver, url::Url};
-use crate::shape::{ANY, Form, ListIdentity, Shape};
+use crate::shape::{ANY, ListIdentity, Shape, ShapeKind};
 use object::{GoDuration, Map, Quantity, Text, Time, Value};
 use std::borrow::Cow;
 use std::cmp::Ordering;
@@ -14,16 +14,16 @@ use std::rc::Rc;
 
 /// Why an expression has no value.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Fault {
+pub enum EvalError {
     /// Something cannot be computed, in the words of the real server.
     Message(Cow<'static, str>),
     /// No overload of a function accepts the arguments. Holds the call where upstream names it.
     NoSuchOverload(Option<Box<str>>),
     /// Evaluating costs more than is allowed.
-    TooCostly,
+    CostLimitExceeded,
 }
 
-impl Fault {
+impl EvalError {
     /// Makes a fault of a message.
     pub fn new(message: impl Into<Cow<'static, str>>) -> Self {
         Self::Message(message.into())
@@ -39,20 +39,20 @@ impl Fault {
     }
 }
 
-impl std::fmt::Display for Fault {
+impl std::fmt::Display for EvalError {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str(match self {
             Self::Message(message) => message,
             Self::NoSuchOverload(None) => "no such overload",
             Self::NoSuchOverload(Some(call)) => return write!(f, "no such overload: {call}"),
-            Self::TooCostly => "operation cancelled: actual cost limit exceeded",
+            Self::CostLimitExceeded => "operation cancelled: actual cost limit exceeded",
         })
     }
 }
 
-impl std::error::Error for Fault {}
+impl std::error::Error for EvalError {}
 
-pub(crate) type Computed<'a> = Result<Val<'a>, Fault>;
+pub(crate) type EvalResult<'a> = Result<Val<'a>, EvalError>;
 
 /// Text, from an object or computed.
 #[derive(Clone, Debug)]
@@ -80,7 +80,7 @@ pub trait Scope: std::fmt::Debug {
     ///
     /// # Errors
     /// When it cannot be computed.
-    fn get<'a>(&'a self, name: &str) -> Option<Result<Val<'a>, Fault>>;
+    fn get<'a>(&'a self, name: &str) -> Option<Result<Val<'a>, EvalError>>;
 }
 
 /// A value.
@@ -107,7 +107,7 @@ pub enum Val<'a> {
     /// A list of an object, with the shape of its items and by what they are told apart.
     Array(&'a [Value], &'a Shape, &'a ListIdentity),
     /// A map of an object, with its declared form.
-    Dict(&'a Map, &'a Form),
+    Dict(&'a Map, &'a ShapeKind),
     /// A list that was computed, and by what its items are told apart.
     List(Rc<Vec<Val<'a>>>, &'a ListIdentity),
     /// A map that was computed, in the order of its entries.
@@ -141,41 +141,45 @@ impl<'a> Val<'a> {
     ///
     /// # Errors
     /// When it is of another type.
-    pub fn bind(value: &'a Value, shape: &'a Shape) -> Result<Self, Fault> {
-        let wrong = |expected: &str| Err(Fault::new(format!("invalid data, expected {expected}")));
+    pub fn bind(value: &'a Value, shape: &'a Shape) -> Result<Self, EvalError> {
+        let wrong = |expected: &str| Err(EvalError::new(format!("invalid data, expected {expected}")));
         Ok(match (&shape.form, value) {
-            (Form::Any, _) => Self::native(value),
+            (ShapeKind::Any, _) => Self::native(value),
             (_, Value::Null) if shape.nullable => Self::Null,
             (_, Value::Null) => {
-                return Err(Fault::new("invalid data, got null for schema with nullable=false"));
+                return Err(EvalError::new("invalid data, got null for schema with nullable=false"));
             }
-            (Form::IntOrString, Value::Int(_) | Value::Str(_)) => Self::native(value),
-            (Form::IntOrString, _) => return wrong("XIntOrString value to be either a string or integer"),
-            (Form::Bool, Value::Bool(flag)) => Self::Bool(*flag),
-            (Form::Int, Value::Int(number)) => Self::Int(*number),
-            (Form::Double, Value::Int(_) | Value::UInt(_) | Value::Float(_)) => {
+            (ShapeKind::IntOrString, Value::Int(_) | Value::Str(_)) => Self::native(value),
+            (ShapeKind::IntOrString, _) => {
+                return wrong("XIntOrString value to be either a string or integer");
+            }
+            (ShapeKind::Bool, Value::Bool(flag)) => Self::Bool(*flag),
+            (ShapeKind::Int, Value::Int(number)) => Self::Int(*number),
+            (ShapeKind::Double, Value::Int(_) | Value::UInt(_) | Value::Float(_)) => {
                 Self::Double(value.as_f64().unwrap_or_default())
             }
-            (Form::String, Value::Str(text)) => Self::Str(Str::Borrowed(text)),
-            (Form::Bytes, Value::Str(text)) => match base64::decode(text) {
+            (ShapeKind::String, Value::Str(text)) => Self::Str(Str::Borrowed(text)),
+            (ShapeKind::Bytes, Value::Str(text)) => match base64::decode(text) {
                 Some(bytes) => Self::Bytes(bytes.into()),
-                None => return Err(Fault::new(format!("Invalid byte formatted string {text}"))),
+                None => return Err(EvalError::new(format!("Invalid byte formatted string {text}"))),
             },
-            (Form::Duration, Value::Str(text)) => match GoDuration::parse(text) {
+            (ShapeKind::Duration, Value::Str(text)) => match GoDuration::parse(text) {
                 Ok(duration) => Self::Duration(duration.as_nanos()),
-                Err(why) => return Err(Fault::new(format!("Invalid duration {text}: {why}"))),
+                Err(why) => return Err(EvalError::new(format!("Invalid duration {text}: {why}"))),
             },
-            (Form::Date, Value::Str(text)) => match Time::parse(&format!("{text}T00:00:00Z")) {
+            (ShapeKind::Date, Value::Str(text)) => match Time::parse(&format!("{text}T00:00:00Z")) {
                 Ok(time) => Self::Timestamp(time),
-                Err(_) => return Err(Fault::new(format!("Invalid date formatted string {text}"))),
+                Err(_) => return Err(EvalError::new(format!("Invalid date formatted string {text}"))),
             },
-            (Form::Timestamp, Value::Str(text)) => match Time::parse(text) {
+            (ShapeKind::Timestamp, Value::Str(text)) => match Time::parse(text) {
                 Ok(time) => Self::Timestamp(time),
-                Err(_) => return Err(Fault::new(format!("Invalid date-time formatted string {text}"))),
+                Err(_) => return Err(EvalError::new(format!("Invalid date-time formatted string {text}"))),
             },
-            (Form::List(items, identity), Value::List(list)) => Self::Array(list.as_slice(), items, identity),
-            (form @ (Form::Map(_) | Form::Object(_)), Value::Map(map)) => Self::Dict(map, form),
-            (Form::Optional(inner), _) => Self::Optional(Some(Rc::new(Self::bind(value, inner)?))),
+            (ShapeKind::List(items, identity), Value::List(list)) => {
+                Self::Array(list.as_slice(), items, identity)
+            }
+            (form @ (ShapeKind::Map(_) | ShapeKind::Object(_)), Value::Map(map)) => Self::Dict(map, form),
+            (ShapeKind::Optional(inner), _) => Self::Optional(Some(Rc::new(Self::bind(value, inner)?))),
             (form, _) => return wrong(form_name(form)),
         })
     }
@@ -261,7 +265,7 @@ impl<'a> Val<'a> {
     }
 
     /// Gives the items of a list; of anything else, nothing.
-    pub fn items(&self) -> Option<Result<Vec<Self>, Fault>> {
+    pub fn items(&self) -> Option<Result<Vec<Self>, EvalError>> {
         match self {
             Self::Array(items, shape, _) => Some(items.iter().map(|item| Self::bind(item, shape)).collect()),
             Self::List(items, _) => Some(Ok(items.to_vec())),
@@ -270,7 +274,7 @@ impl<'a> Val<'a> {
     }
 
     /// Gives an item of a list by its place.
-    pub(crate) fn item(&self, at: usize) -> Option<Computed<'a>> {
+    pub(crate) fn item(&self, at: usize) -> Option<EvalResult<'a>> {
         match self {
             Self::Array(items, shape, _) => items.get(at).map(|item| Self::bind(item, shape)),
             Self::List(items, _) => items.get(at).cloned().map(Ok),
@@ -279,14 +283,14 @@ impl<'a> Val<'a> {
     }
 
     /// Lists keys and values of a map, with the names that expressions use; of anything else, nothing.
-    pub fn pairs(&self) -> Option<Result<Vec<(Self, Self)>, Fault>> {
+    pub fn pairs(&self) -> Option<Result<Vec<(Self, Self)>, EvalError>> {
         match self {
             Self::Dict(map, form) => {
                 let pairs = map.iter().filter_map(|(key, value)| {
                     let key = key.as_str();
                     let (name, shape) = match form {
-                        Form::Map(values) => (key, &**values),
-                        Form::Object(fields) => {
+                        ShapeKind::Map(values) => (key, &**values),
+                        ShapeKind::Object(fields) => {
                             let field = fields.keyed(key)?;
                             (&*field.name, &*field.shape)
                         }
@@ -305,12 +309,12 @@ impl<'a> Val<'a> {
     ///
     /// # Errors
     /// When this is no map.
-    pub(crate) fn find(&self, key: &Self) -> Result<Option<Self>, Fault> {
+    pub(crate) fn find(&self, key: &Self) -> Result<Option<Self>, EvalError> {
         match (self, key) {
             (Self::Dict(map, form), Self::Str(name)) => {
                 let (value, shape) = match form {
-                    Form::Map(values) => (map.get(name), &**values),
-                    Form::Object(fields) => match fields.find(name) {
+                    ShapeKind::Map(values) => (map.get(name), &**values),
+                    ShapeKind::Object(fields) => match fields.find(name) {
                         // A declared field that is null counts as absent.
                         Some(field) => (map.get(&field.key).filter(|value| !value.is_null()), &*field.shape),
                         None => (None, &*ANY),
@@ -324,7 +328,7 @@ impl<'a> Val<'a> {
                 Ok(entries.iter().find(|(found, _)| found.equals(key)).map(|(_, value)| value.clone()))
             }
             (Self::Scope(scope), Self::Str(name)) => scope.get(name).transpose(),
-            _ => Err(Fault::no_overload()),
+            _ => Err(EvalError::no_overload()),
         }
     }
 
@@ -348,7 +352,7 @@ impl<'a> Val<'a> {
                         _ => false,
                     })
             }
-            (Self::Dict(a, Form::Any), Self::Dict(b, Form::Any)) => {
+            (Self::Dict(a, ShapeKind::Any), Self::Dict(b, ShapeKind::Any)) => {
                 a.len() == b.len() && a.iter().eq(b.iter())
             }
             (Self::Dict(..) | Self::Entries(_), Self::Dict(..) | Self::Entries(_)) => {
@@ -417,13 +421,13 @@ fn equal_unordered(list: &Val<'_>, other: &Val<'_>, identity: &ListIdentity) -> 
         && others.iter().all(|other| items.iter().any(|item| alike(item, other) && item.equals(other)))
 }
 
-fn form_name(form: &Form) -> &'static str {
+fn form_name(form: &ShapeKind) -> &'static str {
     match form {
-        Form::Bool => "bool",
-        Form::Int => "int",
-        Form::Double => "float",
-        Form::List(..) => "an array for the provided schema with type=array",
-        Form::Map(_) | Form::Object(_) => "a map for the provided schema with type=object",
+        ShapeKind::Bool => "bool",
+        ShapeKind::Int => "int",
+        ShapeKind::Double => "float",
+        ShapeKind::List(..) => "an array for the provided schema with type=array",
+        ShapeKind::Map(_) | ShapeKind::Object(_) => "a map for the provided schema with type=object",
         _ => "string",
     }
 }

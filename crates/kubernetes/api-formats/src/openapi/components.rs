@@ -14,7 +14,7 @@ use crate::node::{Fields, Node};
 
 /// The two forms in which the same types are published.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Edition {
+pub(crate) enum OpenApiVersion {
     /// `/openapi/v2`: one document for everything.
     V2,
     /// `/openapi/v3`: a document for each group-version.
@@ -22,22 +22,22 @@ pub(crate) enum Edition {
 }
 
 /// Types that take any value of a form, by their short names.
-const KEPT: [(&str, Kept); 11] = [
-    ("api.resource.Quantity", Kept::Either(["string", "number"], None)),
-    ("util.intstr.IntOrString", Kept::Either(["integer", "string"], Some("int-or-string"))),
-    ("meta.v1.Time", Kept::Formatted("string", "date-time")),
-    ("meta.v1.MicroTime", Kept::Formatted("string", "date-time")),
-    ("meta.v1.FieldsV1", Kept::Object),
-    ("meta.v1.Patch", Kept::Object),
-    ("runtime.RawExtension", Kept::Object),
-    ("apiextensions.v1.JSON", Kept::Anything),
-    ("apiextensions.v1.JSONSchemaPropsOrArray", Kept::Anything),
-    ("apiextensions.v1.JSONSchemaPropsOrBool", Kept::Anything),
-    ("apiextensions.v1.JSONSchemaPropsOrStringArray", Kept::Anything),
+const KEPT: [(&str, ScalarSchema); 11] = [
+    ("api.resource.Quantity", ScalarSchema::Either(["string", "number"], None)),
+    ("util.intstr.IntOrString", ScalarSchema::Either(["integer", "string"], Some("int-or-string"))),
+    ("meta.v1.Time", ScalarSchema::Formatted("string", "date-time")),
+    ("meta.v1.MicroTime", ScalarSchema::Formatted("string", "date-time")),
+    ("meta.v1.FieldsV1", ScalarSchema::Object),
+    ("meta.v1.Patch", ScalarSchema::Object),
+    ("runtime.RawExtension", ScalarSchema::Object),
+    ("apiextensions.v1.JSON", ScalarSchema::Anything),
+    ("apiextensions.v1.JSONSchemaPropsOrArray", ScalarSchema::Anything),
+    ("apiextensions.v1.JSONSchemaPropsOrBool", ScalarSchema::Anything),
+    ("apiextensions.v1.JSONSchemaPropsOrStringArray", ScalarSchema::Anything),
 ];
 
 #[derive(Clone, Copy)]
-enum Kept {
+enum ScalarSchema {
     /// One of two types; the second edition knows only text.
     Either([&'static str; 2], Option<&'static str>),
     Formatted(&'static str, &'static str),
@@ -51,7 +51,7 @@ const ITEMS_WITHOUT_DEFAULTS_SINCE: u8 = 37;
 /// The types of a document and all that they refer to, by their full names.
 pub(crate) struct Components<'a> {
     schema: &'a Schema,
-    edition: Edition,
+    edition: OpenApiVersion,
     /// The group-versions of the document, for the kinds that each of them has, such as `DeleteOptions`.
     group_versions: Vec<[&'a str; 2]>,
     found: BTreeMap<String, Node<'a>>,
@@ -60,7 +60,11 @@ pub(crate) struct Components<'a> {
 }
 
 impl<'a> Components<'a> {
-    pub(crate) fn new(schema: &'a Schema, edition: Edition, group_versions: Vec<[&'a str; 2]>) -> Self {
+    pub(crate) fn new(
+        schema: &'a Schema,
+        edition: OpenApiVersion,
+        group_versions: Vec<[&'a str; 2]>,
+    ) -> Self {
         Self { schema, edition, group_versions, found: BTreeMap::new(), wanted: Vec::new() }
     }
 
@@ -68,12 +72,13 @@ impl<'a> Components<'a> {
     pub(crate) fn refer(&mut self, short_name: Cow<'a, str>) -> Node<'a> {
         let name = full_name(&short_name);
         self.wanted.push(short_name);
-        let place = if self.edition == Edition::V2 { "#/definitions/" } else { "#/components/schemas/" };
+        let place =
+            if self.edition == OpenApiVersion::V2 { "#/definitions/" } else { "#/components/schemas/" };
         Fields::new().with("$ref", format!("{place}{name}")).into()
     }
 
     /// Tells in which form the types are published.
-    pub(crate) fn edition(&self) -> Edition {
+    pub(crate) fn edition(&self) -> OpenApiVersion {
         self.edition
     }
 
@@ -139,19 +144,19 @@ impl<'a> Components<'a> {
             .into()
     }
 
-    fn kept(&self, kept: Kept, text: Option<&'a str>) -> Node<'a> {
+    fn kept(&self, kept: ScalarSchema, text: Option<&'a str>) -> Node<'a> {
         let fields = Fields::new().with_some("description", text);
         let fields = match kept {
-            Kept::Either(_, format) if self.edition == Edition::V2 => {
+            ScalarSchema::Either(_, format) if self.edition == OpenApiVersion::V2 => {
                 fields.with("type", "string").with_some("format", format)
             }
-            Kept::Either(types, format) => {
+            ScalarSchema::Either(types, format) => {
                 let one = |name: &'static str| Fields::new().with("type", name).into();
                 fields.with_some("format", format).with("oneOf", Node::List(types.map(one).into()))
             }
-            Kept::Formatted(name, format) => fields.with("type", name).with("format", format),
-            Kept::Object => fields.with("type", "object"),
-            Kept::Anything => fields,
+            ScalarSchema::Formatted(name, format) => fields.with("type", name).with("format", format),
+            ScalarSchema::Object => fields.with("type", "object"),
+            ScalarSchema::Anything => fields,
         };
         fields.into()
     }
@@ -216,7 +221,7 @@ impl<'a> Components<'a> {
         values: &'a [Text],
         said: Option<&'a FieldDescription>,
     ) -> Node<'a> {
-        let default = default.filter(|_| self.edition == Edition::V3);
+        let default = default.filter(|_| self.edition == OpenApiVersion::V3);
         let fields = Fields::new().with_some("description", text);
         let allowed = || values.iter().map(|value| Node::from(&**value)).collect();
         let fields = match of.form() {
@@ -255,7 +260,7 @@ impl<'a> Components<'a> {
         let fields = fields.with_some("default", default);
         match reference {
             reference if fields.0.is_empty() => reference,
-            Node::Map(Fields(mut reference)) if self.edition == Edition::V2 => {
+            Node::Map(Fields(mut reference)) if self.edition == OpenApiVersion::V2 => {
                 let mut fields = fields;
                 fields.0.append(&mut reference);
                 fields.into()

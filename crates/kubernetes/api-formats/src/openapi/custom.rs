@@ -6,8 +6,8 @@
 use object::Value;
 use schema::Resource;
 
-use super::components::{Components, Edition, WHOLE};
-use super::routes::{self, Body, Operation, Paths, Returned, Texts};
+use super::components::{Components, OpenApiVersion, WHOLE};
+use super::routes::{self, Body, Operation, ParameterDescriptions, Paths, ResponseType};
 use crate::node::{Fields, Node};
 use crate::served::CustomVersion;
 
@@ -63,7 +63,7 @@ fn model_name(resource: &Resource, kind: &str) -> String {
 /// Adds a custom resource's requests and types.
 pub(crate) fn add<'a>(
     custom: &'a CustomVersion,
-    texts: Texts<'a>,
+    texts: ParameterDescriptions<'a>,
     paths: &mut Paths<'a>,
     components: &mut Components<'a>,
 ) {
@@ -72,7 +72,7 @@ pub(crate) fn add<'a>(
         model_name(&custom.resource, &custom.list_kind),
     );
     let [object_type, list_type] =
-        [&object, &list].map(|name| Returned::Type(format!("{WHOLE}{name}").into()));
+        [&object, &list].map(|name| ResponseType::Type(format!("{WHOLE}{name}").into()));
     add_paths(custom, texts, &object_type, &list_type, paths);
     let node = object_schema(custom, components);
     components.add(object.clone(), node);
@@ -82,9 +82,9 @@ pub(crate) fn add<'a>(
 
 fn add_paths<'a>(
     custom: &'a CustomVersion,
-    texts: Texts<'a>,
-    object: &Returned<'a>,
-    list: &Returned<'a>,
+    texts: ParameterDescriptions<'a>,
+    object: &ResponseType<'a>,
+    list: &ResponseType<'a>,
     paths: &mut Paths<'a>,
 ) {
     let resource = &custom.resource;
@@ -100,7 +100,7 @@ fn add_paths<'a>(
                 action: &'static str,
                 [verb, name]: [&str; 2],
                 description: String,
-                returns: &Returned<'a>| {
+                returns: &ResponseType<'a>| {
         let of = [&*resource.group, &*resource.version, kind];
         let mut it = routes::discovery("", format!("{verb}{title}{name}"), tag.clone(), "");
         (it.method, it.action, it.description) = (method, Some((action, of)), description.into());
@@ -109,7 +109,7 @@ fn add_paths<'a>(
         it
     };
     let in_path = |named: bool| texts.in_path(resource.namespaced, named.then_some(kind));
-    let status = Returned::Type("meta.v1.Status".into());
+    let status = ResponseType::Type("meta.v1.Status".into());
     let plural = &resource.plural;
     let listing = |name: String, parameters| {
         let mut get = make("get", "list", ["list", &name], format!("list objects of kind {kind}"), list);
@@ -135,7 +135,7 @@ fn add_paths<'a>(
     all.parameters = [in_path(false), texts.query(routes::LIST)].concat();
     paths.insert(format!("{root}{within}/{plural}"), vec![here, post, all]);
 
-    let one = |of: &str, suffix: &str, returns: &Returned<'a>| -> Vec<Operation<'a>> {
+    let one = |of: &str, suffix: &str, returns: &ResponseType<'a>| -> Vec<Operation<'a>> {
         let name = format!("{namespaced}{kind}{suffix}");
         let mut get = make("get", "get", ["read", &name], format!("read {of}the specified {kind}"), returns);
         get.parameters = [in_path(true), texts.query(&["resourceVersion"])].concat();
@@ -161,7 +161,7 @@ fn add_paths<'a>(
     let path = format!("{root}{within}/{plural}/{{name}}");
     for sub in &resource.subresources {
         let scale = &*sub.name == "scale";
-        let returns = if scale { Returned::Type("autoscaling.v1.Scale".into()) } else { object.clone() };
+        let returns = if scale { ResponseType::Type("autoscaling.v1.Scale".into()) } else { object.clone() };
         let operations = one(&format!("{} of ", sub.name), if scale { "Scale" } else { "Status" }, &returns);
         paths.insert(format!("{path}/{}", sub.name), operations);
     }
@@ -171,8 +171,8 @@ fn add_paths<'a>(
 /// Gives the type of the objects: the definition's schema with what every object has.
 fn object_schema<'a>(custom: &'a CustomVersion, components: &mut Components<'a>) -> Node<'a> {
     let mut fields = Fields::new().with("type", "object");
-    let blurred =
-        components.edition() == Edition::V2 && custom.schema["x-kubernetes-preserve-unknown-fields"] == true;
+    let blurred = components.edition() == OpenApiVersion::V2
+        && custom.schema["x-kubernetes-preserve-unknown-fields"] == true;
     if !custom.schema.is_null() && !blurred {
         fields = convert(&custom.schema, components, 0);
         let metadata = components.described_reference("meta.v1.ObjectMeta", METADATA);
@@ -237,7 +237,7 @@ fn convert<'a>(schema: &Value, components: &mut Components<'a>, depth: usize) ->
     let int_or_string = schema["x-kubernetes-int-or-string"] == true
         && schema["anyOf"].is_null()
         && schema["allOf"].is_null();
-    let is_v2 = components.edition() == Edition::V2;
+    let is_v2 = components.edition() == OpenApiVersion::V2;
     let mut inner = |schema: &Value| -> Node<'a> { convert(schema, components, depth + 1).into() };
     for name in ORDER {
         let value = &schema[name];
@@ -281,7 +281,7 @@ fn convert<'a>(schema: &Value, components: &mut Components<'a>, depth: usize) ->
     }
     let embedded = schema["x-kubernetes-embedded-resource"] == true;
     let blurred =
-        components.edition() == Edition::V2 && schema["x-kubernetes-preserve-unknown-fields"] == true;
+        components.edition() == OpenApiVersion::V2 && schema["x-kubernetes-preserve-unknown-fields"] == true;
     if embedded && !blurred {
         let metadata = components.described_reference("meta.v1.ObjectMeta", METADATA);
         let text = |text: &'static str| Fields::new().with("description", text).with("type", "string").into();

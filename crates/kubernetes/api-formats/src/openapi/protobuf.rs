@@ -9,7 +9,7 @@ use crate::node::{Fields, Node};
 
 /// How a field is written.
 #[derive(Clone, Copy)]
-enum Form {
+enum FieldEncoding {
     Text,
     Flag,
     Int,
@@ -26,9 +26,9 @@ enum Form {
 type Encode = fn(&Node<'_>, &mut Vec<u8>);
 
 /// The fields of a message: the name in JSON, the number, and how it is written.
-type Table = [(&'static str, u32, Form)];
+type Table = [(&'static str, u32, FieldEncoding)];
 
-use Form::{Any, Anys, Each, Flag, Float, Inner, Int, Text, Texts};
+use FieldEncoding::{Any, Anys, Each, Flag, Float, Inner, Int, Text, Texts};
 
 const VARINT: u32 = 0;
 const FIXED64: u32 = 1;
@@ -383,7 +383,7 @@ fn message(node: &Node<'_>, table: &Table, extensions: u32, out: &mut Vec<u8>) {
     }
 }
 
-fn field(node: &Node<'_>, number: u32, form: Form, out: &mut Vec<u8>) {
+fn field(node: &Node<'_>, number: u32, form: FieldEncoding, out: &mut Vec<u8>) {
     let each = |node: &Node<'_>, mut write: Box<dyn FnMut(&Node<'_>) + '_>| match node {
         Node::List(items) => items.iter().for_each(&mut write),
         Node::Tree(Value::List(items)) => items.iter().for_each(|item| write(&Node::Tree(item.clone()))),

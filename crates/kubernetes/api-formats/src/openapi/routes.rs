@@ -25,7 +25,7 @@ pub(crate) struct Operation<'a> {
     pub(crate) body: Option<Body<'a>>,
     pub(crate) consumes: &'static [&'static str],
     pub(crate) produces: &'static [&'static str],
-    pub(crate) returns: Returned<'a>,
+    pub(crate) returns: ResponseType<'a>,
     /// The codes of success, each with its name.
     pub(crate) codes: Codes,
 }
@@ -48,12 +48,12 @@ pub(crate) struct Body<'a> {
 
 /// What an operation answers.
 #[derive(Clone, Debug)]
-pub(crate) enum Returned<'a> {
+pub(crate) enum ResponseType<'a> {
     /// An object of a type, by the type's short name.
     Type(Cow<'a, str>),
     Text,
     /// Nothing is said of it.
-    Unsaid,
+    Unspecified,
 }
 
 /// Codes of success with their names.
@@ -134,12 +134,12 @@ pub const RETURN_DELETED: [&str; 18] = [
 
 /// Finds what is said of parameters.
 #[derive(Clone, Copy)]
-pub(crate) struct Texts<'a>(pub(crate) &'a Descriptions);
+pub(crate) struct ParameterDescriptions<'a>(pub(crate) &'a Descriptions);
 
 /// What gives the routes of one resource their names.
-struct Maker<'a> {
+struct RouteBuilder<'a> {
     schema: &'a Schema,
-    texts: Texts<'a>,
+    texts: ParameterDescriptions<'a>,
     /// `AppsV1`, which follows the verb in an operation's name.
     title: String,
     tag: String,
@@ -166,9 +166,9 @@ pub(crate) fn built_in<'a>(
         )],
     );
     for resource in resources {
-        let maker = Maker {
+        let maker = RouteBuilder {
             schema,
-            texts: Texts(schema.descriptions()),
+            texts: ParameterDescriptions(schema.descriptions()),
             title: title.clone(),
             tag: tag.clone(),
             resource,
@@ -194,7 +194,7 @@ pub(crate) fn discovery<'a>(description: &'a str, id: String, tag: String, of: &
         body: None,
         consumes: MEDIA,
         produces: MEDIA,
-        returns: Returned::Type(of.into()),
+        returns: ResponseType::Type(of.into()),
         codes: &[OK],
     }
 }
@@ -254,7 +254,7 @@ pub(super) fn article(kind: &str) -> &'static str {
     }
 }
 
-impl<'a> Texts<'a> {
+impl<'a> ParameterDescriptions<'a> {
     /// Finds parameters of the query by their names; a release may lack some. `pretty` is always among them.
     pub(crate) fn query(self, names: &[&str]) -> Vec<Parameter<'a>> {
         let wanted = |parameter: &&schema::Parameter| {
@@ -296,7 +296,7 @@ impl<'a> Texts<'a> {
     }
 }
 
-impl<'a> Maker<'a> {
+impl<'a> RouteBuilder<'a> {
     fn operation(
         &self,
         method: &'static str,
@@ -304,7 +304,7 @@ impl<'a> Maker<'a> {
         description: String,
         id: [&str; 2],
         kind: [&'a str; 3],
-        returns: Returned<'a>,
+        returns: ResponseType<'a>,
     ) -> Operation<'a> {
         Operation {
             method,
@@ -329,9 +329,9 @@ impl<'a> Maker<'a> {
         self.texts.in_path(self.resource.namespaced, named)
     }
 
-    fn type_of(&self, group: &str, version: &str, kind: &str) -> Returned<'a> {
+    fn type_of(&self, group: &str, version: &str, kind: &str) -> ResponseType<'a> {
         let found = self.schema.type_for_kind(group, version, kind).and_then(schema::TypeRef::name);
-        found.map_or(Returned::Unsaid, |name| Returned::Type(name.into()))
+        found.map_or(ResponseType::Unspecified, |name| ResponseType::Type(name.into()))
     }
 
     fn own_kind(&self) -> [&'a str; 3] {
@@ -358,7 +358,7 @@ impl<'a> Maker<'a> {
             get
         };
         let watching = |name: String, path: Vec<Parameter<'a>>| {
-            let event = Returned::Type("meta.v1.WatchEvent".into());
+            let event = ResponseType::Type("meta.v1.WatchEvent".into());
             let mut get =
                 self.operation("get", "watchlist", watch_description.clone(), ["watch", &name], own, event);
             get.parameters = [path, self.query(LIST)].concat();
@@ -387,7 +387,7 @@ impl<'a> Maker<'a> {
         if verbs.contains(Verb::DeleteCollection) {
             let description = format!("delete collection of {kind}");
             let name = ["delete", &format!("Collection{namespaced}{kind}")];
-            let status = Returned::Type("meta.v1.Status".into());
+            let status = ResponseType::Type("meta.v1.Status".into());
             let mut delete = self.operation("delete", "deletecollection", description, name, own, status);
             let selecting = LIST.iter().filter(|name| !matches!(**name, "watch" | "allowWatchBookmarks"));
             let names: Vec<&str> = DELETE.iter().chain(selecting).copied().collect();
@@ -426,7 +426,7 @@ impl<'a> Maker<'a> {
             let returned = if RETURN_DELETED.contains(&&*resource.plural) {
                 object.clone()
             } else {
-                Returned::Type("meta.v1.Status".into())
+                ResponseType::Type("meta.v1.Status".into())
             };
             let description = format!("delete{}{kind}", article(kind));
             let mut delete =
@@ -445,7 +445,7 @@ impl<'a> Maker<'a> {
                 "watch changes to an object of kind {kind}. deprecated: use the 'watch' parameter with a list operation \
                  instead, filtered to a single item with the 'fieldSelector' parameter."
             );
-            let event = Returned::Type("meta.v1.WatchEvent".into());
+            let event = ResponseType::Type("meta.v1.WatchEvent".into());
             let mut get = self.operation("get", "watch", description, ["watch", &name], own, event);
             get.parameters = [self.in_path(Some(kind)), self.query(LIST)].concat();
             get.produces = STREAMS;
@@ -460,7 +460,7 @@ impl<'a> Maker<'a> {
         of: &str,
         name: &str,
         kind: [&'a str; 3],
-        object: &Returned<'a>,
+        object: &ResponseType<'a>,
         named: &str,
     ) -> Vec<Operation<'a>> {
         let parent = &self.resource.kind;
@@ -516,7 +516,7 @@ impl<'a> Maker<'a> {
         if &*sub.name == "log" {
             for get in &mut operations {
                 get.parameters.extend(self.texts.of("log"));
-                get.returns = Returned::Text;
+                get.returns = ResponseType::Text;
                 get.produces = LOG_MEDIA;
             }
         }
@@ -544,8 +544,14 @@ impl<'a> Maker<'a> {
                 let description =
                     format!("connect {} requests to {} of {parent}", method.to_uppercase(), sub.name);
                 let name = format!("{}{namespaced}{parent}{}{suffix}", titled(method), titled(&sub.name));
-                let mut it =
-                    self.operation(method, "connect", description, ["connect", &name], kind, Returned::Text);
+                let mut it = self.operation(
+                    method,
+                    "connect",
+                    description,
+                    ["connect", &name],
+                    kind,
+                    ResponseType::Text,
+                );
                 let options = self.texts.of(&sub.kind).collect();
                 it.parameters = [self.in_path(Some(&sub.kind)), options, behind.clone()].concat();
                 it.produces = ANYTHING;
@@ -570,9 +576,9 @@ fn parameter(known: &schema::Parameter) -> Parameter<'_> {
     }
 }
 
-pub(super) fn body<'a>(of: &Returned<'a>) -> Option<Body<'a>> {
+pub(super) fn body<'a>(of: &ResponseType<'a>) -> Option<Body<'a>> {
     match of {
-        Returned::Type(name) => Some(Body { of: name.clone(), required: true }),
+        ResponseType::Type(name) => Some(Body { of: name.clone(), required: true }),
         _ => None,
     }
 }

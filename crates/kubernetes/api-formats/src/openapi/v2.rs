@@ -4,28 +4,28 @@ use std::collections::BTreeMap;
 
 use base64ct::{Base64Url, Encoding};
 
-use super::components::{Components, Edition};
+use super::components::{Components, OpenApiVersion};
 use super::custom;
-use super::routes::{self, Operation, Parameter, Paths, Returned, Texts};
+use super::routes::{self, Operation, Parameter, Paths, ResponseType, Texts};
 use super::v3::{other_paths, split_common};
 use crate::node::{Fields, Node};
-use crate::served::Served;
+use crate::served::ServedApis;
 
 /// The order of methods in a path's entry.
 const METHODS: [&str; 7] = ["get", "put", "post", "delete", "options", "head", "patch"];
 
 /// What is written once and referred to: parameters by the name they get, which holds a digest of their text.
-type Shared<'a> = BTreeMap<String, Node<'a>>;
+type SharedParameters<'a> = BTreeMap<String, Node<'a>>;
 
 /// Gives the document.
-pub(crate) fn document<'a>(served: &Served<'a>) -> Node<'a> {
+pub(crate) fn document<'a>(served: &ServedApis<'a>) -> Node<'a> {
     let mut paths = other_paths(served);
     for (group, version, _) in served.schema.group_versions().filter(|(_, _, on)| *on) {
         paths.append(&mut routes::built_in(served.schema, group, version, served.built_in(group, version)));
     }
     // What every group-version has is listed for all that the release's programs ever knew.
     let known = served.schema.descriptions().group_versions();
-    let mut components = Components::new(served.schema, Edition::V2, known.collect());
+    let mut components = Components::new(served.schema, OpenApiVersion::V2, known.collect());
     for custom in served.custom {
         custom::add(custom, Texts(served.schema.descriptions()), &mut paths, &mut components);
     }
@@ -33,7 +33,7 @@ pub(crate) fn document<'a>(served: &Served<'a>) -> Node<'a> {
 }
 
 fn write<'a>(paths: Paths<'a>, mut components: Components<'a>, release: String) -> Node<'a> {
-    let mut shared = Shared::new();
+    let mut shared = SharedParameters::new();
     let mut item = |(path, operations): (String, Vec<Operation<'a>>)| {
         (path.into(), path_item(operations, &mut components, &mut shared))
     };
@@ -57,7 +57,7 @@ fn write<'a>(paths: Paths<'a>, mut components: Components<'a>, release: String) 
 fn path_item<'a>(
     operations: Vec<Operation<'a>>,
     components: &mut Components<'a>,
-    shared: &mut Shared<'a>,
+    shared: &mut SharedParameters<'a>,
 ) -> Node<'a> {
     let (mut operations, common) = split_common(operations);
     operations.sort_by_key(|operation| METHODS.iter().position(|method| *method == operation.method));
@@ -71,7 +71,7 @@ fn path_item<'a>(
 fn operation_fields<'a>(
     operation: Operation<'a>,
     components: &mut Components<'a>,
-    shared: &mut Shared<'a>,
+    shared: &mut SharedParameters<'a>,
 ) -> Node<'a> {
     let mut parameters: Vec<(String, Node<'a>)> = Vec::new();
     if let Some(body) = operation.body {
@@ -90,9 +90,9 @@ fn operation_fields<'a>(
     let mut responses = Fields::new();
     for (code, text) in operation.codes {
         let schema = match &operation.returns {
-            Returned::Type(name) => components.refer(name.clone()),
-            Returned::Text => Fields::new().with("type", "string").into(),
-            Returned::Unsaid => continue,
+            ResponseType::Type(name) => components.refer(name.clone()),
+            ResponseType::Text => Fields::new().with("type", "string").into(),
+            ResponseType::Unspecified => continue,
         };
         responses = responses.with(*code, Fields::new().with("description", *text).with("schema", schema));
     }
@@ -120,7 +120,7 @@ fn operation_fields<'a>(
     }
 }
 
-fn parameter<'a>(parameter: Parameter<'a>, shared: &mut Shared<'a>) -> Node<'a> {
+fn parameter<'a>(parameter: Parameter<'a>, shared: &mut SharedParameters<'a>) -> Node<'a> {
     let fields = Fields::new()
         .with("uniqueItems", true)
         .with("type", parameter.type_name)
@@ -136,7 +136,7 @@ fn parameter<'a>(parameter: Parameter<'a>, shared: &mut Shared<'a>) -> Node<'a> 
 }
 
 /// Refers to a parameter that is written once (`pkg/builder/parameters.go` of `kube-openapi`).
-fn share<'a>(name: &str, fields: Fields<'a>, shared: &mut Shared<'a>) -> Node<'a> {
+fn share<'a>(name: &str, fields: Fields<'a>, shared: &mut SharedParameters<'a>) -> Node<'a> {
     let node = Node::from(fields);
     let digest = fnv(node.to_json().as_bytes()).to_be_bytes();
     let name = format!("{name}-{}", Base64Url::encode_string(&digest[..6]));

@@ -1,10 +1,10 @@
 //! The third edition: a document for each group-version.
 
-use super::components::{Components, Edition};
+use super::components::{Components, OpenApiVersion};
 use super::custom;
-use super::routes::{self, Operation, Parameter, Paths, Returned, Texts};
+use super::routes::{self, Operation, Parameter, ParameterDescriptions, Paths, ResponseType};
 use crate::node::{Fields, Node};
-use crate::served::Served;
+use crate::served::ServedApis;
 
 /// The documents that belong to no group.
 const OTHERS: [&str; 5] = [".well-known/openid-configuration", "api", "apis", "openid/v1/jwks", "version"];
@@ -13,7 +13,7 @@ const OTHERS: [&str; 5] = [".well-known/openid-configuration", "api", "apis", "o
 const OWN: &str = "Kubernetes";
 
 /// Lists the names of the documents: what follows `/openapi/v3/` in their addresses.
-pub(crate) fn names(served: &Served<'_>) -> Vec<String> {
+pub(crate) fn names(served: &ServedApis<'_>) -> Vec<String> {
     let mut names: Vec<String> = OTHERS.map(str::to_owned).into();
     names.push("api/v1".to_owned());
     let own = |group: &str| served.schema.preferred_version(group).is_some();
@@ -29,7 +29,7 @@ pub(crate) fn names(served: &Served<'_>) -> Vec<String> {
 }
 
 /// Gives a document by its name.
-pub(crate) fn document<'a>(served: &Served<'a>, name: &'a str) -> Option<Node<'a>> {
+pub(crate) fn document<'a>(served: &ServedApis<'a>, name: &'a str) -> Option<Node<'a>> {
     let parts: Vec<&str> = name.split('/').collect();
     let (group, version) = match parts[..] {
         ["api", version] => ("", version),
@@ -38,7 +38,7 @@ pub(crate) fn document<'a>(served: &Served<'a>, name: &'a str) -> Option<Node<'a
     };
     let (mut own, custom) = (served.built_in(group, version).peekable(), served.custom(group, version));
     let everywhere = if custom.is_empty() { vec![[group, version]] } else { known_to_clients(served) };
-    let mut components = Components::new(served.schema, Edition::V3, everywhere);
+    let mut components = Components::new(served.schema, OpenApiVersion::V3, everywhere);
     let (mut paths, title, release) = if own.peek().is_some() {
         (routes::built_in(served.schema, group, version, own), OWN, served.schema.version().to_string())
     } else if !custom.is_empty() {
@@ -46,7 +46,7 @@ pub(crate) fn document<'a>(served: &Served<'a>, name: &'a str) -> Option<Node<'a
     } else {
         return None;
     };
-    let texts = Texts(served.schema.descriptions());
+    let texts = ParameterDescriptions(served.schema.descriptions());
     for custom in custom {
         custom::add(custom, texts, &mut paths, &mut components);
     }
@@ -54,28 +54,28 @@ pub(crate) fn document<'a>(served: &Served<'a>, name: &'a str) -> Option<Node<'a
 }
 
 /// Lists the group-versions that upstream's client library knows: the documents of definitions are made with it.
-fn known_to_clients<'a>(served: &Served<'a>) -> Vec<[&'a str; 2]> {
+fn known_to_clients<'a>(served: &ServedApis<'a>) -> Vec<[&'a str; 2]> {
     const OF_SERVERS: [&str; 4] =
         ["admission.k8s.io", "apiextensions.k8s.io", "apiregistration.k8s.io", "imagepolicy.k8s.io"];
     served.schema.descriptions().group_versions().filter(|[group, _]| !OF_SERVERS.contains(group)).collect()
 }
 
 /// Gives the documents of discovery's own paths.
-fn other<'a>(served: &Served<'a>, name: &'a str) -> Option<Node<'a>> {
+fn other<'a>(served: &ServedApis<'a>, name: &'a str) -> Option<Node<'a>> {
     let paths = Paths::from([(format!("/{name}/"), vec![other_operation(served, name)?])]);
-    let components = Components::new(served.schema, Edition::V3, Vec::new());
+    let components = Components::new(served.schema, OpenApiVersion::V3, Vec::new());
     Some(write(paths, components, OWN, served.schema.version().to_string()))
 }
 
 /// Lists discovery's own paths but for those of group-versions.
-pub(crate) fn other_paths<'a>(served: &Served<'a>) -> Paths<'a> {
+pub(crate) fn other_paths<'a>(served: &ServedApis<'a>) -> Paths<'a> {
     let groups = served.schema.group_versions().filter(|(group, _, on)| *on && !group.is_empty());
     let of_groups = groups.map(|(group, _, _)| format!("apis/{group}"));
     let names = OTHERS.iter().map(|name| (*name).to_owned()).chain(of_groups);
     names.filter_map(|name| Some((format!("/{name}/"), vec![other_operation(served, &name)?]))).collect()
 }
 
-fn other_operation<'a>(served: &Served<'a>, name: &str) -> Option<Operation<'a>> {
+fn other_operation<'a>(served: &ServedApis<'a>, name: &str) -> Option<Operation<'a>> {
     let parts: Vec<&str> = name.split('/').collect();
     let mut operation = match parts[..] {
         ["api"] => routes::discovery(
@@ -122,7 +122,7 @@ fn other_operation<'a>(served: &Served<'a>, name: &str) -> Option<Operation<'a>>
         "openid" | ".well-known" => {
             let keys = parts[0] == "openid";
             operation.produces = if keys { &["application/jwk-set+json"] } else { &["application/json"] };
-            (operation.consumes, operation.returns) = (&[], Returned::Text);
+            (operation.consumes, operation.returns) = (&[], ResponseType::Text);
         }
         _ => {}
     }
@@ -190,11 +190,11 @@ pub(crate) fn split_common(mut operations: Vec<Operation<'_>>) -> (Vec<Operation
 
 fn operation_fields<'a>(operation: Operation<'a>, components: &mut Components<'a>) -> Node<'a> {
     let body = operation.body.map(|body| {
-        let content = media(operation.consumes, &Returned::Type(body.of), components);
+        let content = media(operation.consumes, &ResponseType::Type(body.of), components);
         Fields::new().with("content", content).with_some("required", body.required.then_some(true))
     });
     let mut responses = Fields::new();
-    if !matches!(operation.returns, Returned::Unsaid) {
+    if !matches!(operation.returns, ResponseType::Unspecified) {
         for (code, text) in operation.codes {
             let content = media(operation.produces, &operation.returns, components);
             responses =
@@ -219,11 +219,15 @@ fn operation_fields<'a>(operation: Operation<'a>, components: &mut Components<'a
 }
 
 /// Gives what a body is in each media type.
-fn media<'a>(types: &'static [&'static str], of: &Returned<'a>, components: &mut Components<'a>) -> Node<'a> {
+fn media<'a>(
+    types: &'static [&'static str],
+    of: &ResponseType<'a>,
+    components: &mut Components<'a>,
+) -> Node<'a> {
     let mut types = types.to_vec();
     types.sort_unstable();
     let schema = match of {
-        Returned::Type(name) => components.refer(name.clone()),
+        ResponseType::Type(name) => components.refer(name.clone()),
         _ => Fields::new().with("type", "string").into(),
     };
     let one = |name: &'static str| (name.into(), Fields::new().with("schema", schema.clone()).into());

@@ -2,7 +2,7 @@
 
 use super::cells::{Cells, cells, count, labels, or_none, quantity};
 use crate::age::{age, since};
-use object::{Time, Value};
+use object::{ObjectExt, Time, Value};
 
 fn name(object: &Value) -> &str {
     object["metadata"]["name"].str()
@@ -64,7 +64,7 @@ fn roles(labels: &Value) -> Vec<&str> {
 }
 
 pub(super) fn namespace(object: &Value, now: Time) -> Cells {
-    cells![name(object), object["status"]["phase"].str(), age(object, now)]
+    cells![name(object), object.phase(), age(object, now)]
 }
 
 pub(super) fn config_map(object: &Value, now: Time) -> Cells {

@@ -2,14 +2,14 @@
 
 use super::cells::{Cells, cells, joined, or_none};
 use crate::age::{age, since};
-use object::{Time, Value, value};
+use object::{ObjectExt, Time, Value, value};
 
 /// Gives the cells of a Pod.
 ///
 /// Upstream: `printPod` in `pkg/printers/internalversion/printers.go`.
 pub(super) fn pod(pod: &Value, now: Time) -> Cells {
     let (spec, status) = (&pod["spec"], &pod["status"]);
-    let seen = Seen::of(spec, status);
+    let seen = ContainerSummary::of(spec, status);
     let deleting = !pod["metadata"]["deletionTimestamp"].is_null();
     let reason = match status["phase"].str() {
         _ if deleting && status["reason"] == "NodeLost" => "Unknown".to_owned(),
@@ -38,7 +38,7 @@ pub(super) fn pod(pod: &Value, now: Time) -> Cells {
 
 /// Says on a row that its pod has ended, so that clients can leave it out.
 pub(super) fn pod_conditions(pod: &Value) -> Option<Value> {
-    let (reason, message) = match pod["status"]["phase"].str() {
+    let (reason, message) = match pod.phase() {
         "Succeeded" => ("Succeeded", "The pod has completed successfully."),
         "Failed" => ("Failed", "The pod failed."),
         _ => return None,
@@ -59,7 +59,7 @@ pub(super) fn pod_template(object: &Value, _: Time) -> Cells {
 }
 
 /// What the statuses of a pod's containers come down to.
-struct Seen {
+struct ContainerSummary {
     reason: String,
     ready: usize,
     containers: usize,
@@ -79,7 +79,7 @@ impl Restarts {
     }
 }
 
-impl Seen {
+impl ContainerSummary {
     fn of(spec: &Value, status: &Value) -> Self {
         let sidecars =
             spec["initContainers"].items().iter().filter(|container| is_sidecar(container)).count();
@@ -89,17 +89,17 @@ impl Seen {
             containers: spec["containers"].items().len() + sidecars,
             restarts: Restarts::default(),
         };
-        let sidecar_restarts = seen.look_at_init_containers(spec, status);
+        let sidecar_restarts = seen.add_init_containers(spec, status);
         if let Some(restarts) = sidecar_restarts {
             seen.restarts = restarts;
-            seen.look_at_containers(status);
+            seen.add_containers(status);
         }
         seen
     }
 
     /// Goes through the init containers up to the one that holds up the pod. Gives the restarts of the sidecars if
     /// the pod's own containers count already.
-    fn look_at_init_containers(&mut self, spec: &Value, status: &Value) -> Option<Restarts> {
+    fn add_init_containers(&mut self, spec: &Value, status: &Value) -> Option<Restarts> {
         let declared = spec["initContainers"].items();
         let mut of_sidecars = Restarts::default();
         for (at, container) in status["initContainerStatuses"].items().iter().enumerate() {
@@ -130,7 +130,7 @@ impl Seen {
     }
 
     /// Goes through the containers from the last to the first, so that the first one's reason is shown.
-    fn look_at_containers(&mut self, status: &Value) {
+    fn add_containers(&mut self, status: &Value) {
         let (mut has_running, mut failure) = (false, None);
         for container in status["containerStatuses"].items().iter().rev() {
             self.restarts.add(container);

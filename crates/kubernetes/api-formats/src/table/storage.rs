@@ -2,7 +2,7 @@
 
 use super::cells::{Cells, cells, joined, or_none, quantity, text_or};
 use crate::age::age;
-use object::{Time, Value};
+use object::{ObjectExt, Time, Value};
 
 const UNSET: &str = "<unset>";
 
@@ -24,7 +24,7 @@ fn access_modes(modes: &Value) -> String {
 
 fn phase(object: &Value) -> &str {
     let deleting = !object["metadata"]["deletionTimestamp"].is_null();
-    if deleting { "Terminating" } else { object["status"]["phase"].str() }
+    if deleting { "Terminating" } else { object.phase() }
 }
 
 /// Gives the storage class, for which the annotation of old counts first.

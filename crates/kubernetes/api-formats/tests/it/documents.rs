@@ -1,6 +1,6 @@
 //! What the server says of itself, byte for byte as a real one does.
 
-use api_formats::{Answer, CustomVersion, Document, Question, Served, answer};
+use api_formats::{CustomVersion, Document, NonResourceRequest, NonResourceResponse, ServedApis, answer};
 use object::Time;
 use schema::{KubernetesVersion, Schema};
 use sha2::{Digest, Sha512};
@@ -11,14 +11,19 @@ const DEFINITIONS: &str = include_str!("../fixtures/definitions.json");
 const AGGREGATED: &str = "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList";
 
 /// Asks as a program does, without custom resources unless some are given.
-fn ask(version: KubernetesVersion, target: &str, accept: &str, custom: &[CustomVersion]) -> Answer {
+fn ask(
+    version: KubernetesVersion,
+    target: &str,
+    accept: &str,
+    custom: &[CustomVersion],
+) -> NonResourceResponse {
     let (path, query) = target.split_once('?').unwrap_or((target, ""));
     let pair = |part: &str| {
         let (name, value) = part.split_once('=').unwrap_or((part, ""));
         (name.to_owned(), value.to_owned())
     };
     let query: Vec<_> = query.split('&').filter(|part| !part.is_empty()).map(pair).collect();
-    let question = Question {
+    let question = NonResourceRequest {
         method: "GET",
         path,
         query: &query,
@@ -28,7 +33,7 @@ fn ask(version: KubernetesVersion, target: &str, accept: &str, custom: &[CustomV
         server_address: "127.0.0.1:6443",
         now: Time::UNIX_EPOCH,
     };
-    answer(&Served { schema: Schema::for_version(version), custom }, &question)
+    answer(&ServedApis { schema: Schema::for_version(version), custom }, &question)
 }
 
 fn document(target: &str, accept: &str) -> Document {
@@ -37,7 +42,7 @@ fn document(target: &str, accept: &str) -> Document {
 
 fn document_with(target: &str, accept: &str, custom: &[CustomVersion]) -> Document {
     match ask(KubernetesVersion::V1_36, target, accept, custom) {
-        Answer::Document(document) => document,
+        NonResourceResponse::Document(document) => document,
         other => panic!("{target}: {other:?}"),
     }
 }
@@ -73,13 +78,13 @@ fn every_document_is_that_of_the_real_server() {
 #[test]
 fn every_release_has_all_its_documents() {
     for &version in KubernetesVersion::SUPPORTED {
-        let Answer::Document(index) = ask(version, "/openapi/v3", "", &[]) else {
+        let NonResourceResponse::Document(index) = ask(version, "/openapi/v3", "", &[]) else {
             panic!("{version}: no index")
         };
         let index = object::json::parse(&index.body).expect("the index is JSON");
         for (name, place) in index["paths"].entries() {
             let place = place["serverRelativeURL"].str();
-            let Answer::Document(document) = ask(version, place, "", &[]) else {
+            let NonResourceResponse::Document(document) = ask(version, place, "", &[]) else {
                 panic!("{version} {place}")
             };
             assert_eq!(document.code, 200, "{version} {place}");
@@ -113,8 +118,8 @@ fn what_is_known_by_its_digest_is_kept_for_long() {
 fn methods_paths_and_media_types_are_refused_in_the_words_of_whoever_is_asked() {
     let check = |target: &str, accept: &str, expected: &str| {
         let shown = match ask(KubernetesVersion::V1_36, target, accept, &[]) {
-            Answer::Document(document) => format!("{}", document.code),
-            Answer::NotAcceptable(refusal) => refusal.to_string(),
+            NonResourceResponse::Document(document) => format!("{}", document.code),
+            NonResourceResponse::NotAcceptable(refusal) => refusal.to_string(),
             other => format!("{other:?}"),
         };
         assert_eq!(shown, expected, "{target} {accept}");
@@ -150,8 +155,11 @@ fn methods_paths_and_media_types_are_refused_in_the_words_of_whoever_is_asked() 
 #[test]
 fn what_only_protobuf_would_fit_is_refused() {
     let protobuf = "application/vnd.kubernetes.protobuf";
-    assert!(matches!(ask(KubernetesVersion::V1_36, "/apis", protobuf, &[]), Answer::NotAcceptable(_)));
-    assert_eq!(ask(KubernetesVersion::V1_36, "/statusz", "", &[]), Answer::NoSuchPath);
+    assert!(matches!(
+        ask(KubernetesVersion::V1_36, "/apis", protobuf, &[]),
+        NonResourceResponse::NotAcceptable(_)
+    ));
+    assert_eq!(ask(KubernetesVersion::V1_36, "/statusz", "", &[]), NonResourceResponse::NoSuchPath);
     assert_eq!(&*document("/openid/v1/jwks", "").body, br#"{"keys":[]}"#);
     let metrics = document("/metrics", "").body;
     let metrics = String::from_utf8_lossy(&metrics);
@@ -181,7 +189,7 @@ fn a_custom_resource_is_found_and_explained() {
     });
     let custom = CustomVersion::all(&definition);
     let read = |target: &str, accept: &str| match ask(KubernetesVersion::V1_36, target, accept, &custom) {
-        Answer::Document(document) => object::json::parse(&document.body).expect("it is JSON"),
+        NonResourceResponse::Document(document) => object::json::parse(&document.body).expect("it is JSON"),
         other => panic!("{target}: {other:?}"),
     };
     let names = read("/apis/yard.io/v1", "")["resources"]

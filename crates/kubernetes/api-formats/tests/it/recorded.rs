@@ -2,7 +2,7 @@
 
 use api_formats::accept::{Endpoint, negotiate};
 use api_formats::table::{Include, Printer};
-use api_formats::{Form, MetaVersion, Presenter};
+use api_formats::{MetaVersion, OutputForm, Presenter};
 use object::{Time, Value, json, value};
 
 fn lines(text: &str) -> impl Iterator<Item = Value> {
@@ -34,7 +34,7 @@ fn tables_have_the_columns_and_cells_of_the_real_server() {
     for line in lines(include_str!("../fixtures/tables.jsonl")) {
         let (path, list) = (line["path"].str(), &line["list"]);
         let printer = printer(&line, list["kind"].str());
-        let presenter = Presenter::new(&printer, Form::Table(MetaVersion::V1)).including(Include::None);
+        let presenter = Presenter::new(&printer, OutputForm::Table(MetaVersion::V1)).including(Include::None);
         let table = presenter.list(list, now(&line)).expect("a list can be a table");
         compare(path, &table["columnDefinitions"], &line["columns"], &mut wrong);
         assert_eq!(table["rows"].items().len(), line["rows"].items().len(), "{path}");

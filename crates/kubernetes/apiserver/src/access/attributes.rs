@@ -4,7 +4,7 @@
 //! `pkg/endpoints/handlers/responsewriters/errors.go`.
 
 use crate::http_request::percent_decode;
-use crate::status::Refusal;
+use crate::status::StatusError;
 use api::User;
 use object::{FieldSelector, GroupResource};
 
@@ -75,12 +75,12 @@ impl<'a> Attributes<'a> {
     }
 
     /// Says that the user may not do it; the reason is mostly empty.
-    pub fn refusal(&self, reason: &str) -> Refusal {
+    pub fn refusal(&self, reason: &str) -> StatusError {
         let reason = if reason.is_empty() { String::new() } else { format!(": {reason}") };
         let (user, verb) = (&*self.user.name, &self.verb);
         let Some(resource) = &self.resource else {
             let why = format!("User {user:?} cannot {verb} path {:?}{reason}", self.path);
-            return Refusal::forbidden(&GroupResource::new("", ""), "", &why);
+            return StatusError::forbidden(&GroupResource::new("", ""), "", &why);
         };
         let what = if resource.subresource.is_empty() {
             resource.resource.clone()
@@ -96,7 +96,7 @@ impl<'a> Attributes<'a> {
             "User {user:?} cannot {verb} resource {what:?} in API group {:?} {place}{reason}",
             resource.group
         );
-        Refusal::forbidden(&GroupResource::new(&resource.group, &resource.resource), &resource.name, &why)
+        StatusError::forbidden(&GroupResource::new(&resource.group, &resource.resource), &resource.name, &why)
     }
 }
 

@@ -7,7 +7,7 @@ use super::{Attributes, ResourceAttributes};
 use crate::driver::Driver;
 use crate::http_request::{HttpRequest, percent_decode};
 use crate::server::Server;
-use crate::status::Refusal;
+use crate::status::StatusError;
 use api::User;
 use object::Text;
 use schema::KubernetesVersion;
@@ -25,13 +25,13 @@ impl Server {
         driver: &impl Driver,
         sender: User,
         request: &HttpRequest,
-    ) -> Result<User, Refusal> {
+    ) -> Result<User, StatusError> {
         let wanted = wanted(request);
         if wanted == User::default() {
             return Ok(sender);
         }
         if wanted.name.is_empty() {
-            return Err(Refusal::bad_request(format!(
+            return Err(StatusError::bad_request(format!(
                 "requested {} without impersonating a user name",
                 shown(&wanted)
             )));
@@ -58,7 +58,7 @@ impl Server {
         wanted: &User,
         request: &HttpRequest,
         mode: &str,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), StatusError> {
         let mut attributes = Attributes::parse(sender, &request.method, &request.target);
         attributes.verb = format!("impersonate-on:{mode}:{}", attributes.verb);
         self.authorize(driver, &attributes).await?;
@@ -72,7 +72,7 @@ impl Server {
         wanted: &User,
         verb: &str,
         group: &str,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), StatusError> {
         let part = |group: &str, namespace: &str, resource: &str, subresource: &str, name: &str| Attributes {
             user: sender,
             verb: verb.to_owned(),

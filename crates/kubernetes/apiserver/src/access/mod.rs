@@ -11,11 +11,11 @@ mod reviews;
 mod rules;
 mod tokens;
 
-use self::tokens::{Known, TokenError};
+use self::tokens::{AuthenticatedToken, TokenError};
 use crate::driver::Driver;
 use crate::http_request::HttpRequest;
 use crate::server::Server;
-use crate::status::Refusal;
+use crate::status::StatusError;
 use api::User;
 use object::Text;
 
@@ -32,7 +32,7 @@ impl Server {
         &self,
         driver: &impl Driver,
         request: &HttpRequest,
-    ) -> Result<User, Refusal> {
+    ) -> Result<User, StatusError> {
         if let Some(user) = &request.certificate_user {
             return Ok(user.clone().authenticated());
         }
@@ -40,7 +40,7 @@ impl Server {
             return Ok(User::anonymous());
         };
         let known = self.user_of_token(driver, token, &[]).await;
-        known.map(|known| known.user).map_err(|_| Refusal::new(401, "Unauthorized", "Unauthorized"))
+        known.map(|known| known.user).map_err(|_| StatusError::new(401, "Unauthorized", "Unauthorized"))
     }
 
     /// Finds the user of a bearer token.
@@ -52,19 +52,19 @@ impl Server {
         driver: &impl Driver,
         token: &str,
         audiences: &[Text],
-    ) -> Result<Known, TokenError> {
+    ) -> Result<AuthenticatedToken, TokenError> {
         if let Some(user) = self.options().tokens.user(token) {
             // A token that names no audiences is meant for this server.
             let own = Text::from(tokens::ISSUER);
             return if audiences.is_empty() || audiences.contains(&own) {
-                Ok(Known { user: user.authenticated(), audiences: vec![own] })
+                Ok(AuthenticatedToken { user: user.authenticated(), audiences: vec![own] })
             } else {
                 Err(TokenError::Unknown)
             };
         }
         let known = self.service_account_of(driver, token, audiences).await?;
         let known = known.ok_or(TokenError::Unknown)?;
-        Ok(Known { user: known.user.authenticated(), ..known })
+        Ok(AuthenticatedToken { user: known.user.authenticated(), ..known })
     }
 
     /// Decides whether a user may do what the attributes describe.
@@ -75,7 +75,7 @@ impl Server {
         &self,
         driver: &impl Driver,
         attributes: &Attributes<'_>,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), StatusError> {
         let (allowed, reason) = self.decide(driver, attributes).await;
         if allowed { Ok(()) } else { Err(attributes.refusal(&reason)) }
     }

@@ -4,10 +4,10 @@
 
 use super::rules::{allows, go_list, missing};
 use super::{Attributes, ResourceAttributes};
-use crate::call::{Ask, Call};
+use crate::call::{AdmissionRequest, Call};
 use crate::driver::{Driver, ReadAt};
 use crate::server::Server;
-use crate::status::Refusal;
+use crate::status::StatusError;
 use api::User;
 use object::{GroupResource, ObjectExt, Value, value};
 use store::Snapshot;
@@ -107,7 +107,7 @@ impl Roles {
 
     fn add(&self, grants: &mut Grants, binding: &Value, user: &User, namespace: &str) {
         let subjects = binding["subjects"].items();
-        let Some(subject) = subjects.iter().position(|subject| is_meant(subject, user, namespace)) else {
+        let Some(subject) = subjects.iter().position(|subject| applies(subject, user, namespace)) else {
             return;
         };
         match self.rules_of(&binding["roleRef"], namespace) {
@@ -125,7 +125,7 @@ impl Roles {
 }
 
 /// Tells whether the subject of a binding is the user or a group of theirs.
-fn is_meant(subject: &Value, user: &User, namespace: &str) -> bool {
+fn applies(subject: &Value, user: &User, namespace: &str) -> bool {
     let name = subject["name"].str();
     match subject["kind"].str() {
         "User" => *user.name == *name,
@@ -189,14 +189,18 @@ impl<D: Driver> Call<'_, D> {
     /// Refuses a role or a binding that gives more than its writer has.
     ///
     /// Upstream: `pkg/registry/rbac/*/policybased/storage.go`.
-    pub(crate) async fn check_escalation(&self, ask: Ask<'_>, object: &Value) -> Result<(), Refusal> {
+    pub(crate) async fn check_escalation(
+        &self,
+        admission: AdmissionRequest<'_>,
+        object: &Value,
+    ) -> Result<(), StatusError> {
         let user = &self.request.user;
-        let is_write = ask.creates() || ask.updates();
+        let is_write = admission.creates() || admission.updates();
         if &*self.storage.group != GROUP || !is_write || user.is_master() {
             return Ok(());
         }
         let unchanged = ["rules", "aggregationRule", "roleRef", "subjects"];
-        if ask.updates() && unchanged.iter().all(|field| object[*field] == ask.old[*field]) {
+        if admission.updates() && unchanged.iter().all(|field| object[*field] == admission.old[*field]) {
             return Ok(());
         }
         let plural = &*self.storage.resource;
@@ -236,25 +240,25 @@ impl<D: Driver> Call<'_, D> {
                 go_list(user.groups.iter().map(|group| &**group)),
                 lacking.join("\n")
             );
-            return Err(Refusal::forbidden(&self.storage, object.name(), &why));
+            return Err(StatusError::forbidden(&self.storage, object.name(), &why));
         }
         let aggregates = |role: &Value| !role["aggregationRule"]["clusterRoleSelectors"].is_empty();
         let everything = [
             value!({"apiGroups": ["*"], "resources": ["*"], "verbs": ["*"]}),
             value!({"nonResourceURLs": ["*"], "verbs": ["*"]}),
         ];
-        if (aggregates(object) || aggregates(ask.old)) && !missing(&held, &everything).is_empty() {
+        if (aggregates(object) || aggregates(admission.old)) && !missing(&held, &everything).is_empty() {
             let why = "must have cluster-admin privileges to use the aggregationRule";
-            return Err(Refusal::forbidden(&self.storage, object.name(), why));
+            return Err(StatusError::forbidden(&self.storage, object.name(), why));
         }
         Ok(())
     }
 
-    async fn bound_rules(&self, reference: &Value) -> Result<Value, Refusal> {
+    async fn bound_rules(&self, reference: &Value) -> Result<Value, StatusError> {
         let Some(roles) = Roles::read(self.driver).await else { return Ok(Value::Null) };
         // What is missing is called by the resource that is written: so it is upstream.
         let rules = roles.rules_of(reference, &self.request.namespace);
-        rules.map_err(|_| Refusal::not_found(&self.storage, reference["name"].str()))
+        rules.map_err(|_| StatusError::not_found(&self.storage, reference["name"].str()))
     }
 
     /// Says which roles of the user's bindings are not there.

@@ -7,13 +7,13 @@ use crate::call::Call;
 use crate::driver::Driver;
 use crate::field_error::{FieldError, FieldPath};
 use crate::response::Response;
-use crate::status::Refusal;
+use crate::status::StatusError;
 use api::User;
 use object::{GroupKind, ObjectExt, Selector, Text, Value, value};
 
 impl<D: Driver> Call<'_, D> {
     /// Answers a question about access.
-    pub async fn review(&self) -> Result<Response, Refusal> {
+    pub async fn review(&self) -> Result<Response, StatusError> {
         let body = self.body()?;
         let mut review = self.decoded(body, None)?;
         self.track(&mut review, None, &body["metadata"]["managedFields"]);
@@ -36,10 +36,10 @@ impl<D: Driver> Call<'_, D> {
         })
     }
 
-    async fn review_token(&self, review: &Value) -> Result<Value, Refusal> {
+    async fn review_token(&self, review: &Value) -> Result<Value, StatusError> {
         let token = review["spec"]["token"].str();
         if token.is_empty() {
-            return Err(Refusal::bad_request("token is required for TokenReview in authentication"));
+            return Err(StatusError::bad_request("token is required for TokenReview in authentication"));
         }
         let audiences: Vec<Text> =
             review["spec"]["audiences"].items().iter().filter_map(Value::as_text).cloned().collect();
@@ -53,10 +53,10 @@ impl<D: Driver> Call<'_, D> {
         Ok(review.clone().with(&["status"], status))
     }
 
-    async fn review_rules(&self, review: &Value) -> Result<Value, Refusal> {
+    async fn review_rules(&self, review: &Value) -> Result<Value, StatusError> {
         let namespace = review["spec"]["namespace"].str();
         if namespace.is_empty() {
-            return Err(Refusal::bad_request("no namespace on request"));
+            return Err(StatusError::bad_request("no namespace on request"));
         }
         let user = &self.request.user;
         let grants = self.server.grants(self.driver, user, namespace).await;
@@ -83,14 +83,14 @@ impl<D: Driver> Call<'_, D> {
         Ok(value!({"metadata": {}, "spec": {}, "status": status}))
     }
 
-    async fn review_access(&self, review: &mut Value) -> Result<Value, Refusal> {
+    async fn review_access(&self, review: &mut Value) -> Result<Value, StatusError> {
         let is_self = &*self.storage.resource == "selfsubjectaccessreviews";
         let is_local = &*self.storage.resource == "localsubjectaccessreviews";
         let errors = errors_of(review, is_self, is_local);
         if !errors.is_empty() {
             // The kind is lost on the way: so it is upstream.
             let kind = GroupKind::new(&self.storage.group, "");
-            return Err(Refusal::invalid(&kind, "", &errors));
+            return Err(StatusError::invalid(&kind, "", &errors));
         }
         let spec = &review["spec"];
         let text = |value: &Value| value.as_text().cloned().unwrap_or_default();

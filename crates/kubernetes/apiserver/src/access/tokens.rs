@@ -8,7 +8,7 @@ use crate::driver::{Driver, ReadAt};
 use crate::field_error::{FieldError, FieldPath};
 use crate::response::Response;
 use crate::server::Server;
-use crate::status::Refusal;
+use crate::status::StatusError;
 use api::User;
 use object::{GroupKind, GroupResource, ObjectExt, Text, Value, value};
 use std::time::Duration;
@@ -26,12 +26,12 @@ const SECONDS_EXTENDED: i64 = 365 * 24 * 3_600;
 
 impl<D: Driver> Call<'_, D> {
     /// Answers with a token of the service account that the request names.
-    pub async fn issue_token(&self) -> Result<Response, Refusal> {
+    pub async fn issue_token(&self) -> Result<Response, StatusError> {
         let asked = self.body()?;
         let name = &*self.request.name;
         let metadata = &asked["metadata"];
         let invalid = |name: &str, errors: &[FieldError]| {
-            Err(Refusal::invalid(&GroupKind::new("authentication.k8s.io", "TokenRequest"), name, errors))
+            Err(StatusError::invalid(&GroupKind::new("authentication.k8s.io", "TokenRequest"), name, errors))
         };
         for (field, wanted) in [("name", name), ("namespace", &*self.request.namespace)] {
             if !metadata[field].is_empty() && metadata[field] != wanted {
@@ -48,7 +48,7 @@ impl<D: Driver> Call<'_, D> {
                 account.uid()
             );
             let resource = GroupResource::new("authentication.k8s.io", "TokenRequest");
-            return Err(Refusal::conflict(&resource, name, &why));
+            return Err(StatusError::conflict(&resource, name, &why));
         }
         let spec = &asked["spec"];
         let seconds = spec["expirationSeconds"].as_i64().unwrap_or(SECONDS_DEFAULT);
@@ -101,7 +101,7 @@ impl<D: Driver> Call<'_, D> {
     }
 
     /// Ties a token to the life of a pod, a node or a Secret.
-    async fn bind_token(&self, reference: &Value, claims: &mut Value) -> Result<(), Refusal> {
+    async fn bind_token(&self, reference: &Value, claims: &mut Value) -> Result<(), StatusError> {
         let (version, kind) = (reference["apiVersion"].str(), reference["kind"].str());
         let (plural, namespace) = match (version, kind) {
             ("v1", "Pod") => ("pods", &*self.request.namespace),
@@ -110,15 +110,15 @@ impl<D: Driver> Call<'_, D> {
             _ => {
                 let (group, version) = schema::split_api_version(version);
                 let message = format!("cannot bind token to object of type {group}/{version}, Kind={kind}");
-                return Err(Refusal::bad_request(message));
+                return Err(StatusError::bad_request(message));
             }
         };
         let (resource, name) = (GroupResource::new("", plural), reference["name"].str());
         let found = self.read_other(&resource, namespace, name, ReadAt::Latest).await?;
-        let found = found.ok_or_else(|| Refusal::not_found(&resource, name))?;
+        let found = found.ok_or_else(|| StatusError::not_found(&resource, name))?;
         let account = &*self.request.name;
         if kind == "Pod" && found["spec"]["serviceAccountName"] != account {
-            return Err(Refusal::bad_request(format!(
+            return Err(StatusError::bad_request(format!(
                 "cannot bind token for serviceaccount {account:?} to pod running with different serviceaccount name."
             )));
         }
@@ -129,7 +129,7 @@ impl<D: Driver> Call<'_, D> {
                  deleted and then recreated",
                 asked.str()
             );
-            return Err(Refusal::conflict(&GroupResource::new("", kind), name, &why));
+            return Err(StatusError::conflict(&GroupResource::new("", kind), name, &why));
         }
         claims.set(&[&kind.to_lowercase()], value!({"name": name, "uid": found.uid()}));
         let node = found.node_name();
@@ -145,7 +145,7 @@ impl<D: Driver> Call<'_, D> {
 }
 
 /// A token that is believed.
-pub(super) struct Known {
+pub(super) struct AuthenticatedToken {
     pub user: User,
     /// For whom the token is meant, among those who asked.
     pub audiences: Vec<Text>,
@@ -178,7 +178,7 @@ impl Server {
         driver: &impl Driver,
         token: &str,
         audiences: &[Text],
-    ) -> Result<Option<Known>, TokenError> {
+    ) -> Result<Option<AuthenticatedToken>, TokenError> {
         let Some(claims) = jwt::verified(self.options().token_key.as_bytes(), token) else { return Ok(None) };
         if claims["exp"].int() < driver.now().unix_seconds() {
             return Err(TokenError::Expired);
@@ -222,6 +222,6 @@ impl Server {
         let mut user = User::new(claims["sub"].str(), &groups);
         user.uid = account["uid"].as_text().cloned().unwrap_or_default();
         user.extra = extra;
-        Ok(Some(Known { user, audiences: met }))
+        Ok(Some(AuthenticatedToken { user, audiences: met }))
     }
 }

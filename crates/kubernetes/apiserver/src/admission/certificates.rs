@@ -1,9 +1,9 @@
 //! CertificateApproval, CertificateSigning and CertificateSubjectRestriction: who may make whom trusted.
 
 use crate::access::{Attributes, ResourceAttributes};
-use crate::call::{Ask, Call};
+use crate::call::{AdmissionRequest, Call};
 use crate::driver::Driver;
-use crate::status::Refusal;
+use crate::status::StatusError;
 use base64ct::{Base64, Encoding};
 use object::Value;
 
@@ -15,28 +15,40 @@ const MASTERS: &[u8] = b"\x0esystem:masters";
 
 impl<D: Driver> Call<'_, D> {
     /// Lets only who may act for a signer approve its requests.
-    pub(super) async fn judge_approval(&self, ask: Ask<'_>, request: &Value) -> Result<(), Refusal> {
-        if !self.is_certificate_request("approval") || !ask.updates() {
+    pub(super) async fn validate_csr_approval(
+        &self,
+        admission: AdmissionRequest<'_>,
+        request: &Value,
+    ) -> Result<(), StatusError> {
+        if !self.is_certificate_request("approval") || !admission.updates() {
             return Ok(());
         }
-        self.check_signer("approve", ask.old, request).await
+        self.check_signer("approve", admission.old, request).await
     }
 
     /// Lets only who may act for a signer give its certificates.
-    pub(super) async fn judge_signing(&self, ask: Ask<'_>, request: &Value) -> Result<(), Refusal> {
-        let (new, old) = (&request["status"], &ask.old["status"]);
+    pub(super) async fn validate_csr_signing(
+        &self,
+        admission: AdmissionRequest<'_>,
+        request: &Value,
+    ) -> Result<(), StatusError> {
+        let (new, old) = (&request["status"], &admission.old["status"]);
         let is_same = new["certificate"] == old["certificate"] && new["conditions"] == old["conditions"];
-        if !self.is_certificate_request("status") || !ask.updates() || is_same {
+        if !self.is_certificate_request("status") || !admission.updates() || is_same {
             return Ok(());
         }
-        self.check_signer("sign", ask.old, request).await
+        self.check_signer("sign", admission.old, request).await
     }
 
     /// Lets nobody become an administrator by a certificate.
-    pub(super) fn judge_subject(&self, ask: Ask<'_>, request: &Value) -> Result<(), Refusal> {
+    pub(super) fn validate_csr_subject(
+        &self,
+        admission: AdmissionRequest<'_>,
+        request: &Value,
+    ) -> Result<(), StatusError> {
         let signer = "kubernetes.io/kube-apiserver-client";
         let is_asked =
-            ask.creates() && self.is_certificate_request("") && request["spec"]["signerName"] == signer;
+            admission.creates() && self.is_certificate_request("") && request["spec"]["signerName"] == signer;
         if is_asked && names_masters(request["spec"]["request"].str()) {
             let why = format!("use of {signer} signer with system:masters group is not allowed");
             return Err(self.forbidden(request, &why));
@@ -51,7 +63,7 @@ impl<D: Driver> Call<'_, D> {
     }
 
     /// Checks a verb on the signer, or on all signers of its domain.
-    async fn check_signer(&self, verb: &str, old: &Value, new: &Value) -> Result<(), Refusal> {
+    async fn check_signer(&self, verb: &str, old: &Value, new: &Value) -> Result<(), StatusError> {
         let signer = old["spec"]["signerName"].str();
         let domain = signer.split('/').next().unwrap_or_default();
         for name in [signer.to_owned(), format!("{domain}/*")] {

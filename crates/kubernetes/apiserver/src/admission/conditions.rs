@@ -2,44 +2,46 @@
 //!
 //! Upstream: `pkg/admission/plugin/cel` and `plugin/webhook/matchconditions` of `k8s.io/apiserver`.
 
-use super::matching::Matched;
+use super::matching::MatchedResource;
 use crate::access::{Attributes, ResourceAttributes, Roles};
-use crate::call::{Ask, Call};
+use crate::call::{AdmissionRequest, Call};
 use crate::driver::Driver;
-use crate::status::Refusal;
+use crate::status::StatusError;
 use api::User;
-use cel::{Authorizer, COST_MAX, Check, Decision, Environment, Fault, Issues, Program, Question, Scope, Val};
+use cel::{
+    AccessRequest, Authorizer, COST_MAX, Check, Decision, Environment, EvalError, Issues, Program, Scope, Val,
+};
 use object::{ObjectExt, Text, Value};
 use std::fmt;
 
 /// What expressions are evaluated on.
 #[derive(Debug, Default)]
-pub(super) struct Inputs {
+pub(super) struct ExpressionInputs {
     pub object: Value,
     pub old: Value,
     pub request: Value,
     pub namespace: Value,
     pub params: Value,
-    pub asker: Asker,
+    pub asker: RequestAuthorizer,
 }
 
 /// Answers the questions of expressions about access.
 #[derive(Default)]
-pub(super) struct Asker {
+pub(super) struct RequestAuthorizer {
     pub roles: Option<Roles>,
     pub user: User,
     /// What the request itself is about.
-    pub resource: Question,
+    pub resource: AccessRequest,
 }
 
-impl fmt::Debug for Asker {
+impl fmt::Debug for RequestAuthorizer {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "access of {:?}", self.user.name)
     }
 }
 
-impl Authorizer for Asker {
-    fn decide(&self, question: &Question) -> Decision {
+impl Authorizer for RequestAuthorizer {
+    fn decide(&self, question: &AccessRequest) -> Decision {
         let account = question.service_account.as_ref().map(|(namespace, name)| {
             let groups = ["system:serviceaccounts", &format!("system:serviceaccounts:{namespace}")];
             User::new(&format!("system:serviceaccount:{namespace}:{name}"), &groups).authenticated()
@@ -70,31 +72,31 @@ impl<D: Driver> Call<'_, D> {
     /// Gives what expressions about the request are evaluated on; the roles only if one asks about access.
     pub(super) async fn inputs(
         &self,
-        ask: Ask<'_>,
+        admission: AdmissionRequest<'_>,
         object: &Value,
-        matched: &Matched<'_>,
+        matched: &MatchedResource<'_>,
         asks: bool,
-    ) -> Result<Inputs, Refusal> {
+    ) -> Result<ExpressionInputs, StatusError> {
         let roles = if asks { Roles::read(self.driver).await } else { None };
         let is_namespace = self.storage.group.is_empty() && &*self.storage.resource == "namespaces";
         let name = if self.request.name.is_empty() { object.name() } else { &*self.request.name };
-        let [shown, old] = self.as_matched(matched, object, ask.old).await?;
-        Ok(Inputs {
+        let [shown, old] = self.convert_to_matched(matched, object, admission.old).await?;
+        Ok(ExpressionInputs {
             object: shown,
             old,
-            request: self.described(ask, object, matched),
+            request: self.described(admission, object, matched),
             namespace: if is_namespace { Value::Null } else { self.namespace_object().await? },
             params: Value::Null,
-            asker: Asker {
+            asker: RequestAuthorizer {
                 roles,
                 user: self.request.user.clone(),
-                resource: Question {
+                resource: AccessRequest {
                     group: self.storage.group.to_string(),
                     resource: self.storage.resource.to_string(),
                     subresource: self.request.subresource.to_string(),
                     namespace: self.request.namespace.to_string(),
                     name: name.to_owned(),
-                    ..Question::default()
+                    ..AccessRequest::default()
                 },
             },
         })
@@ -103,29 +105,29 @@ impl<D: Driver> Call<'_, D> {
 
 /// The variables of a policy that were computed so far.
 #[derive(Debug)]
-struct Known<'a> {
+struct VariableScope<'a> {
     name: &'a str,
-    value: Result<Val<'a>, Fault>,
-    before: Option<&'a Known<'a>>,
+    value: Result<Val<'a>, EvalError>,
+    before: Option<&'a VariableScope<'a>>,
 }
 
-impl Scope for Known<'_> {
-    fn get<'b>(&'b self, name: &str) -> Option<Result<Val<'b>, Fault>> {
+impl Scope for VariableScope<'_> {
+    fn get<'b>(&'b self, name: &str) -> Option<Result<Val<'b>, EvalError>> {
         if name == self.name { Some(self.value.clone()) } else { self.before?.get(name) }
     }
 }
 
 #[derive(Debug)]
-struct Nothing;
+struct EmptyScope;
 
-impl Scope for Nothing {
-    fn get<'a>(&'a self, _: &str) -> Option<Result<Val<'a>, Fault>> {
+impl Scope for EmptyScope {
+    fn get<'a>(&'a self, _: &str) -> Option<Result<Val<'a>, EvalError>> {
         None
     }
 }
 
 /// An expression with its program, or why it has none.
-pub(super) struct Compiled {
+pub(super) struct CompiledExpression {
     source: String,
     program: Result<Program, Issues>,
 }
@@ -136,7 +138,7 @@ pub(super) enum ExpressionError {
     #[error("compilation failed: {0}")]
     Compile(Issues),
     #[error("expression '{expression}' resulted in error: {source}")]
-    Evaluate { expression: String, source: Fault },
+    Evaluate { expression: String, source: EvalError },
 }
 
 /// The errors of all match conditions that could not be evaluated. Never empty.
@@ -154,7 +156,7 @@ impl fmt::Display for ConditionErrors {
     }
 }
 
-impl Compiled {
+impl CompiledExpression {
     /// Compiles an expression.
     pub fn new(environment: &Environment, source: &str) -> Self {
         let program = environment.compile(source);
@@ -174,7 +176,7 @@ impl Compiled {
     }
 }
 
-impl Inputs {
+impl ExpressionInputs {
     fn values<'a>(&'a self, variables: &'a dyn Scope) -> [Option<Val<'a>>; 8] {
         let asker: &'a dyn Authorizer = &self.asker;
         [
@@ -193,8 +195,8 @@ impl Inputs {
     ///
     /// # Errors
     /// When none is false and one cannot be evaluated.
-    pub fn meets(&self, conditions: &[Compiled]) -> Result<bool, ConditionErrors> {
-        let values = self.values(&Nothing);
+    pub fn meets(&self, conditions: &[CompiledExpression]) -> Result<bool, ConditionErrors> {
+        let values = self.values(&EmptyScope);
         let mut errors = Vec::new();
         for condition in conditions {
             match condition.evaluate(&values) {
@@ -209,41 +211,41 @@ impl Inputs {
     /// Evaluates expressions beside variables; gives to each whether it is true, or text if it is text.
     pub fn evaluate_all(
         &self,
-        variables: &[(Text, Compiled)],
-        expressions: &[Compiled],
-    ) -> Vec<Result<Found, ExpressionError>> {
+        variables: &[(Text, CompiledExpression)],
+        expressions: &[CompiledExpression],
+    ) -> Vec<Result<ExpressionValue, ExpressionError>> {
         self.after(variables, None, expressions)
     }
 
     fn after(
         &self,
-        variables: &[(Text, Compiled)],
-        known: Option<&Known<'_>>,
-        expressions: &[Compiled],
-    ) -> Vec<Result<Found, ExpressionError>> {
-        let scope: &dyn Scope = known.map_or(&Nothing, |known| known);
+        variables: &[(Text, CompiledExpression)],
+        known: Option<&VariableScope<'_>>,
+        expressions: &[CompiledExpression],
+    ) -> Vec<Result<ExpressionValue, ExpressionError>> {
+        let scope: &dyn Scope = known.map_or(&EmptyScope, |known| known);
         let values = self.values(scope);
         let Some(((name, variable), rest)) = variables.split_first() else {
             let found = expressions
                 .iter()
-                .map(|expression| expression.evaluate(&values).map(|value| Found::of(&value)));
+                .map(|expression| expression.evaluate(&values).map(|value| ExpressionValue::of(&value)));
             return found.collect();
         };
         // Each variable may use those before it, so each is computed on what they were.
-        let value = variable.evaluate(&values).map_err(|error| Fault::new(error.to_string()));
-        self.after(rest, Some(&Known { name, value, before: known }), expressions)
+        let value = variable.evaluate(&values).map_err(|error| EvalError::new(error.to_string()));
+        self.after(rest, Some(&VariableScope { name, value, before: known }), expressions)
     }
 }
 
 /// What an expression came to, as far as policies ask.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Found {
+pub(super) enum ExpressionValue {
     True,
     Text(String),
     Other,
 }
 
-impl Found {
+impl ExpressionValue {
     fn of(value: &Val<'_>) -> Self {
         match (value.as_bool(), value.as_str()) {
             (Some(true), _) => Self::True,
@@ -259,18 +261,18 @@ mod tests {
     use crate::kinds::admission_environment;
     use object::value;
 
-    fn check(expression: &str, expected: Result<Found, &str>) {
+    fn check(expression: &str, expected: Result<ExpressionValue, &str>) {
         let environment = admission_environment();
-        let inputs = Inputs {
+        let inputs = ExpressionInputs {
             object: value!({"data": {"a": "b", "c": "d"}}),
             request: value!({"userInfo": {"username": "alice"}}),
-            ..Inputs::default()
+            ..ExpressionInputs::default()
         };
         let variables = [
-            ("n".into(), Compiled::new(&environment, "object.data.size()")),
-            ("m".into(), Compiled::new(&environment, "variables.n + 1")),
+            ("n".into(), CompiledExpression::new(&environment, "object.data.size()")),
+            ("m".into(), CompiledExpression::new(&environment, "variables.n + 1")),
         ];
-        let found = inputs.evaluate_all(&variables, &[Compiled::new(&environment, expression)]);
+        let found = inputs.evaluate_all(&variables, &[CompiledExpression::new(&environment, expression)]);
         let found: Vec<_> =
             found.into_iter().map(|result| result.map_err(|error| error.to_string())).collect();
         assert_eq!(found, [expected.map_err(str::to_owned)], "{expression}");
@@ -278,9 +280,9 @@ mod tests {
 
     #[test]
     fn expressions_see_the_request_and_variables_in_order() {
-        check("variables.m == 3 && request.userInfo.username == 'alice'", Ok(Found::True));
-        check("'n is ' + string(variables.n)", Ok(Found::Text("n is 2".to_owned())));
+        check("variables.m == 3 && request.userInfo.username == 'alice'", Ok(ExpressionValue::True));
+        check("'n is ' + string(variables.n)", Ok(ExpressionValue::Text("n is 2".to_owned())));
         check("object.none == 1", Err("expression 'object.none == 1' resulted in error: no such key: none"));
-        check("authorizer.group('').resource('pods').check('get').allowed()", Ok(Found::True));
+        check("authorizer.group('').resource('pods').check('get').allowed()", Ok(ExpressionValue::True));
     }
 }

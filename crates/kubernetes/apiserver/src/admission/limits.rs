@@ -1,10 +1,10 @@
 //! LimitRanger: containers get the amounts that their namespace has as defaults, and stay within its limits.
 
-use crate::call::{Ask, Call};
+use crate::call::{AdmissionRequest, Call};
 use crate::driver::{Driver, ReadAt};
 use crate::edit::each;
 use crate::quota::pod_amounts;
-use crate::status::Refusal;
+use crate::status::StatusError;
 use object::{GroupResource, Quantity, Value};
 use std::collections::BTreeMap;
 
@@ -13,8 +13,12 @@ const UNITS_MAX: i64 = i64::MAX / 1000;
 
 impl<D: Driver> Call<'_, D> {
     /// Gives the containers of a new pod the defaults of every LimitRange.
-    pub(super) async fn set_limits(&self, ask: Ask<'_>, pod: &mut Value) -> Result<(), Refusal> {
-        if !ask.creates() || !self.is_about("", "pods") {
+    pub(super) async fn set_limits(
+        &self,
+        admission: AdmissionRequest<'_>,
+        pod: &mut Value,
+    ) -> Result<(), StatusError> {
+        if !admission.creates() || !self.is_for_resource("", "pods") {
             return Ok(());
         }
         for range in self.limit_ranges().await? {
@@ -24,11 +28,16 @@ impl<D: Driver> Call<'_, D> {
     }
 
     /// Checks a pod or claim against every LimitRange.
-    pub(super) async fn judge_limits(&self, ask: Ask<'_>, object: &Value) -> Result<(), Refusal> {
-        let resizes = &*self.request.subresource == "resize" && ask.updates();
-        let is_pod = self.is_about("", "pods") && ask.creates() || resizes;
-        let is_claim = self.is_about("", "persistentvolumeclaims") && (ask.creates() || ask.updates());
-        if !(is_pod || is_claim) || !ask.old["metadata"]["deletionTimestamp"].is_null() {
+    pub(super) async fn validate_limit_ranges(
+        &self,
+        admission: AdmissionRequest<'_>,
+        object: &Value,
+    ) -> Result<(), StatusError> {
+        let resizes = &*self.request.subresource == "resize" && admission.updates();
+        let is_pod = self.is_for_resource("", "pods") && admission.creates() || resizes;
+        let is_claim = self.is_for_resource("", "persistentvolumeclaims")
+            && (admission.creates() || admission.updates());
+        if !(is_pod || is_claim) || !admission.old["metadata"]["deletionTimestamp"].is_null() {
             return Ok(());
         }
         for range in self.limit_ranges().await? {
@@ -40,7 +49,7 @@ impl<D: Driver> Call<'_, D> {
         Ok(())
     }
 
-    async fn limit_ranges(&self) -> Result<Vec<Value>, Refusal> {
+    async fn limit_ranges(&self) -> Result<Vec<Value>, StatusError> {
         let ranges = GroupResource::new("", "limitranges");
         let snapshot = self.list_other(&ranges, ReadAt::Any).await?;
         Ok(snapshot.list(&ranges, Some(&self.request.namespace)).cloned().collect())

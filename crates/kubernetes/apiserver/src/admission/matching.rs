@@ -2,16 +2,16 @@
 //!
 //! Upstream: `pkg/admission/plugin/webhook/predicates` and `plugin/policy/matching` of `k8s.io/apiserver`.
 
-use crate::call::{Ask, Call, Operation};
+use crate::call::{AdmissionRequest, Call, Operation};
 use crate::driver::{Driver, ReadAt};
-use crate::status::Refusal;
+use crate::status::StatusError;
 use crate::watch::in_version;
 use api::{Request, Verb};
 use object::{GroupResource, ObjectExt, Selector, Text, Value, value};
 use schema::Resource;
 
 /// The version of the resource that a rule names, in which the object is shown.
-pub(super) struct Matched<'a> {
+pub(super) struct MatchedResource<'a> {
     resource: &'a Resource,
 }
 
@@ -35,14 +35,14 @@ impl<'c, D: Driver> Call<'c, D> {
     /// Tells whether selectors choose the request by its namespace and its object.
     pub(super) async fn is_selected(
         &self,
-        ask: Ask<'_>,
+        admission: AdmissionRequest<'_>,
         object: &Value,
         selectors: &Value,
-    ) -> Result<bool, Refusal> {
+    ) -> Result<bool, StatusError> {
         let wanted = Selector::from_label_selector(&selectors["objectSelector"]);
-        let wanted = wanted.map_err(|error| Refusal::internal_error(error.to_string()))?;
+        let wanted = wanted.map_err(|error| StatusError::internal_error(error.to_string()))?;
         let has = |object: &Value| !object.is_null() && wanted.matches(object.labels());
-        if !selectors["objectSelector"].is_empty() && !has(object) && !has(ask.old) {
+        if !selectors["objectSelector"].is_empty() && !has(object) && !has(admission.old) {
             return Ok(false);
         }
         let is_namespace = self.storage.group.is_empty() && &*self.storage.resource == "namespaces";
@@ -50,30 +50,36 @@ impl<'c, D: Driver> Call<'c, D> {
             return Ok(true);
         }
         let wanted = Selector::from_label_selector(&selectors["namespaceSelector"]);
-        let wanted = wanted.map_err(|error| Refusal::internal_error(error.to_string()))?;
+        let wanted = wanted.map_err(|error| StatusError::internal_error(error.to_string()))?;
         if is_namespace {
-            let object = if ask.operation == Operation::Delete { ask.old } else { object };
+            let object = if admission.operation == Operation::Delete { admission.old } else { object };
             return Ok(wanted.matches(object.labels()));
         }
         Ok(wanted.matches(self.namespace_object().await?.labels()))
     }
 
     /// Reads the request's namespace.
-    pub(super) async fn namespace_object(&self) -> Result<Value, Refusal> {
+    pub(super) async fn namespace_object(&self) -> Result<Value, StatusError> {
         let (namespaces, name) = (GroupResource::new("", "namespaces"), &*self.request.namespace);
         if name.is_empty() {
             return Ok(Value::Null);
         }
         let held = self.read_other(&namespaces, "", name, ReadAt::Any).await?;
-        held.ok_or_else(|| Refusal::not_found(&namespaces, name))
+        held.ok_or_else(|| StatusError::not_found(&namespaces, name))
     }
 
     /// Finds the first rule that means the request, or, if that is allowed, means it in another version.
-    pub(super) fn matched(&self, ask: Ask<'_>, rules: &Value, exactly: bool) -> Option<Matched<'c>> {
-        let means =
-            |resource: &Resource| rules.items().iter().any(|rule| self.rule_means(ask, rule, resource));
+    pub(super) fn matched(
+        &self,
+        admission: AdmissionRequest<'_>,
+        rules: &Value,
+        exactly: bool,
+    ) -> Option<MatchedResource<'c>> {
+        let means = |resource: &Resource| {
+            rules.items().iter().any(|rule| self.rule_matches(admission, rule, resource))
+        };
         if means(self.resource) {
-            return Some(Matched { resource: self.resource });
+            return Some(MatchedResource { resource: self.resource });
         }
         if exactly {
             return None;
@@ -86,16 +92,16 @@ impl<'c, D: Driver> Call<'c, D> {
                 && self.server.resource(&other.group, &other.version, &other.plural).is_some()
         });
         let custom = self.custom.into_iter().flat_map(|custom| &custom.equivalents);
-        custom.chain(others).find(|other| means(other)).map(|resource| Matched { resource })
+        custom.chain(others).find(|other| means(other)).map(|resource| MatchedResource { resource })
     }
 
     /// Gives the object and the old one in the version that a rule names.
-    pub(super) async fn as_matched(
+    pub(super) async fn convert_to_matched(
         &self,
-        matched: &Matched<'_>,
+        matched: &MatchedResource<'_>,
         object: &Value,
         old: &Value,
-    ) -> Result<[Value; 2], Refusal> {
+    ) -> Result<[Value; 2], StatusError> {
         let (version, kind) = (Text::from(matched.resource.api_version()), &matched.resource.kind);
         let mut objects = [object.clone(), old.clone()];
         if let Some(converter) = self.converter() {
@@ -105,14 +111,19 @@ impl<'c, D: Driver> Call<'c, D> {
     }
 
     /// Gives the version of the resource in which the request was made.
-    pub(super) fn as_asked(&self) -> Matched<'c> {
-        Matched { resource: self.resource }
+    pub(super) fn requested_resource(&self) -> MatchedResource<'c> {
+        MatchedResource { resource: self.resource }
     }
 
     /// Describes the request as webhooks and policies see it, without its objects.
     ///
     /// Upstream: `CreateV1AdmissionReview` in `plugin/webhook/request`.
-    pub(super) fn described(&self, ask: Ask<'_>, object: &Value, matched: &Matched<'_>) -> Value {
+    pub(super) fn described(
+        &self,
+        admission: AdmissionRequest<'_>,
+        object: &Value,
+        matched: &MatchedResource<'_>,
+    ) -> Value {
         let (found, own) = (matched.resource, self.resource);
         let subresource = own.subresource(&self.request.subresource);
         let kind = |resource: &Resource| match subresource {
@@ -122,7 +133,7 @@ impl<'c, D: Driver> Call<'c, D> {
         let resource = |resource: &Resource| value!({"group": &resource.group, "version": &resource.version, "resource": &resource.plural});
         let mut request = value!({
             "kind": kind(found), "resource": resource(found), "requestKind": kind(own),
-            "requestResource": resource(own), "operation": ask.operation.as_str(),
+            "requestResource": resource(own), "operation": admission.operation.as_str(),
             "userInfo": crate::access::user_info(&self.request.user), "dryRun": self.request.options.is_dry_run(),
             "options": options_of(self.request),
         });
@@ -136,7 +147,7 @@ impl<'c, D: Driver> Call<'c, D> {
         request
     }
 
-    fn rule_means(&self, ask: Ask<'_>, rule: &Value, resource: &Resource) -> bool {
+    fn rule_matches(&self, admission: AdmissionRequest<'_>, rule: &Value, resource: &Resource) -> bool {
         let has = |field: &str, wanted: &str| {
             rule[field].items().iter().any(|item| *item == "*" || *item == wanted)
         };
@@ -150,7 +161,7 @@ impl<'c, D: Driver> Call<'c, D> {
         let names = &rule["resourceNames"];
         let name = &*self.request.name;
         scope
-            && has("operations", ask.operation.as_str())
+            && has("operations", admission.operation.as_str())
             && has("apiGroups", &resource.group)
             && has("apiVersions", &resource.version)
             && rule["resources"].items().iter().any(|wanted| {

@@ -18,49 +18,53 @@ mod storage;
 mod tolerations;
 mod webhook;
 
-use self::webhook::Rounds;
-use crate::call::{Ask, Call};
+use self::webhook::ReinvocationState;
+use crate::call::{AdmissionRequest, Call};
 use crate::driver::Driver;
 use crate::server::AdmissionPlugin;
-use crate::status::Refusal;
+use crate::status::StatusError;
 use object::{ObjectExt, Value};
 
 impl<D: Driver> Call<'_, D> {
     /// Has the plugins change an object, or refuse to.
     ///
     /// If a webhook or a policy changes it, all are asked once more.
-    pub async fn admit(&self, ask: Ask<'_>, object: &mut Value) -> Result<(), Refusal> {
-        let mut rounds = Rounds::default();
-        if self.admit_once(ask, object, &mut rounds).await? {
-            rounds.begin_second();
-            self.admit_once(ask, object, &mut rounds).await?;
+    pub async fn run_mutating_admission(
+        &self,
+        admission: AdmissionRequest<'_>,
+        object: &mut Value,
+    ) -> Result<(), StatusError> {
+        let mut rounds = ReinvocationState::default();
+        if self.run_mutating_plugins(admission, object, &mut rounds).await? {
+            rounds.begin_reinvocation();
+            self.run_mutating_plugins(admission, object, &mut rounds).await?;
         }
-        self.check_escalation(ask, object).await
+        self.check_escalation(admission, object).await
     }
 
     /// Asks every plugin once; gives whether something outside the server changed the object.
-    async fn admit_once(
+    async fn run_mutating_plugins(
         &self,
-        ask: Ask<'_>,
+        admission: AdmissionRequest<'_>,
         object: &mut Value,
-        rounds: &mut Rounds,
-    ) -> Result<bool, Refusal> {
+        rounds: &mut ReinvocationState,
+    ) -> Result<bool, StatusError> {
         let mut changed = false;
         for plugin in self.server.admission_plugins() {
             match plugin {
-                AdmissionPlugin::NamespaceLifecycle => self.admit_namespace(ask, object).await?,
-                AdmissionPlugin::LimitRanger => self.set_limits(ask, object).await?,
-                AdmissionPlugin::ServiceAccount => self.set_service_account(ask, object).await?,
-                AdmissionPlugin::TaintNodesByCondition => self.taint_new_node(ask, object),
-                AdmissionPlugin::Priority => self.set_priority(ask, object).await?,
-                AdmissionPlugin::DefaultTolerationSeconds => self.set_tolerations(ask, object),
-                AdmissionPlugin::DefaultStorageClass => self.set_storage_class(ask, object).await?,
-                AdmissionPlugin::StorageObjectInUseProtection => self.protect_storage(ask, object),
-                AdmissionPlugin::RuntimeClass => self.set_overhead(ask, object).await?,
-                AdmissionPlugin::DefaultIngressClass => self.set_ingress_class(ask, object).await?,
-                AdmissionPlugin::PodTopologyLabels => self.set_topology_labels(ask, object).await?,
+                AdmissionPlugin::NamespaceLifecycle => self.admit_namespace(admission, object).await?,
+                AdmissionPlugin::LimitRanger => self.set_limits(admission, object).await?,
+                AdmissionPlugin::ServiceAccount => self.set_service_account(admission, object).await?,
+                AdmissionPlugin::TaintNodesByCondition => self.taint_new_node(admission, object),
+                AdmissionPlugin::Priority => self.set_priority(admission, object).await?,
+                AdmissionPlugin::DefaultTolerationSeconds => self.set_tolerations(admission, object),
+                AdmissionPlugin::DefaultStorageClass => self.set_storage_class(admission, object).await?,
+                AdmissionPlugin::StorageObjectInUseProtection => self.protect_storage(admission, object),
+                AdmissionPlugin::RuntimeClass => self.set_overhead(admission, object).await?,
+                AdmissionPlugin::DefaultIngressClass => self.set_ingress_class(admission, object).await?,
+                AdmissionPlugin::PodTopologyLabels => self.set_topology_labels(admission, object).await?,
                 AdmissionPlugin::MutatingAdmissionWebhook => {
-                    changed |= self.ask_mutating_webhooks(ask, object, rounds).await?;
+                    changed |= self.call_mutating_webhooks(admission, object, rounds).await?;
                 }
                 _ => {}
             }
@@ -69,22 +73,32 @@ impl<D: Driver> Call<'_, D> {
     }
 
     /// Has the plugins judge an object as it would be stored.
-    pub async fn vet(&self, ask: Ask<'_>, object: &Value) -> Result<(), Refusal> {
+    pub async fn run_validating_admission(
+        &self,
+        admission: AdmissionRequest<'_>,
+        object: &Value,
+    ) -> Result<(), StatusError> {
         for plugin in self.server.admission_plugins() {
             match plugin {
-                AdmissionPlugin::LimitRanger => self.judge_limits(ask, object).await?,
-                AdmissionPlugin::PodSecurity => self.judge_pod_security(ask, object).await?,
-                AdmissionPlugin::Priority => self.judge_priority_class(ask, object).await?,
-                AdmissionPlugin::PersistentVolumeClaimResize => self.judge_resize(ask, object).await?,
-                AdmissionPlugin::RuntimeClass => self.judge_overhead(ask, object).await?,
-                AdmissionPlugin::CertificateApproval => self.judge_approval(ask, object).await?,
-                AdmissionPlugin::CertificateSigning => self.judge_signing(ask, object).await?,
-                AdmissionPlugin::CertificateSubjectRestriction => self.judge_subject(ask, object)?,
-                AdmissionPlugin::ValidatingAdmissionPolicy => self.judge_policies(ask, object).await?,
-                AdmissionPlugin::ValidatingAdmissionWebhook => {
-                    self.ask_validating_webhooks(ask, object).await?;
+                AdmissionPlugin::LimitRanger => self.validate_limit_ranges(admission, object).await?,
+                AdmissionPlugin::PodSecurity => self.validate_pod_security(admission, object).await?,
+                AdmissionPlugin::Priority => self.validate_priority_class(admission, object).await?,
+                AdmissionPlugin::PersistentVolumeClaimResize => {
+                    self.validate_pvc_resize(admission, object).await?
                 }
-                AdmissionPlugin::ResourceQuota => self.charge_quota(ask, object).await?,
+                AdmissionPlugin::RuntimeClass => self.validate_overhead(admission, object).await?,
+                AdmissionPlugin::CertificateApproval => self.validate_csr_approval(admission, object).await?,
+                AdmissionPlugin::CertificateSigning => self.validate_csr_signing(admission, object).await?,
+                AdmissionPlugin::CertificateSubjectRestriction => {
+                    self.validate_csr_subject(admission, object)?
+                }
+                AdmissionPlugin::ValidatingAdmissionPolicy => {
+                    self.validate_with_policies(admission, object).await?
+                }
+                AdmissionPlugin::ValidatingAdmissionWebhook => {
+                    self.call_validating_webhooks(admission, object).await?;
+                }
+                AdmissionPlugin::ResourceQuota => self.charge_quota(admission, object).await?,
                 _ => {}
             }
         }
@@ -92,7 +106,7 @@ impl<D: Driver> Call<'_, D> {
     }
 
     /// Tells whether the request is about objects of a resource themselves, and no sub-resource of them.
-    fn is_about(&self, group: &str, resource: &str) -> bool {
+    fn is_for_resource(&self, group: &str, resource: &str) -> bool {
         self.request.subresource.is_empty()
             && &*self.storage.resource == resource
             && &*self.storage.group == group
@@ -101,9 +115,9 @@ impl<D: Driver> Call<'_, D> {
     /// Refuses an object that may not have its name yet.
     ///
     /// Upstream: `admission.NewForbidden`.
-    pub(crate) fn forbidden(&self, object: &Value, why: &str) -> Refusal {
+    pub(crate) fn forbidden(&self, object: &Value, why: &str) -> StatusError {
         let names = [&*self.request.name, object.name(), object["metadata"]["generateName"].str()];
         let name = names.into_iter().find(|name| !name.is_empty()).unwrap_or("Unknown");
-        Refusal::forbidden(&self.storage, name, why)
+        StatusError::forbidden(&self.storage, name, why)
     }
 }

@@ -1,23 +1,27 @@
 //! NamespaceLifecycle: nothing is made in a namespace that is not there, or that goes.
 
-use crate::call::{Ask, Call, Operation};
+use crate::call::{AdmissionRequest, Call, Operation};
 use crate::driver::{Driver, ReadAt};
-use crate::status::Refusal;
+use crate::status::StatusError;
 use object::{GroupResource, ObjectExt, Value, value};
 
 /// The namespaces that the cluster needs.
 const IMMORTAL: [&str; 3] = ["default", "kube-system", "kube-public"];
 
 impl<D: Driver> Call<'_, D> {
-    pub(super) async fn admit_namespace(&self, ask: Ask<'_>, object: &Value) -> Result<(), Refusal> {
-        if self.is_about("", "namespaces") {
-            if ask.operation == Operation::Delete && IMMORTAL.contains(&ask.old.name()) {
+    pub(super) async fn admit_namespace(
+        &self,
+        admission: AdmissionRequest<'_>,
+        object: &Value,
+    ) -> Result<(), StatusError> {
+        if self.is_for_resource("", "namespaces") {
+            if admission.operation == Operation::Delete && IMMORTAL.contains(&admission.old.name()) {
                 let why = "this namespace may not be deleted";
-                return Err(Refusal::forbidden(&self.storage, ask.old.name(), why));
+                return Err(StatusError::forbidden(&self.storage, admission.old.name(), why));
             }
             return Ok(());
         }
-        if ask.creates() && !self.request.namespace.is_empty() {
+        if admission.creates() && !self.request.namespace.is_empty() {
             self.check_namespace(object).await
         } else {
             Ok(())
@@ -25,7 +29,7 @@ impl<D: Driver> Call<'_, D> {
     }
 
     /// Checks that the request's namespace exists and stays; the object is for the refusal.
-    pub async fn check_namespace(&self, object: &Value) -> Result<(), Refusal> {
+    pub async fn check_namespace(&self, object: &Value) -> Result<(), StatusError> {
         let namespaces = GroupResource::new("", "namespaces");
         let asked = &*self.request.namespace;
         let held = self.read_other(&namespaces, "", asked, ReadAt::Any).await?;
@@ -34,7 +38,7 @@ impl<D: Driver> Call<'_, D> {
             Some(found) => found,
             None => {
                 let read = self.read_other(&namespaces, "", asked, ReadAt::Latest).await?;
-                read.ok_or_else(|| Refusal::not_found(&namespaces, asked))?
+                read.ok_or_else(|| StatusError::not_found(&namespaces, asked))?
             }
         };
         if !found.is_deleting() && found.phase() != "Terminating" {

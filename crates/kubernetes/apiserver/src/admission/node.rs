@@ -1,8 +1,8 @@
 //! TaintNodesByCondition and PodTopologyLabels.
 
-use crate::call::{Ask, Call};
+use crate::call::{AdmissionRequest, Call};
 use crate::driver::{Driver, ReadAt};
-use crate::status::Refusal;
+use crate::status::StatusError;
 use object::{GroupResource, ObjectExt, Value, value};
 
 /// The labels of nodes that pods inherit.
@@ -10,8 +10,8 @@ const TOPOLOGY_LABELS: [&str; 2] = ["topology.kubernetes.io/zone", "topology.kub
 
 impl<D: Driver> Call<'_, D> {
     /// Nothing is scheduled to a node before its controller has seen that it is ready.
-    pub(super) fn taint_new_node(&self, ask: Ask<'_>, node: &mut Value) {
-        if !ask.creates() || !self.is_about("", "nodes") {
+    pub(super) fn taint_new_node(&self, admission: AdmissionRequest<'_>, node: &mut Value) {
+        if !admission.creates() || !self.is_for_resource("", "nodes") {
             return;
         }
         let taint = value!({"key": "node.kubernetes.io/not-ready", "effect": "NoSchedule"});
@@ -22,8 +22,12 @@ impl<D: Driver> Call<'_, D> {
     }
 
     /// Labels a new pod that has its node already, or a binding, whose labels go to the pod.
-    pub(super) async fn set_topology_labels(&self, ask: Ask<'_>, object: &mut Value) -> Result<(), Refusal> {
-        if !ask.creates() || !self.storage.group.is_empty() || &*self.storage.resource != "pods" {
+    pub(super) async fn set_topology_labels(
+        &self,
+        admission: AdmissionRequest<'_>,
+        object: &mut Value,
+    ) -> Result<(), StatusError> {
+        if !admission.creates() || !self.storage.group.is_empty() || &*self.storage.resource != "pods" {
             return Ok(());
         }
         let node = match &*self.request.subresource {

@@ -2,12 +2,12 @@
 //!
 //! Upstream: `pkg/admission/plugin/policy` of `k8s.io/apiserver`. What is only audited leaves no trace in an answer.
 
-use super::conditions::{Compiled, Found};
-use super::matching::Matched;
-use crate::call::{Ask, Call};
+use super::conditions::{CompiledExpression, ExpressionValue};
+use super::matching::MatchedResource;
+use crate::call::{AdmissionRequest, Call};
 use crate::driver::{Driver, ReadAt};
 use crate::kinds::admission_environment;
-use crate::status::Refusal;
+use crate::status::StatusError;
 use object::{GroupResource, ObjectExt, Selector, SelectorError, Text, Value, value};
 
 const GROUP: &str = "admissionregistration.k8s.io";
@@ -22,11 +22,11 @@ struct Denial {
 }
 
 /// The expressions of a policy, compiled.
-struct Program {
-    conditions: Vec<Compiled>,
-    variables: Vec<(Text, Compiled)>,
-    validations: Vec<Compiled>,
-    messages: Vec<Compiled>,
+struct CompiledPolicy {
+    conditions: Vec<CompiledExpression>,
+    variables: Vec<(Text, CompiledExpression)>,
+    validations: Vec<CompiledExpression>,
+    messages: Vec<CompiledExpression>,
 }
 
 /// A binding whose `paramRef` cannot be resolved.
@@ -44,18 +44,18 @@ enum ParamError {
     NotFound,
 }
 
-impl Program {
+impl CompiledPolicy {
     fn of(policy: &Value) -> Self {
         let (environment, spec) = (admission_environment(), &policy["spec"]);
         let compiled = |list: &str, field: &str| {
             let items = spec[list].items().iter();
-            items.map(|item| Compiled::new(&environment, item[field].str())).collect::<Vec<_>>()
+            items.map(|item| CompiledExpression::new(&environment, item[field].str())).collect::<Vec<_>>()
         };
         let names =
             spec["variables"].items().iter().map(|v| v["name"].as_text().cloned().unwrap_or_default());
         let messages = spec["validations"].items().iter().map(|validation| {
             let source = validation["messageExpression"].str();
-            Compiled::new(&environment, if source.is_empty() { "''" } else { source })
+            CompiledExpression::new(&environment, if source.is_empty() { "''" } else { source })
         });
         Self {
             conditions: compiled("matchConditions", "expression"),
@@ -68,7 +68,11 @@ impl Program {
 
 impl<D: Driver> Call<'_, D> {
     /// Has every policy that is bound judge the object; the first that denies it words the refusal.
-    pub(super) async fn judge_policies(&self, ask: Ask<'_>, object: &Value) -> Result<(), Refusal> {
+    pub(super) async fn validate_with_policies(
+        &self,
+        admission: AdmissionRequest<'_>,
+        object: &Value,
+    ) -> Result<(), StatusError> {
         if self.configures_admission() {
             return Ok(());
         }
@@ -82,16 +86,17 @@ impl<D: Driver> Call<'_, D> {
         let mut refusal = None;
         for policy in snapshot.list(&policies, None) {
             let constraints = &policy["spec"]["matchConstraints"];
-            let Some(matched) = self.constrained(ask, object, constraints).await? else { continue };
-            let program = Program::of(policy);
+            let Some(matched) = self.constrained(admission, object, constraints).await? else { continue };
+            let program = CompiledPolicy::of(policy);
             for binding in bound.list(&bindings, None) {
                 let resources = &binding["spec"]["matchResources"];
-                let is_meant = binding["spec"]["policyName"] == policy.name()
-                    && (resources.is_null() || self.constrained(ask, object, resources).await?.is_some());
-                if !is_meant {
+                let applies = binding["spec"]["policyName"] == policy.name()
+                    && (resources.is_null()
+                        || self.constrained(admission, object, resources).await?.is_some());
+                if !applies {
                     continue;
                 }
-                for denial in self.denials(ask, object, policy, binding, &program, &matched).await? {
+                for denial in self.denials(admission, object, policy, binding, &program, &matched).await? {
                     self.act(policy, binding, denial, object, &mut refusal);
                 }
             }
@@ -106,7 +111,7 @@ impl<D: Driver> Call<'_, D> {
         binding: &Value,
         denial: Denial,
         object: &Value,
-        refusal: &mut Option<Refusal>,
+        refusal: &mut Option<StatusError>,
     ) {
         let (policy, name) = (policy.name(), binding.name());
         for action in binding["spec"]["validationActions"].items() {
@@ -130,29 +135,33 @@ impl<D: Driver> Call<'_, D> {
     /// Tells whether constraints mean the request, and in which version.
     async fn constrained(
         &self,
-        ask: Ask<'_>,
+        admission: AdmissionRequest<'_>,
         object: &Value,
         constraints: &Value,
-    ) -> Result<Option<Matched<'_>>, Refusal> {
+    ) -> Result<Option<MatchedResource<'_>>, StatusError> {
         let exactly = constraints["matchPolicy"] == "Exact";
-        if !self.is_selected(ask, object, constraints).await?
-            || self.matched(ask, &constraints["excludeResourceRules"], exactly).is_some()
+        if !self.is_selected(admission, object, constraints).await?
+            || self.matched(admission, &constraints["excludeResourceRules"], exactly).is_some()
         {
             return Ok(None);
         }
         let rules = &constraints["resourceRules"];
-        Ok(if rules.is_empty() { Some(self.as_asked()) } else { self.matched(ask, rules, exactly) })
+        Ok(if rules.is_empty() {
+            Some(self.requested_resource())
+        } else {
+            self.matched(admission, rules, exactly)
+        })
     }
 
     async fn denials(
         &self,
-        ask: Ask<'_>,
+        admission: AdmissionRequest<'_>,
         object: &Value,
         policy: &Value,
         binding: &Value,
-        program: &Program,
-        matched: &Matched<'_>,
-    ) -> Result<Vec<Denial>, Refusal> {
+        program: &CompiledPolicy,
+        matched: &MatchedResource<'_>,
+    ) -> Result<Vec<Denial>, StatusError> {
         let fails_open = policy["spec"]["failurePolicy"] == "Ignore";
         let invalid = |message: String| Denial { message, reason: "Invalid".into() };
         let params = match self.params(policy, binding).await? {
@@ -160,8 +169,8 @@ impl<D: Driver> Call<'_, D> {
             Err(_) if fails_open => return Ok(Vec::new()),
             Err(why) => return Ok(vec![invalid(format!("failed to configure binding: {why}"))]),
         };
-        let asks = program.conditions.iter().chain(&program.validations).any(Compiled::asks);
-        let mut inputs = self.inputs(ask, object, matched, asks).await?;
+        let asks = program.conditions.iter().chain(&program.validations).any(CompiledExpression::asks);
+        let mut inputs = self.inputs(admission, object, matched, asks).await?;
         let mut denials = Vec::new();
         for params in params {
             inputs.params = params;
@@ -179,7 +188,7 @@ impl<D: Driver> Call<'_, D> {
             let validations = policy["spec"]["validations"].items();
             for ((validation, outcome), message) in validations.iter().zip(outcomes).zip(messages) {
                 match outcome {
-                    Ok(Found::True) => {}
+                    Ok(ExpressionValue::True) => {}
                     Ok(_) => {
                         let reason = validation["reason"].as_text().cloned();
                         let message = message_of(validation, message.ok());
@@ -198,7 +207,7 @@ impl<D: Driver> Call<'_, D> {
         &self,
         policy: &Value,
         binding: &Value,
-    ) -> Result<Result<Vec<Value>, ParamError>, Refusal> {
+    ) -> Result<Result<Vec<Value>, ParamError>, StatusError> {
         let (kind, reference) = (&policy["spec"]["paramKind"], &binding["spec"]["paramRef"]);
         if kind.is_null() || reference.is_null() {
             return Ok(Ok(vec![Value::Null]));
@@ -242,7 +251,7 @@ impl<D: Driver> Call<'_, D> {
         group: &str,
         version: &str,
         kind: &str,
-    ) -> Result<Option<(GroupResource, bool)>, Refusal> {
+    ) -> Result<Option<(GroupResource, bool)>, StatusError> {
         if let Some(found) = self.server.schema().resource_for_kind(group, version, kind) {
             return Ok(Some((found.group_resource(), found.namespaced)));
         }
@@ -259,8 +268,8 @@ impl<D: Driver> Call<'_, D> {
 }
 
 /// Words why a validation failed: by its expression for that, its message, or itself.
-fn message_of(validation: &Value, computed: Option<Found>) -> String {
-    if let Some(Found::Text(text)) = computed {
+fn message_of(validation: &Value, computed: Option<ExpressionValue>) -> String {
+    if let Some(ExpressionValue::Text(text)) = computed {
         let text = text.trim();
         if !text.is_empty() && text.len() <= MESSAGE_BYTES_MAX && !text.contains('\n') {
             return text.to_owned();
@@ -273,7 +282,7 @@ fn message_of(validation: &Value, computed: Option<Found>) -> String {
 }
 
 /// Gives the refusal the reason that the policy chose.
-fn denied(refusal: &Refusal, message: &str, reason: &str) -> Refusal {
+fn denied(refusal: &StatusError, message: &str, reason: &str) -> StatusError {
     let code = match reason {
         "Forbidden" => 403,
         "Unauthorized" => 401,
@@ -284,7 +293,7 @@ fn denied(refusal: &Refusal, message: &str, reason: &str) -> Refusal {
     status.set(&["reason"], reason);
     status.set(&["code"], u32::from(code));
     status.push(&["details", "causes"], value!({"message": message}));
-    Refusal::given(code, status)
+    StatusError::given(code, status)
 }
 
 #[cfg(test)]
@@ -294,7 +303,7 @@ mod tests {
     #[test]
     fn messages_fall_back_to_what_was_asked() {
         let check = |validation: Value, computed: Option<&str>, expected: &str| {
-            let computed = computed.map(|text| Found::Text(text.to_owned()));
+            let computed = computed.map(|text| ExpressionValue::Text(text.to_owned()));
             assert_eq!(message_of(&validation, computed), expected);
         };
         let validation = value!({"expression": " a == b "});

@@ -1,27 +1,31 @@
 //! Priority: pods get the number that their priority class stands for.
 
-use crate::call::{Ask, Call};
+use crate::call::{AdmissionRequest, Call};
 use crate::driver::{Driver, ReadAt};
 use crate::edit::keep;
-use crate::status::Refusal;
+use crate::status::StatusError;
 use object::{GroupResource, ObjectExt, Value, value};
 
 impl<D: Driver> Call<'_, D> {
-    pub(super) async fn set_priority(&self, ask: Ask<'_>, pod: &mut Value) -> Result<(), Refusal> {
-        if !self.is_about("", "pods") {
+    pub(super) async fn set_priority(
+        &self,
+        admission: AdmissionRequest<'_>,
+        pod: &mut Value,
+    ) -> Result<(), StatusError> {
+        if !self.is_for_resource("", "pods") {
             return Ok(());
         }
-        if ask.updates() {
+        if admission.updates() {
             for field in ["priority", "preemptionPolicy"] {
                 if pod["spec"][field].is_null() {
-                    keep(pod, ask.old, &["spec", field]);
+                    keep(pod, admission.old, &["spec", field]);
                 }
             }
         }
-        if ask.creates() { self.resolve_priority(pod).await } else { Ok(()) }
+        if admission.creates() { self.resolve_priority(pod).await } else { Ok(()) }
     }
 
-    async fn resolve_priority(&self, pod: &mut Value) -> Result<(), Refusal> {
+    async fn resolve_priority(&self, pod: &mut Value) -> Result<(), StatusError> {
         let name = pod["spec"]["priorityClassName"].str().to_owned();
         let class = if name.is_empty() {
             self.default_priority_class().await?
@@ -46,7 +50,7 @@ impl<D: Driver> Call<'_, D> {
         Ok(())
     }
 
-    fn check_priority(&self, pod: &Value, priority: i64, policy: &str) -> Result<(), Refusal> {
+    fn check_priority(&self, pod: &Value, priority: i64, policy: &str) -> Result<(), StatusError> {
         let spec = &pod["spec"];
         let refuse = |why: String| Err(self.forbidden(pod, &why));
         if spec["priority"].as_i64().is_some_and(|asked| asked != priority) {
@@ -67,7 +71,7 @@ impl<D: Driver> Call<'_, D> {
     }
 
     /// Finds the class of pods that name none; of several the lowest wins.
-    async fn default_priority_class(&self) -> Result<Option<Value>, Refusal> {
+    async fn default_priority_class(&self) -> Result<Option<Value>, StatusError> {
         let classes = priority_classes();
         let snapshot = self.list_other(&classes, ReadAt::Any).await?;
         let defaults = snapshot.list(&classes, None).filter(|class| class["globalDefault"].bool());
@@ -75,14 +79,20 @@ impl<D: Driver> Call<'_, D> {
     }
 
     /// Lets only one class be the default.
-    pub(super) async fn judge_priority_class(&self, ask: Ask<'_>, class: &Value) -> Result<(), Refusal> {
-        let asked = ask.creates() || ask.updates();
-        if !asked || !class["globalDefault"].bool() || !self.is_about("scheduling.k8s.io", "priorityclasses")
+    pub(super) async fn validate_priority_class(
+        &self,
+        admission: AdmissionRequest<'_>,
+        class: &Value,
+    ) -> Result<(), StatusError> {
+        let asked = admission.creates() || admission.updates();
+        if !asked
+            || !class["globalDefault"].bool()
+            || !self.is_for_resource("scheduling.k8s.io", "priorityclasses")
         {
             return Ok(());
         }
         match self.default_priority_class().await? {
-            Some(other) if ask.creates() || other.name() != class.name() => {
+            Some(other) if admission.creates() || other.name() != class.name() => {
                 let why = format!(
                     "PriorityClass {} is already marked as default. Only one default can exist",
                     other.name()

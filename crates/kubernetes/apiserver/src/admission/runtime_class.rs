@@ -1,14 +1,18 @@
 //! RuntimeClass: pods carry the overhead and the constraints of the runtime they name.
 
-use crate::call::{Ask, Call};
+use crate::call::{AdmissionRequest, Call};
 use crate::driver::{Driver, ReadAt};
-use crate::status::Refusal;
+use crate::status::StatusError;
 use object::{GroupResource, Value};
 
 impl<D: Driver> Call<'_, D> {
     /// Gives a new pod what its runtime class defines.
-    pub(super) async fn set_overhead(&self, ask: Ask<'_>, pod: &mut Value) -> Result<(), Refusal> {
-        let Some(class) = self.runtime_class(ask, pod).await? else { return Ok(()) };
+    pub(super) async fn set_overhead(
+        &self,
+        admission: AdmissionRequest<'_>,
+        pod: &mut Value,
+    ) -> Result<(), StatusError> {
+        let Some(class) = self.runtime_class(admission, pod).await? else { return Ok(()) };
         let overhead = &class["overhead"]["podFixed"];
         if !overhead.is_null() {
             if !pod["spec"]["overhead"].is_empty() && pod["spec"]["overhead"] != *overhead {
@@ -38,11 +42,15 @@ impl<D: Driver> Call<'_, D> {
     }
 
     /// Checks that a new pod has the overhead of its runtime class and no other.
-    pub(super) async fn judge_overhead(&self, ask: Ask<'_>, pod: &Value) -> Result<(), Refusal> {
-        let class = self.runtime_class(ask, pod).await?.unwrap_or_default();
+    pub(super) async fn validate_overhead(
+        &self,
+        admission: AdmissionRequest<'_>,
+        pod: &Value,
+    ) -> Result<(), StatusError> {
+        let class = self.runtime_class(admission, pod).await?.unwrap_or_default();
         let wanted = &class["overhead"]["podFixed"];
         let found = &pod["spec"]["overhead"];
-        if !ask.creates() || !self.is_about("", "pods") || wanted == found {
+        if !admission.creates() || !self.is_for_resource("", "pods") || wanted == found {
             return Ok(());
         }
         if !class["overhead"].is_null() {
@@ -52,12 +60,16 @@ impl<D: Driver> Call<'_, D> {
         Err(self.forbidden(pod, why))
     }
 
-    fn overhead_differs(&self, pod: &Value) -> Refusal {
+    fn overhead_differs(&self, pod: &Value) -> StatusError {
         self.forbidden(pod, "pod rejected: Pod's Overhead doesn't match RuntimeClass's defined Overhead")
     }
 
-    async fn runtime_class(&self, ask: Ask<'_>, pod: &Value) -> Result<Option<Value>, Refusal> {
-        if !ask.creates() || !self.is_about("", "pods") {
+    async fn runtime_class(
+        &self,
+        admission: AdmissionRequest<'_>,
+        pod: &Value,
+    ) -> Result<Option<Value>, StatusError> {
+        if !admission.creates() || !self.is_for_resource("", "pods") {
             return Ok(None);
         }
         let Some(name) = pod["spec"]["runtimeClassName"].as_str() else { return Ok(None) };

@@ -1,9 +1,9 @@
 //! ServiceAccount: every pod has an account, and mounts a token of it.
 
-use crate::call::{Ask, Call};
+use crate::call::{AdmissionRequest, Call};
 use crate::driver::{Driver, ReadAt};
 use crate::edit::each;
-use crate::status::Refusal;
+use crate::status::StatusError;
 use object::{GroupResource, ObjectExt, Value, value};
 use std::time::Duration;
 
@@ -23,8 +23,12 @@ const MIRROR: &str = "kubernetes.io/config.mirror";
 
 impl<D: Driver> Call<'_, D> {
     /// Gives a new pod its account, the token and the secrets for pulling images.
-    pub(super) async fn set_service_account(&self, ask: Ask<'_>, pod: &mut Value) -> Result<(), Refusal> {
-        if !ask.creates() || !self.is_about("", "pods") {
+    pub(super) async fn set_service_account(
+        &self,
+        admission: AdmissionRequest<'_>,
+        pod: &mut Value,
+    ) -> Result<(), StatusError> {
+        if !admission.creates() || !self.is_for_resource("", "pods") {
             return Ok(());
         }
         if pod.annotation(MIRROR).is_some() {
@@ -56,7 +60,7 @@ impl<D: Driver> Call<'_, D> {
         Ok(())
     }
 
-    async fn service_account(&self, pod: &Value, name: &str) -> Result<Value, Refusal> {
+    async fn service_account(&self, pod: &Value, name: &str) -> Result<Value, StatusError> {
         let accounts = GroupResource::new("", "serviceaccounts");
         let namespace = &*self.request.namespace;
         let held = self.read_other(&accounts, namespace, name, ReadAt::Any).await?;
@@ -82,7 +86,7 @@ impl<D: Driver> Call<'_, D> {
     }
 
     /// Checks a pod that stands for one that its kubelet runs without the API.
-    fn check_mirror(&self, pod: &Value) -> Result<(), Refusal> {
+    fn check_mirror(&self, pod: &Value) -> Result<(), StatusError> {
         let sources = pod["spec"]["volumes"].items().iter().flat_map(|v| v["projected"]["sources"].items());
         let mut sources = sources.map(|source| &source["serviceAccountToken"]);
         let why = if !pod["spec"]["serviceAccountName"].is_empty() {

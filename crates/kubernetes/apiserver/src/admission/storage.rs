@@ -1,8 +1,8 @@
 //! DefaultStorageClass, StorageObjectInUseProtection, PersistentVolumeClaimResize and DefaultIngressClass.
 
-use crate::call::{Ask, Call};
+use crate::call::{AdmissionRequest, Call};
 use crate::driver::{Driver, ReadAt};
-use crate::status::Refusal;
+use crate::status::StatusError;
 use object::{GroupResource, ObjectExt, Quantity, Value};
 
 /// How a claim named its class before there was a field for it.
@@ -10,8 +10,12 @@ const OLD_CLASS: &str = "volume.beta.kubernetes.io/storage-class";
 
 impl<D: Driver> Call<'_, D> {
     /// Gives a claim that names no class the default one, if there is one.
-    pub(super) async fn set_storage_class(&self, ask: Ask<'_>, claim: &mut Value) -> Result<(), Refusal> {
-        if !ask.creates() || !self.is_about("", "persistentvolumeclaims") {
+    pub(super) async fn set_storage_class(
+        &self,
+        admission: AdmissionRequest<'_>,
+        claim: &mut Value,
+    ) -> Result<(), StatusError> {
+        if !admission.creates() || !self.is_for_resource("", "persistentvolumeclaims") {
             return Ok(());
         }
         if !claim["spec"]["storageClassName"].is_null() || claim.annotation(OLD_CLASS).is_some() {
@@ -27,8 +31,12 @@ impl<D: Driver> Call<'_, D> {
     }
 
     /// Gives an ingress that names no class the default one, if there is one.
-    pub(super) async fn set_ingress_class(&self, ask: Ask<'_>, ingress: &mut Value) -> Result<(), Refusal> {
-        if !ask.creates() || !self.is_about("networking.k8s.io", "ingresses") {
+    pub(super) async fn set_ingress_class(
+        &self,
+        admission: AdmissionRequest<'_>,
+        ingress: &mut Value,
+    ) -> Result<(), StatusError> {
+        if !admission.creates() || !self.is_for_resource("networking.k8s.io", "ingresses") {
             return Ok(());
         }
         let old_form = ingress.annotation("kubernetes.io/ingress.class").is_some();
@@ -45,7 +53,11 @@ impl<D: Driver> Call<'_, D> {
     }
 
     /// Finds the class that is marked as the default: of several the newest, of equally new ones the first by name.
-    async fn default_class(&self, classes: &GroupResource, mark: &str) -> Result<Option<String>, Refusal> {
+    async fn default_class(
+        &self,
+        classes: &GroupResource,
+        mark: &str,
+    ) -> Result<Option<String>, StatusError> {
         let snapshot = self.list_other(classes, ReadAt::Any).await?;
         let defaults = snapshot.list(classes, None).filter(|class| class.annotation(mark) == Some("true"));
         let created = |class: &Value| class["metadata"]["creationTimestamp"].str().to_owned();
@@ -54,15 +66,15 @@ impl<D: Driver> Call<'_, D> {
     }
 
     /// Keeps what is in use from being removed.
-    pub(super) fn protect_storage(&self, ask: Ask<'_>, object: &mut Value) {
-        if !ask.creates() {
+    pub(super) fn protect_storage(&self, admission: AdmissionRequest<'_>, object: &mut Value) {
+        if !admission.creates() {
             return;
         }
-        let finalizer = if self.is_about("", "persistentvolumeclaims") {
+        let finalizer = if self.is_for_resource("", "persistentvolumeclaims") {
             "kubernetes.io/pvc-protection"
-        } else if self.is_about("", "persistentvolumes") {
+        } else if self.is_for_resource("", "persistentvolumes") {
             "kubernetes.io/pv-protection"
-        } else if self.is_about("storage.k8s.io", "volumeattributesclasses") {
+        } else if self.is_for_resource("storage.k8s.io", "volumeattributesclasses") {
             "kubernetes.io/vac-protection"
         } else {
             return;
@@ -73,17 +85,21 @@ impl<D: Driver> Call<'_, D> {
     }
 
     /// Lets a claim grow only where its volume can.
-    pub(super) async fn judge_resize(&self, ask: Ask<'_>, claim: &Value) -> Result<(), Refusal> {
-        if !ask.updates() || !self.is_about("", "persistentvolumeclaims") {
+    pub(super) async fn validate_pvc_resize(
+        &self,
+        admission: AdmissionRequest<'_>,
+        claim: &Value,
+    ) -> Result<(), StatusError> {
+        if !admission.updates() || !self.is_for_resource("", "persistentvolumeclaims") {
             return Ok(());
         }
         let size = |claim: &Value| {
             Quantity::of(&claim["spec"]["resources"]["requests"]["storage"]).unwrap_or(Quantity::ZERO)
         };
-        if size(claim) <= size(ask.old) {
+        if size(claim) <= size(admission.old) {
             return Ok(());
         }
-        if ask.old.phase() != "Bound" {
+        if admission.old.phase() != "Bound" {
             return Err(self.forbidden(claim, "Only bound persistent volume claims can be expanded"));
         }
         let class_of = |claim: &Value| {
@@ -91,7 +107,7 @@ impl<D: Driver> Call<'_, D> {
                 claim.annotation(OLD_CLASS).unwrap_or_else(|| claim["spec"]["storageClassName"].str());
             class.to_owned()
         };
-        let (class, old) = (class_of(claim), class_of(ask.old));
+        let (class, old) = (class_of(claim), class_of(admission.old));
         if !class.is_empty() && class == old {
             let classes = GroupResource::new("storage.k8s.io", "storageclasses");
             let found = self.read_other(&classes, "", &class, ReadAt::Any).await?.unwrap_or_default();

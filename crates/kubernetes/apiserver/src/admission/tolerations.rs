@@ -1,14 +1,14 @@
 //! DefaultTolerationSeconds: pods stay for five minutes on a node that is lost.
 
-use crate::call::{Ask, Call};
+use crate::call::{AdmissionRequest, Call};
 use crate::driver::Driver;
 use object::{Value, value};
 
 const SECONDS: i64 = 300;
 
 impl<D: Driver> Call<'_, D> {
-    pub(super) fn set_tolerations(&self, ask: Ask<'_>, pod: &mut Value) {
-        if !(ask.creates() || ask.updates()) || !self.is_about("", "pods") {
+    pub(super) fn set_tolerations(&self, admission: AdmissionRequest<'_>, pod: &mut Value) {
+        if !(admission.creates() || admission.updates()) || !self.is_for_resource("", "pods") {
             return;
         }
         for key in ["node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable"] {

@@ -2,12 +2,12 @@
 //!
 //! Upstream: `pkg/admission/plugin/webhook` of `k8s.io/apiserver`.
 
-use super::conditions::Compiled;
-use super::matching::Matched;
-use crate::call::{Ask, Call};
+use super::conditions::CompiledExpression;
+use super::matching::MatchedResource;
+use crate::call::{AdmissionRequest, Call};
 use crate::driver::{Driver, ReadAt, WebhookError};
 use crate::kinds::admission_environment;
-use crate::status::Refusal;
+use crate::status::StatusError;
 use crate::webhook_client::{ANSWER_ANNOTATION, webhook_call};
 use base64ct::{Base64, Encoding};
 use object::{GroupResource, ObjectExt, Text, Value, json, value};
@@ -19,7 +19,7 @@ const GROUP: &str = "admissionregistration.k8s.io";
 
 /// Which webhooks were asked about a request, and which are to be asked again because the object changed since.
 #[derive(Default)]
-pub(super) struct Rounds {
+pub(super) struct ReinvocationState {
     asked: Vec<String>,
     again: Vec<String>,
     /// The object as the last webhook left it.
@@ -28,23 +28,23 @@ pub(super) struct Rounds {
     is_second: bool,
 }
 
-impl Rounds {
+impl ReinvocationState {
     /// Begins the second round.
-    pub fn begin_second(&mut self) {
+    pub fn begin_reinvocation(&mut self) {
         self.is_second = true;
     }
 
-    fn ask_again(&mut self) {
+    fn schedule_reinvocation(&mut self) {
         self.again.append(&mut self.asked);
     }
 }
 
 /// Why a webhook did not let a request pass.
-enum Failure {
+enum WebhookFailure {
     /// It could not be asked, or gave no sensible answer: its failure policy decides.
     Call(CallError),
     /// It refused, or nothing can be done with what it said.
-    Refused(Refusal),
+    Rejected(StatusError),
 }
 
 /// A failure to call a webhook, which `failurePolicy: Ignore` suppresses.
@@ -89,32 +89,32 @@ enum ResponseError {
 
 impl<D: Driver> Call<'_, D> {
     /// Has the mutating webhooks change the object; gives whether one did.
-    pub(super) async fn ask_mutating_webhooks(
+    pub(super) async fn call_mutating_webhooks(
         &self,
-        ask: Ask<'_>,
+        admission: AdmissionRequest<'_>,
         object: &mut Value,
-        rounds: &mut Rounds,
-    ) -> Result<bool, Refusal> {
+        rounds: &mut ReinvocationState,
+    ) -> Result<bool, StatusError> {
         let hooks = self.webhooks("mutatingwebhookconfigurations").await?;
         if hooks.is_empty() {
             return Ok(false);
         }
         if rounds.is_second && rounds.left != *object {
-            rounds.ask_again();
+            rounds.schedule_reinvocation();
         }
         let mut changed = false;
         for (id, hook) in hooks {
-            let Some(matched) = self.meant_by(ask, object, &hook).await? else { continue };
+            let Some(matched) = self.match_webhook(admission, object, &hook).await? else { continue };
             if rounds.is_second && !rounds.again.contains(&id) {
                 continue;
             }
-            let patched = self.mutated(ask, object, &hook, &matched).await;
+            let patched = self.mutated(admission, object, &hook, &matched).await;
             if let Some(patched) = self.unless_ignored(&hook, patched)?.flatten()
                 && patched != *object
             {
                 *object = patched;
                 changed = true;
-                rounds.ask_again();
+                rounds.schedule_reinvocation();
             }
             if hook["reinvocationPolicy"] == "IfNeeded" {
                 rounds.asked.push(id);
@@ -125,23 +125,29 @@ impl<D: Driver> Call<'_, D> {
     }
 
     /// Has the validating webhooks judge the object, all at once; the first who refuses it is heard.
-    pub(super) async fn ask_validating_webhooks(&self, ask: Ask<'_>, object: &Value) -> Result<(), Refusal> {
+    pub(super) async fn call_validating_webhooks(
+        &self,
+        admission: AdmissionRequest<'_>,
+        object: &Value,
+    ) -> Result<(), StatusError> {
         let mut meant = Vec::new();
         for (_, hook) in self.webhooks("validatingwebhookconfigurations").await? {
-            if let Some(matched) = self.meant_by(ask, object, &hook).await? {
+            if let Some(matched) = self.match_webhook(admission, object, &hook).await? {
                 meant.push((hook, matched));
             }
         }
         let judged = |(hook, matched)| async move {
-            let [object, old] = self.as_matched(&matched, object, ask.old).await?;
-            let answer = self.answer_of(Ask { old: &old, ..ask }, &object, &hook, &matched).await;
+            let [object, old] = self.convert_to_matched(&matched, object, admission.old).await?;
+            let answer = self
+                .review_with_webhook(AdmissionRequest { old: &old, ..admission }, &object, &hook, &matched)
+                .await;
             self.unless_ignored(&hook, answer).map(drop)
         };
         all(meant.into_iter().map(judged)).await.into_iter().collect()
     }
 
     /// Lists webhooks with what tells them apart, in the order of their configurations' names.
-    async fn webhooks(&self, plural: &str) -> Result<Vec<(String, Value)>, Refusal> {
+    async fn webhooks(&self, plural: &str) -> Result<Vec<(String, Value)>, StatusError> {
         if self.configures_admission() {
             return Ok(Vec::new());
         }
@@ -156,26 +162,27 @@ impl<D: Driver> Call<'_, D> {
         Ok(hooks.collect())
     }
 
-    async fn meant_by(
+    async fn match_webhook(
         &self,
-        ask: Ask<'_>,
+        admission: AdmissionRequest<'_>,
         object: &Value,
         hook: &Value,
-    ) -> Result<Option<Matched<'_>>, Refusal> {
+    ) -> Result<Option<MatchedResource<'_>>, StatusError> {
         let exactly = hook["matchPolicy"] == "Exact";
-        let Some(matched) = self.matched(ask, &hook["rules"], exactly) else { return Ok(None) };
-        if !self.is_selected(ask, object, hook).await? {
+        let Some(matched) = self.matched(admission, &hook["rules"], exactly) else { return Ok(None) };
+        if !self.is_selected(admission, object, hook).await? {
             return Ok(None);
         }
         let conditions = hook["matchConditions"].items().iter();
         let environment = admission_environment();
-        let conditions: Vec<Compiled> =
-            conditions.map(|condition| Compiled::new(&environment, condition["expression"].str())).collect();
+        let conditions: Vec<CompiledExpression> = conditions
+            .map(|condition| CompiledExpression::new(&environment, condition["expression"].str()))
+            .collect();
         if conditions.is_empty() {
             return Ok(Some(matched));
         }
-        let asks = conditions.iter().any(Compiled::asks);
-        match self.inputs(ask, object, &matched, asks).await?.meets(&conditions) {
+        let asks = conditions.iter().any(CompiledExpression::asks);
+        match self.inputs(admission, object, &matched, asks).await?.meets(&conditions) {
             Ok(meets) => Ok(meets.then_some(matched)),
             Err(_) if hook["failurePolicy"] == "Ignore" => Ok(None),
             Err(error) => Err(self.forbidden(object, &error.to_string())),
@@ -183,14 +190,18 @@ impl<D: Driver> Call<'_, D> {
     }
 
     /// Lets a failed call pass if the webhook's policy says so.
-    fn unless_ignored<T>(&self, hook: &Value, answer: Result<T, Failure>) -> Result<Option<T>, Refusal> {
+    fn unless_ignored<T>(
+        &self,
+        hook: &Value,
+        answer: Result<T, WebhookFailure>,
+    ) -> Result<Option<T>, StatusError> {
         match answer {
             Ok(answer) => Ok(Some(answer)),
-            Err(Failure::Refused(refusal)) => Err(refusal),
-            Err(Failure::Call(_)) if hook["failurePolicy"] == "Ignore" => Ok(None),
-            Err(Failure::Call(why)) => {
+            Err(WebhookFailure::Rejected(refusal)) => Err(refusal),
+            Err(WebhookFailure::Call(_)) if hook["failurePolicy"] == "Ignore" => Ok(None),
+            Err(WebhookFailure::Call(why)) => {
                 let name = hook["name"].str();
-                Err(Refusal::internal_error(format!("failed calling webhook {name:?}: {why}")))
+                Err(StatusError::internal_error(format!("failed calling webhook {name:?}: {why}")))
             }
         }
     }
@@ -198,15 +209,20 @@ impl<D: Driver> Call<'_, D> {
     /// Asks a mutating webhook; gives the object as it wants it, if it wants anything.
     async fn mutated(
         &self,
-        ask: Ask<'_>,
+        admission: AdmissionRequest<'_>,
         object: &Value,
         hook: &Value,
-        matched: &Matched<'_>,
-    ) -> Result<Option<Value>, Failure> {
-        let [object, old] = self.as_matched(matched, object, ask.old).await.map_err(Failure::Refused)?;
-        let response = self.answer_of(Ask { old: &old, ..ask }, &object, hook, matched).await?;
+        matched: &MatchedResource<'_>,
+    ) -> Result<Option<Value>, WebhookFailure> {
+        let [object, old] = self
+            .convert_to_matched(matched, object, admission.old)
+            .await
+            .map_err(WebhookFailure::Rejected)?;
+        let response = self
+            .review_with_webhook(AdmissionRequest { old: &old, ..admission }, &object, hook, matched)
+            .await?;
         let (patch, kind) = (&response["patch"], &response["patchType"]);
-        let invalid = |error| Failure::Call(CallError::InvalidResponse(error));
+        let invalid = |error| WebhookFailure::Call(CallError::InvalidResponse(error));
         match (patch.is_empty(), kind.is_null()) {
             (true, true) => return Ok(None),
             (false, true) => {
@@ -227,64 +243,65 @@ impl<D: Driver> Call<'_, D> {
         let bytes = match listed {
             Some(bytes) => bytes.collect(),
             None => Base64::decode_vec(patch.str())
-                .map_err(|error| Failure::Call(CallError::PatchEncoding(error)))?,
+                .map_err(|error| WebhookFailure::Call(CallError::PatchEncoding(error)))?,
         };
-        let operations = json::parse(&bytes).map_err(|error| Failure::Call(CallError::PatchSyntax(error)))?;
+        let operations =
+            json::parse(&bytes).map_err(|error| WebhookFailure::Call(CallError::PatchSyntax(error)))?;
         if operations.is_empty() {
             return Ok(None);
         }
         if object.is_null() {
             let name = hook["name"].str();
-            return Err(Failure::Refused(Refusal::internal_error(format!(
+            return Err(WebhookFailure::Rejected(StatusError::internal_error(format!(
                 "admission webhook {name:?} attempted to modify the object, which is not supported for this operation"
             ))));
         }
         if *kind != "JSONPatch" {
-            return Err(Failure::Call(CallError::UnsupportedPatchType(kind.str().to_owned())));
+            return Err(WebhookFailure::Call(CallError::UnsupportedPatchType(kind.str().to_owned())));
         }
         let patched = patch::json(&object, &operations);
-        let mut patched =
-            patched.map_err(|error| Failure::Refused(Refusal::internal_error(error.to_string())))?;
-        self.convert(std::slice::from_mut(&mut patched)).await.map_err(Failure::Refused)?;
+        let mut patched = patched
+            .map_err(|error| WebhookFailure::Rejected(StatusError::internal_error(error.to_string())))?;
+        self.convert(std::slice::from_mut(&mut patched)).await.map_err(WebhookFailure::Rejected)?;
         let decoded = self.decoded(&self.shown(patched), None);
         decoded.map(Some).map_err(|error| {
-            let status = Refusal::from(error).to_status();
-            Failure::Refused(Refusal::internal_error(status["message"].str()))
+            let status = StatusError::from(error).to_status();
+            WebhookFailure::Rejected(StatusError::internal_error(status["message"].str()))
         })
     }
 
     /// Asks a webhook; gives its `response` if it allows the request.
-    async fn answer_of(
+    async fn review_with_webhook(
         &self,
-        ask: Ask<'_>,
+        admission: AdmissionRequest<'_>,
         object: &Value,
         hook: &Value,
-        matched: &Matched<'_>,
-    ) -> Result<Value, Failure> {
+        matched: &MatchedResource<'_>,
+    ) -> Result<Value, WebhookFailure> {
         let name = hook["name"].str();
         let is_harmless = matches!(hook["sideEffects"].str(), "None" | "NoneOnDryRun");
         if self.request.options.is_dry_run() && !is_harmless {
             let message = format!("admission webhook {name:?} does not support dry run");
-            return Err(Failure::Refused(Refusal::bad_request(message)));
+            return Err(WebhookFailure::Rejected(StatusError::bad_request(message)));
         }
         let Some(version) = hook["admissionReviewVersions"]
             .items()
             .iter()
             .find(|version| matches!(version.str(), "v1" | "v1beta1"))
         else {
-            return Err(Failure::Call(CallError::UnknownReviewVersions));
+            return Err(WebhookFailure::Call(CallError::UnknownReviewVersions));
         };
         let uid = self.driver.uid();
-        let review = self.review_of(ask, object, matched, &uid, version.str());
+        let review = self.admission_review(admission, object, matched, &uid, version.str());
         let seconds = hook["timeoutSeconds"].as_i64().unwrap_or(10).unsigned_abs();
         let call = webhook_call(self.driver, &hook["clientConfig"], review, seconds).await;
         let answer = match call {
             Ok(call) => self.driver.call_webhook(call).await,
             Err(error) => Err(error),
         };
-        let answer = answer.map_err(|error| Failure::Call(CallError::Request(error)))?;
+        let answer = answer.map_err(|error| WebhookFailure::Call(CallError::Request(error)))?;
         let response = &answer["response"];
-        let invalid = |error| Failure::Call(CallError::InvalidResponse(error));
+        let invalid = |error| WebhookFailure::Call(CallError::InvalidResponse(error));
         if response.is_null() {
             return Err(invalid(ResponseError::Absent));
         }
@@ -311,23 +328,23 @@ impl<D: Driver> Call<'_, D> {
         if response["allowed"].bool() {
             Ok(response.clone())
         } else {
-            Err(Failure::Refused(refusal(name, response)))
+            Err(WebhookFailure::Rejected(refusal(name, response)))
         }
     }
 
     /// Makes the question that a webhook is asked.
-    fn review_of(
+    fn admission_review(
         &self,
-        ask: Ask<'_>,
+        admission: AdmissionRequest<'_>,
         object: &Value,
-        matched: &Matched<'_>,
+        matched: &MatchedResource<'_>,
         uid: &Text,
         version: &str,
     ) -> Value {
-        let mut request = self.described(ask, object, matched);
+        let mut request = self.described(admission, object, matched);
         request.set(&["uid"], uid);
         request.set(&["object"], object);
-        request.set(&["oldObject"], ask.old);
+        request.set(&["oldObject"], admission.old);
         value!({"kind": "AdmissionReview", "apiVersion": format!("admission.k8s.io/{version}"), "request": request})
     }
 }
@@ -353,7 +370,7 @@ async fn all<T>(futures: impl Iterator<Item = impl Future<Output = T>>) -> Vec<T
 /// Words the refusal of a webhook.
 ///
 /// Upstream: `ToStatusErr` in `plugin/webhook/errors/statuserror.go`.
-fn refusal(name: &str, response: &Value) -> Refusal {
+fn refusal(name: &str, response: &Value) -> StatusError {
     let status = &response["status"];
     let denied = format!("admission webhook {name:?} denied the request");
     let message = match (status["message"].str(), status["reason"].str()) {
@@ -368,7 +385,7 @@ fn refusal(name: &str, response: &Value) -> Refusal {
     });
     answer.set_or_omit(&["reason"], &status["reason"]);
     answer.set_or_omit(&["details"], &status["details"]);
-    Refusal::given(code, answer)
+    StatusError::given(code, answer)
 }
 
 #[cfg(test)]

@@ -15,16 +15,17 @@ pub(crate) enum Operation {
 
 /// What admission is asked to judge, beside the object.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Ask<'a> {
+pub(crate) struct AdmissionRequest<'a> {
     /// What is done.
     pub operation: Operation,
     /// The object as it is stored; null if it is not.
     pub old: &'a Value,
 }
 
-impl<'a> Ask<'a> {
+impl<'a> AdmissionRequest<'a> {
     /// Asks about a new object.
-    pub const CREATE: Ask<'static> = Ask { operation: Operation::Create, old: &Value::Null };
+    pub const CREATE: AdmissionRequest<'static> =
+        AdmissionRequest { operation: Operation::Create, old: &Value::Null };
 
     /// Asks about a change.
     pub fn update(old: &'a Value) -> Self {

@@ -3,7 +3,7 @@
 use crate::call::Call;
 use crate::custom::Converter;
 use crate::driver::{CommitError, Driver};
-use crate::status::Refusal;
+use crate::status::StatusError;
 use object::Value;
 use store::{Committed, Op, Transaction};
 
@@ -14,7 +14,7 @@ impl<D: Driver> Call<'_, D> {
     }
 
     /// Brings objects into the version asked for, where that takes a webhook.
-    pub async fn convert(&self, objects: &mut [Value]) -> Result<(), Refusal> {
+    pub async fn convert(&self, objects: &mut [Value]) -> Result<(), StatusError> {
         let Some(converter) = self.converter() else { return Ok(()) };
         converter.convert(self.driver, objects, &self.api_version).await?;
         for object in objects {
@@ -27,7 +27,7 @@ impl<D: Driver> Call<'_, D> {
     pub async fn commit(
         &self,
         mut transaction: Transaction,
-    ) -> Result<Result<Committed, CommitError>, Refusal> {
+    ) -> Result<Result<Committed, CommitError>, StatusError> {
         if let (Some(converter), Some(custom), Op::Put(object)) =
             (self.converter(), self.custom, &mut transaction.op)
         {

@@ -9,7 +9,7 @@ use crate::custom::CustomResource;
 use crate::decode::error::{DecodeError, StrictError};
 use crate::driver::Driver;
 use crate::field_error::{FieldError, FieldPath};
-use crate::status::Refusal;
+use crate::status::StatusError;
 use api::Verb;
 use object::{GroupKind, ObjectExt, Value};
 use schema::split_api_version;
@@ -39,9 +39,9 @@ impl<D: Driver> Call<'_, D> {
             let mut unknown = Vec::new();
             let metadata = self.server.schema().type_named("meta.v1.ObjectMeta");
             let read = custom.pruned(body, is_asked, metadata, &mut unknown);
-            let mut complaints = self.text_complaints();
-            complaints.extend(unknown.into_iter().map(|path| StrictError::UnknownField { path }));
-            let read = read.and_then(|read| self.judge(complaints).map(|()| read));
+            let mut strict_errors = self.strict_errors_in_body();
+            strict_errors.extend(unknown.into_iter().map(|path| StrictError::UnknownField { path }));
+            let read = read.and_then(|read| self.apply_field_validation(strict_errors).map(|()| read));
             let read = read.map_err(|error| BodyError::Undecodable {
                 kind: kind.to_owned(),
                 version: version.to_owned(),
@@ -56,11 +56,11 @@ impl<D: Driver> Call<'_, D> {
             found: api_version.to_owned(),
             expected: self.api_version.to_string(),
         };
-        Err(Refusal::bad_request(error.to_string()).into())
+        Err(StatusError::bad_request(error.to_string()).into())
     }
 
     /// Checks that a custom resource says that it is what it was written as.
-    pub fn check_sent_type(&self, object: &Value) -> Result<(), Refusal> {
+    pub fn check_sent_type(&self, object: &Value) -> Result<(), StatusError> {
         let wanted = [("kind", &self.resource.kind), ("apiVersion", &self.api_version)];
         let wrong = wanted.into_iter().filter(|(field, wanted)| object[*field] != ***wanted);
         let errors: Vec<FieldError> = wrong
@@ -71,13 +71,19 @@ impl<D: Driver> Call<'_, D> {
         if self.custom.is_none() || errors.is_empty() {
             return Ok(());
         }
-        Err(Refusal::invalid(&GroupKind::new(&self.storage.group, object.kind()), object.name(), &errors))
+        Err(StatusError::invalid(&GroupKind::new(&self.storage.group, object.kind()), object.name(), &errors))
     }
 
     /// Finds what is wrong with an update, and tells what was wrong before.
-    pub fn judge_custom(&self, new: &Value, old: &Value, status: bool, errors: &mut Vec<FieldError>) {
+    pub fn validate_custom_update(
+        &self,
+        new: &Value,
+        old: &Value,
+        status: bool,
+        errors: &mut Vec<FieldError>,
+    ) {
         let Some(custom) = self.custom else { return };
-        let (found, known) = custom.judge(new, Some(old), status);
+        let (found, known) = custom.validate_object(new, Some(old), status);
         errors.extend(found);
         for text in known {
             self.warn(text);

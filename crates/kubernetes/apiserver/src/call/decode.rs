@@ -1,25 +1,25 @@
 //! From a body to an object of the kind that the request is about.
 
 use crate::call::Call;
-use crate::decode::conform::Conform;
+use crate::decode::conform::Normalizer;
 use crate::decode::document::Node;
 use crate::decode::error::{DecodeError, StrictError};
 use crate::decode::{diagnose, former_groups};
 use crate::driver::Driver;
-use crate::status::Refusal;
+use crate::status::StatusError;
 use api::{BodySource, Options};
 use object::{ObjectExt, Value, value};
 use schema::{Schema, TypeRef, split_api_version};
 
 /// What becomes of fields that are unknown or stand twice.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Validation {
+pub(crate) enum FieldValidation {
     Ignore,
     Warn,
     Strict,
 }
 
-impl Validation {
+impl FieldValidation {
     /// Returns the mode that the `fieldValidation` option selects.
     pub fn of(options: &Options) -> Self {
         match &*options.field_validation {
@@ -31,19 +31,19 @@ impl Validation {
 }
 
 /// A tree that is to become an object, with what its text says beyond it.
-pub(super) struct Undecoded<'a> {
+pub(super) struct RawObject<'a> {
     pub tree: &'a Value,
     /// Gives the text's fields in their order, should something have to be said about them.
     pub document: &'a dyn Fn() -> Node,
     /// Whether the text names a field twice.
     pub repeats: bool,
     /// What was found before, to be told with the rest.
-    pub complaints: Vec<StrictError>,
+    pub strict_errors: Vec<StrictError>,
 }
 
 /// What a request's body must be: the resource's own kind, or that of a sub-resource such as `scale`.
 #[derive(Clone, Copy)]
-pub(crate) struct Target<'a> {
+pub(crate) struct BodyType<'a> {
     pub group: &'a str,
     pub version: &'a str,
     pub kind: &'a str,
@@ -56,16 +56,16 @@ pub(crate) enum BodyError {
     /// The body names a kind but cannot be decoded. Patch and apply report `source` in their own words.
     Undecodable { kind: String, version: String, expected_kind: String, source: Box<DecodeError> },
     /// An error that all verbs report in the same way.
-    Status(Refusal),
+    Status(StatusError),
 }
 
-impl From<Refusal> for BodyError {
-    fn from(status: Refusal) -> Self {
+impl From<StatusError> for BodyError {
+    fn from(status: StatusError) -> Self {
         Self::Status(status)
     }
 }
 
-impl From<BodyError> for Refusal {
+impl From<BodyError> for StatusError {
     fn from(error: BodyError) -> Self {
         match error {
             BodyError::Undecodable { kind, version, expected_kind, source } => Self::bad_request(format!(
@@ -78,14 +78,19 @@ impl From<BodyError> for Refusal {
 
 impl<D: Driver> Call<'_, D> {
     /// Gives what the request's body must be.
-    pub fn target(&self) -> Target<'_> {
+    pub fn target(&self) -> BodyType<'_> {
         let resource = self.resource;
         match resource.subresource(&self.request.subresource) {
             Some(part) if part.kind != resource.kind => {
                 let (group, version, kind) = (&*part.group, &*part.version, &*part.kind);
-                Target { group, version, kind, ty: self.server.schema().type_for_kind(group, version, kind) }
+                BodyType {
+                    group,
+                    version,
+                    kind,
+                    ty: self.server.schema().type_for_kind(group, version, kind),
+                }
             }
-            _ => Target {
+            _ => BodyType {
                 group: &resource.group,
                 version: &resource.version,
                 kind: &resource.kind,
@@ -116,15 +121,19 @@ impl<D: Driver> Call<'_, D> {
         let source = &self.request.source;
         let document = || body_document(source, body);
         let yaml = &source.yaml_duplicate_fields;
-        let complaints = if yaml.is_empty() {
+        let strict_errors = if yaml.is_empty() {
             Vec::new()
         } else {
             vec![StrictError::DuplicateYamlKeys { messages: yaml.clone() }]
         };
-        let undecoded =
-            Undecoded { tree: body, document: &document, repeats: source.has_duplicate_fields, complaints };
+        let undecoded = RawObject {
+            tree: body,
+            document: &document,
+            repeats: source.has_duplicate_fields,
+            strict_errors,
+        };
         self.decode(undecoded, known).map_err(|error| match error {
-            DecodeError::WrongVersion { .. } => Refusal::bad_request(error.to_string()).into(),
+            DecodeError::WrongVersion { .. } => StatusError::bad_request(error.to_string()).into(),
             _ => self.cannot_be_handled(body, error),
         })
     }
@@ -132,7 +141,7 @@ impl<D: Driver> Call<'_, D> {
     /// Reads a tree as an object of the kind that the request wants.
     ///
     /// The tree is read as what it says it is, and only then converted: so its own faults come first.
-    pub(super) fn decode(&self, undecoded: Undecoded<'_>, known: &Value) -> Result<Value, DecodeError> {
+    pub(super) fn decode(&self, undecoded: RawObject<'_>, known: &Value) -> Result<Value, DecodeError> {
         let target = self.target();
         let tree = undecoded.tree;
         let kind = if tree.kind().is_empty() { target.kind } else { tree.kind() };
@@ -144,9 +153,9 @@ impl<D: Driver> Call<'_, D> {
         };
         let is_same = (group, version, kind) == (target.group, target.version, target.kind);
         if is_same && target.ty.is_none() {
-            let complaints =
+            let strict_errors =
                 if undecoded.repeats { diagnose::duplicates(&(undecoded.document)()) } else { Vec::new() };
-            self.judge(complaints)?;
+            self.apply_field_validation(strict_errors)?;
             return Ok(tree.clone());
         }
         let ty = target
@@ -186,29 +195,29 @@ impl<D: Driver> Call<'_, D> {
     /// Brings a tree into the form of its type, without what Go writes for fields that are not set.
     pub(super) fn conformed(
         &self,
-        undecoded: Undecoded<'_>,
+        undecoded: RawObject<'_>,
         ty: TypeRef<'_>,
         known: &Value,
     ) -> Result<Value, DecodeError> {
-        let validation = Validation::of(&self.request.options);
-        let mut conform = Conform::default();
+        let validation = FieldValidation::of(&self.request.options);
+        let mut conform = Normalizer::default();
         let outcome = conform.object(undecoded.tree, ty, known);
-        let mut complaints = undecoded.complaints;
-        let has_complaints = conform.has_unknown || undecoded.repeats;
-        if outcome.is_err() || (has_complaints && validation != Validation::Ignore) {
-            complaints.extend(diagnose::explain(&(undecoded.document)(), ty)?);
+        let mut strict_errors = undecoded.strict_errors;
+        let has_strict_errors = conform.has_unknown || undecoded.repeats;
+        if outcome.is_err() || (has_strict_errors && validation != FieldValidation::Ignore) {
+            strict_errors.extend(diagnose::explain(&(undecoded.document)(), ty)?);
         }
         let object = outcome.map_err(|_| DecodeError::WrongType)?;
-        self.judge(complaints)?;
+        self.apply_field_validation(strict_errors)?;
         Ok(object)
     }
 
     /// Warns of fields that are unknown or stand twice, or refuses them.
-    pub fn judge(&self, complaints: Vec<StrictError>) -> Result<(), DecodeError> {
-        match Validation::of(&self.request.options) {
-            Validation::Strict if !complaints.is_empty() => Err(DecodeError::Strict(complaints)),
-            Validation::Warn => {
-                for complaint in complaints {
+    pub fn apply_field_validation(&self, strict_errors: Vec<StrictError>) -> Result<(), DecodeError> {
+        match FieldValidation::of(&self.request.options) {
+            FieldValidation::Strict if !strict_errors.is_empty() => Err(DecodeError::Strict(strict_errors)),
+            FieldValidation::Warn => {
+                for complaint in strict_errors {
                     match complaint {
                         StrictError::DuplicateYamlKeys { messages } => {
                             for message in messages {
@@ -244,7 +253,7 @@ impl<D: Driver> Call<'_, D> {
         let has_defaults = spec_known && (known("metadata") || &*self.resource.plural != "namespaces");
         let outcome = if has_defaults { Ok(()) } else { strategy.default(&mut object) };
         let outcome =
-            outcome.and_then(|()| if status_known { Ok(()) } else { strategy.shape_status(&mut object) });
+            outcome.and_then(|()| if status_known { Ok(()) } else { strategy.normalize_status(&mut object) });
         outcome?;
         Ok(self.completed(object, old.unwrap_or(&Value::Null)))
     }
@@ -262,19 +271,19 @@ impl<D: Driver> Call<'_, D> {
             self.server.schema().type_for_kind(group, version, &self.resource.kind)
         };
         let Some(ty) = ty else { return object };
-        let mut conform = Conform { completes: true, ..Conform::default() };
+        let mut conform = Normalizer { completes: true, ..Normalizer::default() };
         conform.object(&object, ty, known).unwrap_or(object)
     }
 
     /// Checks that kind and version can be read at all, which is done before anything else.
-    fn check_kind_is_text(&self, body: &Value) -> Result<(), Refusal> {
-        match type_meta_fault(body) {
+    fn check_kind_is_text(&self, body: &Value) -> Result<(), StatusError> {
+        match type_meta_error(body) {
             None => self.check_names(body),
             Some(error) => Err(self.unrecognized(&error.to_string())),
         }
     }
 
-    fn check_names(&self, body: &Value) -> Result<(), Refusal> {
+    fn check_names(&self, body: &Value) -> Result<(), StatusError> {
         let api_version = body.api_version();
         if self.custom.is_some() && body.kind().is_empty() {
             // Nothing else says what the object is.
@@ -288,8 +297,8 @@ impl<D: Driver> Call<'_, D> {
         Err(self.unrecognized(&format!("unexpected GroupVersion string: {api_version}")))
     }
 
-    fn unrecognized(&self, why: &str) -> Refusal {
-        Refusal::bad_request(format!(
+    fn unrecognized(&self, why: &str) -> StatusError {
+        StatusError::bad_request(format!(
             "the object provided is unrecognized (must be of type {}): {why} ({})",
             self.target().kind,
             body_summary(&self.request.source)
@@ -315,7 +324,7 @@ impl<D: Driver> Call<'_, D> {
     ///
     /// # Errors
     /// With status 400 when there is none, or its text could not be read.
-    pub fn body(&self) -> Result<&Value, Refusal> {
+    pub fn body(&self) -> Result<&Value, StatusError> {
         self.request.body.as_ref().ok_or_else(|| {
             let source = &self.request.source;
             let frame = if source.is_json || source.text.is_none() {
@@ -332,7 +341,7 @@ impl<D: Driver> Call<'_, D> {
     ///
     /// # Errors
     /// With status 400 when it says that it lies elsewhere.
-    pub fn place(&self, object: &mut Value) -> Result<(), Refusal> {
+    pub fn ensure_namespace(&self, object: &mut Value) -> Result<(), StatusError> {
         let asked = &self.request.namespace;
         if !self.resource.namespaced {
             object.remove(&["metadata", "namespace"]);
@@ -341,7 +350,7 @@ impl<D: Driver> Call<'_, D> {
         } else if object.namespace() != &**asked {
             let message =
                 "the namespace of the provided object does not match the namespace sent on the request";
-            return Err(Refusal::bad_request(message));
+            return Err(StatusError::bad_request(message));
         }
         Ok(())
     }
@@ -351,7 +360,7 @@ impl<D: Driver> Call<'_, D> {
 const SHOWN_BYTES: usize = 30;
 
 /// Says why it cannot be told what kind a body is of, in the words of upstream's `SimpleMetaFactory`.
-fn type_meta_fault(body: &Value) -> Option<DecodeError> {
+fn type_meta_error(body: &Value) -> Option<DecodeError> {
     let name = |value: &Value| diagnose::name(&Node::from(value)).to_owned();
     let why = if body.as_map().is_none() && !body.is_null() {
         let go_type = r#"struct { APIVersion string "json:\"apiVersion,omitempty\""; Kind string "json:\"kind,omitempty\"" }"#;
@@ -378,7 +387,7 @@ pub(crate) fn check_delete_options(
     source: &BodySource,
     schema: &Schema,
 ) -> Result<(), DecodeError> {
-    if let Some(why) = type_meta_fault(body) {
+    if let Some(why) = type_meta_error(body) {
         return Err(why);
     }
     if !matches!(body.kind(), "" | "DeleteOptions") {
@@ -388,7 +397,7 @@ pub(crate) fn check_delete_options(
         });
     }
     let Some(ty) = schema.type_named("meta.v1.DeleteOptions") else { return Ok(()) };
-    if Conform::default().object(body, ty, &Value::Null).is_ok() {
+    if Normalizer::default().object(body, ty, &Value::Null).is_ok() {
         return Ok(());
     }
     diagnose::explain(&body_document(source, body), ty).map(drop)

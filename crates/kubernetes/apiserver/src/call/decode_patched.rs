@@ -1,15 +1,15 @@
 //! From a patched tree to an object, and what is said when it is none.
 
-use super::decode::{BodyError, Undecoded, Validation};
+use super::decode::{BodyError, FieldValidation, RawObject};
 use crate::call::Call;
-use crate::decode::conform::Conform;
+use crate::decode::conform::Normalizer;
 use crate::decode::convert::convert;
 use crate::decode::diagnose;
 use crate::decode::document::Node;
 use crate::decode::error::StrictError;
 use crate::driver::Driver;
 use crate::field_error::{FieldError, FieldPath};
-use crate::status::Refusal;
+use crate::status::StatusError;
 use api::PatchType;
 use object::{GroupKind, Text, Value, value};
 use schema::{Form, TypeRef};
@@ -20,7 +20,7 @@ impl<D: Driver> Call<'_, D> {
     ///
     /// # Errors
     /// With status 422 when the patch made something else of it.
-    pub fn decoded_patch(&self, patched: &Value, old: &Value) -> Result<Value, Refusal> {
+    pub fn decoded_patch(&self, patched: &Value, old: &Value) -> Result<Value, StatusError> {
         if let Some(custom) = self.custom {
             return self.decoded_custom(custom, patched).map_err(|error| match error {
                 BodyError::Undecodable { source, .. } => {
@@ -34,8 +34,8 @@ impl<D: Driver> Call<'_, D> {
             return self.with_defaults(object, Some(old)).map_err(|error| self.invalid_patch(None, error));
         }
         let document = || self.patched_document(patched, self.target().ty);
-        let complaints = self.text_complaints();
-        let undecoded = Undecoded { tree: patched, document: &document, repeats: false, complaints };
+        let strict_errors = self.strict_errors_in_body();
+        let undecoded = RawObject { tree: patched, document: &document, repeats: false, strict_errors };
         let object =
             self.decode(undecoded, old).map_err(|error| self.invalid_patch(Some(document()), error))?;
         let outcome = self.with_defaults(object, Some(old));
@@ -46,28 +46,28 @@ impl<D: Driver> Call<'_, D> {
     ///
     /// # Errors
     /// With status 422 when the patch made something else of it.
-    pub fn decoded_part(&self, patched: &Value) -> Result<Value, Refusal> {
+    pub fn decoded_part(&self, patched: &Value) -> Result<Value, StatusError> {
         let Some(ty) = self.target().ty else { return Ok(patched.clone()) };
         if self.request.patch_type == Some(PatchType::StrategicMerge) {
             return self.converted(patched, Some(ty), &Value::Null);
         }
         let document = || self.patched_document(patched, Some(ty));
-        let complaints = self.text_complaints();
-        let undecoded = Undecoded { tree: patched, document: &document, repeats: false, complaints };
+        let strict_errors = self.strict_errors_in_body();
+        let undecoded = RawObject { tree: patched, document: &document, repeats: false, strict_errors };
         self.conformed(undecoded, ty, &Value::Null)
             .map_err(|error| self.invalid_patch(Some(document()), error))
     }
 
     /// Reads a strategically merged tree, which the real server copies into the object field by field.
-    fn converted(&self, patched: &Value, ty: Option<TypeRef<'_>>, old: &Value) -> Result<Value, Refusal> {
+    fn converted(&self, patched: &Value, ty: Option<TypeRef<'_>>, old: &Value) -> Result<Value, StatusError> {
         let Some(ty) = ty else { return Ok(patched.clone()) };
-        let mut conform = Conform::default();
+        let mut conform = Normalizer::default();
         let outcome = conform.object(patched, ty, old);
-        let mut complaints = self.text_complaints();
+        let mut strict_errors = self.strict_errors_in_body();
         if outcome.is_err() || conform.has_unknown {
-            complaints.extend(convert(patched, ty).map_err(|error| self.invalid_patch(None, error))?);
+            strict_errors.extend(convert(patched, ty).map_err(|error| self.invalid_patch(None, error))?);
         }
-        let judged = self.judge(complaints);
+        let judged = self.apply_field_validation(strict_errors);
         judged.map_err(|error| self.invalid_patch(None, error))?;
         // The converter lets pass what a text could not say, such as a whole number with a fraction.
         outcome
@@ -77,15 +77,15 @@ impl<D: Driver> Call<'_, D> {
 
     /// Gives the fields that stand twice in the text that a client sent, and the unknown ones of a JSON patch's
     /// operations: all that can be said of a text without knowing the type of what it holds.
-    pub fn text_complaints(&self) -> Vec<StrictError> {
+    pub fn strict_errors_in_body(&self) -> Vec<StrictError> {
         let source = &self.request.source;
         let is_list = self.request.patch_type == Some(PatchType::Json);
-        let validation = Validation::of(&self.request.options);
-        if validation == Validation::Ignore || !(source.has_duplicate_fields || is_list) {
+        let validation = FieldValidation::of(&self.request.options);
+        if validation == FieldValidation::Ignore || !(source.has_duplicate_fields || is_list) {
             return Vec::new();
         }
         let Some(Ok(patch)) = source.text.as_deref().map(Node::parse) else { return Vec::new() };
-        if is_list { operation_complaints(&patch) } else { diagnose::duplicates(&patch) }
+        if is_list { strict_errors_in_operations(&patch) } else { diagnose::duplicates(&patch) }
     }
 
     /// Gives a patched object as the text that the real server makes of it.
@@ -99,7 +99,7 @@ impl<D: Driver> Call<'_, D> {
     }
 
     /// Says that a patch made something of an object that it cannot be; `document` is what it made.
-    fn invalid_patch(&self, document: Option<Node>, error: impl Display) -> Refusal {
+    fn invalid_patch(&self, document: Option<Node>, error: impl Display) -> StatusError {
         let shown = match (document, &self.request.body) {
             (Some(document), _) => document.to_json(),
             (None, Some(patch)) => patch::go::printed(patch),
@@ -107,14 +107,14 @@ impl<D: Driver> Call<'_, D> {
         };
         let error = FieldError::invalid(&FieldPath::new("patch"), &value!(shown), &error.to_string());
         // The server knows neither kind nor name of what it cannot read.
-        Refusal::invalid(&GroupKind::new("", ""), "", &[error])
+        StatusError::invalid(&GroupKind::new("", ""), "", &[error])
     }
 }
 
 /// Gives the fields of a JSON patch's operations that have no meaning or stand twice.
-fn operation_complaints(patch: &Node) -> Vec<StrictError> {
+fn strict_errors_in_operations(patch: &Node) -> Vec<StrictError> {
     let Node::List(operations) = patch else { return Vec::new() };
-    let mut complaints = Vec::new();
+    let mut strict_errors = Vec::new();
     for (at, operation) in operations.iter().enumerate() {
         let Node::Map(fields) = operation else { continue };
         for (place, (field, _)) in fields.iter().enumerate() {
@@ -125,12 +125,12 @@ fn operation_complaints(patch: &Node) -> Vec<StrictError> {
                 (true, true) => StrictError::DuplicatePatchField { index: at, field: field.to_string() },
                 (true, false) => continue,
             };
-            if !complaints.contains(&complaint) {
-                complaints.push(complaint);
+            if !strict_errors.contains(&complaint) {
+                strict_errors.push(complaint);
             }
         }
     }
-    complaints
+    strict_errors
 }
 
 /// Gives the maps and lists that a JSON patch goes through, as nested maps.

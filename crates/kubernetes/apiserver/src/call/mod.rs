@@ -6,16 +6,16 @@ mod custom;
 mod decode;
 mod decode_patched;
 
-pub(crate) use admission_request::{Ask, Operation};
-pub(crate) use decode::{BodyError, Validation, check_delete_options};
+pub(crate) use admission_request::{AdmissionRequest, Operation};
+pub(crate) use decode::{BodyError, FieldValidation, check_delete_options};
 
 use crate::custom::CustomResource;
 use crate::driver::{CommitError, Driver, ReadAt, ReadError};
 use crate::kinds::{Strategy, stored_resource};
 use crate::registry::strategy;
-use crate::resource_traits::Traits;
+use crate::resource_traits::ResourceTraits;
 use crate::server::Server;
-use crate::status::Refusal;
+use crate::status::StatusError;
 use crate::watch::in_version;
 use api::Request;
 use object::{GroupKind, GroupResource, Text, Value};
@@ -38,7 +38,7 @@ pub(crate) struct Call<'a, D> {
     pub storage: GroupResource,
     /// The `apiVersion` asked for.
     pub api_version: Text,
-    pub traits: Traits,
+    pub traits: ResourceTraits,
     pub strategy: &'a dyn Strategy,
     /// What the client is told beside the answer.
     warnings: RefCell<Vec<String>>,
@@ -61,7 +61,7 @@ impl<'a, D: Driver> Call<'a, D> {
     ) -> Self {
         let object_type = Some(custom.object_type());
         let call = Self::new(server, driver, request, &custom.resource, object_type, &**custom);
-        Self { custom: Some(custom), traits: Traits::custom(&custom.resource), ..call }
+        Self { custom: Some(custom), traits: ResourceTraits::custom(&custom.resource), ..call }
     }
 
     fn new(
@@ -83,7 +83,7 @@ impl<'a, D: Driver> Call<'a, D> {
             custom: None,
             storage,
             api_version,
-            traits: Traits::of(resource, server.version()),
+            traits: ResourceTraits::of(resource, server.version()),
             strategy,
             warnings: RefCell::default(),
         }
@@ -114,24 +114,24 @@ impl<'a, D: Driver> Call<'a, D> {
     }
 
     /// Says that the object asked for is not there.
-    pub fn not_found(&self) -> Refusal {
-        Refusal::not_found(&self.storage, &self.request.name)
+    pub fn not_found(&self) -> StatusError {
+        StatusError::not_found(&self.storage, &self.request.name)
     }
 
     /// Reads the object that the request names.
-    pub async fn read(&self, at: ReadAt) -> Result<Option<Value>, Refusal> {
+    pub async fn read(&self, at: ReadAt) -> Result<Option<Value>, StatusError> {
         self.read_named(&self.request.name, at).await
     }
 
     /// Reads the object that the request names, which must be there.
-    pub async fn read_present(&self, at: ReadAt) -> Result<Value, Refusal> {
+    pub async fn read_present(&self, at: ReadAt) -> Result<Value, StatusError> {
         self.read(at).await?.ok_or_else(|| self.not_found())
     }
 
     /// Reads the object of a name in the request's namespace.
-    pub async fn read_named(&self, name: &str, at: ReadAt) -> Result<Option<Value>, Refusal> {
+    pub async fn read_named(&self, name: &str, at: ReadAt) -> Result<Option<Value>, StatusError> {
         let found = self.driver.get(&self.storage, &self.request.namespace, name, at).await;
-        let mut found = found.map_err(|error| read_refusal(error, at))?;
+        let mut found = found.map_err(|error| read_error_status(error, at))?;
         self.convert(found.as_mut_slice()).await?;
         Ok(found)
     }
@@ -143,39 +143,39 @@ impl<'a, D: Driver> Call<'a, D> {
         namespace: &str,
         name: &str,
         at: ReadAt,
-    ) -> Result<Option<Value>, Refusal> {
-        self.driver.get(resource, namespace, name, at).await.map_err(|error| read_refusal(error, at))
+    ) -> Result<Option<Value>, StatusError> {
+        self.driver.get(resource, namespace, name, at).await.map_err(|error| read_error_status(error, at))
     }
 
     /// Reads all objects of another resource.
-    pub async fn list_other(&self, resource: &GroupResource, at: ReadAt) -> Result<Snapshot, Refusal> {
-        self.driver.list(resource, at).await.map_err(|error| read_refusal(error, at))
+    pub async fn list_other(&self, resource: &GroupResource, at: ReadAt) -> Result<Snapshot, StatusError> {
+        self.driver.list(resource, at).await.map_err(|error| read_error_status(error, at))
     }
 }
 
 /// Words a failed read.
-pub(crate) fn read_refusal(error: ReadError, at: ReadAt) -> Refusal {
+pub(crate) fn read_error_status(error: ReadError, at: ReadAt) -> StatusError {
     match (error, at) {
         (ReadError::Future { current }, ReadAt::NotOlderThan(asked) | ReadAt::Exact(asked)) => {
-            Refusal::future_revision(asked, current)
+            StatusError::future_revision(asked, current)
         }
-        (ReadError::Future { current }, _) => Refusal::future_revision(current, current),
+        (ReadError::Future { current }, _) => StatusError::future_revision(current, current),
         (ReadError::Compacted { .. }, _) => {
-            Refusal::expired("The resourceVersion for the provided list is too old.")
+            StatusError::expired("The resourceVersion for the provided list is too old.")
         }
-        (ReadError::Unavailable(message), _) => Refusal::internal(message),
+        (ReadError::Unavailable(message), _) => StatusError::internal(message),
     }
 }
 
 /// Words a failed write; a conflict is for the verb to word, this is for where none can be.
-pub(crate) fn commit_refusal(error: CommitError) -> Refusal {
+pub(crate) fn commit_error_status(error: CommitError) -> StatusError {
     match error {
         CommitError::Conflict(conflict) => {
-            Refusal::conflict(&conflict.resource, &conflict.name, &conflict.unmet.to_string())
+            StatusError::conflict(&conflict.resource, &conflict.name, &conflict.unmet.to_string())
         }
-        CommitError::TooLarge { .. } => Refusal::internal("etcdserver: request is too large"),
-        CommitError::Unavailable(message) => Refusal::internal(message),
-        CommitError::UnknownOutcome => Refusal::timeout(
+        CommitError::TooLarge { .. } => StatusError::internal("etcdserver: request is too large"),
+        CommitError::Unavailable(message) => StatusError::internal(message),
+        CommitError::UnknownOutcome => StatusError::timeout(
             "request did not complete within requested timeout - context deadline exceeded",
             0,
         ),

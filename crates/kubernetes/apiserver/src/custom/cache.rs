@@ -14,17 +14,17 @@ const KNOWN_MAX: usize = 10_000;
 ///
 /// It holds nothing that the definitions do not say: whoever asks brings the definition along.
 #[derive(Clone, Default)]
-pub(crate) struct Known(Rc<RefCell<BTreeMap<(Text, Text), Entry>>>);
+pub(crate) struct CustomResourceCache(Rc<RefCell<BTreeMap<(Text, Text), Entry>>>);
 
 type Entry = (Value, Option<Arc<CustomResource>>);
 
-impl std::fmt::Debug for Known {
+impl std::fmt::Debug for CustomResourceCache {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "{} versions", self.0.borrow().len())
     }
 }
 
-impl Known {
+impl CustomResourceCache {
     pub fn get(
         &self,
         definition: &Value,

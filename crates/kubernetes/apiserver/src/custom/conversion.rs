@@ -6,7 +6,7 @@
 use crate::driver::{Driver, WebhookError};
 use crate::field_error::{FieldError, FieldPath};
 use crate::object_meta;
-use crate::status::Refusal;
+use crate::status::StatusError;
 use crate::webhook_client::{ANSWER_ANNOTATION, webhook_call};
 use object::{ObjectExt, Value, value};
 
@@ -76,14 +76,14 @@ impl Converter {
         driver: &impl Driver,
         objects: &mut [Value],
         to: &str,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), StatusError> {
         let others: Vec<&mut Value> =
             objects.iter_mut().filter(|object| !object.is_null() && object.api_version() != to).collect();
         let Some(first) = others.first() else { return Ok(()) };
         let about = format!("conversion webhook for {}, Kind={}", first.api_version(), first.kind());
-        let refusal = |why: String| Refusal::internal(format!("{about} {why}"));
+        let refusal = |why: String| StatusError::internal(format!("{about} {why}"));
         let sent = others.iter().map(|object| (**object).clone()).collect();
-        let answer = Box::pin(self.ask(driver, sent, to)).await;
+        let answer = Box::pin(self.send_review(driver, sent, to)).await;
         let converted = answer.map_err(|why| refusal(format!("failed: {why}")))?;
         let converted = converted.items();
         if converted.len() != others.len() {
@@ -97,7 +97,12 @@ impl Converter {
     }
 
     /// Sends a review; gives the objects of its answer.
-    async fn ask(&self, driver: &impl Driver, objects: Value, to: &str) -> Result<Value, ConversionError> {
+    async fn send_review(
+        &self,
+        driver: &impl Driver,
+        objects: Value,
+        to: &str,
+    ) -> Result<Value, ConversionError> {
         let (uid, version) = (driver.uid(), self.review_version.as_str());
         let request = value!({"uid": &uid, "desiredAPIVersion": to, "objects": objects});
         let review = value!({"kind": "ConversionReview", "apiVersion": version, "request": request});
@@ -158,7 +163,7 @@ fn accept(original: &Value, converted: &Value, to: &str) -> Result<Value, Invali
     let mut errors = Vec::new();
     if metadata != original["metadata"] {
         object_meta::validate_embedded(&metadata, &FieldPath::new("metadata"), &mut errors);
-        object_meta::forgive_custom(&mut errors);
+        object_meta::drop_errors_exempt_for_custom_resources(&mut errors);
     }
     match errors.first() {
         Some(error) => Err(InvalidConversion::Metadata(error.clone())),

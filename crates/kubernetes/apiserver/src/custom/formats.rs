@@ -9,10 +9,10 @@ use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, Ipv6Addr};
 use std::sync::LazyLock;
 
-type Check = fn(&str) -> bool;
+type FormatCheck = fn(&str) -> bool;
 
 /// Every format by its name without dashes, and how it is recognised.
-const FORMATS: &[(&str, Check)] = &[
+const FORMATS: &[(&str, FormatCheck)] = &[
     ("bsonobjectid", |text| text.len() == 24 && text.bytes().all(|byte| byte.is_ascii_hexdigit())),
     ("byte", |text| matches("byte", text)),
     ("cidr", is_cidr),
@@ -83,7 +83,7 @@ pub(crate) fn is_recognised(format: &str, ty: &str) -> bool {
     }
 }
 
-fn find(format: &str) -> Option<Check> {
+fn find(format: &str) -> Option<FormatCheck> {
     let name = format.replace('-', "");
     FORMATS.iter().find(|(known, _)| *known == name).map(|(_, check)| *check)
 }

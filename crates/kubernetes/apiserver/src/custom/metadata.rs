@@ -17,16 +17,16 @@ pub(crate) fn typed(
     path: &str,
     dropped: &mut Vec<String>,
 ) -> Result<Value, DecodeError> {
-    Reader { dropped, field: "" }.value(value, ty, path)
+    MetadataDecoder { dropped, field: "" }.value(value, ty, path)
 }
 
-struct Reader<'a, 'b> {
+struct MetadataDecoder<'a, 'b> {
     dropped: &'a mut Vec<String>,
     /// The field of the metadata in which the value lies.
     field: &'b str,
 }
 
-impl<'b> Reader<'_, 'b> {
+impl<'b> MetadataDecoder<'_, 'b> {
     fn value(&mut self, value: &'b Value, ty: TypeRef<'_>, path: &str) -> Result<Value, DecodeError> {
         match (ty.form(), value) {
             (Form::Object, Value::Map(map)) => {

@@ -18,15 +18,15 @@ mod schema;
 mod shape;
 mod validate;
 
-pub(crate) use self::cache::{Known, definitions};
+pub(crate) use self::cache::{CustomResourceCache, definitions};
 pub(crate) use self::conversion::Converter;
-pub(crate) use self::definition::{Approval, Definition, approval};
+pub(crate) use self::definition::{Approval, CrdStrategy, approval};
 
 use self::rules::Rules;
 use self::scale::Scale;
 use self::schema::Schema;
 use crate::decode::error::DecodeError;
-use crate::status::Refusal;
+use crate::status::StatusError;
 use ::api_formats::table::Printer;
 use ::object::{FieldSelector, ObjectExt, Text, Time, Value};
 use ::schema::{CustomType, Resource, Subresource, TypeRef, Verb, Verbs};
@@ -170,14 +170,14 @@ impl CustomResource {
     ///
     /// # Errors
     /// With status 400 when one is unknown.
-    pub fn check_fields(&self, selector: &FieldSelector) -> Result<(), Refusal> {
+    pub fn check_fields(&self, selector: &FieldSelector) -> Result<(), StatusError> {
         let is_known = |field: &str| {
             matches!(field, "metadata.name" | "metadata.namespace")
                 || self.selectable.iter().any(|path| path.strip_prefix('.') == Some(field))
         };
         match selector.requirements().iter().find(|requirement| !is_known(&requirement.field)) {
             Some(unknown) => {
-                Err(Refusal::bad_request(format!("field label not supported: {}", unknown.field)))
+                Err(StatusError::bad_request(format!("field label not supported: {}", unknown.field)))
             }
             None => Ok(()),
         }
@@ -187,8 +187,8 @@ impl CustomResource {
     ///
     /// # Errors
     /// With status 500 when it does not say how many replicas it wants.
-    pub fn scale_of(&self, object: &Value) -> Result<Value, Refusal> {
-        self.scale.as_ref().ok_or_else(Refusal::no_such_resource)?.show(object)
+    pub fn scale_of(&self, object: &Value) -> Result<Value, StatusError> {
+        self.scale.as_ref().ok_or_else(StatusError::no_such_resource)?.show(object)
     }
 
     /// Gives the names that lead to the number of replicas that an object wants; none if it does not scale.

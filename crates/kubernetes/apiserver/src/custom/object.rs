@@ -15,7 +15,7 @@ const NOT_CHECKED: &str = "some validation rules were not checked because the ob
 impl Strategy for CustomResource {
     fn prepare_update(&self, _: &mut Value, _: &Value) {}
 
-    fn changes_intent(&self, new: &Value, old: &Value) -> bool {
+    fn changes_spec(&self, new: &Value, old: &Value) -> bool {
         let ignored = |key: &str| matches!(key, "metadata" | "kind" | "apiVersion");
         let differs = |a: &Value, b: &Value| {
             a.entries().any(|(key, field)| !ignored(key.as_str()) && b[key.as_str()] != *field)
@@ -35,7 +35,7 @@ impl Strategy for CustomResource {
     }
 
     fn validate(&self, object: &Value, errors: &mut Vec<FieldError>) {
-        errors.extend(self.judge(object, None, false).0);
+        errors.extend(self.validate_object(object, None, false).0);
     }
 
     fn warn(&self, new: &Value, old: Option<&Value>, warnings: &mut Vec<String>) {
@@ -46,13 +46,21 @@ impl Strategy for CustomResource {
 impl CustomResource {
     /// Finds what is wrong with an object, and what was before and need not be set right now. `old` is what is stored;
     /// `status` says that only the status is written.
-    pub fn judge(&self, new: &Value, old: Option<&Value>, status: bool) -> (Vec<FieldError>, Vec<String>) {
+    pub fn validate_object(
+        &self,
+        new: &Value,
+        old: Option<&Value>,
+        status: bool,
+    ) -> (Vec<FieldError>, Vec<String>) {
         let schema = &self.schema;
         let root = FieldPath::default();
-        let mut errors =
-            if status { self.judge_status(new, old) } else { validate::validate(new, old, schema, &root) };
+        let mut errors = if status {
+            self.validate_status_field(new, old)
+        } else {
+            validate::validate(new, old, schema, &root)
+        };
         if let Some(scale) = &self.scale {
-            scale.judge(new, status, &mut errors);
+            scale.validate_object(new, status, &mut errors);
         }
         if !status {
             embedded::validate(new, schema, &root, &mut errors);
@@ -68,7 +76,7 @@ impl CustomResource {
         (errors, known)
     }
 
-    fn judge_status(&self, new: &Value, old: Option<&Value>) -> Vec<FieldError> {
+    fn validate_status_field(&self, new: &Value, old: Option<&Value>) -> Vec<FieldError> {
         match (new.get("status"), self.schema.property("status")) {
             (Some(status), Some(schema)) => {
                 let before = old.and_then(|old| old.get("status"));

@@ -6,7 +6,7 @@ use super::path;
 use super::schema::{Rule, Schema};
 use super::shape::shape;
 use crate::field_error::{FieldError, FieldPath};
-use cel::{COST_MAX, Environment, Fault, Form, Issues, Program, Shape, Type, Val};
+use cel::{COST_MAX, Environment, EvalError, Issues, Program, Shape, ShapeKind, Type, Val};
 use object::{Key, Value};
 use std::sync::Arc;
 
@@ -24,7 +24,7 @@ const OUT_OF_BUDGET: &str =
 pub(crate) struct Rules {
     shape: Arc<Shape>,
     ty: String,
-    rules: Vec<Compiled>,
+    rules: Vec<CompiledRule>,
     properties: Vec<(Key, Rules)>,
     additional: Option<Box<Rules>>,
     items: Option<Box<Rules>>,
@@ -32,7 +32,7 @@ pub(crate) struct Rules {
 
 /// A compiled rule.
 #[derive(Debug)]
-pub(crate) struct Compiled {
+pub(crate) struct CompiledRule {
     pub rule: Rule,
     /// The rule, or why it is none.
     pub program: Result<Program, CompileError>,
@@ -56,9 +56,9 @@ pub(crate) enum CompileError {
 }
 
 /// Compiles one rule over values of a shape.
-pub(crate) fn compile(rule: &Rule, schema: &Schema, shape: &Arc<Shape>) -> Compiled {
+pub(crate) fn compile(rule: &Rule, schema: &Schema, shape: &Arc<Shape>) -> CompiledRule {
     let old = if rule.optional_old_self == Some(true) {
-        Arc::new(Shape::new(Form::Optional(shape.clone())))
+        Arc::new(Shape::new(ShapeKind::Optional(shape.clone())))
     } else {
         shape.clone()
     };
@@ -80,7 +80,7 @@ pub(crate) fn compile(rule: &Rule, schema: &Schema, shape: &Arc<Shape>) -> Compi
     });
     let uses_old_self = program.as_ref().is_ok_and(|program| program.uses("oldSelf"));
     let field = (!rule.field_path.is_empty()).then(|| path::resolve(&rule.field_path, schema, true).ok());
-    Compiled {
+    CompiledRule {
         rule: rule.clone(),
         program,
         message,
@@ -127,20 +127,20 @@ impl Rules {
         schema: &Schema,
         path: &FieldPath,
     ) -> (Vec<FieldError>, Vec<String>) {
-        let mut run = Run { budget: Some(BUDGET), errors: Vec::new(), warnings: Vec::new() };
+        let mut run = RuleEvaluator { budget: Some(BUDGET), errors: Vec::new(), warnings: Vec::new() };
         run.node(self, value, old, schema, path, false);
         (run.errors, run.warnings)
     }
 }
 
-struct Run {
+struct RuleEvaluator {
     /// What may still be spent; nothing once it was exceeded.
     budget: Option<u64>,
     errors: Vec<FieldError>,
     warnings: Vec<String>,
 }
 
-impl Run {
+impl RuleEvaluator {
     /// Judges a value by its rules and those below. `same` says that something around it is as it was.
     fn node(
         &mut self,
@@ -232,17 +232,17 @@ impl Run {
                 Err(fault) => {
                     let shown = rule.shown();
                     let detail = match &fault {
-                        Fault::TooCostly => format!(
+                        EvalError::CostLimitExceeded => format!(
                             "'{fault}': no further validation rules will be run due to call cost exceeds limit for rule: {shown}"
                         ),
-                        Fault::NoSuchOverload(_) => format!(
+                        EvalError::NoSuchOverload(_) => format!(
                             "'{fault}': call arguments did not match a supported operator, function or macro \
                              signature for rule: {shown}"
                         ),
-                        Fault::Message(_) => format!("{fault} evaluating rule: {shown}"),
+                        EvalError::Message(_) => format!("{fault} evaluating rule: {shown}"),
                     };
                     self.errors.push(invalid(&detail));
-                    if fault == Fault::TooCostly {
+                    if fault == EvalError::CostLimitExceeded {
                         self.budget = None;
                         return;
                     }
@@ -269,7 +269,7 @@ impl Run {
     }
 
     /// Gives what a broken rule says.
-    fn message(&mut self, compiled: &Compiled, inputs: &[Option<Val<'_>>]) -> String {
+    fn message(&mut self, compiled: &CompiledRule, inputs: &[Option<Val<'_>>]) -> String {
         if let Some(Ok(program)) = &compiled.message {
             let outcome = program.evaluate(inputs, COST_MAX);
             self.spend(outcome.cost);

@@ -3,7 +3,7 @@
 //! Upstream: `ScaleREST` in `k8s.io/apiextensions-apiserver/pkg/registry/customresource/etcd.go`, and `validator.go`.
 
 use crate::field_error::{FieldError, FieldPath};
-use crate::status::Refusal;
+use crate::status::StatusError;
 use cel::number_text;
 use object::{Text, Value, value};
 
@@ -30,11 +30,11 @@ impl Scale {
     ///
     /// # Errors
     /// With status 500 when a field has the wrong type, or the object does not say how many replicas it wants.
-    pub fn show(&self, object: &Value) -> Result<Value, Refusal> {
+    pub fn show(&self, object: &Value) -> Result<Value, StatusError> {
         let wanted = number(object, &self.spec)?;
         let Some(wanted) = wanted else {
             let why = format!("the spec replicas field {:?} does not exist", &*self.spec);
-            return Err(Refusal::internal_error(why));
+            return Err(StatusError::internal_error(why));
         };
         let found = number(object, &self.status)?.unwrap_or(0);
         let mut metadata = value!({});
@@ -64,7 +64,7 @@ impl Scale {
 
     /// Finds what is wrong with the numbers of replicas; in a write to the status that of the specification does not
     /// matter.
-    pub fn judge(&self, object: &Value, status: bool, errors: &mut Vec<FieldError>) {
+    pub fn validate_object(&self, object: &Value, status: bool, errors: &mut Vec<FieldError>) {
         let paths = [(&self.spec, !status), (&self.status, true)];
         for (path, _) in paths.into_iter().filter(|(_, counts)| *counts) {
             let field = FieldPath::new(path);
@@ -97,7 +97,7 @@ struct AccessorError {
     expected: &'static str,
 }
 
-impl From<AccessorError> for Refusal {
+impl From<AccessorError> for StatusError {
     fn from(error: AccessorError) -> Self {
         Self::internal(error.to_string())
     }

@@ -4,7 +4,7 @@
 //! expensive.
 
 use super::schema::Schema;
-use cel::{Field, Fields, Form, ListIdentity, REQUEST_BYTES_MAX, Shape, escape};
+use cel::{Field, Fields, ListIdentity, REQUEST_BYTES_MAX, Shape, ShapeKind, escape};
 use std::sync::Arc;
 
 /// Gives the shape of a schema's values, `None` if rules may not see them. `root` says that it is that of a whole
@@ -15,7 +15,7 @@ pub(crate) fn shape(schema: &Schema, root: bool, name: &str) -> Option<Shape> {
     let declared = |max: Option<i64>| max.map(|max| u64::try_from(max).unwrap_or(0));
     let mut shape = if schema.int_or_string {
         let elements_max = declared(limits.length_max).map_or(text_max, |max| max.saturating_mul(4));
-        Shape { elements_max, ..Shape::new(Form::IntOrString) }
+        Shape { elements_max, ..Shape::new(ShapeKind::IntOrString) }
     } else {
         match &*schema.ty {
             "array" => {
@@ -29,39 +29,39 @@ pub(crate) fn shape(schema: &Schema, root: bool, name: &str) -> Option<Shape> {
                     ),
                     _ => ListIdentity::Place,
                 };
-                Shape { elements_max, ..Shape::new(Form::List(Arc::new(inner), identity)) }
+                Shape { elements_max, ..Shape::new(ShapeKind::List(Arc::new(inner), identity)) }
             }
             "object" => match schema.additional.as_ref().and_then(|additional| additional.schema.as_ref()) {
                 Some(values) if !root => {
                     let inner = self::shape(values, values.embedded, &format!("{name}.@elem"))?;
                     let fitting = text_max / (inner.bytes_min + 6);
                     let elements_max = declared(limits.properties_max).unwrap_or(fitting);
-                    Shape { elements_max, ..Shape::new(Form::Map(Arc::new(inner))) }
+                    Shape { elements_max, ..Shape::new(ShapeKind::Map(Arc::new(inner))) }
                 }
                 _ => object(schema, root, name),
             },
             "string" => {
                 let (form, longest, bytes_min) = match &*schema.format {
-                    "byte" => (Form::Bytes, text_max, 2),
-                    "duration" => (Form::Duration, 32, 3),
-                    "date" => (Form::Date, 12, 12),
-                    "date-time" => (Form::Timestamp, 32, 21),
-                    _ => (Form::String, text_max, 2),
+                    "byte" => (ShapeKind::Bytes, text_max, 2),
+                    "duration" => (ShapeKind::Duration, 32, 3),
+                    "date" => (ShapeKind::Date, 12, 12),
+                    "date-time" => (ShapeKind::Timestamp, 32, 21),
+                    _ => (ShapeKind::String, text_max, 2),
                 };
                 let texts = limits.enumeration.iter().filter_map(|value| value.as_str());
                 let elements_max = match (&form, declared(limits.length_max)) {
-                    (Form::Bytes, Some(max)) => max,
-                    (Form::String, Some(max)) => max.saturating_mul(4),
-                    (Form::String, None) if !limits.enumeration.is_empty() => {
+                    (ShapeKind::Bytes, Some(max)) => max,
+                    (ShapeKind::String, Some(max)) => max.saturating_mul(4),
+                    (ShapeKind::String, None) if !limits.enumeration.is_empty() => {
                         texts.map(str::len).max().unwrap_or(0) as u64
                     }
                     _ => longest,
                 };
                 Shape { elements_max, bytes_min, ..Shape::new(form) }
             }
-            "boolean" => Shape::new(Form::Bool),
-            "number" => Shape::new(Form::Double),
-            "integer" => Shape::new(Form::Int),
+            "boolean" => Shape::new(ShapeKind::Bool),
+            "number" => Shape::new(ShapeKind::Double),
+            "integer" => Shape::new(ShapeKind::Int),
             _ => return None,
         }
     };
@@ -94,11 +94,11 @@ fn object(schema: &Schema, root: bool, name: &str) -> Shape {
             shape: shape.clone(),
         };
         let named = vec![field("name", &text), field("generateName", &text)];
-        let metadata = Form::Object(Arc::new(Fields::new(&format!("{name}.metadata"), named)));
+        let metadata = ShapeKind::Object(Arc::new(Fields::new(&format!("{name}.metadata"), named)));
         fields.push(field("metadata", &Arc::new(Shape::new(metadata))));
         fields.extend(["kind", "apiVersion"].map(|name| field(name, &text)));
     }
-    Shape { bytes_min, ..Shape::new(Form::Object(Arc::new(Fields::new(name, fields)))) }
+    Shape { bytes_min, ..Shape::new(ShapeKind::Object(Arc::new(Fields::new(name, fields)))) }
 }
 
 /// Gives how often values of a shape fit into one request, where nothing else bounds their number.

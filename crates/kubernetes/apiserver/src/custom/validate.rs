@@ -11,21 +11,21 @@ use object::Value;
 
 /// What was found out about a value.
 #[derive(Debug, Default)]
-struct Found {
-    problems: Vec<Problem>,
+struct ValidationResult {
+    problems: Vec<Violation>,
     /// How many checks were made: of several alternatives, the one with the most explains best.
     checks: usize,
 }
 
 /// One thing that is wrong.
 #[derive(Clone, Debug)]
-struct Problem {
+struct Violation {
     error: FieldError,
     /// By which equal problems are told once.
     text: String,
 }
 
-impl Found {
+impl ValidationResult {
     fn merge(&mut self, other: Self) {
         self.checks += other.checks;
         for problem in other.problems {
@@ -33,7 +33,7 @@ impl Found {
         }
     }
 
-    fn add(&mut self, problem: Problem) {
+    fn add(&mut self, problem: Violation) {
         if self.problems.iter().all(|known| known.text != problem.text) {
             self.problems.push(problem);
         }
@@ -48,40 +48,40 @@ pub(crate) fn validate(
     schema: &Schema,
     place: &FieldPath,
 ) -> Vec<FieldError> {
-    let judge = Judge { path: "", place };
-    judge.ratcheted(value, old, schema).problems.into_iter().map(|problem| problem.error).collect()
+    let validate_object = Validator { path: "", place };
+    validate_object.ratcheted(value, old, schema).problems.into_iter().map(|problem| problem.error).collect()
 }
 
 #[derive(Clone, Copy)]
-struct Judge<'a> {
+struct Validator<'a> {
     /// The way from the judged value: texts name it alone.
     path: &'a str,
     /// Where the judged value stands.
     place: &'a FieldPath,
 }
 
-impl Judge<'_> {
+impl Validator<'_> {
     fn field(&self) -> FieldPath {
         if self.path.is_empty() { self.place.or_nil() } else { self.place.child(self.path) }
     }
 
-    fn invalid(&self, value: &Value, rule: &str) -> Problem {
+    fn invalid(&self, value: &Value, rule: &str) -> Violation {
         let text = format!("{} in body {rule}", self.path);
-        Problem { error: FieldError::invalid(&self.field(), value, &text), text }
+        Violation { error: FieldError::invalid(&self.field(), value, &text), text }
     }
 
     /// Says something about the value that the library ties to no field.
-    fn general(&self, text: String) -> Problem {
-        Problem { error: FieldError::invalid(&self.place.or_nil(), &Value::from(""), &text), text }
+    fn general(&self, text: String) -> Violation {
+        Violation { error: FieldError::invalid(&self.place.or_nil(), &Value::from(""), &text), text }
     }
 
-    fn wrong_type(&self, wanted: &str, found: &str) -> Problem {
+    fn wrong_type(&self, wanted: &str, found: &str) -> Violation {
         let text = format!("{} in body must be of type {wanted}: {found:?}", self.path);
-        Problem { error: FieldError::type_invalid(&self.field(), &Value::from(found), &text), text }
+        Violation { error: FieldError::type_invalid(&self.field(), &Value::from(found), &text), text }
     }
 
     /// Judges a value, but forgives what was so before.
-    fn ratcheted(&self, value: &Value, old: Option<&Value>, schema: &Schema) -> Found {
+    fn ratcheted(&self, value: &Value, old: Option<&Value>, schema: &Schema) -> ValidationResult {
         let mut found = self.value(value, old, schema);
         if !found.problems.is_empty() && old.is_some_and(|old| old == value) {
             found.problems.clear();
@@ -89,8 +89,8 @@ impl Judge<'_> {
         found
     }
 
-    fn value(&self, value: &Value, old: Option<&Value>, schema: &Schema) -> Found {
-        let mut found = Found::default();
+    fn value(&self, value: &Value, old: Option<&Value>, schema: &Schema) -> ValidationResult {
+        let mut found = ValidationResult::default();
         found.merge(self.ty(value, schema));
         if value.is_null() {
             found.merge(self.enumeration(value, &schema.limits));
@@ -111,7 +111,7 @@ impl Judge<'_> {
                         let text =
                             format!("{} in body must be of type {}: {text:?}", self.path, schema.format);
                         let error = FieldError::type_invalid(&self.field(), value, &text);
-                        found.add(Problem { error, text });
+                        found.add(Violation { error, text });
                     }
                 }
             }
@@ -127,8 +127,8 @@ impl Judge<'_> {
         found
     }
 
-    fn ty(&self, value: &Value, schema: &Schema) -> Found {
-        let mut found = Found { checks: 1, ..Found::default() };
+    fn ty(&self, value: &Value, schema: &Schema) -> ValidationResult {
+        let mut found = ValidationResult { checks: 1, ..ValidationResult::default() };
         let wanted = if schema.int_or_string { "integer,string" } else { &schema.ty };
         let is = |name: &str| wanted.split(',').any(|ty| ty == name);
         let recognised = !schema.format.is_empty() && formats::is_recognised(&schema.format, wanted);
@@ -165,8 +165,8 @@ impl Judge<'_> {
         found
     }
 
-    fn enumeration(&self, value: &Value, limits: &Limits) -> Found {
-        let mut found = Found::default();
+    fn enumeration(&self, value: &Value, limits: &Limits) -> ValidationResult {
+        let mut found = ValidationResult::default();
         let same = |allowed: &Value| {
             allowed == value || matches!((allowed.as_f64(), value.as_f64()), (Some(a), Some(b)) if a == b)
         };
@@ -179,16 +179,16 @@ impl Judge<'_> {
         let allowed: Vec<String> = limits.enumeration.iter().map(shown).collect();
         let allowed: Vec<&str> = allowed.iter().map(String::as_str).collect();
         let error = FieldError::not_supported(&self.field(), value, &allowed);
-        found.add(Problem { text: format!("{} in body should be one of {allowed:?}", self.path), error });
+        found.add(Violation { text: format!("{} in body should be one of {allowed:?}", self.path), error });
         found
     }
 
-    fn text(&self, value: &Value, text: &str, limits: &Limits) -> Option<Problem> {
+    fn text(&self, value: &Value, text: &str, limits: &Limits) -> Option<Violation> {
         let length = text.chars().count() as i64;
         if let Some(max) = limits.length_max.filter(|max| length > *max) {
             let rule = format!("{} in body should be at most {max} chars long", self.path);
             let error = FieldError::too_long(&self.field(), max as usize);
-            return Some(Problem { error, text: rule });
+            return Some(Violation { error, text: rule });
         }
         if let Some(min) = limits.length_min.filter(|min| length < *min) {
             return Some(self.invalid(value, &format!("should be at least {min} chars long")));
@@ -203,7 +203,7 @@ impl Judge<'_> {
         }
     }
 
-    fn number(&self, value: &Value, schema: &Schema, found: &mut Found) {
+    fn number(&self, value: &Value, schema: &Schema, found: &mut ValidationResult) {
         found.checks += 2;
         let limits = &schema.limits;
         let number = value.as_f64().unwrap_or_default();
@@ -233,7 +233,7 @@ impl Judge<'_> {
                 );
                 let found_factor = if is_whole { Value::Int(factor as i64) } else { factor.into() };
                 let error = FieldError::invalid(&self.field(), &found_factor, &text);
-                found.add(Problem { error, text });
+                found.add(Violation { error, text });
             } else if (number / factor).fract() != 0.0 {
                 found.add(self.invalid(value, &format!("should be a multiple of {}", shown(factor))));
             }
@@ -262,14 +262,14 @@ impl Judge<'_> {
         }
     }
 
-    fn list(&self, items: &[Value], old: Option<&Value>, schema: &Schema, found: &mut Found) {
+    fn list(&self, items: &[Value], old: Option<&Value>, schema: &Schema, found: &mut ValidationResult) {
         found.checks += 2;
         if let Some(inner) = &schema.items {
             for (at, item) in items.iter().enumerate() {
                 let path = format!("{}[{at}]", self.path);
-                let judge = Judge { path: &path, ..*self };
+                let validate_object = Validator { path: &path, ..*self };
                 let before = old.and_then(|old| schema.correlated(item, old.items()));
-                found.merge(judge.ratcheted(item, before, inner));
+                found.merge(validate_object.ratcheted(item, before, inner));
             }
         }
         let count = items.len() as i64;
@@ -278,7 +278,7 @@ impl Judge<'_> {
         }
         if let Some(max) = schema.limits.items_max.filter(|max| count > *max) {
             let text = format!("{} in body should have at most {max} items", self.path);
-            found.add(Problem { error: FieldError::too_many(&self.field(), count, max), text });
+            found.add(Violation { error: FieldError::too_many(&self.field(), count, max), text });
         }
     }
 
@@ -287,15 +287,15 @@ impl Judge<'_> {
     }
 
     /// Judges a field of an object or an entry of a map.
-    fn member(&self, name: &str, field: &Value, old: Option<&Value>, inner: &Schema) -> Found {
+    fn member(&self, name: &str, field: &Value, old: Option<&Value>, inner: &Schema) -> ValidationResult {
         let path = self.below(name);
         // The type's name is the same before and after, whatever version was sent.
         let counts = !self.path.is_empty() || !matches!(name, "kind" | "apiVersion");
         let before = old.filter(|_| counts).and_then(|old| old.get(name));
-        Judge { path: &path, ..*self }.ratcheted(field, before, inner)
+        Validator { path: &path, ..*self }.ratcheted(field, before, inner)
     }
 
-    fn object(&self, value: &Value, old: Option<&Value>, schema: &Schema, found: &mut Found) {
+    fn object(&self, value: &Value, old: Option<&Value>, schema: &Schema, found: &mut ValidationResult) {
         found.checks += 1;
         let limits = &schema.limits;
         let count = value.entries().count() as i64;
@@ -304,7 +304,7 @@ impl Judge<'_> {
         }
         if let Some(max) = limits.properties_max.filter(|max| count > *max) {
             let text = format!("{} in body should have at most {max} properties", self.path);
-            found.add(Problem { error: FieldError::too_many(&self.field(), count, max), text });
+            found.add(Violation { error: FieldError::too_many(&self.field(), count, max), text });
         }
         match &schema.additional {
             Some(additional) if !additional.allowed => {
@@ -312,7 +312,7 @@ impl Judge<'_> {
                 {
                     let text = format!("{}.{name} in body is a forbidden property", self.path);
                     let error = FieldError::invalid(&self.field(), &Value::from(name.as_str()), &text);
-                    found.add(Problem { error, text });
+                    found.add(Violation { error, text });
                 }
             }
             Some(additional) => {
@@ -334,15 +334,15 @@ impl Judge<'_> {
         for name in limits.required.iter().filter(|name| value.get(name).is_none()) {
             let path = self.below(name);
             let error = FieldError::required(&self.place.child(&path), "");
-            found.add(Problem { error, text: format!("{path} in body is required") });
+            found.add(Violation { error, text: format!("{path} in body is required") });
         }
     }
 
-    fn junctors(&self, value: &Value, old: Option<&Value>, schema: &Schema) -> Found {
-        let mut found = Found::default();
+    fn junctors(&self, value: &Value, old: Option<&Value>, schema: &Schema) -> ValidationResult {
+        let mut found = ValidationResult::default();
         let path = self.path;
-        let mut best: Option<Found> = None;
-        let better = |next: Found, best: &mut Option<Found>| {
+        let mut best: Option<ValidationResult> = None;
+        let better = |next: ValidationResult, best: &mut Option<ValidationResult>| {
             if best.as_ref().is_none_or(|best| next.checks > best.checks) {
                 *best = Some(next);
             }

@@ -15,7 +15,7 @@ pub struct WrongType;
 
 /// How an object is brought into form.
 #[derive(Default)]
-pub struct Conform {
+pub struct Normalizer {
     /// Whether to write what Go always writes. Before defaults are set, it must stay absent, as it is unset then.
     pub completes: bool,
     /// Whether fields were dropped that the type does not have.
@@ -23,13 +23,13 @@ pub struct Conform {
 }
 
 /// What became of a value: nothing, another value, or none that is worth writing.
-enum Outcome {
+enum Normalized {
     Same,
     New(Value),
     Gone,
 }
 
-impl Conform {
+impl Normalizer {
     /// Gives an object of type `ty` in form. Subtrees that `known` has at the same place, in the same memory, are in
     /// form already and are not looked at.
     ///
@@ -37,17 +37,17 @@ impl Conform {
     /// When a value has the wrong type.
     pub fn object(&mut self, object: &Value, ty: TypeRef<'_>, known: &Value) -> Result<Value, WrongType> {
         match self.value(object, ty, known)? {
-            Outcome::Same => Ok(object.clone()),
-            Outcome::New(object) => Ok(object),
-            Outcome::Gone => Ok(Value::map()),
+            Normalized::Same => Ok(object.clone()),
+            Normalized::New(object) => Ok(object),
+            Normalized::Gone => Ok(Value::map()),
         }
     }
 
-    fn value(&mut self, value: &Value, ty: TypeRef<'_>, known: &Value) -> Result<Outcome, WrongType> {
+    fn value(&mut self, value: &Value, ty: TypeRef<'_>, known: &Value) -> Result<Normalized, WrongType> {
         match (ty.form(), value) {
-            (_, Value::Null) => Ok(Outcome::Gone),
+            (_, Value::Null) => Ok(Normalized::Gone),
             (Form::Scalar(scalar), _) => conform_scalar(value, scalar),
-            (_, Value::Map(_) | Value::List(_)) if value.same(known) => Ok(Outcome::Same),
+            (_, Value::Map(_) | Value::List(_)) if value.same(known) => Ok(Normalized::Same),
             (Form::Object, Value::Map(map)) => self.fields(map, ty, known),
             (Form::List(items), Value::List(list)) => self.items(list, items, known),
             (Form::Map(values), Value::Map(map)) => self.entries(map, values, known),
@@ -55,14 +55,14 @@ impl Conform {
         }
     }
 
-    fn items(&mut self, list: &List, ty: TypeRef<'_>, known: &Value) -> Result<Outcome, WrongType> {
+    fn items(&mut self, list: &List, ty: TypeRef<'_>, known: &Value) -> Result<Normalized, WrongType> {
         let mut changed = Vec::new();
         for (at, item) in list.iter().enumerate() {
             let new = match self.value(item, ty, &known[at])? {
-                Outcome::Same if changed.is_empty() => continue,
-                Outcome::Same => item.clone(),
-                Outcome::New(item) => item,
-                Outcome::Gone => self.zero(ty),
+                Normalized::Same if changed.is_empty() => continue,
+                Normalized::Same => item.clone(),
+                Normalized::New(item) => item,
+                Normalized::Gone => self.zero(ty),
             };
             if changed.is_empty() {
                 changed.reserve(list.len());
@@ -71,37 +71,37 @@ impl Conform {
             changed.push(new);
         }
         Ok(if list.is_empty() {
-            Outcome::Gone
+            Normalized::Gone
         } else if changed.is_empty() {
-            Outcome::Same
+            Normalized::Same
         } else {
-            Outcome::New(changed.into())
+            Normalized::New(changed.into())
         })
     }
 
-    fn entries(&mut self, map: &Map, ty: TypeRef<'_>, known: &Value) -> Result<Outcome, WrongType> {
+    fn entries(&mut self, map: &Map, ty: TypeRef<'_>, known: &Value) -> Result<Normalized, WrongType> {
         let mut changed: Vec<(Key, Value)> = Vec::new();
         for (key, value) in map.iter() {
             match self.value(value, ty, &known[key.as_str()])? {
-                Outcome::Same => {}
-                Outcome::New(new) => changed.push((key.clone(), new)),
-                Outcome::Gone => changed.push((key.clone(), self.zero(ty))),
+                Normalized::Same => {}
+                Normalized::New(new) => changed.push((key.clone(), new)),
+                Normalized::Gone => changed.push((key.clone(), self.zero(ty))),
             }
         }
         Ok(if map.is_empty() {
-            Outcome::Gone
+            Normalized::Gone
         } else if changed.is_empty() {
-            Outcome::Same
+            Normalized::Same
         } else {
             // Of equal keys the last one counts.
             let all = map.iter().map(|(key, value)| (key.clone(), value.clone())).chain(changed);
-            Outcome::New(all.collect())
+            Normalized::New(all.collect())
         })
     }
 
     /// Goes through an object's fields and those of its type together: both are in the order of their names.
-    fn fields(&mut self, map: &Map, ty: TypeRef<'_>, known: &Value) -> Result<Outcome, WrongType> {
-        let mut form = InForm { map, kept: None, passed: 0 };
+    fn fields(&mut self, map: &Map, ty: TypeRef<'_>, known: &Value) -> Result<Normalized, WrongType> {
+        let mut form = NormalizedFields { map, kept: None, passed: 0 };
         let mut declared = ty.fields().peekable();
         for (key, value) in map.iter() {
             while let Some(absent) = declared.next_if(|field| field.key() < key) {
@@ -117,13 +117,13 @@ impl Conform {
                 None => self.value(value, field.ty(), &known[key.as_str()])?,
             };
             let new = match &outcome {
-                Outcome::Same => Some(value),
-                Outcome::New(new) => Some(new),
-                Outcome::Gone => None,
+                Normalized::Same => Some(value),
+                Normalized::New(new) => Some(new),
+                Normalized::Gone => None,
             };
             let is_zero = |new: &Value| !field.is_pointer() && is_zero(new);
             match (new.filter(|new| !is_zero(new)), &outcome) {
-                (Some(_), Outcome::Same) => form.keep_next(),
+                (Some(_), Normalized::Same) => form.keep_next(),
                 (Some(new), _) => form.replace_next(key, new.clone()),
                 (None, _) if self.completes && field.is_always_written() => {
                     let zero = field.zero();
@@ -139,14 +139,14 @@ impl Conform {
     }
 
     /// Brings a schema into form that stands where something else may, too: nobody is told of its unknown fields.
-    fn schema(&mut self, value: &Value, ty: TypeRef<'_>, known: &Value) -> Result<Outcome, WrongType> {
+    fn schema(&mut self, value: &Value, ty: TypeRef<'_>, known: &Value) -> Result<Normalized, WrongType> {
         let had_unknown = self.has_unknown;
         let outcome = self.value(value, ty, known);
         self.has_unknown = had_unknown;
         outcome
     }
 
-    fn absent(&self, field: Field<'_>, form: &mut InForm<'_>) {
+    fn absent(&self, field: Field<'_>, form: &mut NormalizedFields<'_>) {
         if self.completes && field.is_always_written() {
             form.insert(field.key(), field.zero());
         }
@@ -166,14 +166,14 @@ fn schema_type(field: Field<'_>) -> Option<TypeRef<'_>> {
 }
 
 /// An object's fields as far as they are in form: copied only once something changes.
-struct InForm<'a> {
+struct NormalizedFields<'a> {
     map: &'a Map,
     kept: Option<Vec<(Key, Value)>>,
     /// How many of the map's fields were looked at.
     passed: usize,
 }
 
-impl InForm<'_> {
+impl NormalizedFields<'_> {
     fn changed(&mut self) -> &mut Vec<(Key, Value)> {
         let (map, passed) = (self.map, self.passed);
         self.kept.get_or_insert_with(|| {
@@ -204,8 +204,8 @@ impl InForm<'_> {
         self.changed().push((key.clone(), value));
     }
 
-    fn finish(self) -> Outcome {
-        self.kept.map_or(Outcome::Same, |kept| Outcome::New(kept.into_iter().collect()))
+    fn finish(self) -> Normalized {
+        self.kept.map_or(Normalized::Same, |kept| Normalized::New(kept.into_iter().collect()))
     }
 }
 
@@ -219,16 +219,16 @@ fn is_zero(value: &Value) -> bool {
     }
 }
 
-fn conform_scalar(value: &Value, scalar: Scalar) -> Result<Outcome, WrongType> {
+fn conform_scalar(value: &Value, scalar: Scalar) -> Result<Normalized, WrongType> {
     let canonical = |found: &str, text: String| {
-        if text == found { Outcome::Same } else { Outcome::New(Value::from(text)) }
+        if text == found { Normalized::Same } else { Normalized::New(Value::from(text)) }
     };
     let fits = match (scalar, value) {
         (Scalar::Raw | Scalar::Any, _) | (Scalar::String | Scalar::IntOrString, Value::Str(_)) => true,
         (Scalar::Int64, Value::Int(_)) | (Scalar::Boolean, Value::Bool(_)) => true,
         (Scalar::Int32 | Scalar::IntOrString, Value::Int(number)) => i32::try_from(*number).is_ok(),
         (Scalar::Double, Value::Float(number)) if number.fract() == 0.0 && number.abs() < 1e15 => {
-            return Ok(Outcome::New(Value::from(*number as i64)));
+            return Ok(Normalized::New(Value::from(*number as i64)));
         }
         (Scalar::Double, Value::Int(_) | Value::UInt(_) | Value::Float(_)) => true,
         (Scalar::Quantity, Value::Str(text)) => {
@@ -236,22 +236,22 @@ fn conform_scalar(value: &Value, scalar: Scalar) -> Result<Outcome, WrongType> {
         }
         (Scalar::Quantity, Value::Int(_) | Value::UInt(_) | Value::Float(_)) => {
             let text = Quantity::stored_form(&value.to_string()).map_err(|_| WrongType)?;
-            return Ok(Outcome::New(Value::from(text)));
+            return Ok(Normalized::New(Value::from(text)));
         }
         (Scalar::Byte, Value::Str(text)) => {
             return Ok(canonical(text, base64::encode(&base64::decode(text).map_err(|_| WrongType)?)));
         }
         (Scalar::Time, Value::Str(text)) => {
             let time = Time::parse(text).map_err(|_| WrongType)?;
-            return Ok(if time == ZERO { Outcome::Gone } else { canonical(text, time.rfc3339()) });
+            return Ok(if time == ZERO { Normalized::Gone } else { canonical(text, time.rfc3339()) });
         }
         (Scalar::MicroTime, Value::Str(text)) if go_time::has_micros(text) => {
             let time = Time::parse(text).map_err(|_| WrongType)?;
-            return Ok(if time == ZERO { Outcome::Gone } else { canonical(text, time.rfc3339_micros()) });
+            return Ok(if time == ZERO { Normalized::Gone } else { canonical(text, time.rfc3339_micros()) });
         }
         _ => false,
     };
-    if fits { Ok(Outcome::Same) } else { Err(WrongType) }
+    if fits { Ok(Normalized::Same) } else { Err(WrongType) }
 }
 
 /// The beginning of the year 1, which Go takes for no time at all.

@@ -11,7 +11,7 @@ use schema::{Form, Scalar, TypeRef};
 use std::collections::BTreeSet;
 
 /// How many unknown and duplicate fields are told, as upstream.
-const COMPLAINTS_MAX: usize = 100;
+const STRICT_ERRORS_MAX: usize = 100;
 
 /// The form of a time with microseconds, as Go writes it.
 const MICRO_LAYOUT: &str = "2006-01-02T15:04:05.000000Z07:00";
@@ -25,14 +25,14 @@ const MICRO_LAYOUT: &str = "2006-01-02T15:04:05.000000Z07:00";
 pub fn explain(document: &Node, ty: TypeRef<'_>) -> Result<Vec<StrictError>, DecodeError> {
     let mut decoder = Decoder::default();
     decoder.value(document, ty, &ty.go_type())?;
-    decoder.wrong.map_or(Ok(decoder.complaints), Err)
+    decoder.wrong.map_or(Ok(decoder.strict_errors), Err)
 }
 
 /// Gives the duplicate fields of a document that has no type; all fields are known there.
 pub fn duplicates(document: &Node) -> Vec<StrictError> {
     let mut decoder = Decoder::default();
     decoder.untyped(document);
-    decoder.complaints
+    decoder.strict_errors
 }
 
 #[derive(Default)]
@@ -45,7 +45,7 @@ struct Decoder<'a> {
     path: String,
     /// The first wrong type.
     wrong: Option<DecodeError>,
-    complaints: Vec<StrictError>,
+    strict_errors: Vec<StrictError>,
 }
 
 impl<'a> Decoder<'a> {
@@ -70,8 +70,8 @@ impl<'a> Decoder<'a> {
     fn complain(&mut self, error: fn(String) -> StrictError, field: &str) {
         let dot = if self.path.is_empty() { "" } else { "." };
         let complaint = error(format!("{}{dot}{field}", self.path));
-        if self.complaints.len() < COMPLAINTS_MAX && !self.complaints.contains(&complaint) {
-            self.complaints.push(complaint);
+        if self.strict_errors.len() < STRICT_ERRORS_MAX && !self.strict_errors.contains(&complaint) {
+            self.strict_errors.push(complaint);
         }
     }
 

@@ -38,7 +38,7 @@ impl Node {
     /// # Errors
     /// In Go's words when it is no JSON.
     pub fn parse(text: &[u8]) -> Result<Self, SyntaxError> {
-        let mut reader = Reader { text, at: 0 };
+        let mut reader = Parser { text, at: 0 };
         let node = reader.value(DEPTH_MAX)?;
         match reader.peek() {
             None => Ok(node),
@@ -115,7 +115,7 @@ impl From<&Value> for Node {
     }
 }
 
-struct Reader<'a> {
+struct Parser<'a> {
     text: &'a [u8],
     at: usize,
 }
@@ -133,7 +133,7 @@ fn unexpected(byte: u8, context: &str) -> SyntaxError {
     SyntaxError::InvalidCharacter { character: shown, context: context.to_owned() }
 }
 
-impl Reader<'_> {
+impl Parser<'_> {
     /// Gives the next byte that is no blank, without taking it.
     fn peek(&mut self) -> Option<u8> {
         while matches!(self.text.get(self.at), Some(b' ' | b'\t' | b'\r' | b'\n')) {

@@ -6,7 +6,7 @@
 use crate::call::Call;
 use crate::driver::{Driver, ReadAt};
 use crate::response::{Body, List, Response};
-use crate::status::Refusal;
+use crate::status::StatusError;
 use api::Verb;
 use object::{GroupResource, ObjectExt, Value, value};
 
@@ -15,13 +15,13 @@ const NEIGHBOURS: [(&str, u16); 2] = [("controller-manager", 10_257), ("schedule
 
 impl<D: Driver> Call<'_, D> {
     /// Answers with one component or with all of them.
-    pub async fn component_statuses(&self) -> Result<Response, Refusal> {
+    pub async fn component_statuses(&self) -> Result<Response, StatusError> {
         let (labels, fields) = self.selectors()?;
         let mut items = self.components().await;
         if self.request.verb == Verb::Get {
             let name = &*self.request.name;
             let found = items.into_iter().find(|component| component.name() == name);
-            let found = found.ok_or_else(|| Refusal::internal(format!("Component not found: {name}")))?;
+            let found = found.ok_or_else(|| StatusError::internal(format!("Component not found: {name}")))?;
             return Ok(Response::object(200, found));
         }
         items.retain(|component| {

@@ -5,12 +5,12 @@
 //! `pkg/registry/core/{pod,node,service}`, and `pkg/kubelet/client`.
 
 use crate::call::Call;
-use crate::container_stream::{ContainerCall, Wants, is_running, log_options};
+use crate::container_stream::{ContainerRequest, ContainerStream, is_running, log_options};
 use crate::driver::{Driver, ReadAt};
 use crate::field_error::{FieldError, FieldPath};
 use crate::options::boolean;
 use crate::response::{Body, Response};
-use crate::status::Refusal;
+use crate::status::StatusError;
 use api::{Options, Upgrade};
 use object::{GroupKind, GroupResource, ObjectExt, Value};
 use std::net::IpAddr;
@@ -32,7 +32,7 @@ const LOG_OPTIONS: &[(&str, bool)] = &[
 
 impl<D: Driver> Call<'_, D> {
     /// Answers a request for a sub-resource that only nodes and pods have.
-    pub async fn ask_node(&self) -> Result<Response, Refusal> {
+    pub async fn handle_connect(&self) -> Result<Response, StatusError> {
         match (&*self.storage.resource, &*self.request.subresource) {
             ("nodes", _) => self.proxy_to_node().await,
             ("pods", "log") => self.logs().await,
@@ -42,96 +42,102 @@ impl<D: Driver> Call<'_, D> {
         }
     }
 
-    async fn logs(&self) -> Result<Response, Refusal> {
+    async fn logs(&self) -> Result<Response, StatusError> {
         let options = &self.request.options;
         check_log_options(&self.request.name, options)?;
         let pod = self.read_present(ReadAt::Latest).await?;
         let container = container(&pod, options.other("container").unwrap_or(""))?;
-        if pod["spec"]["nodeName"].is_empty() {
+        if pod.node_name().is_empty() {
             return Ok(Response::text(204, ""));
         }
         let host = self.kubelet_of(&pod).await?;
         if self.driver.reaches_kubelet(pod.node_name()).await {
             let log = log_options(&pod, container, options, self.driver.now())?;
-            return Ok(asked(&pod, container, Wants::Log(log)));
+            return Ok(asked(&pod, container, ContainerStream::Log(log)));
         }
         let path = format!("/containerLogs/{}/{}/{container}", pod.namespace(), pod.name());
         let refused = refused(&host);
-        Err(Refusal::internal(format!("Get \"https://{host}{path}{}\": {refused}", log_query(options))))
+        Err(StatusError::internal(format!("Get \"https://{host}{path}{}\": {refused}", log_query(options))))
     }
 
     /// Answers requests to run a command, to attach to a container and to forward ports.
-    async fn stream(&self) -> Result<Response, Refusal> {
+    async fn stream(&self) -> Result<Response, StatusError> {
         let pod = self.read_present(ReadAt::Latest).await?;
         let (options, subresource) = (&self.request.options, &*self.request.subresource);
         let container = match subresource {
             "portforward" => "",
             _ => container(&pod, options.other("container").unwrap_or(""))?,
         };
-        if pod["spec"]["nodeName"].is_empty() {
-            return Err(Refusal::bad_request(format!("pod {} does not have a host assigned", pod.name())));
+        if pod.node_name().is_empty() {
+            return Err(StatusError::bad_request(format!(
+                "pod {} does not have a host assigned",
+                pod.name()
+            )));
         }
         let host = self.kubelet_of(&pod).await?;
-        let upgrade = self.request.upgrade.ok_or_else(|| Refusal::bad_request("Upgrade request required"))?;
+        let upgrade =
+            self.request.upgrade.ok_or_else(|| StatusError::bad_request("Upgrade request required"))?;
         if !container.is_empty() && self.driver.reaches_kubelet(pod.node_name()).await {
             return match upgrade {
-                Upgrade::Other => Err(Refusal::bad_request(
+                Upgrade::Other => Err(StatusError::bad_request(
                     "containers of this simulated cluster are spoken with by WebSocket alone, with the protocol \
                      v5.channel.k8s.io or v4.channel.k8s.io, as kubectl does since 1.31",
                 )),
                 Upgrade::Channels(_) if !is_running(&pod, container) => {
-                    Err(Refusal::internal_error(format_args!("container not found ({container:?})")))
+                    Err(StatusError::internal_error(format_args!("container not found ({container:?})")))
                 }
-                Upgrade::Channels(_) if subresource == "attach" => Ok(asked(&pod, container, Wants::Output)),
+                Upgrade::Channels(_) if subresource == "attach" => {
+                    Ok(asked(&pod, container, ContainerStream::Output))
+                }
                 Upgrade::Channels(_) => {
                     let words = options.others.iter().filter(|(name, _)| &**name == "command");
                     let words = words.map(|(_, word)| word.clone()).collect();
-                    Ok(asked(&pod, container, Wants::Command(words)))
+                    Ok(asked(&pod, container, ContainerStream::Command(words)))
                 }
             };
         }
-        Err(Refusal::internal(format!("error dialing backend: {}", refused(&host))))
+        Err(StatusError::internal(format!("error dialing backend: {}", refused(&host))))
     }
 
     /// Finds where the kubelet of a pod's node should listen.
-    async fn kubelet_of(&self, pod: &Value) -> Result<String, Refusal> {
+    async fn kubelet_of(&self, pod: &Value) -> Result<String, StatusError> {
         let name = pod.node_name();
         let node = self.read_other(&GroupResource::new("", "nodes"), "", name, ReadAt::Latest).await?;
         // The real server speaks of the resource asked for, though it is the node that it does not find.
-        let node = node.ok_or_else(|| Refusal::not_found(&self.storage, name))?;
+        let node = node.ok_or_else(|| StatusError::not_found(&self.storage, name))?;
         let (host, port) = kubelet_address(&node)?;
         Ok(host_and_port(host, port))
     }
 
-    async fn proxy_to_node(&self) -> Result<Response, Refusal> {
+    async fn proxy_to_node(&self) -> Result<Response, StatusError> {
         let (name, port) = name_and_port(&self.request.name);
         let node = self.read_named(name, ReadAt::Latest).await?;
-        let node = node.ok_or_else(|| Refusal::not_found(&self.storage, name))?;
+        let node = node.ok_or_else(|| StatusError::not_found(&self.storage, name))?;
         let (host, kubelet_port) = kubelet_address(&node)?;
-        Err(out_of_reach(host, port.map_or_else(|| kubelet_port.to_string(), str::to_owned)))
+        Err(unreachable_error(host, port.map_or_else(|| kubelet_port.to_string(), str::to_owned)))
     }
 
-    async fn proxy_to_pod(&self) -> Result<Response, Refusal> {
+    async fn proxy_to_pod(&self) -> Result<Response, StatusError> {
         let (name, port) = name_and_port(&self.request.name);
         let pod = self.read_named(name, ReadAt::Latest).await?;
-        let pod = pod.ok_or_else(|| Refusal::not_found(&self.storage, name))?;
+        let pod = pod.ok_or_else(|| StatusError::not_found(&self.storage, name))?;
         let mut ports = pod["spec"]["containers"].items().iter().map(|container| &container["ports"][0]);
         let declared = ports.find_map(|port| port["containerPort"].as_i64()).unwrap_or(80);
         let port = port.map_or_else(|| declared.to_string(), str::to_owned);
-        Err(out_of_reach(pod["status"]["podIP"].str(), port))
+        Err(unreachable_error(pod["status"]["podIP"].str(), port))
     }
 
-    async fn proxy_to_service(&self) -> Result<Response, Refusal> {
+    async fn proxy_to_service(&self) -> Result<Response, StatusError> {
         let (name, port) = name_and_port(&self.request.name);
         let service = self.read_named(name, ReadAt::Latest).await?;
-        let service = service.ok_or_else(|| Refusal::not_found(&self.storage, name))?;
+        let service = service.ok_or_else(|| StatusError::not_found(&self.storage, name))?;
         // A port can be given by its number or by its name; endpoints know it by its name.
         let port = match port.unwrap_or("").parse::<i64>() {
             Err(_) => port.unwrap_or(""),
             Ok(number) => {
                 let found = service["spec"]["ports"].items().iter().find(|port| port["port"] == number);
                 let why = || format!("no service port {number} found for service {name:?}");
-                found.ok_or_else(|| Refusal::unavailable(&why()))?["name"].str()
+                found.ok_or_else(|| StatusError::unavailable(&why()))?["name"].str()
             }
         };
         let resource = GroupResource::new("discovery.k8s.io", "endpointslices");
@@ -146,16 +152,16 @@ impl<D: Driver> Call<'_, D> {
                 Some((endpoint["addresses"][0].str(), port["port"].int().to_string()))
             });
         match endpoints.next() {
-            Some((host, port)) => Err(out_of_reach(host, port)),
-            None => Err(Refusal::unavailable(&format!("no endpoints available for service {name:?}"))),
+            Some((host, port)) => Err(unreachable_error(host, port)),
+            None => Err(StatusError::unavailable(&format!("no endpoints available for service {name:?}"))),
         }
     }
 }
 
 /// Hands on what is asked of a container.
-fn asked(pod: &Value, container: &str, wants: Wants) -> Response {
-    let code = if matches!(wants, Wants::Log(_)) { 200 } else { 101 };
-    let call = ContainerCall { pod: pod.clone(), container: container.into(), wants };
+fn asked(pod: &Value, container: &str, wants: ContainerStream) -> Response {
+    let code = if matches!(wants, ContainerStream::Log(_)) { 200 } else { 101 };
+    let call = ContainerRequest { pod: pod.clone(), container: container.into(), wants };
     Response { body: Body::Container(Box::new(call)), ..Response::text(code, "") }
 }
 
@@ -169,7 +175,7 @@ fn refused(host: &str) -> String {
 }
 
 /// Says of a proxy that nothing listens there, or that it leads to nowhere outside.
-fn out_of_reach(host: &str, port: String) -> Refusal {
+fn unreachable_error(host: &str, port: String) -> StatusError {
     let is_outside = host.parse::<IpAddr>().is_ok_and(|ip| {
         let is_link_local = match ip {
             IpAddr::V4(ip) => ip.is_link_local(),
@@ -178,9 +184,12 @@ fn out_of_reach(host: &str, port: String) -> Refusal {
         !(ip.is_loopback() || ip.is_unspecified() || ip.is_multicast() || is_link_local)
     });
     if !is_outside {
-        return Refusal::bad_request("address not allowed");
+        return StatusError::bad_request("address not allowed");
     }
-    Refusal::unavailable(&format!("error trying to reach service: {}", refused(&host_and_port(host, port))))
+    StatusError::unavailable(&format!(
+        "error trying to reach service: {}",
+        refused(&host_and_port(host, port))
+    ))
 }
 
 /// Takes `name`, `name:port` or `scheme:name:port` apart.
@@ -192,13 +201,13 @@ fn name_and_port(text: &str) -> (&str, Option<&str>) {
 }
 
 /// Gives the address and the port of a node's kubelet.
-fn kubelet_address(node: &Value) -> Result<(&str, i64), Refusal> {
+fn kubelet_address(node: &Value) -> Result<(&str, i64), StatusError> {
     let known = node["status"]["addresses"].items();
     let found = ADDRESS_TYPES.iter().find_map(|wanted| known.iter().find(|known| known["type"] == **wanted));
     let found = found.ok_or_else(|| {
         let known: Vec<String> =
             known.iter().map(|it| format!("{{{} {}}}", it["type"].str(), it["address"].str())).collect();
-        Refusal::internal(format!("no preferred addresses found; known addresses: [{}]", known.join(" ")))
+        StatusError::internal(format!("no preferred addresses found; known addresses: [{}]", known.join(" ")))
     })?;
     let port = node["status"]["daemonEndpoints"]["kubeletEndpoint"]["Port"].int();
     Ok((found["address"].str(), if port == 0 { KUBELET_PORT } else { port }))
@@ -218,7 +227,7 @@ fn log_query(options: &Options) -> String {
 }
 
 /// Upstream: `ValidatePodLogOptions`.
-fn check_log_options(pod: &str, options: &Options) -> Result<(), Refusal> {
+fn check_log_options(pod: &str, options: &Options) -> Result<(), StatusError> {
     let mut errors = Vec::new();
     let rules = [("tailLines", 0, "or equal to "), ("limitBytes", 1, ""), ("sinceSeconds", 1, "")];
     for (name, least, or_equal) in rules {
@@ -231,23 +240,23 @@ fn check_log_options(pod: &str, options: &Options) -> Result<(), Refusal> {
     if errors.is_empty() {
         Ok(())
     } else {
-        Err(Refusal::invalid(&GroupKind::new("", "PodLogOptions"), pod, &errors))
+        Err(StatusError::invalid(&GroupKind::new("", "PodLogOptions"), pod, &errors))
     }
 }
 
 /// Finds the container that is meant.
-fn container<'a>(pod: &'a Value, asked: &'a str) -> Result<&'a str, Refusal> {
+fn container<'a>(pod: &'a Value, asked: &'a str) -> Result<&'a str, StatusError> {
     let lists = ["initContainers", "containers", "ephemeralContainers"];
     let all = lists.iter().flat_map(|list| pod["spec"][*list].items());
     let names: Vec<&str> = all.map(|container| container["name"].str()).collect();
     let name = pod.name();
     match (asked, pod["spec"]["containers"].items()) {
         ("", [only]) => Ok(only["name"].str()),
-        ("", _) => Err(Refusal::bad_request(format!(
+        ("", _) => Err(StatusError::bad_request(format!(
             "a container name must be specified for pod {name}, choose one of: [{}]",
             names.join(" ")
         ))),
         _ if names.contains(&asked) => Ok(asked),
-        _ => Err(Refusal::bad_request(format!("container {asked} is not valid for pod {name}"))),
+        _ => Err(StatusError::bad_request(format!("container {asked} is not valid for pod {name}"))),
     }
 }

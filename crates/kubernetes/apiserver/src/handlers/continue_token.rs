@@ -14,7 +14,7 @@ const TOKEN_BYTES_MAX: usize = 4 * 1024;
 
 /// Where a list goes on.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Continuation {
+pub struct ContinueToken {
     /// The revision of the whole list; none if the rest may come from a later state.
     pub revision: Option<u64>,
     /// The key of the last object given.
@@ -40,7 +40,7 @@ pub enum ContinueTokenError {
     InvalidRevision,
 }
 
-impl Continuation {
+impl ContinueToken {
     /// Goes on after a key, at the revision of the list.
     pub fn new(revision: u64, after: &str) -> Self {
         Self { revision: Some(revision), after: after.to_owned() }
@@ -103,20 +103,20 @@ mod tests {
     #[test]
     fn tokens_survive_a_round_trip() {
         for after in ["a", "ns/name", "ns/name-2"] {
-            let token = Continuation::new(235, after);
-            assert_eq!(Continuation::decode(&token.encode()), Ok(token.clone()));
-            let later = Continuation { revision: None, after: after.to_owned() };
-            assert_eq!(Continuation::decode(&token.inconsistent().encode()), Ok(later));
+            let token = ContinueToken::new(235, after);
+            assert_eq!(ContinueToken::decode(&token.encode()), Ok(token.clone()));
+            let later = ContinueToken { revision: None, after: after.to_owned() };
+            assert_eq!(ContinueToken::decode(&token.inconsistent().encode()), Ok(later));
         }
         // The token of a real server, as in the reference: `{"v":"meta.k8s.io/v1","rv":235,"start":"/c1\u0000"}`.
         let real = "eyJ2IjoibWV0YS5rOHMuaW8vdjEiLCJydiI6MjM1LCJzdGFydCI6Ii9jMVx1MDAwMCJ9";
-        assert_eq!(Continuation::decode(real), Ok(Continuation::new(235, "c1")));
+        assert_eq!(ContinueToken::decode(real), Ok(ContinueToken::new(235, "c1")));
     }
 
     #[test]
     fn garbage_is_refused_in_the_words_of_the_real_server() {
         let check = |token: &str, expected: &str| {
-            assert_eq!(Continuation::decode(token).expect_err("an invalid token").to_string(), expected)
+            assert_eq!(ContinueToken::decode(token).expect_err("an invalid token").to_string(), expected)
         };
         check("zzz", "continue key is not valid: invalid character 'Ï' looking for beginning of value");
         check("!", "continue key is not valid: illegal base64 data");

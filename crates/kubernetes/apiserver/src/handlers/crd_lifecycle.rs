@@ -19,7 +19,7 @@ const ROUNDS_MAX: usize = 10_000;
 
 /// What is to be done about a definition.
 #[derive(Debug, PartialEq)]
-enum Step {
+enum CrdAction {
     /// Its status is written, with the whole object.
     Write(Value),
     /// The objects it defined are deleted, and then it.
@@ -42,8 +42,8 @@ impl Server {
                 let done = match step(definition, &all, driver.now()) {
                     None => continue,
                     // Whoever came first with another write will have us look again.
-                    Some(Step::Write(new)) => self.write_definition(driver, new).await,
-                    Some(Step::Empty) => {
+                    Some(CrdAction::Write(new)) => self.write_definition(driver, new).await,
+                    Some(CrdAction::Empty) => {
                         let done = self.empty(driver, definition).await;
                         is_waiting |= !done;
                         done
@@ -115,7 +115,7 @@ impl Server {
 }
 
 /// Marks a definition for deletion: it stays until the objects it defined are gone.
-pub(crate) fn condemned(definition: &Value, now: Time) -> Value {
+pub(crate) fn marked_for_deletion(definition: &Value, now: Time) -> Value {
     let mut marked = definition.clone();
     marked.set(&["metadata", "deletionTimestamp"], now);
     if !definition.has_finalizer(FINALIZER) {
@@ -127,18 +127,18 @@ pub(crate) fn condemned(definition: &Value, now: Time) -> Value {
 }
 
 /// Finds what is to be done about a definition next.
-fn step(definition: &Value, all: &[&Value], now: Time) -> Option<Step> {
+fn step(definition: &Value, all: &[&Value], now: Time) -> Option<CrdAction> {
     let mut new = definition.clone();
     if definition.is_deleting()
         && definition["metadata"]["finalizers"].items().iter().any(|name| *name == *FINALIZER)
     {
         let condition = definition.condition("Terminating");
         if condition["reason"] == "InstanceDeletionInProgress" {
-            return Some(Step::Empty);
+            return Some(CrdAction::Empty);
         }
         let (reason, message) = ("InstanceDeletionInProgress", "CustomResource deletion is in progress");
         set_condition(&mut new, "Terminating", true, reason, message, now);
-        return Some(Step::Write(new));
+        return Some(CrdAction::Write(new));
     }
     if let Some((state, why)) = approval(definition) {
         let (status, reason) = match state {
@@ -149,18 +149,18 @@ fn step(definition: &Value, all: &[&Value], now: Time) -> Option<Step> {
         };
         set_condition(&mut new, "KubernetesAPIApprovalPolicyConformant", status, reason, &why, now);
         if new != *definition {
-            return Some(Step::Write(new));
+            return Some(CrdAction::Write(new));
         }
     }
     accept_names(&mut new, all, now);
     if new != *definition {
-        return Some(Step::Write(new));
+        return Some(CrdAction::Write(new));
     }
     let is = |name: &str| definition.condition(name)["status"] == "True";
     if is("NamesAccepted") && !is("Established") {
         let message = "the initial names have been accepted";
         set_condition(&mut new, "Established", true, "InitialNamesAccepted", message, now);
-        return Some(Step::Write(new));
+        return Some(CrdAction::Write(new));
     }
     None
 }

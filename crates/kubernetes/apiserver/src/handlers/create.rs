@@ -1,10 +1,10 @@
 //! Creating objects.
 
-use crate::call::{Ask, Call, commit_refusal};
+use crate::call::{AdmissionRequest, Call, commit_error_status};
 use crate::driver::{CommitError, Driver};
 use crate::object_meta;
 use crate::response::Response;
-use crate::status::Refusal;
+use crate::status::StatusError;
 use object::{ObjectExt, Value};
 use store::{Transaction, Unmet};
 
@@ -13,27 +13,27 @@ const NAME_ATTEMPTS_MAX: usize = 8;
 
 impl<D: Driver> Call<'_, D> {
     /// Answers with the object created.
-    pub async fn create(&self) -> Result<Response, Refusal> {
+    pub async fn create(&self) -> Result<Response, StatusError> {
         self.settle().await;
         let body = self.body()?;
         let mut object = self.decoded(body, None)?;
-        self.place(&mut object)?;
+        self.ensure_namespace(&mut object)?;
         self.track(&mut object, None, &body["metadata"]["managedFields"]);
         let created = self.create_object(object).await?;
         Ok(Response::object(201, self.shown(created)))
     }
 
     /// Stores a decoded object as a new one.
-    pub async fn create_object(&self, mut object: Value) -> Result<Value, Refusal> {
+    pub async fn create_object(&self, mut object: Value) -> Result<Value, StatusError> {
         if object.get("metadata").is_some_and(|metadata| !metadata["resourceVersion"].is_empty()) {
-            return Err(Refusal::internal("resourceVersion should not be set on objects to be created"));
+            return Err(StatusError::internal("resourceVersion should not be set on objects to be created"));
         }
         for field in ["deletionTimestamp", "deletionGracePeriodSeconds", "selfLink", "generation"] {
             object.remove(&["metadata", field]);
         }
         object.remove(&["metadata", "uid"]);
         object.remove(&["metadata", "creationTimestamp"]);
-        self.admit(Ask::CREATE, &mut object).await?;
+        self.run_mutating_admission(AdmissionRequest::CREATE, &mut object).await?;
         object.set(&["metadata", "uid"], self.driver.uid());
         object.set(&["metadata", "creationTimestamp"], self.driver.now());
         let base = object["metadata"]["generateName"].str().to_owned();
@@ -49,9 +49,9 @@ impl<D: Driver> Call<'_, D> {
             let name = object.name().to_owned();
             match self.create_named(object).await? {
                 Some(created) => return Ok(created),
-                None if !generates => return Err(Refusal::already_exists(&self.storage, &name)),
+                None if !generates => return Err(StatusError::already_exists(&self.storage, &name)),
                 None if attempt == NAME_ATTEMPTS_MAX => {
-                    return Err(Refusal::name_not_generated(&self.storage, &name));
+                    return Err(StatusError::name_not_generated(&self.storage, &name));
                 }
                 None => {}
             }
@@ -60,7 +60,7 @@ impl<D: Driver> Call<'_, D> {
     }
 
     /// Stores an object under the name it has; gives `None` if the name is taken.
-    async fn create_named(&self, mut object: Value) -> Result<Option<Value>, Refusal> {
+    async fn create_named(&self, mut object: Value) -> Result<Option<Value>, StatusError> {
         let decoded = object.clone();
         let traits = self.traits;
         if traits.splits_status && &*self.resource.plural != "nodes" {
@@ -71,9 +71,11 @@ impl<D: Driver> Call<'_, D> {
         }
         self.strategy.prepare_create(&mut object, self.driver.now());
         if &*self.resource.kind == "CertificateSigningRequest" {
-            crate::kinds::ask_certificate_as(&self.request.user, &mut object);
+            crate::kinds::set_certificate_requester(&self.request.user, &mut object);
         }
-        self.strategy.shape_status(&mut object).map_err(|error| Refusal::bad_request(error.to_string()))?;
+        self.strategy
+            .normalize_status(&mut object)
+            .map_err(|error| StatusError::bad_request(error.to_string()))?;
         let ranges = self.ranges().await?;
         self.allocate(ranges.as_ref(), &mut object, None)?;
         self.check_sent_type(&object)?;
@@ -81,12 +83,12 @@ impl<D: Driver> Call<'_, D> {
         let mut errors = Vec::new();
         object_meta::validate(&object, traits.name, &mut errors);
         if self.custom.is_some() {
-            object_meta::forgive_custom(&mut errors);
+            object_meta::drop_errors_exempt_for_custom_resources(&mut errors);
         }
         self.strategy.validate(&object, &mut errors);
-        self.refuse(errors, object.name())?;
-        self.tell(&object, None);
-        self.vet(Ask::CREATE, &object).await?;
+        self.reject_if_invalid(errors, object.name())?;
+        self.add_warnings(&object, None);
+        self.run_validating_admission(AdmissionRequest::CREATE, &object).await?;
         let object = self.custom.map_or_else(|| object.clone(), |custom| custom.stored(&object));
         if self.request.options.is_dry_run() {
             let taken = self.read_named(object.name(), crate::driver::ReadAt::Latest).await?.is_some();
@@ -95,7 +97,7 @@ impl<D: Driver> Call<'_, D> {
         match self.commit(Transaction::create(&self.storage, object)).await? {
             Ok(committed) => Ok(Some(committed.object)),
             Err(CommitError::Conflict(conflict)) if conflict.unmet == Unmet::Exists => Ok(None),
-            Err(error) => Err(commit_refusal(error)),
+            Err(error) => Err(commit_error_status(error)),
         }
     }
 }

@@ -3,13 +3,12 @@
 //! Upstream: `rest.BeforeDelete` and `Store.Delete` of `k8s.io/apiserver`, and the namespaces' own `Delete`.
 
 use super::crd_lifecycle;
-use crate::call::{Ask, Call, commit_refusal};
+use crate::call::{AdmissionRequest, Call, commit_error_status};
 use crate::driver::{CommitError, Driver, ReadAt};
-use crate::kinds::pod_is_finished;
 use crate::object_meta::{FOREGROUND, ORPHAN};
 use crate::resource_traits::Dependents;
 use crate::response::{Body, Response};
-use crate::status::{OPTIMISTIC_LOCK, Refusal};
+use crate::status::{OPTIMISTIC_LOCK, StatusError};
 use api::{Options, Preconditions};
 use object::{GroupResource, ObjectExt, Time, Value, value};
 use std::time::Duration;
@@ -27,7 +26,7 @@ pub(crate) struct Deleted {
 }
 
 /// What a deletion does to a stored object.
-enum Step {
+enum DeleteAction {
     /// It is stored with these marks, and ends later.
     Mark(Value),
     /// It is stored with these marks and then removed.
@@ -40,7 +39,7 @@ enum Step {
 
 impl<D: Driver> Call<'_, D> {
     /// Answers with what came of the deletion.
-    pub async fn delete(&self) -> Result<Response, Refusal> {
+    pub async fn delete(&self) -> Result<Response, StatusError> {
         let options = &self.request.options;
         let deleted = self.delete_named(&self.request.name, options).await?;
         let code = if !deleted.gone && options.orphan_dependents == Some(false) { 202 } else { 200 };
@@ -71,7 +70,7 @@ impl<D: Driver> Call<'_, D> {
     }
 
     /// Answers with the list of all objects that were deleted.
-    pub async fn delete_collection(&self) -> Result<Response, Refusal> {
+    pub async fn delete_collection(&self) -> Result<Response, StatusError> {
         let list = self.listed().await?;
         for object in &list.items {
             match self.delete_in(object.namespace(), object.name(), &self.request.options).await {
@@ -89,20 +88,25 @@ impl<D: Driver> Call<'_, D> {
     }
 
     /// Deletes the object of a name in the request's namespace.
-    pub async fn delete_named(&self, name: &str, options: &Options) -> Result<Deleted, Refusal> {
+    pub async fn delete_named(&self, name: &str, options: &Options) -> Result<Deleted, StatusError> {
         self.delete_in(&self.request.namespace, name, options).await
     }
 
-    async fn delete_in(&self, namespace: &str, name: &str, options: &Options) -> Result<Deleted, Refusal> {
-        let absent = || Refusal::not_found(&self.storage, name);
+    async fn delete_in(
+        &self,
+        namespace: &str,
+        name: &str,
+        options: &Options,
+    ) -> Result<Deleted, StatusError> {
+        let absent = || StatusError::not_found(&self.storage, name);
         let mut read = self.read_other(&self.storage, namespace, name, ReadAt::Latest).await?;
         self.convert(read.as_mut_slice()).await?;
         let mut object = read.ok_or_else(absent)?;
-        let ask = Ask::delete(&object);
-        self.admit(ask, &mut Value::Null).await?;
-        self.vet(ask, &Value::Null).await?;
+        let admission = AdmissionRequest::delete(&object);
+        self.run_mutating_admission(admission, &mut Value::Null).await?;
+        self.run_validating_admission(admission, &Value::Null).await?;
         let mut preconditions = options.preconditions.clone();
-        if self.deletes_its_own_way() && preconditions.uid.is_none() {
+        if self.has_custom_deletion() && preconditions.uid.is_none() {
             preconditions.uid = object["metadata"]["uid"].as_text().cloned();
         }
         for _ in 0..ATTEMPTS_MAX {
@@ -110,17 +114,19 @@ impl<D: Driver> Call<'_, D> {
             let step = self.deletion_step(&object, options);
             if options.is_dry_run() {
                 return Ok(match step {
-                    Step::Mark(marked) => Deleted { object: marked, gone: false },
-                    Step::MarkAndRemove(marked) => Deleted { object: marked, gone: true },
-                    Step::Remove => Deleted { object, gone: true },
-                    Step::Pending => Deleted { object, gone: false },
+                    DeleteAction::Mark(marked) => Deleted { object: marked, gone: false },
+                    DeleteAction::MarkAndRemove(marked) => Deleted { object: marked, gone: true },
+                    DeleteAction::Remove => Deleted { object, gone: true },
+                    DeleteAction::Pending => Deleted { object, gone: false },
                 });
             }
             let outcome = match step {
-                Step::Pending => return Ok(Deleted { object, gone: false }),
-                Step::Remove => return self.remove(object, &preconditions, false).await,
-                Step::Mark(marked) => self.mark(&object, marked).await?.map(|object| (object, false)),
-                Step::MarkAndRemove(marked) => self.mark(&object, marked).await?.map(|object| (object, true)),
+                DeleteAction::Pending => return Ok(Deleted { object, gone: false }),
+                DeleteAction::Remove => return self.remove(object, &preconditions, false).await,
+                DeleteAction::Mark(marked) => self.mark(&object, marked).await?.map(|object| (object, false)),
+                DeleteAction::MarkAndRemove(marked) => {
+                    self.mark(&object, marked).await?.map(|object| (object, true))
+                }
             };
             match outcome {
                 Ok((marked, false)) => return Ok(Deleted { object: marked, gone: false }),
@@ -135,7 +141,7 @@ impl<D: Driver> Call<'_, D> {
                 Err(current) => object = current.ok_or_else(absent)?,
             }
         }
-        Err(Refusal::conflict(&self.storage, name, OPTIMISTIC_LOCK))
+        Err(StatusError::conflict(&self.storage, name, OPTIMISTIC_LOCK))
     }
 
     fn is_namespaces(&self) -> bool {
@@ -147,13 +153,17 @@ impl<D: Driver> Call<'_, D> {
             && &*self.storage.resource == "customresourcedefinitions"
     }
 
-    fn deletes_its_own_way(&self) -> bool {
+    fn has_custom_deletion(&self) -> bool {
         self.is_namespaces() || self.is_definitions()
     }
 
     /// Checks what a deletion asks of the object.
-    pub fn check_preconditions(&self, object: &Value, preconditions: &Preconditions) -> Result<(), Refusal> {
-        if self.deletes_its_own_way() {
+    pub fn check_preconditions(
+        &self,
+        object: &Value,
+        preconditions: &Preconditions,
+    ) -> Result<(), StatusError> {
+        if self.has_custom_deletion() {
             return self.check_own_preconditions(object, preconditions);
         }
         // Here the kind stands where the resource belongs: so it does upstream.
@@ -165,7 +175,7 @@ impl<D: Driver> Call<'_, D> {
                  deleted and then recreated",
                 object.uid()
             );
-            return Err(Refusal::conflict(&kind(), object.name(), &why));
+            return Err(StatusError::conflict(&kind(), object.name(), &why));
         }
         let recorded = object["metadata"]["resourceVersion"].str();
         if let Some(asked) = preconditions.resource_version.as_ref().filter(|asked| ***asked != *recorded) {
@@ -173,13 +183,13 @@ impl<D: Driver> Call<'_, D> {
                 "the ResourceVersion in the precondition ({asked}) does not match the ResourceVersion in record \
                  ({recorded}). The object might have been modified"
             );
-            return Err(Refusal::conflict(&kind(), object.name(), &why));
+            return Err(StatusError::conflict(&kind(), object.name(), &why));
         }
         Ok(())
     }
 
     /// Namespaces and definitions have a deletion of their own, with words of its own.
-    fn check_own_preconditions(&self, object: &Value, asked: &Preconditions) -> Result<(), Refusal> {
+    fn check_own_preconditions(&self, object: &Value, asked: &Preconditions) -> Result<(), StatusError> {
         let recorded = object["metadata"]["resourceVersion"].str();
         for (name, asked, found) in
             [("UID", &asked.uid, object.uid()), ("ResourceVersion", &asked.resource_version, recorded)]
@@ -188,27 +198,27 @@ impl<D: Driver> Call<'_, D> {
                 let why = format!(
                     "Precondition failed: {name} in precondition: {asked}, {name} in object meta: {found}"
                 );
-                return Err(Refusal::conflict(&self.storage, object.name(), &why));
+                return Err(StatusError::conflict(&self.storage, object.name(), &why));
             }
         }
         Ok(())
     }
 
     /// Decides what to do with the object as it is stored.
-    fn deletion_step(&self, object: &Value, options: &Options) -> Step {
+    fn deletion_step(&self, object: &Value, options: &Options) -> DeleteAction {
         let now = self.driver.now();
         if self.is_namespaces() {
             return self.namespace_step(object, options, now);
         }
         if self.is_definitions() && !object.is_deleting() {
-            return Step::Mark(crd_lifecycle::condemned(object, now));
+            return DeleteAction::Mark(crd_lifecycle::marked_for_deletion(object, now));
         }
         let is_pod = self.storage.group.is_empty() && &*self.storage.resource == "pods";
         let finalizers = self.finalizers_for(object, options);
-        let grace = if is_pod { Grace::of(object, options, now) } else { Grace::Unknown };
+        let grace = if is_pod { GracePeriod::of(object, options, now) } else { GracePeriod::Unknown };
         match grace {
-            Grace::Pending => Step::Pending,
-            Grace::Set { seconds, deadline } => {
+            GracePeriod::Pending => DeleteAction::Pending,
+            GracePeriod::Set { seconds, deadline } => {
                 let mut marked = object.clone();
                 set_finalizers(&mut marked, finalizers);
                 if !object.is_deleting() && object.generation() > 0 {
@@ -217,39 +227,43 @@ impl<D: Driver> Call<'_, D> {
                 marked.set(&["metadata", "deletionTimestamp"], deadline);
                 marked.set(&["metadata", "deletionGracePeriodSeconds"], seconds);
                 if seconds == 0 && marked["metadata"]["finalizers"].is_empty() {
-                    Step::MarkAndRemove(marked)
+                    DeleteAction::MarkAndRemove(marked)
                 } else {
-                    Step::Mark(marked)
+                    DeleteAction::Mark(marked)
                 }
             }
-            Grace::Unknown => {
+            GracePeriod::Unknown => {
                 let mut marked = object.clone();
                 set_finalizers(&mut marked, finalizers);
                 if marked["metadata"]["finalizers"].is_empty() {
-                    return Step::Remove;
+                    return DeleteAction::Remove;
                 }
                 mark_as_deleting(&mut marked, now);
-                if marked == *object { Step::Pending } else { Step::Mark(marked) }
+                if marked == *object { DeleteAction::Pending } else { DeleteAction::Mark(marked) }
             }
         }
     }
 
     /// A namespace is emptied by its controller before it goes.
-    fn namespace_step(&self, object: &Value, options: &Options, now: Time) -> Step {
+    fn namespace_step(&self, object: &Value, options: &Options, now: Time) -> DeleteAction {
         if object.is_deleting() {
             return if object["spec"]["finalizers"].is_empty() {
                 let mut marked = object.clone();
                 set_finalizers(&mut marked, self.finalizers_for(object, options));
-                if marked["metadata"]["finalizers"].is_empty() { Step::Remove } else { Step::Pending }
+                if marked["metadata"]["finalizers"].is_empty() {
+                    DeleteAction::Remove
+                } else {
+                    DeleteAction::Pending
+                }
             } else {
-                Step::Pending
+                DeleteAction::Pending
             };
         }
         let mut marked = object.clone();
         set_finalizers(&mut marked, self.finalizers_for(object, options));
         marked.set(&["metadata", "deletionTimestamp"], now);
         marked.set(&["status", "phase"], "Terminating");
-        Step::Mark(marked)
+        DeleteAction::Mark(marked)
     }
 
     /// Gives the finalizers that an object has once its deletion began: those that say what becomes of its
@@ -277,13 +291,13 @@ impl<D: Driver> Call<'_, D> {
     }
 
     /// Stores the marks of a deletion; gives what is stored instead if another write came first.
-    async fn mark(&self, object: &Value, marked: Value) -> Result<Result<Value, Option<Value>>, Refusal> {
+    async fn mark(&self, object: &Value, marked: Value) -> Result<Result<Value, Option<Value>>, StatusError> {
         let transaction =
             Transaction::put(&self.storage, marked).when(Precondition::revision(object.revision()));
         match self.commit(transaction).await? {
             Ok(committed) => Ok(Ok(committed.object)),
             Err(CommitError::Conflict(conflict)) => Ok(Err(conflict.current)),
-            Err(error) => Err(commit_refusal(error)),
+            Err(error) => Err(commit_error_status(error)),
         }
     }
 
@@ -293,7 +307,7 @@ impl<D: Driver> Call<'_, D> {
         object: Value,
         preconditions: &Preconditions,
         marked: bool,
-    ) -> Result<Deleted, Refusal> {
+    ) -> Result<Deleted, StatusError> {
         let revision = preconditions.resource_version.as_ref().and_then(|text| text.parse().ok());
         let precondition = Precondition { exists: Some(true), revision, uid: preconditions.uid.clone() };
         let transaction = Transaction {
@@ -307,16 +321,16 @@ impl<D: Driver> Call<'_, D> {
             Ok(committed) => Ok(Deleted { object: committed.object, gone: true }),
             Err(CommitError::Conflict(conflict)) => match conflict.unmet {
                 Unmet::NotFound if marked => Ok(Deleted { object, gone: true }),
-                Unmet::NotFound => Err(Refusal::not_found(&self.storage, object.name())),
+                Unmet::NotFound => Err(StatusError::not_found(&self.storage, object.name())),
                 _ => {
                     let current = conflict.current.unwrap_or_default();
                     let refused = self.check_preconditions(&current, preconditions);
-                    Err(refused
-                        .err()
-                        .unwrap_or_else(|| Refusal::conflict(&self.storage, object.name(), OPTIMISTIC_LOCK)))
+                    Err(refused.err().unwrap_or_else(|| {
+                        StatusError::conflict(&self.storage, object.name(), OPTIMISTIC_LOCK)
+                    }))
                 }
             },
-            Err(error) => Err(commit_refusal(error)),
+            Err(error) => Err(commit_error_status(error)),
         }
     }
 }
@@ -347,7 +361,7 @@ fn mark_as_deleting(object: &mut Value, now: Time) {
 
 /// How long a pod may take to end.
 #[derive(Debug, PartialEq, Eq)]
-enum Grace {
+enum GracePeriod {
     /// There is nothing to wait for any more: the pod can be removed.
     Unknown,
     /// The deletion under way is not hastened.
@@ -356,7 +370,7 @@ enum Grace {
     Set { seconds: i64, deadline: Time },
 }
 
-impl Grace {
+impl GracePeriod {
     /// Decides the grace of a pod. A deletion under way can only be hastened.
     fn of(pod: &Value, options: &Options, now: Time) -> Self {
         let asked = options.grace_period_seconds.map(|seconds| if seconds < 0 { 1 } else { seconds });
@@ -373,7 +387,7 @@ impl Grace {
             return Self::Set { seconds, deadline };
         }
         let own = pod["spec"]["terminationGracePeriodSeconds"].int();
-        let seconds = if pod["spec"]["nodeName"].is_empty() || pod_is_finished(pod) {
+        let seconds = if pod.node_name().is_empty() || pod.is_finished() {
             0
         } else {
             match asked.unwrap_or(own) {
@@ -397,8 +411,8 @@ mod tests {
 
     fn check(pod: Value, asked: Option<i64>, expected: Option<(i64, i64)>) {
         let options = Options { grace_period_seconds: asked, ..Options::default() };
-        let found = Grace::of(&pod, &options, Time::from_unix_seconds(NOW));
-        let expected = expected.map_or(Grace::Pending, |(seconds, deadline)| Grace::Set {
+        let found = GracePeriod::of(&pod, &options, Time::from_unix_seconds(NOW));
+        let expected = expected.map_or(GracePeriod::Pending, |(seconds, deadline)| GracePeriod::Set {
             seconds,
             deadline: Time::from_unix_seconds(deadline),
         });
@@ -440,6 +454,9 @@ mod tests {
         check(deleting(30, NOW + 20), Some(5), Some((5, NOW - 5)));
         check(deleting(30, NOW + 20), Some(0), Some((0, NOW - 10)));
         let options = Options::default();
-        assert_eq!(Grace::of(&deleting(0, NOW), &options, Time::from_unix_seconds(NOW)), Grace::Unknown);
+        assert_eq!(
+            GracePeriod::of(&deleting(0, NOW), &options, Time::from_unix_seconds(NOW)),
+            GracePeriod::Unknown
+        );
     }
 }

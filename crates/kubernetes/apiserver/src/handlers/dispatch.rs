@@ -1,14 +1,14 @@
 //! Resolves the resource of a request and passes the request to the handler of its verb.
 
 use super::metrics;
-use super::update::Half;
+use super::update::UpdateScope;
 use crate::call::Call;
 use crate::custom::CustomResource;
 use crate::driver::Driver;
 use crate::options;
 use crate::response::Response;
 use crate::server::Server;
-use crate::status::Refusal;
+use crate::status::StatusError;
 use api::{Request, Verb};
 use object::ObjectExt;
 use schema::Resource;
@@ -16,7 +16,7 @@ use std::sync::Arc;
 
 /// What a request is about.
 #[derive(Clone, Debug)]
-pub(crate) enum Subject {
+pub(crate) enum ResolvedResource {
     /// A built-in resource.
     BuiltIn(&'static Resource),
     /// A resource that a definition describes.
@@ -32,46 +32,50 @@ impl Server {
     /// not do.
     pub async fn handle(&self, driver: &impl Driver, request: Request) -> Response {
         let subject = self.subject(driver, &request).await;
-        self.handle_about(driver, request, subject).await
+        self.handle_resolved(driver, request, subject).await
     }
 
     /// Finds what a request is about.
-    pub(crate) async fn subject(&self, driver: &impl Driver, request: &Request) -> Subject {
+    pub(crate) async fn subject(&self, driver: &impl Driver, request: &Request) -> ResolvedResource {
         let (group, version, plural) = (&*request.group, &*request.version, &*request.resource);
         match self.resource(group, version, plural) {
-            Some(resource) => Subject::BuiltIn(resource),
+            Some(resource) => ResolvedResource::BuiltIn(resource),
             None => match self.custom_resource(driver, group, version, plural).await {
-                Some(custom) => Subject::Custom(custom),
-                None => Subject::Unknown,
+                Some(custom) => ResolvedResource::Custom(custom),
+                None => ResolvedResource::Unknown,
             },
         }
     }
 
     /// Answers a request whose subject was found.
-    pub(crate) async fn handle_about(
+    pub(crate) async fn handle_resolved(
         &self,
         driver: &impl Driver,
         request: Request,
-        subject: Subject,
+        subject: ResolvedResource,
     ) -> Response {
         match &subject {
-            Subject::BuiltIn(resource) if &*resource.plural == "bindings" && request.verb == Verb::Create => {
+            ResolvedResource::BuiltIn(resource)
+                if &*resource.plural == "bindings" && request.verb == Verb::Create =>
+            {
                 let name = request.body.as_ref().map_or("", ObjectExt::name).into();
                 let (resource, subresource) = ("pods".into(), "binding".into());
                 // The older way to bind a pod, whose name stands in the body alone (`LegacyBindingREST`).
                 let request = Request { resource, name, subresource, ..request };
                 Box::pin(self.handle(driver, request)).await
             }
-            Subject::BuiltIn(resource) => {
+            ResolvedResource::BuiltIn(resource) => {
                 self.answer(&Call::built_in(self, driver, &request, resource)).await
             }
-            Subject::Custom(custom) => self.answer(&Call::custom(self, driver, &request, custom)).await,
-            Subject::Unknown if &*request.group == metrics::GROUP => {
+            ResolvedResource::Custom(custom) => {
+                self.answer(&Call::custom(self, driver, &request, custom)).await
+            }
+            ResolvedResource::Unknown if &*request.group == metrics::GROUP => {
                 let measured = metrics::answer(driver, &request).await;
                 measured
                     .map_or_else(|| self.unknown(&request), |answer| answer.unwrap_or_else(Response::from))
             }
-            Subject::Unknown => self.unknown(&request),
+            ResolvedResource::Unknown => self.unknown(&request),
         }
     }
 
@@ -80,14 +84,14 @@ impl Server {
         if let Some(text) = call.custom.and_then(|custom| custom.deprecation.clone()) {
             call.warn(text);
         }
-        let mut response = self.carried_out(call).await.unwrap_or_else(Response::from);
+        let mut response = self.dispatch(call).await.unwrap_or_else(Response::from);
         response.warnings.splice(0..0, call.take_warnings());
         response
     }
 
-    async fn carried_out<D: Driver>(&self, call: &Call<'_, D>) -> Result<Response, Refusal> {
+    async fn dispatch<D: Driver>(&self, call: &Call<'_, D>) -> Result<Response, StatusError> {
         let (request, resource) = (call.request, call.resource);
-        self.check_place(request, resource).map_err(|refusal| match call.custom {
+        self.check_route(request, resource).map_err(|refusal| match call.custom {
             Some(_)
                 if resource.subresource(&request.subresource).is_none()
                     && !request.subresource.is_empty() =>
@@ -108,7 +112,7 @@ impl Server {
             return call.subresource().await;
         }
         if request.verb == Verb::Patch && request.patch_type.is_none() {
-            return Err(Refusal::unsupported_patch_type());
+            return Err(StatusError::unsupported_patch_type());
         }
         options::validate(request)?;
         match request.verb {
@@ -116,8 +120,8 @@ impl Server {
             Verb::List => call.list().await,
             Verb::Watch => call.watch(),
             Verb::Create => call.create().await,
-            Verb::Update => call.update(Half::Main).await,
-            Verb::Patch => call.patch(Half::Main).await,
+            Verb::Update => call.update(UpdateScope::Main).await,
+            Verb::Patch => call.patch(UpdateScope::Main).await,
             Verb::Delete => call.delete().await,
             Verb::DeleteCollection => call.delete_collection().await,
         }
@@ -132,27 +136,31 @@ impl Server {
                 .group_versions()
                 .any(|(group, version, _)| group == &*request.group && self.serves(group, version));
         if group_is_known {
-            Refusal::no_such_resource().into()
+            StatusError::no_such_resource().into()
         } else {
             Response::text(404, "404 page not found\n")
         }
     }
 
     /// Checks that the resource knows the verb and lies where the path says.
-    fn check_place(&self, request: &Request, resource: &Resource) -> Result<(), Refusal> {
+    fn check_route(&self, request: &Request, resource: &Resource) -> Result<(), StatusError> {
         let verbs = if request.subresource.is_empty() {
             resource.verbs
         } else {
-            resource.subresource(&request.subresource).ok_or_else(Refusal::no_such_resource)?.verbs
+            resource.subresource(&request.subresource).ok_or_else(StatusError::no_such_resource)?.verbs
         };
         let in_namespace = !request.namespace.is_empty();
         if in_namespace && !resource.namespaced {
-            return Err(Refusal::no_such_resource());
+            return Err(StatusError::no_such_resource());
         }
         if !in_namespace && resource.namespaced && !matches!(request.verb, Verb::List | Verb::Watch) {
             // A namespaced resource has only collection paths outside of namespaces, for reading.
             let named = !request.name.is_empty();
-            return Err(if named { Refusal::no_such_resource() } else { Refusal::method_not_allowed() });
+            return Err(if named {
+                StatusError::no_such_resource()
+            } else {
+                StatusError::method_not_allowed()
+            });
         }
         if verbs.contains(request.verb) {
             return Ok(());
@@ -161,6 +169,6 @@ impl Server {
         let is_stored =
             [Verb::Get, Verb::Update, Verb::Patch, Verb::Delete].iter().any(|v| verbs.contains(*v));
         let names_nothing = !request.name.is_empty() && request.subresource.is_empty() && !is_stored;
-        Err(if names_nothing { Refusal::no_such_resource() } else { Refusal::method_not_allowed() })
+        Err(if names_nothing { StatusError::no_such_resource() } else { StatusError::method_not_allowed() })
     }
 }

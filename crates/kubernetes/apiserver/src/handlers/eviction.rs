@@ -2,11 +2,11 @@
 //!
 //! Upstream: `pkg/registry/core/pod/storage/eviction.go`.
 
-use crate::call::{Ask, Call, commit_refusal};
+use crate::call::{AdmissionRequest, Call, commit_error_status};
 use crate::driver::{CommitError, Driver, ReadAt};
-use crate::kinds::{pod_is_finished, pod_is_ready, set_pod_condition};
+use crate::kinds::{pod_is_ready, set_pod_condition};
 use crate::response::Response;
-use crate::status::{OPTIMISTIC_LOCK, Refusal};
+use crate::status::{OPTIMISTIC_LOCK, StatusError};
 use api::Options;
 use object::{GroupResource, ObjectExt, Selector, Text, Time, Value, value};
 use std::time::Duration;
@@ -23,26 +23,26 @@ const DISRUPTED_PODS_MAX: usize = 2_000;
 
 /// What a budget says to an eviction.
 #[derive(Debug, PartialEq)]
-pub(crate) enum Verdict {
+pub(crate) enum EvictionDecision {
     /// The pod may go, and the budget is charged.
     Charge,
     /// The pod may go and does not count, provided it is still as it was.
     Free,
     /// The pod stays.
-    Refuse(Refusal),
+    Refuse(StatusError),
 }
 
 impl<D: Driver> Call<'_, D> {
     /// Evicts the pod that the request names.
-    pub async fn evict(&self) -> Result<Response, Refusal> {
+    pub async fn evict(&self) -> Result<Response, StatusError> {
         let eviction = &self.typed(self.body()?, &Value::Null)?;
         let name = &*self.request.name;
         if eviction.name() != name {
-            return Err(Refusal::bad_request("name in URL does not match name in Eviction object"));
+            return Err(StatusError::bad_request("name in URL does not match name in Eviction object"));
         }
         let mut admitted = eviction.clone();
-        self.admit(Ask::CREATE, &mut admitted).await?;
-        self.vet(Ask::CREATE, &admitted).await?;
+        self.run_mutating_admission(AdmissionRequest::CREATE, &mut admitted).await?;
+        self.run_validating_admission(AdmissionRequest::CREATE, &admitted).await?;
         let mut options = Options::default();
         options.read_delete_body(&eviction["deleteOptions"]);
         options.dry_run.extend(self.request.options.dry_run.iter().cloned());
@@ -53,10 +53,10 @@ impl<D: Driver> Call<'_, D> {
         let budgets = self.budgets_of(&pod).await?;
         let pinned = match &budgets[..] {
             [] => false,
-            [budget] => self.ask_budget(&pod, budget, options.is_dry_run()).await?,
+            [budget] => self.check_budget(&pod, budget, options.is_dry_run()).await?,
             _ => {
                 let message = "This pod has more than one PodDisruptionBudget, which the eviction subresource does not support.";
-                return Err(Refusal::new(500, "", message));
+                return Err(StatusError::new(500, "", message));
             }
         };
         let mut pinned_options = options.clone();
@@ -78,7 +78,7 @@ impl<D: Driver> Call<'_, D> {
         name: &str,
         options: &Options,
         asked_revision: bool,
-    ) -> Result<Option<Value>, Refusal> {
+    ) -> Result<Option<Value>, StatusError> {
         for attempt in 1..=ATTEMPTS_MAX {
             let pod = self.read_present(ReadAt::Latest).await?;
             if !is_unprotected(&pod) {
@@ -86,7 +86,7 @@ impl<D: Driver> Call<'_, D> {
             }
             let mut options = options.clone();
             // A pending pod may become ready in the meantime, and would then be protected.
-            let may_become_ready = !pod_is_finished(&pod) && !pod.is_deleting();
+            let may_become_ready = !pod.is_finished() && !pod.is_deleting();
             if may_become_ready && !asked_revision {
                 options.preconditions.resource_version = revision_of(&pod);
             }
@@ -102,7 +102,7 @@ impl<D: Driver> Call<'_, D> {
     }
 
     /// Marks the pod as disrupted and deletes it.
-    async fn delete_evicted(&self, name: &str, options: &Options) -> Result<(), Refusal> {
+    async fn delete_evicted(&self, name: &str, options: &Options) -> Result<(), StatusError> {
         let mut options = options.clone();
         if !options.is_dry_run() {
             let now = self.driver.now();
@@ -125,7 +125,7 @@ impl<D: Driver> Call<'_, D> {
     }
 
     /// Gives the budgets that select a pod.
-    async fn budgets_of(&self, pod: &Value) -> Result<Vec<Value>, Refusal> {
+    async fn budgets_of(&self, pod: &Value) -> Result<Vec<Value>, StatusError> {
         let resource = budgets();
         let snapshot = self.list_other(&resource, ReadAt::Latest).await?;
         let selects = |budget: &&Value| {
@@ -137,14 +137,14 @@ impl<D: Driver> Call<'_, D> {
     }
 
     /// Asks the budget whether the pod may go, and charges it; gives whether the pod must not have changed since.
-    async fn ask_budget(&self, pod: &Value, budget: &Value, dry_run: bool) -> Result<bool, Refusal> {
+    async fn check_budget(&self, pod: &Value, budget: &Value, dry_run: bool) -> Result<bool, StatusError> {
         let mut budget = budget.clone();
         for attempt in 1..=ATTEMPTS_MAX {
             match verdict(pod, &budget) {
-                Verdict::Free => return Ok(true),
-                Verdict::Refuse(refusal) => return Err(refusal),
-                Verdict::Charge if dry_run => return Ok(false),
-                Verdict::Charge => {}
+                EvictionDecision::Free => return Ok(true),
+                EvictionDecision::Refuse(refusal) => return Err(refusal),
+                EvictionDecision::Charge if dry_run => return Ok(false),
+                EvictionDecision::Charge => {}
             }
             let charged = charged(&budget, pod.name(), self.driver.now());
             let transaction =
@@ -152,7 +152,7 @@ impl<D: Driver> Call<'_, D> {
             match self.driver.commit(transaction).await {
                 Ok(_) => return Ok(false),
                 Err(CommitError::Conflict(conflict)) => {
-                    let absent = || Refusal::not_found(&budgets(), budget.name());
+                    let absent = || StatusError::not_found(&budgets(), budget.name());
                     let current = conflict.current.ok_or_else(absent)?;
                     if attempt < ATTEMPTS_MAX {
                         self.driver.sleep(RETRY_AFTER).await;
@@ -160,13 +160,13 @@ impl<D: Driver> Call<'_, D> {
                         budget = self
                             .read_other(&budgets(), namespace, name, ReadAt::Latest)
                             .await?
-                            .ok_or_else(|| Refusal::not_found(&budgets(), name))?;
+                            .ok_or_else(|| StatusError::not_found(&budgets(), name))?;
                     }
                 }
-                Err(error) => return Err(commit_refusal(error)),
+                Err(error) => return Err(commit_error_status(error)),
             }
         }
-        Err(Refusal::conflict(&budgets(), budget.name(), OPTIMISTIC_LOCK))
+        Err(StatusError::conflict(&budgets(), budget.name(), OPTIMISTIC_LOCK))
     }
 }
 
@@ -180,31 +180,31 @@ fn revision_of(object: &Value) -> Option<Text> {
 
 /// Tells whether a pod is no loss: it has ended, has not started, or is on its way out.
 fn is_unprotected(pod: &Value) -> bool {
-    pod_is_finished(pod) || pod.phase() == "Pending" || pod.is_deleting()
+    pod.is_finished() || pod.phase() == "Pending" || pod.is_deleting()
 }
 
-fn being_processed(budget: &str) -> Refusal {
-    Refusal::budget_exhausted(
+fn being_processed(budget: &str) -> StatusError {
+    StatusError::budget_exhausted(
         &format!("The disruption budget {budget} is still being processed by the server."),
         10,
     )
 }
 
 /// Judges the eviction of a pod that exactly one budget selects.
-pub(crate) fn verdict(pod: &Value, budget: &Value) -> Verdict {
+pub(crate) fn verdict(pod: &Value, budget: &Value) -> EvictionDecision {
     let status = &budget["status"];
     let (healthy, desired) = (status["currentHealthy"].int(), status["desiredHealthy"].int());
     if !pod_is_ready(pod) {
         let always = budget["spec"]["unhealthyPodEvictionPolicy"] == "AlwaysAllow";
         if always || (healthy >= desired && desired > 0) {
-            return Verdict::Free;
+            return EvictionDecision::Free;
         }
     }
     if status["observedGeneration"].int() < budget.generation() {
-        return Verdict::Refuse(being_processed(budget.name()));
+        return EvictionDecision::Refuse(being_processed(budget.name()));
     }
     let forbidden = |why: &str| {
-        Verdict::Refuse(Refusal::forbidden(
+        EvictionDecision::Refuse(StatusError::forbidden(
             &GroupResource::new("policy", "poddisruptionbudget"),
             budget.name(),
             why,
@@ -218,9 +218,9 @@ pub(crate) fn verdict(pod: &Value, budget: &Value) -> Verdict {
         return forbidden("DisruptedPods map too big - too many evictions not confirmed by PDB controller");
     }
     if allowed > 0 {
-        return Verdict::Charge;
+        return EvictionDecision::Charge;
     }
-    Verdict::Refuse(Refusal::budget_exhausted(&why_exhausted(budget, healthy, desired), 0))
+    EvictionDecision::Refuse(StatusError::budget_exhausted(&why_exhausted(budget, healthy, desired), 0))
 }
 
 fn why_exhausted(budget: &Value, healthy: i64, desired: i64) -> String {
@@ -289,9 +289,9 @@ mod tests {
 
     fn check(pod: Value, budget: Value, expected: &str) {
         let found = match verdict(&pod, &budget) {
-            Verdict::Charge => "charge".to_owned(),
-            Verdict::Free => "free".to_owned(),
-            Verdict::Refuse(refusal) => {
+            EvictionDecision::Charge => "charge".to_owned(),
+            EvictionDecision::Free => "free".to_owned(),
+            EvictionDecision::Refuse(refusal) => {
                 let status = refusal.to_status();
                 let cause = status["details"]["causes"][0]["message"].str();
                 let after = status["details"]["retryAfterSeconds"].int();

@@ -4,7 +4,7 @@
 
 use crate::driver::{Driver, ReadAt};
 use crate::response::{Body, List, Response};
-use crate::status::Refusal;
+use crate::status::StatusError;
 use api::{Request, Verb};
 use api_formats::CustomVersion;
 use object::{Format, GroupResource, ObjectExt, Quantity, Selector, Text, Value, value};
@@ -52,14 +52,14 @@ pub(crate) async fn versions(driver: &impl Driver) -> Vec<CustomVersion> {
 }
 
 /// Answers a request for the group; none where nothing is measured.
-pub(crate) async fn answer(driver: &impl Driver, request: &Request) -> Option<Result<Response, Refusal>> {
+pub(crate) async fn answer(driver: &impl Driver, request: &Request) -> Option<Result<Response, StatusError>> {
     let measured = measured(driver).await;
     let (_, kind, _) = RESOURCES.into_iter().find(|(plural, ..)| *plural == &*request.resource)?;
     if measured.is_empty() || &*request.version != VERSION {
         return None;
     }
     if !matches!(request.verb, Verb::Get | Verb::List) || !request.subresource.is_empty() {
-        return Some(Err(Refusal::method_not_allowed()));
+        return Some(Err(StatusError::method_not_allowed()));
     }
     let api_version = format!("{GROUP}/{VERSION}");
     let shown = |of: &Value, name: &str, value: &Value| {
@@ -80,19 +80,19 @@ pub(crate) async fn answer(driver: &impl Driver, request: &Request) -> Option<Re
         let resource = GroupResource::new("", "nodes");
         let nodes = match driver.list(&resource, ReadAt::Any).await {
             Ok(state) => state.list(&resource, None).cloned().collect::<Vec<Value>>(),
-            Err(error) => return Some(Err(Refusal::internal(error.to_string()))),
+            Err(error) => return Some(Err(StatusError::internal(error.to_string()))),
         };
         let uses = by_node(&measured);
         nodes.iter().map(|node| shown(node, "usage", &usage(uses.get(node.name()).copied()))).collect()
     };
     if request.verb == Verb::Get {
         let found = items.into_iter().find(|item| item.name() == &*request.name);
-        let missing = || Refusal::not_found(&GroupResource::new(GROUP, &request.resource), &request.name);
+        let missing = || StatusError::not_found(&GroupResource::new(GROUP, &request.resource), &request.name);
         return Some(found.ok_or_else(missing).map(|item| Response::object(200, item)));
     }
     let selector = match Selector::parse(&request.options.label_selector) {
         Ok(selector) => selector,
-        Err(error) => return Some(Err(Refusal::bad_request(error.to_string()))),
+        Err(error) => return Some(Err(StatusError::bad_request(error.to_string()))),
     };
     items.retain(|item| selector.matches(item.labels()));
     let list = List {

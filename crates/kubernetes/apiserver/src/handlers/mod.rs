@@ -16,4 +16,4 @@ mod service_allocation;
 mod subresource;
 mod update;
 
-pub(crate) use dispatch::Subject;
+pub(crate) use dispatch::ResolvedResource;

@@ -1,43 +1,43 @@
 //! The verb patch: a change computed by the server from what is stored.
 
 use super::managed_fields::settled;
-use super::update::Half;
-use crate::call::{Ask, Call, Validation};
+use super::update::UpdateScope;
+use crate::call::{AdmissionRequest, Call, FieldValidation};
 use crate::driver::Driver;
 use crate::response::Response;
-use crate::status::Refusal;
+use crate::status::StatusError;
 use api::PatchType;
 use object::{Value, value};
 use patch::{JsonPatchError, StrategicError};
 
 impl<D: Driver> Call<'_, D> {
     /// Answers with the object as it is after the patch.
-    pub async fn patch(&self, half: Half) -> Result<Response, Refusal> {
+    pub async fn patch(&self, half: UpdateScope) -> Result<Response, StatusError> {
         if self.request.patch_type == Some(PatchType::Apply) {
             return self.apply(half).await;
         }
-        let ranges = if half == Half::Main { self.ranges().await? } else { None };
+        let ranges = if half == UpdateScope::Main { self.ranges().await? } else { None };
         let patched = self.change(None, async |old| {
             let object = self.apply_patch(&self.shown(old.clone()))?;
             let mut new = self.decoded_patch(&object, old)?;
-            self.place(&mut new)?;
+            self.ensure_namespace(&mut new)?;
             self.check_name(&new)?;
             self.track(&mut new, Some(old), &object["metadata"]["managedFields"]);
-            self.admit(Ask::update(old), &mut new).await?;
+            self.run_mutating_admission(AdmissionRequest::update(old), &mut new).await?;
             let new = self.prepared(new, old, half, ranges.as_ref())?;
-            self.vet(Ask::update(old), &new).await?;
+            self.run_validating_admission(AdmissionRequest::update(old), &new).await?;
             Ok(settled(new, old))
         });
         Ok(Response::object(200, self.shown(patched.await?)))
     }
 
     /// Applies the request's patch to an object; what comes out is not yet decoded.
-    pub fn apply_patch(&self, object: &Value) -> Result<Value, Refusal> {
+    pub fn apply_patch(&self, object: &Value) -> Result<Value, StatusError> {
         let patch_type = self.request.patch_type;
         let source = &self.request.source;
         if let Some(why) = &source.parse_error {
-            let is_judged_first = Validation::of(&self.request.options) != Validation::Ignore;
-            return Err(Refusal::bad_request(match patch_type {
+            let is_judged_first = FieldValidation::of(&self.request.options) != FieldValidation::Ignore;
+            return Err(StatusError::bad_request(match patch_type {
                 Some(PatchType::Json | PatchType::Merge) if is_judged_first => {
                     format!("error decoding patch: {why}")
                 }
@@ -47,19 +47,21 @@ impl<D: Driver> Call<'_, D> {
         }
         let body = self.request.body.as_ref().unwrap_or(&Value::Null);
         match (patch_type, self.target().ty) {
-            (Some(PatchType::StrategicMerge), _) if self.custom.is_some() => Err(Refusal::untyped_patch()),
+            (Some(PatchType::StrategicMerge), _) if self.custom.is_some() => {
+                Err(StatusError::untyped_patch())
+            }
             (Some(PatchType::Json), _) => apply_json(object, body),
             (Some(PatchType::Merge), _) if body.as_map().is_none() => {
-                Err(Refusal::bad_request(format!("error decoding patch: {}", no_map(body))))
+                Err(StatusError::bad_request(format!("error decoding patch: {}", no_map(body))))
             }
             (Some(PatchType::Merge), _) => Ok(patch::merge(object, body)),
             (Some(PatchType::StrategicMerge), Some(_)) if body.as_map().is_none() => {
-                Err(Refusal::bad_request(no_map(body)))
+                Err(StatusError::bad_request(no_map(body)))
             }
             (Some(PatchType::StrategicMerge), Some(ty)) => {
-                patch::strategic(object, body, ty).map_err(|error| strategic_refusal(&error))
+                patch::strategic(object, body, ty).map_err(|error| strategic_merge_status(&error))
             }
-            _ => Err(Refusal::unsupported_patch_type()),
+            _ => Err(StatusError::unsupported_patch_type()),
         }
     }
 }
@@ -80,28 +82,28 @@ pub(crate) fn no_map(body: &Value) -> String {
 ///
 /// Upstream: `interpretStrategicMergePatchError` in `pkg/endpoints/handlers/patch.go` of `k8s.io/apiserver`, which takes
 /// what it does not know for the server's own failure.
-fn strategic_refusal(error: &StrategicError) -> Refusal {
+fn strategic_merge_status(error: &StrategicError) -> StatusError {
     match error {
-        StrategicError::ListOfLists => Refusal::patch_does_not_apply(),
-        _ if error.is_malformed() => Refusal::bad_request(error.to_string()),
-        _ => Refusal::internal(error.to_string()),
+        StrategicError::ListOfLists => StatusError::patch_does_not_apply(),
+        _ if error.is_malformed() => StatusError::bad_request(error.to_string()),
+        _ => StatusError::internal(error.to_string()),
     }
 }
 
-fn apply_json(object: &Value, body: &Value) -> Result<Value, Refusal> {
+fn apply_json(object: &Value, body: &Value) -> Result<Value, StatusError> {
     // The library behind the real server cannot address the whole document.
     if body.items().iter().any(|operation| operation["path"].is_empty()) {
-        return Err(Refusal::patch_does_not_apply());
+        return Err(StatusError::patch_does_not_apply());
     }
     patch::json(object, body).map_err(|error| match error {
-        JsonPatchError::NoList(found) => Refusal::bad_request(format!(
+        JsonPatchError::NoList(found) => StatusError::bad_request(format!(
             "error decoding patch: json: cannot unmarshal {found} into Go value of type []handlers.jsonPatchOp"
         )),
         JsonPatchError::TooManyOperations(found) => {
             let limit = patch::MAX_OPERATIONS;
             let message = format!("The allowed maximum operations in a JSON patch is {limit}, got {found}");
-            Refusal::new(413, "RequestEntityTooLarge", message).with_details(value!({}))
+            StatusError::new(413, "RequestEntityTooLarge", message).with_details(value!({}))
         }
-        _ => Refusal::patch_does_not_apply(),
+        _ => StatusError::patch_does_not_apply(),
     })
 }

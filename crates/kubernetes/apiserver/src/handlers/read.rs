@@ -1,36 +1,36 @@
 //! The verbs that read: get, list, watch.
 
-use super::continue_token::Continuation;
-use crate::call::{Call, read_refusal};
+use super::continue_token::ContinueToken;
+use crate::call::{Call, read_error_status};
 use crate::driver::{Driver, ReadAt, ReadError};
 use crate::field_selectors;
 use crate::response::{Body, List, Response};
-use crate::status::Refusal;
+use crate::status::StatusError;
 use crate::watch::{WatchFilter, WatchFrom, WatchStart};
 use object::{FieldSelector, Selector, Value};
 use store::Snapshot;
 
 impl<D: Driver> Call<'_, D> {
     /// Answers with one object.
-    pub async fn get(&self) -> Result<Response, Refusal> {
+    pub async fn get(&self) -> Result<Response, StatusError> {
         let at = match &*self.request.options.resource_version {
             "" => ReadAt::Latest,
             "0" => ReadAt::Any,
             // The list of the same resource answers 400; a get and a watch answer 500 without a reason.
-            text => {
-                ReadAt::NotOlderThan(revision(text).map_err(|error| Refusal::internal(error.to_string()))?)
-            }
+            text => ReadAt::NotOlderThan(
+                revision(text).map_err(|error| StatusError::internal(error.to_string()))?,
+            ),
         };
         Ok(Response::object(200, self.shown(self.read_present(at).await?)))
     }
 
     /// Agrees to a watch.
-    pub fn watch(&self) -> Result<Response, Refusal> {
+    pub fn watch(&self) -> Result<Response, StatusError> {
         let options = &self.request.options;
         let (labels, fields) = self.selectors()?;
         let asked = match &*options.resource_version {
             "" => None,
-            text => Some(revision(text).map_err(|error| Refusal::internal(error.to_string()))?),
+            text => Some(revision(text).map_err(|error| StatusError::internal(error.to_string()))?),
         };
         let initial = match asked {
             None => WatchFrom::Initial(ReadAt::Latest),
@@ -68,7 +68,7 @@ impl<D: Driver> Call<'_, D> {
     }
 
     /// Answers with all objects that the options select.
-    pub async fn list(&self) -> Result<Response, Refusal> {
+    pub async fn list(&self) -> Result<Response, StatusError> {
         let list = self.listed().await?;
         Ok(Response {
             code: 200,
@@ -79,11 +79,11 @@ impl<D: Driver> Call<'_, D> {
     }
 
     /// Lists what the options select.
-    pub async fn listed(&self) -> Result<List, Refusal> {
+    pub async fn listed(&self) -> Result<List, StatusError> {
         let (labels, fields) = self.selectors()?;
         let plan = self.plan()?;
         let snapshot = self.driver.list(&self.storage, plan.at).await;
-        let snapshot = snapshot.map_err(|error| self.list_refusal(error, &plan))?;
+        let snapshot = snapshot.map_err(|error| self.list_error_status(error, &plan))?;
         let mut list = List {
             kind: format!("{}List", self.resource.kind).into(),
             api_version: self.api_version.clone(),
@@ -109,7 +109,7 @@ impl<D: Driver> Call<'_, D> {
         &self,
         list: &mut List,
         snapshot: &Snapshot,
-        plan: &Plan,
+        plan: &ListPlan,
         only_name: Option<&str>,
         everything: bool,
         pass: impl Fn(&Value) -> bool,
@@ -132,7 +132,7 @@ impl<D: Driver> Call<'_, D> {
             if plan.limit > 0 && list.items.len() == plan.limit {
                 let remaining = entries.count();
                 if remaining > 0 {
-                    list.continue_token = Continuation::new(snapshot.revision(), key.as_str()).encode();
+                    list.continue_token = ContinueToken::new(snapshot.revision(), key.as_str()).encode();
                     list.remaining = everything.then_some(remaining);
                 }
                 return;
@@ -141,9 +141,9 @@ impl<D: Driver> Call<'_, D> {
     }
 
     /// Reads the selectors of the options.
-    pub fn selectors(&self) -> Result<(Selector, FieldSelector), Refusal> {
+    pub fn selectors(&self) -> Result<(Selector, FieldSelector), StatusError> {
         let options = &self.request.options;
-        let bad = |error: object::SelectorError| Refusal::bad_request(error.to_string());
+        let bad = |error: object::SelectorError| StatusError::bad_request(error.to_string());
         let fields = FieldSelector::parse(&options.field_selector).map_err(bad)?;
         let labels = Selector::parse(&options.label_selector).map_err(bad)?;
         match self.custom {
@@ -154,23 +154,23 @@ impl<D: Driver> Call<'_, D> {
     }
 
     /// Decides which state a list shows, and from where on.
-    fn plan(&self) -> Result<Plan, Refusal> {
+    fn plan(&self) -> Result<ListPlan, StatusError> {
         let options = &self.request.options;
         if !options.continue_token.is_empty() {
-            let token = Continuation::decode(&options.continue_token)
-                .map_err(|why| Refusal::bad_request(format!("invalid continue token: {why}")))?;
+            let token = ContinueToken::decode(&options.continue_token)
+                .map_err(|why| StatusError::bad_request(format!("invalid continue token: {why}")))?;
             if !matches!(&*options.resource_version, "" | "0") {
                 let message = "specifying resource version is not allowed when using continue";
-                return Err(Refusal::bad_request(message));
+                return Err(StatusError::bad_request(message));
             }
             let at = token.revision.map_or(ReadAt::Latest, ReadAt::Exact);
-            return Ok(Plan { at, limit: options.limit, token: Some(token) });
+            return Ok(ListPlan { at, limit: options.limit, token: Some(token) });
         }
         let text = &*options.resource_version;
         if text.is_empty() {
-            return Ok(Plan { at: ReadAt::Latest, limit: options.limit, token: None });
+            return Ok(ListPlan { at: ReadAt::Latest, limit: options.limit, token: None });
         }
-        let bad = |why| Refusal::bad_request(format!("invalid resource version: {why}"));
+        let bad = |why| StatusError::bad_request(format!("invalid resource version: {why}"));
         let asked = revision(text).map_err(bad)?;
         let exact = match &*options.resource_version_match {
             "Exact" => true,
@@ -180,16 +180,16 @@ impl<D: Driver> Call<'_, D> {
         };
         Ok(match asked {
             // What the server happens to hold is given whole.
-            0 => Plan { at: ReadAt::Any, limit: 0, token: None },
-            _ if exact => Plan { at: ReadAt::Exact(asked), limit: options.limit, token: None },
-            _ => Plan { at: ReadAt::NotOlderThan(asked), limit: options.limit, token: None },
+            0 => ListPlan { at: ReadAt::Any, limit: 0, token: None },
+            _ if exact => ListPlan { at: ReadAt::Exact(asked), limit: options.limit, token: None },
+            _ => ListPlan { at: ReadAt::NotOlderThan(asked), limit: options.limit, token: None },
         })
     }
 
     /// Words a failed list; an expired token comes with one that goes on from the same place, inconsistently.
-    fn list_refusal(&self, error: ReadError, plan: &Plan) -> Refusal {
+    fn list_error_status(&self, error: ReadError, plan: &ListPlan) -> StatusError {
         match (&error, &plan.token) {
-            (ReadError::Compacted { .. }, Some(token)) => Refusal::expired(
+            (ReadError::Compacted { .. }, Some(token)) => StatusError::expired(
                 "The provided continue parameter is too old to display a consistent list result. You can start a \
                  new list without the continue parameter, or use the continue token in this response to retrieve \
                  the remainder of the results. Continuing with the provided token results in an inconsistent list \
@@ -197,19 +197,19 @@ impl<D: Driver> Call<'_, D> {
                  and now may show up in the list.",
             )
             .with_continue(token.inconsistent().encode()),
-            _ => read_refusal(error, plan.at),
+            _ => read_error_status(error, plan.at),
         }
     }
 }
 
 /// How a list is read.
-struct Plan {
+struct ListPlan {
     at: ReadAt,
     limit: usize,
-    token: Option<Continuation>,
+    token: Option<ContinueToken>,
 }
 
-impl Plan {
+impl ListPlan {
     /// Gives the key after which the list goes on.
     fn after(&self) -> &str {
         self.token.as_ref().map_or("", |token| &token.after)

@@ -8,7 +8,7 @@ use crate::driver::{Driver, ReadAt};
 use crate::field_error::{FieldError, FieldPath};
 use crate::kinds::{needs_health_port, settle_families};
 use crate::server::ServerOptions;
-use crate::status::Refusal;
+use crate::status::StatusError;
 use object::{GroupResource, ObjectExt, Text, Value, value};
 use std::collections::BTreeSet;
 
@@ -24,7 +24,7 @@ pub(crate) struct Ranges<'a> {
 
 impl<D: Driver> Call<'_, D> {
     /// Reads what other services have taken; nothing for any other resource.
-    pub async fn ranges(&self) -> Result<Option<Ranges<'_>>, Refusal> {
+    pub async fn ranges(&self) -> Result<Option<Ranges<'_>>, StatusError> {
         if !self.storage.group.is_empty() || &*self.storage.resource != "services" {
             return Ok(None);
         }
@@ -52,7 +52,7 @@ impl<D: Driver> Call<'_, D> {
         ranges: Option<&Ranges<'_>>,
         service: &mut Value,
         old: Option<&Value>,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), StatusError> {
         let Some(ranges) = ranges else { return Ok(()) };
         let mut errors = Vec::new();
         settle_families(service, old, &mut errors);
@@ -67,7 +67,7 @@ impl<D: Driver> Call<'_, D> {
             self.allocate_ports(ranges, service, &mut own, &mut errors)?;
         }
         if !errors.is_empty() {
-            return Err(Refusal::invalid(&self.group_kind(), service.name(), &errors));
+            return Err(StatusError::invalid(&self.group_kind(), service.name(), &errors));
         }
         if needs_health_port(service) && !old.is_some_and(needs_health_port) {
             self.allocate_health_port(ranges, service, &own)?;
@@ -80,14 +80,14 @@ impl<D: Driver> Call<'_, D> {
         ranges: &Ranges<'_>,
         service: &mut Value,
         errors: &mut Vec<FieldError>,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), StatusError> {
         match service["spec"]["clusterIP"].str() {
             "None" => {}
             "" => {
                 let free = ranges.free_address(number(&self.driver.name_suffix()));
                 let free = free.ok_or_else(|| {
                     let name = service.name();
-                    Refusal::internal_error(format!(
+                    StatusError::internal_error(format!(
                         "failed to allocate a serviceIP for Service {name:?}: range is full"
                     ))
                 })?;
@@ -96,7 +96,7 @@ impl<D: Driver> Call<'_, D> {
                 service.set(&["spec", "clusterIP"], text);
             }
             asked => {
-                if let Some(fault) = ranges.address_fault(asked, self.request.options.is_dry_run()) {
+                if let Some(fault) = ranges.address_error(asked, self.request.options.is_dry_run()) {
                     let path = FieldPath::new("spec").child("clusterIPs");
                     let detail = format!("failed to allocate IP {asked}: {fault}");
                     errors.push(FieldError::invalid(&path, &service["spec"]["clusterIPs"], &detail));
@@ -113,7 +113,7 @@ impl<D: Driver> Call<'_, D> {
         service: &mut Value,
         own: &mut BTreeSet<u16>,
         errors: &mut Vec<FieldError>,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), StatusError> {
         // Some load balancers reach pods without the nodes' ports.
         let is_asked_only = service["spec"]["type"] == "LoadBalancer"
             && service["spec"]["allocateLoadBalancerNodePorts"].as_bool() == Some(false);
@@ -126,7 +126,7 @@ impl<D: Driver> Call<'_, D> {
             if asked != 0 {
                 let asked = u16::try_from(asked).unwrap_or(0);
                 let is_again = own.contains(&asked) && !shared.contains(&(number_inside, asked));
-                let fault = ranges.port_fault(asked, self.request.options.is_dry_run());
+                let fault = ranges.port_error(asked, self.request.options.is_dry_run());
                 let fault = fault.or_else(|| is_again.then(|| ALLOCATED.to_owned()));
                 if let Some(fault) = fault.filter(|_| !kept.contains(&asked)) {
                     let path = FieldPath::new("spec").child("ports").index(at).child("nodePort");
@@ -157,10 +157,10 @@ impl<D: Driver> Call<'_, D> {
         Ok(())
     }
 
-    fn free_port(&self, ranges: &Ranges<'_>, own: &BTreeSet<u16>, what: &str) -> Result<u16, Refusal> {
+    fn free_port(&self, ranges: &Ranges<'_>, own: &BTreeSet<u16>, what: &str) -> Result<u16, StatusError> {
         let taken = |port: &u16| ranges.ports.contains(port) || own.contains(port);
         let free = ranges.free_port(number(&self.driver.name_suffix()), taken);
-        free.ok_or_else(|| Refusal::internal_error(format!("{what}: range is full")))
+        free.ok_or_else(|| StatusError::internal_error(format!("{what}: range is full")))
     }
 
     fn allocate_health_port(
@@ -168,7 +168,7 @@ impl<D: Driver> Call<'_, D> {
         ranges: &Ranges<'_>,
         service: &mut Value,
         own: &BTreeSet<u16>,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), StatusError> {
         let asked = service["spec"]["healthCheckNodePort"].int();
         if asked == 0 {
             let free = self.free_port(ranges, own, "failed to allocate a HealthCheck NodePort 0")?;
@@ -176,9 +176,9 @@ impl<D: Driver> Call<'_, D> {
             return Ok(());
         }
         let port = u16::try_from(asked).unwrap_or(0);
-        match ranges.port_fault(port, self.request.options.is_dry_run()) {
+        match ranges.port_error(port, self.request.options.is_dry_run()) {
             None => Ok(()),
-            Some(fault) => Err(Refusal::internal_error(format!(
+            Some(fault) => Err(StatusError::internal_error(format!(
                 "failed to allocate requested HealthCheck NodePort {asked}: {fault}"
             ))),
         }
@@ -218,7 +218,7 @@ impl Ranges<'_> {
     }
 
     /// Says why an address cannot be had. A dry run has other words, and does not ask whether the address is free.
-    fn address_fault(&self, text: &str, is_dry_run: bool) -> Option<String> {
+    fn address_error(&self, text: &str, is_dry_run: bool) -> Option<String> {
         let first = self.first_address() + 1;
         let Some(address) = address(text).filter(|ip| (first..first + self.address_count()).contains(ip))
         else {
@@ -242,7 +242,7 @@ impl Ranges<'_> {
     }
 
     /// Says why a port cannot be had. A dry run does not look at the range.
-    fn port_fault(&self, port: u16, is_dry_run: bool) -> Option<String> {
+    fn port_error(&self, port: u16, is_dry_run: bool) -> Option<String> {
         let (low, high) = (self.options.node_port_min, self.options.node_port_max);
         if !is_dry_run && !(low..=high).contains(&port) {
             return Some(format!(
@@ -299,15 +299,15 @@ mod tests {
         let options = ServerOptions::default();
         let ranges = ranges(&options, &["10.96.0.1"], &[30_001]);
         assert_eq!(
-            ranges.address_fault("10.96.0.1", false).as_deref(),
+            ranges.address_error("10.96.0.1", false).as_deref(),
             Some("provided IP is already allocated")
         );
         assert!(
-            ranges.address_fault("10.95.0.1", false).is_some_and(|fault| fault.contains("current range"))
+            ranges.address_error("10.95.0.1", false).is_some_and(|fault| fault.contains("current range"))
         );
-        assert_eq!(ranges.address_fault("10.96.0.2", false), None);
-        assert_eq!(ranges.port_fault(30_001, false).as_deref(), Some("provided port is already allocated"));
-        assert!(ranges.port_fault(80, false).is_some_and(|fault| fault.ends_with("30000-32767")));
+        assert_eq!(ranges.address_error("10.96.0.2", false), None);
+        assert_eq!(ranges.port_error(30_001, false).as_deref(), Some("provided port is already allocated"));
+        assert!(ranges.port_error(80, false).is_some_and(|fault| fault.ends_with("30000-32767")));
         assert_eq!(ranges.free_port(1, |port| ranges.ports.contains(port)), Some(30_002));
     }
 }

@@ -1,36 +1,36 @@
 //! Sub-resources: which there are, and `scale` and `binding`.
 
 use super::managed_fields::{set_entries, settled};
-use super::update::Half;
-use crate::call::{Ask, Call};
+use super::update::UpdateScope;
+use crate::call::{AdmissionRequest, Call};
 use crate::driver::{Driver, ReadAt};
 use crate::field_error::{FieldError, FieldPath, aggregate};
 use crate::kinds::set_pod_condition;
 use crate::response::Response;
-use crate::status::Refusal;
+use crate::status::StatusError;
 use api::Verb;
 use object::{GroupKind, GroupResource, ObjectExt, Selector, Value, value};
 
 impl<D: Driver> Call<'_, D> {
     /// Answers a request for a sub-resource.
-    pub async fn subresource(&self) -> Result<Response, Refusal> {
+    pub async fn subresource(&self) -> Result<Response, StatusError> {
         if self.request.verb == Verb::Patch && self.request.patch_type.is_none() {
-            return Err(Refusal::unsupported_patch_type());
+            return Err(StatusError::unsupported_patch_type());
         }
         match (&*self.request.subresource, self.request.verb) {
             ("status", Verb::Get) => self.get().await,
-            ("status", Verb::Update) => self.update(Half::Status).await,
-            ("status", Verb::Patch) => self.patch(Half::Status).await,
+            ("status", Verb::Update) => self.update(UpdateScope::Status).await,
+            ("status", Verb::Patch) => self.patch(UpdateScope::Status).await,
             ("approval", Verb::Get) => self.get().await,
-            ("approval", Verb::Update) => self.update(Half::Approval).await,
-            ("approval", Verb::Patch) => self.patch(Half::Approval).await,
-            ("finalize", Verb::Update) => self.update(Half::Finalize).await,
+            ("approval", Verb::Update) => self.update(UpdateScope::Approval).await,
+            ("approval", Verb::Patch) => self.patch(UpdateScope::Approval).await,
+            ("finalize", Verb::Update) => self.update(UpdateScope::Finalize).await,
             ("ephemeralcontainers" | "resize", Verb::Get) => self.get().await,
-            ("ephemeralcontainers", Verb::Update) => self.update(Half::Debug).await,
-            ("ephemeralcontainers", Verb::Patch) => self.patch(Half::Debug).await,
-            ("resize", Verb::Update) => self.update(Half::Resize).await,
-            ("resize", Verb::Patch) => self.patch(Half::Resize).await,
-            ("log" | "exec" | "attach" | "portforward" | "proxy", _) => self.ask_node().await,
+            ("ephemeralcontainers", Verb::Update) => self.update(UpdateScope::Debug).await,
+            ("ephemeralcontainers", Verb::Patch) => self.patch(UpdateScope::Debug).await,
+            ("resize", Verb::Update) => self.update(UpdateScope::Resize).await,
+            ("resize", Verb::Patch) => self.patch(UpdateScope::Resize).await,
+            ("log" | "exec" | "attach" | "portforward" | "proxy", _) => self.handle_connect().await,
             ("scale", Verb::Get) => {
                 Ok(Response::object(200, self.scale_of(&self.read_present(ReadAt::Latest).await?)?))
             }
@@ -38,12 +38,12 @@ impl<D: Driver> Call<'_, D> {
             ("binding", Verb::Create) => self.bind().await,
             ("eviction", Verb::Create) => self.evict().await,
             ("token", Verb::Create) => self.issue_token().await,
-            _ => Err(Refusal::no_such_resource()),
+            _ => Err(StatusError::no_such_resource()),
         }
     }
 
     /// Changes how many replicas are wanted.
-    async fn rescale(&self) -> Result<Response, Refusal> {
+    async fn rescale(&self) -> Result<Response, StatusError> {
         let changed = self.change(None, async |old| {
             let (scale, entries) = self.rescaled(old, &self.scale_of(old)?)?;
             self.check_name(&scale)?;
@@ -56,23 +56,23 @@ impl<D: Driver> Call<'_, D> {
             }
             new.set(&["metadata", "resourceVersion"], scale["metadata"]["resourceVersion"].str());
             set_entries(&mut new, entries);
-            Ok(settled(self.prepared(new, old, Half::Main, None)?, old))
+            Ok(settled(self.prepared(new, old, UpdateScope::Main, None)?, old))
         });
         Ok(Response::object(200, self.scale_of(&changed.await?)?))
     }
 
     /// Shows an object as what scales it.
-    fn scale_of(&self, object: &Value) -> Result<Value, Refusal> {
+    fn scale_of(&self, object: &Value) -> Result<Value, StatusError> {
         self.custom.map_or_else(|| Ok(scale_of(object)), |custom| custom.scale_of(object))
     }
 
-    fn check_scale(&self, scale: &Value, old: &Value) -> Result<(), Refusal> {
+    fn check_scale(&self, scale: &Value, old: &Value) -> Result<(), StatusError> {
         let replicas = &scale["spec"]["replicas"];
         // What a custom resource may want, its schema says.
         if replicas.int() < 0 && self.custom.is_none() {
             let path = FieldPath::new("spec").child("replicas");
             let error = FieldError::invalid(&path, replicas, "must be greater than or equal to 0");
-            return Err(Refusal::invalid(&GroupKind::new("autoscaling", "Scale"), old.name(), &[error]));
+            return Err(StatusError::invalid(&GroupKind::new("autoscaling", "Scale"), old.name(), &[error]));
         }
         let uid = scale.uid();
         if !uid.is_empty() && uid != old.uid() {
@@ -80,32 +80,32 @@ impl<D: Driver> Call<'_, D> {
                 GroupResource::new(&self.storage.group, &format!("{}/scale", self.storage.resource));
             let why =
                 format!("Precondition failed: UID in precondition: {uid}, UID in object meta: {}", old.uid());
-            return Err(Refusal::conflict(&resource, old.name(), &why));
+            return Err(StatusError::conflict(&resource, old.name(), &why));
         }
         Ok(())
     }
 
     /// Gives a pod its node.
-    async fn bind(&self) -> Result<Response, Refusal> {
+    async fn bind(&self) -> Result<Response, StatusError> {
         let binding = &self.typed(self.body()?, &Value::Null)?;
         if binding.name() != &*self.request.name {
-            return Err(Refusal::bad_request("name in URL does not match name in Binding object"));
+            return Err(StatusError::bad_request("name in URL does not match name in Binding object"));
         }
         let mut binding = binding.clone();
-        self.admit(Ask::CREATE, &mut binding).await?;
+        self.run_mutating_admission(AdmissionRequest::CREATE, &mut binding).await?;
         check_target(&binding)?;
-        self.vet(Ask::CREATE, &binding).await?;
+        self.run_validating_admission(AdmissionRequest::CREATE, &binding).await?;
         let node = binding["target"]["name"].str();
         let uid = binding["metadata"]["uid"].as_text().filter(|uid| !uid.is_empty());
         let now = self.driver.now();
         let bound = self.change(uid, async |old| {
             let bindings = GroupResource::new("", "pods/binding");
-            let refuse = |why: String| Err(Refusal::conflict(&bindings, old.name(), &why));
+            let refuse = |why: String| Err(StatusError::conflict(&bindings, old.name(), &why));
             let name = old.name();
             if old.is_deleting() {
                 return refuse(format!("pod {name} is being deleted, cannot be assigned to a host"));
             }
-            if !old["spec"]["nodeName"].is_empty() {
+            if !old.node_name().is_empty() {
                 let assigned = old.node_name();
                 return refuse(format!("pod {name} is already assigned to node {assigned:?}"));
             }
@@ -131,7 +131,7 @@ impl<D: Driver> Call<'_, D> {
     }
 }
 
-fn check_target(binding: &Value) -> Result<(), Refusal> {
+fn check_target(binding: &Value) -> Result<(), StatusError> {
     let path = FieldPath::new("target");
     let target = &binding["target"];
     let mut errors = Vec::new();
@@ -142,7 +142,7 @@ fn check_target(binding: &Value) -> Result<(), Refusal> {
         errors.push(FieldError::required(&path.child("name"), ""));
     }
     // The real server gives these errors no status of their own.
-    if errors.is_empty() { Ok(()) } else { Err(Refusal::internal(aggregate(&errors))) }
+    if errors.is_empty() { Ok(()) } else { Err(StatusError::internal(aggregate(&errors))) }
 }
 
 /// Shows a workload as what scales it.

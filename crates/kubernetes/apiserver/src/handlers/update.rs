@@ -4,12 +4,12 @@
 
 use super::managed_fields::settled;
 use super::service_allocation::Ranges;
-use crate::call::{Ask, Call, commit_refusal};
+use crate::call::{AdmissionRequest, Call, commit_error_status};
 use crate::driver::{CommitError, Driver, ReadAt};
 use crate::field_error::{Exemption, FieldError, FieldPath};
 use crate::object_meta;
 use crate::response::Response;
-use crate::status::{OPTIMISTIC_LOCK, Refusal};
+use crate::status::{OPTIMISTIC_LOCK, StatusError};
 use object::{GroupKind, ObjectExt, Text, Value, value};
 use store::{Op, Precondition, Transaction};
 
@@ -19,7 +19,7 @@ const ATTEMPTS_MAX: usize = 1_000;
 
 /// Which half of an object a write may change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Half {
+pub(crate) enum UpdateScope {
     /// What is wanted.
     Main,
     /// What is the case.
@@ -36,7 +36,7 @@ pub(crate) enum Half {
 
 impl<D: Driver> Call<'_, D> {
     /// Answers with the object as it is after the update.
-    pub async fn update(&self, half: Half) -> Result<Response, Refusal> {
+    pub async fn update(&self, half: UpdateScope) -> Result<Response, StatusError> {
         let body = self.body()?;
         if self.request.source.text.is_some() && self.custom.is_none() {
             // What a client sent is judged before it is known whether there is anything to change.
@@ -47,11 +47,14 @@ impl<D: Driver> Call<'_, D> {
         }
         self.check_name(body)?;
         let mut probe = body.clone();
-        self.place(&mut probe)?;
+        self.ensure_namespace(&mut probe)?;
         let uid = body["metadata"]["uid"].as_text().filter(|uid| !uid.is_empty()).cloned();
-        if half == Half::Main && self.traits.create_on_update && self.read(ReadAt::Latest).await?.is_none() {
+        if half == UpdateScope::Main
+            && self.traits.create_on_update
+            && self.read(ReadAt::Latest).await?.is_none()
+        {
             let mut object = self.decoded(body, None)?;
-            self.place(&mut object)?;
+            self.ensure_namespace(&mut object)?;
             self.track(&mut object, None, &body["metadata"]["managedFields"]);
             object.remove(&["metadata", "resourceVersion"]);
             match self.create_object(object).await {
@@ -61,14 +64,14 @@ impl<D: Driver> Call<'_, D> {
                 Err(refusal) => return Err(refusal),
             }
         }
-        let ranges = if half == Half::Main { self.ranges().await? } else { None };
+        let ranges = if half == UpdateScope::Main { self.ranges().await? } else { None };
         let updated = self.change(uid.as_ref(), async |old| {
             let mut new = self.decoded(body, Some(old))?;
-            self.place(&mut new)?;
+            self.ensure_namespace(&mut new)?;
             self.track(&mut new, Some(old), &body["metadata"]["managedFields"]);
-            self.admit(Ask::update(old), &mut new).await?;
+            self.run_mutating_admission(AdmissionRequest::update(old), &mut new).await?;
             let new = self.prepared(new, old, half, ranges.as_ref())?;
-            self.vet(Ask::update(old), &new).await?;
+            self.run_validating_admission(AdmissionRequest::update(old), &new).await?;
             Ok(settled(new, old))
         });
         let updated = updated.await?;
@@ -76,17 +79,17 @@ impl<D: Driver> Call<'_, D> {
     }
 
     /// Checks that a body names the object that the path names.
-    pub fn check_name(&self, body: &Value) -> Result<(), Refusal> {
+    pub fn check_name(&self, body: &Value) -> Result<(), StatusError> {
         let (found, asked) = (body.name(), &self.request.name);
         if found.is_empty() {
-            return Err(Refusal::bad_request(format!(
+            return Err(StatusError::bad_request(format!(
                 "the name of the object ({asked} based on URL) was undeterminable: name must be provided"
             )));
         }
         if found == &**asked {
             return Ok(());
         }
-        Err(Refusal::bad_request(format!(
+        Err(StatusError::bad_request(format!(
             "the name of the object ({found}) does not match the name on the URL ({asked})"
         )))
     }
@@ -97,32 +100,32 @@ impl<D: Driver> Call<'_, D> {
         &self,
         mut new: Value,
         old: &Value,
-        half: Half,
+        half: UpdateScope,
         ranges: Option<&Ranges<'_>>,
-    ) -> Result<Value, Refusal> {
+    ) -> Result<Value, StatusError> {
         self.check_revision(&mut new, old)?;
         self.check_sent_type(&new)?;
         object_meta::keep_system_fields(&mut new, old);
         let now = self.driver.now();
         match half {
-            Half::Main => {
+            UpdateScope::Main => {
                 if self.traits.splits_status {
                     crate::edit::keep(&mut new, old, &["status"]);
                 }
                 self.strategy.prepare_update(&mut new, old);
                 self.allocate(ranges, &mut new, Some(old))?;
-                if self.traits.tracks_generation && self.strategy.changes_intent(&new, old) {
+                if self.traits.tracks_generation && self.strategy.changes_spec(&new, old) {
                     new.set(&["metadata", "generation"], old.generation() + 1);
                 }
             }
-            Half::Status => self.strategy.prepare_status(&mut new, old, now),
-            Half::Approval => {
+            UpdateScope::Status => self.strategy.prepare_status(&mut new, old, now),
+            UpdateScope::Approval => {
                 self.strategy.prepare_status(&mut new, old, now);
                 crate::edit::keep(&mut new, old, &["status", "certificate"]);
             }
-            Half::Finalize => crate::edit::keep(&mut new, old, &["status"]),
-            Half::Debug | Half::Resize => {
-                new = crate::kinds::part_of_pod(&new, old, half == Half::Resize);
+            UpdateScope::Finalize => crate::edit::keep(&mut new, old, &["status"]),
+            UpdateScope::Debug | UpdateScope::Resize => {
+                new = crate::kinds::part_of_pod(&new, old, half == UpdateScope::Resize);
                 if new["spec"] != old["spec"] {
                     new.set(&["metadata", "generation"], old.generation() + 1);
                 }
@@ -131,34 +134,36 @@ impl<D: Driver> Call<'_, D> {
         let mut errors = Vec::new();
         object_meta::validate_update(&new, old, self.traits.metadata_checks, &mut errors);
         if self.custom.is_some() {
-            object_meta::forgive_custom(&mut errors);
+            object_meta::drop_errors_exempt_for_custom_resources(&mut errors);
         }
         match half {
-            _ if self.custom.is_some() => self.judge_custom(&new, old, half == Half::Status, &mut errors),
-            Half::Main => self.strategy.validate_update(&new, old, &mut errors),
-            Half::Status => self.strategy.validate_status(&new, old, &mut errors),
-            Half::Approval => crate::kinds::validate_certificate_approval(&new, old, &mut errors),
-            Half::Finalize => crate::kinds::validate_namespace_finalizers(&new, &mut errors),
-            Half::Debug => crate::kinds::validate_debugging(&new, old, &mut errors),
-            Half::Resize => crate::kinds::validate_resizing(&new, old, &mut errors),
+            _ if self.custom.is_some() => {
+                self.validate_custom_update(&new, old, half == UpdateScope::Status, &mut errors)
+            }
+            UpdateScope::Main => self.strategy.validate_update(&new, old, &mut errors),
+            UpdateScope::Status => self.strategy.validate_status(&new, old, &mut errors),
+            UpdateScope::Approval => crate::kinds::validate_certificate_approval(&new, old, &mut errors),
+            UpdateScope::Finalize => crate::kinds::validate_namespace_finalizers(&new, &mut errors),
+            UpdateScope::Debug => crate::kinds::validate_ephemeral_containers(&new, old, &mut errors),
+            UpdateScope::Resize => crate::kinds::validate_resize(&new, old, &mut errors),
         }
-        self.refuse(errors, old.name())?;
-        if half == Half::Main {
-            self.tell(&new, Some(old));
+        self.reject_if_invalid(errors, old.name())?;
+        if half == UpdateScope::Main {
+            self.add_warnings(&new, Some(old));
         }
         Ok(self.custom.map_or_else(|| new.clone(), |custom| custom.stored(&new)))
     }
 
     /// Refuses an object with which something is wrong.
-    pub fn refuse(&self, mut errors: Vec<FieldError>, name: &str) -> Result<(), Refusal> {
+    pub fn reject_if_invalid(&self, mut errors: Vec<FieldError>, name: &str) -> Result<(), StatusError> {
         if self.server.options().allow_privileged {
             errors.retain(|error| !error.has_exemption(Exemption::PrivilegedContainer));
         }
-        if errors.is_empty() { Ok(()) } else { Err(Refusal::invalid(&self.group_kind(), name, &errors)) }
+        if errors.is_empty() { Ok(()) } else { Err(StatusError::invalid(&self.group_kind(), name, &errors)) }
     }
 
     /// Tells the client what works but should not be relied upon.
-    pub fn tell(&self, new: &Value, old: Option<&Value>) {
+    pub fn add_warnings(&self, new: &Value, old: Option<&Value>) {
         let mut warnings = Vec::new();
         self.strategy.warn(new, old, &mut warnings);
         for text in warnings {
@@ -167,7 +172,7 @@ impl<D: Driver> Call<'_, D> {
     }
 
     /// Judges the resourceVersion that a client sent, and sets the present one.
-    fn check_revision(&self, new: &mut Value, old: &Value) -> Result<(), Refusal> {
+    fn check_revision(&self, new: &mut Value, old: &Value) -> Result<(), StatusError> {
         let (sent, present) =
             (new["metadata"]["resourceVersion"].str(), old["metadata"]["resourceVersion"].str());
         if matches!(sent, "" | "0") {
@@ -176,11 +181,11 @@ impl<D: Driver> Call<'_, D> {
                 let error = FieldError::invalid(&path, &value!(0), "must be specified for an update");
                 // The resource stands where the kind belongs: so it does upstream.
                 let kind = GroupKind::new(&self.storage.group, &self.storage.resource);
-                return Err(Refusal::invalid(&kind, &self.request.name, &[error]));
+                return Err(StatusError::invalid(&kind, &self.request.name, &[error]));
             }
             new.set(&["metadata", "resourceVersion"], present);
         } else if sent != present {
-            return Err(Refusal::conflict(&self.storage, &self.request.name, OPTIMISTIC_LOCK));
+            return Err(StatusError::conflict(&self.storage, &self.request.name, OPTIMISTIC_LOCK));
         }
         Ok(())
     }
@@ -192,8 +197,8 @@ impl<D: Driver> Call<'_, D> {
     pub async fn change(
         &self,
         uid: Option<&Text>,
-        make: impl AsyncFnMut(&Value) -> Result<Value, Refusal>,
-    ) -> Result<Value, Refusal> {
+        make: impl AsyncFnMut(&Value) -> Result<Value, StatusError>,
+    ) -> Result<Value, StatusError> {
         let name = self.request.name.clone();
         self.change_named(&name, uid, make).await
     }
@@ -203,9 +208,9 @@ impl<D: Driver> Call<'_, D> {
         &self,
         name: &str,
         uid: Option<&Text>,
-        mut make: impl AsyncFnMut(&Value) -> Result<Value, Refusal>,
-    ) -> Result<Value, Refusal> {
-        let absent = || Refusal::not_found(&self.storage, name);
+        mut make: impl AsyncFnMut(&Value) -> Result<Value, StatusError>,
+    ) -> Result<Value, StatusError> {
+        let absent = || StatusError::not_found(&self.storage, name);
         let (held, mut is_present) = match self.read_named(name, ReadAt::Any).await? {
             Some(held) => (Some(held), false),
             None => (self.read_named(name, ReadAt::Latest).await?, true),
@@ -242,13 +247,13 @@ impl<D: Driver> Call<'_, D> {
                     old = conflict.current.ok_or_else(absent)?;
                     is_present = true;
                 }
-                Err(error) => return Err(commit_refusal(error)),
+                Err(error) => return Err(commit_error_status(error)),
             }
         }
-        Err(Refusal::conflict(&self.storage, name, OPTIMISTIC_LOCK))
+        Err(StatusError::conflict(&self.storage, name, OPTIMISTIC_LOCK))
     }
 
-    fn check_uid(&self, old: &Value, uid: Option<&Text>) -> Result<(), Refusal> {
+    fn check_uid(&self, old: &Value, uid: Option<&Text>) -> Result<(), StatusError> {
         let Some(uid) = uid.filter(|uid| ***uid != *old.uid()) else { return Ok(()) };
         let key = crate::call::etcd_key(&self.storage, old.namespace(), old.name());
         let why = format!(
@@ -256,7 +261,7 @@ impl<D: Driver> Call<'_, D> {
              failed: UID in precondition: {uid}, UID in object meta: {}",
             old.uid()
         );
-        Err(Refusal::conflict(&self.storage, old.name(), &why))
+        Err(StatusError::conflict(&self.storage, old.name(), &why))
     }
 
     /// Tells whether an update took away the last thing that kept a deleting object.
@@ -271,7 +276,7 @@ impl<D: Driver> Call<'_, D> {
     }
 
     /// Removes an object whose update was its end. The client gets the object it sent, watchers the one stored.
-    async fn remove_changed(&self, new: Value, uid: Option<&Text>) -> Result<Value, Refusal> {
+    async fn remove_changed(&self, new: Value, uid: Option<&Text>) -> Result<Value, StatusError> {
         let precondition = match uid {
             Some(uid) => Precondition::uid(uid),
             None => Precondition::present(),
@@ -288,9 +293,9 @@ impl<D: Driver> Call<'_, D> {
             // Another one removed the last finalizer, too.
             Err(CommitError::Conflict(conflict)) if conflict.current.is_none() => Ok(new),
             Err(CommitError::Conflict(_)) => {
-                Err(Refusal::conflict(&self.storage, new.name(), OPTIMISTIC_LOCK))
+                Err(StatusError::conflict(&self.storage, new.name(), OPTIMISTIC_LOCK))
             }
-            Err(error) => Err(commit_refusal(error)),
+            Err(error) => Err(commit_error_status(error)),
         }
     }
 }

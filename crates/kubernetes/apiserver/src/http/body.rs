@@ -5,7 +5,7 @@ use crate::decode::document::{Node, SyntaxError};
 use crate::decode::go_yaml;
 use crate::protobuf;
 use crate::server::Server;
-use crate::status::Refusal;
+use crate::status::StatusError;
 use api::{BodySource, PatchType, Request, Verb};
 use object::json::{self, JsonError, Limits};
 use object::{Value, value, yaml};
@@ -46,7 +46,7 @@ impl Server {
         mut request: Request,
         content_type: &str,
         bytes: &[u8],
-    ) -> Result<Request, Refusal> {
+    ) -> Result<Request, StatusError> {
         let deletes = matches!(request.verb, Verb::Delete | Verb::DeleteCollection);
         let reads = matches!(request.verb, Verb::Get | Verb::List | Verb::Watch);
         let connects = matches!(&*request.subresource, "exec" | "attach" | "portforward" | "proxy");
@@ -55,35 +55,41 @@ impl Server {
         }
         if bytes.len() > BODY_BYTES_MAX {
             let message = format!("Request entity too large: limit is {BODY_BYTES_MAX}");
-            return Err(Refusal::new(413, "RequestEntityTooLarge", message).with_details(value!({})));
+            return Err(StatusError::new(413, "RequestEntityTooLarge", message).with_details(value!({})));
         }
         let media_type = content_type.split(';').next().unwrap_or("").trim();
         let form = if request.verb == Verb::Patch {
             request.patch_type = PatchType::from_media_type(media_type);
-            let patch_type = request.patch_type.ok_or_else(Refusal::unsupported_patch_type)?;
-            if patch_type == PatchType::Apply { Form::Yaml } else { Form::Json }
+            let patch_type = request.patch_type.ok_or_else(StatusError::unsupported_patch_type)?;
+            if patch_type == PatchType::Apply { BodyFormat::Yaml } else { BodyFormat::Json }
         } else {
-            Form::of(media_type)?
+            BodyFormat::of(media_type)?
         };
-        let mut source =
-            BodySource { text: Some(bytes.into()), is_json: form == Form::Json, ..BodySource::default() };
+        let mut source = BodySource {
+            text: Some(bytes.into()),
+            is_json: form == BodyFormat::Json,
+            ..BodySource::default()
+        };
         let body = match form {
-            Form::Json => read_json(bytes, &mut source),
-            Form::Yaml => read_yaml(bytes, &mut source),
-            Form::Protobuf => protobuf::decode(bytes, self.schema(), &self.default_kind(&request))
+            BodyFormat::Json => read_json(bytes, &mut source),
+            BodyFormat::Yaml => read_yaml(bytes, &mut source),
+            BodyFormat::Protobuf => protobuf::decode(bytes, self.schema(), &self.default_kind(&request))
                 .map_err(ParseError::Protobuf),
         };
         match body {
             Ok(body) if deletes => {
                 check_delete_options(&body, &source, self.schema())
-                    .map_err(|error| Refusal::bad_request(error.to_string()))?;
+                    .map_err(|error| StatusError::bad_request(error.to_string()))?;
                 request.options.read_delete_body(&body);
             }
             Ok(body) => request.body = Some(body),
             Err(why) if deletes => {
-                let frame =
-                    if form == Form::Json { "couldn't get version/kind; json parse error: " } else { "" };
-                return Err(Refusal::bad_request(format!("{frame}{why}")));
+                let frame = if form == BodyFormat::Json {
+                    "couldn't get version/kind; json parse error: "
+                } else {
+                    ""
+                };
+                return Err(StatusError::bad_request(format!("{frame}{why}")));
             }
             Err(why) => source.parse_error = Some(why.to_string()),
         }
@@ -108,19 +114,19 @@ impl Server {
 
 /// How a body is written.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Form {
+enum BodyFormat {
     Json,
     Yaml,
     Protobuf,
 }
 
-impl Form {
-    fn of(media_type: &str) -> Result<Self, Refusal> {
+impl BodyFormat {
+    fn of(media_type: &str) -> Result<Self, StatusError> {
         match media_type {
             "" | "application/json" => Ok(Self::Json),
             "application/yaml" => Ok(Self::Yaml),
             protobuf::MEDIA_TYPE => Ok(Self::Protobuf),
-            _ => Err(Refusal::new(
+            _ => Err(StatusError::new(
                 415,
                 "UnsupportedMediaType",
                 "the body of the request was in an unknown format - accepted media types include: application/json, \

@@ -9,10 +9,10 @@ mod response;
 mod route;
 
 pub use body::BODY_BYTES_MAX;
-pub use response::{EventForm, HttpBody, HttpResponse};
+pub use response::{EventEncoder, HttpBody, HttpResponse};
 pub use route::parse_request;
 
-use self::response::AnswerForm;
+use self::response::ResponseEncoder;
 use crate::access::Attributes;
 use crate::driver::Driver;
 use crate::http_request::HttpRequest;
@@ -23,12 +23,12 @@ use object::GoDuration;
 impl Server {
     /// Answers a request that came over HTTP.
     pub async fn handle_http(&self, driver: &impl Driver, request: HttpRequest) -> HttpResponse {
-        let form = AnswerForm::default();
-        let answer = self.answer_http(driver, &request).await;
+        let form = ResponseEncoder::default();
+        let answer = self.serve_http(driver, &request).await;
         answer.unwrap_or_else(|refusal| form.write(refusal, &request, driver.now()))
     }
 
-    async fn answer_http(&self, driver: &impl Driver, http: &HttpRequest) -> Result<HttpResponse, Response> {
+    async fn serve_http(&self, driver: &impl Driver, http: &HttpRequest) -> Result<HttpResponse, Response> {
         // Whoever asks for how long is refused before anybody knows who it is (`withRequestDeadline`).
         let timeout = http.query("timeout").filter(|text| !text.is_empty());
         if timeout.is_some_and(|text| GoDuration::parse(text).is_err()) {
@@ -39,7 +39,7 @@ impl Server {
         let attributes = Attributes::parse(&user, &http.method, &http.target);
         self.authorize(driver, &attributes).await?;
         if attributes.resource.is_none() {
-            return self.answer_path(driver, http).await;
+            return self.serve_non_resource_path(driver, http).await;
         }
         let content_type = http.header("content-type").unwrap_or("");
         let mut request = parse_request(&http.method, &http.target, content_type, None)?;
@@ -47,8 +47,8 @@ impl Server {
         request.upgrade = http.upgrade();
         request.user = user;
         let subject = self.subject(driver, &request).await;
-        let form = AnswerForm::choose(http, &request, &subject)?.of(self.schema());
+        let form = ResponseEncoder::choose(http, &request, &subject)?.of(self.schema());
         let request = self.with_body(request, content_type, &http.body)?;
-        Ok(form.write(self.handle_about(driver, request, subject).await, http, driver.now()))
+        Ok(form.write(self.handle_resolved(driver, request, subject).await, http, driver.now()))
     }
 }

@@ -6,8 +6,8 @@ use crate::handlers::metrics;
 use crate::http_request::{HttpRequest, percent_decode};
 use crate::response::Response;
 use crate::server::Server;
-use crate::status::Refusal;
-use api_formats::{Answer, CustomVersion, Question, Served, accept};
+use crate::status::StatusError;
+use api_formats::{CustomVersion, NonResourceRequest, NonResourceResponse, ServedApis, accept};
 use object::GroupResource;
 
 /// Where a client that does not say so has reached the server.
@@ -18,7 +18,7 @@ impl Server {
     ///
     /// # Errors
     /// With a refusal.
-    pub(crate) async fn answer_path(
+    pub(crate) async fn serve_non_resource_path(
         &self,
         driver: &impl Driver,
         http: &HttpRequest,
@@ -37,23 +37,23 @@ impl Server {
             custom = custom_versions(driver).await;
             custom.extend(metrics::versions(driver).await);
         }
-        let question = Question {
+        let question = NonResourceRequest {
             method: &http.method,
             path: &percent_decode(path, false),
             query: &query,
             accept: http.header("accept").unwrap_or_default(),
             if_none_match: http.header("if-none-match").unwrap_or_default(),
-            pretty: accept::is_for_people(pretty, http.header("user-agent").unwrap_or_default()),
+            pretty: accept::wants_pretty(pretty, http.header("user-agent").unwrap_or_default()),
             server_address: http.header("host").unwrap_or(ADDRESS),
             now: driver.now(),
         };
-        let served = Served { schema: self.schema(), custom: &custom };
+        let served = ServedApis { schema: self.schema(), custom: &custom };
         let document = match api_formats::answer(&served, &question) {
-            Answer::Document(document) => document,
-            Answer::NoSuchPath => return Err(Response::text(404, "404 page not found\n")),
-            Answer::NoSuchResource => return Err(Refusal::no_such_resource().into()),
-            Answer::MethodNotAllowed => return Err(Refusal::method_not_allowed().into()),
-            Answer::NotAcceptable(refusal) => {
+            NonResourceResponse::Document(document) => document,
+            NonResourceResponse::NoSuchPath => return Err(Response::text(404, "404 page not found\n")),
+            NonResourceResponse::NoSuchResource => return Err(StatusError::no_such_resource().into()),
+            NonResourceResponse::MethodNotAllowed => return Err(StatusError::method_not_allowed().into()),
+            NonResourceResponse::NotAcceptable(refusal) => {
                 return Err(Response::object(refusal.code(), refusal.status()));
             }
         };

@@ -2,17 +2,17 @@
 //!
 //! Upstream: `pkg/endpoints/handlers/response.go` and `responsewriters/writers.go` of `k8s.io/apiserver`.
 
-use crate::container_stream::ContainerCall;
-use crate::handlers::Subject;
+use crate::container_stream::ContainerRequest;
+use crate::handlers::ResolvedResource;
 use crate::http_request::HttpRequest;
 use crate::protobuf;
 use crate::response::{Body, List, Response};
-use crate::status::Refusal;
+use crate::status::StatusError;
 use crate::watch::{WatchEvent, WatchStart};
 use api::{Request, Upgrade, Verb};
-use api_formats::accept::{Accepted, Encoding, Endpoint, is_for_people, negotiate, negotiate_watch};
+use api_formats::accept::{Encoding, Endpoint, Negotiated, negotiate, negotiate_watch, wants_pretty};
 use api_formats::table::{Include, Printer};
-use api_formats::{Form, NotAcceptable, Presenter};
+use api_formats::{NotAcceptable, OutputForm, Presenter};
 use object::{Time, Value, json, yaml};
 use schema::Schema;
 
@@ -36,16 +36,16 @@ pub enum HttpBody {
     Object(Value),
     /// A list as JSON.
     List(Box<List>),
-    /// The events of a watch as they come; see [`EventForm`].
-    Watch(Box<WatchStart>, EventForm),
+    /// The events of a watch as they come; see [`EventEncoder`].
+    Watch(Box<WatchStart>, EventEncoder),
     /// What a container writes, as it comes.
-    Container(Box<ContainerCall>, EventForm),
+    Container(Box<ContainerRequest>, EventEncoder),
 }
 
 impl HttpResponse {
     /// Writes an answer that was decided without looking at the request, such as that of a server at its limits.
     pub fn of(response: Response, request: &HttpRequest, now: Time) -> Self {
-        AnswerForm::default().write(response, request, now)
+        ResponseEncoder::default().write(response, request, now)
     }
 }
 
@@ -66,7 +66,7 @@ impl HttpBody {
     }
 
     /// Gives how events are written that follow; none if this is all.
-    pub fn events(&self) -> Option<&EventForm> {
+    pub fn events(&self) -> Option<&EventEncoder> {
         match self {
             Self::Watch(_, form) | Self::Container(_, form) => Some(form),
             Self::Bytes(_) | Self::Object(_) | Self::List(_) => None,
@@ -76,8 +76,8 @@ impl HttpBody {
 
 /// The form that a client asked for.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct AnswerForm {
-    accepted: Accepted,
+pub(crate) struct ResponseEncoder {
+    accepted: Negotiated,
     /// None if objects are shown whole.
     presenter: Option<Presenter<'static>>,
     /// The types of what is answered, where it can be written as protobuf.
@@ -86,25 +86,25 @@ pub(crate) struct AnswerForm {
 
 /// How events are written that follow an answer.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub enum EventForm {
+pub enum EventEncoder {
     /// Those of a watch, with their objects whole.
     #[default]
     Whole,
     /// Those of a watch, with their objects in the form that the client asked for.
-    Shown(Box<Presenter<'static>>),
+    Converted(Box<Presenter<'static>>),
     /// What a container writes, as it is.
     Text,
     /// What a container writes, each part behind the number of its channel.
     Channels,
 }
 
-impl EventForm {
+impl EventEncoder {
     /// Writes an event as it goes over the wire; `now` is the moment to which ages are relative.
     pub fn write(&mut self, event: &WatchEvent, now: Time) -> Vec<u8> {
         let text = event.object["text"].str().as_bytes();
         match self {
             Self::Whole => line(&event.to_value()),
-            Self::Shown(presenter) => match presenter.event(&event.object, now) {
+            Self::Converted(presenter) => match presenter.event(&event.object, now) {
                 Ok(shown) => line(&event.to_value().with(&["object"], shown)),
                 Err(_) => Vec::new(),
             },
@@ -117,27 +117,31 @@ impl EventForm {
     }
 }
 
-impl AnswerForm {
+impl ResponseEncoder {
     /// Chooses the form of the answer to a request.
     ///
     /// # Errors
     /// With the answer to give when the server has none that the client accepts.
-    pub fn choose(http: &HttpRequest, request: &Request, subject: &Subject) -> Result<Self, Response> {
+    pub fn choose(
+        http: &HttpRequest,
+        request: &Request,
+        subject: &ResolvedResource,
+    ) -> Result<Self, Response> {
         let Some(endpoint) = endpoint(request, subject) else { return Ok(Self::default()) };
         let accept = http.header("accept").unwrap_or("");
         let choose = if request.verb == Verb::Watch { negotiate_watch } else { negotiate };
         let accepted = choose(accept, endpoint).map_err(|refused| refusal(&refused))?;
         let include = match accepted.form {
-            Form::Table(_) => Include::parse(http.query("includeObject").unwrap_or("")),
+            OutputForm::Table(_) => Include::parse(http.query("includeObject").unwrap_or("")),
             _ => Ok(Include::default()),
         };
-        let include = include.map_err(|error| Refusal::bad_request(error.to_string()))?;
+        let include = include.map_err(|error| StatusError::bad_request(error.to_string()))?;
         let printer = match subject {
-            _ if accepted.form == Form::Whole => return Ok(Self { accepted, ..Self::default() }),
-            Subject::BuiltIn(_) if &*request.subresource == "scale" => Printer::of_kind("Scale"),
-            Subject::BuiltIn(resource) => Printer::of_kind(&resource.kind),
-            Subject::Custom(resource) => &resource.printer,
-            Subject::Unknown => return Ok(Self::default()),
+            _ if accepted.form == OutputForm::Whole => return Ok(Self { accepted, ..Self::default() }),
+            ResolvedResource::BuiltIn(_) if &*request.subresource == "scale" => Printer::of_kind("Scale"),
+            ResolvedResource::BuiltIn(resource) => Printer::of_kind(&resource.kind),
+            ResolvedResource::Custom(resource) => &resource.printer,
+            ResolvedResource::Unknown => return Ok(Self::default()),
         };
         let presenter = Presenter::new(printer, accepted.form).including(include).into_owned();
         Ok(Self { accepted, presenter: Some(presenter), schema: None })
@@ -153,36 +157,39 @@ impl AnswerForm {
     pub fn write(self, response: Response, http: &HttpRequest, now: Time) -> HttpResponse {
         let (code, warnings, retry_after_s) = (response.code, response.warnings, response.retry_after_s);
         let written = match response.body {
-            Body::Text(text) => Written {
+            Body::Text(text) => EncodedBody {
                 code,
                 content_type: "text/plain; charset=utf-8",
                 body: HttpBody::Bytes(text.into_bytes()),
             },
-            Body::Object(status) if code >= 400 => Written::refusal(code, status, http),
+            Body::Object(status) if code >= 400 => EncodedBody::refusal(code, status, http),
             Body::Object(object) => match self.presenter.as_ref().map(|it| it.object(&object, now)) {
                 None => self.written(code, object, http),
                 Some(Ok(shown)) => self.written(code, shown, http),
-                Some(Err(refused)) => Written::refusal(refused.code(), refused.status(), http),
+                Some(Err(refused)) => EncodedBody::refusal(refused.code(), refused.status(), http),
             },
             Body::List(list) => match self.presenter.as_ref().map(|it| it.list(&list.to_value(), now)) {
-                None if self.is_plain(http) => {
-                    Written { code, content_type: Encoding::Json.media_type(), body: HttpBody::List(list) }
-                }
+                None if self.is_plain(http) => EncodedBody {
+                    code,
+                    content_type: Encoding::Json.media_type(),
+                    body: HttpBody::List(list),
+                },
                 None => self.written(code, list.to_value(), http),
                 Some(Ok(shown)) => self.written(code, shown, http),
-                Some(Err(refused)) => Written::refusal(refused.code(), refused.status(), http),
+                Some(Err(refused)) => EncodedBody::refusal(refused.code(), refused.status(), http),
             },
             Body::Watch(start) => {
-                let form = self.presenter.map_or(EventForm::Whole, |it| EventForm::Shown(Box::new(it)));
-                Written {
+                let form =
+                    self.presenter.map_or(EventEncoder::Whole, |it| EventEncoder::Converted(Box::new(it)));
+                EncodedBody {
                     code,
                     content_type: Encoding::Json.watch_media_type(),
                     body: HttpBody::Watch(start, form),
                 }
             }
             Body::Container(call) => {
-                let form = if code == 101 { EventForm::Channels } else { EventForm::Text };
-                Written { code, content_type: "text/plain", body: HttpBody::Container(call, form) }
+                let form = if code == 101 { EventEncoder::Channels } else { EventEncoder::Text };
+                EncodedBody { code, content_type: "text/plain", body: HttpBody::Container(call, form) }
             }
         };
         let mut headers = vec![
@@ -205,7 +212,7 @@ impl AnswerForm {
     fn is_plain(&self, http: &HttpRequest) -> bool {
         self.accepted.encoding != Encoding::Yaml
             && !self.accepted.pretty
-            && !http.is_for_people()
+            && !http.wants_pretty()
             && self.protobuf(http).is_none()
     }
 
@@ -215,14 +222,14 @@ impl AnswerForm {
         self.schema.filter(|_| self.accepted.encoding == Encoding::Protobuf && !accepts_json)
     }
 
-    fn written(&self, code: u16, object: Value, http: &HttpRequest) -> Written {
+    fn written(&self, code: u16, object: Value, http: &HttpRequest) -> EncodedBody {
         if self.accepted.encoding == Encoding::Yaml {
             let body = HttpBody::Bytes(yaml::to_string(&object).into_bytes());
-            return Written { code, content_type: Encoding::Yaml.media_type(), body };
+            return EncodedBody { code, content_type: Encoding::Yaml.media_type(), body };
         }
         if let Some(bytes) = self.protobuf(http).and_then(|schema| protobuf::encode(&object, schema)) {
             let body = HttpBody::Bytes(bytes);
-            return Written { code, content_type: Encoding::Protobuf.media_type(), body };
+            return EncodedBody { code, content_type: Encoding::Protobuf.media_type(), body };
         }
         // Whoever accepts both gets JSON, which every client of Kubernetes reads by its content type.
         let body = if self.is_plain(http) {
@@ -230,39 +237,41 @@ impl AnswerForm {
         } else {
             HttpBody::Bytes(json::to_string_pretty(&object).into_bytes())
         };
-        Written { code, content_type: Encoding::Json.media_type(), body }
+        EncodedBody { code, content_type: Encoding::Json.media_type(), body }
     }
 }
 
 /// An answer on its way out, without the headers that do not depend on its form.
-struct Written {
+struct EncodedBody {
     code: u16,
     content_type: &'static str,
     body: HttpBody,
 }
 
-impl Written {
+impl EncodedBody {
     /// Writes a refusal, for which a client's wishes count as far as they can be met.
     fn refusal(code: u16, status: Value, http: &HttpRequest) -> Self {
         let accepted = negotiate(http.header("accept").unwrap_or(""), Endpoint::Plain).unwrap_or_default();
-        AnswerForm { accepted, ..AnswerForm::default() }.written(code, status, http)
+        ResponseEncoder { accepted, ..ResponseEncoder::default() }.written(code, status, http)
     }
 }
 
 impl HttpRequest {
     /// Tells whether a person is likely to read the answer.
-    fn is_for_people(&self) -> bool {
-        is_for_people(self.query("pretty"), self.header("user-agent").unwrap_or(""))
+    fn wants_pretty(&self) -> bool {
+        wants_pretty(self.query("pretty"), self.header("user-agent").unwrap_or(""))
     }
 }
 
 /// Gives which forms the answer to a request may have; none where that is not negotiated: unknown resources, and
 /// sub-resources that are streams.
-fn endpoint(request: &Request, subject: &Subject) -> Option<Endpoint> {
+fn endpoint(request: &Request, subject: &ResolvedResource) -> Option<Endpoint> {
     Some(match (subject, &*request.subresource) {
-        (Subject::Unknown, _) | (_, "log" | "exec" | "attach" | "portforward" | "proxy") => return None,
-        (Subject::Custom(_), _) => Endpoint::Custom,
-        (Subject::BuiltIn(resource), _)
+        (ResolvedResource::Unknown, _) | (_, "log" | "exec" | "attach" | "portforward" | "proxy") => {
+            return None;
+        }
+        (ResolvedResource::Custom(_), _) => Endpoint::Custom,
+        (ResolvedResource::BuiltIn(resource), _)
             if matches!(&*resource.group, "authentication.k8s.io" | "authorization.k8s.io") =>
         {
             Endpoint::Action

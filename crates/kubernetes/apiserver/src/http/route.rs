@@ -3,7 +3,7 @@
 use crate::http_request::percent_decode;
 use crate::options::set_query;
 use crate::response::Response;
-use crate::status::Refusal;
+use crate::status::StatusError;
 use api::{BodySource, Options, PatchType, Request, User, Verb};
 use object::{Text, Value};
 
@@ -27,7 +27,8 @@ pub fn parse_request(
         return Err(Response::text(414, "request URI too long\n"));
     }
     let (path, query) = path_and_query.split_once('?').unwrap_or((path_and_query, ""));
-    let place = Place::parse(path).ok_or_else(|| Response::text(404, "404 page not found\n"))?;
+    let resource_path =
+        ResourcePath::parse(path).ok_or_else(|| Response::text(404, "404 page not found\n"))?;
     let mut options = Options::default();
     let mut is_watch = false;
     for pair in query.split('&').filter(|pair| !pair.is_empty()) {
@@ -38,17 +39,17 @@ pub fn parse_request(
             _ => set_query(&mut options, &name, &text)?,
         }
     }
-    let verb = match (method, place.name.is_empty()) {
+    let verb = match (method, resource_path.name.is_empty()) {
         ("GET" | "HEAD", false) => Verb::Get,
         ("GET" | "HEAD", true) if is_watch => Verb::Watch,
         ("GET" | "HEAD", true) => Verb::List,
         ("POST", true) => Verb::Create,
-        ("POST", false) if !place.subresource.is_empty() => Verb::Create,
+        ("POST", false) if !resource_path.subresource.is_empty() => Verb::Create,
         ("PUT", false) => Verb::Update,
         ("PATCH", false) => Verb::Patch,
         ("DELETE", false) => Verb::Delete,
         ("DELETE", true) => Verb::DeleteCollection,
-        _ => return Err(Refusal::method_not_allowed().into()),
+        _ => return Err(StatusError::method_not_allowed().into()),
     };
     if let (Verb::Delete | Verb::DeleteCollection, Some(body)) = (verb, &body) {
         options.read_delete_body(body);
@@ -56,12 +57,12 @@ pub fn parse_request(
     let media_type = content_type.split(';').next().unwrap_or("").trim();
     Ok(Request {
         verb,
-        group: place.group,
-        version: place.version,
-        resource: place.resource,
-        namespace: place.namespace,
-        name: place.name,
-        subresource: place.subresource,
+        group: resource_path.group,
+        version: resource_path.version,
+        resource: resource_path.resource,
+        namespace: resource_path.namespace,
+        name: resource_path.name,
+        subresource: resource_path.subresource,
         options,
         body,
         source: BodySource::default(),
@@ -73,7 +74,7 @@ pub fn parse_request(
 }
 
 /// What a path names.
-struct Place {
+struct ResourcePath {
     group: Text,
     version: Text,
     namespace: Text,
@@ -82,7 +83,7 @@ struct Place {
     subresource: Text,
 }
 
-impl Place {
+impl ResourcePath {
     /// Reads a path below `/api/VERSION` or `/apis/GROUP/VERSION`.
     fn parse(path: &str) -> Option<Self> {
         let parts: Vec<String> =

@@ -2,7 +2,7 @@
 //!
 //! Upstream: `k8s.io/apimachinery/pkg/util/validation/ip.go`.
 
-use super::path::{At, Errors};
+use super::path::{ErrorList, PathRef};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 /// How an address was written.
@@ -94,11 +94,11 @@ impl Range {
 }
 
 /// Checks an address in a field that once took addresses of any form.
-pub fn address(text: &str, at: &At<'_>, errors: &mut Errors) {
-    at.faults(errors, text, faults(text));
+pub fn address(text: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
+    at.messages(errors, text, messages(text));
 }
 
-fn faults(text: &str) -> Vec<String> {
+fn messages(text: &str) -> Vec<String> {
     let Some(found) = parse(text) else {
         return vec!["must be a valid IP address, (e.g. 10.9.8.7 or 2001:db8::ffff)".to_owned()];
     };
@@ -110,23 +110,23 @@ fn faults(text: &str) -> Vec<String> {
 }
 
 /// Says what is wrong with an address that must be in its canonical form.
-pub fn canonical_faults(text: &str) -> Vec<String> {
+pub fn canonical_address_errors(text: &str) -> Vec<String> {
     let canonical = parse(text).map(|found| found.ip.to_string());
-    match (faults(text), canonical) {
-        (faults, Some(canonical)) if faults.is_empty() && canonical != text => {
+    match (messages(text), canonical) {
+        (messages, Some(canonical)) if messages.is_empty() && canonical != text => {
             vec![format!("must be in canonical form ({canonical:?})")]
         }
-        (faults, _) => faults,
+        (messages, _) => messages,
     }
 }
 
 /// Checks an address that must be in its canonical form.
-pub fn canonical_address(text: &str, at: &At<'_>, errors: &mut Errors) {
-    at.faults(errors, text, canonical_faults(text));
+pub fn canonical_address(text: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
+    at.messages(errors, text, canonical_address_errors(text));
 }
 
 /// Checks a range in a field that once took ranges of any form.
-pub fn range(text: &str, at: &At<'_>, errors: &mut Errors) {
+pub fn range(text: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
     let Some(found) = Range::parse(text) else {
         let detail = "must be a valid CIDR value, (e.g. 10.9.8.0/24 or 2001:db8::/64)";
         return at.invalid(errors, text, detail);
@@ -141,7 +141,7 @@ pub fn range(text: &str, at: &At<'_>, errors: &mut Errors) {
 }
 
 /// Checks a range that must be in its canonical form.
-pub fn canonical_range(text: &str, at: &At<'_>, errors: &mut Errors) {
+pub fn canonical_range(text: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
     let before = errors.len();
     range(text, at, errors);
     if let (Some(found), true) = (Range::parse(text), before == errors.len()) {
@@ -153,7 +153,7 @@ pub fn canonical_range(text: &str, at: &At<'_>, errors: &mut Errors) {
 }
 
 /// Checks that traffic can go to an address.
-pub fn endpoint(text: &str, at: &At<'_>, errors: &mut Errors) {
+pub fn endpoint(text: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
     let Some(Address { ip, .. }) = parse(text) else {
         return at.invalid(errors, text, "must be a valid IP address");
     };
@@ -173,7 +173,7 @@ pub fn endpoint(text: &str, at: &At<'_>, errors: &mut Errors) {
 }
 
 /// Warns of an address that is not written as it should be.
-pub fn warn_address(text: &str, at: &At<'_>, warnings: &mut Vec<String>) {
+pub fn warn_address(text: &str, at: &PathRef<'_>, warnings: &mut Vec<String>) {
     let Some(found) = parse(text) else { return };
     let canonical = found.ip.to_string();
     if found.padded || found.mapped {
@@ -186,7 +186,7 @@ pub fn warn_address(text: &str, at: &At<'_>, warnings: &mut Vec<String>) {
 }
 
 /// Warns of a range that is not written as it should be.
-pub fn warn_range(text: &str, at: &At<'_>, warnings: &mut Vec<String>) {
+pub fn warn_range(text: &str, at: &PathRef<'_>, warnings: &mut Vec<String>) {
     let Some(found) = Range::parse(text) else { return };
     let canonical = found.canonical();
     if found.address.ip != found.first() {

@@ -4,13 +4,13 @@
 
 mod metrics;
 
-use super::path::{At, Errors};
+use super::path::{ErrorList, PathRef};
 use super::strategy::Strategy;
 use super::{resource_lists, rules};
 use crate::edit::{canonical_quantity, default_to, each, omit_zeros, try_each};
 use object::{QuantityError, Value, value};
 
-const SPEC: At<'static> = At::root("spec");
+const SPEC: PathRef<'static> = PathRef::root("spec");
 /// The longest time over which a policy counts, in seconds.
 const PERIOD_S_MAX: i64 = 1_800;
 /// The longest time for which a scaler hesitates, in seconds.
@@ -49,7 +49,7 @@ impl Strategy for HorizontalPodAutoscaler {
         Ok(())
     }
 
-    fn shape_status(&self, object: &mut Value) -> Result<(), QuantityError> {
+    fn normalize_status(&self, object: &mut Value) -> Result<(), QuantityError> {
         default_to(object, &["status", "desiredReplicas"], 0);
         default_to(object, &["status", "currentMetrics"], Value::Null);
         omit_zeros(object.slot(&["status"]), &["currentReplicas"]);
@@ -59,19 +59,19 @@ impl Strategy for HorizontalPodAutoscaler {
         Ok(())
     }
 
-    fn validate(&self, object: &Value, errors: &mut Errors) {
+    fn validate(&self, object: &Value, errors: &mut ErrorList) {
         validate(&object["spec"], &Value::Null, errors);
     }
 
-    fn validate_update(&self, new: &Value, old: &Value, errors: &mut Errors) {
+    fn validate_update(&self, new: &Value, old: &Value, errors: &mut ErrorList) {
         if !new["spec"].same(&old["spec"]) {
             validate(&new["spec"], &old["spec"], errors);
         }
     }
 
-    fn validate_status(&self, new: &Value, _: &Value, errors: &mut Errors) {
+    fn validate_status(&self, new: &Value, _: &Value, errors: &mut ErrorList) {
         let numbers = ["currentReplicas", "desiredReplicas"];
-        rules::none_negative(&new["status"], &numbers, &At::root("status"), errors);
+        rules::none_negative(&new["status"], &numbers, &PathRef::root("status"), errors);
     }
 }
 
@@ -81,7 +81,7 @@ pub(super) fn cpu_metric(percent: i64) -> Value {
     value!({"type": "Resource", "resource": {"name": "cpu", "target": target}})
 }
 
-fn validate(spec: &Value, old: &Value, errors: &mut Errors) {
+fn validate(spec: &Value, old: &Value, errors: &mut ErrorList) {
     let (min, max, max_at) = (&spec["minReplicas"], spec["maxReplicas"].int(), SPEC.field("maxReplicas"));
     let lowest = i64::from(old["minReplicas"] != 0);
     if !min.is_null() && min.int() < lowest {
@@ -120,7 +120,7 @@ fn validate(spec: &Value, old: &Value, errors: &mut Errors) {
     }
 }
 
-fn scaling(scaling: &Value, at: &At<'_>, errors: &mut Errors) {
+fn scaling(scaling: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let (window, window_at) =
         (scaling["stabilizationWindowSeconds"].int(), at.field("stabilizationWindowSeconds"));
     if window < 0 {

@@ -3,7 +3,7 @@
 mod policies;
 mod status;
 
-use super::path::{At, Errors};
+use super::path::{ErrorList, PathRef};
 use super::pod::{spec, warnings};
 use super::strategy::Strategy;
 use super::{go_format, rules, schedule, template};
@@ -20,7 +20,7 @@ const HIGH_COMPLETIONS_MAX: i64 = 10_000;
 /// The longest name of what manages a Job.
 const MANAGER_LENGTH_MAX: usize = 63;
 
-const SPEC: At<'static> = At::root("spec");
+const SPEC: PathRef<'static> = PathRef::root("spec");
 
 pub(super) struct Job;
 
@@ -44,7 +44,7 @@ impl Strategy for Job {
         Ok(())
     }
 
-    fn shape_status(&self, object: &mut Value) -> Result<(), QuantityError> {
+    fn normalize_status(&self, object: &mut Value) -> Result<(), QuantityError> {
         default_to(object, &["status"], value!({}));
         let omitted = ["active", "succeeded", "failed", "completedIndexes"];
         omit_zeros(object.slot(&["status"]), &omitted);
@@ -78,7 +78,7 @@ impl Strategy for Job {
         default_labels(object);
     }
 
-    fn validate(&self, object: &Value, errors: &mut Errors) {
+    fn validate(&self, object: &Value, errors: &mut ErrorList) {
         generated_selector(object, errors);
         whole(object, errors);
         let (spec, name) = (&object["spec"], object.name());
@@ -87,12 +87,12 @@ impl Strategy for Job {
             let host = format!("{name}-{}", count - 1);
             if !names::dns1123_label_errors(&host).is_empty() {
                 let fault = format!("will not able to create pod with invalid DNS label: {host}");
-                At::root("metadata").field("name").invalid(errors, name, &fault);
+                PathRef::root("metadata").field("name").invalid(errors, name, &fault);
             }
         }
     }
 
-    fn validate_update(&self, new: &Value, old: &Value, errors: &mut Errors) {
+    fn validate_update(&self, new: &Value, old: &Value, errors: &mut ErrorList) {
         if new["spec"].same(&old["spec"]) {
             return;
         }
@@ -109,7 +109,7 @@ impl Strategy for Job {
         );
     }
 
-    fn validate_status(&self, new: &Value, old: &Value, errors: &mut Errors) {
+    fn validate_status(&self, new: &Value, old: &Value, errors: &mut ErrorList) {
         if !new["status"].same(&old["status"]) {
             status::validate(new, old, errors);
         }
@@ -125,7 +125,7 @@ impl Strategy for Job {
     }
 }
 
-fn warn(spec: &Value, at: &At<'_>, warnings: &mut Vec<String>) {
+fn warn(spec: &Value, at: &PathRef<'_>, warnings: &mut Vec<String>) {
     let many =
         spec["completions"].int() > COMPLETIONS_SOFT_MAX && spec["parallelism"].int() > HIGH_COMPLETIONS_MAX;
     if spec["completionMode"] == "Indexed" && many {
@@ -156,7 +156,7 @@ fn default_labels(object: &mut Value) {
 }
 
 /// Checks that a Job without a selector of its own has the one that was made for it.
-fn generated_selector(object: &Value, errors: &mut Errors) {
+fn generated_selector(object: &Value, errors: &mut ErrorList) {
     let spec = &object["spec"];
     if spec["manualSelector"].bool() || spec["selector"].is_null() {
         return;
@@ -189,7 +189,7 @@ fn generated_selector(object: &Value, errors: &mut Errors) {
 }
 
 /// Checks the spec of a Job, with its selector.
-fn whole(object: &Value, errors: &mut Errors) {
+fn whole(object: &Value, errors: &mut ErrorList) {
     let spec = &object["spec"];
     validate_spec(spec, &SPEC, errors);
     let (selector, at) = (&spec["selector"], SPEC.field("selector"));
@@ -204,7 +204,7 @@ fn whole(object: &Value, errors: &mut Errors) {
 }
 
 /// Checks what a Job and the template of one have in common.
-fn validate_spec(spec: &Value, at: &At<'_>, errors: &mut Errors) {
+fn validate_spec(spec: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let numbers = [
         "parallelism",
         "completions",
@@ -252,10 +252,10 @@ fn validate_spec(spec: &Value, at: &At<'_>, errors: &mut Errors) {
     }
 }
 
-fn indexed(spec: &Value, at: &At<'_>, errors: &mut Errors) {
+fn indexed(spec: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let (count, parallel, failed) = (&spec["completions"], &spec["parallelism"], &spec["maxFailedIndexes"]);
     let (parallel_at, failed_at) = (at.field("parallelism"), at.field("maxFailedIndexes"));
-    let above = |number: &Value, limit: i64, at: &At<'_>, more: &str, errors: &mut Errors| {
+    let above = |number: &Value, limit: i64, at: &PathRef<'_>, more: &str, errors: &mut ErrorList| {
         if number.int() > limit {
             at.invalid(errors, number.int(), &format!("must be less than or equal to {limit}{more}"));
         }
@@ -281,7 +281,7 @@ fn indexed(spec: &Value, at: &At<'_>, errors: &mut Errors) {
     }
 }
 
-fn completions_change(new: &Value, old: &Value, errors: &mut Errors) {
+fn completions_change(new: &Value, old: &Value, errors: &mut ErrorList) {
     let (now, at) = (&new["completions"], SPEC.field("completions"));
     if new["completionMode"] != "Indexed" {
         return rules::unchanged(now, &old["completions"], &at, errors);
@@ -292,7 +292,7 @@ fn completions_change(new: &Value, old: &Value, errors: &mut Errors) {
 }
 
 /// Checks fields that never change; structs among them are shown as upstream shows them.
-fn immutable(new: &Value, old: &Value, fields: &[&str], errors: &mut Errors) {
+fn immutable(new: &Value, old: &Value, fields: &[&str], errors: &mut ErrorList) {
     for field in fields.iter().filter(|field| new["spec"][**field] != old["spec"][**field]) {
         let found = &new["spec"][*field];
         let shown = match *field {
@@ -306,7 +306,7 @@ fn immutable(new: &Value, old: &Value, fields: &[&str], errors: &mut Errors) {
 }
 
 /// The template of a Job is fixed, but for where its pods run and what they use while it is suspended.
-fn template_change(new: &Value, old: &Value, errors: &mut Errors) {
+fn template_change(new: &Value, old: &Value, errors: &mut ErrorList) {
     let (now, before) = (&new["spec"]["template"], &old["spec"]["template"]);
     if now == before {
         return;
@@ -368,7 +368,7 @@ impl Strategy for CronJob {
         template::default(spec.slot(&["jobTemplate", "spec", "template"]))
     }
 
-    fn shape_status(&self, object: &mut Value) -> Result<(), QuantityError> {
+    fn normalize_status(&self, object: &mut Value) -> Result<(), QuantityError> {
         default_to(object, &["status"], value!({}));
         Ok(())
     }
@@ -377,15 +377,15 @@ impl Strategy for CronJob {
         spec::drop_disabled(object.slot(&["spec", "jobTemplate", "spec", "template", "spec"]));
     }
 
-    fn validate(&self, object: &Value, errors: &mut Errors) {
+    fn validate(&self, object: &Value, errors: &mut ErrorList) {
         cron_spec(&object["spec"], &Value::Null, errors);
         if object.name().len() > 52 {
-            let at = At::root("metadata");
+            let at = PathRef::root("metadata");
             at.field("name").invalid(errors, object.name(), "must be no more than 52 characters");
         }
     }
 
-    fn validate_update(&self, new: &Value, old: &Value, errors: &mut Errors) {
+    fn validate_update(&self, new: &Value, old: &Value, errors: &mut ErrorList) {
         if !new["spec"].same(&old["spec"]) {
             cron_spec(&new["spec"], &old["spec"], errors);
         }
@@ -409,7 +409,7 @@ impl Strategy for CronJob {
     }
 }
 
-fn cron_spec(spec: &Value, old: &Value, errors: &mut Errors) {
+fn cron_spec(spec: &Value, old: &Value, errors: &mut ErrorList) {
     let (text, at) = (spec["schedule"].str(), SPEC.field("schedule"));
     let (zone, zone_at) = (&spec["timeZone"], SPEC.field("timeZone"));
     if text.is_empty() {
@@ -431,7 +431,7 @@ fn cron_spec(spec: &Value, old: &Value, errors: &mut Errors) {
     }
     rules::none_negative(spec, &["startingDeadlineSeconds"], &SPEC, errors);
     if !zone.is_null() && (old.is_null() || old["timeZone"] != *zone) {
-        zone_at.faults(errors, zone.str(), schedule::zone_faults(zone.str()));
+        zone_at.messages(errors, zone.str(), schedule::zone_errors(zone.str()));
     }
     let policies = ["Allow", "Forbid", "Replace"];
     rules::given_one_of(&spec["concurrencyPolicy"], &policies, &SPEC.field("concurrencyPolicy"), errors);

@@ -2,17 +2,17 @@
 //!
 //! Upstream: `pkg/apis/certificates/validation`, `k8s.io/kube-aggregator/pkg/apis/apiregistration/validation`.
 
-use super::path::{At, Errors};
+use super::path::{ErrorList, PathRef};
 use super::rules;
-use super::strategy::{Strategy, differs_beside_metadata};
+use super::strategy::{Strategy, differs_outside_metadata};
 use crate::decode::base64;
 use crate::edit::{default_to, each, inside, keep};
 use crate::field_error::FieldError;
 use api::User;
 use object::{ObjectExt, QuantityError, Time, Value, names, value};
 
-const SPEC: At<'static> = At::root("spec");
-const STATUS: At<'static> = At::root("status");
+const SPEC: PathRef<'static> = PathRef::root("spec");
+const STATUS: PathRef<'static> = PathRef::root("status");
 /// The conditions that decide about a request.
 const DECISIONS: [&str; 2] = ["Approved", "Denied"];
 const USAGES: [&str; 23] = [
@@ -44,7 +44,7 @@ const USAGES: [&str; 23] = [
 pub(super) struct SigningRequest;
 
 impl Strategy for SigningRequest {
-    fn shape_status(&self, object: &mut Value) -> Result<(), QuantityError> {
+    fn normalize_status(&self, object: &mut Value) -> Result<(), QuantityError> {
         default_to(object, &["status"], value!({}));
         Ok(())
     }
@@ -66,7 +66,7 @@ impl Strategy for SigningRequest {
         });
     }
 
-    fn validate(&self, object: &Value, errors: &mut Errors) {
+    fn validate(&self, object: &Value, errors: &mut ErrorList) {
         let spec = &object["spec"];
         let request =
             String::from_utf8_lossy(&base64::decode(spec["request"].str()).unwrap_or_default()).into_owned();
@@ -101,9 +101,9 @@ impl Strategy for SigningRequest {
         conditions(&object["status"]["conditions"], errors);
     }
 
-    fn validate_update(&self, _: &Value, _: &Value, _: &mut Errors) {}
+    fn validate_update(&self, _: &Value, _: &Value, _: &mut ErrorList) {}
 
-    fn validate_status(&self, new: &Value, old: &Value, errors: &mut Errors) {
+    fn validate_status(&self, new: &Value, old: &Value, errors: &mut ErrorList) {
         validate_approval(new, old, errors);
         let at = STATUS.field("conditions");
         for kind in DECISIONS.into_iter().filter(|kind| count(new, kind) > count(old, kind)) {
@@ -123,7 +123,7 @@ fn count(request: &Value, kind: &str) -> usize {
 }
 
 /// Judges what approvers write, who alone may add a decision; nobody takes one back.
-pub(crate) fn validate_approval(new: &Value, old: &Value, errors: &mut Errors) {
+pub(crate) fn validate_approval(new: &Value, old: &Value, errors: &mut ErrorList) {
     conditions(&new["status"]["conditions"], errors);
     for kind in
         ["Approved", "Denied", "Failed"].into_iter().filter(|kind| count(new, kind) < count(old, kind))
@@ -134,7 +134,7 @@ pub(crate) fn validate_approval(new: &Value, old: &Value, errors: &mut Errors) {
 }
 
 /// Notes who asks for a certificate: a client cannot ask for another one.
-pub(crate) fn ask_as(user: &User, request: &mut Value) {
+pub(crate) fn set_requester(user: &User, request: &mut Value) {
     let spec = request.slot(&["spec"]);
     for (field, text) in [("username", &user.name), ("uid", &user.uid)] {
         spec.remove(&[field]);
@@ -149,7 +149,7 @@ pub(crate) fn ask_as(user: &User, request: &mut Value) {
     }
 }
 
-fn conditions(list: &Value, errors: &mut Errors) {
+fn conditions(list: &Value, errors: &mut ErrorList) {
     let (list, root) = (list.items(), STATUS.field("conditions"));
     for (place, condition) in list.iter().enumerate() {
         let (kind, at) = (condition["type"].str(), root.index(place));
@@ -170,7 +170,7 @@ fn conditions(list: &Value, errors: &mut Errors) {
     }
 }
 
-fn signer_name(name: &str, at: &At<'_>, errors: &mut Errors) {
+fn signer_name(name: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
     if name.is_empty() {
         return at.required(errors, "");
     }
@@ -178,11 +178,11 @@ fn signer_name(name: &str, at: &At<'_>, errors: &mut Errors) {
         let fault = "must be a fully qualified domain and path of the form 'example.com/signer-name'";
         return at.invalid(errors, name, fault);
     };
-    let mut labels = |part: &str, faults: fn(&str) -> Vec<String>| {
+    let mut labels = |part: &str, messages: fn(&str) -> Vec<String>| {
         let wrong =
-            part.split('.').map(|label| (label, faults(label))).find(|(_, faults)| !faults.is_empty());
-        if let Some((label, faults)) = wrong {
-            for fault in faults {
+            part.split('.').map(|label| (label, messages(label))).find(|(_, messages)| !messages.is_empty());
+        if let Some((label, messages)) = wrong {
+            for fault in messages {
                 at.invalid(errors, part, &format!("validating label {label:?}: {fault}"));
             }
         }
@@ -207,7 +207,7 @@ impl Strategy for ApiService {
         Ok(())
     }
 
-    fn shape_status(&self, object: &mut Value) -> Result<(), QuantityError> {
+    fn normalize_status(&self, object: &mut Value) -> Result<(), QuantityError> {
         default_to(object, &["status"], value!({}));
         Ok(())
     }
@@ -222,20 +222,20 @@ impl Strategy for ApiService {
         }
     }
 
-    fn validate(&self, object: &Value, errors: &mut Errors) {
+    fn validate(&self, object: &Value, errors: &mut ErrorList) {
         let spec = &object["spec"];
         let (group, version) = (spec["group"].str(), spec["version"].str());
         let expected = format!("{version}.{group}");
         if object.name() != expected {
             let fault = format!("must be `spec.version+\".\"+spec.group`: {expected:?}");
-            At::root("metadata").field("name").invalid(errors, object.name(), &fault);
+            PathRef::root("metadata").field("name").invalid(errors, object.name(), &fault);
         }
         if group.is_empty() && version != "v1" {
             let detail = "only v1 may have an empty group and it better be legacy kube";
             SPEC.field("group").required(errors, detail);
         }
         rules::any_subdomain(group, &SPEC.field("group"), errors);
-        SPEC.field("version").faults(errors, version, names::dns1035_label_errors(version));
+        SPEC.field("version").messages(errors, version, names::dns1035_label_errors(version));
         for (field, most) in [("groupPriorityMinimum", 20_000), ("versionPriority", 1_000)] {
             let number = spec[field].int();
             if !(1..=most).contains(&number) {
@@ -270,13 +270,13 @@ impl Strategy for ApiService {
         }
     }
 
-    fn validate_update(&self, new: &Value, old: &Value, errors: &mut Errors) {
-        if differs_beside_metadata(new, old) {
+    fn validate_update(&self, new: &Value, old: &Value, errors: &mut ErrorList) {
+        if differs_outside_metadata(new, old) {
             self.validate(new, errors);
         }
     }
 
-    fn validate_status(&self, new: &Value, _: &Value, errors: &mut Errors) {
+    fn validate_status(&self, new: &Value, _: &Value, errors: &mut ErrorList) {
         let at = STATUS.field("conditions");
         for (place, condition) in new.conditions().iter().enumerate() {
             let (status, allowed) = (&condition["status"], ["True", "False", "Unknown"]);

@@ -4,19 +4,19 @@
 //! `pkg/apis/node/validation`.
 
 use super::addresses::{self, Range};
-use super::path::{At, Errors};
+use super::path::{ErrorList, PathRef};
 use super::pod::scheduling;
 use super::pod::warnings::old_label;
-use super::resource_lists::{self, Names};
-use super::strategy::{Strategy, differs_beside_metadata};
+use super::resource_lists::{self, AllowedResources};
+use super::strategy::{Strategy, differs_outside_metadata};
 use super::{go_format, rules};
 use crate::edit::{canonical_quantities, default_to, each, keep};
 use crate::field_error::FieldError;
 use object::{ObjectExt, QuantityError, Time, Value, names, value};
 
-const SPEC: At<'static> = At::root("spec");
-const STATUS: At<'static> = At::root("status");
-const METADATA: At<'static> = At::root("metadata");
+const SPEC: PathRef<'static> = PathRef::root("spec");
+const STATUS: PathRef<'static> = PathRef::root("status");
+const METADATA: PathRef<'static> = PathRef::root("metadata");
 
 pub(super) struct Node;
 
@@ -47,7 +47,7 @@ impl Strategy for Node {
         Ok(())
     }
 
-    fn shape_status(&self, object: &mut Value) -> Result<(), QuantityError> {
+    fn normalize_status(&self, object: &mut Value) -> Result<(), QuantityError> {
         default_to(object, &["status", "daemonEndpoints", "kubeletEndpoint", "Port"], 0);
         for field in NODE_INFO {
             default_to(object, &["status", "nodeInfo", field], "");
@@ -83,7 +83,7 @@ impl Strategy for Node {
         }
     }
 
-    fn validate(&self, object: &Value, errors: &mut Errors) {
+    fn validate(&self, object: &Value, errors: &mut ErrorList) {
         scheduling::taints(&object["spec"]["taints"], &METADATA.field("taints"), errors);
         resources(object, errors);
         let (ranges, at) = (object["spec"]["podCIDRs"].items(), SPEC.field("podCIDRs"));
@@ -108,14 +108,14 @@ impl Strategy for Node {
         }
     }
 
-    fn validate_update(&self, new: &Value, old: &Value, errors: &mut Errors) {
+    fn validate_update(&self, new: &Value, old: &Value, errors: &mut ErrorList) {
         if !new["spec"].same(&old["spec"]) {
             self.validate(new, errors);
             node_change(new, old, errors);
         }
     }
 
-    fn validate_status(&self, new: &Value, old: &Value, errors: &mut Errors) {
+    fn validate_status(&self, new: &Value, old: &Value, errors: &mut ErrorList) {
         if !new["status"].same(&old["status"]) {
             node_change(new, old, errors);
         }
@@ -133,7 +133,7 @@ impl Strategy for Node {
     }
 }
 
-fn resources(node: &Value, errors: &mut Errors) {
+fn resources(node: &Value, errors: &mut ErrorList) {
     for field in ["capacity", "allocatable"] {
         let at = STATUS.field(field);
         for (key, amount) in node["status"][field].entries() {
@@ -142,7 +142,7 @@ fn resources(node: &Value, errors: &mut Errors) {
     }
 }
 
-fn node_change(new: &Value, old: &Value, errors: &mut Errors) {
+fn node_change(new: &Value, old: &Value, errors: &mut ErrorList) {
     resources(new, errors);
     let (list, at) = (new["status"]["addresses"].items(), STATUS.field("addresses"));
     for (place, address) in
@@ -183,7 +183,7 @@ impl Strategy for Namespace {
         Ok(())
     }
 
-    fn shape_status(&self, object: &mut Value) -> Result<(), QuantityError> {
+    fn normalize_status(&self, object: &mut Value) -> Result<(), QuantityError> {
         default_to(object, &["status", "phase"], "Active");
         Ok(())
     }
@@ -201,13 +201,13 @@ impl Strategy for Namespace {
         keep(new, old, &["spec", "finalizers"]);
     }
 
-    fn validate(&self, object: &Value, errors: &mut Errors) {
+    fn validate(&self, object: &Value, errors: &mut ErrorList) {
         for finalizer in object["spec"]["finalizers"].items() {
             validate_finalizer(finalizer.str(), &SPEC.field("finalizers"), errors);
         }
     }
 
-    fn validate_status(&self, new: &Value, _: &Value, errors: &mut Errors) {
+    fn validate_status(&self, new: &Value, _: &Value, errors: &mut ErrorList) {
         let phase = new.phase();
         let (expected, is) = if new.is_deleting() { ("Terminating", "is not") } else { ("Active", "is") };
         if phase != expected {
@@ -218,15 +218,15 @@ impl Strategy for Namespace {
 }
 
 /// Finds what is wrong with the finalizers of a namespace that are written by their own sub-resource.
-pub(crate) fn validate_finalizers(namespace: &Value, errors: &mut Errors) {
+pub(crate) fn validate_finalizers(namespace: &Value, errors: &mut ErrorList) {
     let at = SPEC.field("finalizers");
     for (place, finalizer) in namespace["spec"]["finalizers"].items().iter().enumerate() {
         validate_finalizer(finalizer.str(), &at.index(place), errors);
     }
 }
 
-fn validate_finalizer(name: &str, at: &At<'_>, errors: &mut Errors) {
-    at.faults(errors, name, names::qualified_name_errors(name));
+fn validate_finalizer(name: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
+    at.messages(errors, name, names::qualified_name_errors(name));
     if !name.contains('/') && !matches!(name, "kubernetes" | "orphan" | "foregroundDeletion") {
         let fault = "name is neither a standard finalizer name nor is it fully qualified";
         at.invalid(errors, name, fault);
@@ -254,7 +254,7 @@ impl Strategy for Lease {
         Ok(())
     }
 
-    fn validate(&self, object: &Value, errors: &mut Errors) {
+    fn validate(&self, object: &Value, errors: &mut ErrorList) {
         let (duration, transitions) =
             (&object["spec"]["leaseDurationSeconds"], &object["spec"]["leaseTransitions"]);
         if !duration.is_null() && duration.int() <= 0 {
@@ -272,13 +272,18 @@ impl Strategy for RuntimeClass {
         canonical_quantities(object, &["overhead", "podFixed"])
     }
 
-    fn validate(&self, object: &Value, errors: &mut Errors) {
-        rules::given_label(object["handler"].str(), &At::root("handler"), errors);
+    fn validate(&self, object: &Value, errors: &mut ErrorList) {
+        rules::given_label(object["handler"].str(), &PathRef::root("handler"), errors);
         if !object["overhead"].is_null() {
             let limits = value!({"limits": &object["overhead"]["podFixed"]});
-            resource_lists::requirements(&limits, Names::Container, &At::root("overhead"), errors);
+            resource_lists::requirements(
+                &limits,
+                AllowedResources::Container,
+                &PathRef::root("overhead"),
+                errors,
+            );
         }
-        let (scheduling, at) = (&object["scheduling"], At::root("scheduling"));
+        let (scheduling, at) = (&object["scheduling"], PathRef::root("scheduling"));
         rules::labels(&scheduling["nodeSelector"], &at.field("nodeSelector"), errors);
         let (list, at) = (&scheduling["tolerations"], at.field("tolerations"));
         scheduling::tolerations(list, &at, errors);
@@ -295,10 +300,10 @@ impl Strategy for RuntimeClass {
         }
     }
 
-    fn validate_update(&self, new: &Value, old: &Value, errors: &mut Errors) {
-        if differs_beside_metadata(new, old) {
+    fn validate_update(&self, new: &Value, old: &Value, errors: &mut ErrorList) {
+        if differs_outside_metadata(new, old) {
             self.validate(new, errors);
-            rules::unchanged(&new["handler"], &old["handler"], &At::root("handler"), errors);
+            rules::unchanged(&new["handler"], &old["handler"], &PathRef::root("handler"), errors);
         }
     }
 

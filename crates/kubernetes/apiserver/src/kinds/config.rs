@@ -2,7 +2,7 @@
 //!
 //! Upstream: `ValidateConfigMap` and `ValidateSecret` of `pkg/apis/core/validation`, `pkg/registry/core/secret`.
 
-use super::path::{At, Errors};
+use super::path::{ErrorList, PathRef};
 use super::rules;
 use super::strategy::Strategy;
 use crate::decode::base64;
@@ -14,17 +14,18 @@ use object::{ObjectExt, QuantityError, Time, Value, json, value};
 const BYTES_MAX: usize = 1024 * 1024;
 /// The message about a change of what shall not change.
 const FROZEN: &str = "field is immutable when `immutable` is set";
-const DATA: At<'static> = At::root("data");
+const DATA: PathRef<'static> = PathRef::root("data");
 
 pub(super) struct ConfigMap;
 
 impl Strategy for ConfigMap {
-    fn validate(&self, object: &Value, errors: &mut Errors) {
-        let (texts, binary, binary_at) = (&object["data"], &object["binaryData"], At::root("binaryData"));
+    fn validate(&self, object: &Value, errors: &mut ErrorList) {
+        let (texts, binary, binary_at) =
+            (&object["data"], &object["binaryData"], PathRef::root("binaryData"));
         let mut bytes = 0;
         for (key, text) in texts.entries() {
             let (at, key) = (DATA.key(key.as_str()), key.as_str());
-            at.faults(errors, key, rules::config_key_faults(key));
+            at.messages(errors, key, rules::config_key_errors(key));
             if binary.get(key).is_some() {
                 at.invalid(errors, key, "duplicate of key present in binaryData");
             }
@@ -32,15 +33,15 @@ impl Strategy for ConfigMap {
         }
         for (key, text) in binary.entries() {
             let key = key.as_str();
-            binary_at.key(key).faults(errors, key, rules::config_key_faults(key));
+            binary_at.key(key).messages(errors, key, rules::config_key_errors(key));
             bytes += base64::length(text.str());
         }
         if bytes > BYTES_MAX {
-            errors.push(FieldError::too_long(&At::root(""), BYTES_MAX));
+            errors.push(FieldError::too_long(&PathRef::root(""), BYTES_MAX));
         }
     }
 
-    fn validate_update(&self, new: &Value, old: &Value, errors: &mut Errors) {
+    fn validate_update(&self, new: &Value, old: &Value, errors: &mut ErrorList) {
         frozen(new, old, &["data", "binaryData"], errors);
         if !new["data"].same(&old["data"]) || !new["binaryData"].same(&old["binaryData"]) {
             self.validate(new, errors);
@@ -48,15 +49,15 @@ impl Strategy for ConfigMap {
     }
 }
 
-fn frozen(new: &Value, old: &Value, maps: &[&str], errors: &mut Errors) {
+fn frozen(new: &Value, old: &Value, maps: &[&str], errors: &mut ErrorList) {
     if !old["immutable"].bool() {
         return;
     }
     if !new["immutable"].bool() {
-        At::root("immutable").forbidden(errors, FROZEN);
+        PathRef::root("immutable").forbidden(errors, FROZEN);
     }
     for map in maps.iter().filter(|map| new[**map] != old[**map]) {
-        At::root(map).forbidden(errors, FROZEN);
+        PathRef::root(map).forbidden(errors, FROZEN);
     }
 }
 
@@ -75,17 +76,17 @@ impl Strategy for Secret {
         Ok(())
     }
 
-    fn validate(&self, object: &Value, errors: &mut Errors) {
+    fn validate(&self, object: &Value, errors: &mut ErrorList) {
         let data = &object["data"];
         for (key, _) in data.entries() {
             let key = key.as_str();
-            DATA.key(key).faults(errors, key, rules::config_key_faults(key));
+            DATA.key(key).messages(errors, key, rules::config_key_errors(key));
         }
         if data.entries().map(|(_, text)| base64::length(text.str())).sum::<usize>() > BYTES_MAX {
             errors.push(FieldError::too_long(&DATA, BYTES_MAX));
         }
         let lacks = |key: &str| data.get(key).is_none();
-        let required = |keys: &[&str], errors: &mut Errors| {
+        let required = |keys: &[&str], errors: &mut ErrorList| {
             for key in keys {
                 DATA.key(key).required(errors, "");
             }
@@ -94,7 +95,7 @@ impl Strategy for Secret {
             "kubernetes.io/service-account-token" => {
                 let owner = "kubernetes.io/service-account.name";
                 if object.annotation(owner).unwrap_or("").is_empty() {
-                    At::root("metadata").field("annotations").key(owner).required(errors, "");
+                    PathRef::root("metadata").field("annotations").key(owner).required(errors, "");
                 }
             }
             "kubernetes.io/dockercfg" => docker(data, ".dockercfg", errors),
@@ -114,8 +115,8 @@ impl Strategy for Secret {
         }
     }
 
-    fn validate_update(&self, new: &Value, old: &Value, errors: &mut Errors) {
-        rules::unchanged(&new["type"], &old["type"], &At::root("type"), errors);
+    fn validate_update(&self, new: &Value, old: &Value, errors: &mut ErrorList) {
+        rules::unchanged(&new["type"], &old["type"], &PathRef::root("type"), errors);
         frozen(new, old, &["data"], errors);
         if !new.same(old) {
             self.validate(new, errors);
@@ -126,17 +127,17 @@ impl Strategy for Secret {
         if new["type"] == "kubernetes.io/tls" {
             let (certificate, key) =
                 (base64::decode(new["data"]["tls.crt"].str()).unwrap_or_default(), &new["data"]["tls.key"]);
-            warnings.extend(pair_fault(&certificate, &base64::decode(key.str()).unwrap_or_default()));
+            warnings.extend(key_pair_error(&certificate, &base64::decode(key.str()).unwrap_or_default()));
         }
     }
 }
 
-fn docker(data: &Value, key: &str, errors: &mut Errors) {
+fn docker(data: &Value, key: &str, errors: &mut ErrorList) {
     let at = DATA.key(key);
     match data[key].as_str() {
         None => at.required(errors, ""),
         Some(text) => {
-            if let Some(fault) = json_fault(&base64::decode(text).unwrap_or_default()) {
+            if let Some(fault) = json_error(&base64::decode(text).unwrap_or_default()) {
                 at.invalid(errors, "<secret contents redacted>", &fault);
             }
         }
@@ -144,7 +145,7 @@ fn docker(data: &Value, key: &str, errors: &mut Errors) {
 }
 
 /// Says why a text is no JSON object, as Go does.
-fn json_fault(text: &[u8]) -> Option<String> {
+fn json_error(text: &[u8]) -> Option<String> {
     let first = text.iter().copied().find(|byte| !byte.is_ascii_whitespace());
     match json::parse(text) {
         Ok(Value::Map(_) | Value::Null) => None,
@@ -169,7 +170,7 @@ fn json_fault(text: &[u8]) -> Option<String> {
 /// Says why a certificate and its key are no pair, as far as their frames tell.
 ///
 /// Upstream: `X509KeyPair` of Go's `crypto/tls`.
-fn pair_fault(certificate: &[u8], key: &[u8]) -> Option<String> {
+fn key_pair_error(certificate: &[u8], key: &[u8]) -> Option<String> {
     let blocks = |text: &[u8]| -> Vec<String> {
         let text = String::from_utf8_lossy(text);
         let labels = text.lines().filter_map(|line| line.strip_prefix("-----BEGIN ")?.strip_suffix("-----"));
@@ -247,7 +248,7 @@ mod tests {
     fn certificates_and_keys_are_told_apart() {
         let frame = |label: &str| format!("-----BEGIN {label}-----\nAAAA\n-----END {label}-----\n");
         let check = |certificate: &str, key: &str, expected: Option<&str>| {
-            let found = pair_fault(certificate.as_bytes(), key.as_bytes());
+            let found = key_pair_error(certificate.as_bytes(), key.as_bytes());
             assert_eq!(found.as_deref(), expected, "{certificate} {key}");
         };
         check("x", "y", Some("tls: failed to find any PEM data in certificate input"));
@@ -259,9 +260,9 @@ mod tests {
 
     #[test]
     fn what_is_no_object_is_told_as_go_does() {
-        assert_eq!(json_fault(b"{\"auths\": {}}"), None);
+        assert_eq!(json_error(b"{\"auths\": {}}"), None);
         let check = |text: &str, expected: &str| {
-            assert_eq!(json_fault(text.as_bytes()).as_deref(), Some(expected), "{text}");
+            assert_eq!(json_error(text.as_bytes()).as_deref(), Some(expected), "{text}");
         };
         check("", "unexpected end of JSON input");
         check("x", "invalid character 'x' looking for beginning of value");

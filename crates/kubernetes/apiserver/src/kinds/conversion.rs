@@ -7,7 +7,7 @@ mod hpa;
 mod removed_versions;
 
 use object::{GroupResource, ObjectExt, Text, Value};
-pub(crate) use removed_versions::from_gone;
+pub(crate) use removed_versions::from_removed_version;
 
 /// Gives where the objects of a resource are stored, and what messages call them.
 ///

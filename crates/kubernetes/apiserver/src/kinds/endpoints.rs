@@ -3,9 +3,9 @@
 //! Upstream: `validateEndpointSubsets` of `pkg/apis/core/validation`, `pkg/apis/discovery/validation`.
 
 use super::addresses::{self, warn_address};
-use super::path::{At, Errors};
+use super::path::{ErrorList, PathRef};
 use super::rules;
-use super::strategy::{Strategy, differs_beside_metadata};
+use super::strategy::{Strategy, differs_outside_metadata};
 use crate::edit::{default_to, each};
 use crate::field_error::FieldError;
 use object::{ObjectExt, QuantityError, Time, Value, names, value};
@@ -27,8 +27,8 @@ impl Strategy for Endpoints {
         Ok(())
     }
 
-    fn validate(&self, object: &Value, errors: &mut Errors) {
-        let root = At::root("subsets");
+    fn validate(&self, object: &Value, errors: &mut ErrorList) {
+        let root = PathRef::root("subsets");
         for (place, subset) in object["subsets"].items().iter().enumerate() {
             let at = root.index(place);
             if subset["addresses"].is_empty() && subset["notReadyAddresses"].is_empty() {
@@ -51,7 +51,7 @@ impl Strategy for Endpoints {
         if new.label("endpoints.kubernetes.io/managed-by") == Some("endpoint-controller") {
             return;
         }
-        let root = At::root("subsets");
+        let root = PathRef::root("subsets");
         for (place, subset) in new["subsets"].items().iter().enumerate() {
             let at = root.index(place);
             for field in ["addresses", "notReadyAddresses"] {
@@ -64,7 +64,7 @@ impl Strategy for Endpoints {
     }
 }
 
-fn subset_address(address: &Value, at: &At<'_>, errors: &mut Errors) {
+fn subset_address(address: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let (ip, host, ip_at) = (address["ip"].str(), address["hostname"].str(), at.field("ip"));
     addresses::address(ip, &ip_at, errors);
     if !host.is_empty() {
@@ -76,7 +76,7 @@ fn subset_address(address: &Value, at: &At<'_>, errors: &mut Errors) {
     addresses::endpoint(ip, &ip_at, errors);
 }
 
-fn subset_port(port: &Value, is_named: bool, at: &At<'_>, errors: &mut Errors) {
+fn subset_port(port: &Value, is_named: bool, at: &PathRef<'_>, errors: &mut ErrorList) {
     let name = port["name"].str();
     if is_named || !name.is_empty() {
         rules::given_label(name, &at.field("name"), errors);
@@ -116,15 +116,15 @@ impl Strategy for EndpointSlice {
         }
     }
 
-    fn changes_intent(&self, new: &Value, old: &Value) -> bool {
-        differs_beside_metadata(new, old) || new.labels() != old.labels()
+    fn changes_spec(&self, new: &Value, old: &Value) -> bool {
+        differs_outside_metadata(new, old) || new.labels() != old.labels()
     }
 
-    fn validate(&self, object: &Value, errors: &mut Errors) {
+    fn validate(&self, object: &Value, errors: &mut ErrorList) {
         let family = &object["addressType"];
-        rules::given_one_of(family, &["FQDN", "IPv4", "IPv6"], &At::root("addressType"), errors);
+        rules::given_one_of(family, &["FQDN", "IPv4", "IPv6"], &PathRef::root("addressType"), errors);
         ports(object["ports"].items(), errors);
-        let (list, root) = (object["endpoints"].items(), At::root("endpoints"));
+        let (list, root) = (object["endpoints"].items(), PathRef::root("endpoints"));
         if list.len() > ENDPOINTS_MAX {
             return errors.push(FieldError::too_many(&root, list.len(), ENDPOINTS_MAX));
         }
@@ -133,10 +133,10 @@ impl Strategy for EndpointSlice {
         }
     }
 
-    fn validate_update(&self, new: &Value, old: &Value, errors: &mut Errors) {
-        if differs_beside_metadata(new, old) {
+    fn validate_update(&self, new: &Value, old: &Value, errors: &mut ErrorList) {
+        if differs_outside_metadata(new, old) {
             self.validate(new, errors);
-            rules::unchanged(&new["addressType"], &old["addressType"], &At::root("addressType"), errors);
+            rules::unchanged(&new["addressType"], &old["addressType"], &PathRef::root("addressType"), errors);
         }
     }
 
@@ -148,7 +148,7 @@ impl Strategy for EndpointSlice {
         if new.label(MANAGED_BY).is_some_and(|manager| controllers.contains(&manager)) {
             return;
         }
-        let root = At::root("endpoints");
+        let root = PathRef::root("endpoints");
         for (place, endpoint) in new["endpoints"].items().iter().enumerate() {
             let at = root.index(place);
             let at = at.field("addresses");
@@ -166,8 +166,8 @@ fn drop_topology(slice: &mut Value) {
     }
 }
 
-fn ports(ports: &[Value], errors: &mut Errors) {
-    let root = At::root("ports");
+fn ports(ports: &[Value], errors: &mut ErrorList) {
+    let root = PathRef::root("ports");
     if ports.len() > PORTS_MAX {
         return errors.push(FieldError::too_many(&root, ports.len(), PORTS_MAX));
     }
@@ -186,7 +186,7 @@ fn ports(ports: &[Value], errors: &mut Errors) {
     }
 }
 
-fn validate_endpoint(endpoint: &Value, family: &str, at: &At<'_>, errors: &mut Errors) {
+fn validate_endpoint(endpoint: &Value, family: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
     let (list, list_at) = (endpoint["addresses"].items(), at.field("addresses"));
     if list.is_empty() {
         list_at.required(errors, "must contain at least 1 address");
@@ -232,25 +232,25 @@ fn validate_endpoint(endpoint: &Value, family: &str, at: &At<'_>, errors: &mut E
 }
 
 /// Checks the name of a host, which must have two parts at least.
-fn full_name(name: &str, at: &At<'_>, errors: &mut Errors) {
+fn full_name(name: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
     if name.is_empty() {
         return at.required(errors, "");
     }
     let name = name.strip_suffix('.').unwrap_or(name);
-    let faults = names::dns1123_subdomain_errors(name);
-    if !faults.is_empty() {
-        return at.invalid(errors, name, &faults.join(","));
+    let messages = names::dns1123_subdomain_errors(name);
+    if !messages.is_empty() {
+        return at.invalid(errors, name, &messages.join(","));
     }
     if !name.contains('.') {
         return at.invalid(errors, name, "should be a domain with at least two segments separated by dots");
     }
     let wrong = name.split('.').map(|label| (label, names::dns1123_label_errors(label)));
-    if let Some((label, faults)) = wrong.into_iter().find(|(_, faults)| !faults.is_empty()) {
-        at.invalid(errors, label, &faults.join(","));
+    if let Some((label, messages)) = wrong.into_iter().find(|(_, messages)| !messages.is_empty()) {
+        at.invalid(errors, label, &messages.join(","));
     }
 }
 
-fn hints(list: &[Value], faults: impl Fn(&str) -> Vec<String>, at: &At<'_>, errors: &mut Errors) {
+fn hints(list: &[Value], messages: impl Fn(&str) -> Vec<String>, at: &PathRef<'_>, errors: &mut ErrorList) {
     if list.len() > HINTS_MAX {
         return errors.push(FieldError::too_many(at, list.len(), HINTS_MAX));
     }
@@ -259,6 +259,6 @@ fn hints(list: &[Value], faults: impl Fn(&str) -> Vec<String>, at: &At<'_>, erro
         if list[..place].iter().any(|other| other["name"].str() == name) {
             at.field("name").duplicate(errors, name);
         }
-        at.field("name").faults(errors, name, faults(name));
+        at.field("name").messages(errors, name, messages(name));
     }
 }

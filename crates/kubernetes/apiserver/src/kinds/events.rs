@@ -2,7 +2,7 @@
 //!
 //! Upstream: `pkg/apis/core/validation/events.go`.
 
-use super::path::{At, Errors};
+use super::path::{ErrorList, PathRef};
 use super::strategy::Strategy;
 use super::{go_format, rules};
 use crate::edit::default_to;
@@ -34,27 +34,27 @@ impl Strategy for Event {
         Ok(())
     }
 
-    fn validate(&self, object: &Value, errors: &mut Errors) {
+    fn validate(&self, object: &Value, errors: &mut ErrorList) {
         self.validate_common(object, errors);
         if !self.is_strict {
             return;
         }
         series(&object["series"], errors);
         if object["eventTime"].is_null() {
-            At::root("eventTime").required(errors, "");
+            PathRef::root("eventTime").required(errors, "");
         }
         let kind = object["type"].str();
         if !matches!(kind, "Normal" | "Warning") {
-            At::root("type").invalid(errors, "", &format!("has invalid value: {kind}"));
+            PathRef::root("type").invalid(errors, "", &format!("has invalid value: {kind}"));
         }
         for field in ["firstTimestamp", "lastTimestamp", "count", "source"] {
             if !object[field].is_empty() && object[field] != 0 {
-                At::root(field).invalid(errors, "", "needs to be unset");
+                PathRef::root(field).invalid(errors, "", "needs to be unset");
             }
         }
     }
 
-    fn validate_update(&self, new: &Value, old: &Value, errors: &mut Errors) {
+    fn validate_update(&self, new: &Value, old: &Value, errors: &mut ErrorList) {
         if new.same(old) {
             return;
         }
@@ -93,15 +93,15 @@ impl Strategy for Event {
                 name => go_format::shown_pointer(name, now),
             };
             let field = if field == "reportingComponent" { "reportingController" } else { field };
-            errors.push(FieldError::invalid_shown(&At::root(field), &shown, rules::IMMUTABLE));
+            errors.push(FieldError::invalid_shown(&PathRef::root(field), &shown, rules::IMMUTABLE));
         }
     }
 }
 
 impl Event {
-    fn validate_common(&self, object: &Value, errors: &mut Errors) {
+    fn validate_common(&self, object: &Value, errors: &mut ErrorList) {
         let (namespace, about) = (object.namespace(), object["involvedObject"]["namespace"].str());
-        let about_at = At::root("involvedObject");
+        let about_at = PathRef::root("involvedObject");
         let is_timed = !object["eventTime"].is_null();
         let fits = match (about, is_timed) {
             ("", false) => namespace == "default",
@@ -114,14 +114,14 @@ impl Event {
         }
         if is_timed {
             let reporter =
-                At::root(if self.is_strict { "reportingController" } else { "reportingComponent" });
+                PathRef::root(if self.is_strict { "reportingController" } else { "reportingComponent" });
             let name = object["reportingComponent"].str();
             if name.is_empty() {
                 reporter.required(errors, "");
             }
-            reporter.faults(errors, name, names::qualified_name_errors(name));
+            reporter.messages(errors, name, names::qualified_name_errors(name));
             for field in ["reportingInstance", "action", "reason"] {
-                let (text, at) = (object[field].str(), At::root(field));
+                let (text, at) = (object[field].str(), PathRef::root(field));
                 if text.is_empty() {
                     at.required(errors, "");
                 }
@@ -131,20 +131,20 @@ impl Event {
             }
             if object["message"].str().len() > NOTE_LENGTH_MAX {
                 let fault = format!("can have at most {NOTE_LENGTH_MAX} characters");
-                At::root("message").invalid(errors, "", &fault);
+                PathRef::root("message").invalid(errors, "", &fault);
             }
         }
     }
 }
 
-fn series(series: &Value, errors: &mut Errors) {
+fn series(series: &Value, errors: &mut ErrorList) {
     if series.is_null() {
         return;
     }
     if series["count"].int() < 2 {
-        At::root("series.count").invalid(errors, "", "should be at least 2");
+        PathRef::root("series.count").invalid(errors, "", "should be at least 2");
     }
     if series["lastObservedTime"].is_null() {
-        At::root("series.lastObservedTime").required(errors, "");
+        PathRef::root("series.lastObservedTime").required(errors, "");
     }
 }

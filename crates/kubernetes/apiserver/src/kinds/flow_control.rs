@@ -2,14 +2,14 @@
 //!
 //! Upstream: `pkg/apis/flowcontrol/validation`.
 
-use super::path::{At, Errors};
-use super::strategy::{Strategy, differs_beside_metadata};
+use super::path::{ErrorList, PathRef};
+use super::strategy::{Strategy, differs_outside_metadata};
 use super::{go_format, rules};
 use crate::edit::{default_to, inside};
 use crate::field_error::FieldError;
 use object::{ObjectExt, QuantityError, Value, names, value};
 
-const SPEC: At<'static> = At::root("spec");
+const SPEC: PathRef<'static> = PathRef::root("spec");
 const VERBS: [&str; 9] =
     ["create", "delete", "deletecollection", "get", "list", "patch", "proxy", "update", "watch"];
 const PRECEDENCE_MAX: i64 = 10_000;
@@ -27,12 +27,12 @@ impl Strategy for FlowSchema {
         Ok(())
     }
 
-    fn shape_status(&self, object: &mut Value) -> Result<(), QuantityError> {
+    fn normalize_status(&self, object: &mut Value) -> Result<(), QuantityError> {
         default_to(object, &["status"], value!({}));
         Ok(())
     }
 
-    fn validate(&self, object: &Value, errors: &mut Errors) {
+    fn validate(&self, object: &Value, errors: &mut ErrorList) {
         let spec = &object["spec"];
         let (precedence, at) = (spec["matchingPrecedence"].int(), SPEC.field("matchingPrecedence"));
         if precedence <= 0 {
@@ -64,19 +64,19 @@ impl Strategy for FlowSchema {
         condition_types(&object["status"], errors);
     }
 
-    fn validate_update(&self, new: &Value, old: &Value, errors: &mut Errors) {
-        if differs_beside_metadata(new, old) {
+    fn validate_update(&self, new: &Value, old: &Value, errors: &mut ErrorList) {
+        if differs_outside_metadata(new, old) {
             self.validate(new, errors);
         }
     }
 
-    fn validate_status(&self, new: &Value, _: &Value, errors: &mut Errors) {
+    fn validate_status(&self, new: &Value, _: &Value, errors: &mut ErrorList) {
         condition_types(&new["status"], errors);
     }
 }
 
-fn condition_types(status: &Value, errors: &mut Errors) {
-    let (list, root) = (status["conditions"].items(), At::root("status"));
+fn condition_types(status: &Value, errors: &mut ErrorList) {
+    let (list, root) = (status["conditions"].items(), PathRef::root("status"));
     let root = root.field("conditions");
     for (place, condition) in list.iter().enumerate() {
         let (kind, at) = (condition["type"].str(), root.index(place));
@@ -89,7 +89,7 @@ fn condition_types(status: &Value, errors: &mut Errors) {
     }
 }
 
-fn flow_rule(rule: &Value, at: &At<'_>, errors: &mut Errors) {
+fn flow_rule(rule: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let subjects_at = at.field("subjects");
     for (place, found) in rule["subjects"].items().iter().enumerate() {
         subject(found, &subjects_at.index(place), errors);
@@ -113,7 +113,7 @@ fn flow_rule(rule: &Value, at: &At<'_>, errors: &mut Errors) {
             at.required(errors, "nonResourceURLs must contain at least one value");
         } else if !has_star(paths) {
             for (place, path) in paths.items().iter().enumerate() {
-                web_path(path.str(), &at.index(place), errors);
+                non_resource_url(path.str(), &at.index(place), errors);
             }
         } else if paths.items().len() > 1 {
             at.invalid(errors, paths, "if '*' is present, must not specify other non-resource URLs");
@@ -125,7 +125,7 @@ fn has_star(list: &Value) -> bool {
     list.items().iter().any(|item| *item == "*")
 }
 
-fn subject(subject: &Value, at: &At<'_>, errors: &mut Errors) {
+fn subject(subject: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let kinds = [("ServiceAccount", "serviceAccount"), ("User", "user"), ("Group", "group")];
     let Some((kind, own)) = kinds.into_iter().find(|(kind, _)| subject["kind"] == *kind) else {
         return at.field("kind").unsupported(
@@ -163,7 +163,7 @@ fn subject(subject: &Value, at: &At<'_>, errors: &mut Errors) {
     }
 }
 
-fn verbs(verbs: &Value, at: &At<'_>, errors: &mut Errors) {
+fn verbs(verbs: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     if verbs.is_empty() {
         at.required(errors, "verbs must contain at least one value");
     } else if has_star(verbs) {
@@ -175,7 +175,7 @@ fn verbs(verbs: &Value, at: &At<'_>, errors: &mut Errors) {
     }
 }
 
-fn resource_rule(rule: &Value, at: &At<'_>, errors: &mut Errors) {
+fn resource_rule(rule: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     verbs(&rule["verbs"], &at.field("verbs"), errors);
     for (field, one, many) in
         [("apiGroups", "api group", "api groups"), ("resources", "resource", "resources")]
@@ -205,7 +205,7 @@ fn resource_rule(rule: &Value, at: &At<'_>, errors: &mut Errors) {
     }
 }
 
-fn web_path(path: &str, at: &At<'_>, errors: &mut Errors) {
+fn non_resource_url(path: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
     let rules = [
         (path.is_empty(), "must not be empty"),
         (!path.starts_with('/'), "must start with slash"),
@@ -242,12 +242,12 @@ impl Strategy for PriorityLevel {
         Ok(())
     }
 
-    fn shape_status(&self, object: &mut Value) -> Result<(), QuantityError> {
+    fn normalize_status(&self, object: &mut Value) -> Result<(), QuantityError> {
         default_to(object, &["status"], value!({}));
         Ok(())
     }
 
-    fn validate(&self, object: &Value, errors: &mut Errors) {
+    fn validate(&self, object: &Value, errors: &mut ErrorList) {
         let (spec, kind, type_at) = (&object["spec"], object["spec"]["type"].str(), SPEC.field("type"));
         if (object.name() == "exempt") != (kind == "Exempt") {
             type_at.invalid(errors, kind, "must be 'Exempt' if and only if `name` is 'exempt'");
@@ -277,32 +277,32 @@ impl Strategy for PriorityLevel {
         condition_types(&object["status"], errors);
     }
 
-    fn validate_update(&self, new: &Value, old: &Value, errors: &mut Errors) {
-        if differs_beside_metadata(new, old) {
+    fn validate_update(&self, new: &Value, old: &Value, errors: &mut ErrorList) {
+        if differs_outside_metadata(new, old) {
             self.validate(new, errors);
         }
     }
 
-    fn validate_status(&self, new: &Value, _: &Value, errors: &mut Errors) {
+    fn validate_status(&self, new: &Value, _: &Value, errors: &mut ErrorList) {
         condition_types(&new["status"], errors);
     }
 }
 
-fn shares(level: &Value, at: &At<'_>, errors: &mut Errors) {
+fn shares(level: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let shares = level["nominalConcurrencyShares"].int();
     if shares < 0 {
         at.field("nominalConcurrencyShares").invalid(errors, shares, "must be a non-negative integer");
     }
 }
 
-fn lendable(level: &Value, at: &At<'_>, errors: &mut Errors) {
+fn lendable(level: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let percent = level["lendablePercent"].int();
     if !(0..=100).contains(&percent) {
         at.field("lendablePercent").invalid(errors, percent, "must be between 0 and 100, inclusive");
     }
 }
 
-fn limits(level: &Value, at: &At<'_>, errors: &mut Errors) {
+fn limits(level: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     shares(level, at, errors);
     let (response, response_at) = (&level["limitResponse"], at.field("limitResponse"));
     let (queuing, queuing_at) = (&response["queuing"], response_at.field("queuing"));
@@ -325,7 +325,7 @@ fn limits(level: &Value, at: &At<'_>, errors: &mut Errors) {
     }
 }
 
-fn queues(queuing: &Value, at: &At<'_>, errors: &mut Errors) {
+fn queues(queuing: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let [length, queues, hand] = ["queueLengthLimit", "queues", "handSize"].map(|field| queuing[field].int());
     let (queues_at, hand_at) = (at.field("queues"), at.field("handSize"));
     if length <= 0 {

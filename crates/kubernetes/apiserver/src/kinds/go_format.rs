@@ -43,7 +43,7 @@ const METADATA: [&str; 14] = [
 
 /// Shows a struct in one line.
 pub fn shown(name: &str, value: &Value) -> String {
-    let mut writer = Writer { text: String::new(), is_pretty: false, depth: 0 };
+    let mut writer = GoFormatter { text: String::new(), is_pretty: false, depth: 0 };
     writer.shape(&InternalShape::Struct(name.into()), value);
     writer.text
 }
@@ -58,20 +58,20 @@ pub fn shown_pointer(name: &str, value: &Value) -> String {
 /// Upstream: `k8s.io/apimachinery/pkg/util/diff`.
 pub fn difference(name: &str, old: &Value, new: &Value) -> String {
     let pretty = |value: &Value| {
-        let mut writer = Writer { text: String::new(), is_pretty: true, depth: 0 };
+        let mut writer = GoFormatter { text: String::new(), is_pretty: true, depth: 0 };
         writer.shape(&InternalShape::Struct(name.into()), value);
         writer.text
     };
     line_diff::difference(&pretty(old), &pretty(new))
 }
 
-struct Writer {
+struct GoFormatter {
     text: String,
     is_pretty: bool,
     depth: usize,
 }
 
-impl Writer {
+impl GoFormatter {
     fn shape(&mut self, shape: &InternalShape, value: &Value) {
         match shape {
             InternalShape::Pointer(_) | InternalShape::List(_) | InternalShape::Map(_) if value.is_null() => {

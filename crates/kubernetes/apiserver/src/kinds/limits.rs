@@ -2,15 +2,15 @@
 //!
 //! Upstream: `ValidateResourceQuota` and `ValidateLimitRange` of `pkg/apis/core/validation`.
 
-use super::path::{At, Errors};
-use super::resource_lists::{self, Names};
+use super::path::{ErrorList, PathRef};
+use super::resource_lists::{self, AllowedResources};
 use super::rules;
 use super::strategy::Strategy;
 use crate::edit::{canonical_quantities, default_to, try_each};
 use crate::field_error::FieldError;
 use object::{ObjectExt, Quantity, QuantityError, Time, Value, names, value};
 
-const SPEC: At<'static> = At::root("spec");
+const SPEC: PathRef<'static> = PathRef::root("spec");
 const SCOPES: [&str; 7] = [
     "Terminating",
     "NotTerminating",
@@ -29,21 +29,21 @@ impl Strategy for ResourceQuota {
         canonical_quantities(object, &["spec", "hard"])
     }
 
-    fn shape_status(&self, object: &mut Value) -> Result<(), QuantityError> {
+    fn normalize_status(&self, object: &mut Value) -> Result<(), QuantityError> {
         default_to(object, &["status"], value!({}));
         canonical_quantities(object, &["status", "hard"])?;
         canonical_quantities(object, &["status", "used"])?;
         Ok(())
     }
 
-    fn validate(&self, object: &Value, errors: &mut Errors) {
+    fn validate(&self, object: &Value, errors: &mut ErrorList) {
         let spec = &object["spec"];
-        resource_lists::map(&spec["hard"], Names::Quota, &SPEC.field("hard"), errors);
+        resource_lists::map(&spec["hard"], AllowedResources::Quota, &SPEC.field("hard"), errors);
         scopes(spec, errors);
         scope_selector(spec, errors);
     }
 
-    fn validate_update(&self, new: &Value, old: &Value, errors: &mut Errors) {
+    fn validate_update(&self, new: &Value, old: &Value, errors: &mut ErrorList) {
         if new["spec"].same(&old["spec"]) {
             return;
         }
@@ -56,10 +56,10 @@ impl Strategy for ResourceQuota {
         }
     }
 
-    fn validate_status(&self, new: &Value, _: &Value, errors: &mut Errors) {
-        let at = At::root("status");
+    fn validate_status(&self, new: &Value, _: &Value, errors: &mut ErrorList) {
+        let at = PathRef::root("status");
         for field in ["hard", "used"] {
-            resource_lists::map(&new["status"][field], Names::Quota, &at.field(field), errors);
+            resource_lists::map(&new["status"][field], AllowedResources::Quota, &at.field(field), errors);
         }
     }
 
@@ -105,7 +105,7 @@ fn misfits(scope: &str, hard: &Value) -> usize {
     names.filter(|name| resource_lists::is_for_quotas(name) && !scope_fits(scope, name)).count()
 }
 
-fn scopes(spec: &Value, errors: &mut Errors) {
+fn scopes(spec: &Value, errors: &mut ErrorList) {
     let (scopes, at) = (&spec["scopes"], SPEC.field("scopes"));
     for scope in scopes.items() {
         if !SCOPES.contains(&scope.str()) {
@@ -121,8 +121,8 @@ fn scopes(spec: &Value, errors: &mut Errors) {
 fn conflicts<'a>(
     found: impl Iterator<Item = &'a str> + Clone,
     scopes: &Value,
-    at: &At<'_>,
-    errors: &mut Errors,
+    at: &PathRef<'_>,
+    errors: &mut ErrorList,
 ) {
     for scope in ["BestEffort", "Terminating"] {
         let has = |name: &str| found.clone().any(|found| found == name);
@@ -132,7 +132,7 @@ fn conflicts<'a>(
     }
 }
 
-fn scope_selector(spec: &Value, errors: &mut Errors) {
+fn scope_selector(spec: &Value, errors: &mut ErrorList) {
     let selector = &spec["scopeSelector"];
     let at = SPEC.field("scopeSelector");
     let at = at.field("matchExpressions");
@@ -206,7 +206,7 @@ impl Strategy for LimitRange {
         }
     }
 
-    fn validate(&self, object: &Value, errors: &mut Errors) {
+    fn validate(&self, object: &Value, errors: &mut ErrorList) {
         let (limits, at) = (object["spec"]["limits"].items(), SPEC.field("limits"));
         for (place, limit) in limits.iter().enumerate() {
             let at = at.index(place);
@@ -219,18 +219,19 @@ fn other_digit(digit: char) -> char {
     digit.to_digit(16).and_then(|number| char::from_digit(15 - number, 16)).unwrap_or(digit)
 }
 
-fn validate_limit(limit: &Value, before: &[Value], at: &At<'_>, errors: &mut Errors) {
+fn validate_limit(limit: &Value, before: &[Value], at: &PathRef<'_>, errors: &mut ErrorList) {
     let (kind, kind_at) = (limit["type"].str(), at.field("type"));
-    let faults = names::qualified_name_errors(kind);
+    let messages = names::qualified_name_errors(kind);
     let is_standard = matches!(kind, "Pod" | "Container" | "PersistentVolumeClaim");
-    if faults.is_empty() && !kind.contains('/') && !is_standard {
+    if messages.is_empty() && !kind.contains('/') && !is_standard {
         kind_at.invalid(errors, kind, "must be a standard limit type or fully qualified");
     }
-    kind_at.faults(errors, kind, faults);
+    kind_at.messages(errors, kind, messages);
     if before.iter().any(|other| other["type"].str() == kind) {
         kind_at.duplicate(errors, kind);
     }
-    let allowed = if matches!(kind, "Pod" | "Container") { Names::Container } else { Names::Any };
+    let allowed =
+        if matches!(kind, "Pod" | "Container") { AllowedResources::Container } else { AllowedResources::Any };
     let mut keys: Vec<&str> = Vec::new();
     for map in MAPS {
         let map_at = at.field(map);
@@ -261,7 +262,7 @@ fn validate_limit(limit: &Value, before: &[Value], at: &At<'_>, errors: &mut Err
 }
 
 /// Checks that the amounts of one resource fit together.
-fn compare(limit: &Value, key: &str, at: &At<'_>, errors: &mut Errors) {
+fn compare(limit: &Value, key: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
     let is_pod = limit["type"] == "Pod";
     let amount = |map: &str| {
         let ignored = is_pod && matches!(map, "default" | "defaultRequest");

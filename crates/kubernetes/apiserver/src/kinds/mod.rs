@@ -34,19 +34,15 @@ mod workload;
 
 use object::GroupResource;
 
-pub(crate) use addresses::canonical_faults as address_faults;
+pub(crate) use addresses::canonical_address_errors as address_errors;
 pub(crate) use admission::environment as admission_environment;
 pub(crate) use certificates::{
-    ask_as as ask_certificate_as, validate_approval as validate_certificate_approval,
+    set_requester as set_certificate_requester, validate_approval as validate_certificate_approval,
 };
 pub(crate) use cluster::validate_finalizers as validate_namespace_finalizers;
-pub(crate) use conversion::{from_gone, stored_resource, to_stored, to_version};
-pub(crate) use pod::update::{
-    by_debugger as validate_debugging, by_resizer as validate_resizing, part_of_pod,
-};
-pub(crate) use pod::{
-    is_finished as pod_is_finished, is_ready as pod_is_ready, set_condition as set_pod_condition,
-};
+pub(crate) use conversion::{from_removed_version, stored_resource, to_stored, to_version};
+pub(crate) use pod::update::{part_of_pod, validate_ephemeral_containers, validate_resize};
+pub(crate) use pod::{is_ready as pod_is_ready, set_condition as set_pod_condition};
 pub(crate) use service::{needs_health_port, settle_families};
 pub(crate) use strategy::Strategy;
 

@@ -1,14 +1,14 @@
 //! Ingresses and their classes, NetworkPolicies, IPAddresses, ServiceCIDRs.
 
 use super::addresses::{self, Range};
-use super::path::{At, Errors};
+use super::path::{ErrorList, PathRef};
 use super::strategy::Strategy;
 use super::{go_format, rules, service};
 use crate::edit::{default_to, each};
 use crate::field_error::FieldError;
 use object::{QuantityError, Value, names, value};
 
-const SPEC: At<'static> = At::root("spec");
+const SPEC: PathRef<'static> = PathRef::root("spec");
 const CLASS: &str = "kubernetes.io/ingress.class";
 /// The longest name of a controller.
 const CONTROLLER_LENGTH_MAX: usize = 250;
@@ -24,28 +24,28 @@ impl Strategy for Ingress {
         Ok(())
     }
 
-    fn shape_status(&self, object: &mut Value) -> Result<(), QuantityError> {
+    fn normalize_status(&self, object: &mut Value) -> Result<(), QuantityError> {
         default_to(object, &["status", "loadBalancer"], value!({}));
         Ok(())
     }
 
-    fn validate(&self, object: &Value, errors: &mut Errors) {
+    fn validate(&self, object: &Value, errors: &mut ErrorList) {
         ingress_spec(&object["spec"], errors);
         let (old, new) = (&object["metadata"]["annotations"][CLASS], &object["spec"]["ingressClassName"]);
         if !old.is_null() && !new.is_null() && old != new {
             let fault = "must match `ingressClassName` when both are specified";
-            At::root("annotations").field(CLASS).invalid(errors, old.str(), fault);
+            PathRef::root("annotations").field(CLASS).invalid(errors, old.str(), fault);
         }
     }
 
-    fn validate_update(&self, new: &Value, old: &Value, errors: &mut Errors) {
+    fn validate_update(&self, new: &Value, old: &Value, errors: &mut ErrorList) {
         if !new["spec"].same(&old["spec"]) {
             ingress_spec(&new["spec"], errors);
         }
     }
 
-    fn validate_status(&self, new: &Value, old: &Value, errors: &mut Errors) {
-        let at = At::root("status");
+    fn validate_status(&self, new: &Value, old: &Value, errors: &mut ErrorList) {
+        let at = PathRef::root("status");
         let at = at.field("loadBalancer");
         let at = at.field("ingress");
         let list = |object: &'_ Value| object["status"]["loadBalancer"]["ingress"].clone();
@@ -66,7 +66,7 @@ impl Strategy for Ingress {
     }
 }
 
-fn ingress_spec(spec: &Value, errors: &mut Errors) {
+fn ingress_spec(spec: &Value, errors: &mut ErrorList) {
     let (rules, default) = (spec["rules"].items(), &spec["defaultBackend"]);
     if rules.is_empty() && default.is_null() {
         let detail = "either `defaultBackend` or `rules` must be specified";
@@ -112,7 +112,7 @@ fn ingress_spec(spec: &Value, errors: &mut Errors) {
 }
 
 /// Checks the name of a host, whose first part may be a star.
-fn host(name: &str, at: &At<'_>, errors: &mut Errors) {
+fn host(name: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
     if !name.contains('*') {
         return rules::subdomain(name, at, errors);
     }
@@ -126,7 +126,7 @@ fn host(name: &str, at: &At<'_>, errors: &mut Errors) {
     }
 }
 
-fn path(entry: &Value, at: &At<'_>, errors: &mut Errors) {
+fn path(entry: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let (kind, path, path_at) = (&entry["pathType"], entry["path"].str(), at.field("path"));
     if kind.is_null() {
         return at.field("pathType").required(errors, "pathType must be specified");
@@ -157,7 +157,7 @@ fn path(entry: &Value, at: &At<'_>, errors: &mut Errors) {
     backend(&entry["backend"], &at.field("backend"), errors);
 }
 
-fn backend(backend: &Value, at: &At<'_>, errors: &mut Errors) {
+fn backend(backend: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let (service, resource) = (&backend["service"], &backend["resource"]);
     match (service.is_null(), resource.is_null()) {
         (false, false) => return at.invalid(errors, "", "cannot set both resource and service backends"),
@@ -171,14 +171,14 @@ fn backend(backend: &Value, at: &At<'_>, errors: &mut Errors) {
     let port_at = service_at.field("port");
     match (name.is_empty(), number.int() == 0) {
         (false, false) => at.invalid(errors, "", "cannot set both port name & port number"),
-        (false, true) => port_at.field("name").faults(errors, name, rules::port_name_faults(name)),
+        (false, true) => port_at.field("name").messages(errors, name, rules::port_name_errors(name)),
         (true, false) => rules::port_number(number, &port_at.field("number"), errors),
         (true, true) => at.required(errors, "port name or number is required"),
     }
 }
 
 /// Checks a reference to an object of any kind.
-fn typed_reference(reference: &Value, at: &At<'_>, errors: &mut Errors) {
+fn typed_reference(reference: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     if !reference["apiGroup"].is_null() {
         rules::subdomain(reference["apiGroup"].str(), &at.field("apiGroup"), errors);
     }
@@ -199,7 +199,7 @@ impl Strategy for IngressClass {
         Ok(())
     }
 
-    fn validate(&self, object: &Value, errors: &mut Errors) {
+    fn validate(&self, object: &Value, errors: &mut ErrorList) {
         let spec = &object["spec"];
         let (controller, at) = (spec["controller"].str(), SPEC.field("controller"));
         if controller.len() > CONTROLLER_LENGTH_MAX {
@@ -226,7 +226,7 @@ impl Strategy for IngressClass {
         }
     }
 
-    fn validate_update(&self, new: &Value, old: &Value, errors: &mut Errors) {
+    fn validate_update(&self, new: &Value, old: &Value, errors: &mut ErrorList) {
         let (now, before) = (&new["spec"]["controller"], &old["spec"]["controller"]);
         rules::unchanged(now, before, &SPEC.field("controller"), errors);
         if !new["spec"].same(&old["spec"]) {
@@ -253,7 +253,7 @@ impl Strategy for NetworkPolicy {
         Ok(())
     }
 
-    fn validate(&self, object: &Value, errors: &mut Errors) {
+    fn validate(&self, object: &Value, errors: &mut ErrorList) {
         let spec = &object["spec"];
         rules::selector(&spec["podSelector"], &SPEC.field("podSelector"), errors);
         for (direction, peers) in [("ingress", "from"), ("egress", "to")] {
@@ -299,7 +299,7 @@ impl Strategy for NetworkPolicy {
     }
 }
 
-fn policy_port(port: &Value, at: &At<'_>, errors: &mut Errors) {
+fn policy_port(port: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     rules::any_one_of(&port["protocol"], &["TCP", "UDP", "SCTP"], &at.field("protocol"), errors);
     let (first, last, last_at) = (&port["port"], &port["endPort"], at.field("endPort"));
     if first.is_null() {
@@ -322,7 +322,7 @@ fn policy_port(port: &Value, at: &At<'_>, errors: &mut Errors) {
     }
 }
 
-fn policy_peer(peer: &Value, at: &At<'_>, errors: &mut Errors) {
+fn policy_peer(peer: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let mut count = 0;
     for field in ["podSelector", "namespaceSelector"] {
         if !peer[field].is_null() {
@@ -343,7 +343,7 @@ fn policy_peer(peer: &Value, at: &At<'_>, errors: &mut Errors) {
     }
 }
 
-fn ip_block(block: &Value, at: &At<'_>, errors: &mut Errors) {
+fn ip_block(block: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let text = block["cidr"].str();
     if text.is_empty() {
         return at.field("cidr").required(errors, "");
@@ -368,7 +368,7 @@ impl Strategy for IpAddress {
         Ok(())
     }
 
-    fn validate(&self, object: &Value, errors: &mut Errors) {
+    fn validate(&self, object: &Value, errors: &mut ErrorList) {
         let (parent, at) = (&object["spec"]["parentRef"], SPEC.field("parentRef"));
         if parent.is_null() {
             return at.required(errors, "");
@@ -377,10 +377,10 @@ impl Strategy for IpAddress {
         rules::given_segment(parent["resource"].str(), &at.field("resource"), errors);
         rules::given_segment(parent["name"].str(), &at.field("name"), errors);
         let namespace = parent["namespace"].str();
-        at.field("namespace").faults(errors, namespace, rules::path_segment_faults(namespace));
+        at.field("namespace").messages(errors, namespace, rules::path_segment_errors(namespace));
     }
 
-    fn validate_update(&self, new: &Value, old: &Value, errors: &mut Errors) {
+    fn validate_update(&self, new: &Value, old: &Value, errors: &mut ErrorList) {
         let (now, before) = (&new["spec"]["parentRef"], &old["spec"]["parentRef"]);
         if now != before {
             let shown = go_format::shown_pointer("networking.ParentReference", now);
@@ -397,12 +397,12 @@ impl Strategy for ServiceCidr {
         Ok(())
     }
 
-    fn shape_status(&self, object: &mut Value) -> Result<(), QuantityError> {
+    fn normalize_status(&self, object: &mut Value) -> Result<(), QuantityError> {
         default_to(object, &["status"], value!({}));
         Ok(())
     }
 
-    fn validate(&self, object: &Value, errors: &mut Errors) {
+    fn validate(&self, object: &Value, errors: &mut ErrorList) {
         let (ranges, at) = (object["spec"]["cidrs"].items(), SPEC.field("cidrs"));
         if ranges.is_empty() {
             return at.required(errors, "at least one CIDR required");
@@ -424,7 +424,7 @@ impl Strategy for ServiceCidr {
         }
     }
 
-    fn validate_update(&self, new: &Value, old: &Value, errors: &mut Errors) {
+    fn validate_update(&self, new: &Value, old: &Value, errors: &mut ErrorList) {
         let (now, before, at) =
             (new["spec"]["cidrs"].items(), old["spec"]["cidrs"].items(), SPEC.field("cidrs"));
         // A second family may come.

@@ -2,14 +2,14 @@
 //!
 //! Upstream: `pkg/apis/policy/validation`, `pkg/apis/scheduling/validation`.
 
-use super::path::{At, Errors};
+use super::path::{ErrorList, PathRef};
 use super::strategy::Strategy;
 use super::{go_format, rules};
 use crate::edit::{default_to, omit_zeros};
 use crate::field_error::FieldError;
 use object::{ObjectExt, QuantityError, Value, value};
 
-const SPEC: At<'static> = At::root("spec");
+const SPEC: PathRef<'static> = PathRef::root("spec");
 /// The highest priority that users can give.
 const PRIORITY_MAX: i64 = 1_000_000_000;
 /// The classes that every cluster has.
@@ -24,7 +24,7 @@ impl Strategy for PodDisruptionBudget {
         Ok(())
     }
 
-    fn shape_status(&self, object: &mut Value) -> Result<(), QuantityError> {
+    fn normalize_status(&self, object: &mut Value) -> Result<(), QuantityError> {
         for field in ["disruptionsAllowed", "currentHealthy", "desiredHealthy", "expectedPods"] {
             default_to(object, &["status", field], 0);
         }
@@ -32,7 +32,7 @@ impl Strategy for PodDisruptionBudget {
         Ok(())
     }
 
-    fn validate(&self, object: &Value, errors: &mut Errors) {
+    fn validate(&self, object: &Value, errors: &mut ErrorList) {
         let spec = &object["spec"];
         if !spec["minAvailable"].is_null() && !spec["maxUnavailable"].is_null() {
             let shown = go_format::shown("policy.PodDisruptionBudgetSpec", spec);
@@ -48,8 +48,8 @@ impl Strategy for PodDisruptionBudget {
         rules::any_one_of(&spec[field], &policies, &SPEC.field(field), errors);
     }
 
-    fn validate_status(&self, new: &Value, _: &Value, errors: &mut Errors) {
-        let at = At::root("status");
+    fn validate_status(&self, new: &Value, _: &Value, errors: &mut ErrorList) {
+        let at = PathRef::root("status");
         rules::conditions(&new["status"]["conditions"], &at.field("conditions"), errors);
         let numbers = ["disruptionsAllowed", "currentHealthy", "desiredHealthy", "expectedPods"];
         rules::none_negative(&new["status"], &numbers, &at, errors);
@@ -67,11 +67,11 @@ impl Strategy for PriorityClass {
     }
 
     /// Nothing of a class that matters can change.
-    fn changes_intent(&self, _: &Value, _: &Value) -> bool {
+    fn changes_spec(&self, _: &Value, _: &Value) -> bool {
         false
     }
 
-    fn validate(&self, object: &Value, errors: &mut Errors) {
+    fn validate(&self, object: &Value, errors: &mut ErrorList) {
         let (name, priority) = (object.name(), object["value"].int());
         if name.starts_with("system-") {
             let fault = match SYSTEM_CLASSES.iter().find(|(known, _)| *known == name) {
@@ -85,7 +85,7 @@ impl Strategy for PriorityClass {
                 Some(_) => None,
             };
             if let Some(fault) = fault {
-                let at = At::root("metadata");
+                let at = PathRef::root("metadata");
                 let detail = format!(
                     "priority class names with 'system-' prefix are reserved for system use only. error: {fault}"
                 );
@@ -93,17 +93,17 @@ impl Strategy for PriorityClass {
             }
         } else if priority > PRIORITY_MAX {
             let detail = format!("maximum allowed value of a user defined priority is {PRIORITY_MAX}");
-            At::root("value").forbidden(errors, &detail);
+            PathRef::root("value").forbidden(errors, &detail);
         }
         let policies = ["PreemptLowerPriority", "Never"];
-        rules::any_one_of(&object["preemptionPolicy"], &policies, &At::root("preemptionPolicy"), errors);
+        rules::any_one_of(&object["preemptionPolicy"], &policies, &PathRef::root("preemptionPolicy"), errors);
     }
 
-    fn validate_update(&self, new: &Value, old: &Value, errors: &mut Errors) {
+    fn validate_update(&self, new: &Value, old: &Value, errors: &mut ErrorList) {
         if new["value"] != old["value"] {
-            At::root("value").forbidden(errors, "may not be changed in an update.");
+            PathRef::root("value").forbidden(errors, "may not be changed in an update.");
         }
         let field = "preemptionPolicy";
-        rules::unchanged(&new[field], &old[field], &At::root(field), errors);
+        rules::unchanged(&new[field], &old[field], &PathRef::root(field), errors);
     }
 }

@@ -2,8 +2,8 @@
 //!
 //! Upstream: `pkg/apis/rbac/validation`.
 
-use super::path::{At, Errors};
-use super::strategy::{Strategy, differs_beside_metadata};
+use super::path::{ErrorList, PathRef};
+use super::strategy::{Strategy, differs_outside_metadata};
 use super::{go_format, rules};
 use crate::edit::{default_to, each};
 use crate::field_error::FieldError;
@@ -22,12 +22,12 @@ impl Strategy for Role {
         Ok(())
     }
 
-    fn validate(&self, object: &Value, errors: &mut Errors) {
-        let root = At::root("rules");
+    fn validate(&self, object: &Value, errors: &mut ErrorList) {
+        let root = PathRef::root("rules");
         for (place, rule) in object["rules"].items().iter().enumerate() {
             self.validate_rule(rule, &root.index(place), errors);
         }
-        let (aggregation, at) = (&object["aggregationRule"], At::root("aggregationRule"));
+        let (aggregation, at) = (&object["aggregationRule"], PathRef::root("aggregationRule"));
         if self.is_namespaced || aggregation.is_null() {
             return;
         }
@@ -45,7 +45,7 @@ impl Strategy for Role {
 }
 
 impl Role {
-    fn validate_rule(&self, rule: &Value, at: &At<'_>, errors: &mut Errors) {
+    fn validate_rule(&self, rule: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
         let lacks = |field: &str| rule[field].is_empty();
         if lacks("verbs") {
             at.field("verbs").required(errors, "verbs must contain at least one value");
@@ -90,32 +90,36 @@ impl Strategy for Binding {
         Ok(())
     }
 
-    fn validate(&self, object: &Value, errors: &mut Errors) {
-        let (role, at) = (&object["roleRef"], At::root("roleRef"));
+    fn validate(&self, object: &Value, errors: &mut ErrorList) {
+        let (role, at) = (&object["roleRef"], PathRef::root("roleRef"));
         rules::one_of(&role["apiGroup"], &[GROUP], &at.field("apiGroup"), errors);
         let kinds: &[&str] = if self.is_namespaced { &["Role", "ClusterRole"] } else { &["ClusterRole"] };
         rules::one_of(&role["kind"], kinds, &at.field("kind"), errors);
         rules::given_segment(role["name"].str(), &at.field("name"), errors);
-        let root = At::root("subjects");
+        let root = PathRef::root("subjects");
         for (place, subject) in object["subjects"].items().iter().enumerate() {
             self.validate_subject(subject, &root.index(place), errors);
         }
     }
 
-    fn validate_update(&self, new: &Value, old: &Value, errors: &mut Errors) {
-        if !differs_beside_metadata(new, old) {
+    fn validate_update(&self, new: &Value, old: &Value, errors: &mut ErrorList) {
+        if !differs_outside_metadata(new, old) {
             return;
         }
         self.validate(new, errors);
         if new["roleRef"] != old["roleRef"] {
             let shown = go_format::shown("rbac.RoleRef", &new["roleRef"]);
-            errors.push(FieldError::invalid_shown(&At::root("roleRef"), &shown, "cannot change roleRef"));
+            errors.push(FieldError::invalid_shown(
+                &PathRef::root("roleRef"),
+                &shown,
+                "cannot change roleRef",
+            ));
         }
     }
 }
 
 impl Binding {
-    fn validate_subject(&self, subject: &Value, at: &At<'_>, errors: &mut Errors) {
+    fn validate_subject(&self, subject: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
         let (name, group_at) = (subject["name"].str(), at.field("apiGroup"));
         if name.is_empty() {
             at.field("name").required(errors, "");
@@ -123,7 +127,7 @@ impl Binding {
         match subject["kind"].str() {
             "ServiceAccount" => {
                 if !name.is_empty() {
-                    at.field("name").faults(errors, name, names::dns1123_subdomain_errors(name));
+                    at.field("name").messages(errors, name, names::dns1123_subdomain_errors(name));
                 }
                 if !subject["apiGroup"].is_empty() {
                     group_at.unsupported(errors, subject["apiGroup"].str(), &[""]);

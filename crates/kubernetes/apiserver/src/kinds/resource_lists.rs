@@ -2,7 +2,7 @@
 //!
 //! Upstream: `pkg/apis/core/helper/helpers.go`, and `validateResourceRequirements` of `pkg/apis/core/validation`.
 
-use super::path::{At, Errors};
+use super::path::{ErrorList, PathRef};
 use super::rules;
 use crate::field_error::FieldError;
 use object::{Quantity, Value, names};
@@ -60,7 +60,7 @@ pub fn is_for_quotas(name: &str) -> bool {
 
 /// Which resources a list may name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Names {
+pub enum AllowedResources {
     /// Whatever there is.
     Any,
     /// What containers use.
@@ -72,7 +72,7 @@ pub enum Names {
 }
 
 /// Checks the name of a resource.
-pub fn name(name: &str, allowed: Names, at: &At<'_>, errors: &mut Errors) {
+pub fn name(name: &str, allowed: AllowedResources, at: &PathRef<'_>, errors: &mut ErrorList) {
     let before = errors.len();
     rules::qualified(name, at, errors);
     let plain = !name.contains('/');
@@ -81,23 +81,23 @@ pub fn name(name: &str, allowed: Names, at: &At<'_>, errors: &mut Errors) {
     }
     let is_fine = errors.len() == before;
     match allowed {
-        Names::Any => {}
-        Names::Container if plain => {
+        AllowedResources::Any => {}
+        AllowedResources::Container if plain => {
             if !matches!(name, "cpu" | "memory" | "ephemeral-storage") && !is_huge_page(name) {
                 at.invalid(errors, name, "must be a standard resource for containers");
             }
         }
-        Names::Container => {
+        AllowedResources::Container => {
             if !is_native(name) && !is_extended(name) {
                 at.invalid(errors, name, "doesn't follow extended resource name standard");
             }
         }
-        Names::Pod => {
+        AllowedResources::Pod => {
             if is_fine && !matches!(name, "cpu" | "memory") && !is_huge_page(name) {
                 at.unsupported(errors, name, &["cpu", "hugepages-", "memory"]);
             }
         }
-        Names::Quota => {
+        AllowedResources::Quota => {
             if plain && !is_for_quotas(name) {
                 at.invalid(errors, name, "must be a standard resource for quota");
             }
@@ -111,7 +111,7 @@ pub fn read(value: &Value) -> Quantity {
 }
 
 /// Checks the quantity of a resource: not negative, and whole where only whole ones exist.
-pub fn quantity(name: &str, value: &Value, at: &At<'_>, errors: &mut Errors) {
+pub fn quantity(name: &str, value: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let amount = read(value);
     if amount.is_negative() {
         at.invalid(errors, &*amount.to_string(), rules::NEGATIVE);
@@ -127,7 +127,7 @@ pub fn is_fractional(value: &Value) -> bool {
 }
 
 /// Checks the quantities of a map, and its names.
-pub fn map(amounts: &Value, allowed: Names, at: &At<'_>, errors: &mut Errors) {
+pub fn map(amounts: &Value, allowed: AllowedResources, at: &PathRef<'_>, errors: &mut ErrorList) {
     for (key, value) in amounts.entries() {
         let at = at.key(key.as_str());
         name(key.as_str(), allowed, &at, errors);
@@ -136,7 +136,7 @@ pub fn map(amounts: &Value, allowed: Names, at: &At<'_>, errors: &mut Errors) {
 }
 
 /// Checks what is requested and what it is limited to.
-pub fn requirements(resources: &Value, allowed: Names, at: &At<'_>, errors: &mut Errors) {
+pub fn requirements(resources: &Value, allowed: AllowedResources, at: &PathRef<'_>, errors: &mut ErrorList) {
     let (limits, requests) = (&resources["limits"], &resources["requests"]);
     let (limits_at, requests_at) = (at.field("limits"), at.field("requests"));
     for (key, value) in limits.entries() {
@@ -176,7 +176,7 @@ pub fn requirements(resources: &Value, allowed: Names, at: &At<'_>, errors: &mut
     }
 }
 
-fn whole_pages(name: &str, value: &Value, at: &At<'_>, errors: &mut Errors) {
+fn whole_pages(name: &str, value: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let Some(size) = name.strip_prefix("hugepages-") else { return };
     let size = Quantity::parse(size).map_or(0, Quantity::value);
     let amount = read(value);
@@ -187,7 +187,7 @@ fn whole_pages(name: &str, value: &Value, at: &At<'_>, errors: &mut Errors) {
 }
 
 /// Checks the names of a container's claims of devices; `known` are those of the pod.
-pub fn claims(claims: &Value, known: &Value, at: &At<'_>, errors: &mut Errors) {
+pub fn claims(claims: &Value, known: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let mut seen: Vec<String> = Vec::new();
     for (place, claim) in claims.items().iter().enumerate() {
         let at = at.index(place);
@@ -221,7 +221,7 @@ pub fn claims(claims: &Value, known: &Value, at: &At<'_>, errors: &mut Errors) {
 }
 
 /// Warns of bytes that are no whole number.
-pub fn warn_fraction(value: &Value, at: &At<'_>, warnings: &mut Vec<String>) {
+pub fn warn_fraction(value: &Value, at: &PathRef<'_>, warnings: &mut Vec<String>) {
     if is_fractional(value) {
         let found = read(value).to_string();
         warnings.push(format!("{at}: fractional byte value {found:?} is invalid, must be an integer"));

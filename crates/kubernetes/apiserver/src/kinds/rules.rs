@@ -3,7 +3,7 @@
 //! Upstream: `k8s.io/apimachinery/pkg/util/validation` and the small helpers of `pkg/apis/core/validation`. Nothing
 //! here knows a kind.
 
-use super::path::{At, Errors};
+use super::path::{ErrorList, PathRef};
 use crate::field_error::FieldError;
 use object::{Value, names};
 
@@ -21,35 +21,35 @@ pub const NEGATIVE: &str = "must be greater than or equal to 0";
 pub const IMMUTABLE: &str = "field is immutable";
 
 /// Checks that a number, if given, is not negative.
-pub fn not_negative(number: &Value, at: &At<'_>, errors: &mut Errors) {
+pub fn not_negative(number: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     if number.int() < 0 {
         at.invalid(errors, number.int(), NEGATIVE);
     }
 }
 
 /// Checks the numbers of these fields: none may be negative.
-pub fn none_negative(object: &Value, fields: &[&str], at: &At<'_>, errors: &mut Errors) {
+pub fn none_negative(object: &Value, fields: &[&str], at: &PathRef<'_>, errors: &mut ErrorList) {
     for field in fields {
         not_negative(&object[*field], &at.field(field), errors);
     }
 }
 
 /// Checks that a field was not changed.
-pub fn unchanged(new: &Value, old: &Value, at: &At<'_>, errors: &mut Errors) {
+pub fn unchanged(new: &Value, old: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     if new != old {
         at.invalid(errors, new, IMMUTABLE);
     }
 }
 
 /// Checks that a text is one of those that are supported.
-pub fn one_of(found: &Value, supported: &[&str], at: &At<'_>, errors: &mut Errors) {
+pub fn one_of(found: &Value, supported: &[&str], at: &PathRef<'_>, errors: &mut ErrorList) {
     if !supported.contains(&found.str()) {
         at.unsupported(errors, found.str(), supported);
     }
 }
 
 /// Checks a text that must be given and be one of those that are supported.
-pub fn given_one_of(found: &Value, supported: &[&str], at: &At<'_>, errors: &mut Errors) {
+pub fn given_one_of(found: &Value, supported: &[&str], at: &PathRef<'_>, errors: &mut ErrorList) {
     if found.str().is_empty() {
         at.required(errors, "");
     } else {
@@ -58,19 +58,19 @@ pub fn given_one_of(found: &Value, supported: &[&str], at: &At<'_>, errors: &mut
 }
 
 /// Checks a text, if given: it must be one of those that are supported.
-pub fn any_one_of(found: &Value, supported: &[&str], at: &At<'_>, errors: &mut Errors) {
+pub fn any_one_of(found: &Value, supported: &[&str], at: &PathRef<'_>, errors: &mut ErrorList) {
     if !found.is_null() {
         one_of(found, supported, at, errors);
     }
 }
 
 /// Checks a DNS label.
-pub fn label(text: &str, at: &At<'_>, errors: &mut Errors) {
-    at.faults(errors, text, names::dns1123_label_errors(text));
+pub fn label(text: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
+    at.messages(errors, text, names::dns1123_label_errors(text));
 }
 
 /// Checks a DNS label that must be given.
-pub fn given_label(text: &str, at: &At<'_>, errors: &mut Errors) {
+pub fn given_label(text: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
     if text.is_empty() {
         at.required(errors, "");
     } else {
@@ -79,12 +79,12 @@ pub fn given_label(text: &str, at: &At<'_>, errors: &mut Errors) {
 }
 
 /// Checks a DNS subdomain.
-pub fn subdomain(text: &str, at: &At<'_>, errors: &mut Errors) {
-    at.faults(errors, text, names::dns1123_subdomain_errors(text));
+pub fn subdomain(text: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
+    at.messages(errors, text, names::dns1123_subdomain_errors(text));
 }
 
 /// Checks a DNS subdomain that must be given.
-pub fn given_subdomain(text: &str, at: &At<'_>, errors: &mut Errors) {
+pub fn given_subdomain(text: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
     if text.is_empty() {
         at.required(errors, "");
     } else {
@@ -93,34 +93,34 @@ pub fn given_subdomain(text: &str, at: &At<'_>, errors: &mut Errors) {
 }
 
 /// Checks a DNS subdomain, if given.
-pub fn any_subdomain(text: &str, at: &At<'_>, errors: &mut Errors) {
+pub fn any_subdomain(text: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
     if !text.is_empty() {
         subdomain(text, at, errors);
     }
 }
 
 /// Checks the key of a label.
-pub fn qualified(text: &str, at: &At<'_>, errors: &mut Errors) {
-    at.faults(errors, text, names::qualified_name_errors(text));
+pub fn qualified(text: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
+    at.messages(errors, text, names::qualified_name_errors(text));
 }
 
 /// Checks the number of a port.
-pub fn port_number(number: &Value, at: &At<'_>, errors: &mut Errors) {
+pub fn port_number(number: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     if !(1..=65_535).contains(&number.int()) {
         at.invalid(errors, number.int(), "must be between 1 and 65535, inclusive");
     }
 }
 
 /// Checks a port that is given by number or name.
-pub fn port(port: &Value, at: &At<'_>, errors: &mut Errors) {
+pub fn port(port: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     match port.as_str() {
-        Some(name) => at.faults(errors, name, port_name_faults(name)),
+        Some(name) => at.messages(errors, name, port_name_errors(name)),
         None => port_number(port, at, errors),
     }
 }
 
 /// Says what is wrong with the name of a port.
-pub fn port_name_faults(name: &str) -> Vec<String> {
+pub fn port_name_errors(name: &str) -> Vec<String> {
     let rules = [
         (name.len() > 15, "must be no more than 15 characters"),
         (
@@ -136,28 +136,28 @@ pub fn port_name_faults(name: &str) -> Vec<String> {
 }
 
 /// Says what is wrong with the key of a ConfigMap or Secret.
-pub fn config_key_faults(key: &str) -> Vec<String> {
-    let mut faults = Vec::new();
+pub fn config_key_errors(key: &str) -> Vec<String> {
+    let mut messages = Vec::new();
     if key.len() > CONFIG_KEY_LENGTH_MAX {
-        faults.push(format!("must be no more than {CONFIG_KEY_LENGTH_MAX} characters"));
+        messages.push(format!("must be no more than {CONFIG_KEY_LENGTH_MAX} characters"));
     }
     if key.is_empty() || !key.bytes().all(|b| b.is_ascii_alphanumeric() || b"-._".contains(&b)) {
-        faults.push(
+        messages.push(
             "a valid config key must consist of alphanumeric characters, '-', '_' or '.' (e.g. 'key.name',  or \
              'KEY_NAME',  or 'key-name', regex used for validation is '[-._a-zA-Z0-9]+')"
                 .to_owned(),
         );
     }
     match key {
-        "." | ".." => faults.push(format!("must not be '{key}'")),
-        _ if key.starts_with("..") => faults.push("must not start with '..'".to_owned()),
+        "." | ".." => messages.push(format!("must not be '{key}'")),
+        _ if key.starts_with("..") => messages.push("must not start with '..'".to_owned()),
         _ => {}
     }
-    faults
+    messages
 }
 
 /// Says what is wrong with the name of an environment variable.
-pub fn variable_name_faults(name: &str) -> Vec<String> {
+pub fn variable_name_errors(name: &str) -> Vec<String> {
     if name.is_empty() {
         return vec!["environment variable name must be non-empty".to_owned()];
     }
@@ -168,7 +168,7 @@ pub fn variable_name_faults(name: &str) -> Vec<String> {
 }
 
 /// Says what is wrong with a name that stands in a path.
-pub fn path_segment_faults(name: &str) -> Vec<String> {
+pub fn path_segment_errors(name: &str) -> Vec<String> {
     if matches!(name, "." | "..") {
         return vec![format!("may not be '{name}'")];
     }
@@ -177,16 +177,16 @@ pub fn path_segment_faults(name: &str) -> Vec<String> {
 }
 
 /// Checks a name that must be given and stands in a path.
-pub fn given_segment(text: &str, at: &At<'_>, errors: &mut Errors) {
+pub fn given_segment(text: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
     if text.is_empty() {
         at.required(errors, "");
     } else {
-        at.faults(errors, text, path_segment_faults(text));
+        at.messages(errors, text, path_segment_errors(text));
     }
 }
 
 /// Checks a path that begins with a domain, such as `acme.io/foo`.
-pub fn domain_path(text: &str, at: &At<'_>, errors: &mut Errors) {
+pub fn domain_path(text: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
     if text.is_empty() {
         return at.required(errors, "");
     }
@@ -203,19 +203,19 @@ pub fn domain_path(text: &str, at: &At<'_>, errors: &mut Errors) {
 }
 
 /// Checks labels, and whatever else has their form.
-pub fn labels(labels: &Value, at: &At<'_>, errors: &mut Errors) {
+pub fn labels(labels: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     for (key, text) in labels.entries() {
         qualified(key.as_str(), at, errors);
-        at.faults(errors, text.str(), names::label_value_errors(text.str()));
+        at.messages(errors, text.str(), names::label_value_errors(text.str()));
     }
 }
 
 /// Checks annotations.
-pub fn annotations(annotations: &Value, at: &At<'_>, errors: &mut Errors) {
+pub fn annotations(annotations: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let mut bytes = 0;
     for (key, text) in annotations.entries() {
         bytes += key.as_str().len() + text.str().len();
-        at.faults(errors, key.as_str(), names::qualified_name_errors(&key.as_str().to_lowercase()));
+        at.messages(errors, key.as_str(), names::qualified_name_errors(&key.as_str().to_lowercase()));
     }
     if bytes > ANNOTATION_BYTES_MAX {
         errors.push(FieldError::too_long(at, ANNOTATION_BYTES_MAX));
@@ -223,7 +223,7 @@ pub fn annotations(annotations: &Value, at: &At<'_>, errors: &mut Errors) {
 }
 
 /// Checks a label selector.
-pub fn selector(selector: &Value, at: &At<'_>, errors: &mut Errors) {
+pub fn selector(selector: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     labels(&selector["matchLabels"], &at.field("matchLabels"), errors);
     let expressions = at.field("matchExpressions");
     for (place, rule) in selector["matchExpressions"].items().iter().enumerate() {
@@ -242,7 +242,7 @@ pub fn selector(selector: &Value, at: &At<'_>, errors: &mut Errors) {
         }
         qualified(rule["key"].str(), &at.field("key"), errors);
         for (place, text) in rule["values"].items().iter().enumerate() {
-            values.index(place).faults(errors, text.str(), names::label_value_errors(text.str()));
+            values.index(place).messages(errors, text.str(), names::label_value_errors(text.str()));
         }
     }
 }
@@ -253,14 +253,14 @@ pub fn selects_all(selector: &Value) -> bool {
 }
 
 /// Checks that a path does not lead upwards.
-pub fn no_backsteps(path: &str, at: &At<'_>, errors: &mut Errors) {
+pub fn no_backsteps(path: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
     if path.split('/').any(|part| part == "..") {
         at.invalid(errors, path, "must not contain '..'");
     }
 }
 
 /// Checks that a path leads downwards.
-pub fn descending_path(path: &str, at: &At<'_>, errors: &mut Errors) {
+pub fn descending_path(path: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
     if path.starts_with('/') {
         at.invalid(errors, path, "must be a relative path");
     }
@@ -268,7 +268,7 @@ pub fn descending_path(path: &str, at: &At<'_>, errors: &mut Errors) {
 }
 
 /// Checks that a path leads downwards, and not to where the kubelet keeps what belongs to it.
-pub fn unreserved_path(path: &str, at: &At<'_>, errors: &mut Errors) {
+pub fn unreserved_path(path: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
     descending_path(path, at, errors);
     if path.starts_with("..") && !path.starts_with("../") {
         at.invalid(errors, path, "must not start with '..'");
@@ -276,7 +276,7 @@ pub fn unreserved_path(path: &str, at: &At<'_>, errors: &mut Errors) {
 }
 
 /// Says what is wrong with a number or percentage, of which `most_percent` may be the limit.
-pub fn amount_or_percent(amount: &Value, at: &At<'_>, errors: &mut Errors) {
+pub fn amount_or_percent(amount: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     match amount.as_str() {
         None => not_negative(amount, at, errors),
         Some(text) if percent(text).is_some() => {}
@@ -289,7 +289,7 @@ pub fn amount_or_percent(amount: &Value, at: &At<'_>, errors: &mut Errors) {
 }
 
 /// Checks that a percentage is not more than all.
-pub fn at_most_all(amount: &Value, at: &At<'_>, errors: &mut Errors) {
+pub fn at_most_all(amount: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     if percent(amount.str()).is_some_and(|number| number > 100) {
         at.invalid(errors, amount, "must not be greater than 100%");
     }
@@ -316,7 +316,7 @@ pub fn bare_number(amount: &Value) -> i64 {
 /// Checks conditions that follow the common form.
 ///
 /// Upstream: `ValidateConditions` of `k8s.io/apimachinery/pkg/apis/meta/v1/validation`.
-pub fn conditions(list: &Value, at: &At<'_>, errors: &mut Errors) {
+pub fn conditions(list: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let list = list.items();
     for (place, condition) in list.iter().enumerate() {
         let (at, kind) = (at.index(place), condition["type"].str());

@@ -3,7 +3,7 @@
 use object::Zone;
 
 /// Says what is wrong with a time zone.
-pub fn zone_faults(name: &str) -> Vec<String> {
+pub fn zone_errors(name: &str) -> Vec<String> {
     if name.is_empty() {
         return vec!["timeZone must be nil or non-empty string".to_owned()];
     }
@@ -15,25 +15,25 @@ pub fn zone_faults(name: &str) -> Vec<String> {
     if !name.split('/').all(good) {
         return vec![unknown];
     }
-    let mut faults = Vec::new();
+    let mut messages = Vec::new();
     if name.eq_ignore_ascii_case("local") {
         let fault = "timeZone must be an explicit time zone as defined in https://www.iana.org/time-zones";
-        faults.push(fault.to_owned());
+        messages.push(fault.to_owned());
     }
     if Zone::named(name).is_none() {
-        faults.push(unknown);
+        messages.push(unknown);
     }
-    faults
+    messages
 }
 
 #[cfg(test)]
 mod tests {
-    use super::zone_faults;
+    use super::zone_errors;
 
     #[test]
     fn time_zones_must_exist() {
-        assert!(zone_faults("Europe/Berlin").is_empty());
-        assert_eq!(zone_faults("Mars/Base"), ["unknown time zone Mars/Base"]);
-        assert_eq!(zone_faults("../etc"), ["unknown time zone ../etc"]);
+        assert!(zone_errors("Europe/Berlin").is_empty());
+        assert_eq!(zone_errors("Mars/Base"), ["unknown time zone Mars/Base"]);
+        assert_eq!(zone_errors("../etc"), ["unknown time zone ../etc"]);
     }
 }

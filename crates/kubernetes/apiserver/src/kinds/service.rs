@@ -4,14 +4,14 @@ mod families;
 
 pub(crate) use families::settle as settle_families;
 
-use super::path::{At, Errors};
+use super::path::{ErrorList, PathRef};
 use super::strategy::Strategy;
 use super::{addresses, go_format, rules};
 use crate::edit::{default_to, each, keep, omit_zeros};
 use crate::field_error::FieldError;
 use object::{QuantityError, Value, value};
 
-const SPEC: At<'static> = At::root("spec");
+const SPEC: PathRef<'static> = PathRef::root("spec");
 /// The longest time for which a client stays with its pod, in seconds.
 const AFFINITY_SECONDS_MAX: i64 = 86_400;
 const OLD_TOPOLOGY: &str = "service.kubernetes.io/topology-aware-hints";
@@ -97,7 +97,7 @@ impl Strategy for Service {
         Ok(())
     }
 
-    fn shape_status(&self, object: &mut Value) -> Result<(), QuantityError> {
+    fn normalize_status(&self, object: &mut Value) -> Result<(), QuantityError> {
         default_to(object, &["status", "loadBalancer"], value!({}));
         if object["spec"]["type"] == "LoadBalancer" {
             let lacks_mode = |entry: &Value| !entry["ip"].is_empty() && entry["ipMode"].is_null();
@@ -121,11 +121,11 @@ impl Strategy for Service {
         drop_unneeded(new, old);
     }
 
-    fn validate(&self, object: &Value, errors: &mut Errors) {
+    fn validate(&self, object: &Value, errors: &mut ErrorList) {
         validate(object, &Value::Null, errors);
     }
 
-    fn validate_update(&self, new: &Value, old: &Value, errors: &mut Errors) {
+    fn validate_update(&self, new: &Value, old: &Value, errors: &mut ErrorList) {
         if new["spec"].same(&old["spec"]) {
             return;
         }
@@ -144,8 +144,8 @@ impl Strategy for Service {
         validate(new, old, errors);
     }
 
-    fn validate_status(&self, new: &Value, old: &Value, errors: &mut Errors) {
-        let at = At::root("status");
+    fn validate_status(&self, new: &Value, old: &Value, errors: &mut ErrorList) {
+        let at = PathRef::root("status");
         let at = at.field("loadBalancer");
         let at = at.field("ingress");
         let (now, before) =
@@ -176,7 +176,7 @@ impl Strategy for Service {
 }
 
 /// Checks the address of a load balancer, unless it was there before.
-pub(super) fn balancer_address(entry: &Value, before: &Value, at: &At<'_>, errors: &mut Errors) {
+pub(super) fn balancer_address(entry: &Value, before: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let ip = entry["ip"].str();
     if !ip.is_empty() && !before.items().iter().any(|other| other["ip"] == ip) {
         addresses::address(ip, &at.field("ip"), errors);
@@ -184,7 +184,7 @@ pub(super) fn balancer_address(entry: &Value, before: &Value, at: &At<'_>, error
 }
 
 /// Checks the name of a load balancer.
-pub(super) fn balancer_name(name: &str, at: &At<'_>, errors: &mut Errors) {
+pub(super) fn balancer_name(name: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
     if !name.is_empty() {
         rules::subdomain(name, &at.field("hostname"), errors);
         if addresses::parse(name).is_some() {
@@ -272,7 +272,7 @@ fn drop_unneeded(new: &mut Value, old: &Value) {
     }
 }
 
-fn balancer_class(spec: &Value, errors: &mut Errors) {
+fn balancer_class(spec: &Value, errors: &mut ErrorList) {
     let (class, at) = (&spec["loadBalancerClass"], SPEC.field("loadBalancerClass"));
     if class.is_null() {
         return;
@@ -287,13 +287,13 @@ fn balancer_class(spec: &Value, errors: &mut Errors) {
 /// Finds what is wrong with a service; `old` is null for a new one.
 ///
 /// Upstream: `validateService`, in its order.
-fn validate(service: &Value, old: &Value, errors: &mut Errors) {
+fn validate(service: &Value, old: &Value, errors: &mut ErrorList) {
     let spec = &service["spec"];
     let annotations = &service["metadata"]["annotations"];
     if let (Some(mode), Some(hints)) = (annotations.get(TOPOLOGY), annotations.get(OLD_TOPOLOGY))
         && mode != hints
     {
-        let at = At::root("metadata");
+        let at = PathRef::root("metadata");
         let fault = format!("must match annotations[{OLD_TOPOLOGY}] when both are specified");
         at.field("annotations").key(TOPOLOGY).invalid(errors, mode.str(), &fault);
     }
@@ -346,7 +346,7 @@ fn validate(service: &Value, old: &Value, errors: &mut Errors) {
     traffic(service, errors);
 }
 
-fn by_type(spec: &Value, errors: &mut Errors) {
+fn by_type(spec: &Value, errors: &mut ErrorList) {
     match spec["type"].str() {
         kind @ ("LoadBalancer" | "NodePort") if is_headless(spec) => {
             let fault = format!("may not be set to 'None' for {kind} services");
@@ -366,7 +366,7 @@ fn by_type(spec: &Value, errors: &mut Errors) {
     }
 }
 
-fn affinity(spec: &Value, errors: &mut Errors) {
+fn affinity(spec: &Value, errors: &mut ErrorList) {
     let (kind, config) = (&spec["sessionAffinity"], &spec["sessionAffinityConfig"]);
     rules::given_one_of(kind, &["ClientIP", "None"], &SPEC.field("sessionAffinity"), errors);
     let at = SPEC.field("sessionAffinityConfig");
@@ -381,7 +381,7 @@ fn affinity(spec: &Value, errors: &mut Errors) {
     }
 }
 
-fn node_ports(spec: &Value, at: &At<'_>, errors: &mut Errors) {
+fn node_ports(spec: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let ports = spec["ports"].items();
     let given = || ports.iter().enumerate().filter(|(_, port)| port["nodePort"].int() != 0);
     if spec["type"] == "ClusterIP" {
@@ -405,7 +405,7 @@ fn node_ports(spec: &Value, at: &At<'_>, errors: &mut Errors) {
     }
 }
 
-fn source_ranges(service: &Value, old: &Value, errors: &mut Errors) {
+fn source_ranges(service: &Value, old: &Value, errors: &mut ErrorList) {
     let spec = &service["spec"];
     let fault = "may only be used when `type` is 'LoadBalancer'";
     let (ranges, at) = (&spec["loadBalancerSourceRanges"], SPEC.field("LoadBalancerSourceRanges"));
@@ -420,7 +420,7 @@ fn source_ranges(service: &Value, old: &Value, errors: &mut Errors) {
         return;
     }
     let Some(text) = service["metadata"]["annotations"].get(SOURCE_RANGES) else { return };
-    let at = At::root("metadata");
+    let at = PathRef::root("metadata");
     let at = at.field("annotations");
     let at = at.key(SOURCE_RANGES);
     if spec["type"] != "LoadBalancer" {
@@ -433,7 +433,7 @@ fn source_ranges(service: &Value, old: &Value, errors: &mut Errors) {
     }
 }
 
-fn traffic(service: &Value, errors: &mut Errors) {
+fn traffic(service: &Value, errors: &mut ErrorList) {
     let spec = &service["spec"];
     let (outer, at) = (&spec["externalTrafficPolicy"], SPEC.field("externalTrafficPolicy"));
     let policies = ["Cluster", "Local"];

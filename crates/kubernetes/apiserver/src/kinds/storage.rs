@@ -3,16 +3,16 @@
 //! Upstream: `pkg/api/persistentvolume`, `pkg/api/persistentvolumeclaim`, `ValidatePersistentVolume*` of
 //! `pkg/apis/core/validation`.
 
-use super::path::{At, Errors};
-use super::pod::volume::{self, Owner};
+use super::path::{ErrorList, PathRef};
+use super::pod::volume::{self, VolumeOwner};
 use super::pod::{scheduling, warnings as pod_warnings};
-use super::strategy::{Strategy, differs_beside_metadata};
+use super::strategy::{Strategy, differs_outside_metadata};
 use super::{go_format, resource_lists, rules};
 use crate::edit::{canonical_quantities, default_to, inside, keep};
 use crate::field_error::FieldError;
 use object::{ObjectExt, Quantity, QuantityError, Time, Value, names, value};
 
-const SPEC: At<'static> = At::root("spec");
+const SPEC: PathRef<'static> = PathRef::root("spec");
 const ACCESS_MODES: [&str; 4] = ["ReadOnlyMany", "ReadWriteMany", "ReadWriteOnce", "ReadWriteOncePod"];
 const OLD_CLASS: &str = "volume.beta.kubernetes.io/storage-class";
 const OLD_OPTIONS: &str = "volume.beta.kubernetes.io/mount-options";
@@ -31,7 +31,7 @@ pub fn default_claim_spec(claim: &mut Value) -> Result<(), QuantityError> {
 }
 
 /// Finds what is wrong with what a claim asks for.
-pub fn validate_claim_spec(spec: &Value, at: &At<'_>, errors: &mut Errors) {
+pub fn validate_claim_spec(spec: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     if spec["accessModes"].is_empty() {
         at.field("accessModes").required(errors, "at least 1 access mode is required");
     }
@@ -68,7 +68,7 @@ pub fn validate_claim_spec(spec: &Value, at: &At<'_>, errors: &mut Errors) {
 }
 
 /// Warns of sizes that are no whole number of bytes.
-pub fn warn_of_claim_spec(spec: &Value, at: &At<'_>, warnings: &mut Vec<String>) {
+pub fn warn_of_claim_spec(spec: &Value, at: &PathRef<'_>, warnings: &mut Vec<String>) {
     let at = at.field("resources");
     for list in ["requests", "limits"] {
         resource_lists::warn_fraction(
@@ -80,17 +80,17 @@ pub fn warn_of_claim_spec(spec: &Value, at: &At<'_>, warnings: &mut Vec<String>)
 }
 
 /// Checks the name of a driver of volumes.
-pub fn driver_name(name: &str, at: &At<'_>, errors: &mut Errors) {
+pub fn driver_name(name: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
     if name.is_empty() {
         return at.required(errors, "");
     }
     if name.len() > DRIVER_LENGTH_MAX {
         errors.push(FieldError::too_long(at, DRIVER_LENGTH_MAX));
     }
-    at.faults(errors, name, names::dns1123_subdomain_errors(&name.to_lowercase()));
+    at.messages(errors, name, names::dns1123_subdomain_errors(&name.to_lowercase()));
 }
 
-fn access_modes(modes: &Value, at: &At<'_>, errors: &mut Errors) {
+fn access_modes(modes: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     for mode in modes.items() {
         rules::one_of(mode, &ACCESS_MODES, at, errors);
     }
@@ -101,14 +101,14 @@ fn access_modes(modes: &Value, at: &At<'_>, errors: &mut Errors) {
     }
 }
 
-fn positive(size: &Value, at: &At<'_>, errors: &mut Errors) {
+fn positive(size: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let size = resource_lists::read(size);
     if size <= Quantity::ZERO {
         at.invalid(errors, &*size.to_string(), "must be greater than zero");
     }
 }
 
-fn data_source(source: &Value, at: &At<'_>, errors: &mut Errors) {
+fn data_source(source: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     for field in ["name", "kind"] {
         if source[field].is_empty() {
             at.field(field).required(errors, "");
@@ -161,7 +161,7 @@ impl Strategy for PersistentVolumeClaim {
         default_claim_spec(object)
     }
 
-    fn shape_status(&self, object: &mut Value) -> Result<(), QuantityError> {
+    fn normalize_status(&self, object: &mut Value) -> Result<(), QuantityError> {
         default_to(object, &["status", "phase"], "Pending");
         for field in ["capacity", "allocatedResources"] {
             canonical_quantities(object, &["status", field])?;
@@ -179,11 +179,11 @@ impl Strategy for PersistentVolumeClaim {
         }
     }
 
-    fn validate(&self, object: &Value, errors: &mut Errors) {
+    fn validate(&self, object: &Value, errors: &mut ErrorList) {
         validate_claim_spec(&object["spec"], &SPEC, errors);
     }
 
-    fn validate_update(&self, new: &Value, old: &Value, errors: &mut Errors) {
+    fn validate_update(&self, new: &Value, old: &Value, errors: &mut ErrorList) {
         if new["spec"].same(&old["spec"])
             && new["metadata"]["annotations"].same(&old["metadata"]["annotations"])
         {
@@ -193,8 +193,8 @@ impl Strategy for PersistentVolumeClaim {
         claim_change(new, old, errors);
     }
 
-    fn validate_status(&self, new: &Value, _: &Value, errors: &mut Errors) {
-        let status = At::root("status");
+    fn validate_status(&self, new: &Value, _: &Value, errors: &mut ErrorList) {
+        let status = PathRef::root("status");
         for field in ["capacity", "allocatedResources"] {
             let at = status.field(field);
             for (key, size) in new["status"][field].entries() {
@@ -218,7 +218,7 @@ impl Strategy for PersistentVolumeClaim {
 }
 
 /// Checks that a claim is what it was, but for what it may still get or grow to.
-fn claim_change(new: &Value, old: &Value, errors: &mut Errors) {
+fn claim_change(new: &Value, old: &Value, errors: &mut ErrorList) {
     let (now, before) = (&new["spec"], &old["spec"]);
     let (class_now, class_before) = (new.annotation(OLD_CLASS), old.annotation(OLD_CLASS));
     let (mut kept, mut reference) = (now.clone(), before.clone());
@@ -235,7 +235,7 @@ fn claim_change(new: &Value, old: &Value, errors: &mut Errors) {
         kept.remove(&["storageClassName"]);
     } else {
         if class_now.unwrap_or("") != class_before.unwrap_or("") {
-            let at = At::root("metadata");
+            let at = PathRef::root("metadata");
             let at = at.field("annotations");
             at.field(OLD_CLASS).invalid(errors, class_now.unwrap_or(""), rules::IMMUTABLE);
         }
@@ -264,7 +264,7 @@ fn claim_change(new: &Value, old: &Value, errors: &mut Errors) {
         let at = at.field("requests");
         at.field("storage").forbidden(errors, "field can not be less than status.capacity");
     }
-    rules::unchanged(&now["volumeMode"], &before["volumeMode"], &At::root("volumeMode"), errors);
+    rules::unchanged(&now["volumeMode"], &before["volumeMode"], &PathRef::root("volumeMode"), errors);
     let class = "volumeAttributesClassName";
     if now[class] != before[class] && !old["status"]["currentVolumeAttributesClassName"].is_null() {
         let what =
@@ -288,7 +288,7 @@ impl Strategy for PersistentVolume {
         canonical_quantities(object, &["spec", "capacity"])
     }
 
-    fn shape_status(&self, object: &mut Value) -> Result<(), QuantityError> {
+    fn normalize_status(&self, object: &mut Value) -> Result<(), QuantityError> {
         default_to(object, &["status", "phase"], "Pending");
         Ok(())
     }
@@ -310,7 +310,7 @@ impl Strategy for PersistentVolume {
         }
     }
 
-    fn validate(&self, object: &Value, errors: &mut Errors) {
+    fn validate(&self, object: &Value, errors: &mut ErrorList) {
         validate_volume_spec(&object["spec"], false, &SPEC, errors);
         let mountable = [
             "gcePersistentDisk",
@@ -329,14 +329,14 @@ impl Strategy for PersistentVolume {
         ];
         let has_options = object["metadata"]["annotations"].get(OLD_OPTIONS).is_some();
         if has_options && mountable.iter().all(|source| object["spec"][*source].is_null()) {
-            let at = At::root("metadata");
+            let at = PathRef::root("metadata");
             let at = at.field("annotations");
             at.field(OLD_OPTIONS).forbidden(errors, "may not specify mount options for this volume type");
         }
     }
 
-    fn validate_update(&self, new: &Value, old: &Value, errors: &mut Errors) {
-        if !differs_beside_metadata(new, old) {
+    fn validate_update(&self, new: &Value, old: &Value, errors: &mut ErrorList) {
+        if !differs_outside_metadata(new, old) {
             return;
         }
         self.validate(new, errors);
@@ -380,7 +380,7 @@ impl Strategy for PersistentVolume {
 /// Finds what is wrong with a volume; one within an attachment, of which no object tells, has few fields.
 ///
 /// Upstream: `ValidatePersistentVolumeSpec`.
-pub fn validate_volume_spec(spec: &Value, is_inline: bool, at: &At<'_>, errors: &mut Errors) {
+pub fn validate_volume_spec(spec: &Value, is_inline: bool, at: &PathRef<'_>, errors: &mut ErrorList) {
     if is_inline {
         for field in ["claimRef", "capacity"].into_iter().filter(|field| !spec[*field].is_empty()) {
             at.field(field).forbidden(errors, INLINE);
@@ -414,7 +414,7 @@ pub fn validate_volume_spec(spec: &Value, is_inline: bool, at: &At<'_>, errors: 
             scheduling::node_selector(&affinity["required"], &at, errors);
         }
     }
-    volume::sources(spec, Owner::Persistent, at, errors);
+    volume::sources(spec, VolumeOwner::Persistent, at, errors);
     if !spec["local"].is_null() && affinity.is_null() {
         affinity_at.required(errors, "Local volume requires node affinity");
     }
@@ -437,7 +437,7 @@ pub fn validate_volume_spec(spec: &Value, is_inline: bool, at: &At<'_>, errors: 
     }
 }
 
-fn capacity(capacity: &Value, at: &At<'_>, errors: &mut Errors) {
+fn capacity(capacity: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     if capacity.is_empty() {
         at.required(errors, "");
     }
@@ -453,7 +453,7 @@ fn capacity(capacity: &Value, at: &At<'_>, errors: &mut Errors) {
     }
 }
 
-fn attributes_class(spec: &Value, at: &At<'_>, errors: &mut Errors) {
+fn attributes_class(spec: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let Some(class) = spec["volumeAttributesClassName"].as_str() else { return };
     let class_at = at.field("volumeAttributesClassName");
     if class.is_empty() {
@@ -465,7 +465,7 @@ fn attributes_class(spec: &Value, at: &At<'_>, errors: &mut Errors) {
     }
 }
 
-fn volume_change(now: &Value, before: &Value, errors: &mut Errors) {
+fn volume_change(now: &Value, before: &Value, errors: &mut ErrorList) {
     let expansion = ["csi", "controllerExpandSecretRef"];
     let mut kept = now.clone();
     if !before["csi"].is_null() && before.at(&expansion).is_null() {
@@ -476,12 +476,12 @@ fn volume_change(now: &Value, before: &Value, errors: &mut Errors) {
         let fault = format!("spec.persistentvolumesource is immutable after creation\n{difference}");
         SPEC.field("persistentvolumesource").forbidden(errors, &fault);
     }
-    rules::unchanged(&now["volumeMode"], &before["volumeMode"], &At::root("volumeMode"), errors);
+    rules::unchanged(&now["volumeMode"], &before["volumeMode"], &PathRef::root("volumeMode"), errors);
     let (affinity, old) = (&now["nodeAffinity"], &before["nodeAffinity"]);
     if !old.is_null() && affinity != old && !only_renamed(affinity, old) {
         let shown = go_format::shown_pointer("core.VolumeNodeAffinity", affinity);
         let fault = "field is immutable, except for updating from beta label to GA";
-        errors.push(FieldError::invalid_shown(&At::root("nodeAffinity"), &shown, fault));
+        errors.push(FieldError::invalid_shown(&PathRef::root("nodeAffinity"), &shown, fault));
     }
     let class = "volumeAttributesClassName";
     if !before[class].is_null() && now[class].is_null() {

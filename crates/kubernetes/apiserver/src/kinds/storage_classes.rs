@@ -2,15 +2,15 @@
 //!
 //! Upstream: `pkg/apis/storage/validation`, `pkg/api/storage`.
 
-use super::path::{At, Errors};
+use super::path::{ErrorList, PathRef};
 use super::pod::warnings::old_label;
-use super::strategy::{Strategy, differs_beside_metadata};
+use super::strategy::{Strategy, differs_outside_metadata};
 use super::{go_format, resource_lists, rules, storage};
 use crate::edit::{canonical_quantities, canonical_quantity, default_to, keep};
 use crate::field_error::FieldError;
 use object::{ObjectExt, QuantityError, Time, Value, names, value};
 
-const SPEC: At<'static> = At::root("spec");
+const SPEC: PathRef<'static> = PathRef::root("spec");
 /// The most parameters of a class.
 const PARAMETERS_MAX: usize = 512;
 /// The most bytes that the parameters of a class, or what is told of an attached volume, may have.
@@ -29,26 +29,26 @@ impl Strategy for StorageClass {
         Ok(())
     }
 
-    fn validate(&self, object: &Value, errors: &mut Errors) {
-        provisioner(object["provisioner"].str(), &At::root("provisioner"), errors);
-        parameters(&object["parameters"], &At::root("parameters"), errors);
+    fn validate(&self, object: &Value, errors: &mut ErrorList) {
+        provisioner(object["provisioner"].str(), &PathRef::root("provisioner"), errors);
+        parameters(&object["parameters"], &PathRef::root("parameters"), errors);
         if !object["reclaimPolicy"].is_empty() {
             rules::one_of(
                 &object["reclaimPolicy"],
                 &["Delete", "Retain"],
-                &At::root("reclaimPolicy"),
+                &PathRef::root("reclaimPolicy"),
                 errors,
             );
         }
         let modes = ["Immediate", "WaitForFirstConsumer"];
-        rules::one_of(&object["volumeBindingMode"], &modes, &At::root("volumeBindingMode"), errors);
+        rules::one_of(&object["volumeBindingMode"], &modes, &PathRef::root("volumeBindingMode"), errors);
         topologies(&object["allowedTopologies"], errors);
     }
 
-    fn validate_update(&self, new: &Value, old: &Value, errors: &mut Errors) {
+    fn validate_update(&self, new: &Value, old: &Value, errors: &mut ErrorList) {
         self.validate(new, errors);
         for field in ["parameters", "provisioner", "reclaimPolicy", "volumeBindingMode"] {
-            rules::unchanged(&new[field], &old[field], &At::root(field), errors);
+            rules::unchanged(&new[field], &old[field], &PathRef::root(field), errors);
         }
     }
 
@@ -65,16 +65,16 @@ impl Strategy for StorageClass {
     }
 }
 
-fn provisioner(name: &str, at: &At<'_>, errors: &mut Errors) {
+fn provisioner(name: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
     if name.is_empty() {
         at.required(errors, "");
     } else {
         let name = name.to_lowercase();
-        at.faults(errors, &name, names::qualified_name_errors(&name));
+        at.messages(errors, &name, names::qualified_name_errors(&name));
     }
 }
 
-fn parameters(parameters: &Value, at: &At<'_>, errors: &mut Errors) {
+fn parameters(parameters: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     if parameters.entries().count() > PARAMETERS_MAX {
         return errors.push(FieldError::too_long(at, PARAMETERS_MAX));
     }
@@ -90,8 +90,8 @@ fn bytes(texts: &Value) -> usize {
     texts.entries().map(|(key, text)| key.as_str().len() + text.str().len()).sum()
 }
 
-fn topologies(terms: &Value, errors: &mut Errors) {
-    let root = At::root("allowedTopologies");
+fn topologies(terms: &Value, errors: &mut ErrorList) {
+    let root = PathRef::root("allowedTopologies");
     let terms = terms.items();
     for (place, term) in terms.iter().enumerate() {
         let (rules, at) = (term["matchLabelExpressions"].items(), root.index(place));
@@ -142,19 +142,19 @@ fn same_choice(one: &Value, other: &Value) -> bool {
 pub(super) struct VolumeAttributesClass;
 
 impl Strategy for VolumeAttributesClass {
-    fn validate(&self, object: &Value, errors: &mut Errors) {
-        provisioner(object["driverName"].str(), &At::root("driverName"), errors);
-        let at = At::root("parameters");
+    fn validate(&self, object: &Value, errors: &mut ErrorList) {
+        provisioner(object["driverName"].str(), &PathRef::root("driverName"), errors);
+        let at = PathRef::root("parameters");
         parameters(&object["parameters"], &at, errors);
         if object["parameters"].is_empty() {
             at.required(errors, "must contain at least one key/value pair");
         }
     }
 
-    fn validate_update(&self, new: &Value, old: &Value, errors: &mut Errors) {
+    fn validate_update(&self, new: &Value, old: &Value, errors: &mut ErrorList) {
         for field in ["driverName", "parameters"] {
             if new[field] != old[field] {
-                At::root(field).forbidden(errors, &format!("updates to {field} are forbidden."));
+                PathRef::root(field).forbidden(errors, &format!("updates to {field} are forbidden."));
             }
         }
         self.validate(new, errors);
@@ -184,7 +184,7 @@ impl Strategy for CsiDriver {
         }
     }
 
-    fn validate(&self, object: &Value, errors: &mut Errors) {
+    fn validate(&self, object: &Value, errors: &mut ErrorList) {
         let spec = &object["spec"];
         let policies = ["File", "None", "ReadWriteOnceWithFSType"];
         rules::any_one_of(&spec["fsGroupPolicy"], &policies, &SPEC.field("fsGroupPolicy"), errors);
@@ -219,8 +219,8 @@ impl Strategy for CsiDriver {
         }
     }
 
-    fn validate_update(&self, new: &Value, old: &Value, errors: &mut Errors) {
-        if !differs_beside_metadata(new, old) {
+    fn validate_update(&self, new: &Value, old: &Value, errors: &mut ErrorList) {
+        if !differs_outside_metadata(new, old) {
             return;
         }
         self.validate(new, errors);
@@ -250,7 +250,7 @@ impl Strategy for CsiNode {
         Ok(())
     }
 
-    fn validate(&self, object: &Value, errors: &mut Errors) {
+    fn validate(&self, object: &Value, errors: &mut ErrorList) {
         let (drivers, drivers_at) = (object["spec"]["drivers"].items(), SPEC.field("drivers"));
         for (place, driver) in drivers.iter().enumerate() {
             let (at, name, id) = (drivers_at.index(place), driver["name"].str(), driver["nodeID"].str());
@@ -279,8 +279,8 @@ impl Strategy for CsiNode {
         }
     }
 
-    fn validate_update(&self, new: &Value, old: &Value, errors: &mut Errors) {
-        if !differs_beside_metadata(new, old) {
+    fn validate_update(&self, new: &Value, old: &Value, errors: &mut ErrorList) {
+        if !differs_outside_metadata(new, old) {
             return;
         }
         self.validate(new, errors);
@@ -310,22 +310,22 @@ impl Strategy for CsiStorageCapacity {
         Ok(())
     }
 
-    fn validate(&self, object: &Value, errors: &mut Errors) {
-        rules::selector(&object["nodeTopology"], &At::root("nodeTopology"), errors);
-        rules::subdomain(object["storageClassName"].str(), &At::root("storageClassName"), errors);
+    fn validate(&self, object: &Value, errors: &mut ErrorList) {
+        rules::selector(&object["nodeTopology"], &PathRef::root("nodeTopology"), errors);
+        rules::subdomain(object["storageClassName"].str(), &PathRef::root("storageClassName"), errors);
         let size = resource_lists::read(&object["capacity"]);
         if size.is_negative() {
-            At::root("capacity").invalid(errors, &*size.to_string(), rules::NEGATIVE);
+            PathRef::root("capacity").invalid(errors, &*size.to_string(), rules::NEGATIVE);
         }
     }
 
-    fn validate_update(&self, new: &Value, old: &Value, errors: &mut Errors) {
-        if !differs_beside_metadata(new, old) {
+    fn validate_update(&self, new: &Value, old: &Value, errors: &mut ErrorList) {
+        if !differs_outside_metadata(new, old) {
             return;
         }
         self.validate(new, errors);
         for field in ["nodeTopology", "storageClassName"] {
-            rules::unchanged(&new[field], &old[field], &At::root(field), errors);
+            rules::unchanged(&new[field], &old[field], &PathRef::root(field), errors);
         }
     }
 
@@ -357,7 +357,7 @@ impl Strategy for VolumeAttachment {
         Ok(())
     }
 
-    fn shape_status(&self, object: &mut Value) -> Result<(), QuantityError> {
+    fn normalize_status(&self, object: &mut Value) -> Result<(), QuantityError> {
         default_to(object, &["status", "attached"], false);
         Ok(())
     }
@@ -369,7 +369,7 @@ impl Strategy for VolumeAttachment {
         }
     }
 
-    fn validate(&self, object: &Value, errors: &mut Errors) {
+    fn validate(&self, object: &Value, errors: &mut ErrorList) {
         let (spec, source_at) = (&object["spec"], SPEC.field("source"));
         storage::driver_name(spec["attacher"].str(), &SPEC.field("attacher"), errors);
         let (inline, name) = (&spec["source"]["inlineVolumeSpec"], &spec["source"]["persistentVolumeName"]);
@@ -393,7 +393,7 @@ impl Strategy for VolumeAttachment {
         }
     }
 
-    fn validate_update(&self, new: &Value, old: &Value, errors: &mut Errors) {
+    fn validate_update(&self, new: &Value, old: &Value, errors: &mut ErrorList) {
         if !new["spec"].same(&old["spec"]) {
             self.validate(new, errors);
             if new["spec"] != old["spec"] {
@@ -403,13 +403,13 @@ impl Strategy for VolumeAttachment {
         }
     }
 
-    fn validate_status(&self, new: &Value, _: &Value, errors: &mut Errors) {
+    fn validate_status(&self, new: &Value, _: &Value, errors: &mut ErrorList) {
         status(&new["status"], errors);
     }
 }
 
-fn status(status: &Value, errors: &mut Errors) {
-    let at = At::root("status");
+fn status(status: &Value, errors: &mut ErrorList) {
+    let at = PathRef::root("status");
     if bytes(&status["attachmentMetadata"]) > PARAMETER_BYTES_MAX {
         errors.push(FieldError::too_long(&at.field("attachmentMetadata"), PARAMETER_BYTES_MAX));
     }

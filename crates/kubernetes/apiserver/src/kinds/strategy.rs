@@ -13,7 +13,7 @@ pub(crate) trait Strategy {
     }
 
     /// Brings a status into the form in which Go writes it.
-    fn shape_status(&self, object: &mut Value) -> Result<(), QuantityError> {
+    fn normalize_status(&self, object: &mut Value) -> Result<(), QuantityError> {
         let _ = object;
         Ok(())
     }
@@ -29,8 +29,8 @@ pub(crate) trait Strategy {
     }
 
     /// Tells whether an update changes what is wanted, so that the generation rises.
-    fn changes_intent(&self, new: &Value, old: &Value) -> bool {
-        differs_beside_metadata(new, old)
+    fn changes_spec(&self, new: &Value, old: &Value) -> bool {
+        differs_outside_metadata(new, old)
     }
 
     /// Keeps in a write to the status what such a write may not change.
@@ -46,7 +46,7 @@ pub(crate) trait Strategy {
 
     /// Finds what is wrong with a change, and with the object that it makes; what did not change need not be looked at.
     fn validate_update(&self, new: &Value, old: &Value, errors: &mut Vec<FieldError>) {
-        if differs_beside_metadata(new, old) {
+        if differs_outside_metadata(new, old) {
             self.validate(new, errors);
         }
     }
@@ -63,7 +63,7 @@ pub(crate) trait Strategy {
 }
 
 /// Compares all fields except metadata, status and the type's name.
-pub(super) fn differs_beside_metadata(new: &Value, old: &Value) -> bool {
+pub(super) fn differs_outside_metadata(new: &Value, old: &Value) -> bool {
     let counts = |key: &str| !matches!(key, "metadata" | "status" | "kind" | "apiVersion");
     let gone = old.entries().any(|(key, _)| counts(key.as_str()) && new.get(key.as_str()).is_none());
     gone || new.entries().any(|(key, field)| counts(key.as_str()) && old[key.as_str()] != *field)

@@ -1,6 +1,6 @@
 //! Pod templates: within workloads, and as a kind of their own.
 
-use super::path::{At, Errors};
+use super::path::{ErrorList, PathRef};
 use super::pod::{annotations, spec, warnings};
 use super::strategy::Strategy;
 use super::{go_format, rules};
@@ -20,12 +20,12 @@ impl Strategy for PodTemplate {
         spec::drop_disabled(object.slot(&["template", "spec"]));
     }
 
-    fn validate(&self, object: &Value, errors: &mut Errors) {
-        validate(&object["template"], &At::root("template"), errors);
+    fn validate(&self, object: &Value, errors: &mut ErrorList) {
+        validate(&object["template"], &PathRef::root("template"), errors);
     }
 
     fn warn(&self, new: &Value, _: Option<&Value>, warnings: &mut Vec<String>) {
-        warnings::of_template(&new["template"], &At::root("template"), warnings);
+        warnings::of_template(&new["template"], &PathRef::root("template"), warnings);
     }
 }
 
@@ -38,7 +38,7 @@ pub fn default(template: &mut Value) -> Result<(), QuantityError> {
 /// Finds what is wrong with a template.
 ///
 /// Upstream: `ValidatePodTemplateSpec`.
-pub fn validate(template: &Value, at: &At<'_>, errors: &mut Errors) {
+pub fn validate(template: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let metadata = &template["metadata"];
     rules::labels(&metadata["labels"], &at.field("labels"), errors);
     let annotations_at = at.field("annotations");
@@ -54,7 +54,7 @@ pub fn validate(template: &Value, at: &At<'_>, errors: &mut Errors) {
 }
 
 /// Finds what is wrong with the template of a workload whose pods run for ever; `kind` is how upstream calls it.
-pub fn validate_lasting(template: &Value, kind: &str, at: &At<'_>, errors: &mut Errors) {
+pub fn validate_long_running(template: &Value, kind: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
     let (spec, at) = (&template["spec"], at.field("spec"));
     if spec["restartPolicy"] != "Always" {
         at.field("restartPolicy").unsupported(errors, spec["restartPolicy"].str(), &["Always"]);
@@ -66,7 +66,7 @@ pub fn validate_lasting(template: &Value, kind: &str, at: &At<'_>, errors: &mut 
 }
 
 /// Checks that the selector selects something; gives it unless it is broken.
-pub fn selector(spec: &Value, kind: &str, at: &At<'_>, errors: &mut Errors) -> Option<Selector> {
+pub fn selector(spec: &Value, kind: &str, at: &PathRef<'_>, errors: &mut ErrorList) -> Option<Selector> {
     let (selector, at) = (&spec["selector"], at.field("selector"));
     if selector.is_null() {
         at.required(errors, "");
@@ -91,7 +91,7 @@ pub fn selector(spec: &Value, kind: &str, at: &At<'_>, errors: &mut Errors) -> O
 }
 
 /// Checks that the pods of a template are selected by its owner.
-pub fn matches(selector: &Selector, template: &Value, at: &At<'_>, errors: &mut Errors) {
+pub fn matches(selector: &Selector, template: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let labels = &template["metadata"]["labels"];
     if !selector.matches(labels) {
         let at = at.field("metadata");

@@ -6,16 +6,16 @@ mod stateful;
 pub(super) use daemon::DaemonSet;
 pub(super) use stateful::StatefulSet;
 
-use super::path::{At, Errors};
+use super::path::{ErrorList, PathRef};
 use super::pod::{spec, warnings};
-use super::strategy::{Strategy, differs_beside_metadata};
+use super::strategy::{Strategy, differs_outside_metadata};
 use super::{go_format, rules, template};
 use crate::edit::{default_to, keep, omit_zeros};
 use crate::field_error::FieldError;
 use object::{QuantityError, Selector, Time, Value, names, value};
 
-const SPEC: At<'static> = At::root("spec");
-const STATUS: At<'static> = At::root("status");
+const SPEC: PathRef<'static> = PathRef::root("spec");
+const STATUS: PathRef<'static> = PathRef::root("status");
 
 /// Sets the fields of a status that Go always writes, and drops those that it omits when they are zero.
 fn shape(object: &mut Value, always: &[&str], omitted: &[&str]) {
@@ -27,7 +27,7 @@ fn shape(object: &mut Value, always: &[&str], omitted: &[&str]) {
 }
 
 /// Checks the counts of a status: none is negative, and none of `parts` is more than all replicas.
-fn counts(status: &Value, fields: &[&str], parts: &[&str], ready: &str, errors: &mut Errors) {
+fn counts(status: &Value, fields: &[&str], parts: &[&str], ready: &str, errors: &mut ErrorList) {
     rules::none_negative(status, fields, &STATUS, errors);
     let all = status["replicas"].int();
     for field in parts.iter().filter(|field| status[**field].int() > all) {
@@ -41,7 +41,7 @@ fn counts(status: &Value, fields: &[&str], parts: &[&str], ready: &str, errors: 
 }
 
 /// Checks that collisions are never forgotten.
-fn collisions(new: &Value, old: &Value, errors: &mut Errors) {
+fn collisions(new: &Value, old: &Value, errors: &mut ErrorList) {
     let (now, before) = (&new["status"]["collisionCount"], &old["status"]["collisionCount"]);
     if !before.is_null() && now.int() < before.int() || now.is_null() && !before.is_null() {
         STATUS.field("collisionCount").invalid(errors, now.int(), "cannot be decremented");
@@ -49,14 +49,14 @@ fn collisions(new: &Value, old: &Value, errors: &mut Errors) {
 }
 
 /// Checks a template whose pods run for ever, and that `selector` selects them.
-fn lasting_template(object: &Value, selector: Option<&Selector>, errors: &mut Errors) {
+fn long_running_template(object: &Value, selector: Option<&Selector>, errors: &mut ErrorList) {
     let (template, at) = (&object["spec"]["template"], SPEC.field("template"));
     let Some(selector) = selector else { return };
     if !selector.is_everything() {
         template::matches(selector, template, &at, errors);
     }
     template::validate(template, &at, errors);
-    template::validate_lasting(template, "ReplicaSet", &at, errors);
+    template::validate_long_running(template, "ReplicaSet", &at, errors);
 }
 
 fn warn(new: &Value, warnings: &mut Vec<String>) {
@@ -65,12 +65,12 @@ fn warn(new: &Value, warnings: &mut Vec<String>) {
 
 /// Warns of a name that pods cannot be called after.
 pub(super) fn warn_name(new: &Value, warnings: &mut Vec<String>) {
-    let faults = names::dns1123_label_errors(new["metadata"]["name"].str());
-    if !faults.is_empty() {
+    let messages = names::dns1123_label_errors(new["metadata"]["name"].str());
+    if !messages.is_empty() {
         warnings.push(format!(
             "metadata.name: this is used in Pod names and hostnames, which can result in surprising behavior; a DNS \
              label is recommended: [{}]",
-            faults.join(" ")
+            messages.join(" ")
         ));
     }
 }
@@ -94,7 +94,7 @@ impl Strategy for Deployment {
         template::default(spec.slot(&["template"]))
     }
 
-    fn shape_status(&self, object: &mut Value) -> Result<(), QuantityError> {
+    fn normalize_status(&self, object: &mut Value) -> Result<(), QuantityError> {
         let omitted = [
             "observedGeneration",
             "replicas",
@@ -108,8 +108,8 @@ impl Strategy for Deployment {
     }
 
     /// The controller's revision is an annotation, so a change of annotations counts, too.
-    fn changes_intent(&self, new: &Value, old: &Value) -> bool {
-        differs_beside_metadata(new, old) || new["metadata"]["annotations"] != old["metadata"]["annotations"]
+    fn changes_spec(&self, new: &Value, old: &Value) -> bool {
+        differs_outside_metadata(new, old) || new["metadata"]["annotations"] != old["metadata"]["annotations"]
     }
 
     fn prepare_create(&self, object: &mut Value, _: Time) {
@@ -121,11 +121,11 @@ impl Strategy for Deployment {
         keep(new, old, &["metadata", "labels"]);
     }
 
-    fn validate(&self, object: &Value, errors: &mut Errors) {
+    fn validate(&self, object: &Value, errors: &mut ErrorList) {
         let spec = &object["spec"];
         rules::none_negative(spec, &["replicas"], &SPEC, errors);
         let selector = template::selector(spec, "deployment", &SPEC, errors);
-        lasting_template(object, selector.as_ref(), errors);
+        long_running_template(object, selector.as_ref(), errors);
         validate_rolling(&spec["strategy"], &SPEC.field("strategy"), errors);
         rules::none_negative(spec, &["minReadySeconds", "revisionHistoryLimit"], &SPEC, errors);
         let (progress, at) = (&spec["progressDeadlineSeconds"], SPEC.field("progressDeadlineSeconds"));
@@ -137,14 +137,14 @@ impl Strategy for Deployment {
         }
     }
 
-    fn validate_update(&self, new: &Value, old: &Value, errors: &mut Errors) {
+    fn validate_update(&self, new: &Value, old: &Value, errors: &mut ErrorList) {
         if !new["spec"].same(&old["spec"]) {
             self.validate(new, errors);
             selector_unchanged(new, old, errors);
         }
     }
 
-    fn validate_status(&self, new: &Value, old: &Value, errors: &mut Errors) {
+    fn validate_status(&self, new: &Value, old: &Value, errors: &mut ErrorList) {
         let fields = [
             "observedGeneration",
             "replicas",
@@ -170,7 +170,7 @@ impl Strategy for Deployment {
     }
 }
 
-fn selector_unchanged(new: &Value, old: &Value, errors: &mut Errors) {
+fn selector_unchanged(new: &Value, old: &Value, errors: &mut ErrorList) {
     let (now, before) = (&new["spec"]["selector"], &old["spec"]["selector"]);
     if now != before {
         let shown = go_format::shown_pointer("meta.LabelSelector", now);
@@ -178,7 +178,7 @@ fn selector_unchanged(new: &Value, old: &Value, errors: &mut Errors) {
     }
 }
 
-fn validate_rolling(strategy: &Value, at: &At<'_>, errors: &mut Errors) {
+fn validate_rolling(strategy: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let (rolling, rolling_at) = (&strategy["rollingUpdate"], at.field("rollingUpdate"));
     match strategy["type"].str() {
         "Recreate" if !rolling.is_null() => {
@@ -233,7 +233,7 @@ impl Strategy for ReplicaSet {
         default_replicas_and_template(object)
     }
 
-    fn shape_status(&self, object: &mut Value) -> Result<(), QuantityError> {
+    fn normalize_status(&self, object: &mut Value) -> Result<(), QuantityError> {
         shape(object, &["replicas"], &REPLICA_ZEROS);
         Ok(())
     }
@@ -242,21 +242,21 @@ impl Strategy for ReplicaSet {
         spec::drop_disabled(object.slot(&["spec", "template", "spec"]));
     }
 
-    fn validate(&self, object: &Value, errors: &mut Errors) {
+    fn validate(&self, object: &Value, errors: &mut ErrorList) {
         rules::none_negative(&object["spec"], &["replicas", "minReadySeconds"], &SPEC, errors);
         // Upstream calls it a deployment here, too.
         let selector = template::selector(&object["spec"], "deployment", &SPEC, errors);
-        lasting_template(object, selector.as_ref(), errors);
+        long_running_template(object, selector.as_ref(), errors);
     }
 
-    fn validate_update(&self, new: &Value, old: &Value, errors: &mut Errors) {
+    fn validate_update(&self, new: &Value, old: &Value, errors: &mut ErrorList) {
         if !new["spec"].same(&old["spec"]) {
             self.validate(new, errors);
             selector_unchanged(new, old, errors);
         }
     }
 
-    fn validate_status(&self, new: &Value, _: &Value, errors: &mut Errors) {
+    fn validate_status(&self, new: &Value, _: &Value, errors: &mut ErrorList) {
         counts(&new["status"], &REPLICA_COUNTS, &REPLICA_PARTS, "readyReplicas", errors);
     }
 
@@ -286,12 +286,12 @@ impl Strategy for ReplicationController {
         default_replicas_and_template(object)
     }
 
-    fn shape_status(&self, object: &mut Value) -> Result<(), QuantityError> {
+    fn normalize_status(&self, object: &mut Value) -> Result<(), QuantityError> {
         shape(object, &["replicas"], &REPLICA_ZEROS);
         Ok(())
     }
 
-    fn validate(&self, object: &Value, errors: &mut Errors) {
+    fn validate(&self, object: &Value, errors: &mut ErrorList) {
         let (spec, template_at) = (&object["spec"], SPEC.field("template"));
         rules::none_negative(spec, &["minReadySeconds"], &SPEC, errors);
         if spec["selector"].is_empty() {
@@ -306,10 +306,10 @@ impl Strategy for ReplicationController {
             template::matches(&Selector::from_map(&spec["selector"]), template, &template_at, errors);
         }
         template::validate(template, &template_at, errors);
-        template::validate_lasting(template, "ReplicationController", &template_at, errors);
+        template::validate_long_running(template, "ReplicationController", &template_at, errors);
     }
 
-    fn validate_status(&self, new: &Value, _: &Value, errors: &mut Errors) {
+    fn validate_status(&self, new: &Value, _: &Value, errors: &mut ErrorList) {
         counts(&new["status"], &REPLICA_COUNTS[..5], &REPLICA_PARTS, "readyReplicas", errors);
     }
 
@@ -332,9 +332,9 @@ impl Strategy for ControllerRevision {
         Ok(())
     }
 
-    fn validate(&self, object: &Value, errors: &mut Errors) {
-        rules::none_negative(object, &["revision"], &At::root(""), errors);
-        let (data, at) = (&object["data"], At::root("data"));
+    fn validate(&self, object: &Value, errors: &mut ErrorList) {
+        rules::none_negative(object, &["revision"], &PathRef::root(""), errors);
+        let (data, at) = (&object["data"], PathRef::root("data"));
         if data.is_null() {
             at.required(errors, "data is mandatory");
         } else if data.as_map().is_none() {
@@ -342,8 +342,8 @@ impl Strategy for ControllerRevision {
         }
     }
 
-    fn validate_update(&self, new: &Value, old: &Value, errors: &mut Errors) {
-        rules::none_negative(new, &["revision"], &At::root(""), errors);
-        rules::unchanged(&new["data"], &old["data"], &At::root("data"), errors);
+    fn validate_update(&self, new: &Value, old: &Value, errors: &mut ErrorList) {
+        rules::none_negative(new, &["revision"], &PathRef::root(""), errors);
+        rules::unchanged(&new["data"], &old["data"], &PathRef::root("data"), errors);
     }
 }

@@ -21,7 +21,7 @@ pub const MEDIA_TYPE: &str = "application/vnd.kubernetes.protobuf";
 mod tests {
     use super::{decode, encode};
     use crate::decode::base64;
-    use crate::decode::conform::Conform;
+    use crate::decode::conform::Normalizer;
     use object::{Value, value};
     use schema::{KubernetesVersion, Schema};
 
@@ -76,7 +76,7 @@ mod tests {
             let ty = schema.type_for_kind(group, version, object["kind"].str()).expect("a built-in kind");
             let in_form = |bytes: &[u8]| {
                 let read = decode(bytes, schema, "").expect("a well-formed message");
-                Conform { completes: true, ..Conform::default() }.object(&read, ty, &Value::Null)
+                Normalizer { completes: true, ..Normalizer::default() }.object(&read, ty, &Value::Null)
             };
             let bytes = base64::decode(row["protobuf"].str()).expect("a row has base64");
             assert_eq!(in_form(&bytes).as_ref(), Ok(object), "read");

@@ -3,7 +3,7 @@
 use super::envelope::{self, MAGIC};
 use super::error::ProtobufError;
 use super::scalar;
-use super::wire::{Fields, Wire, packed};
+use super::wire::{Fields, WireValue, packed};
 use object::{Key, Value};
 use schema::{Field, Form, Schema, TypeRef, split_api_version};
 
@@ -21,16 +21,16 @@ pub fn decode(bytes: &[u8], schema: &Schema, default_kind: &str) -> Result<Value
     let (mut api_version, mut kind, mut raw) = (String::new(), String::new(), &[][..]);
     for field in Fields::of(unknown) {
         match field? {
-            (envelope::TYPE, Wire::Bytes(meta)) => {
+            (envelope::TYPE, WireValue::Bytes(meta)) => {
                 for field in Fields::of(meta) {
                     match field? {
-                        (envelope::API_VERSION, Wire::Bytes(text)) => api_version = scalar::text(text),
-                        (envelope::KIND, Wire::Bytes(text)) => kind = scalar::text(text),
+                        (envelope::API_VERSION, WireValue::Bytes(text)) => api_version = scalar::text(text),
+                        (envelope::KIND, WireValue::Bytes(text)) => kind = scalar::text(text),
                         _ => {}
                     }
                 }
             }
-            (envelope::RAW, Wire::Bytes(bytes)) => raw = bytes,
+            (envelope::RAW, WireValue::Bytes(bytes)) => raw = bytes,
             _ => {}
         }
     }
@@ -90,7 +90,7 @@ fn fields<'a>(
         let mut below = ty.fields().filter(|field| field.numbers().starts_with(outer));
         match (below.next(), content) {
             (Some(field), _) if field.numbers().len() == outer.len() => part(field, content, parts, depth)?,
-            (Some(_), Wire::Bytes(inner)) => fields(inner, ty, outer, parts, depth)?,
+            (Some(_), WireValue::Bytes(inner)) => fields(inner, ty, outer, parts, depth)?,
             _ => {}
         }
         outer.pop();
@@ -100,7 +100,7 @@ fn fields<'a>(
 
 fn part<'a>(
     field: Field<'a>,
-    content: Wire<'_>,
+    content: WireValue<'_>,
     parts: &mut Parts<'a>,
     depth: usize,
 ) -> Result<(), ProtobufError> {
@@ -115,19 +115,19 @@ fn part<'a>(
             });
             let (_, Part::Items(list)) = &mut parts[at] else { return Ok(()) };
             match (items.scalar(), content) {
-                (Some(scalar), Wire::Bytes(bytes)) if scalar::is_number(scalar) => {
+                (Some(scalar), WireValue::Bytes(bytes)) if scalar::is_number(scalar) => {
                     for number in packed(bytes) {
-                        list.push(scalar::read(Wire::Varint(number), scalar, depth)?);
+                        list.push(scalar::read(WireValue::Varint(number), scalar, depth)?);
                     }
                 }
                 _ => list.push(value(content, items, "", depth)?),
             }
         }
-        (Form::Map(values), Wire::Bytes(entry)) => {
+        (Form::Map(values), WireValue::Bytes(entry)) => {
             let (mut key, mut found) = (String::new(), None);
             for field in Fields::of(entry) {
                 match field? {
-                    (1, Wire::Bytes(text)) => key = scalar::text(text),
+                    (1, WireValue::Bytes(text)) => key = scalar::text(text),
                     (2, content) => found = Some(value(content, values, "", depth)?),
                     _ => {}
                 }
@@ -151,16 +151,16 @@ fn part<'a>(
     Ok(())
 }
 
-fn value(content: Wire<'_>, ty: TypeRef<'_>, go: &str, depth: usize) -> Result<Value, ProtobufError> {
+fn value(content: WireValue<'_>, ty: TypeRef<'_>, go: &str, depth: usize) -> Result<Value, ProtobufError> {
     match (ty.form(), content) {
-        (Form::Scalar(_), Wire::Bytes(bytes)) if go.contains(SCHEMA_OR) => {
+        (Form::Scalar(_), WireValue::Bytes(bytes)) if go.contains(SCHEMA_OR) => {
             let schema = ty.sibling(SCHEMA).ok_or(ProtobufError::UnknownSchemaType)?;
             schema_or(bytes, schema, go.ends_with("Bool"), depth)
         }
         (Form::Scalar(scalar), _) => scalar::read(content, scalar, depth),
-        (Form::Object, Wire::Bytes(bytes)) => message(bytes, ty, depth),
+        (Form::Object, WireValue::Bytes(bytes)) => message(bytes, ty, depth),
         // A list within a map or a list is a message of its own, whose only field has the items.
-        (Form::List(items), Wire::Bytes(bytes)) => {
+        (Form::List(items), WireValue::Bytes(bytes)) => {
             let depth = depth.checked_sub(1).ok_or(ProtobufError::TooDeep)?;
             let mut list = Vec::new();
             for field in Fields::of(bytes) {
@@ -182,10 +182,10 @@ fn schema_or(
     let (mut allows, mut found, mut list) = (false, None, Vec::new());
     for field in Fields::of(bytes) {
         match field? {
-            (1, Wire::Varint(flag)) => allows = flag != 0,
-            (2, Wire::Bytes(bytes)) if is_boolean => found = Some(message(bytes, schema, depth)?),
-            (1, Wire::Bytes(bytes)) => found = Some(message(bytes, schema, depth)?),
-            (2, Wire::Bytes(bytes)) => list.push(message(bytes, schema, depth)?),
+            (1, WireValue::Varint(flag)) => allows = flag != 0,
+            (2, WireValue::Bytes(bytes)) if is_boolean => found = Some(message(bytes, schema, depth)?),
+            (1, WireValue::Bytes(bytes)) => found = Some(message(bytes, schema, depth)?),
+            (2, WireValue::Bytes(bytes)) => list.push(message(bytes, schema, depth)?),
             _ => {}
         }
     }

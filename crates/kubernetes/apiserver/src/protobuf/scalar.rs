@@ -1,7 +1,7 @@
 //! Values that are scalars in the tables; some are messages in protobuf.
 
 use super::error::ProtobufError;
-use super::wire::{Fields, Wire, put_bytes, put_fixed64, put_number};
+use super::wire::{Fields, WireValue, put_bytes, put_fixed64, put_number};
 use crate::decode::base64;
 use object::json::{self, Limits};
 use object::{Quantity, Time, Value};
@@ -21,20 +21,20 @@ pub fn is_number(scalar: Scalar) -> bool {
 }
 
 /// Reads a scalar.
-pub fn read(content: Wire<'_>, scalar: Scalar, depth: usize) -> Result<Value, ProtobufError> {
+pub fn read(content: WireValue<'_>, scalar: Scalar, depth: usize) -> Result<Value, ProtobufError> {
     Ok(match (scalar, content) {
-        (Scalar::String, Wire::Bytes(bytes)) => Value::from(text(bytes)),
-        (Scalar::Byte, Wire::Bytes(bytes)) => Value::from(base64::encode(bytes)),
-        (Scalar::Int32, Wire::Varint(number)) => Value::from(number as i32),
-        (Scalar::Int64, Wire::Varint(number)) => Value::from(number as i64),
-        (Scalar::Boolean, Wire::Varint(number)) => Value::from(number != 0),
-        (Scalar::Double, Wire::Fixed64(bits)) => Value::from(f64::from_bits(bits)),
-        (Scalar::Quantity, Wire::Bytes(bytes)) => {
+        (Scalar::String, WireValue::Bytes(bytes)) => Value::from(text(bytes)),
+        (Scalar::Byte, WireValue::Bytes(bytes)) => Value::from(base64::encode(bytes)),
+        (Scalar::Int32, WireValue::Varint(number)) => Value::from(number as i32),
+        (Scalar::Int64, WireValue::Varint(number)) => Value::from(number as i64),
+        (Scalar::Boolean, WireValue::Varint(number)) => Value::from(number != 0),
+        (Scalar::Double, WireValue::Fixed64(bits)) => Value::from(f64::from_bits(bits)),
+        (Scalar::Quantity, WireValue::Bytes(bytes)) => {
             let amount = Parts::of(bytes)?.first;
             Value::from(Quantity::stored_form(&text(amount))?)
         }
-        (Scalar::Time | Scalar::MicroTime, Wire::Bytes([])) => Value::Null,
-        (Scalar::Time | Scalar::MicroTime, Wire::Bytes(bytes)) => {
+        (Scalar::Time | Scalar::MicroTime, WireValue::Bytes([])) => Value::Null,
+        (Scalar::Time | Scalar::MicroTime, WireValue::Bytes(bytes)) => {
             let parts = Parts::of(bytes)?;
             let seconds = Time::from_unix_seconds(parts.numbers[1] as i64);
             match scalar {
@@ -45,7 +45,7 @@ pub fn read(content: Wire<'_>, scalar: Scalar, depth: usize) -> Result<Value, Pr
                 }
             }
         }
-        (Scalar::IntOrString, Wire::Bytes(bytes)) => {
+        (Scalar::IntOrString, WireValue::Bytes(bytes)) => {
             let parts = Parts::of(bytes)?;
             if parts.numbers[1] == 1 {
                 Value::from(text(parts.third))
@@ -53,7 +53,7 @@ pub fn read(content: Wire<'_>, scalar: Scalar, depth: usize) -> Result<Value, Pr
                 Value::from(parts.numbers[2] as i32)
             }
         }
-        (Scalar::Raw | Scalar::Any, Wire::Bytes(bytes)) => {
+        (Scalar::Raw | Scalar::Any, WireValue::Bytes(bytes)) => {
             let raw = Parts::of(bytes)?.first;
             if raw.is_empty() {
                 return Ok(Value::Null);
@@ -79,9 +79,9 @@ impl<'a> Parts<'a> {
         let mut parts = Self::default();
         for field in Fields::of(bytes) {
             match field? {
-                (1, Wire::Bytes(bytes)) => parts.first = bytes,
-                (3, Wire::Bytes(bytes)) => parts.third = bytes,
-                (number @ (1 | 2), Wire::Varint(value)) => parts.numbers[number as usize] = value,
+                (1, WireValue::Bytes(bytes)) => parts.first = bytes,
+                (3, WireValue::Bytes(bytes)) => parts.third = bytes,
+                (number @ (1 | 2), WireValue::Varint(value)) => parts.numbers[number as usize] = value,
                 _ => {}
             }
         }

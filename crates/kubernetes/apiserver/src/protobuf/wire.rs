@@ -4,7 +4,7 @@ use super::error::ProtobufError;
 
 /// The content of one field.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub enum Wire<'a> {
+pub enum WireValue<'a> {
     Varint(u64),
     Fixed64(u64),
     Fixed32(u32),
@@ -40,17 +40,17 @@ impl<'a> Fields<'a> {
         Some(taken)
     }
 
-    fn field(&mut self) -> Option<(u32, Wire<'a>)> {
+    fn field(&mut self) -> Option<(u32, WireValue<'a>)> {
         let tag = self.varint()?;
         let number = u32::try_from(tag >> 3).ok().filter(|number| *number > 0)?;
         let content = match tag & 7 {
-            0 => Wire::Varint(self.varint()?),
-            1 => Wire::Fixed64(u64::from_le_bytes(self.bytes(8)?.try_into().ok()?)),
+            0 => WireValue::Varint(self.varint()?),
+            1 => WireValue::Fixed64(u64::from_le_bytes(self.bytes(8)?.try_into().ok()?)),
             2 => {
                 let length = self.varint()?;
-                Wire::Bytes(self.bytes(length)?)
+                WireValue::Bytes(self.bytes(length)?)
             }
-            5 => Wire::Fixed32(u32::from_le_bytes(self.bytes(4)?.try_into().ok()?)),
+            5 => WireValue::Fixed32(u32::from_le_bytes(self.bytes(4)?.try_into().ok()?)),
             _ => return None,
         };
         Some((number, content))
@@ -58,7 +58,7 @@ impl<'a> Fields<'a> {
 }
 
 impl<'a> Iterator for Fields<'a> {
-    type Item = Result<(u32, Wire<'a>), ProtobufError>;
+    type Item = Result<(u32, WireValue<'a>), ProtobufError>;
 
     fn next(&mut self) -> Option<Self::Item> {
         if self.rest.is_empty() {

@@ -6,7 +6,7 @@ mod token_table;
 pub use admission_plugin::AdmissionPlugin;
 pub use token_table::TokenTable;
 
-use crate::custom::{CustomResource, Known, definitions};
+use crate::custom::{CustomResource, CustomResourceCache, definitions};
 use crate::driver::{Driver, ReadAt};
 use object::Text;
 use schema::{KubernetesVersion, Resource, Schema};
@@ -21,7 +21,7 @@ pub struct Server {
     schema: &'static Schema,
     switched_on: BTreeSet<(String, String)>,
     options: ServerOptions,
-    known: Known,
+    custom_resources: CustomResourceCache,
 }
 
 /// What an operator sets when starting a server.
@@ -85,7 +85,7 @@ impl Server {
             schema: Schema::for_version(version),
             switched_on: BTreeSet::new(),
             options: ServerOptions::default(),
-            known: Known::default(),
+            custom_resources: CustomResourceCache::default(),
         }
     }
 
@@ -146,6 +146,7 @@ impl Server {
         let name = format!("{plural}.{group}");
         let definition = driver.get(&definitions(), "", &name, ReadAt::Any).await.ok()??;
         let metadata = self.schema().type_named("meta.v1.ObjectMeta");
-        self.known.get(&definition, version, || CustomResource::read(&definition, version, metadata))
+        self.custom_resources
+            .get(&definition, version, || CustomResource::read(&definition, version, metadata))
     }
 }

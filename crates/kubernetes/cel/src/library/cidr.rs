@@ -57,12 +57,12 @@ pub(crate) fn parse_ip(text: &str) -> Result<IpAddr, IpError> {
             Err(IpError::Ipv4Mapped { text: text.to_owned() })
         }
         Ok(address) => Ok(address),
-        Err(_) => Err(IpError::Syntax { text: text.to_owned(), reason: complaint(text) }),
+        Err(_) => Err(IpError::Syntax { text: text.to_owned(), reason: address_error_reason(text) }),
     }
 }
 
 /// Says why a text is no address.
-fn complaint(text: &str) -> &'static str {
+fn address_error_reason(text: &str) -> &'static str {
     match text.find(['.', ':']).map(|at| &text[at..=at]) {
         Some(".") => {
             let parts: Vec<&str> = text.split('.').collect();
@@ -90,7 +90,7 @@ impl Cidr {
         let fails = |source| CidrError { text: text.to_owned(), source };
         let (address, bits) = text.rsplit_once('/').ok_or_else(|| fails(PrefixError::NoSlash))?;
         let address: IpAddr = address.parse().map_err(|_| {
-            fails(PrefixError::Address { text: address.to_owned(), reason: complaint(address) })
+            fails(PrefixError::Address { text: address.to_owned(), reason: address_error_reason(address) })
         })?;
         let plain = !bits.is_empty() && bits.bytes().all(|byte| byte.is_ascii_digit());
         if !plain || (bits.len() > 1 && bits.starts_with('0')) {

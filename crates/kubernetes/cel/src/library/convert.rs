@@ -2,12 +2,12 @@
 //!
 //! Upstream: `ConvertToType` of `common/types` of `cel-go`.
 
-use super::{Native, base64};
-use crate::value::{Computed, Fault, Str, Val};
+use super::{NativeFunction, base64};
+use crate::value::{EvalError, EvalResult, Str, Val};
 use object::{GoDuration, Time};
 use std::rc::Rc;
 
-pub(super) fn find(name: &str) -> Option<Native> {
+pub(super) fn find(name: &str) -> Option<NativeFunction> {
     Some(match name {
         "bool" => |args| match &args[0] {
             Val::Str(text) => match &**text {
@@ -30,21 +30,21 @@ pub(super) fn find(name: &str) -> Option<Native> {
         "int" => |args| whole(&args[0]),
         "uint" => |args| match &args[0] {
             Val::Int(number) => {
-                u64::try_from(*number).map(Val::Uint).map_err(|_| Fault::new("unsigned integer overflow"))
+                u64::try_from(*number).map(Val::Uint).map_err(|_| EvalError::new("unsigned integer overflow"))
             }
             Val::Double(number) if *number > -1.0 && *number < 18_446_744_073_709_551_616.0 => {
                 Ok(Val::Uint(*number as u64))
             }
-            Val::Double(_) => Err(Fault::new("unsigned integer overflow")),
+            Val::Double(_) => Err(EvalError::new("unsigned integer overflow")),
             Val::Str(text) => text.parse().map(Val::Uint).map_err(|_| fails(&args[0], "uint")),
             value => identity(value, "uint"),
         },
         "string" => |args| match &args[0] {
             Val::Str(text) => Ok(Val::Str(text.clone())),
             Val::Bytes(bytes) if std::str::from_utf8(bytes).is_err() => {
-                Err(Fault::new("invalid UTF-8 in bytes, cannot convert to string"))
+                Err(EvalError::new("invalid UTF-8 in bytes, cannot convert to string"))
             }
-            value => text_of(value).map(Val::text).ok_or_else(Fault::no_overload),
+            value => text_of(value).map(Val::text).ok_or_else(EvalError::no_overload),
         },
         "duration" => |args| match &args[0] {
             Val::Int(_) => Err(fails(&args[0], "google.protobuf.Duration")),
@@ -66,21 +66,23 @@ pub(super) fn find(name: &str) -> Option<Native> {
     })
 }
 
-fn identity<'a>(value: &Val<'a>, name: &str) -> Computed<'a> {
-    if value.type_name() == name { Ok(value.clone()) } else { Err(Fault::no_overload()) }
+fn identity<'a>(value: &Val<'a>, name: &str) -> EvalResult<'a> {
+    if value.type_name() == name { Ok(value.clone()) } else { Err(EvalError::no_overload()) }
 }
 
-fn fails(value: &Val<'_>, wanted: &str) -> Fault {
-    Fault::new(format!("type conversion error from '{}' to '{wanted}'", value.type_name()))
+fn fails(value: &Val<'_>, wanted: &str) -> EvalError {
+    EvalError::new(format!("type conversion error from '{}' to '{wanted}'", value.type_name()))
 }
 
-fn whole<'a>(value: &Val<'a>) -> Computed<'a> {
+fn whole<'a>(value: &Val<'a>) -> EvalResult<'a> {
     match value {
-        Val::Uint(number) => i64::try_from(*number).map(Val::Int).map_err(|_| Fault::new("integer overflow")),
+        Val::Uint(number) => {
+            i64::try_from(*number).map(Val::Int).map_err(|_| EvalError::new("integer overflow"))
+        }
         Val::Double(number) if *number > i64::MIN as f64 && *number < i64::MAX as f64 => {
             Ok(Val::Int(*number as i64))
         }
-        Val::Double(_) => Err(Fault::new("integer overflow")),
+        Val::Double(_) => Err(EvalError::new("integer overflow")),
         Val::Duration(nanos) => Ok(Val::Int(*nanos)),
         Val::Timestamp(time) => Ok(Val::Int(time.unix_seconds())),
         Val::Str(text) => text.parse().map(Val::Int).map_err(|_| fails(value, "int")),

@@ -2,11 +2,11 @@
 //!
 //! Upstream: `k8s.io/apiserver/pkg/cel/library/format.go`.
 
-use super::Native;
+use super::NativeFunction;
 use super::convert::{is_base64, texts};
 use super::strings::text;
 use super::url::Url;
-use crate::value::{Computed, Fault, Val};
+use crate::value::{EvalError, EvalResult, Val};
 use object::{Time, names};
 
 /// A named format.
@@ -29,11 +29,11 @@ const NAMES: [&str; 13] = [
     "uuid",
 ];
 
-pub(super) fn find(name: &str) -> Option<Native> {
-    fn made<'a, const AT: usize>(_: &[Val<'a>]) -> Computed<'a> {
+pub(super) fn find(name: &str) -> Option<NativeFunction> {
+    fn made<'a, const AT: usize>(_: &[Val<'a>]) -> EvalResult<'a> {
         Ok(Val::Format(NamedFormat(NAMES[AT])))
     }
-    let constants: [Native; 13] = [
+    let constants: [NativeFunction; 13] = [
         made::<0>, made::<1>, made::<2>, made::<3>, made::<4>, made::<5>, made::<6>, made::<7>, made::<8>,
         made::<9>, made::<10>, made::<11>, made::<12>,
     ];
@@ -44,7 +44,7 @@ pub(super) fn find(name: &str) -> Option<Native> {
             Ok(found.map_or(Val::Optional(None), |name| Val::some(Val::Format(NamedFormat(name)))))
         },
         "validate" => |args| {
-            let Val::Format(format) = &args[0] else { return Err(Fault::no_overload()) };
+            let Val::Format(format) = &args[0] else { return Err(EvalError::no_overload()) };
             let errors = format.errors(text(args, 1)?);
             Ok(if errors.is_empty() { Val::Optional(None) } else { Val::some(texts(errors)) })
         },

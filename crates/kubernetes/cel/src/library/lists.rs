@@ -2,17 +2,17 @@
 //!
 //! Upstream: `k8s.io/apiserver/pkg/cel/library/lists.go`, `ext/lists.go` and `ext/sets.go` of `cel-go`.
 
-use super::Native;
+use super::NativeFunction;
 use super::operators::add;
 use super::strings::{index_of, number};
-use crate::value::{Computed, Fault, Val};
+use crate::value::{EvalError, EvalResult, Val};
 use std::cmp::Ordering;
 use std::rc::Rc;
 
 /// The longest list that `lists.range` makes.
 const RANGE_MAX: i64 = 1_000_000;
 
-pub(super) fn find(name: &str) -> Option<Native> {
+pub(super) fn find(name: &str) -> Option<NativeFunction> {
     Some(match name {
         "isSorted" => |args| {
             let items = items(&args[0])?;
@@ -24,7 +24,7 @@ pub(super) fn find(name: &str) -> Option<Native> {
             // The sum of nothing is a zero whose type only the checker knows; whole numbers compare with all.
             let first = items.next().unwrap_or(Val::Int(0));
             if !matches!(first, Val::Int(_) | Val::Uint(_) | Val::Double(_) | Val::Duration(_)) {
-                return Err(Fault::no_overload());
+                return Err(EvalError::no_overload());
             }
             items.try_fold(first, |sum, item| add(&sum, &item))
         },
@@ -47,7 +47,7 @@ pub(super) fn find(name: &str) -> Option<Native> {
         "flatten" => |args| {
             let depth = if args.len() > 1 { number(args, 1)? } else { 1 };
             if depth < 0 {
-                return Err(Fault::new("level must be non-negative"));
+                return Err(EvalError::new("level must be non-negative"));
             }
             let mut flat = Vec::new();
             flatten(&args[0], depth, &mut flat)?;
@@ -56,25 +56,25 @@ pub(super) fn find(name: &str) -> Option<Native> {
         "slice" => |args| {
             let (all, start, end) = (items(&args[0])?, number(args, 1)?, number(args, 2)?);
             if start < 0 || end < 0 {
-                return Err(Fault::new(format!(
+                return Err(EvalError::new(format!(
                     "cannot slice({start}, {end}), negative indexes not supported"
                 )));
             }
             if start > end {
                 let why = "start index must be less than or equal to end index";
-                return Err(Fault::new(format!("cannot slice({start}, {end}), {why}")));
+                return Err(EvalError::new(format!("cannot slice({start}, {end}), {why}")));
             }
             let length = all.len();
             let part = usize::try_from(end).ok().and_then(|end| all.get(start as usize..end));
             let part = part.ok_or_else(|| {
-                Fault::new(format!("cannot slice({start}, {end}), list is length {length}"))
+                EvalError::new(format!("cannot slice({start}, {end}), list is length {length}"))
             })?;
             Ok(Val::list(part.to_vec()))
         },
         "lists.range" => |args| {
             let count = number(args, 0)?;
             if count > RANGE_MAX {
-                return Err(Fault::TooCostly);
+                return Err(EvalError::CostLimitExceeded);
             }
             Ok(Val::list((0..count).map(Val::Int).collect()))
         },
@@ -96,23 +96,23 @@ pub(super) fn find(name: &str) -> Option<Native> {
     })
 }
 
-fn items<'a>(list: &Val<'a>) -> Result<Vec<Val<'a>>, Fault> {
-    list.items().ok_or_else(Fault::no_overload)?
+fn items<'a>(list: &Val<'a>) -> Result<Vec<Val<'a>>, EvalError> {
+    list.items().ok_or_else(EvalError::no_overload)?
 }
 
 fn covers(all: &[Val<'_>], some: &[Val<'_>]) -> bool {
     some.iter().all(|item| all.iter().any(|other| item.equals(other)))
 }
 
-fn extreme<'a>(list: &Val<'a>, name: &str, worse: Ordering) -> Computed<'a> {
+fn extreme<'a>(list: &Val<'a>, name: &str, worse: Ordering) -> EvalResult<'a> {
     let best = items(list)?.into_iter().reduce(|best, next| {
         let better = best.compare(&next) == Some(worse);
         if better { next } else { best }
     });
-    best.ok_or_else(|| Fault::new(format!("{name} called on empty list")))
+    best.ok_or_else(|| EvalError::new(format!("{name} called on empty list")))
 }
 
-fn position<'a>(args: &[Val<'a>], last: bool) -> Computed<'a> {
+fn position<'a>(args: &[Val<'a>], last: bool) -> EvalResult<'a> {
     if args[0].as_str().is_some() {
         return index_of(args, last);
     }
@@ -122,7 +122,7 @@ fn position<'a>(args: &[Val<'a>], last: bool) -> Computed<'a> {
     Ok(Val::Int(found.map_or(-1, |at| at as i64)))
 }
 
-fn flatten<'a>(value: &Val<'a>, depth: i64, flat: &mut Vec<Val<'a>>) -> Result<(), Fault> {
+fn flatten<'a>(value: &Val<'a>, depth: i64, flat: &mut Vec<Val<'a>>) -> Result<(), EvalError> {
     for item in items(value)? {
         if depth > 0 && item.items().is_some() {
             flatten(&item, depth - 1, flat)?;
@@ -133,20 +133,20 @@ fn flatten<'a>(value: &Val<'a>, depth: i64, flat: &mut Vec<Val<'a>>) -> Result<(
     Ok(())
 }
 
-fn sorted<'a>(items: Vec<Val<'a>>, keys: Vec<Val<'a>>) -> Computed<'a> {
+fn sorted<'a>(items: Vec<Val<'a>>, keys: Vec<Val<'a>>) -> EvalResult<'a> {
     if items.len() != keys.len() {
         let (items, keys) = (items.len(), keys.len());
         let why = format!(
             "@sortByAssociatedKeys() expected a list of the same size as the associated keys list, but \
                            got {items} and {keys} elements respectively"
         );
-        return Err(Fault::new(why));
+        return Err(EvalError::new(why));
     }
     if keys.iter().any(|key| key.type_name() != keys[0].type_name()) {
-        return Err(Fault::new("list elements must have the same type"));
+        return Err(EvalError::new("list elements must have the same type"));
     }
     if keys.first().is_some_and(|key| key.compare(key).is_none() && !matches!(key, Val::Double(_))) {
-        return Err(Fault::new("list elements must be comparable"));
+        return Err(EvalError::new("list elements must be comparable"));
     }
     let mut pairs: Vec<(Val<'a>, Val<'a>)> = keys.into_iter().zip(items).collect();
     pairs.sort_by(|(a, _), (b, _)| a.compare(b).unwrap_or(Ordering::Equal));

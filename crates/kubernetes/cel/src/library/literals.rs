@@ -103,8 +103,8 @@ fn formatted<'a>(
         let Part::Clause(letter, _) = part else { continue };
         let value = values.get(next).ok_or((None, FormatError::MissingArgument { index: next }))?;
         next += 1;
-        if let Some(wrong) = misfit(letter, value, types) {
-            let why = printf::complaint(letter, types[wrong.id as usize].runtime_name());
+        if let Some(wrong) = mismatched_argument(letter, value, types) {
+            let why = printf::wrong_type(letter, types[wrong.id as usize].runtime_name());
             return Err((Some(wrong), why.into()));
         }
     }
@@ -115,7 +115,7 @@ fn formatted<'a>(
 }
 
 /// Finds the value, or the part of it, that a clause cannot write.
-fn misfit<'a>(letter: char, value: &'a Expr, types: &[Type]) -> Option<&'a Expr> {
+fn mismatched_argument<'a>(letter: char, value: &'a Expr, types: &[Type]) -> Option<&'a Expr> {
     let fits = match (letter, &types[value.id as usize]) {
         (_, Type::Dyn) => true,
         ('s', ty) => !matches!(ty, Type::Opaque(..) | Type::Object(_)),
@@ -127,10 +127,10 @@ fn misfit<'a>(letter: char, value: &'a Expr, types: &[Type]) -> Option<&'a Expr>
     };
     match &value.node {
         _ if !fits => Some(value),
-        Node::List(items) => items.iter().find_map(|(item, _)| misfit(letter, item, types)),
-        Node::Map(entries) => entries
-            .iter()
-            .find_map(|(key, value, _)| misfit(letter, key, types).or_else(|| misfit(letter, value, types))),
+        Node::List(items) => items.iter().find_map(|(item, _)| mismatched_argument(letter, item, types)),
+        Node::Map(entries) => entries.iter().find_map(|(key, value, _)| {
+            mismatched_argument(letter, key, types).or_else(|| mismatched_argument(letter, value, types))
+        }),
         _ => None,
     }
 }

@@ -16,13 +16,13 @@ pub(crate) mod strings;
 mod time;
 pub(crate) mod url;
 
-use crate::value::{Computed, Val};
+use crate::value::{EvalResult, Val};
 
 /// Computes a function of its arguments; what stands before the dot comes first.
-pub(crate) type Native = for<'a> fn(&[Val<'a>]) -> Computed<'a>;
+pub(crate) type NativeFunction = for<'a> fn(&[Val<'a>]) -> EvalResult<'a>;
 
 /// Finds what computes a function.
-pub(crate) fn find(name: &str) -> Option<Native> {
+pub(crate) fn find(name: &str) -> Option<NativeFunction> {
     operators::find(name)
         .or_else(|| convert::find(name))
         .or_else(|| strings::find(name))

@@ -2,15 +2,15 @@
 //!
 //! Upstream: `common/stdlib/standard.go` and `common/types/overflow.go` of `cel-go`.
 
-use super::Native;
+use super::NativeFunction;
 use crate::shape::ListIdentity;
-use crate::value::{Computed, Fault, Str, Val};
+use crate::value::{EvalError, EvalResult, Str, Val};
 use object::Time;
 use std::cmp::Ordering;
 use std::rc::Rc;
 use std::time::Duration;
 
-pub(super) fn find(name: &str) -> Option<Native> {
+pub(super) fn find(name: &str) -> Option<NativeFunction> {
     Some(match name {
         "_+_" => |args| add(&args[0], &args[1]),
         "_-_" => |args| subtract(&args[0], &args[1]),
@@ -18,27 +18,31 @@ pub(super) fn find(name: &str) -> Option<Native> {
             (Val::Int(a), Val::Int(b)) => whole(a.checked_mul(*b)),
             (Val::Uint(a), Val::Uint(b)) => unsigned(a.checked_mul(*b)),
             (Val::Double(a), Val::Double(b)) => Ok(Val::Double(a * b)),
-            _ => Err(Fault::no_overload()),
+            _ => Err(EvalError::no_overload()),
         },
         "_/_" => |args| match (&args[0], &args[1]) {
-            (Val::Int(_), Val::Int(0)) | (Val::Uint(_), Val::Uint(0)) => Err(Fault::new("division by zero")),
+            (Val::Int(_), Val::Int(0)) | (Val::Uint(_), Val::Uint(0)) => {
+                Err(EvalError::new("division by zero"))
+            }
             (Val::Int(a), Val::Int(b)) => whole(a.checked_div(*b)),
             (Val::Uint(a), Val::Uint(b)) => Ok(Val::Uint(a / b)),
             (Val::Double(a), Val::Double(b)) => Ok(Val::Double(a / b)),
-            _ => Err(Fault::no_overload()),
+            _ => Err(EvalError::no_overload()),
         },
         "_%_" => |args| match (&args[0], &args[1]) {
-            (Val::Int(_), Val::Int(0)) | (Val::Uint(_), Val::Uint(0)) => Err(Fault::new("modulus by zero")),
+            (Val::Int(_), Val::Int(0)) | (Val::Uint(_), Val::Uint(0)) => {
+                Err(EvalError::new("modulus by zero"))
+            }
             (Val::Int(a), Val::Int(b)) => whole(a.checked_rem(*b)),
             (Val::Uint(a), Val::Uint(b)) => Ok(Val::Uint(a % b)),
-            _ => Err(Fault::no_overload()),
+            _ => Err(EvalError::no_overload()),
         },
         "-_" => |args| match &args[0] {
             Val::Int(number) => whole(number.checked_neg()),
             Val::Double(number) => Ok(Val::Double(-number)),
-            _ => Err(Fault::no_overload()),
+            _ => Err(EvalError::no_overload()),
         },
-        "!_" => |args| args[0].as_bool().map(|flag| Val::Bool(!flag)).ok_or_else(Fault::no_overload),
+        "!_" => |args| args[0].as_bool().map(|flag| Val::Bool(!flag)).ok_or_else(EvalError::no_overload),
         "_==_" => |args| Ok(Val::Bool(args[0].equals(&args[1]))),
         "_!=_" => |args| Ok(Val::Bool(!args[0].equals(&args[1]))),
         "_<_" => |args| order(args, |order| order == Ordering::Less),
@@ -46,7 +50,7 @@ pub(super) fn find(name: &str) -> Option<Native> {
         "_>_" => |args| order(args, |order| order == Ordering::Greater),
         "_>=_" => |args| order(args, |order| order != Ordering::Less),
         "@in" => |args| contains(&args[1], &args[0]),
-        "size" => |args| args[0].size().map(|size| Val::Int(size as i64)).ok_or_else(Fault::no_overload),
+        "size" => |args| args[0].size().map(|size| Val::Int(size as i64)).ok_or_else(EvalError::no_overload),
         "_[_]" => |args| index(&args[0], &args[1]),
         "_[?_]" => |args| optional_index(&args[0], &args[1]),
         "_?._" => |args| optional_index(&args[0], &args[1]),
@@ -55,41 +59,41 @@ pub(super) fn find(name: &str) -> Option<Native> {
     })
 }
 
-fn whole<'a>(number: Option<i64>) -> Computed<'a> {
-    number.map(Val::Int).ok_or(Fault::new("integer overflow"))
+fn whole<'a>(number: Option<i64>) -> EvalResult<'a> {
+    number.map(Val::Int).ok_or(EvalError::new("integer overflow"))
 }
 
-fn unsigned<'a>(number: Option<u64>) -> Computed<'a> {
-    number.map(Val::Uint).ok_or(Fault::new("unsigned integer overflow"))
+fn unsigned<'a>(number: Option<u64>) -> EvalResult<'a> {
+    number.map(Val::Uint).ok_or(EvalError::new("unsigned integer overflow"))
 }
 
-fn duration<'a>(nanos: Option<i64>) -> Computed<'a> {
-    nanos.map(Val::Duration).ok_or(Fault::new("integer overflow"))
+fn duration<'a>(nanos: Option<i64>) -> EvalResult<'a> {
+    nanos.map(Val::Duration).ok_or(EvalError::new("integer overflow"))
 }
 
-fn order<'a>(args: &[Val<'a>], holds: fn(Ordering) -> bool) -> Computed<'a> {
+fn order<'a>(args: &[Val<'a>], holds: fn(Ordering) -> bool) -> EvalResult<'a> {
     match args[0].compare(&args[1]) {
         Some(order) => Ok(Val::Bool(holds(order))),
         None if matches!((&args[0], &args[1]), (Val::Double(_), _) | (_, Val::Double(_))) => {
-            Err(Fault::new("NaN values cannot be ordered"))
+            Err(EvalError::new("NaN values cannot be ordered"))
         }
-        None => Err(Fault::no_overload()),
+        None => Err(EvalError::no_overload()),
     }
 }
 
 /// Moves a moment by nanoseconds, within the years 1 to 9999.
-fn moved<'a>(time: Time, nanos: i64) -> Computed<'a> {
+fn moved<'a>(time: Time, nanos: i64) -> EvalResult<'a> {
     const SECONDS: std::ops::RangeInclusive<i64> = -62_135_596_800..=253_402_300_799;
     let by = Duration::from_nanos(nanos.unsigned_abs());
     let moved = if nanos < 0 { time - by } else { time + by };
     if SECONDS.contains(&moved.unix_seconds()) {
         Ok(Val::Timestamp(moved))
     } else {
-        Err(Fault::new("timestamp overflow"))
+        Err(EvalError::new("timestamp overflow"))
     }
 }
 
-pub(super) fn add<'a>(a: &Val<'a>, b: &Val<'a>) -> Computed<'a> {
+pub(super) fn add<'a>(a: &Val<'a>, b: &Val<'a>) -> EvalResult<'a> {
     match (a, b) {
         (Val::Int(a), Val::Int(b)) => whole(a.checked_add(*b)),
         (Val::Uint(a), Val::Uint(b)) => unsigned(a.checked_add(*b)),
@@ -101,8 +105,10 @@ pub(super) fn add<'a>(a: &Val<'a>, b: &Val<'a>) -> Computed<'a> {
             moved(*time, *nanos)
         }
         _ => {
-            let (mut items, more) =
-                (a.items().ok_or_else(Fault::no_overload)??, b.items().ok_or_else(Fault::no_overload)??);
+            let (mut items, more) = (
+                a.items().ok_or_else(EvalError::no_overload)??,
+                b.items().ok_or_else(EvalError::no_overload)??,
+            );
             // Sets and lists with keys take in what they do not have yet, and replace what they have.
             let identity = match a {
                 Val::Array(_, _, identity) | Val::List(_, identity) => *identity,
@@ -133,7 +139,7 @@ fn is_same_item(a: &Val<'_>, b: &Val<'_>, identity: &ListIdentity) -> bool {
     }
 }
 
-fn subtract<'a>(a: &Val<'a>, b: &Val<'a>) -> Computed<'a> {
+fn subtract<'a>(a: &Val<'a>, b: &Val<'a>) -> EvalResult<'a> {
     match (a, b) {
         (Val::Int(a), Val::Int(b)) => whole(a.checked_sub(*b)),
         (Val::Uint(a), Val::Uint(b)) => unsigned(a.checked_sub(*b)),
@@ -145,16 +151,16 @@ fn subtract<'a>(a: &Val<'a>, b: &Val<'a>) -> Computed<'a> {
             let nanos = i64::try_from(later.since(*earlier).as_nanos()).ok();
             duration(nanos.map(|nanos| nanos * sign))
         }
-        _ => Err(Fault::no_overload()),
+        _ => Err(EvalError::no_overload()),
     }
 }
 
 /// Tells whether a list has an item, or a map a key.
-fn contains<'a>(range: &Val<'a>, item: &Val<'a>) -> Computed<'a> {
+fn contains<'a>(range: &Val<'a>, item: &Val<'a>) -> EvalResult<'a> {
     let Some(size) = range.size().filter(|_| matches!(range, Val::Array(..) | Val::List(..))) else {
         return match range.find(item) {
             // A key is there also where its value cannot be read.
-            Err(Fault::Message(_) | Fault::NoSuchOverload(_)) if matches!(range, Val::Dict(..)) => {
+            Err(EvalError::Message(_) | EvalError::NoSuchOverload(_)) if matches!(range, Val::Dict(..)) => {
                 Ok(Val::Bool(true))
             }
             found => Ok(Val::Bool(found?.is_some())),
@@ -178,26 +184,26 @@ fn place(index: &Val<'_>) -> Option<i64> {
     }
 }
 
-fn index<'a>(range: &Val<'a>, key: &Val<'a>) -> Computed<'a> {
+fn index<'a>(range: &Val<'a>, key: &Val<'a>) -> EvalResult<'a> {
     if matches!(range, Val::Optional(_)) {
         return optional_index(range, key);
     }
     if matches!(range, Val::Array(..) | Val::List(..)) {
         let at = place(key).ok_or_else(|| match key {
-            Val::Double(at) => Fault::new(format!("unsupported index value {at} in list")),
-            other => Fault::new(format!("unsupported index type '{}' in list", other.type_name())),
+            Val::Double(at) => EvalError::new(format!("unsupported index value {at} in list")),
+            other => EvalError::new(format!("unsupported index type '{}' in list", other.type_name())),
         })?;
         let found = usize::try_from(at).ok().and_then(|at| range.item(at));
-        return found.unwrap_or_else(|| Err(Fault::new(format!("index out of bounds: {at}"))));
+        return found.unwrap_or_else(|| Err(EvalError::new(format!("index out of bounds: {at}"))));
     }
     let found = match range {
         Val::Dict(..) | Val::Entries(_) | Val::Scope(_) => range.find(key)?,
         _ => None,
     };
-    found.ok_or_else(|| Fault::new(format!("no such key: {}", super::convert::shown(key))))
+    found.ok_or_else(|| EvalError::new(format!("no such key: {}", super::convert::shown(key))))
 }
 
-fn optional_index<'a>(range: &Val<'a>, key: &Val<'a>) -> Computed<'a> {
+fn optional_index<'a>(range: &Val<'a>, key: &Val<'a>) -> EvalResult<'a> {
     let inner = match range {
         Val::Optional(None) => return Ok(Val::Optional(None)),
         Val::Optional(Some(inner)) => inner,
@@ -213,16 +219,16 @@ fn optional_index<'a>(range: &Val<'a>, key: &Val<'a>) -> Computed<'a> {
 }
 
 /// Puts an entry, or those of another map, into a map that a macro makes.
-fn insert<'a>(args: &[Val<'a>]) -> Computed<'a> {
-    let mut entries = args[0].pairs().ok_or_else(Fault::no_overload)??;
+fn insert<'a>(args: &[Val<'a>]) -> EvalResult<'a> {
+    let mut entries = args[0].pairs().ok_or_else(EvalError::no_overload)??;
     let more = match args {
         [_, key, value] => vec![(key.clone(), value.clone())],
-        _ => args[1].pairs().ok_or_else(Fault::no_overload)??,
+        _ => args[1].pairs().ok_or_else(EvalError::no_overload)??,
     };
     for (key, value) in more {
         if entries.iter().any(|(known, _)| known.equals(&key)) {
             let shown = super::convert::shown(&key);
-            return Err(Fault::new(format!("insert failed: key {shown} already exists")));
+            return Err(EvalError::new(format!("insert failed: key {shown} already exists")));
         }
         entries.push((key, value));
     }

@@ -3,7 +3,7 @@
 //! Upstream: `ext/formatting.go` of `cel-go`.
 
 use super::convert::text_of;
-use crate::value::{Fault, Val};
+use crate::value::{EvalError, Val};
 
 const PRECISION: usize = 6;
 
@@ -46,7 +46,7 @@ pub(crate) enum ArgumentError {
     #[error("{rule}, was given {found}")]
     WrongType { rule: &'static str, found: String },
     #[error(transparent)]
-    Evaluation(#[from] Fault),
+    Evaluation(#[from] EvalError),
 }
 
 /// Takes a format string apart.
@@ -127,15 +127,15 @@ fn clause(letter: char, precision: Option<usize>, value: &Val<'_>) -> Result<Str
                 Val::Uint(number) => format!("{number:x}"),
                 Val::Str(text) => text.bytes().map(|byte| format!("{byte:02x}")).collect(),
                 Val::Bytes(bytes) => bytes.iter().map(|byte| format!("{byte:02x}")).collect(),
-                _ => return Err(complaint(letter, found)),
+                _ => return Err(wrong_type(letter, found)),
             };
             Ok(if letter == 'X' { lower.to_uppercase() } else { lower })
         }
-        _ => Err(complaint(letter, found)),
+        _ => Err(wrong_type(letter, found)),
     }
 }
 
-pub(super) fn complaint(letter: char, found: &str) -> ArgumentError {
+pub(super) fn wrong_type(letter: char, found: &str) -> ArgumentError {
     let rule = match letter {
         's' => {
             "string clause can only be used on strings, bools, bytes, ints, doubles, maps, lists, types, durations, \
@@ -183,7 +183,7 @@ fn text(value: &Val<'_>) -> Result<String, ArgumentError> {
     match value {
         Val::Null => Ok("null".to_owned()),
         Val::Array(..) | Val::List(..) | Val::Dict(..) | Val::Entries(_) => inner(value),
-        _ => text_of(value).ok_or_else(|| complaint('s', value.type_name())),
+        _ => text_of(value).ok_or_else(|| wrong_type('s', value.type_name())),
     }
 }
 

@@ -7,26 +7,26 @@ use super::cidr::{self, Cidr};
 use super::semver::Semver;
 use super::strings::text;
 use super::url::Url;
-use super::{Native, convert::texts};
-use crate::value::{Computed, Fault, Val};
+use super::{NativeFunction, convert::texts};
+use crate::value::{EvalError, EvalResult, Val};
 use object::{Format, Quantity};
 use std::cmp::Ordering;
 use std::net::IpAddr;
 use std::rc::Rc;
 
-pub(super) fn find(name: &str) -> Option<Native> {
+pub(super) fn find(name: &str) -> Option<NativeFunction> {
     quantities(name).or_else(|| urls(name)).or_else(|| addresses(name)).or_else(|| authorizer(name))
 }
 
-fn quantities(name: &str) -> Option<Native> {
+fn quantities(name: &str) -> Option<NativeFunction> {
     Some(match name {
         "quantity" => |args| {
-            Quantity::parse(text(args, 0)?).map(Val::Quantity).map_err(|why| Fault::new(why.to_string()))
+            Quantity::parse(text(args, 0)?).map(Val::Quantity).map_err(|why| EvalError::new(why.to_string()))
         },
         "isQuantity" => |args| Ok(Val::Bool(Quantity::parse(text(args, 0)?).is_ok())),
         "isInteger" => |args| Ok(Val::Bool(units(quantity(&args[0])?).is_some())),
         "asInteger" => |args| {
-            units(quantity(&args[0])?).map(Val::Int).ok_or(Fault::new("cannot convert value to integer"))
+            units(quantity(&args[0])?).map(Val::Int).ok_or(EvalError::new("cannot convert value to integer"))
         },
         "asApproximateFloat" => |args| Ok(Val::Double(quantity(&args[0])?.approximate())),
         "sign" => |args| Ok(Val::Int(ordinal(quantity(&args[0])?.cmp(&Quantity::ZERO)))),
@@ -37,7 +37,7 @@ fn quantities(name: &str) -> Option<Native> {
         "compareTo" => |args| Ok(Val::Int(ordinal(compare(args)?))),
         "semver" => |args| {
             let parsed = Semver::parse(text(args, 0)?, loosely(args)?);
-            parsed.map(|version| Val::Semver(Rc::new(version))).map_err(Fault::of)
+            parsed.map(|version| Val::Semver(Rc::new(version))).map_err(EvalError::of)
         },
         "isSemver" => |args| Ok(Val::Bool(Semver::parse(text(args, 0)?, loosely(args)?).is_ok())),
         "major" => |args| version_part(&args[0], 0),
@@ -48,12 +48,12 @@ fn quantities(name: &str) -> Option<Native> {
 }
 
 /// Gives an amount; a whole number counts as one.
-fn quantity(value: &Val<'_>) -> Result<Quantity, Fault> {
-    if let Val::Quantity(quantity) = value { Ok(*quantity) } else { Err(Fault::no_overload()) }
+fn quantity(value: &Val<'_>) -> Result<Quantity, EvalError> {
+    if let Val::Quantity(quantity) = value { Ok(*quantity) } else { Err(EvalError::no_overload()) }
 }
 
 /// Reads what is added to a quantity, which may be a whole number.
-fn amount(value: &Val<'_>) -> Result<Quantity, Fault> {
+fn amount(value: &Val<'_>) -> Result<Quantity, EvalError> {
     match value {
         Val::Int(number) => Ok(Quantity::from_units(*number, Format::DecimalSi)),
         other => quantity(other),
@@ -66,30 +66,30 @@ fn units(quantity: Quantity) -> Option<i64> {
     (nanos % 1_000_000_000 == 0).then(|| i64::try_from(nanos / 1_000_000_000).ok()).flatten()
 }
 
-fn compare(args: &[Val<'_>]) -> Result<Ordering, Fault> {
-    args[0].compare(&args[1]).ok_or_else(Fault::no_overload)
+fn compare(args: &[Val<'_>]) -> Result<Ordering, EvalError> {
+    args[0].compare(&args[1]).ok_or_else(EvalError::no_overload)
 }
 
 fn ordinal(order: Ordering) -> i64 {
     order as i64
 }
 
-fn loosely(args: &[Val<'_>]) -> Result<bool, Fault> {
-    args.get(1).map_or(Ok(false), |flag| flag.as_bool().ok_or_else(Fault::no_overload))
+fn loosely(args: &[Val<'_>]) -> Result<bool, EvalError> {
+    args.get(1).map_or(Ok(false), |flag| flag.as_bool().ok_or_else(EvalError::no_overload))
 }
 
-fn version_part<'a>(value: &Val<'a>, part: usize) -> Computed<'a> {
+fn version_part<'a>(value: &Val<'a>, part: usize) -> EvalResult<'a> {
     match value {
         Val::Semver(version) => Ok(Val::Int(version.numbers[part] as i64)),
-        _ => Err(Fault::no_overload()),
+        _ => Err(EvalError::no_overload()),
     }
 }
 
-fn urls(name: &str) -> Option<Native> {
+fn urls(name: &str) -> Option<NativeFunction> {
     Some(match name {
         "url" => |args| {
             let parsed = Url::parse(text(args, 0)?);
-            let shown = |why| Fault::new(format!("URL parse error during conversion from string: {why}"));
+            let shown = |why| EvalError::new(format!("URL parse error during conversion from string: {why}"));
             parsed.map(|url| Val::Url(Rc::new(url))).map_err(shown)
         },
         "isURL" => |args| Ok(Val::Bool(Url::parse(text(args, 0)?).is_ok())),
@@ -99,7 +99,7 @@ fn urls(name: &str) -> Option<Native> {
         "getPort" => |args| url_part(&args[0], |url| url.port().to_owned()),
         "getEscapedPath" => |args| url_part(&args[0], |url| url.path.clone()),
         "getQuery" => |args| {
-            let Val::Url(url) = &args[0] else { return Err(Fault::no_overload()) };
+            let Val::Url(url) = &args[0] else { return Err(EvalError::no_overload()) };
             let entries = url.queries().into_iter();
             Ok(Val::Entries(Rc::new(entries.map(|(key, values)| (Val::text(key), texts(values))).collect())))
         },
@@ -107,23 +107,23 @@ fn urls(name: &str) -> Option<Native> {
     })
 }
 
-fn url_part<'a>(value: &Val<'a>, part: fn(&Url) -> String) -> Computed<'a> {
+fn url_part<'a>(value: &Val<'a>, part: fn(&Url) -> String) -> EvalResult<'a> {
     match value {
         Val::Url(url) => Ok(Val::text(part(url))),
-        _ => Err(Fault::no_overload()),
+        _ => Err(EvalError::no_overload()),
     }
 }
 
-fn addresses(name: &str) -> Option<Native> {
+fn addresses(name: &str) -> Option<NativeFunction> {
     Some(match name {
         "ip" => |args| match &args[0] {
             Val::Cidr(range) => Ok(Val::Ip(range.address)),
-            _ => cidr::parse_ip(text(args, 0)?).map(Val::Ip).map_err(Fault::of),
+            _ => cidr::parse_ip(text(args, 0)?).map(Val::Ip).map_err(EvalError::of),
         },
         "isIP" => |args| Ok(Val::Bool(cidr::parse_ip(text(args, 0)?).is_ok())),
         "ip.isCanonical" => |args| {
             let written = text(args, 0)?;
-            let address = cidr::parse_ip(written).map_err(Fault::of)?;
+            let address = cidr::parse_ip(written).map_err(EvalError::of)?;
             Ok(Val::Bool(address.to_string() == written))
         },
         "family" => |args| Ok(Val::Int(if ip(&args[0])?.is_ipv4() { 4 } else { 6 })),
@@ -132,7 +132,7 @@ fn addresses(name: &str) -> Option<Native> {
         "isLinkLocalMulticast" => |args| Ok(Val::Bool(cidr::is_link_local_multicast(ip(&args[0])?))),
         "isLinkLocalUnicast" => |args| Ok(Val::Bool(cidr::is_link_local_unicast(ip(&args[0])?))),
         "isGlobalUnicast" => |args| Ok(Val::Bool(cidr::is_global_unicast(ip(&args[0])?))),
-        "cidr" => |args| Cidr::parse(text(args, 0)?).map(Val::Cidr).map_err(Fault::of),
+        "cidr" => |args| Cidr::parse(text(args, 0)?).map(Val::Cidr).map_err(EvalError::of),
         "isCIDR" => |args| Ok(Val::Bool(Cidr::parse(text(args, 0)?).is_ok())),
         "masked" => |args| Ok(Val::Cidr(range(&args[0])?.masked())),
         "prefixLength" => |args| Ok(Val::Int(i64::from(range(&args[0])?.bits))),
@@ -140,14 +140,14 @@ fn addresses(name: &str) -> Option<Native> {
             let address = match &args[1] {
                 Val::Ip(address) => *address,
                 // A text that is no address is told less about than one that is no range.
-                _ => cidr::parse_ip(text(args, 1)?).map_err(|_| Fault::no_overload())?,
+                _ => cidr::parse_ip(text(args, 1)?).map_err(|_| EvalError::no_overload())?,
             };
             Ok(Val::Bool(range(&args[0])?.contains(address)))
         },
         "containsCIDR" => |args| {
             let inner = match &args[1] {
                 Val::Cidr(inner) => *inner,
-                _ => Cidr::parse(text(args, 1)?).map_err(Fault::of)?,
+                _ => Cidr::parse(text(args, 1)?).map_err(EvalError::of)?,
             };
             let outer = range(&args[0])?;
             Ok(Val::Bool(outer.bits <= inner.bits && outer.contains(inner.masked().address)))
@@ -156,15 +156,15 @@ fn addresses(name: &str) -> Option<Native> {
     })
 }
 
-fn ip(value: &Val<'_>) -> Result<IpAddr, Fault> {
-    if let Val::Ip(address) = value { Ok(*address) } else { Err(Fault::no_overload()) }
+fn ip(value: &Val<'_>) -> Result<IpAddr, EvalError> {
+    if let Val::Ip(address) = value { Ok(*address) } else { Err(EvalError::no_overload()) }
 }
 
-fn range(value: &Val<'_>) -> Result<Cidr, Fault> {
-    if let Val::Cidr(range) = value { Ok(*range) } else { Err(Fault::no_overload()) }
+fn range(value: &Val<'_>) -> Result<Cidr, EvalError> {
+    if let Val::Cidr(range) = value { Ok(*range) } else { Err(EvalError::no_overload()) }
 }
 
-fn authorizer(name: &str) -> Option<Native> {
+fn authorizer(name: &str) -> Option<NativeFunction> {
     Some(match name {
         "path" => |args| ask(args, "path"),
         "group" => |args| ask(args, "group"),
@@ -178,27 +178,27 @@ fn authorizer(name: &str) -> Option<Native> {
         "check" => |args| ask(args, "check"),
         "allowed" => |args| match &args[0] {
             Val::Decision(decision) => Ok(Val::Bool(decision.allowed)),
-            _ => Err(Fault::no_overload()),
+            _ => Err(EvalError::no_overload()),
         },
         "errored" => |args| match &args[0] {
             Val::Decision(decision) => Ok(Val::Bool(!decision.error.is_empty())),
-            _ => Err(Fault::no_overload()),
+            _ => Err(EvalError::no_overload()),
         },
         "reason" => |args| match &args[0] {
             Val::Decision(decision) => Ok(Val::text(decision.reason.as_str())),
-            _ => Err(Fault::no_overload()),
+            _ => Err(EvalError::no_overload()),
         },
         "error" => |args| match &args[0] {
             Val::Decision(decision) => Ok(Val::text(decision.error.as_str())),
-            _ => Err(Fault::no_overload()),
+            _ => Err(EvalError::no_overload()),
         },
         _ => return None,
     })
 }
 
-fn ask<'a>(args: &[Val<'a>], function: &str) -> Computed<'a> {
+fn ask<'a>(args: &[Val<'a>], function: &str) -> EvalResult<'a> {
     match &args[0] {
         Val::Check(check) => check.call(function, &args[1..]),
-        _ => Err(Fault::no_overload()),
+        _ => Err(EvalError::no_overload()),
     }
 }

@@ -10,7 +10,7 @@ use std::fmt::{self, Display};
 pub struct Semver {
     /// Major, minor and patch.
     pub(crate) numbers: [u64; 3],
-    before: Vec<String>,
+    prerelease: Vec<String>,
 }
 
 /// A string that is not a semantic version.
@@ -41,9 +41,9 @@ pub(crate) enum SemverError {
 }
 
 impl Semver {
-    /// Reads a version; `loosely` takes `v1` for `1.0.0`.
-    pub(crate) fn parse(text: &str, loosely: bool) -> Result<Self, SemverError> {
-        if loosely { Self::read(&complete(text)?) } else { Self::read(text) }
+    /// Reads a version; `normalize` takes `v1` for `1.0.0`.
+    pub(crate) fn parse(text: &str, normalize: bool) -> Result<Self, SemverError> {
+        if normalize { Self::read(&complete(text)?) } else { Self::read(text) }
     }
 
     fn read(text: &str) -> Result<Self, SemverError> {
@@ -55,16 +55,17 @@ impl Semver {
             return Err(SemverError::MissingParts);
         };
         let (rest, build) = rest.split_once('+').map_or((*rest, None), |(rest, build)| (rest, Some(build)));
-        let (patch, before) =
-            rest.split_once('-').map_or((rest, None), |(patch, before)| (patch, Some(before)));
+        let (patch, prerelease) =
+            rest.split_once('-').map_or((rest, None), |(patch, prerelease)| (patch, Some(prerelease)));
         let numbers = [
             number(major, "major", "Major")?,
             number(minor, "minor", "Minor")?,
             number(patch, "patch", "Patch")?,
         ];
-        let before: Vec<String> =
-            before.map(|before| before.split('.').map(str::to_owned).collect()).unwrap_or_default();
-        for part in &before {
+        let prerelease: Vec<String> = prerelease
+            .map(|prerelease| prerelease.split('.').map(str::to_owned).collect())
+            .unwrap_or_default();
+        for part in &prerelease {
             if part.is_empty() {
                 return Err(SemverError::EmptyPrerelease);
             }
@@ -83,19 +84,19 @@ impl Semver {
                 return Err(SemverError::InvalidBuild(part.to_owned()));
             }
         }
-        Ok(Self { numbers, before })
+        Ok(Self { numbers, prerelease })
     }
 
     /// Compares versions; a pre-release comes before its release.
     pub(crate) fn compare(&self, other: &Self) -> Ordering {
         let by_part = || {
-            let both = self.before.iter().zip(&other.before);
+            let both = self.prerelease.iter().zip(&other.prerelease);
             let first = both.map(|(a, b)| compare_parts(a, b)).find(|order| order.is_ne());
-            first.unwrap_or_else(|| self.before.len().cmp(&other.before.len()))
+            first.unwrap_or_else(|| self.prerelease.len().cmp(&other.prerelease.len()))
         };
         self.numbers
             .cmp(&other.numbers)
-            .then_with(|| self.before.is_empty().cmp(&other.before.is_empty()))
+            .then_with(|| self.prerelease.is_empty().cmp(&other.prerelease.is_empty()))
             .then_with(by_part)
     }
 }
@@ -105,7 +106,7 @@ impl Display for Semver {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let [major, minor, patch] = self.numbers;
         write!(f, "{major}.{minor}.{patch}")?;
-        if self.before.is_empty() { Ok(()) } else { write!(f, "-{}", self.before.join(".")) }
+        if self.prerelease.is_empty() { Ok(()) } else { write!(f, "-{}", self.prerelease.join(".")) }
     }
 }
 

@@ -2,14 +2,14 @@
 //!
 //! Upstream: `ext/strings.go` of `cel-go` and `k8s.io/apiserver/pkg/cel/library/regex.go`.
 
-use super::{Native, convert::texts, printf};
+use super::{NativeFunction, convert::texts, printf};
 use crate::pattern::Pattern;
-use crate::value::{Computed, Fault, Val};
+use crate::value::{EvalError, EvalResult, Val};
 
 /// How long a text may become when parts of it are replaced.
 const REPLACED_BYTES_MAX: usize = 64 * 1024 * 1024;
 
-pub(super) fn find(name: &str) -> Option<Native> {
+pub(super) fn find(name: &str) -> Option<NativeFunction> {
     Some(match name {
         "charAt" => |args| {
             let (text, at) = (text(args, 0)?, number(args, 1)?);
@@ -21,14 +21,14 @@ pub(super) fn find(name: &str) -> Option<Native> {
         "startsWith" => |args| Ok(Val::Bool(text(args, 0)?.starts_with(text(args, 1)?))),
         "endsWith" => |args| Ok(Val::Bool(text(args, 0)?.ends_with(text(args, 1)?))),
         "format" => |args| {
-            let items = args[1].items().ok_or_else(Fault::no_overload)??;
-            printf::format(text(args, 0)?, &items).map(Val::text).map_err(Fault::of)
+            let items = args[1].items().ok_or_else(EvalError::no_overload)??;
+            printf::format(text(args, 0)?, &items).map(Val::text).map_err(EvalError::of)
         },
         "join" => |args| {
-            let items = args[0].items().ok_or_else(Fault::no_overload)??;
+            let items = args[0].items().ok_or_else(EvalError::no_overload)??;
             let separator = if args.len() > 1 { text(args, 1)? } else { "" };
             let items: Option<Vec<&str>> = items.iter().map(Val::as_str).collect();
-            let items = items.ok_or_else(Fault::no_overload)?;
+            let items = items.ok_or_else(EvalError::no_overload)?;
             Ok(Val::text(items.join(separator)))
         },
         "lowerAscii" => |args| Ok(Val::text(text(args, 0)?.to_ascii_lowercase())),
@@ -39,7 +39,7 @@ pub(super) fn find(name: &str) -> Option<Native> {
             let count = if args.len() > 3 { number(args, 3)? } else { -1 };
             let places = if old.is_empty() { text.len() + 1 } else { text.len() / old.len() };
             if places.saturating_mul(new.len()) > REPLACED_BYTES_MAX {
-                return Err(Fault::TooCostly);
+                return Err(EvalError::CostLimitExceeded);
             }
             Ok(Val::text(match usize::try_from(count) {
                 Ok(count) => text.replacen(old, new, count),
@@ -56,27 +56,27 @@ pub(super) fn find(name: &str) -> Option<Native> {
     })
 }
 
-pub(super) fn text<'b>(args: &'b [Val<'_>], at: usize) -> Result<&'b str, Fault> {
-    args.get(at).and_then(Val::as_str).ok_or_else(Fault::no_overload)
+pub(super) fn text<'b>(args: &'b [Val<'_>], at: usize) -> Result<&'b str, EvalError> {
+    args.get(at).and_then(Val::as_str).ok_or_else(EvalError::no_overload)
 }
 
-pub(super) fn number(args: &[Val<'_>], at: usize) -> Result<i64, Fault> {
+pub(super) fn number(args: &[Val<'_>], at: usize) -> Result<i64, EvalError> {
     match args.get(at) {
         Some(Val::Int(number)) => Ok(*number),
-        _ => Err(Fault::no_overload()),
+        _ => Err(EvalError::no_overload()),
     }
 }
 
-fn out_of_range(at: i64) -> Fault {
-    Fault::new(format!("index out of range: {at}"))
+fn out_of_range(at: i64) -> EvalError {
+    EvalError::new(format!("index out of range: {at}"))
 }
 
-fn pattern(text: &str) -> Result<Pattern, Fault> {
-    Pattern::new(text).map_err(|why| Fault::new(format!("Illegal regex: {why}")))
+fn pattern(text: &str) -> Result<Pattern, EvalError> {
+    Pattern::new(text).map_err(|why| EvalError::new(format!("Illegal regex: {why}")))
 }
 
 /// Computes a function of a text and a pattern that was read beforehand.
-pub(crate) fn with_pattern<'a>(function: &str, args: &[Val<'a>], pattern: &Pattern) -> Computed<'a> {
+pub(crate) fn with_pattern<'a>(function: &str, args: &[Val<'a>], pattern: &Pattern) -> EvalResult<'a> {
     match function {
         "matches" => matches(text(args, 0)?, pattern),
         "find" => first_match(text(args, 0)?, pattern),
@@ -84,21 +84,21 @@ pub(crate) fn with_pattern<'a>(function: &str, args: &[Val<'a>], pattern: &Patte
     }
 }
 
-fn matches<'a>(text: &str, pattern: &Pattern) -> Computed<'a> {
+fn matches<'a>(text: &str, pattern: &Pattern) -> EvalResult<'a> {
     Ok(Val::Bool(pattern.is_match(text)))
 }
 
-fn first_match<'a>(text: &str, pattern: &Pattern) -> Computed<'a> {
+fn first_match<'a>(text: &str, pattern: &Pattern) -> EvalResult<'a> {
     Ok(Val::text(pattern.find_all(text, 1).next().unwrap_or_default()))
 }
 
-fn all_matches<'a>(args: &[Val<'a>], pattern: &Pattern) -> Computed<'a> {
+fn all_matches<'a>(args: &[Val<'a>], pattern: &Pattern) -> EvalResult<'a> {
     let limit = if args.len() > 2 { number(args, 2)? } else { -1 };
     let limit = usize::try_from(limit).unwrap_or(usize::MAX);
     Ok(texts(pattern.find_all(text(args, 0)?, limit).map(str::to_owned)))
 }
 
-fn split<'a>(args: &[Val<'a>]) -> Computed<'a> {
+fn split<'a>(args: &[Val<'a>]) -> EvalResult<'a> {
     let (text, separator) = (text(args, 0)?, text(args, 1)?);
     let limit = if args.len() > 2 { number(args, 2)? } else { -1 };
     let limit = usize::try_from(limit).unwrap_or(usize::MAX);
@@ -117,12 +117,12 @@ fn split<'a>(args: &[Val<'a>]) -> Computed<'a> {
     Ok(texts(parts))
 }
 
-fn substring<'a>(args: &[Val<'a>]) -> Computed<'a> {
+fn substring<'a>(args: &[Val<'a>]) -> EvalResult<'a> {
     let (text, start) = (text(args, 0)?, number(args, 1)?);
     let length = text.chars().count() as i64;
     let end = if args.len() > 2 { number(args, 2)? } else { length };
     if args.len() > 2 && start > end {
-        return Err(Fault::new(format!("invalid substring range. start: {start}, end: {end}")));
+        return Err(EvalError::new(format!("invalid substring range. start: {start}, end: {end}")));
     }
     if let Some(wrong) = [start, end].into_iter().find(|at| !(0..=length).contains(at)) {
         return Err(out_of_range(wrong));
@@ -132,7 +132,7 @@ fn substring<'a>(args: &[Val<'a>]) -> Computed<'a> {
 }
 
 /// Finds a text within a text, in characters.
-pub(super) fn index_of<'a>(args: &[Val<'a>], last: bool) -> Computed<'a> {
+pub(super) fn index_of<'a>(args: &[Val<'a>], last: bool) -> EvalResult<'a> {
     let (text, part): (Vec<char>, Vec<char>) =
         (text(args, 0)?.chars().collect(), text(args, 1)?.chars().collect());
     let offset = if args.len() > 2 { Some(number(args, 2)?) } else { None };

@@ -2,14 +2,14 @@
 //!
 //! Upstream: `common/types/timestamp.go` of `cel-go`.
 
-use super::Native;
+use super::NativeFunction;
 use super::strings::text;
-use crate::value::{Computed, Fault, Val};
+use crate::value::{EvalError, EvalResult, Val};
 use object::{Time, Zone};
 
 const SECONDS_PER_DAY: i64 = 86_400;
 
-pub(super) fn find(name: &str) -> Option<Native> {
+pub(super) fn find(name: &str) -> Option<NativeFunction> {
     Some(match name {
         "getFullYear" => |args| date(args, |date| date.year),
         "getMonth" => |args| date(args, |date| date.month - 1),
@@ -35,27 +35,27 @@ struct Date {
 }
 
 /// Gives the seconds since 1970 that clocks of the zone asked for show.
-fn local_seconds(time: Time, args: &[Val<'_>]) -> Result<i64, Fault> {
+fn local_seconds(time: Time, args: &[Val<'_>]) -> Result<i64, EvalError> {
     if args.len() < 2 {
         return Ok(time.unix_seconds());
     }
     let name = text(args, 1)?;
     let offset = match name.split_once(':') {
         Some((hours, minutes)) => {
-            let number = |text: &str| text.parse::<i64>().map_err(|why| Fault::new(why.to_string()));
+            let number = |text: &str| text.parse::<i64>().map_err(|why| EvalError::new(why.to_string()));
             let (hours, minutes) = (number(hours)?, number(minutes)?);
             hours * 3_600 + if name.starts_with('-') { -minutes } else { minutes } * 60
         }
         None => match Zone::named(name) {
             Some(zone) => zone.offset_seconds(time),
-            None => return Err(Fault::new(format!("unknown time zone {name}"))),
+            None => return Err(EvalError::new(format!("unknown time zone {name}"))),
         },
     };
     Ok(time.unix_seconds().saturating_add(offset))
 }
 
-fn date<'a>(args: &[Val<'a>], part: fn(&Date) -> i64) -> Computed<'a> {
-    let Val::Timestamp(time) = &args[0] else { return Err(Fault::no_overload()) };
+fn date<'a>(args: &[Val<'a>], part: fn(&Date) -> i64) -> EvalResult<'a> {
+    let Val::Timestamp(time) = &args[0] else { return Err(EvalError::no_overload()) };
     Ok(Val::Int(part(&calendar(local_seconds(*time, args)?.div_euclid(SECONDS_PER_DAY)))))
 }
 
@@ -77,7 +77,7 @@ fn calendar(days: i64) -> Date {
 }
 
 /// Gives a part of the time of day, or a whole span of time in that unit.
-fn clock<'a>(args: &[Val<'a>], unit_nanos: i64, units: i64) -> Computed<'a> {
+fn clock<'a>(args: &[Val<'a>], unit_nanos: i64, units: i64) -> EvalResult<'a> {
     match &args[0] {
         Val::Duration(nanos) => Ok(Val::Int(nanos / unit_nanos)),
         Val::Timestamp(time) => {
@@ -85,7 +85,7 @@ fn clock<'a>(args: &[Val<'a>], unit_nanos: i64, units: i64) -> Computed<'a> {
             let nanos = second * 1_000_000_000 + i64::from(time.subsec_nanos());
             Ok(Val::Int(nanos / unit_nanos % units))
         }
-        _ => Err(Fault::no_overload()),
+        _ => Err(EvalError::no_overload()),
     }
 }
 

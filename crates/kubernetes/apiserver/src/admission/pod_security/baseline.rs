@@ -1,7 +1,7 @@
 //! The checks of the level `baseline`: no known way out of a container.
 
 use super::checks::{
-    Check, CheckPod, Finding, containers, distinct, has_own_users, list, named, quoted, setters,
+    Check, CheckPod, Violation, containers, distinct, has_own_users, list, named, quoted, setters,
 };
 use object::Value;
 
@@ -57,7 +57,7 @@ const SYSCTLS: [&str; 12] = [
     "net.ipv4.tcp_wmem",
 ];
 
-fn app_armor(pod: &Value) -> Option<Finding> {
+fn app_armor(pod: &Value) -> Option<Violation> {
     let kind = |owner: &Value| {
         let profile = &owner["securityContext"]["appArmorProfile"];
         let is_good = profile.is_null() || matches!(profile["type"].str(), "RuntimeDefault" | "Localhost");
@@ -88,13 +88,13 @@ fn app_armor(pod: &Value) -> Option<Finding> {
     }
     kinds.extend(annotations);
     let kinds: Vec<&str> = kinds.iter().map(String::as_str).collect();
-    Some(Finding {
+    Some(Violation {
         reason: if kinds.len() == 1 { "forbidden AppArmor profile" } else { "forbidden AppArmor profiles" },
         detail: format!("{} must not set AppArmor profile type to {}", who.join(" and "), quoted(&kinds)),
     })
 }
 
-fn capabilities(pod: &Value) -> Option<Finding> {
+fn capabilities(pod: &Value) -> Option<Violation> {
     let added = |container: &Value| -> Vec<String> {
         let added = container["securityContext"]["capabilities"]["add"].items().iter().map(Value::str);
         added.filter(|name| !CAPABILITIES.contains(name)).map(str::to_owned).collect()
@@ -102,7 +102,7 @@ fn capabilities(pod: &Value) -> Option<Finding> {
     let bad = named(pod, |container| !added(container).is_empty());
     let names: Vec<String> = containers(pod).flat_map(added).collect();
     let names = distinct(names.iter().map(String::as_str).collect());
-    (!bad.is_empty()).then(|| Finding {
+    (!bad.is_empty()).then(|| Violation {
         reason: "non-default capabilities",
         detail: format!(
             "{} must not include {} in securityContext.capabilities.add",
@@ -112,19 +112,19 @@ fn capabilities(pod: &Value) -> Option<Finding> {
     })
 }
 
-fn host_namespaces(pod: &Value) -> Option<Finding> {
+fn host_namespaces(pod: &Value) -> Option<Violation> {
     let used = ["hostNetwork", "hostPID", "hostIPC"].into_iter().filter(|field| pod["spec"][*field].bool());
     let used: Vec<String> = used.map(|field| format!("{field}=true")).collect();
-    (!used.is_empty()).then(|| Finding { reason: "host namespaces", detail: used.join(", ") })
+    (!used.is_empty()).then(|| Violation { reason: "host namespaces", detail: used.join(", ") })
 }
 
-fn host_paths(pod: &Value) -> Option<Finding> {
+fn host_paths(pod: &Value) -> Option<Violation> {
     let volumes = pod["spec"]["volumes"].items().iter().filter(|volume| !volume["hostPath"].is_null());
     let names: Vec<&str> = volumes.map(|volume| volume["name"].str()).collect();
-    (!names.is_empty()).then(|| Finding { reason: "hostPath volumes", detail: list("volume", &names) })
+    (!names.is_empty()).then(|| Violation { reason: "hostPath volumes", detail: list("volume", &names) })
 }
 
-fn host_ports(pod: &Value) -> Option<Finding> {
+fn host_ports(pod: &Value) -> Option<Violation> {
     let ports = |container: &Value| -> Vec<String> {
         let ports = container["ports"].items().iter().map(|port| port["hostPort"].int());
         ports.filter(|port| *port != 0).map(|port| port.to_string()).collect()
@@ -132,7 +132,7 @@ fn host_ports(pod: &Value) -> Option<Finding> {
     let bad = named(pod, |container| !ports(container).is_empty());
     let found: Vec<String> = containers(pod).flat_map(ports).collect();
     let found = distinct(found.iter().map(String::as_str).collect());
-    (!bad.is_empty()).then(|| Finding {
+    (!bad.is_empty()).then(|| Violation {
         reason: "hostPort",
         detail: format!(
             "{} {} hostPort{} {}",
@@ -144,7 +144,7 @@ fn host_ports(pod: &Value) -> Option<Finding> {
     })
 }
 
-fn probed_hosts(pod: &Value) -> Option<Finding> {
+fn probed_hosts(pod: &Value) -> Option<Violation> {
     let hosts = |container: &Value| -> Vec<String> {
         let hooks = &container["lifecycle"];
         let probes = ["livenessProbe", "readinessProbe", "startupProbe"].map(|probe| &container[probe]);
@@ -155,7 +155,7 @@ fn probed_hosts(pod: &Value) -> Option<Finding> {
     let bad = distinct(named(pod, |container| !hosts(container).is_empty()));
     let found: Vec<String> = containers(pod).flat_map(hosts).collect();
     let found = distinct(found.iter().map(String::as_str).collect());
-    (!bad.is_empty()).then(|| Finding {
+    (!bad.is_empty()).then(|| Violation {
         reason: "probe or lifecycle host",
         detail: format!(
             "{} {} {}",
@@ -166,16 +166,16 @@ fn probed_hosts(pod: &Value) -> Option<Finding> {
     })
 }
 
-fn privileged(pod: &Value) -> Option<Finding> {
+fn privileged(pod: &Value) -> Option<Violation> {
     let bad = named(pod, |container| container["securityContext"]["privileged"].bool());
-    (!bad.is_empty()).then(|| Finding {
+    (!bad.is_empty()).then(|| Violation {
         reason: "privileged",
         detail: format!("{} must not set securityContext.privileged=true", list("container", &bad)),
     })
 }
 
 /// Also asked by the level `restricted`.
-pub(super) fn proc_mount(pod: &Value) -> Option<Finding> {
+pub(super) fn proc_mount(pod: &Value) -> Option<Violation> {
     let kind = |container: &Value| {
         let mount = &container["securityContext"]["procMount"];
         (!mount.is_null() && *mount != "Default").then(|| mount.str().to_owned())
@@ -183,7 +183,7 @@ pub(super) fn proc_mount(pod: &Value) -> Option<Finding> {
     let bad = named(pod, |container| kind(container).is_some());
     let kinds: Vec<String> = containers(pod).filter_map(kind).collect();
     let kinds = distinct(kinds.iter().map(String::as_str).collect());
-    (!bad.is_empty()).then(|| Finding {
+    (!bad.is_empty()).then(|| Violation {
         reason: "procMount",
         detail: format!(
             "{} must not set securityContext.procMount to {}",
@@ -193,19 +193,19 @@ pub(super) fn proc_mount(pod: &Value) -> Option<Finding> {
     })
 }
 
-fn proc_mount_of_node_users(pod: &Value) -> Option<Finding> {
+fn proc_mount_of_node_users(pod: &Value) -> Option<Violation> {
     if has_own_users(pod) { None } else { proc_mount(pod) }
 }
 
-fn selinux_1_0(pod: &Value) -> Option<Finding> {
+fn selinux_1_0(pod: &Value) -> Option<Violation> {
     selinux(pod, &["", "container_t", "container_init_t", "container_kvm_t"])
 }
 
-fn selinux_1_31(pod: &Value) -> Option<Finding> {
+fn selinux_1_31(pod: &Value) -> Option<Violation> {
     selinux(pod, &["", "container_t", "container_init_t", "container_kvm_t", "container_engine_t"])
 }
 
-fn selinux(pod: &Value, allowed: &[&str]) -> Option<Finding> {
+fn selinux(pod: &Value, allowed: &[&str]) -> Option<Violation> {
     let options = |owner: &Value| owner["securityContext"]["seLinuxOptions"].clone();
     let is_bad = |owner: &Value| {
         let options = options(owner);
@@ -227,13 +227,13 @@ fn selinux(pod: &Value, allowed: &[&str]) -> Option<Finding> {
             data.push(format!("{field} may not be set"));
         }
     }
-    Some(Finding {
+    Some(Violation {
         reason: "seLinuxOptions",
         detail: format!("{who} set forbidden securityContext.seLinuxOptions: {}", data.join("; ")),
     })
 }
 
-fn seccomp_annotations(pod: &Value) -> Option<Finding> {
+fn seccomp_annotations(pod: &Value) -> Option<Violation> {
     let prefix = "container.seccomp.security.alpha.kubernetes.io/";
     let of_containers = containers(pod).map(|container| format!("{prefix}{}", container["name"].str()));
     let mut found: Vec<String> = ["seccomp.security.alpha.kubernetes.io/pod".to_owned()]
@@ -248,7 +248,7 @@ fn seccomp_annotations(pod: &Value) -> Option<Finding> {
         .collect();
     found.sort_unstable();
     found.dedup();
-    (!found.is_empty()).then(|| Finding {
+    (!found.is_empty()).then(|| Violation {
         reason: "seccompProfile",
         detail: format!(
             "forbidden annotation{} {}",
@@ -266,42 +266,42 @@ pub(super) fn bad_seccomp(owner: &Value) -> Option<&str> {
 }
 
 /// Also asked by the level `restricted`.
-pub(super) fn seccomp(pod: &Value) -> Option<Finding> {
+pub(super) fn seccomp(pod: &Value) -> Option<Violation> {
     let bad = named(pod, |container| bad_seccomp(container).is_some());
     let who = setters(bad_seccomp(&pod["spec"]).is_some(), &bad)?;
     let kinds = distinct(containers(pod).chain([&pod["spec"]]).filter_map(bad_seccomp).collect());
-    Some(Finding {
+    Some(Violation {
         reason: "seccompProfile",
         detail: format!("{who} must not set securityContext.seccompProfile.type to {}", quoted(&kinds)),
     })
 }
 
-fn sysctls_1_0(pod: &Value) -> Option<Finding> {
+fn sysctls_1_0(pod: &Value) -> Option<Violation> {
     sysctls(pod, &SYSCTLS[..5])
 }
 
-fn sysctls_1_27(pod: &Value) -> Option<Finding> {
+fn sysctls_1_27(pod: &Value) -> Option<Violation> {
     sysctls(pod, &SYSCTLS[..6])
 }
 
-fn sysctls_1_29(pod: &Value) -> Option<Finding> {
+fn sysctls_1_29(pod: &Value) -> Option<Violation> {
     sysctls(pod, &SYSCTLS[..10])
 }
 
-fn sysctls_1_32(pod: &Value) -> Option<Finding> {
+fn sysctls_1_32(pod: &Value) -> Option<Violation> {
     sysctls(pod, &SYSCTLS)
 }
 
-fn sysctls(pod: &Value, allowed: &[&str]) -> Option<Finding> {
+fn sysctls(pod: &Value, allowed: &[&str]) -> Option<Violation> {
     let set = pod["spec"]["securityContext"]["sysctls"].items().iter().map(|sysctl| sysctl["name"].str());
     let bad: Vec<&str> = set.filter(|name| !allowed.contains(name)).collect();
-    (!bad.is_empty()).then(|| Finding { reason: "forbidden sysctls", detail: bad.join(", ") })
+    (!bad.is_empty()).then(|| Violation { reason: "forbidden sysctls", detail: bad.join(", ") })
 }
 
-fn windows_host_process(pod: &Value) -> Option<Finding> {
+fn windows_host_process(pod: &Value) -> Option<Violation> {
     let is_bad = |owner: &Value| owner["securityContext"]["windowsOptions"]["hostProcess"].bool();
     let who = setters(is_bad(&pod["spec"]), &named(pod, is_bad))?;
-    Some(Finding {
+    Some(Violation {
         reason: "hostProcess",
         detail: format!("{who} must not set securityContext.windowsOptions.hostProcess=true"),
     })

@@ -7,7 +7,7 @@ use schema::KubernetesVersion;
 
 /// What a check found.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Finding {
+pub(super) struct Violation {
     /// In a word or two.
     pub reason: &'static str,
     /// Where; may be empty.
@@ -15,7 +15,7 @@ pub(super) struct Finding {
 }
 
 /// Gives nothing for a good pod, which may also be a template.
-pub(super) type CheckPod = fn(&Value) -> Option<Finding>;
+pub(super) type CheckPod = fn(&Value) -> Option<Violation>;
 
 /// One check, and from which minor version on it is made how.
 pub(super) struct Check {
@@ -29,7 +29,7 @@ pub(super) struct Check {
 const NEWEST: u32 = 35;
 
 /// Finds what a pod or a template does that a level forbids.
-pub(super) fn run(asked: LevelVersion, server: KubernetesVersion, pod: &Value) -> Vec<Finding> {
+pub(super) fn run(asked: LevelVersion, server: KubernetesVersion, pod: &Value) -> Vec<Violation> {
     let minor = asked.version.unwrap_or(NEWEST).min(server.minor().into()).min(NEWEST);
     let made =
         |check: &Check| check.versions.iter().rev().find(|(since, _)| *since <= minor).map(|(_, run)| *run);

@@ -7,11 +7,11 @@ mod checks;
 mod policy;
 mod restricted;
 
-use self::checks::Finding;
+use self::checks::Violation;
 use self::policy::{Level, LevelVersion, Policy};
-use crate::call::{Ask, Call};
+use crate::call::{AdmissionRequest, Call};
 use crate::driver::{Driver, ReadAt};
-use crate::status::Refusal;
+use crate::status::StatusError;
 use object::{GroupResource, ObjectExt, Value};
 use std::collections::BTreeMap;
 
@@ -23,13 +23,17 @@ const IGNORED: [&str; 8] = ["exec", "attach", "binding", "eviction", "log", "por
 
 impl<D: Driver> Call<'_, D> {
     /// Refuses pods that break their namespace's level, and warns of them and of what will make them.
-    pub(super) async fn judge_pod_security(&self, ask: Ask<'_>, object: &Value) -> Result<(), Refusal> {
-        if !(ask.creates() || ask.updates()) {
+    pub(super) async fn validate_pod_security(
+        &self,
+        admission: AdmissionRequest<'_>,
+        object: &Value,
+    ) -> Result<(), StatusError> {
+        if !(admission.creates() || admission.updates()) {
             return Ok(());
         }
         let of = &*self.storage.resource;
         let template = match (&*self.storage.group, of) {
-            ("", "namespaces") => return self.judge_namespace_labels(ask, object).await,
+            ("", "namespaces") => return self.validate_namespace_labels(admission, object).await,
             ("", "pods") => object,
             ("", "podtemplates") => &object["template"],
             ("", "replicationcontrollers")
@@ -50,14 +54,14 @@ impl<D: Driver> Call<'_, D> {
         let (policy, _) = Policy::of(namespace.labels());
         let is_free =
             policy.warn.level == Level::Privileged && (!is_pod || policy.enforce.level == Level::Privileged);
-        if is_free || (is_pod && ask.updates() && !changes_images(object, ask.old)) {
+        if is_free || (is_pod && admission.updates() && !changes_images(object, admission.old)) {
             return Ok(());
         }
         let found = |level: LevelVersion| checks::run(level, self.server.version(), template);
         let violations = if is_pod { found(policy.enforce) } else { Vec::new() };
         if !violations.is_empty() {
             let why = format!("violates PodSecurity \"{}\": {}", policy.enforce, detailed(&violations));
-            return Err(Refusal::forbidden(&self.storage, object.name(), &why));
+            return Err(StatusError::forbidden(&self.storage, object.name(), &why));
         }
         let warnings = found(policy.warn);
         if !warnings.is_empty() {
@@ -67,27 +71,31 @@ impl<D: Driver> Call<'_, D> {
     }
 
     /// Refuses labels that name no level, and warns of pods that break a new one.
-    async fn judge_namespace_labels(&self, ask: Ask<'_>, namespace: &Value) -> Result<(), Refusal> {
-        if !self.request.subresource.is_empty() || namespace.labels().same(ask.old.labels()) {
+    async fn validate_namespace_labels(
+        &self,
+        admission: AdmissionRequest<'_>,
+        namespace: &Value,
+    ) -> Result<(), StatusError> {
+        if !self.request.subresource.is_empty() || namespace.labels().same(admission.old.labels()) {
             return Ok(());
         }
         let (policy, errors) = Policy::of(namespace.labels());
-        let (before, known_errors) = Policy::of(ask.old.labels());
-        if !errors.is_empty() && (ask.creates() || errors != known_errors) {
-            return Err(Refusal::invalid(&self.group_kind(), namespace.name(), &errors));
+        let (before, known_errors) = Policy::of(admission.old.labels());
+        if !errors.is_empty() && (admission.creates() || errors != known_errors) {
+            return Err(StatusError::invalid(&self.group_kind(), namespace.name(), &errors));
         }
         let (new, old) = (policy.enforce, before.enforce);
         let is_laxer = new.version == old.version && new.level <= old.level;
-        if ask.creates() || new == old || new.level == Level::Privileged || is_laxer {
+        if admission.creates() || new == old || new.level == Level::Privileged || is_laxer {
             return Ok(());
         }
-        for warning in self.pods_against(namespace.name(), new).await? {
+        for warning in self.violating_pods(namespace.name(), new).await? {
             self.warn(warning);
         }
         Ok(())
     }
 
-    async fn pods_against(&self, namespace: &str, level: LevelVersion) -> Result<Vec<String>, Refusal> {
+    async fn violating_pods(&self, namespace: &str, level: LevelVersion) -> Result<Vec<String>, StatusError> {
         let pods = GroupResource::new("", "pods");
         let snapshot = self.list_other(&pods, ReadAt::Any).await?;
         let pods = prioritized(snapshot.list(&pods, Some(namespace)));
@@ -161,8 +169,8 @@ fn changes_images(new: &Value, old: &Value) -> bool {
     !(same_list("containers") && same_list("initContainers") && ephemeral.iter().all(is_known))
 }
 
-fn detailed(findings: &[Finding]) -> String {
-    let one = |finding: &Finding| match finding.detail.as_str() {
+fn detailed(findings: &[Violation]) -> String {
+    let one = |finding: &Violation| match finding.detail.as_str() {
         "" => finding.reason.to_owned(),
         detail => format!("{} ({detail})", finding.reason),
     };

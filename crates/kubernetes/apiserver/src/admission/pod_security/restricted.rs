@@ -1,7 +1,7 @@
 //! The checks that the level `restricted` adds: what every program should do without.
 
 use super::baseline::{bad_seccomp, proc_mount, seccomp};
-use super::checks::{Check, Finding, containers, distinct, has_own_users, list, named, quoted, setters};
+use super::checks::{Check, Violation, containers, distinct, has_own_users, list, named, quoted, setters};
 use object::Value;
 
 /// In the order of their names, as findings are told.
@@ -69,10 +69,10 @@ fn is_windows(pod: &Value) -> bool {
     pod["spec"]["os"]["name"] == "windows"
 }
 
-fn escalation(pod: &Value) -> Option<Finding> {
+fn escalation(pod: &Value) -> Option<Violation> {
     let field = "allowPrivilegeEscalation";
     let bad = named(pod, |container| container["securityContext"][field].as_bool() != Some(false));
-    (!bad.is_empty()).then(|| Finding {
+    (!bad.is_empty()).then(|| Violation {
         reason: "allowPrivilegeEscalation != false",
         detail: format!(
             "{} must set securityContext.allowPrivilegeEscalation=false",
@@ -81,11 +81,11 @@ fn escalation(pod: &Value) -> Option<Finding> {
     })
 }
 
-fn escalation_1_25(pod: &Value) -> Option<Finding> {
+fn escalation_1_25(pod: &Value) -> Option<Violation> {
     if is_windows(pod) { None } else { escalation(pod) }
 }
 
-fn capabilities(pod: &Value) -> Option<Finding> {
+fn capabilities(pod: &Value) -> Option<Violation> {
     let listed = |container: &Value, list: &str| container["securityContext"]["capabilities"][list].clone();
     let keeps = named(pod, |container| !listed(container, "drop").items().iter().any(|name| *name == "ALL"));
     let is_forbidden = |name: &Value| *name != "NET_BIND_SERVICE";
@@ -107,14 +107,15 @@ fn capabilities(pod: &Value) -> Option<Finding> {
             quoted(&added)
         ));
     }
-    (!details.is_empty()).then(|| Finding { reason: "unrestricted capabilities", detail: details.join("; ") })
+    (!details.is_empty())
+        .then(|| Violation { reason: "unrestricted capabilities", detail: details.join("; ") })
 }
 
-fn capabilities_1_25(pod: &Value) -> Option<Finding> {
+fn capabilities_1_25(pod: &Value) -> Option<Violation> {
     if is_windows(pod) { None } else { capabilities(pod) }
 }
 
-fn volumes(pod: &Value) -> Option<Finding> {
+fn volumes(pod: &Value) -> Option<Violation> {
     let is_bad = |volume: &&Value| VOLUMES.iter().all(|kind| volume[*kind].is_null());
     let bad: Vec<&Value> = pod["spec"]["volumes"].items().iter().filter(is_bad).collect();
     let kind = |volume: &&Value| {
@@ -123,7 +124,7 @@ fn volumes(pod: &Value) -> Option<Finding> {
     };
     let kinds = distinct(bad.iter().map(kind).collect());
     let names: Vec<&str> = bad.iter().map(|volume| volume["name"].str()).collect();
-    (!bad.is_empty()).then(|| Finding {
+    (!bad.is_empty()).then(|| Violation {
         reason: "restricted volume types",
         detail: format!(
             "{} {} {}",
@@ -134,7 +135,7 @@ fn volumes(pod: &Value) -> Option<Finding> {
     })
 }
 
-fn non_root(pod: &Value) -> Option<Finding> {
+fn non_root(pod: &Value) -> Option<Violation> {
     let said = |owner: &Value| owner["securityContext"]["runAsNonRoot"].as_bool();
     let of_pod = said(&pod["spec"]);
     let bad = named(pod, |container| said(container) == Some(false));
@@ -146,29 +147,29 @@ fn non_root(pod: &Value) -> Option<Finding> {
     } else {
         return None;
     };
-    Some(Finding { reason: "runAsNonRoot != true", detail })
+    Some(Violation { reason: "runAsNonRoot != true", detail })
 }
 
-fn non_root_1_35(pod: &Value) -> Option<Finding> {
+fn non_root_1_35(pod: &Value) -> Option<Violation> {
     if has_own_users(pod) { None } else { non_root(pod) }
 }
 
-fn user(pod: &Value) -> Option<Finding> {
+fn user(pod: &Value) -> Option<Violation> {
     let is_root = |owner: &Value| owner["securityContext"]["runAsUser"].as_i64() == Some(0);
     let who = setters(is_root(&pod["spec"]), &named(pod, is_root))?;
-    Some(Finding { reason: "runAsUser=0", detail: format!("{who} must not set runAsUser=0") })
+    Some(Violation { reason: "runAsUser=0", detail: format!("{who} must not set runAsUser=0") })
 }
 
-fn user_1_35(pod: &Value) -> Option<Finding> {
+fn user_1_35(pod: &Value) -> Option<Violation> {
     if has_own_users(pod) { None } else { user(pod) }
 }
 
-fn seccomp_required(pod: &Value) -> Option<Finding> {
+fn seccomp_required(pod: &Value) -> Option<Violation> {
     let profile = |owner: &Value| owner["securityContext"]["seccompProfile"].clone();
     let of_pod = !profile(&pod["spec"]).is_null() && bad_seccomp(&pod["spec"]).is_none();
     let silent = named(pod, |container| profile(container).is_null() && !of_pod);
     seccomp(pod).or_else(|| {
-        (!silent.is_empty()).then(|| Finding {
+        (!silent.is_empty()).then(|| Violation {
             reason: "seccompProfile",
             detail: format!(
                 "pod or {} must set securityContext.seccompProfile.type to \"RuntimeDefault\" or \"Localhost\"",
@@ -178,6 +179,6 @@ fn seccomp_required(pod: &Value) -> Option<Finding> {
     })
 }
 
-fn seccomp_required_1_25(pod: &Value) -> Option<Finding> {
+fn seccomp_required_1_25(pod: &Value) -> Option<Violation> {
     if is_windows(pod) { None } else { seccomp_required(pod) }
 }

@@ -15,12 +15,12 @@ const NAMED_MAX: usize = 4;
 
 /// The estimated costs of a schema's rules.
 #[derive(Debug, Default)]
-pub(super) struct Budget {
+pub(super) struct CostBudget {
     total: u64,
     dearest: Vec<(u64, FieldPath)>,
 }
 
-impl Budget {
+impl CostBudget {
     /// Adds the cost of a rule, and says so when that is too much by itself.
     pub fn add(&mut self, cost: u64, path: &FieldPath, name: &str) -> Option<FieldError> {
         self.total = self.total.saturating_add(cost);

@@ -7,7 +7,7 @@ use object::{Value, json};
 
 /// How a field is written: what stands there when it is absent, or what it is made of.
 #[derive(Clone, Copy)]
-enum Kind {
+enum FieldFormat {
     /// Text, never null.
     Text,
     Flag,
@@ -19,103 +19,107 @@ enum Kind {
     Items,
     Additional,
     Rules,
-    List(&'static [(&'static str, &'static str, Kind)]),
-    Object(&'static [(&'static str, &'static str, Kind)]),
+    List(&'static [(&'static str, &'static str, FieldFormat)]),
+    Object(&'static [(&'static str, &'static str, FieldFormat)]),
 }
 
 /// Go's name, the name in JSON, and how it is written.
-type Fields = &'static [(&'static str, &'static str, Kind)];
+type Fields = &'static [(&'static str, &'static str, FieldFormat)];
 
 const SCHEMA: Fields = &[
-    ("ID", "id", Kind::Text),
-    ("Schema", "$schema", Kind::Text),
-    ("Ref", "$ref", Kind::Plain),
-    ("Description", "description", Kind::Text),
-    ("Type", "type", Kind::Text),
-    ("Nullable", "nullable", Kind::Flag),
-    ("Format", "format", Kind::Text),
-    ("Title", "title", Kind::Text),
-    ("Default", "default", Kind::Plain),
-    ("Maximum", "maximum", Kind::Plain),
-    ("ExclusiveMaximum", "exclusiveMaximum", Kind::Flag),
-    ("Minimum", "minimum", Kind::Plain),
-    ("ExclusiveMinimum", "exclusiveMinimum", Kind::Flag),
-    ("MaxLength", "maxLength", Kind::Plain),
-    ("MinLength", "minLength", Kind::Plain),
-    ("Pattern", "pattern", Kind::Text),
-    ("MaxItems", "maxItems", Kind::Plain),
-    ("MinItems", "minItems", Kind::Plain),
-    ("UniqueItems", "uniqueItems", Kind::Flag),
-    ("MultipleOf", "multipleOf", Kind::Plain),
-    ("Enum", "enum", Kind::Plain),
-    ("MaxProperties", "maxProperties", Kind::Plain),
-    ("MinProperties", "minProperties", Kind::Plain),
-    ("Required", "required", Kind::Plain),
-    ("Items", "items", Kind::Items),
-    ("AllOf", "allOf", Kind::Schemas),
-    ("OneOf", "oneOf", Kind::Schemas),
-    ("AnyOf", "anyOf", Kind::Schemas),
-    ("Not", "not", Kind::Schema),
-    ("Properties", "properties", Kind::SchemaMap),
-    ("AdditionalProperties", "additionalProperties", Kind::Additional),
-    ("PatternProperties", "patternProperties", Kind::SchemaMap),
-    ("Dependencies", "dependencies", Kind::Plain),
-    ("AdditionalItems", "additionalItems", Kind::Additional),
-    ("Definitions", "definitions", Kind::SchemaMap),
-    ("ExternalDocs", "externalDocs", Kind::Plain),
-    ("Example", "example", Kind::Plain),
-    ("XPreserveUnknownFields", "x-kubernetes-preserve-unknown-fields", Kind::Plain),
-    ("XEmbeddedResource", "x-kubernetes-embedded-resource", Kind::Flag),
-    ("XIntOrString", "x-kubernetes-int-or-string", Kind::Flag),
-    ("XListMapKeys", "x-kubernetes-list-map-keys", Kind::Plain),
-    ("XListType", "x-kubernetes-list-type", Kind::Plain),
-    ("XMapType", "x-kubernetes-map-type", Kind::Plain),
-    ("XValidations", "x-kubernetes-validations", Kind::Rules),
+    ("ID", "id", FieldFormat::Text),
+    ("Schema", "$schema", FieldFormat::Text),
+    ("Ref", "$ref", FieldFormat::Plain),
+    ("Description", "description", FieldFormat::Text),
+    ("Type", "type", FieldFormat::Text),
+    ("Nullable", "nullable", FieldFormat::Flag),
+    ("Format", "format", FieldFormat::Text),
+    ("Title", "title", FieldFormat::Text),
+    ("Default", "default", FieldFormat::Plain),
+    ("Maximum", "maximum", FieldFormat::Plain),
+    ("ExclusiveMaximum", "exclusiveMaximum", FieldFormat::Flag),
+    ("Minimum", "minimum", FieldFormat::Plain),
+    ("ExclusiveMinimum", "exclusiveMinimum", FieldFormat::Flag),
+    ("MaxLength", "maxLength", FieldFormat::Plain),
+    ("MinLength", "minLength", FieldFormat::Plain),
+    ("Pattern", "pattern", FieldFormat::Text),
+    ("MaxItems", "maxItems", FieldFormat::Plain),
+    ("MinItems", "minItems", FieldFormat::Plain),
+    ("UniqueItems", "uniqueItems", FieldFormat::Flag),
+    ("MultipleOf", "multipleOf", FieldFormat::Plain),
+    ("Enum", "enum", FieldFormat::Plain),
+    ("MaxProperties", "maxProperties", FieldFormat::Plain),
+    ("MinProperties", "minProperties", FieldFormat::Plain),
+    ("Required", "required", FieldFormat::Plain),
+    ("Items", "items", FieldFormat::Items),
+    ("AllOf", "allOf", FieldFormat::Schemas),
+    ("OneOf", "oneOf", FieldFormat::Schemas),
+    ("AnyOf", "anyOf", FieldFormat::Schemas),
+    ("Not", "not", FieldFormat::Schema),
+    ("Properties", "properties", FieldFormat::SchemaMap),
+    ("AdditionalProperties", "additionalProperties", FieldFormat::Additional),
+    ("PatternProperties", "patternProperties", FieldFormat::SchemaMap),
+    ("Dependencies", "dependencies", FieldFormat::Plain),
+    ("AdditionalItems", "additionalItems", FieldFormat::Additional),
+    ("Definitions", "definitions", FieldFormat::SchemaMap),
+    ("ExternalDocs", "externalDocs", FieldFormat::Plain),
+    ("Example", "example", FieldFormat::Plain),
+    ("XPreserveUnknownFields", "x-kubernetes-preserve-unknown-fields", FieldFormat::Plain),
+    ("XEmbeddedResource", "x-kubernetes-embedded-resource", FieldFormat::Flag),
+    ("XIntOrString", "x-kubernetes-int-or-string", FieldFormat::Flag),
+    ("XListMapKeys", "x-kubernetes-list-map-keys", FieldFormat::Plain),
+    ("XListType", "x-kubernetes-list-type", FieldFormat::Plain),
+    ("XMapType", "x-kubernetes-map-type", FieldFormat::Plain),
+    ("XValidations", "x-kubernetes-validations", FieldFormat::Rules),
 ];
 
 const RULE: Fields = &[
-    ("Rule", "rule", Kind::Text),
-    ("Message", "message", Kind::Text),
-    ("MessageExpression", "messageExpression", Kind::Text),
-    ("Reason", "reason", Kind::Plain),
-    ("FieldPath", "fieldPath", Kind::Text),
-    ("OptionalOldSelf", "optionalOldSelf", Kind::Plain),
+    ("Rule", "rule", FieldFormat::Text),
+    ("Message", "message", FieldFormat::Text),
+    ("MessageExpression", "messageExpression", FieldFormat::Text),
+    ("Reason", "reason", FieldFormat::Plain),
+    ("FieldPath", "fieldPath", FieldFormat::Text),
+    ("OptionalOldSelf", "optionalOldSelf", FieldFormat::Plain),
 ];
 
 const COLUMN: Fields = &[
-    ("Name", "name", Kind::Text),
-    ("Type", "type", Kind::Text),
-    ("Format", "format", Kind::Text),
-    ("Description", "description", Kind::Text),
-    ("Priority", "priority", Kind::Plain),
-    ("JSONPath", "jsonPath", Kind::Text),
+    ("Name", "name", FieldFormat::Text),
+    ("Type", "type", FieldFormat::Text),
+    ("Format", "format", FieldFormat::Text),
+    ("Description", "description", FieldFormat::Text),
+    ("Priority", "priority", FieldFormat::Plain),
+    ("JSONPath", "jsonPath", FieldFormat::Text),
 ];
 
 const VERSION: Fields = &[
-    ("Name", "name", Kind::Text),
-    ("Served", "served", Kind::Flag),
-    ("Storage", "storage", Kind::Flag),
-    ("Deprecated", "deprecated", Kind::Flag),
-    ("DeprecationWarning", "deprecationWarning", Kind::Plain),
-    ("Schema", "schema", Kind::Object(&[("OpenAPIV3Schema", "openAPIV3Schema", Kind::Schema)])),
+    ("Name", "name", FieldFormat::Text),
+    ("Served", "served", FieldFormat::Flag),
+    ("Storage", "storage", FieldFormat::Flag),
+    ("Deprecated", "deprecated", FieldFormat::Flag),
+    ("DeprecationWarning", "deprecationWarning", FieldFormat::Plain),
+    ("Schema", "schema", FieldFormat::Object(&[("OpenAPIV3Schema", "openAPIV3Schema", FieldFormat::Schema)])),
     (
         "Subresources",
         "subresources",
-        Kind::Object(&[
-            ("Status", "status", Kind::Plain),
+        FieldFormat::Object(&[
+            ("Status", "status", FieldFormat::Plain),
             (
                 "Scale",
                 "scale",
-                Kind::Object(&[
-                    ("SpecReplicasPath", "specReplicasPath", Kind::Text),
-                    ("StatusReplicasPath", "statusReplicasPath", Kind::Text),
-                    ("LabelSelectorPath", "labelSelectorPath", Kind::Plain),
+                FieldFormat::Object(&[
+                    ("SpecReplicasPath", "specReplicasPath", FieldFormat::Text),
+                    ("StatusReplicasPath", "statusReplicasPath", FieldFormat::Text),
+                    ("LabelSelectorPath", "labelSelectorPath", FieldFormat::Plain),
                 ]),
             ),
         ]),
     ),
-    ("AdditionalPrinterColumns", "additionalPrinterColumns", Kind::List(COLUMN)),
-    ("SelectableFields", "selectableFields", Kind::List(&[("JSONPath", "jsonPath", Kind::Text)])),
+    ("AdditionalPrinterColumns", "additionalPrinterColumns", FieldFormat::List(COLUMN)),
+    (
+        "SelectableFields",
+        "selectableFields",
+        FieldFormat::List(&[("JSONPath", "jsonPath", FieldFormat::Text)]),
+    ),
 ];
 
 /// Writes the versions of a definition.
@@ -147,28 +151,28 @@ fn plain(value: &Value) -> String {
     json::to_string(value).replace('<', "\\u003c").replace('>', "\\u003e").replace('&', "\\u0026")
 }
 
-fn field(value: &Value, kind: Kind) -> String {
+fn field(value: &Value, kind: FieldFormat) -> String {
     match (value, kind) {
-        (Value::Null, Kind::Text) => "\"\"".to_owned(),
-        (Value::Null, Kind::Flag) => "false".to_owned(),
+        (Value::Null, FieldFormat::Text) => "\"\"".to_owned(),
+        (Value::Null, FieldFormat::Flag) => "false".to_owned(),
         (Value::Null, _) => "null".to_owned(),
-        (_, Kind::Schema) => schema(value),
-        (_, Kind::Schemas) => list(value.items().iter().map(schema)),
-        (_, Kind::SchemaMap) => {
+        (_, FieldFormat::Schema) => schema(value),
+        (_, FieldFormat::Schemas) => list(value.items().iter().map(schema)),
+        (_, FieldFormat::SchemaMap) => {
             let entries = value
                 .entries()
                 .map(|(key, value)| format!("{}:{}", plain(&key.as_str().into()), schema(value)));
             format!("{{{}}}", entries.collect::<Vec<_>>().join(","))
         }
-        (Value::List(_), Kind::Items) => {
+        (Value::List(_), FieldFormat::Items) => {
             format!("{{\"Schema\":null,\"JSONSchemas\":{}}}", list(value.items().iter().map(schema)))
         }
-        (_, Kind::Items) => format!("{{\"Schema\":{},\"JSONSchemas\":null}}", schema(value)),
-        (Value::Bool(allows), Kind::Additional) => format!("{{\"Allows\":{allows},\"Schema\":null}}"),
-        (_, Kind::Additional) => format!("{{\"Allows\":true,\"Schema\":{}}}", schema(value)),
-        (_, Kind::Rules) => list(value.items().iter().map(rule)),
-        (_, Kind::List(fields)) => list(value.items().iter().map(|item| object(item, fields))),
-        (_, Kind::Object(fields)) => object(value, fields),
+        (_, FieldFormat::Items) => format!("{{\"Schema\":{},\"JSONSchemas\":null}}", schema(value)),
+        (Value::Bool(allows), FieldFormat::Additional) => format!("{{\"Allows\":{allows},\"Schema\":null}}"),
+        (_, FieldFormat::Additional) => format!("{{\"Allows\":true,\"Schema\":{}}}", schema(value)),
+        (_, FieldFormat::Rules) => list(value.items().iter().map(rule)),
+        (_, FieldFormat::List(fields)) => list(value.items().iter().map(|item| object(item, fields))),
+        (_, FieldFormat::Object(fields)) => object(value, fields),
         _ => plain(value),
     }
 }

@@ -21,9 +21,9 @@ use crate::kinds::Strategy;
 use object::{ObjectExt, QuantityError, Time, Value, value};
 
 /// The rules of CustomResourceDefinition.
-pub(crate) struct Definition;
+pub(crate) struct CrdStrategy;
 
-impl Strategy for Definition {
+impl Strategy for CrdStrategy {
     fn default(&self, object: &mut Value) -> Result<(), QuantityError> {
         let kind = object["spec"]["names"]["kind"].str().to_owned();
         let names = &object["spec"]["names"];
@@ -41,7 +41,7 @@ impl Strategy for Definition {
         Ok(())
     }
 
-    fn shape_status(&self, object: &mut Value) -> Result<(), QuantityError> {
+    fn normalize_status(&self, object: &mut Value) -> Result<(), QuantityError> {
         if object["status"]["storedVersions"].is_empty()
             && object["status"].as_map().is_some()
             && let Some(version) = storage_version(object)

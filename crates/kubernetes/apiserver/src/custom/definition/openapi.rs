@@ -3,10 +3,10 @@
 //! Upstream: `ValidateCustomResourceDefinitionOpenAPISchema` in `validation.go` of
 //! `k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/validation`.
 
-use super::budget::{Budget, times};
+use super::budget::{CostBudget, times};
 use super::go_format;
 use crate::custom::path;
-use crate::custom::rules::{Compiled, compile};
+use crate::custom::rules::{CompiledRule, compile};
 use crate::custom::schema::{Rule, Schema};
 use crate::custom::shape::{count_max, shape};
 use crate::field_error::{FieldError, FieldPath};
@@ -20,7 +20,7 @@ const REASONS: [&str; 4] =
 
 /// What is known on the way to a schema.
 #[derive(Clone, Copy)]
-struct Way<'a> {
+struct SchemaContext<'a> {
     /// Why there may be no default, if so.
     no_default: Option<&'a str>,
     in_metadata: bool,
@@ -36,9 +36,15 @@ struct Way<'a> {
 /// Checks the schema of a version. Rules are compiled only if `rules` says that all else is in order.
 pub(super) fn validate(schema: &Value, path: &FieldPath, rules: bool) -> Vec<FieldError> {
     let mut checker =
-        Checker { about_schema: Vec::new(), about_rules: Vec::new(), budget: Budget::default() };
-    let way =
-        Way { no_default: None, in_metadata: false, uncorrelated: None, root: true, count: Some(1), rules };
+        Checker { about_schema: Vec::new(), about_rules: Vec::new(), budget: CostBudget::default() };
+    let way = SchemaContext {
+        no_default: None,
+        in_metadata: false,
+        uncorrelated: None,
+        root: true,
+        count: Some(1),
+        rules,
+    };
     checker.schema(schema, path, way);
     let mut errors = checker.about_schema;
     errors.extend(checker.about_rules);
@@ -49,7 +55,7 @@ pub(super) fn validate(schema: &Value, path: &FieldPath, rules: bool) -> Vec<Fie
 struct Checker {
     about_schema: Vec<FieldError>,
     about_rules: Vec<FieldError>,
-    budget: Budget,
+    budget: CostBudget,
 }
 
 impl Checker {
@@ -57,7 +63,7 @@ impl Checker {
         self.about_schema.push(FieldError::forbidden(&path.child(name), rule));
     }
 
-    fn schema(&mut self, schema: &Value, path: &FieldPath, way: Way<'_>) {
+    fn schema(&mut self, schema: &Value, path: &FieldPath, way: SchemaContext<'_>) {
         if schema.as_map().is_none() {
             return;
         }
@@ -71,7 +77,7 @@ impl Checker {
     }
 
     /// Checks that nothing is used that schemas of definitions may not have.
-    fn supported(&mut self, schema: &Value, path: &FieldPath, way: Way<'_>) {
+    fn supported(&mut self, schema: &Value, path: &FieldPath, way: SchemaContext<'_>) {
         let ty = schema["type"].str();
         if !ty.is_empty() && !TYPES.contains(&ty) {
             let path = path.child("type");
@@ -101,7 +107,7 @@ impl Checker {
         }
     }
 
-    fn below(&mut self, schema: &Value, path: &FieldPath, way: Way<'_>) {
+    fn below(&mut self, schema: &Value, path: &FieldPath, way: SchemaContext<'_>) {
         let additional = &schema["additionalProperties"];
         let is_map = !additional.is_null();
         let bound = |limit: &str| schema[limit].as_i64().map(|max| u64::try_from(max).unwrap_or(0));
@@ -110,7 +116,7 @@ impl Checker {
             "array" => bound("maxItems"),
             _ => Some(1),
         };
-        let inner = Way { root: false, count: times(way.count, factor), ..way };
+        let inner = SchemaContext { root: false, count: times(way.count, factor), ..way };
         if is_map {
             if !schema["properties"].is_empty() && *additional != true {
                 let rule = "additionalProperties and properties are mutual exclusive";
@@ -118,7 +124,11 @@ impl Checker {
             }
             let why = "inside additionalProperties applying to object metadata";
             let no_default = if way.in_metadata { Some(why) } else { way.no_default };
-            self.schema(additional, &path.child("additionalProperties"), Way { no_default, ..inner });
+            self.schema(
+                additional,
+                &path.child("additionalProperties"),
+                SchemaContext { no_default, ..inner },
+            );
         }
         let embedded = schema["x-kubernetes-embedded-resource"].bool();
         for (name, property) in schema["properties"].entries() {
@@ -126,10 +136,10 @@ impl Checker {
             let meta = (way.root || embedded) && matches!(name, "metadata" | "kind" | "apiVersion");
             let why = format!("in top-level {name}");
             let no_default = if meta && way.root { Some(&*why) } else { way.no_default };
-            let way = Way { in_metadata: way.in_metadata || meta, no_default, ..inner };
+            let way = SchemaContext { in_metadata: way.in_metadata || meta, no_default, ..inner };
             self.schema(property, &path.child("properties").key(name), way);
         }
-        let without_rules = Way { rules: false, ..inner };
+        let without_rules = SchemaContext { rules: false, ..inner };
         self.schema(&schema["not"], &path.child("not"), without_rules);
         for name in ["allOf", "oneOf", "anyOf"] {
             for (at, part) in schema[name].items().iter().enumerate() {
@@ -138,7 +148,7 @@ impl Checker {
         }
         let correlated = schema["x-kubernetes-list-type"] == "map";
         let uncorrelated = way.uncorrelated.or(if correlated { None } else { Some(path) });
-        self.schema(&schema["items"], &path.child("items"), Way { uncorrelated, ..inner });
+        self.schema(&schema["items"], &path.child("items"), SchemaContext { uncorrelated, ..inner });
     }
 
     /// Checks the extensions of Kubernetes, except rules.
@@ -276,7 +286,7 @@ impl Checker {
     }
 
     /// Checks the rules of a schema; they are compiled only if nothing else was found at it or below.
-    fn rules(&mut self, schema: &Value, path: &FieldPath, way: Way<'_>, before: usize) {
+    fn rules(&mut self, schema: &Value, path: &FieldPath, way: SchemaContext<'_>, before: usize) {
         let read = Schema::read(schema);
         let rules = schema["x-kubernetes-validations"].items();
         for (at, (raw, rule)) in rules.iter().zip(&read.rules).enumerate() {
@@ -330,7 +340,14 @@ impl Checker {
         }
     }
 
-    fn compiled(&mut self, compiled: &Compiled, raw: &Value, path: &FieldPath, way: Way<'_>, count: u64) {
+    fn compiled(
+        &mut self,
+        compiled: &CompiledRule,
+        raw: &Value,
+        path: &FieldPath,
+        way: SchemaContext<'_>,
+        count: u64,
+    ) {
         let rule_path = path.child("rule");
         match &compiled.program {
             Ok(program) => {

@@ -39,9 +39,9 @@ const NOT_AT_ROOT: [&str; 17] = [
     "definitions",
 ];
 
-fn invalid_if(path: &FieldPath, found: &Value, faults: &[String], errors: &mut Vec<FieldError>) {
-    if !faults.is_empty() {
-        errors.push(FieldError::invalid(path, found, &faults.join(",")));
+fn invalid_if(path: &FieldPath, found: &Value, messages: &[String], errors: &mut Vec<FieldError>) {
+    if !messages.is_empty() {
+        errors.push(FieldError::invalid(path, found, &messages.join(",")));
     }
 }
 
@@ -60,9 +60,9 @@ pub(super) fn validate(spec: &Value, errors: &mut Vec<FieldError>) {
     if group.is_empty() {
         errors.push(FieldError::required(&path.child("group"), ""));
     } else {
-        let faults = names::dns1123_subdomain_errors(group.str());
-        invalid_if(&path.child("group"), group, &faults, errors);
-        if faults.is_empty() && !group.str().contains('.') {
+        let messages = names::dns1123_subdomain_errors(group.str());
+        invalid_if(&path.child("group"), group, &messages, errors);
+        if messages.is_empty() && !group.str().contains('.') {
             let rule = "should be a domain with at least one dot";
             errors.push(FieldError::invalid(&path.child("group"), group, rule));
         }
@@ -98,8 +98,8 @@ pub(super) fn validate(spec: &Value, errors: &mut Vec<FieldError>) {
         errors.push(FieldError::invalid_shown(&versions_path, &all(), rule));
     }
     if let Some(first) = versions.first() {
-        let faults = names::dns1035_label_errors(first["name"].str());
-        invalid_if(&path.child("version"), &first["name"], &faults, errors);
+        let messages = names::dns1035_label_errors(first["name"].str());
+        invalid_if(&path.child("version"), &first["name"], &messages, errors);
     }
     for name in ["plural", "singular", "kind", "listKind"] {
         if spec["names"][name].is_empty() {
@@ -144,8 +144,8 @@ fn without_shared(spec: &Value) -> Vec<Value> {
 }
 
 fn validate_version(spec: &Value, version: &Value, path: &FieldPath, errors: &mut Vec<FieldError>) {
-    let faults = names::dns1035_label_errors(version["name"].str());
-    invalid_if(&path.child("name"), &version["name"], &faults, errors);
+    let messages = names::dns1035_label_errors(version["name"].str());
+    invalid_if(&path.child("name"), &version["name"], &messages, errors);
     let warning = &version["deprecationWarning"];
     let mut complain =
         |rule: &str| errors.push(FieldError::invalid(&path.child("deprecationWarning"), warning, rule));
@@ -191,14 +191,14 @@ fn validate_version(spec: &Value, version: &Value, path: &FieldPath, errors: &mu
 fn validate_names(names: &Value, path: &FieldPath, errors: &mut Vec<FieldError>) {
     for name in ["plural", "singular"] {
         if !names[name].is_empty() {
-            let faults = names::dns1035_label_errors(names[name].str());
-            invalid_if(&path.child(name), &names[name], &faults, errors);
+            let messages = names::dns1035_label_errors(names[name].str());
+            invalid_if(&path.child(name), &names[name], &messages, errors);
         }
     }
     for name in ["kind", "listKind"] {
-        let faults = names::dns1035_label_errors(&names[name].str().to_lowercase());
-        if !names[name].is_empty() && !faults.is_empty() {
-            let rule = format!("may have mixed case, but should otherwise match: {}", faults.join(","));
+        let messages = names::dns1035_label_errors(&names[name].str().to_lowercase());
+        if !names[name].is_empty() && !messages.is_empty() {
+            let rule = format!("may have mixed case, but should otherwise match: {}", messages.join(","));
             errors.push(FieldError::invalid(&path.child(name), &names[name], &rule));
         }
     }

@@ -230,17 +230,17 @@ fn complete(
     errors: &mut Vec<FieldError>,
 ) {
     if let Some(part) = &demands.not {
-        spoken_of(part, declared, at, &by.child("not"), errors);
+        check_mentioned_fields(part, declared, at, &by.child("not"), errors);
     }
     for (name, parts) in [("allOf", &demands.all_of), ("anyOf", &demands.any_of), ("oneOf", &demands.one_of)]
     {
         for (number, part) in parts.iter().enumerate() {
-            spoken_of(part, declared, at, &by.child(name).index(number), errors);
+            check_mentioned_fields(part, declared, at, &by.child(name).index(number), errors);
         }
     }
 }
 
-fn spoken_of(
+fn check_mentioned_fields(
     demands: &Schema,
     declared: Option<&Schema>,
     at: &FieldPath,
@@ -255,11 +255,17 @@ fn spoken_of(
     };
     complete(demands, declared, at, by, errors);
     if let Some(items) = &demands.items {
-        spoken_of(items, schema.items.as_deref(), &at.child("items"), &by.child("items"), errors);
+        check_mentioned_fields(
+            items,
+            schema.items.as_deref(),
+            &at.child("items"),
+            &by.child("items"),
+            errors,
+        );
     }
     for (name, property) in &demands.properties {
         let name = name.as_str();
         let (at, by) = (at.child("properties").key(name), by.child("properties").key(name));
-        spoken_of(property, schema.property(name), &at, &by, errors);
+        check_mentioned_fields(property, schema.property(name), &at, &by, errors);
     }
 }

@@ -3,12 +3,12 @@
 //! Upstream: `applyPatcher` in `k8s.io/apiserver/pkg/endpoints/handlers/patch.go`.
 
 use super::{set_entries, settled};
-use crate::call::{Ask, BodyError, Call, Validation};
+use crate::call::{AdmissionRequest, BodyError, Call, FieldValidation};
 use crate::driver::{Driver, ReadAt};
 use crate::handlers::patch::no_map;
-use crate::handlers::update::Half;
+use crate::handlers::update::UpdateScope;
 use crate::response::Response;
-use crate::status::Refusal;
+use crate::status::StatusError;
 use object::{ObjectExt, Value, value};
 use patch::apply::{ApplyError, Conflict, Writer};
 
@@ -17,7 +17,7 @@ const CONVERTING: &str = "error converting YAML to JSON: ";
 
 impl<D: Driver> Call<'_, D> {
     /// Answers with the object as it is after the apply, which creates it if it is not there.
-    pub async fn apply(&self, half: Half) -> Result<Response, Refusal> {
+    pub async fn apply(&self, half: UpdateScope) -> Result<Response, StatusError> {
         if self.request.subresource.is_empty() && self.read(ReadAt::Latest).await?.is_none() {
             match self.apply_new().await {
                 // Somebody else created it in the meantime.
@@ -25,24 +25,24 @@ impl<D: Driver> Call<'_, D> {
                 outcome => return outcome,
             }
         }
-        let ranges = if half == Half::Main { self.ranges().await? } else { None };
+        let ranges = if half == UpdateScope::Main { self.ranges().await? } else { None };
         let applied = self.change(None, async |old| {
             let applied = self.applied(&self.shown(old.clone()))?;
             let entries = applied["metadata"]["managedFields"].clone();
             let mut new = self.decoded_apply(&applied, Some(old))?;
-            self.place(&mut new)?;
+            self.ensure_namespace(&mut new)?;
             self.check_name(&new)?;
             set_entries(&mut new, entries);
-            self.admit(Ask::update(old), &mut new).await?;
+            self.run_mutating_admission(AdmissionRequest::update(old), &mut new).await?;
             let new = self.prepared(new, old, half, ranges.as_ref())?;
-            self.vet(Ask::update(old), &new).await?;
+            self.run_validating_admission(AdmissionRequest::update(old), &new).await?;
             Ok(settled(new, old))
         });
         Ok(Response::object(200, self.shown(applied.await?)))
     }
 
     /// Creates the object that is applied.
-    async fn apply_new(&self) -> Result<Response, Refusal> {
+    async fn apply_new(&self) -> Result<Response, StatusError> {
         let applied = self.with_writer(|writer| self.applied_to(writer, writer.empty))?;
         let entries = applied["metadata"]["managedFields"].clone();
         let mut object = self.decoded_apply(&applied, None)?;
@@ -51,9 +51,9 @@ impl<D: Driver> Call<'_, D> {
                 "uid mismatch: the provided object specified uid {}, and no existing object was found",
                 object.uid()
             );
-            return Err(Refusal::conflict(&self.storage, &self.request.name, &why));
+            return Err(StatusError::conflict(&self.storage, &self.request.name, &why));
         }
-        self.place(&mut object)?;
+        self.ensure_namespace(&mut object)?;
         self.check_name(&object)?;
         object.remove(&["metadata", "resourceVersion"]);
         set_entries(&mut object, entries);
@@ -62,7 +62,7 @@ impl<D: Driver> Call<'_, D> {
     }
 
     /// Gives an applied object with its defaults. What cannot be one is an error of the server's own, says the real one.
-    fn decoded_apply(&self, applied: &Value, old: Option<&Value>) -> Result<Value, Refusal> {
+    fn decoded_apply(&self, applied: &Value, old: Option<&Value>) -> Result<Value, StatusError> {
         self.decoded(applied, old).map_err(|error| {
             let why = match error {
                 BodyError::Undecodable { source, .. } => source,
@@ -71,7 +71,7 @@ impl<D: Driver> Call<'_, D> {
             let config = self.request.body.as_ref().unwrap_or(applied);
             let (group, version) = schema::split_api_version(config.api_version());
             let kind = format!("{group}/{version}, Kind={}", config.kind());
-            Refusal::internal(format!(
+            StatusError::internal(format!(
                 "failed to convert new object ({}/{}; {kind}) to proper version: unable to convert unstructured object \
                  to {kind}: {why}",
                 config.namespace(),
@@ -81,29 +81,29 @@ impl<D: Driver> Call<'_, D> {
     }
 
     /// Gives a live object with what the request applies, and its managed fields.
-    fn applied(&self, live: &Value) -> Result<Value, Refusal> {
+    fn applied(&self, live: &Value) -> Result<Value, StatusError> {
         self.with_writer(|writer| self.applied_to(writer, live))
     }
 
-    pub(super) fn applied_to(&self, writer: &Writer<'_>, live: &Value) -> Result<Value, Refusal> {
+    pub(super) fn applied_to(&self, writer: &Writer<'_>, live: &Value) -> Result<Value, StatusError> {
         let source = &self.request.source;
         if let Some(why) = &source.parse_error {
-            return Err(Refusal::bad_request(format!("error decoding YAML: {CONVERTING}{why}")));
+            return Err(StatusError::bad_request(format!("error decoding YAML: {CONVERTING}{why}")));
         }
         let config = self.request.body.clone().unwrap_or_default();
         if config.as_map().is_none() && !config.is_null() {
-            return Err(Refusal::bad_request(format!(
+            return Err(StatusError::bad_request(format!(
                 "error decoding YAML: error unmarshaling JSON: while decoding JSON: {}",
                 no_map(&config)
             )));
         }
         let force = self.request.options.force.unwrap_or(false);
         let applied = writer.apply(live, &config, live.kind(), force).map_err(refusal)?;
-        if Validation::of(&self.request.options) == Validation::Strict
+        if FieldValidation::of(&self.request.options) == FieldValidation::Strict
             && !source.yaml_duplicate_fields.is_empty()
         {
             let repeats = source.yaml_duplicate_fields.join("\n  ");
-            return Err(Refusal::bad_request(format!(
+            return Err(StatusError::bad_request(format!(
                 "error strict decoding YAML: {CONVERTING}yaml: unmarshal errors:\n  {repeats}"
             )));
         }
@@ -111,10 +111,10 @@ impl<D: Driver> Call<'_, D> {
     }
 }
 
-fn refusal(error: ApplyError) -> Refusal {
+fn refusal(error: ApplyError) -> StatusError {
     match error {
-        ApplyError::BadRequest(message) => Refusal::bad_request(message),
-        ApplyError::Unfit(message) => Refusal::internal(message),
+        ApplyError::BadRequest(message) => StatusError::bad_request(message),
+        ApplyError::Unfit(message) => StatusError::internal(message),
         ApplyError::Conflicts(conflicts) => {
             let causes = conflicts.iter().map(|conflict| {
                 value!({
@@ -124,7 +124,7 @@ fn refusal(error: ApplyError) -> Refusal {
                 })
             });
             let details = value!({"causes": causes.collect::<Value>()});
-            Refusal::new(409, "Conflict", Conflict::message(&conflicts)).with_details(details)
+            StatusError::new(409, "Conflict", Conflict::message(&conflicts)).with_details(details)
         }
     }
 }

@@ -4,7 +4,7 @@
 
 use crate::call::Call;
 use crate::driver::Driver;
-use crate::status::Refusal;
+use crate::status::StatusError;
 use api::PatchType;
 use object::Value;
 use patch::apply::{Reset, Type, Writer, from_scale, to_scale};
@@ -14,7 +14,7 @@ const SCALE: &str = "autoscaling/v1";
 
 impl<D: Driver> Call<'_, D> {
     /// Gives what a write makes of a `Scale`, and the managed fields that its resource then has.
-    pub fn rescaled(&self, old: &Value, scale: &Value) -> Result<(Value, Value), Refusal> {
+    pub fn rescaled(&self, old: &Value, scale: &Value) -> Result<(Value, Value), StatusError> {
         let parent = &old["metadata"]["managedFields"];
         let path = |version: &str| self.replicas_path(version);
         let live = scale.clone().with(&["metadata", "managedFields"], to_scale(parent, &path));

@@ -1,11 +1,12 @@
 //! The CEL variables of admission policies and match conditions.
 
-use cel::{Environment, Form, Shape, Type};
+use cel::{Environment, Shape, ShapeKind, Type};
 
 /// Gives the environment in which the expressions of webhooks and policies are compiled.
 pub(crate) fn environment() -> Environment {
-    let library =
-        |name: &str| Shape::new(Form::Library(Type::opaque(&format!("kubernetes.authorization.{name}"))));
+    let library = |name: &str| {
+        Shape::new(ShapeKind::Library(Type::opaque(&format!("kubernetes.authorization.{name}"))))
+    };
     Environment::new()
         .with("object", Shape::any())
         .with("oldObject", Shape::any())

@@ -3,7 +3,7 @@
 use super::environment::environment;
 use crate::edit::{default_to, each};
 use crate::field_error::FieldError;
-use crate::kinds::path::{At, Errors};
+use crate::kinds::path::{ErrorList, PathRef};
 use crate::kinds::rules;
 use cel::Type;
 use object::{Value, names, value};
@@ -24,7 +24,7 @@ pub fn default(matching: &mut Value) {
 }
 
 /// Checks which resources a policy is about.
-pub fn resources(matching: &Value, at: &At<'_>, errors: &mut Errors) {
+pub fn resources(matching: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     rules::one_of(&matching["matchPolicy"], &["Equivalent", "Exact"], &at.field("matchPolicy"), errors);
     for selector in ["namespaceSelector", "objectSelector"] {
         rules::selector(&matching[selector], &at.field(selector), errors);
@@ -36,7 +36,7 @@ pub fn resources(matching: &Value, at: &At<'_>, errors: &mut Errors) {
             let (names, names_at) = (found["resourceNames"].items(), at.field("resourceNames"));
             for (place, name) in names.iter().enumerate() {
                 let at = names_at.index(place);
-                at.faults(errors, name.str(), rules::path_segment_faults(name.str()));
+                at.messages(errors, name.str(), rules::path_segment_errors(name.str()));
                 if names[..place].contains(name) {
                     at.duplicate(errors, name.str());
                 }
@@ -47,8 +47,8 @@ pub fn resources(matching: &Value, at: &At<'_>, errors: &mut Errors) {
 }
 
 /// Checks one rule: operations, groups, versions and resources.
-pub fn rule(rule: &Value, at: &At<'_>, errors: &mut Errors) {
-    let stars = |field: &str, what: &str, errors: &mut Errors| {
+pub fn rule(rule: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
+    let stars = |field: &str, what: &str, errors: &mut ErrorList| {
         let (list, at) = (&rule[field], at.field(field));
         if list.is_empty() {
             at.required(errors, "");
@@ -73,7 +73,7 @@ pub fn rule(rule: &Value, at: &At<'_>, errors: &mut Errors) {
     rules::any_one_of(&rule["scope"], &["*", "Cluster", "Namespaced"], &at.field("scope"), errors);
 }
 
-fn resource_names(list: &Value, at: &At<'_>, errors: &mut Errors) {
+fn resource_names(list: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let names = list.items();
     if names.is_empty() {
         at.required(errors, "");
@@ -115,7 +115,7 @@ fn resource_names(list: &Value, at: &At<'_>, errors: &mut Errors) {
 }
 
 /// Checks the conditions under which a webhook or policy is asked.
-pub fn conditions(list: &Value, at: &At<'_>, errors: &mut Errors) {
+pub fn conditions(list: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let list = list.items();
     if list.len() > CONDITIONS_MAX {
         errors.push(FieldError::too_many(at, list.len(), CONDITIONS_MAX));
@@ -127,7 +127,7 @@ pub fn conditions(list: &Value, at: &At<'_>, errors: &mut Errors) {
             at.field("name").required(errors, "");
             continue;
         }
-        at.field("name").faults(errors, name, names::qualified_name_errors(name));
+        at.field("name").messages(errors, name, names::qualified_name_errors(name));
         if list[..place].iter().any(|other| other["name"] == name) {
             at.field("name").duplicate(errors, name);
         }
@@ -143,8 +143,8 @@ pub fn expression(
     field: &str,
     missing: &str,
     types: &[Type],
-    at: &At<'_>,
-    errors: &mut Errors,
+    at: &PathRef<'_>,
+    errors: &mut ErrorList,
 ) {
     let (source, at) = (holder[field].str(), at.field(field));
     if source.trim().is_empty() {

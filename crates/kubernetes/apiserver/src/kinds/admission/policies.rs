@@ -2,13 +2,13 @@
 
 use super::matching;
 use crate::edit::{default_to, inside, keep};
-use crate::kinds::path::{At, Errors};
+use crate::kinds::path::{ErrorList, PathRef};
 use crate::kinds::rules;
-use crate::kinds::strategy::{Strategy, differs_beside_metadata};
+use crate::kinds::strategy::{Strategy, differs_outside_metadata};
 use cel::Type;
 use object::{GroupVersion, ObjectExt, QuantityError, Time, Value, names, value};
 
-const SPEC: At<'static> = At::root("spec");
+const SPEC: PathRef<'static> = PathRef::root("spec");
 const ANNOTATIONS_MAX: usize = 20;
 const RESERVED: [&str; 21] = [
     "true",
@@ -44,7 +44,7 @@ impl Strategy for ValidatingPolicy {
         Ok(())
     }
 
-    fn shape_status(&self, object: &mut Value) -> Result<(), QuantityError> {
+    fn normalize_status(&self, object: &mut Value) -> Result<(), QuantityError> {
         default_to(object, &["status"], value!({}));
         Ok(())
     }
@@ -53,7 +53,7 @@ impl Strategy for ValidatingPolicy {
         keep_metadata(new, old);
     }
 
-    fn validate(&self, object: &Value, errors: &mut Errors) {
+    fn validate(&self, object: &Value, errors: &mut ErrorList) {
         let spec = &object["spec"];
         common(spec, errors);
         variables(&spec["variables"], errors);
@@ -75,7 +75,7 @@ impl Strategy for ValidatingPolicy {
         for (place, note) in list.iter().enumerate() {
             let (key, at) = (note["key"].str(), notes_at.index(place));
             let full = format!("{}/{key}", object.name());
-            at.field("key").faults(errors, &full, names::qualified_name_errors(&full));
+            at.field("key").messages(errors, &full, names::qualified_name_errors(&full));
             let missing = "valueExpression is not specified";
             matching::expression(note, "valueExpression", missing, &[Type::String, Type::Null], &at, errors);
             if list[..place].iter().any(|other| other["key"] == key) {
@@ -84,14 +84,14 @@ impl Strategy for ValidatingPolicy {
         }
     }
 
-    fn validate_update(&self, new: &Value, old: &Value, errors: &mut Errors) {
-        if differs_beside_metadata(new, old) {
+    fn validate_update(&self, new: &Value, old: &Value, errors: &mut ErrorList) {
+        if differs_outside_metadata(new, old) {
             self.validate(new, errors);
         }
     }
 
-    fn validate_status(&self, new: &Value, _: &Value, errors: &mut Errors) {
-        rules::conditions(&new["status"]["conditions"], &At::root("status").field("conditions"), errors);
+    fn validate_status(&self, new: &Value, _: &Value, errors: &mut ErrorList) {
+        rules::conditions(&new["status"]["conditions"], &PathRef::root("status").field("conditions"), errors);
     }
 }
 
@@ -103,7 +103,7 @@ fn keep_metadata(new: &mut Value, old: &Value) {
 }
 
 /// Checks what policies of both kinds have.
-fn common(spec: &Value, errors: &mut Errors) {
+fn common(spec: &Value, errors: &mut ErrorList) {
     rules::one_of(&spec["failurePolicy"], &["Fail", "Ignore"], &SPEC.field("failurePolicy"), errors);
     if !spec["paramKind"].is_null() {
         parameter_kind(&spec["paramKind"], &SPEC.field("paramKind"), errors);
@@ -120,7 +120,7 @@ fn common(spec: &Value, errors: &mut Errors) {
     matching::conditions(&spec["matchConditions"], &SPEC.field("matchConditions"), errors);
 }
 
-fn parameter_kind(kind: &Value, at: &At<'_>, errors: &mut Errors) {
+fn parameter_kind(kind: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let (text, version_at) = (kind["apiVersion"].str(), at.field("apiVersion"));
     if text.is_empty() {
         version_at.required(errors, "");
@@ -139,16 +139,16 @@ fn parameter_kind(kind: &Value, at: &At<'_>, errors: &mut Errors) {
         version_at.invalid(errors, text, &format!("unexpected GroupVersion string: {text}"));
     }
     let (name, at) = (kind["kind"].str(), at.field("kind"));
-    let faults = names::dns1035_label_errors(&name.to_lowercase());
+    let messages = names::dns1035_label_errors(&name.to_lowercase());
     if name.is_empty() {
         at.required(errors, "");
-    } else if !faults.is_empty() {
-        let fault = format!("may have mixed case, but should otherwise match: {}", faults.join(","));
+    } else if !messages.is_empty() {
+        let fault = format!("may have mixed case, but should otherwise match: {}", messages.join(","));
         at.invalid(errors, name, &fault);
     }
 }
 
-fn variables(list: &Value, errors: &mut Errors) {
+fn variables(list: &Value, errors: &mut ErrorList) {
     let root = SPEC.field("variables");
     for (place, variable) in list.items().iter().enumerate() {
         let (name, at) = (variable["name"].str(), root.index(place));
@@ -163,7 +163,7 @@ fn variables(list: &Value, errors: &mut Errors) {
     }
 }
 
-fn validate_check(check: &Value, check_at: &At<'_>, errors: &mut Errors) {
+fn validate_check(check: &Value, check_at: &PathRef<'_>, errors: &mut ErrorList) {
     matching::expression(check, "expression", "expression is not specified", &[Type::Bool], check_at, errors);
     for field in ["messageExpression", "message"] {
         let (text, at) = (check[field].str(), check_at.field(field));
@@ -189,7 +189,7 @@ impl Strategy for MutatingPolicy {
         Ok(())
     }
 
-    fn validate(&self, object: &Value, errors: &mut Errors) {
+    fn validate(&self, object: &Value, errors: &mut ErrorList) {
         let spec = &object["spec"];
         common(spec, errors);
         operations(&spec["matchConstraints"], &SPEC.field("matchConstraints"), errors);
@@ -206,7 +206,7 @@ impl Strategy for MutatingPolicy {
     }
 }
 
-fn operations(matching: &Value, at: &At<'_>, errors: &mut Errors) {
+fn operations(matching: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let at = at.field("resourceRules");
     let at = at.field("operations");
     for rule in matching["resourceRules"].items() {
@@ -216,7 +216,7 @@ fn operations(matching: &Value, at: &At<'_>, errors: &mut Errors) {
     }
 }
 
-fn validate_mutation(mutation: &Value, at: &At<'_>, errors: &mut Errors) {
+fn validate_mutation(mutation: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let (own, other) = match mutation["patchType"].str() {
         "JSONPatch" => ("jsonPatch", "applyConfiguration"),
         "ApplyConfiguration" => ("applyConfiguration", "jsonPatch"),
@@ -250,7 +250,7 @@ impl Strategy for Binding {
         Ok(())
     }
 
-    fn validate(&self, object: &Value, errors: &mut Errors) {
+    fn validate(&self, object: &Value, errors: &mut ErrorList) {
         let spec = &object["spec"];
         rules::given_subdomain(spec["policyName"].str(), &SPEC.field("policyName"), errors);
         if !spec["paramRef"].is_null() {
@@ -283,11 +283,11 @@ impl Strategy for Binding {
     }
 }
 
-fn parameters(reference: &Value, at: &At<'_>, errors: &mut Errors) {
+fn parameters(reference: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let (name, selector) = (reference["name"].str(), &reference["selector"]);
     let exclusive = "name and selector are mutually exclusive";
     if !name.is_empty() {
-        at.field("name").faults(errors, name, rules::path_segment_faults(name));
+        at.field("name").messages(errors, name, rules::path_segment_errors(name));
         if !selector.is_null() {
             at.field("name").forbidden(errors, exclusive);
         }

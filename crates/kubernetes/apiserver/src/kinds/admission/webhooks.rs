@@ -2,9 +2,9 @@
 
 use super::matching;
 use crate::edit::{default_to, each, inside};
-use crate::kinds::path::{At, Errors};
+use crate::kinds::path::{ErrorList, PathRef};
 use crate::kinds::rules;
-use crate::kinds::strategy::{Strategy, differs_beside_metadata};
+use crate::kinds::strategy::{Strategy, differs_outside_metadata};
 use object::{QuantityError, Value, names};
 
 /// The longest time that a webhook may take, in seconds.
@@ -30,8 +30,8 @@ impl Strategy for Webhooks {
         Ok(())
     }
 
-    fn validate(&self, object: &Value, errors: &mut Errors) {
-        let (hooks, root) = (object["webhooks"].items(), At::root("webhooks"));
+    fn validate(&self, object: &Value, errors: &mut ErrorList) {
+        let (hooks, root) = (object["webhooks"].items(), PathRef::root("webhooks"));
         for (place, hook) in hooks.iter().enumerate() {
             let (at, name) = (root.index(place), hook["name"].str());
             self.validate_hook(hook, &at, errors);
@@ -42,21 +42,21 @@ impl Strategy for Webhooks {
         }
     }
 
-    fn validate_update(&self, new: &Value, old: &Value, errors: &mut Errors) {
-        if differs_beside_metadata(new, old) {
+    fn validate_update(&self, new: &Value, old: &Value, errors: &mut ErrorList) {
+        if differs_outside_metadata(new, old) {
             self.validate(new, errors);
         }
     }
 }
 
 impl Webhooks {
-    fn validate_hook(&self, hook: &Value, at: &At<'_>, errors: &mut Errors) {
+    fn validate_hook(&self, hook: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
         let (name, name_at) = (hook["name"].str(), at.field("name"));
-        let faults = names::dns1123_subdomain_errors(name);
+        let messages = names::dns1123_subdomain_errors(name);
         if name.is_empty() {
             name_at.required(errors, "");
-        } else if !faults.is_empty() {
-            name_at.invalid(errors, name, &faults.join(","));
+        } else if !messages.is_empty() {
+            name_at.invalid(errors, name, &messages.join(","));
         } else if name.split('.').count() < 3 {
             let fault = "should be a domain with at least three segments separated by dots";
             name_at.invalid(errors, name, fault);
@@ -65,7 +65,7 @@ impl Webhooks {
         for (place, rule) in hook["rules"].items().iter().enumerate() {
             matching::rule(rule, &rules_at.index(place), errors);
         }
-        let any = |field: &str, choices: &[&str], errors: &mut Errors| {
+        let any = |field: &str, choices: &[&str], errors: &mut ErrorList| {
             rules::any_one_of(&hook[field], choices, &at.field(field), errors);
         };
         any("failurePolicy", &["Fail", "Ignore"], errors);
@@ -87,7 +87,7 @@ impl Webhooks {
         }
         let (client, client_at) = (&hook["clientConfig"], at.field("clientConfig"));
         match (client["url"].as_str(), client["service"].is_null()) {
-            (Some(url), true) => web_address(url, &client_at.field("url"), errors),
+            (Some(url), true) => validate_url(url, &client_at.field("url"), errors),
             (None, false) => service(&client["service"], &client_at.field("service"), errors),
             _ => client_at.required(errors, "exactly one of url or service is required"),
         }
@@ -95,7 +95,7 @@ impl Webhooks {
     }
 }
 
-fn review_versions(versions: &Value, at: &At<'_>, errors: &mut Errors) {
+fn review_versions(versions: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let list = versions.items();
     if list.is_empty() {
         return at.required(errors, "must specify one of v1, v1beta1");
@@ -105,7 +105,7 @@ fn review_versions(versions: &Value, at: &At<'_>, errors: &mut Errors) {
         if list[..place].contains(version) {
             at.invalid(errors, text, "duplicate version");
         } else {
-            at.faults(errors, text, names::dns1035_label_errors(text));
+            at.messages(errors, text, names::dns1035_label_errors(text));
         }
     }
     if !list.iter().any(|version| matches!(version.str(), "v1" | "v1beta1")) {
@@ -116,7 +116,7 @@ fn review_versions(versions: &Value, at: &At<'_>, errors: &mut Errors) {
 /// Checks the address of a webhook outside of the cluster.
 ///
 /// Upstream: `k8s.io/apiserver/pkg/util/webhook/validation.go`.
-fn web_address(url: &str, at: &At<'_>, errors: &mut Errors) {
+fn validate_url(url: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
     let form = "; desired format: https://host[/path]";
     let (rest, fragment) = url.split_once('#').unwrap_or((url, ""));
     let (rest, query) = rest.split_once('?').unwrap_or((rest, ""));
@@ -142,7 +142,7 @@ fn web_address(url: &str, at: &At<'_>, errors: &mut Errors) {
 }
 
 /// Checks the service through which a webhook is reached.
-pub(in crate::kinds) fn service(service: &Value, at: &At<'_>, errors: &mut Errors) {
+pub(in crate::kinds) fn service(service: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     // Upstream takes the one for the other.
     for (field, shown) in [("namespace", "name"), ("name", "namespace")] {
         if service[field].is_empty() {

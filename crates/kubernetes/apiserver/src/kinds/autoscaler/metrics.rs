@@ -1,7 +1,7 @@
 //! What an autoscaler looks at.
 
-use crate::kinds::path::{At, Errors};
-use crate::kinds::resource_lists::{self, Names};
+use crate::kinds::path::{ErrorList, PathRef};
+use crate::kinds::resource_lists::{self, AllowedResources};
 use crate::kinds::rules;
 use object::{GroupVersion, Quantity, Value};
 
@@ -10,7 +10,7 @@ pub const SOURCES: [&str; 5] = ["object", "external", "pods", "resource", "conta
 const KINDS: [&str; 5] = ["ContainerResource", "External", "Object", "Pods", "Resource"];
 
 /// Finds what is wrong with one metric.
-pub fn validate(metric: &Value, at: &At<'_>, errors: &mut Errors) {
+pub fn validate(metric: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let (kind, type_at) = (metric["type"].str(), at.field("type"));
     if kind.is_empty() {
         type_at.required(errors, "must specify a metric source type");
@@ -43,7 +43,7 @@ pub fn validate(metric: &Value, at: &At<'_>, errors: &mut Errors) {
     }
 }
 
-fn source(kind: &str, source: &Value, at: &At<'_>, errors: &mut Errors) {
+fn source(kind: &str, source: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let (target, target_at) = (&source["target"], at.field("target"));
     let lacks = |field: &str| target[field].is_null();
     let value_at = target_at.field("averageValue");
@@ -88,12 +88,12 @@ fn source(kind: &str, source: &Value, at: &At<'_>, errors: &mut Errors) {
     }
 }
 
-fn resource(kind: &str, source: &Value, at: &At<'_>, errors: &mut Errors) {
+fn resource(kind: &str, source: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let (name, container) = (source["name"].str(), source["container"].str());
     if name.is_empty() {
         at.field("name").required(errors, "must specify a resource name");
     } else if kind == "containerResource" {
-        resource_lists::name(name, Names::Container, &at.field("name"), errors);
+        resource_lists::name(name, AllowedResources::Container, &at.field("name"), errors);
     }
     if kind == "containerResource" {
         if container.is_empty() {
@@ -104,7 +104,7 @@ fn resource(kind: &str, source: &Value, at: &At<'_>, errors: &mut Errors) {
     }
 }
 
-fn validate_target(target: &Value, at: &At<'_>, errors: &mut Errors) {
+fn validate_target(target: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let (kind, type_at) = (target["type"].str(), at.field("type"));
     if kind.is_empty() {
         type_at.required(errors, "must specify a metric target type");
@@ -124,17 +124,17 @@ fn validate_target(target: &Value, at: &At<'_>, errors: &mut Errors) {
     }
 }
 
-fn identifier(metric: &Value, at: &At<'_>, errors: &mut Errors) {
+fn identifier(metric: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let (name, at) = (metric["name"].str(), at.field("name"));
     if name.is_empty() {
         at.required(errors, "must specify a metric name");
     } else {
-        at.faults(errors, name, rules::path_segment_faults(name));
+        at.messages(errors, name, rules::path_segment_errors(name));
     }
 }
 
 /// Finds what is wrong with a reference to another object; its version is judged if `needs_group` says how.
-pub fn reference(reference: &Value, needs_group: Option<bool>, at: &At<'_>, errors: &mut Errors) {
+pub fn reference(reference: &Value, needs_group: Option<bool>, at: &PathRef<'_>, errors: &mut ErrorList) {
     for field in ["kind", "name"] {
         rules::given_segment(reference[field].str(), &at.field(field), errors);
     }

@@ -1,7 +1,7 @@
 //! When a Job has failed, when it has succeeded, and when its pods are replaced.
 
 use crate::field_error::FieldError;
-use crate::kinds::path::{At, Errors};
+use crate::kinds::path::{ErrorList, PathRef};
 use crate::kinds::{go_format, rules};
 use object::Value;
 
@@ -10,7 +10,7 @@ const EXIT_CODES_MAX: usize = 255;
 const ACTIONS: [&str; 4] = ["Count", "FailIndex", "FailJob", "Ignore"];
 
 /// Checks all policies of a Job, in upstream's order.
-pub fn validate(spec: &Value, at: &At<'_>, errors: &mut Errors) {
+pub fn validate(spec: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let failure = &spec["podFailurePolicy"];
     if !failure.is_null() {
         let at = at.field("podFailurePolicy");
@@ -40,14 +40,14 @@ pub fn validate(spec: &Value, at: &At<'_>, errors: &mut Errors) {
     rules::any_one_of(&spec["podReplacementPolicy"], policies, &at.field("podReplacementPolicy"), errors);
 }
 
-fn limited(count: usize, count_max: usize, at: &At<'_>, errors: &mut Errors) {
+fn limited(count: usize, count_max: usize, at: &PathRef<'_>, errors: &mut ErrorList) {
     if count > count_max {
         errors.push(FieldError::too_many(at, count, count_max));
     }
 }
 
 /// Checks a text that must be given; upstream lists the good ones in Go's way when it is not.
-fn listed(found: &Value, supported: &[&str], at: &At<'_>, errors: &mut Errors) {
+fn listed(found: &Value, supported: &[&str], at: &PathRef<'_>, errors: &mut ErrorList) {
     if found.str().is_empty() {
         let quoted: Vec<String> = supported.iter().map(|text| format!("{text:?}")).collect();
         at.required(errors, &format!("valid values: [{}]", quoted.join(" ")));
@@ -56,7 +56,7 @@ fn listed(found: &Value, supported: &[&str], at: &At<'_>, errors: &mut Errors) {
     }
 }
 
-fn failure_rule(rule: &Value, spec: &Value, at: &At<'_>, errors: &mut Errors) {
+fn failure_rule(rule: &Value, spec: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let (action, action_at) = (&rule["action"], at.field("action"));
     if *action == "FailIndex" && spec["backoffLimitPerIndex"].is_null() {
         action_at.invalid(errors, action.str(), "requires the backoffLimitPerIndex to be set");
@@ -82,7 +82,7 @@ fn failure_rule(rule: &Value, spec: &Value, at: &At<'_>, errors: &mut Errors) {
     errors.push(FieldError::invalid_omitted(at, fault));
 }
 
-fn exit_codes(rule: &Value, spec: &Value, at: &At<'_>, errors: &mut Errors) {
+fn exit_codes(rule: &Value, spec: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     listed(&rule["operator"], &["In", "NotIn"], &at.field("operator"), errors);
     let name = &rule["containerName"];
     let pod = &spec["template"]["spec"];
@@ -109,7 +109,7 @@ fn exit_codes(rule: &Value, spec: &Value, at: &At<'_>, errors: &mut Errors) {
     }
 }
 
-fn success_rule(rule: &Value, completions: i64, at: &At<'_>, errors: &mut Errors) {
+fn success_rule(rule: &Value, completions: i64, at: &PathRef<'_>, errors: &mut ErrorList) {
     let (count, indexes) = (&rule["succeededCount"], &rule["succeededIndexes"]);
     if count.is_null() && indexes.is_null() {
         let fault = "at least one of succeededCount or succeededIndexes must be specified";

@@ -2,11 +2,11 @@
 
 use super::policies::count_indexes;
 use crate::field_error::FieldError;
-use crate::kinds::path::{At, Errors};
+use crate::kinds::path::{ErrorList, PathRef};
 use crate::kinds::{go_format, rules};
 use object::Value;
 
-const STATUS: At<'static> = At::root("status");
+const STATUS: PathRef<'static> = PathRef::root("status");
 
 fn is_so(object: &Value, kind: &str) -> bool {
     let conditions = object["status"]["conditions"].items();
@@ -16,7 +16,7 @@ fn is_so(object: &Value, kind: &str) -> bool {
 /// Finds what is wrong with a new status.
 ///
 /// Upstream: `ValidateJobStatusUpdate`, with the options that its strategy sets for what changed.
-pub fn validate(new: &Value, old: &Value, errors: &mut Errors) {
+pub fn validate(new: &Value, old: &Value, errors: &mut ErrorList) {
     let status = &new["status"];
     rules::none_negative(status, &["active", "succeeded", "failed", "ready", "terminating"], &STATUS, errors);
     let now = |kind: &str| is_so(new, kind);
@@ -24,7 +24,7 @@ pub fn validate(new: &Value, old: &Value, errors: &mut Errors) {
         (now("Complete"), now("Failed"), now("FailureTarget"), now("SuccessCriteriaMet"));
     let finished = complete || failed;
     let indexed = new["spec"]["completionMode"] == "Indexed";
-    let conditions = |is_wrong: bool, fault: &str, errors: &mut Errors| {
+    let conditions = |is_wrong: bool, fault: &str, errors: &mut ErrorList| {
         if is_wrong {
             errors.push(FieldError::invalid_omitted(&STATUS.field("conditions"), fault));
         }
@@ -74,7 +74,7 @@ pub fn validate(new: &Value, old: &Value, errors: &mut Errors) {
     change(new, old, errors);
 }
 
-fn indexes(new: &Value, old: &Value, indexed: bool, errors: &mut Errors) {
+fn indexes(new: &Value, old: &Value, indexed: bool, errors: &mut ErrorList) {
     let (status, spec) = (&new["status"], &new["spec"]);
     for field in ["completedIndexes", "failedIndexes"] {
         let (found, at) = (&status[field], STATUS.field(field));
@@ -97,7 +97,7 @@ fn indexes(new: &Value, old: &Value, indexed: bool, errors: &mut Errors) {
 }
 
 /// What has ended does not go on, and what was counted stays counted.
-fn change(new: &Value, old: &Value, errors: &mut Errors) {
+fn change(new: &Value, old: &Value, errors: &mut ErrorList) {
     let (now, before) = (&new["status"], &old["status"]);
     for kind in ["Failed", "Complete", "FailureTarget"] {
         if is_so(old, kind) && !is_so(new, kind) {

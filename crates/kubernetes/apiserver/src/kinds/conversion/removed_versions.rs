@@ -7,7 +7,7 @@ use crate::edit::{default_to, each};
 use object::{ObjectExt, Value, value};
 
 /// Gives an object of a version that is gone in the form of today's; what does not differ stays as it is.
-pub fn from_gone(mut object: Value) -> Value {
+pub fn from_removed_version(mut object: Value) -> Value {
     match (object.api_version(), object.kind()) {
         ("autoscaling/v2beta1", "HorizontalPodAutoscaler") => hpa::from_v2beta1(object),
         ("policy/v1beta1", "PodDisruptionBudget") => {

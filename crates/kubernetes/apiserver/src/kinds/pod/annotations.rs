@@ -2,7 +2,7 @@
 
 use super::security::VISITED;
 use crate::edit::each;
-use crate::kinds::path::{At, Errors};
+use crate::kinds::path::{ErrorList, PathRef};
 use crate::kinds::rules;
 use object::{Value, value};
 
@@ -18,7 +18,7 @@ pub const CONTAINER_SECCOMP: &str = "container.seccomp.security.alpha.kubernetes
 pub const APP_ARMOR: &str = "container.apparmor.security.beta.kubernetes.io/";
 
 /// Visits the containers of a pod in upstream's order.
-pub fn containers<'a>(spec: &'a Value, at: &'a At<'a>, mut visit: impl FnMut(&'a Value, &At<'_>)) {
+pub fn containers<'a>(spec: &'a Value, at: &'a PathRef<'a>, mut visit: impl FnMut(&'a Value, &PathRef<'_>)) {
     for list in VISITED {
         let list_at = at.field(list);
         for (place, container) in spec[list].items().iter().enumerate() {
@@ -30,7 +30,7 @@ pub fn containers<'a>(spec: &'a Value, at: &'a At<'a>, mut visit: impl FnMut(&'a
 /// Checks the annotations that mean something.
 ///
 /// Upstream: `ValidatePodSpecificAnnotations`.
-pub fn validate(annotations: &Value, spec: &Value, at: &At<'_>, errors: &mut Errors) {
+pub fn validate(annotations: &Value, spec: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     if annotations.is_empty() {
         return;
     }
@@ -39,7 +39,7 @@ pub fn validate(annotations: &Value, spec: &Value, at: &At<'_>, errors: &mut Err
         at.key(MIRROR).invalid(errors, mirror.str(), fault);
     }
     let tolerations = annotations[TOLERATIONS].str();
-    if let Some(fault) = Some(tolerations).filter(|text| !text.is_empty()).and_then(json_fault) {
+    if let Some(fault) = Some(tolerations).filter(|text| !text.is_empty()).and_then(json_error) {
         at.invalid(errors, TOLERATIONS, &fault);
     }
     if let Some(cost) = annotations.get(DELETION_COST) {
@@ -71,13 +71,13 @@ pub fn validate(annotations: &Value, spec: &Value, at: &At<'_>, errors: &mut Err
 }
 
 /// Says why a text is no JSON, as far as its first letter tells.
-fn json_fault(text: &str) -> Option<String> {
+fn json_error(text: &str) -> Option<String> {
     let first = text.trim_start().chars().next()?;
     let begins = "{[\"-0123456789tfn".contains(first);
     (!begins).then(|| format!("invalid character {first:?} looking for beginning of value"))
 }
 
-fn seccomp(profile: &str, at: &At<'_>, errors: &mut Errors) {
+fn seccomp(profile: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
     if let Some(path) = profile.strip_prefix("localhost/") {
         rules::descending_path(path, at, errors);
     } else if !matches!(profile, "runtime/default" | "docker/default" | "unconfined") {
@@ -86,7 +86,7 @@ fn seccomp(profile: &str, at: &At<'_>, errors: &mut Errors) {
 }
 
 /// Checks that annotations and the fields that replaced them say the same.
-pub fn match_fields(annotations: &Value, spec: &Value, at: &At<'_>, errors: &mut Errors) {
+pub fn match_fields(annotations: &Value, spec: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     if annotations.is_empty() {
         return;
     }
@@ -117,7 +117,7 @@ pub fn match_fields(annotations: &Value, spec: &Value, at: &At<'_>, errors: &mut
     });
 }
 
-fn same(annotation: &str, profile: &Value, what: &str, at: &At<'_>, errors: &mut Errors) {
+fn same(annotation: &str, profile: &Value, what: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
     let kind = match profile["type"].str() {
         "Unconfined" => annotation == "unconfined",
         "RuntimeDefault" => {
@@ -137,7 +137,7 @@ fn same(annotation: &str, profile: &Value, what: &str, at: &At<'_>, errors: &mut
 }
 
 /// Checks that annotations which only a creation can set stay as they are.
-pub fn validate_update(new: &Value, old: &Value, at: &At<'_>, errors: &mut Errors) {
+pub fn validate_update(new: &Value, old: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let fixed = |key: &str| key == MIRROR || key.starts_with(APP_ARMOR);
     for (key, _) in old.entries().filter(|(key, text)| fixed(key.as_str()) && new[key.as_str()] != **text) {
         let what = if key.as_str() == MIRROR { "mirror pod annotation" } else { "AppArmor annotations" };

@@ -3,8 +3,8 @@
 use super::{environment, mount, probe, security};
 use crate::edit::{canonical_quantities, default_to, each, inside, omit_zeros};
 use crate::field_error::FieldError;
-use crate::kinds::path::{At, Errors};
-use crate::kinds::resource_lists::{self, Names};
+use crate::kinds::path::{ErrorList, PathRef};
+use crate::kinds::resource_lists::{self, AllowedResources};
 use crate::kinds::rules;
 use object::{QuantityError, Value, value};
 
@@ -79,7 +79,7 @@ pub fn pull_policy(image: &str) -> &'static str {
 }
 
 /// What the containers of a pod refer to.
-pub struct Surroundings<'a> {
+pub struct PodContext<'a> {
     /// The pod's spec.
     pub spec: &'a Value,
     /// The volumes with which nothing is wrong.
@@ -87,7 +87,7 @@ pub struct Surroundings<'a> {
 }
 
 /// Finds what is wrong with the containers that make the pod.
-pub fn validate(around: &Surroundings<'_>, at: &At<'_>, errors: &mut Errors) {
+pub fn validate(around: &PodContext<'_>, at: &PathRef<'_>, errors: &mut ErrorList) {
     let containers = around.spec["containers"].items();
     if containers.is_empty() {
         return at.required(errors, "");
@@ -105,7 +105,7 @@ pub fn validate(around: &Surroundings<'_>, at: &At<'_>, errors: &mut Errors) {
 }
 
 /// Finds what is wrong with the containers that come before.
-pub fn validate_first(around: &Surroundings<'_>, at: &At<'_>, errors: &mut Errors) {
+pub fn validate_first(around: &PodContext<'_>, at: &PathRef<'_>, errors: &mut ErrorList) {
     let containers = around.spec["initContainers"].items();
     for (place, container) in containers.iter().enumerate() {
         let item = at.index(place);
@@ -138,7 +138,7 @@ pub fn validate_first(around: &Surroundings<'_>, at: &At<'_>, errors: &mut Error
 }
 
 /// Finds what is wrong with the containers that were added to look at the others.
-pub fn validate_ephemeral(around: &Surroundings<'_>, at: &At<'_>, errors: &mut Errors) {
+pub fn validate_ephemeral(around: &PodContext<'_>, at: &PathRef<'_>, errors: &mut ErrorList) {
     let containers = around.spec["ephemeralContainers"].items();
     let others = || around.spec["containers"].items().iter().chain(around.spec["initContainers"].items());
     for (place, container) in containers.iter().enumerate() {
@@ -179,7 +179,7 @@ pub fn validate_ephemeral(around: &Surroundings<'_>, at: &At<'_>, errors: &mut E
 }
 
 /// Checks that the name of an image has no blanks around it, which only pods are asked.
-pub fn image_blanks(container: &Value, at: &At<'_>, errors: &mut Errors) {
+pub fn image_blanks(container: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let image = container["image"].str();
     if image.trim() != image {
         at.field("image").invalid(errors, image, "must not have leading or trailing whitespace");
@@ -187,7 +187,7 @@ pub fn image_blanks(container: &Value, at: &At<'_>, errors: &mut Errors) {
 }
 
 /// Checks what all kinds of containers have.
-fn common(container: &Value, around: &Surroundings<'_>, at: &At<'_>, errors: &mut Errors) {
+fn common(container: &Value, around: &PodContext<'_>, at: &PathRef<'_>, errors: &mut ErrorList) {
     rules::given_label(container["name"].str(), &at.field("name"), errors);
     if container["image"].str().is_empty() {
         at.field("image").required(errors, "");
@@ -203,7 +203,7 @@ fn common(container: &Value, around: &Surroundings<'_>, at: &At<'_>, errors: &mu
     let pulls = ["Always", "IfNotPresent", "Never"];
     rules::given_one_of(&container["imagePullPolicy"], &pulls, &at.field("imagePullPolicy"), errors);
     let (resources, resources_at) = (&container["resources"], at.field("resources"));
-    resource_lists::requirements(resources, Names::Container, &resources_at, errors);
+    resource_lists::requirements(resources, AllowedResources::Container, &resources_at, errors);
     let claims = &around.spec["resourceClaims"];
     resource_lists::claims(&resources["claims"], claims, &resources_at.field("claims"), errors);
     resize_policies(container, around.spec, &at.field("resizePolicy"), errors);
@@ -211,22 +211,22 @@ fn common(container: &Value, around: &Surroundings<'_>, at: &At<'_>, errors: &mu
 }
 
 /// Checks what only containers have that run as long as their pod.
-fn running(container: &Value, around: &Surroundings<'_>, at: &At<'_>, errors: &mut Errors) {
+fn running(container: &Value, around: &PodContext<'_>, at: &PathRef<'_>, errors: &mut ErrorList) {
     if !container["lifecycle"].is_null() {
         probe::lifecycle(&container["lifecycle"], around.spec, &at.field("lifecycle"), errors);
     }
     probe::probes(container, at, errors);
 }
 
-fn ports(ports: &Value, at: &At<'_>, errors: &mut Errors) {
+fn ports(ports: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let mut names: Vec<&str> = Vec::new();
     for (place, port) in ports.items().iter().enumerate() {
         let at = at.index(place);
         let name = port["name"].str();
         if !name.is_empty() {
-            let faults = rules::port_name_faults(name);
-            if !faults.is_empty() {
-                at.field("name").faults(errors, name, faults);
+            let messages = rules::port_name_errors(name);
+            if !messages.is_empty() {
+                at.field("name").messages(errors, name, messages);
             } else if names.contains(&name) {
                 at.field("name").duplicate(errors, name);
             } else {
@@ -246,7 +246,7 @@ fn ports(ports: &Value, at: &At<'_>, errors: &mut Errors) {
 }
 
 /// Checks that no two ports are the same one of the node.
-fn host_ports(containers: &[Value], at: &At<'_>, errors: &mut Errors) {
+fn host_ports(containers: &[Value], at: &PathRef<'_>, errors: &mut ErrorList) {
     let mut seen: Vec<String> = Vec::new();
     for (place, container) in containers.iter().enumerate() {
         let at = at.index(place);
@@ -266,7 +266,7 @@ fn host_ports(containers: &[Value], at: &At<'_>, errors: &mut Errors) {
     }
 }
 
-fn resize_policies(container: &Value, pod: &Value, at: &At<'_>, errors: &mut Errors) {
+fn resize_policies(container: &Value, pod: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let policies = container["resizePolicy"].items();
     for (place, policy) in policies.iter().enumerate() {
         let (resource, restart) = (&policy["resourceName"], &policy["restartPolicy"]);
@@ -283,7 +283,7 @@ fn resize_policies(container: &Value, pod: &Value, at: &At<'_>, errors: &mut Err
 }
 
 /// Checks how a container is restarted if that differs from its pod.
-fn restarts(container: &Value, at: &At<'_>, errors: &mut Errors) {
+fn restarts(container: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let (policy, policies) = (&container["restartPolicy"], ["Always", "Never", "OnFailure"]);
     let rules = container["restartPolicyRules"].items();
     if policy.is_null() {

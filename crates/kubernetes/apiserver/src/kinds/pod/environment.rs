@@ -1,6 +1,6 @@
 //! Where a container's environment comes from.
 
-use crate::kinds::path::{At, Errors};
+use crate::kinds::path::{ErrorList, PathRef};
 use crate::kinds::rules;
 use object::{Quantity, Value, names};
 
@@ -36,14 +36,14 @@ const RESOURCES: [&str; 6] = [
 ];
 
 /// Checks the variables of a container.
-pub fn variables(list: &Value, at: &At<'_>, errors: &mut Errors) {
+pub fn variables(list: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     for (place, variable) in list.items().iter().enumerate() {
         let at = at.index(place);
         let name = variable["name"].str();
         if name.is_empty() {
             at.field("name").required(errors, "");
         } else {
-            at.field("name").faults(errors, name, rules::variable_name_faults(name));
+            at.field("name").messages(errors, name, rules::variable_name_errors(name));
         }
         if !variable["valueFrom"].is_null() {
             source(variable, &at.field("valueFrom"), errors);
@@ -51,7 +51,7 @@ pub fn variables(list: &Value, at: &At<'_>, errors: &mut Errors) {
     }
 }
 
-fn source(variable: &Value, at: &At<'_>, errors: &mut Errors) {
+fn source(variable: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let from = &variable["valueFrom"];
     let mut count = 0;
     let mut has = |name: &str| {
@@ -84,22 +84,22 @@ fn source(variable: &Value, at: &At<'_>, errors: &mut Errors) {
     at.invalid(errors, "", fault);
 }
 
-fn key_reference(reference: &Value, at: &At<'_>, errors: &mut Errors) {
+fn key_reference(reference: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     rules::subdomain(reference["name"].str(), &at.field("name"), errors);
     let (key, at) = (reference["key"].str(), at.field("key"));
     if key.is_empty() {
         at.required(errors, "");
     } else {
-        at.faults(errors, key, rules::config_key_faults(key));
+        at.messages(errors, key, rules::config_key_errors(key));
     }
 }
 
-fn file_reference(reference: &Value, at: &At<'_>, errors: &mut Errors) {
+fn file_reference(reference: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let (key, key_at) = (reference["key"].str(), at.field("key"));
     if key.is_empty() {
         key_at.required(errors, "");
     } else {
-        key_at.faults(errors, key, rules::variable_name_faults(key));
+        key_at.messages(errors, key, rules::variable_name_errors(key));
     }
     rules::given_label(reference["volumeName"].str(), &at.field("volumeName"), errors);
     let (path, path_at) = (reference["path"].str(), at.field("path"));
@@ -111,7 +111,7 @@ fn file_reference(reference: &Value, at: &At<'_>, errors: &mut Errors) {
 }
 
 /// Checks a reference to a field of the pod.
-pub fn field_reference(reference: &Value, allowed: &[&str], at: &At<'_>, errors: &mut Errors) {
+pub fn field_reference(reference: &Value, allowed: &[&str], at: &PathRef<'_>, errors: &mut ErrorList) {
     let (version, path) = (reference["apiVersion"].str(), reference["fieldPath"].str());
     if version.is_empty() {
         return at.field("apiVersion").required(errors, "");
@@ -141,9 +141,9 @@ pub fn field_reference(reference: &Value, allowed: &[&str], at: &At<'_>, errors:
     match (plain, subscript) {
         ("metadata.annotations", Some((_, key))) => {
             let key = key.to_lowercase();
-            at.faults(errors, &key, names::qualified_name_errors(&key));
+            at.messages(errors, &key, names::qualified_name_errors(&key));
         }
-        (_, Some((_, key))) => at.faults(errors, key, names::qualified_name_errors(key)),
+        (_, Some((_, key))) => at.messages(errors, key, names::qualified_name_errors(key)),
         (_, None) => {
             let path = if path == "spec.host" { "spec.nodeName" } else { path };
             if !allowed.contains(&path) {
@@ -154,7 +154,7 @@ pub fn field_reference(reference: &Value, allowed: &[&str], at: &At<'_>, errors:
 }
 
 /// Checks a reference to a resource of a container.
-pub fn resource_reference(reference: &Value, in_volume: bool, at: &At<'_>, errors: &mut Errors) {
+pub fn resource_reference(reference: &Value, in_volume: bool, at: &PathRef<'_>, errors: &mut ErrorList) {
     let name = reference["resource"].str();
     let is_huge = name.starts_with("limits.hugepages-") || name.starts_with("requests.hugepages-");
     if in_volume && reference["containerName"].str().is_empty() {
@@ -191,12 +191,12 @@ pub fn resource_reference(reference: &Value, in_volume: bool, at: &At<'_>, error
 }
 
 /// Checks the sources of which a container takes all entries.
-pub fn whole_sources(list: &Value, at: &At<'_>, errors: &mut Errors) {
+pub fn whole_sources(list: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     for (place, source) in list.items().iter().enumerate() {
         let item = at.index(place);
         let prefix = source["prefix"].str();
         if !prefix.is_empty() {
-            item.field("prefix").faults(errors, prefix, rules::variable_name_faults(prefix));
+            item.field("prefix").messages(errors, prefix, rules::variable_name_errors(prefix));
         }
         let given = ["configMapRef", "secretRef"].into_iter().filter(|name| !source[*name].is_null());
         let mut count = 0;
@@ -208,7 +208,11 @@ pub fn whole_sources(list: &Value, at: &At<'_>, errors: &mut Errors) {
                 name_at.required(errors, "");
             } else {
                 // Upstream takes the name for the beginning of one.
-                name_at.faults(errors, name, crate::resource_traits::NameRule::Subdomain.prefix_faults(name));
+                name_at.messages(
+                    errors,
+                    name,
+                    crate::resource_traits::NameRule::Subdomain.prefix_errors(name),
+                );
             }
         }
         match count {
@@ -220,7 +224,7 @@ pub fn whole_sources(list: &Value, at: &At<'_>, errors: &mut Errors) {
 }
 
 /// Warns of variables that hide others.
-pub fn warn_hidden(list: &Value, at: &At<'_>, warnings: &mut Vec<String>) {
+pub fn warn_hidden(list: &Value, at: &PathRef<'_>, warnings: &mut Vec<String>) {
     let items = list.items();
     for (place, variable) in items.iter().enumerate() {
         let name = &variable["name"];

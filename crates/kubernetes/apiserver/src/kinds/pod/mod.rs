@@ -14,7 +14,7 @@ pub(crate) mod update;
 pub(super) mod volume;
 pub(super) mod warnings;
 
-use super::path::{At, Errors};
+use super::path::{ErrorList, PathRef};
 use super::strategy::Strategy;
 use crate::edit::{default_to, each, keep, omit_zeros};
 use object::{QuantityError, Time, Value, value};
@@ -36,7 +36,7 @@ impl Strategy for Pod {
         Ok(())
     }
 
-    fn shape_status(&self, object: &mut Value) -> Result<(), QuantityError> {
+    fn normalize_status(&self, object: &mut Value) -> Result<(), QuantityError> {
         default_to(object, &["status"], value!({}));
         let lacks_time = |condition: &Value| {
             condition.get("lastProbeTime").is_none() || condition.get("lastTransitionTime").is_none()
@@ -97,9 +97,9 @@ impl Strategy for Pod {
         keep_observed_generations(new, old);
     }
 
-    fn validate(&self, object: &Value, errors: &mut Errors) {
+    fn validate(&self, object: &Value, errors: &mut ErrorList) {
         update::whole(object, errors);
-        let (spec, at) = (&object["spec"], At::root("spec"));
+        let (spec, at) = (&object["spec"], PathRef::root("spec"));
         if !spec["ephemeralContainers"].is_empty() {
             at.field("ephemeralContainers").forbidden(errors, "cannot be set on create");
         }
@@ -110,15 +110,15 @@ impl Strategy for Pod {
         annotations::match_fields(&object["metadata"]["annotations"], spec, &at, errors);
     }
 
-    fn validate_update(&self, new: &Value, old: &Value, errors: &mut Errors) {
+    fn validate_update(&self, new: &Value, old: &Value, errors: &mut ErrorList) {
         if !new["spec"].same(&old["spec"]) {
             update::whole(new, errors);
         }
-        update::by_owner(new, old, errors);
+        update::validate_spec_update(new, old, errors);
     }
 
-    fn validate_status(&self, new: &Value, old: &Value, errors: &mut Errors) {
-        update::by_kubelet(new, old, errors);
+    fn validate_status(&self, new: &Value, old: &Value, errors: &mut ErrorList) {
+        update::validate_status_update(new, old, errors);
     }
 
     fn warn(&self, new: &Value, old: Option<&Value>, warnings: &mut Vec<String>) {
@@ -148,11 +148,6 @@ fn keep_observed_generations(new: &mut Value, old: &Value) {
             }
         });
     }
-}
-
-/// Tells whether all of a pod's containers have ended for good.
-pub(crate) fn is_finished(pod: &Value) -> bool {
-    matches!(pod["status"]["phase"].str(), "Succeeded" | "Failed")
 }
 
 /// Tells whether a pod takes traffic.

@@ -1,7 +1,7 @@
 //! Volumes within a container: as folders, and as raw devices.
 
 use crate::field_error::FieldError;
-use crate::kinds::path::{At, Errors};
+use crate::kinds::path::{ErrorList, PathRef};
 use crate::kinds::rules;
 use object::Value;
 
@@ -15,7 +15,7 @@ fn has(list: &Value, field: &str, text: &str) -> bool {
 }
 
 /// Checks which volumes a container mounts, and where.
-pub fn mounts(container: &Value, volumes: &[&Value], at: &At<'_>, errors: &mut Errors) {
+pub fn mounts(container: &Value, volumes: &[&Value], at: &PathRef<'_>, errors: &mut ErrorList) {
     let devices = &container["volumeDevices"];
     let list = container["volumeMounts"].items();
     for (place, mount) in list.iter().enumerate() {
@@ -56,7 +56,7 @@ pub fn mounts(container: &Value, volumes: &[&Value], at: &At<'_>, errors: &mut E
     }
 }
 
-fn propagation(mount: &Value, container: &Value, at: &At<'_>, errors: &mut Errors) {
+fn propagation(mount: &Value, container: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let found = &mount["mountPropagation"];
     rules::any_one_of(found, &["Bidirectional", "HostToContainer", "None"], at, errors);
     if *found == "Bidirectional" && !container["securityContext"]["privileged"].bool() {
@@ -65,7 +65,7 @@ fn propagation(mount: &Value, container: &Value, at: &At<'_>, errors: &mut Error
     }
 }
 
-fn recursion(mount: &Value, at: &At<'_>, errors: &mut Errors) {
+fn recursion(mount: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     match mount["recursiveReadOnly"].as_str() {
         None | Some("Disabled") => {}
         Some("Enabled" | "IfPossible") => {
@@ -81,7 +81,7 @@ fn recursion(mount: &Value, at: &At<'_>, errors: &mut Errors) {
 }
 
 /// Checks which volumes a container takes as devices.
-pub fn devices(container: &Value, volumes: &[&Value], at: &At<'_>, errors: &mut Errors) {
+pub fn devices(container: &Value, volumes: &[&Value], at: &PathRef<'_>, errors: &mut ErrorList) {
     let mounts = &container["volumeMounts"];
     let list = container["volumeDevices"].items();
     for (place, device) in list.iter().enumerate() {

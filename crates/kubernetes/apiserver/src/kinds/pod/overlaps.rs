@@ -33,7 +33,7 @@ pub fn warn(volumes: &Value, warnings: &mut Vec<String>) {
             } else {
                 format!("{shown} {:?}", source[field].str())
             };
-            look(name, &what, files(&source["items"], ""), warnings);
+            check_overlaps(name, &what, files(&source["items"], ""), warnings);
         }
         let mut all = Vec::new();
         for source in volume["projected"]["sources"].items() {
@@ -56,7 +56,7 @@ pub fn warn(volumes: &Value, warnings: &mut Vec<String>) {
                 });
             }
         }
-        look(name, "Projected", all, warnings);
+        check_overlaps(name, "Projected", all, warnings);
     }
 }
 
@@ -65,7 +65,7 @@ fn files(items: &Value, source: &str) -> Vec<File> {
     items.items().iter().map(file).collect()
 }
 
-fn look(volume: &str, what: &str, mut files: Vec<File>, warnings: &mut Vec<String>) {
+fn check_overlaps(volume: &str, what: &str, mut files: Vec<File>, warnings: &mut Vec<String>) {
     for file in &mut files {
         file.path.truncate(file.path.trim_end_matches('/').len());
     }

@@ -2,7 +2,7 @@
 
 use crate::edit::{default_to, inside, omit_zeros};
 use crate::field_error::FieldError;
-use crate::kinds::path::{At, Errors};
+use crate::kinds::path::{ErrorList, PathRef};
 use crate::kinds::rules;
 use object::Value;
 
@@ -33,7 +33,7 @@ pub fn default_http(get: &mut Value) {
 }
 
 /// Checks the probes of a container that runs as long as its pod.
-pub fn probes(container: &Value, at: &At<'_>, errors: &mut Errors) {
+pub fn probes(container: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     for name in PROBES {
         let probe = &container[name];
         if probe.is_null() {
@@ -65,7 +65,7 @@ pub fn probes(container: &Value, at: &At<'_>, errors: &mut Errors) {
 }
 
 /// Checks what is done at the start and at the end of a container.
-pub fn lifecycle(lifecycle: &Value, pod: &Value, at: &At<'_>, errors: &mut Errors) {
+pub fn lifecycle(lifecycle: &Value, pod: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     for hook in ["postStart", "preStop"] {
         if !lifecycle[hook].is_null() {
             let grace = &pod["terminationGracePeriodSeconds"];
@@ -76,7 +76,7 @@ pub fn lifecycle(lifecycle: &Value, pod: &Value, at: &At<'_>, errors: &mut Error
 }
 
 /// Checks that exactly one of several ways is given, and that way.
-fn handler(handler: &Value, ways: &[&str], grace: &Value, at: &At<'_>, errors: &mut Errors) {
+fn handler(handler: &Value, ways: &[&str], grace: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let mut count = 0;
     for way in ways.iter().filter(|way| !handler[**way].is_null()) {
         count += 1;
@@ -109,7 +109,7 @@ fn handler(handler: &Value, ways: &[&str], grace: &Value, at: &At<'_>, errors: &
     }
 }
 
-fn http(get: &Value, at: &At<'_>, errors: &mut Errors) {
+fn http(get: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     if get["path"].str().is_empty() {
         at.field("path").required(errors, "");
     }

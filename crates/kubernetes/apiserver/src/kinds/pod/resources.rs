@@ -2,14 +2,14 @@
 
 use super::security::VISITED;
 use crate::field_error::FieldError;
-use crate::kinds::path::{At, Errors};
-use crate::kinds::resource_lists::{self, Names};
+use crate::kinds::path::{ErrorList, PathRef};
+use crate::kinds::resource_lists::{self, AllowedResources};
 use crate::kinds::{go_format, rules};
 use object::{Quantity, Value};
 use std::collections::BTreeMap;
 
 /// Checks the claims of devices.
-pub fn claims(list: &Value, at: &At<'_>, errors: &mut Errors) {
+pub fn claims(list: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let items = list.items();
     for (place, claim) in items.iter().enumerate() {
         let (name, at) = (claim["name"].str(), at.index(place));
@@ -108,7 +108,7 @@ fn is_for_pods(name: &str) -> bool {
 }
 
 /// Checks what the pod as a whole requests and is limited to.
-pub fn pod(spec: &Value, at: &At<'_>, errors: &mut Errors) {
+pub fn pod(spec: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let (resources, at) = (&spec["resources"], at.field("resources"));
     if resources.is_null() {
         return;
@@ -119,7 +119,7 @@ pub fn pod(spec: &Value, at: &At<'_>, errors: &mut Errors) {
     if !resources["claims"].is_null() {
         at.field("claims").forbidden(errors, "claims may not be set for Resources at pod-level");
     }
-    resource_lists::requirements(resources, Names::Pod, &at, errors);
+    resource_lists::requirements(resources, AllowedResources::Pod, &at, errors);
     let requests = at.field("requests");
     for (name, sum) in sums(spec, "requests") {
         let whole = &resources["requests"][name.as_str()];

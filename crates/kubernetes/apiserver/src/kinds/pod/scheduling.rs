@@ -1,6 +1,6 @@
 //! Where a pod may run: affinity, tolerations, spreading.
 
-use crate::kinds::path::{At, Errors};
+use crate::kinds::path::{ErrorList, PathRef};
 use crate::kinds::rules;
 use object::{Value, names};
 
@@ -10,7 +10,7 @@ const PREFERRED: &str = "preferredDuringSchedulingIgnoredDuringExecution";
 const EFFECTS: [&str; 3] = ["NoSchedule", "PreferNoSchedule", "NoExecute"];
 
 /// Checks all affinities of a pod.
-pub fn affinity(affinity: &Value, at: &At<'_>, errors: &mut Errors) {
+pub fn affinity(affinity: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let (node, node_at) = (&affinity["nodeAffinity"], at.field("nodeAffinity"));
     if !node[REQUIRED].is_null() {
         node_selector(&node[REQUIRED], &node_at.field(REQUIRED), errors);
@@ -36,14 +36,14 @@ pub fn affinity(affinity: &Value, at: &At<'_>, errors: &mut Errors) {
     }
 }
 
-fn weight(term: &Value, at: &At<'_>, errors: &mut Errors) {
+fn weight(term: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     if !(1..=100).contains(&term["weight"].int()) {
         at.field("weight").invalid(errors, term["weight"].int(), "must be in the range 1-100");
     }
 }
 
 /// Checks which nodes are selected.
-pub fn node_selector(selector: &Value, at: &At<'_>, errors: &mut Errors) {
+pub fn node_selector(selector: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let (terms, at) = (selector["nodeSelectorTerms"].items(), at.field("nodeSelectorTerms"));
     if terms.is_empty() {
         at.required(errors, "must have at least one node selector term");
@@ -53,7 +53,7 @@ pub fn node_selector(selector: &Value, at: &At<'_>, errors: &mut Errors) {
     }
 }
 
-fn node_term(term: &Value, with_values: bool, at: &At<'_>, errors: &mut Errors) {
+fn node_term(term: &Value, with_values: bool, at: &PathRef<'_>, errors: &mut ErrorList) {
     let expressions = at.field("matchExpressions");
     for (place, rule) in term["matchExpressions"].items().iter().enumerate() {
         node_rule(rule, with_values, &expressions.index(place), errors);
@@ -80,7 +80,7 @@ fn node_term(term: &Value, with_values: bool, at: &At<'_>, errors: &mut Errors) 
     }
 }
 
-fn node_rule(rule: &Value, with_values: bool, at: &At<'_>, errors: &mut Errors) {
+fn node_rule(rule: &Value, with_values: bool, at: &PathRef<'_>, errors: &mut ErrorList) {
     let (values, values_at) = (rule["values"].items(), at.field("values"));
     match rule["operator"].str() {
         "In" | "NotIn" => {
@@ -104,12 +104,12 @@ fn node_rule(rule: &Value, with_values: bool, at: &At<'_>, errors: &mut Errors) 
     rules::qualified(rule["key"].str(), &at.field("key"), errors);
     if with_values {
         for (place, text) in values.iter().enumerate() {
-            values_at.index(place).faults(errors, text.str(), names::label_value_errors(text.str()));
+            values_at.index(place).messages(errors, text.str(), names::label_value_errors(text.str()));
         }
     }
 }
 
-fn pod_term(term: &Value, at: &At<'_>, errors: &mut Errors) {
+fn pod_term(term: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     for field in ["labelSelector", "namespaceSelector"] {
         rules::selector(&term[field], &at.field(field), errors);
     }
@@ -125,7 +125,7 @@ fn pod_term(term: &Value, at: &At<'_>, errors: &mut Errors) {
 }
 
 /// Checks the labels whose values are taken from the pod itself.
-fn label_keys(term: &Value, at: &At<'_>, errors: &mut Errors) {
+fn label_keys(term: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let selector = &term["labelSelector"];
     for field in ["matchLabelKeys", "mismatchLabelKeys"] {
         let (keys, at) = (term[field].items(), at.field(field));
@@ -157,7 +157,7 @@ fn label_keys(term: &Value, at: &At<'_>, errors: &mut Errors) {
 }
 
 /// Checks which taints are tolerated.
-pub fn tolerations(list: &Value, at: &At<'_>, errors: &mut Errors) {
+pub fn tolerations(list: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     for (place, toleration) in list.items().iter().enumerate() {
         let at = at.index(place);
         let text = |field: &str| toleration[field].str();
@@ -176,9 +176,9 @@ pub fn tolerations(list: &Value, at: &At<'_>, errors: &mut Errors) {
         }
         match operator {
             "Equal" | "" => {
-                let faults = names::label_value_errors(value);
-                if !faults.is_empty() {
-                    operator_at.invalid(errors, value, &faults.join(";"));
+                let messages = names::label_value_errors(value);
+                if !messages.is_empty() {
+                    operator_at.invalid(errors, value, &messages.join(";"));
                 }
             }
             "Exists" => {
@@ -196,14 +196,14 @@ pub fn tolerations(list: &Value, at: &At<'_>, errors: &mut Errors) {
 }
 
 /// Checks the taints of a node.
-pub fn taints(list: &Value, at: &At<'_>, errors: &mut Errors) {
+pub fn taints(list: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let items = list.items();
     for (place, taint) in items.iter().enumerate() {
         let at = at.index(place);
         rules::qualified(taint["key"].str(), &at.field("key"), errors);
-        let faults = names::label_value_errors(taint["value"].str());
-        if !faults.is_empty() {
-            at.field("value").invalid(errors, taint["value"].str(), &faults.join(";"));
+        let messages = names::label_value_errors(taint["value"].str());
+        if !messages.is_empty() {
+            at.field("value").invalid(errors, taint["value"].str(), &messages.join(";"));
         }
         rules::given_one_of(&taint["effect"], &EFFECTS, &at.field("effect"), errors);
         let same = |other: &Value| {
@@ -218,7 +218,7 @@ pub fn taints(list: &Value, at: &At<'_>, errors: &mut Errors) {
 }
 
 /// Checks how pods are spread.
-pub fn spread(list: &Value, at: &At<'_>, errors: &mut Errors) {
+pub fn spread(list: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let items = list.items();
     let actions = ["DoNotSchedule", "ScheduleAnyway"];
     for (place, rule) in items.iter().enumerate() {
@@ -252,7 +252,7 @@ pub fn spread(list: &Value, at: &At<'_>, errors: &mut Errors) {
     }
 }
 
-fn positive(number: &Value, at: &At<'_>, errors: &mut Errors) {
+fn positive(number: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     if number.int() <= 0 {
         at.invalid(errors, number.int(), "must be greater than zero");
     }

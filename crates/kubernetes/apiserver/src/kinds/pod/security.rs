@@ -1,7 +1,7 @@
 //! Whom a pod's processes run as, and what they may do.
 
 use crate::field_error::{Exemption, FieldError};
-use crate::kinds::path::{At, Errors};
+use crate::kinds::path::{ErrorList, PathRef};
 use crate::kinds::{go_format, rules};
 use object::{Value, names};
 
@@ -14,7 +14,7 @@ const PROFILE_LENGTH_MAX: usize = 4_095;
 pub const VISITED: [&str; 3] = ["initContainers", "containers", "ephemeralContainers"];
 
 /// Checks what holds for the whole pod.
-pub fn pod(spec: &Value, at: &At<'_>, errors: &mut Errors) {
+pub fn pod(spec: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let context = &spec["securityContext"];
     for field in ["fsGroup", "runAsUser", "runAsGroup"] {
         id(&context[field], &at.field(field), errors);
@@ -44,7 +44,7 @@ pub fn pod(spec: &Value, at: &At<'_>, errors: &mut Errors) {
 }
 
 /// Checks what holds for one container.
-pub fn container(container: &Value, pod: &Value, at: &At<'_>, errors: &mut Errors) {
+pub fn container(container: &Value, pod: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let context = &container["securityContext"];
     if context.is_null() {
         return;
@@ -79,13 +79,13 @@ pub fn container(container: &Value, pod: &Value, at: &At<'_>, errors: &mut Error
 }
 
 /// Checks the number of a user or a group.
-fn id(number: &Value, at: &At<'_>, errors: &mut Errors) {
+fn id(number: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     if !number.is_null() && !(0..=i64::from(i32::MAX)).contains(&number.int()) {
         at.invalid(errors, number.int(), "must be between 0 and 2147483647, inclusive");
     }
 }
 
-fn seccomp(profile: &Value, at: &At<'_>, errors: &mut Errors) {
+fn seccomp(profile: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     if profile.is_null() {
         return;
     }
@@ -110,7 +110,7 @@ fn seccomp(profile: &Value, at: &At<'_>, errors: &mut Errors) {
     }
 }
 
-fn app_armor(profile: &Value, at: &At<'_>, errors: &mut Errors) {
+fn app_armor(profile: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     if profile.is_null() {
         return;
     }
@@ -140,7 +140,7 @@ fn app_armor(profile: &Value, at: &At<'_>, errors: &mut Errors) {
     }
 }
 
-fn sysctls(spec: &Value, at: &At<'_>, errors: &mut Errors) {
+fn sysctls(spec: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let list = spec["securityContext"]["sysctls"].items();
     for (place, sysctl) in list.iter().enumerate() {
         let name = sysctl["name"].str();
@@ -182,11 +182,11 @@ fn is_ipc(name: &str) -> bool {
         || name == "kernel.sem"
 }
 
-fn windows(options: &Value, at: &At<'_>, errors: &mut Errors) {
+fn windows(options: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let spec = &options["gmsaCredentialSpecName"];
     if !spec.is_null() {
         let at = at.field("gmsaCredentialSpecName");
-        at.faults(errors, spec.str(), names::dns1123_subdomain_errors(spec.str()));
+        at.messages(errors, spec.str(), names::dns1123_subdomain_errors(spec.str()));
     }
     let user = &options["runAsUserName"];
     if user.is_null() {
@@ -248,7 +248,7 @@ const NOT_IN_WINDOWS_CONTAINERS: [&str; 10] = [
 ];
 
 /// Checks that what is set fits the operating system.
-pub fn system(spec: &Value, at: &At<'_>, errors: &mut Errors) {
+pub fn system(spec: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let os_at = at.field("os");
     match spec["os"]["name"].str() {
         _ if spec["os"].is_null() => {}
@@ -270,8 +270,8 @@ fn refuse(
     of_pod: &[&str],
     of_containers: &[&str],
     fault: &str,
-    at: &At<'_>,
-    errors: &mut Errors,
+    at: &PathRef<'_>,
+    errors: &mut ErrorList,
 ) {
     let context_at = at.field("securityContext");
     for field in of_pod {

@@ -1,11 +1,11 @@
 //! Defaults and checks of `PodSpec`, in Pods and in templates.
 
-use super::container::{self, Surroundings};
+use super::container::{self, PodContext};
 use super::{resources, scheduling, security, volume};
 use crate::edit::{canonical_quantities, default_to, each, omit_zeros, try_each};
 use crate::field_error::FieldError;
-use crate::kinds::path::{At, Errors};
-use crate::kinds::resource_lists::{self, Names};
+use crate::kinds::path::{ErrorList, PathRef};
+use crate::kinds::resource_lists::{self, AllowedResources};
 use crate::kinds::{addresses, rules};
 use object::{QuantityError, Value, names, value};
 
@@ -111,13 +111,13 @@ pub fn drop_disabled(spec: &mut Value) {
 /// Finds what is wrong with a spec; `pod` is the name of the pod, if it has one already.
 ///
 /// Upstream: `ValidatePodSpec`, in its order.
-pub fn validate(spec: &Value, pod: &str, at: &At<'_>, errors: &mut Errors) {
+pub fn validate(spec: &Value, pod: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
     if spec["terminationGracePeriodSeconds"].is_null() {
         at.field("terminationGracePeriodSeconds").required(errors, "");
     }
     let volumes = volume::validate(&spec["volumes"], pod, &at.field("volumes"), errors);
     resources::claims(&spec["resourceClaims"], &at.field("resourceClaims"), errors);
-    let around = Surroundings { spec, volumes };
+    let around = PodContext { spec, volumes };
     container::validate(&around, &at.field("containers"), errors);
     container::validate_first(&around, &at.field("initContainers"), errors);
     container::validate_ephemeral(&around, &at.field("ephemeralContainers"), errors);
@@ -151,7 +151,7 @@ pub fn validate(spec: &Value, pod: &str, at: &At<'_>, errors: &mut Errors) {
     validate_rest(spec, at, errors);
 }
 
-fn validate_rest(spec: &Value, at: &At<'_>, errors: &mut Errors) {
+fn validate_rest(spec: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     for field in ["serviceAccountName", "nodeName"] {
         rules::any_subdomain(spec[field].str(), &at.field(field), errors);
     }
@@ -187,13 +187,13 @@ fn validate_rest(spec: &Value, at: &At<'_>, errors: &mut Errors) {
     }
     if !spec["overhead"].is_null() {
         let as_limits = value!({"limits": spec["overhead"].clone()});
-        resource_lists::requirements(&as_limits, Names::Container, &at.field("overhead"), errors);
+        resource_lists::requirements(&as_limits, AllowedResources::Container, &at.field("overhead"), errors);
     }
     security::system(spec, at, errors);
     file_references(spec, at, errors);
 }
 
-fn host_ports(spec: &Value, is_pod: bool, at: &At<'_>, errors: &mut Errors) {
+fn host_ports(spec: &Value, is_pod: bool, at: &PathRef<'_>, errors: &mut ErrorList) {
     if !spec["hostNetwork"].bool() {
         return;
     }
@@ -210,7 +210,7 @@ fn host_ports(spec: &Value, is_pod: bool, at: &At<'_>, errors: &mut Errors) {
     }
 }
 
-fn host_users(spec: &Value, at: &At<'_>, errors: &mut Errors) {
+fn host_users(spec: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     if spec["hostUsers"].as_bool() != Some(false) {
         return;
     }
@@ -230,7 +230,7 @@ fn host_users(spec: &Value, at: &At<'_>, errors: &mut Errors) {
     }
 }
 
-fn host_name(spec: &Value, at: &At<'_>, errors: &mut Errors) {
+fn host_name(spec: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let Some(name) = spec["hostnameOverride"].as_str() else { return };
     for field in ["setHostnameAsFQDN", "hostNetwork"].into_iter().filter(|field| spec[*field].bool()) {
         at.forbidden(errors, &format!("may not be specified when {field} is true"));
@@ -241,7 +241,7 @@ fn host_name(spec: &Value, at: &At<'_>, errors: &mut Errors) {
     rules::subdomain(name, at, errors);
 }
 
-fn dns(spec: &Value, at: &At<'_>, errors: &mut Errors) {
+fn dns(spec: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let (config, servers_at) = (&spec["dnsConfig"], at.field("nameservers"));
     let servers = config["nameservers"].items();
     if spec["dnsPolicy"] == "None" {
@@ -299,7 +299,7 @@ fn without_underscores(part: &str) -> String {
 }
 
 /// Checks that files from which variables come lie in volumes that containers can write.
-fn file_references(spec: &Value, at: &At<'_>, errors: &mut Errors) {
+fn file_references(spec: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     for list in security::VISITED {
         let list_at = at.field(list);
         for (place, container) in spec[list].items().iter().enumerate() {

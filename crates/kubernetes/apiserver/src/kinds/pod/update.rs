@@ -5,7 +5,7 @@
 use super::{annotations, container, resources, scheduling, spec};
 use crate::edit::{each, keep};
 use crate::field_error::FieldError;
-use crate::kinds::path::{At, Errors};
+use crate::kinds::path::{ErrorList, PathRef};
 use crate::kinds::{go_format, rules};
 use object::{ObjectExt, Value};
 
@@ -14,11 +14,11 @@ const CHANGEABLE: &str = "pod updates may not change fields other than `spec.con
      `spec.initContainers[*].image`,`spec.activeDeadlineSeconds`,`spec.tolerations` (only additions to existing \
      tolerations),`spec.terminationGracePeriodSeconds` (allow it to be set to 1 if it was previously negative)";
 
-const SPEC: At<'static> = At::root("spec");
-const METADATA: At<'static> = At::root("metadata");
+const SPEC: PathRef<'static> = PathRef::root("spec");
+const METADATA: PathRef<'static> = PathRef::root("metadata");
 
 /// Finds what is wrong with a pod as a whole, without its metadata.
-pub fn whole(pod: &Value, errors: &mut Errors) {
+pub fn whole(pod: &Value, errors: &mut ErrorList) {
     let (spec, annotations) = (&pod["spec"], &pod["metadata"]["annotations"]);
     annotations::validate(annotations, spec, &METADATA.field("annotations"), errors);
     spec::validate(spec, pod.name(), &SPEC, errors);
@@ -45,7 +45,7 @@ pub fn whole(pod: &Value, errors: &mut Errors) {
 }
 
 /// Finds what is wrong with a change by the pod's owner.
-pub fn by_owner(new: &Value, old: &Value, errors: &mut Errors) {
+pub fn validate_spec_update(new: &Value, old: &Value, errors: &mut ErrorList) {
     let annotations_at = METADATA.field("annotations");
     let (now, before) = (&new["metadata"]["annotations"], &old["metadata"]["annotations"]);
     if !now.same(before) {
@@ -110,7 +110,7 @@ fn with_old_images(new: &Value, old: &Value) -> Value {
 }
 
 /// Checks that a deadline only comes nearer; tells whether the rest can be looked at.
-fn deadline(new: &Value, old: &Value, errors: &mut Errors) -> bool {
+fn deadline(new: &Value, old: &Value, errors: &mut ErrorList) -> bool {
     let field = "activeDeadlineSeconds";
     let (now, before, at) = (&new[field], &old[field], SPEC.field(field));
     if now.is_null() {
@@ -130,7 +130,7 @@ fn deadline(new: &Value, old: &Value, errors: &mut Errors) -> bool {
     true
 }
 
-fn added_tolerations(new: &Value, old: &Value, errors: &mut Errors) {
+fn added_tolerations(new: &Value, old: &Value, errors: &mut ErrorList) {
     if new["tolerations"].same(&old["tolerations"]) {
         return;
     }
@@ -148,7 +148,7 @@ fn added_tolerations(new: &Value, old: &Value, errors: &mut Errors) {
     scheduling::tolerations(&new["tolerations"], &at, errors);
 }
 
-fn removed_gates(new: &Value, old: &Value, errors: &mut Errors) {
+fn removed_gates(new: &Value, old: &Value, errors: &mut ErrorList) {
     let (gates, at) = (old["schedulingGates"].items(), SPEC.field("schedulingGates"));
     for (place, gate) in new["schedulingGates"].items().iter().enumerate() {
         if !gates.iter().any(|other| other["name"] == gate["name"]) {
@@ -160,7 +160,7 @@ fn removed_gates(new: &Value, old: &Value, errors: &mut Errors) {
 }
 
 /// A gated pod is not scheduled yet, so where it may go can still be narrowed.
-fn narrowed(allowed: &mut Value, old: &Value, errors: &mut Errors) {
+fn narrowed(allowed: &mut Value, old: &Value, errors: &mut ErrorList) {
     let (now, before) = (allowed["nodeSelector"].clone(), &old["nodeSelector"]);
     if now != *before {
         if before.entries().any(|(key, text)| now[key.as_str()] != *text) {
@@ -210,7 +210,7 @@ fn only_adds(now: &Value, before: &Value) -> bool {
 }
 
 /// Finds what is wrong with containers that are added to look at the others.
-pub fn by_debugger(new: &Value, old: &Value, errors: &mut Errors) {
+pub fn validate_ephemeral_containers(new: &Value, old: &Value, errors: &mut ErrorList) {
     whole(new, errors);
     let at = SPEC.field("ephemeralContainers");
     let now = new["spec"]["ephemeralContainers"].items();
@@ -277,7 +277,7 @@ fn keep_all_but_size(new: &mut Value, old: &Value) {
 /// Finds what is wrong with a change of size.
 ///
 /// Upstream: `ValidatePodResize`.
-pub fn by_resizer(new: &Value, old: &Value, errors: &mut Errors) {
+pub fn validate_resize(new: &Value, old: &Value, errors: &mut ErrorList) {
     whole(new, errors);
     let (now, before) = (&new["spec"], &old["spec"]);
     let quality = &old["status"]["qosClass"];
@@ -348,8 +348,8 @@ fn fixed_size(container: &Value) -> Value {
 /// Finds what is wrong with a status.
 ///
 /// Upstream: `ValidatePodStatusUpdate`.
-pub fn by_kubelet(new: &Value, old: &Value, errors: &mut Errors) {
-    let at = At::root("status");
+pub fn validate_status_update(new: &Value, old: &Value, errors: &mut ErrorList) {
+    let at = PathRef::root("status");
     let (now, before) = (&new["status"], &old["status"]);
     if now.same(before) {
         return;
@@ -368,7 +368,7 @@ pub fn by_kubelet(new: &Value, old: &Value, errors: &mut Errors) {
     let (node, node_at) = (now["nominatedNodeName"].str(), at.field("nominatedNodeName"));
     if !node.is_empty() && before["nominatedNodeName"] != node {
         rules::subdomain(node, &node_at, errors);
-        if !old["spec"]["nodeName"].is_empty() {
+        if !old.node_name().is_empty() {
             node_at.forbidden(errors, "may not be set on pods that are already bound to a node");
         }
     }
@@ -378,7 +378,7 @@ pub fn by_kubelet(new: &Value, old: &Value, errors: &mut Errors) {
 }
 
 /// A container that has ended for good does not come back.
-fn states(new: &Value, old: &Value, at: &At<'_>, errors: &mut Errors) {
+fn states(new: &Value, old: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let policy = old["spec"]["restartPolicy"].str();
     for (list, specs) in [
         ("containerStatuses", "containers"),
@@ -409,7 +409,7 @@ fn states(new: &Value, old: &Value, at: &At<'_>, errors: &mut Errors) {
     }
 }
 
-fn addresses(now: &Value, before: &Value, at: &At<'_>, errors: &mut Errors) {
+fn addresses(now: &Value, before: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     for (list, single) in [("podIPs", "podIP"), ("hostIPs", "hostIP")] {
         let (items, at) = (now[list].items(), at.field(list));
         if let Some(first) =

@@ -5,7 +5,7 @@ mod projected;
 
 use super::container;
 use crate::edit::{canonical_quantity, default_to, each, inside};
-use crate::kinds::path::{At, Errors};
+use crate::kinds::path::{ErrorList, PathRef};
 use crate::kinds::{rules, storage};
 use object::{Quantity, QuantityError, Value, names, value};
 
@@ -136,7 +136,7 @@ pub const PERSISTENT: [&str; 22] = [
 
 /// Whose volume it is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Owner<'a> {
+pub enum VolumeOwner<'a> {
     /// A pod's; with its name, if it has one already.
     Pod(&'a str),
     /// Nobody's yet.
@@ -144,12 +144,12 @@ pub enum Owner<'a> {
 }
 
 /// Checks the volumes of a pod, and gives those with which nothing is wrong.
-pub fn validate<'a>(list: &'a Value, pod: &str, at: &At<'_>, errors: &mut Errors) -> Vec<&'a Value> {
+pub fn validate<'a>(list: &'a Value, pod: &str, at: &PathRef<'_>, errors: &mut ErrorList) -> Vec<&'a Value> {
     let mut good: Vec<&Value> = Vec::new();
     for (place, volume) in list.items().iter().enumerate() {
         let at = at.index(place);
         let (before, name) = (errors.len(), volume["name"].str());
-        sources(volume, Owner::Pod(pod), &at, errors);
+        sources(volume, VolumeOwner::Pod(pod), &at, errors);
         rules::given_label(name, &at.field("name"), errors);
         if good.iter().any(|other| other["name"] == name) {
             at.field("name").duplicate(errors, name);
@@ -170,8 +170,8 @@ pub fn validate<'a>(list: &'a Value, pod: &str, at: &At<'_>, errors: &mut Errors
 }
 
 /// Checks that a volume has one source, and that source.
-pub fn sources(volume: &Value, owner: Owner<'_>, at: &At<'_>, errors: &mut Errors) {
-    let names = if owner == Owner::Persistent { &PERSISTENT[..] } else { &OF_PODS[..] };
+pub fn sources(volume: &Value, owner: VolumeOwner<'_>, at: &PathRef<'_>, errors: &mut ErrorList) {
+    let names = if owner == VolumeOwner::Persistent { &PERSISTENT[..] } else { &OF_PODS[..] };
     let mut count = 0;
     for name in names.iter().filter(|name| !volume[**name].is_null()) {
         count += 1;
@@ -187,11 +187,11 @@ pub fn sources(volume: &Value, owner: Owner<'_>, at: &At<'_>, errors: &mut Error
         }
         let shown = if *name == "gcePersistentDisk" { "persistentDisk" } else { name };
         source(name, &volume[*name], owner, &at.field(shown), errors);
-        if let ("ephemeral", Owner::Pod(pod)) = (*name, owner) {
+        if let ("ephemeral", VolumeOwner::Pod(pod)) = (*name, owner) {
             let name = volume["name"].str();
             let claim = format!("{pod}-{name}");
-            let faults = names::dns1123_subdomain_errors(&claim);
-            for fault in faults.iter().filter(|_| !pod.is_empty() && !name.is_empty()) {
+            let messages = names::dns1123_subdomain_errors(&claim);
+            for fault in messages.iter().filter(|_| !pod.is_empty() && !name.is_empty()) {
                 at.field("name").invalid(errors, name, &format!("PVC name {claim:?}: {fault}"));
             }
         }
@@ -201,7 +201,7 @@ pub fn sources(volume: &Value, owner: Owner<'_>, at: &At<'_>, errors: &mut Error
     }
 }
 
-fn source(name: &str, source: &Value, owner: Owner<'_>, at: &At<'_>, errors: &mut Errors) {
+fn source(name: &str, source: &Value, owner: VolumeOwner<'_>, at: &PathRef<'_>, errors: &mut ErrorList) {
     match name {
         "emptyDir" => {
             if Quantity::of(&source["sizeLimit"]).is_ok_and(Quantity::is_negative) {
@@ -247,7 +247,7 @@ fn source(name: &str, source: &Value, owner: Owner<'_>, at: &At<'_>, errors: &mu
             storage::validate_claim_spec(&claim["spec"], &at.field("spec"), errors);
         }
         "image" => {
-            if matches!(owner, Owner::Pod(name) if !name.is_empty()) {
+            if matches!(owner, VolumeOwner::Pod(name) if !name.is_empty()) {
                 given(source, &["reference"], at, errors);
             }
             let policies = ["Always", "IfNotPresent", "Never"];
@@ -264,13 +264,13 @@ fn source(name: &str, source: &Value, owner: Owner<'_>, at: &At<'_>, errors: &mu
 }
 
 /// Checks that fields are not empty.
-fn given(source: &Value, fields: &[&str], at: &At<'_>, errors: &mut Errors) {
+fn given(source: &Value, fields: &[&str], at: &PathRef<'_>, errors: &mut ErrorList) {
     for field in fields.iter().filter(|field| source[**field].is_empty()) {
         at.field(field).required(errors, "");
     }
 }
 
-fn host_path(source: &Value, at: &At<'_>, errors: &mut Errors) {
+fn host_path(source: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let path = source["path"].str();
     if path.is_empty() {
         return at.field("path").required(errors, "");
@@ -282,7 +282,7 @@ fn host_path(source: &Value, at: &At<'_>, errors: &mut Errors) {
 }
 
 /// Checks the mode of a file.
-fn mode(mode: &Value, at: &At<'_>, errors: &mut Errors) {
+fn mode(mode: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     if !(0..=FILE_MODE_MAX).contains(&mode.int()) {
         let fault = "must be a number between 0 and 0777 (octal), both inclusive";
         at.invalid(errors, mode.int(), fault);
@@ -290,21 +290,21 @@ fn mode(mode: &Value, at: &At<'_>, errors: &mut Errors) {
 }
 
 /// Checks which keys become which files.
-fn keys(items: &Value, at: &At<'_>, errors: &mut Errors) {
+fn keys(items: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     for (place, item) in items.items().iter().enumerate() {
         key(item, &at.index(place), errors);
     }
 }
 
-fn key(item: &Value, at: &At<'_>, errors: &mut Errors) {
+fn key(item: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     given(item, &["key", "path"], at, errors);
     rules::unreserved_path(item["path"].str(), &at.field("path"), errors);
     mode(&item["mode"], &at.field("mode"), errors);
 }
 
-fn csi(source: &Value, owner: Owner<'_>, at: &At<'_>, errors: &mut Errors) {
+fn csi(source: &Value, owner: VolumeOwner<'_>, at: &PathRef<'_>, errors: &mut ErrorList) {
     storage::driver_name(source["driver"].str(), &at.field("driver"), errors);
-    if owner != Owner::Persistent {
+    if owner != VolumeOwner::Persistent {
         let secret = &source["nodePublishSecretRef"];
         if !secret.is_null() && secret["name"].str().is_empty() {
             at.field("nodePublishSecretRef").field("name").required(errors, "");

@@ -4,7 +4,7 @@
 
 use super::annotations::{self, APP_ARMOR, CONTAINER_SECCOMP, SECCOMP};
 use super::environment;
-use crate::kinds::path::At;
+use crate::kinds::path::PathRef;
 use crate::kinds::{addresses, resource_lists, storage};
 use object::{Value, names};
 
@@ -66,7 +66,7 @@ pub fn old_label(key: &str) -> Option<&'static str> {
 }
 
 /// Warns of one term that selects nodes.
-pub fn node_term(term: &Value, with_values: bool, at: &At<'_>, warnings: &mut Vec<String>) {
+pub fn node_term(term: &Value, with_values: bool, at: &PathRef<'_>, warnings: &mut Vec<String>) {
     let at = at.field("matchExpressions");
     for (place, rule) in term["matchExpressions"].items().iter().enumerate() {
         let (key, at) = (rule["key"].str(), at.index(place));
@@ -84,23 +84,23 @@ pub fn node_term(term: &Value, with_values: bool, at: &At<'_>, warnings: &mut Ve
 
 /// Warns of a new pod.
 pub fn of_pod(pod: &Value, warnings: &mut Vec<String>) {
-    let faults = names::dns1123_label_errors(pod["metadata"]["name"].str());
-    if !faults.is_empty() {
+    let messages = names::dns1123_label_errors(pod["metadata"]["name"].str());
+    if !messages.is_empty() {
         warnings.push(format!(
             "metadata.name: this is used in the Pod's hostname, which can result in surprising behavior; a DNS label \
              is recommended: [{}]",
-            faults.join(" ")
+            messages.join(" ")
         ));
     }
-    all(&pod["spec"], &pod["metadata"], false, &At::root(""), warnings);
+    all(&pod["spec"], &pod["metadata"], false, &PathRef::root(""), warnings);
 }
 
 /// Warns of a template.
-pub fn of_template(template: &Value, at: &At<'_>, warnings: &mut Vec<String>) {
+pub fn of_template(template: &Value, at: &PathRef<'_>, warnings: &mut Vec<String>) {
     all(&template["spec"], &template["metadata"], true, at, warnings);
 }
 
-fn all(spec: &Value, metadata: &Value, is_template: bool, at: &At<'_>, warnings: &mut Vec<String>) {
+fn all(spec: &Value, metadata: &Value, is_template: bool, at: &PathRef<'_>, warnings: &mut Vec<String>) {
     let (spec_at, metadata_at) = (at.field("spec"), at.field("metadata"));
     let annotations_at = metadata_at.field("annotations");
     let annotations = &metadata["annotations"];
@@ -161,7 +161,7 @@ fn all(spec: &Value, metadata: &Value, is_template: bool, at: &At<'_>, warnings:
     written_addresses(spec, &spec_at, warnings);
 }
 
-fn placing(spec: &Value, at: &At<'_>, warnings: &mut Vec<String>) {
+fn placing(spec: &Value, at: &PathRef<'_>, warnings: &mut Vec<String>) {
     let selector_at = at.field("nodeSelector");
     for (key, _) in spec["nodeSelector"].entries() {
         if let Some(text) = old_label(key.as_str()) {
@@ -189,14 +189,14 @@ fn placing(spec: &Value, at: &At<'_>, warnings: &mut Vec<String>) {
     }
 }
 
-fn lacking_selector(term: &Value, at: &At<'_>, warnings: &mut Vec<String>) {
+fn lacking_selector(term: &Value, at: &PathRef<'_>, warnings: &mut Vec<String>) {
     if term["labelSelector"].is_null() {
         let at = at.field("labelSelector");
         warnings.push(format!("{at}: a null labelSelector results in matching no pod"));
     }
 }
 
-fn volumes(spec: &Value, at: &At<'_>, warnings: &mut Vec<String>) {
+fn volumes(spec: &Value, at: &PathRef<'_>, warnings: &mut Vec<String>) {
     let at = at.field("volumes");
     for (place, volume) in spec["volumes"].items().iter().enumerate() {
         let at = at.index(place);
@@ -214,7 +214,7 @@ fn volumes(spec: &Value, at: &At<'_>, warnings: &mut Vec<String>) {
     }
 }
 
-fn repeated(list: &Value, field: &str, at: &At<'_>, warnings: &mut Vec<String>) {
+fn repeated(list: &Value, field: &str, at: &PathRef<'_>, warnings: &mut Vec<String>) {
     let items = list.items();
     for (place, item) in items.iter().enumerate() {
         let text = item[field].str();
@@ -225,7 +225,7 @@ fn repeated(list: &Value, field: &str, at: &At<'_>, warnings: &mut Vec<String>) 
 }
 
 /// Warns of ports that are there twice.
-fn ports(spec: &Value, at: &At<'_>, warnings: &mut Vec<String>) {
+fn ports(spec: &Value, at: &PathRef<'_>, warnings: &mut Vec<String>) {
     let mut seen: Vec<(&Value, String)> = Vec::new();
     annotations::containers(spec, at, |container, at| {
         let at = at.field("ports");
@@ -264,7 +264,7 @@ fn ports(spec: &Value, at: &At<'_>, warnings: &mut Vec<String>) {
     }
 }
 
-fn pod_terms(spec: &Value, at: &At<'_>, warnings: &mut Vec<String>) {
+fn pod_terms(spec: &Value, at: &PathRef<'_>, warnings: &mut Vec<String>) {
     let at = at.field("affinity");
     for kind in ["podAffinity", "podAntiAffinity"] {
         let (terms, at) = (&spec["affinity"][kind], at.field(kind));
@@ -279,7 +279,7 @@ fn pod_terms(spec: &Value, at: &At<'_>, warnings: &mut Vec<String>) {
     }
 }
 
-fn written_addresses(spec: &Value, at: &At<'_>, warnings: &mut Vec<String>) {
+fn written_addresses(spec: &Value, at: &PathRef<'_>, warnings: &mut Vec<String>) {
     let servers = at.field("dnsConfig");
     let servers = servers.field("nameservers");
     for (place, server) in spec["dnsConfig"]["nameservers"].items().iter().enumerate() {

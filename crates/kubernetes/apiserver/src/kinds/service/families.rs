@@ -3,7 +3,7 @@
 //! Upstream: `initIPFamilyFields` in `pkg/registry/core/service/storage/alloc.go`.
 
 use super::{SPEC, is_headless};
-use crate::kinds::path::Errors;
+use crate::kinds::path::ErrorList;
 use crate::kinds::{addresses, rules};
 use object::{Value, value};
 
@@ -11,7 +11,7 @@ const POLICIES: [&str; 3] = ["PreferDualStack", "RequireDualStack", "SingleStack
 const ONCE: &str = "may not change once set";
 
 /// Sets the families and their policy; says what is wrong with those given.
-pub fn settle(service: &mut Value, old: Option<&Value>, errors: &mut Errors) {
+pub fn settle(service: &mut Value, old: Option<&Value>, errors: &mut ErrorList) {
     if service["spec"]["clusterIPs"].is_empty() && !service["spec"]["clusterIP"].is_empty() {
         let first = value!([service["spec"]["clusterIP"].clone()]);
         service.set(&["spec", "clusterIPs"], first);
@@ -83,7 +83,7 @@ pub fn settle(service: &mut Value, old: Option<&Value>, errors: &mut Errors) {
 /// Checks that addresses and families go together.
 ///
 /// Upstream: `ValidateServiceClusterIPsRelatedFields`.
-pub fn validate(spec: &Value, old: &Value, errors: &mut Errors) {
+pub fn validate(spec: &Value, old: &Value, errors: &mut ErrorList) {
     if spec["type"] == "ExternalName" {
         return;
     }
@@ -143,7 +143,7 @@ pub fn validate(spec: &Value, old: &Value, errors: &mut Errors) {
 /// Checks that a service keeps its addresses.
 ///
 /// Upstream: `validateUpgradeDowngradeClusterIPs` and `validateUpgradeDowngradeIPFamilies`.
-pub fn validate_change(new: &Value, old: &Value, errors: &mut Errors) {
+pub fn validate_change(new: &Value, old: &Value, errors: &mut ErrorList) {
     let (now_headless, was_headless) = (is_headless(new), is_headless(old));
     if new["type"] == "ExternalName" || old["type"] == "ExternalName" || now_headless && was_headless {
         return;

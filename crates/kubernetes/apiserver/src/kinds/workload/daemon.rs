@@ -3,7 +3,7 @@
 use super::{SPEC, STATUS, collisions, selector_unchanged, shape};
 use crate::edit::{default_to, omit_zeros};
 use crate::field_error::FieldError;
-use crate::kinds::path::{At, Errors};
+use crate::kinds::path::{ErrorList, PathRef};
 use crate::kinds::pod::{spec, warnings};
 use crate::kinds::strategy::Strategy;
 use crate::kinds::{go_format, rules, template};
@@ -29,7 +29,7 @@ impl Strategy for DaemonSet {
         template::default(spec.slot(&["template"]))
     }
 
-    fn shape_status(&self, object: &mut Value) -> Result<(), QuantityError> {
+    fn normalize_status(&self, object: &mut Value) -> Result<(), QuantityError> {
         let always =
             ["currentNumberScheduled", "numberMisscheduled", "desiredNumberScheduled", "numberReady"];
         let omitted =
@@ -57,7 +57,7 @@ impl Strategy for DaemonSet {
         }
     }
 
-    fn validate(&self, object: &Value, errors: &mut Errors) {
+    fn validate(&self, object: &Value, errors: &mut ErrorList) {
         let (spec, template_at) = (&object["spec"], SPEC.field("template"));
         let (selector, selector_at) = (&spec["selector"], SPEC.field("selector"));
         rules::selector(selector, &selector_at, errors);
@@ -70,20 +70,20 @@ impl Strategy for DaemonSet {
             errors.push(FieldError::invalid_shown(&selector_at, &shown, fault));
         }
         template::validate(&spec["template"], &template_at, errors);
-        template::validate_lasting(&spec["template"], "DaemonSet", &template_at, errors);
+        template::validate_long_running(&spec["template"], "DaemonSet", &template_at, errors);
         rules::none_negative(spec, &["minReadySeconds"], &SPEC, errors);
         strategy(&spec["updateStrategy"], &SPEC.field("updateStrategy"), errors);
         rules::none_negative(spec, &["revisionHistoryLimit"], &SPEC, errors);
     }
 
-    fn validate_update(&self, new: &Value, old: &Value, errors: &mut Errors) {
+    fn validate_update(&self, new: &Value, old: &Value, errors: &mut ErrorList) {
         if !new["spec"].same(&old["spec"]) {
             selector_unchanged(new, old, errors);
             self.validate(new, errors);
         }
     }
 
-    fn validate_status(&self, new: &Value, old: &Value, errors: &mut Errors) {
+    fn validate_status(&self, new: &Value, old: &Value, errors: &mut ErrorList) {
         let fields = [
             "currentNumberScheduled",
             "numberMisscheduled",
@@ -106,7 +106,7 @@ impl Strategy for DaemonSet {
     }
 }
 
-fn strategy(strategy: &Value, at: &At<'_>, errors: &mut Errors) {
+fn strategy(strategy: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     match strategy["type"].str() {
         "OnDelete" => {}
         "RollingUpdate" => {

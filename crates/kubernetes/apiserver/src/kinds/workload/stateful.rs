@@ -3,7 +3,7 @@
 use super::{SPEC, collisions, counts, shape};
 use crate::edit::{default_to, keep, omit_zeros, try_each};
 use crate::field_error::FieldError;
-use crate::kinds::path::{At, Errors};
+use crate::kinds::path::{ErrorList, PathRef};
 use crate::kinds::pod::{annotations, spec, warnings};
 use crate::kinds::strategy::Strategy;
 use crate::kinds::{go_format, rules, storage, template};
@@ -56,7 +56,7 @@ impl Strategy for StatefulSet {
         template::default(spec.slot(&["template"]))
     }
 
-    fn shape_status(&self, object: &mut Value) -> Result<(), QuantityError> {
+    fn normalize_status(&self, object: &mut Value) -> Result<(), QuantityError> {
         let omitted = [
             "observedGeneration",
             "readyReplicas",
@@ -82,11 +82,11 @@ impl Strategy for StatefulSet {
         }
     }
 
-    fn validate(&self, object: &Value, errors: &mut Errors) {
+    fn validate(&self, object: &Value, errors: &mut ErrorList) {
         validate(object, true, errors);
     }
 
-    fn validate_update(&self, new: &Value, old: &Value, errors: &mut Errors) {
+    fn validate_update(&self, new: &Value, old: &Value, errors: &mut ErrorList) {
         if new["spec"].same(&old["spec"]) {
             return;
         }
@@ -103,7 +103,7 @@ impl Strategy for StatefulSet {
         }
     }
 
-    fn validate_status(&self, new: &Value, old: &Value, errors: &mut Errors) {
+    fn validate_status(&self, new: &Value, old: &Value, errors: &mut ErrorList) {
         let fields = [
             "replicas",
             "readyReplicas",
@@ -136,7 +136,7 @@ impl Strategy for StatefulSet {
     }
 }
 
-fn validate(object: &Value, is_new: bool, errors: &mut Errors) {
+fn validate(object: &Value, is_new: bool, errors: &mut ErrorList) {
     let spec = &object["spec"];
     let (policy, at) = (&spec["podManagementPolicy"], SPEC.field("podManagementPolicy"));
     if !matches!(policy.str(), "OrderedReady" | "Parallel") {
@@ -172,7 +172,7 @@ fn validate(object: &Value, is_new: bool, errors: &mut Errors) {
         rules::annotations(&metadata["annotations"], &annotations_at, errors);
         annotations::validate(&metadata["annotations"], &template["spec"], &annotations_at, errors);
     }
-    template::validate_lasting(&spec["template"], "StatefulSet", &template_at, errors);
+    template::validate_long_running(&spec["template"], "StatefulSet", &template_at, errors);
 }
 
 /// Gives the template with the volumes that its claims will make, and without the names that its pods will get.
@@ -197,7 +197,7 @@ fn with_claims(spec: &Value) -> Value {
     template
 }
 
-fn strategy(strategy: &Value, at: &At<'_>, errors: &mut Errors) {
+fn strategy(strategy: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let (rolling, rolling_at) = (&strategy["rollingUpdate"], at.field("rollingUpdate"));
     match strategy["type"].str() {
         "OnDelete" => {

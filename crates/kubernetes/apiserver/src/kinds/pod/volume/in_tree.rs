@@ -1,8 +1,8 @@
 //! Sources of volumes that drivers have replaced; objects that name them are still taken.
 
-use super::{Owner, given};
+use super::{VolumeOwner, given};
 use crate::field_error::FieldError;
-use crate::kinds::path::{At, Errors};
+use crate::kinds::path::{ErrorList, PathRef};
 use crate::kinds::rules;
 use object::Value;
 
@@ -12,7 +12,13 @@ const NUMBER_MAX: i64 = 255;
 const TENANT_LENGTH_MAX: usize = 64;
 
 /// Checks one of them.
-pub fn validate(name: &str, source: &Value, owner: Owner<'_>, at: &At<'_>, errors: &mut Errors) {
+pub fn validate(
+    name: &str,
+    source: &Value,
+    owner: VolumeOwner<'_>,
+    at: &PathRef<'_>,
+    errors: &mut ErrorList,
+) {
     match name {
         "gitRepo" => {
             given(source, &["repository"], at, errors);
@@ -49,15 +55,15 @@ pub fn validate(name: &str, source: &Value, owner: Owner<'_>, at: &At<'_>, error
     }
 }
 
-fn secret(source: &Value, owner: Owner<'_>, at: &At<'_>, errors: &mut Errors) {
+fn secret(source: &Value, owner: VolumeOwner<'_>, at: &PathRef<'_>, errors: &mut ErrorList) {
     let secret = &source["secretRef"];
     if !secret.is_null() {
-        let fields = if owner == Owner::Persistent { &["name", "namespace"][..] } else { &["name"] };
+        let fields = if owner == VolumeOwner::Persistent { &["name", "namespace"][..] } else { &["name"] };
         given(secret, fields, &at.field("secretRef"), errors);
     }
 }
 
-fn partitioned(source: &Value, name: &str, at: &At<'_>, errors: &mut Errors) {
+fn partitioned(source: &Value, name: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
     given(source, &[name], at, errors);
     let partition = source["partition"].int();
     if !(0..=NUMBER_MAX).contains(&partition) {
@@ -65,7 +71,7 @@ fn partitioned(source: &Value, name: &str, at: &At<'_>, errors: &mut Errors) {
     }
 }
 
-fn flocker(source: &Value, at: &At<'_>, errors: &mut Errors) {
+fn flocker(source: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let (name, uuid) = (source["datasetName"].str(), source["datasetUUID"].str());
     match (name, uuid) {
         ("", "") => at.required(errors, "one of datasetName and datasetUUID is required"),
@@ -80,7 +86,7 @@ fn flocker(source: &Value, at: &At<'_>, errors: &mut Errors) {
     }
 }
 
-fn fibre(source: &Value, at: &At<'_>, errors: &mut Errors) {
+fn fibre(source: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let (targets, ids, targets_at) = (&source["targetWWNs"], &source["wwids"], at.field("targetWWNs"));
     if targets.is_empty() && ids.is_empty() {
         targets_at.required(errors, "must specify either targetWWNs or wwids, but not both");
@@ -98,13 +104,13 @@ fn fibre(source: &Value, at: &At<'_>, errors: &mut Errors) {
     }
 }
 
-fn unit(number: &Value, at: &At<'_>, errors: &mut Errors) {
+fn unit(number: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     if !(0..=NUMBER_MAX).contains(&number.int()) {
         at.invalid(errors, number.int(), "must be between 0 and 255, inclusive");
     }
 }
 
-fn flexible(source: &Value, at: &At<'_>, errors: &mut Errors) {
+fn flexible(source: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     given(source, &["driver"], at, errors);
     let options = at.field("options");
     for (key, _) in source["options"].entries() {
@@ -117,7 +123,7 @@ fn flexible(source: &Value, at: &At<'_>, errors: &mut Errors) {
     }
 }
 
-fn quobyte(source: &Value, at: &At<'_>, errors: &mut Errors) {
+fn quobyte(source: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let fault = "must be a host:port pair or multiple pairs separated by commas";
     let (registry, registry_at) = (source["registry"].str(), at.field("registry"));
     if registry.is_empty() {
@@ -133,7 +139,7 @@ fn quobyte(source: &Value, at: &At<'_>, errors: &mut Errors) {
     given(source, &["volume"], at, errors);
 }
 
-fn azure_disk(source: &Value, at: &At<'_>, errors: &mut Errors) {
+fn azure_disk(source: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     given(source, &["diskName", "diskURI"], at, errors);
     let (kind, address) = (&source["kind"], source["diskURI"].str());
     let modes = ["None", "ReadOnly", "ReadWrite"];
@@ -151,7 +157,7 @@ fn azure_disk(source: &Value, at: &At<'_>, errors: &mut Errors) {
     }
 }
 
-fn iscsi(source: &Value, at: &At<'_>, errors: &mut Errors) {
+fn iscsi(source: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     given(source, &["targetPortal", "iqn"], at, errors);
     let name = source["iqn"].str();
     let known = ["iqn", "eui", "naa"].iter().any(|prefix| name.starts_with(prefix));

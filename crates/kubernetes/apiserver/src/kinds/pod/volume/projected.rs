@@ -1,7 +1,7 @@
 //! Volumes that put several sources into one folder.
 
 use super::{given, key, mode};
-use crate::kinds::path::{At, Errors};
+use crate::kinds::path::{ErrorList, PathRef};
 use crate::kinds::pod::environment;
 use crate::kinds::rules;
 use object::Value;
@@ -15,7 +15,7 @@ const FIELDS: [&str; 5] =
     ["metadata.annotations", "metadata.labels", "metadata.name", "metadata.namespace", "metadata.uid"];
 
 /// Checks a file that holds a field of the pod.
-pub fn downward_file(file: &Value, at: &At<'_>, errors: &mut Errors) {
+pub fn downward_file(file: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     given(file, &["path"], at, errors);
     rules::unreserved_path(file["path"].str(), &at.field("path"), errors);
     if !file["fieldRef"].is_null() {
@@ -34,7 +34,7 @@ pub fn downward_file(file: &Value, at: &At<'_>, errors: &mut Errors) {
 }
 
 /// Checks all sources of a projected volume.
-pub fn validate(volume: &Value, at: &At<'_>, errors: &mut Errors) {
+pub fn validate(volume: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     mode(&volume["defaultMode"], &at.field("defaultMode"), errors);
     let mut paths = Paths { seen: Vec::new(), at };
     let sources = at.field("sources");
@@ -88,11 +88,11 @@ pub fn validate(volume: &Value, at: &At<'_>, errors: &mut Errors) {
 /// The files that there are already.
 struct Paths<'a> {
     seen: Vec<String>,
-    at: &'a At<'a>,
+    at: &'a PathRef<'a>,
 }
 
 impl Paths<'_> {
-    fn take(&mut self, path: &str, shown: &str, errors: &mut Errors) {
+    fn take(&mut self, path: &str, shown: &str, errors: &mut ErrorList) {
         if path.is_empty() {
             return;
         }
