@@ -1,10 +1,10 @@
-//! Which form and which encoding of an answer a client accepts.
+//! Content negotiation: selects the form and encoding of a response from the `Accept` header.
 //!
 //! Upstream: `pkg/endpoints/handlers/negotiation` of `k8s.io/apiserver` and `github.com/munnerz/goautoneg`.
 
 use crate::presenter::{MetaVersion, NotAcceptable, OutputForm};
 
-/// How an answer is written.
+/// The encoding of a response body.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Encoding {
     /// `application/json`
@@ -17,10 +17,10 @@ pub enum Encoding {
 }
 
 impl Encoding {
-    /// Every encoding, the preferred first.
+    /// All encodings, in order of preference.
     pub const ALL: [Self; 3] = [Self::Json, Self::Yaml, Self::Protobuf];
 
-    /// Gives the media type, which is also the header `Content-Type`.
+    /// Returns the media type, which is also the `Content-Type` header.
     pub fn media_type(self) -> &'static str {
         match self {
             Self::Json => "application/json",
@@ -29,12 +29,12 @@ impl Encoding {
         }
     }
 
-    /// Tells whether a sequence of events can be written so.
+    /// Returns whether this encoding can carry a stream of watch events.
     pub fn streams(self) -> bool {
         self != Self::Yaml
     }
 
-    /// Gives the header `Content-Type` of a watch.
+    /// Returns the `Content-Type` header of a watch.
     pub fn watch_media_type(self) -> &'static str {
         match self {
             Self::Json => "application/json",
@@ -44,33 +44,31 @@ impl Encoding {
     }
 }
 
-/// What is asked, as far as it decides on the forms of an answer.
+/// The type of endpoint, which determines the available output forms.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Endpoint {
-    /// One object of a built-in kind, its `status` or `scale`: whole, as metadata or as a table.
+    /// One built-in object or its `status` or `scale`. Available whole, as metadata or as a table.
     Object,
-    /// Reading a list of such objects, or a watch.
+    /// A list or watch of built-in objects.
     Collection,
-    /// What a built-in kind does that is never shown as a table: reviews and other sub-resources.
+    /// Reviews and other subresources, which have no table form.
     Action,
-    /// Custom resources, which are not written whole as protobuf.
+    /// Custom resources, whose whole objects have no protobuf form.
     Custom,
-    /// What is only written as it is: refusals, and documents that are no objects.
+    /// Errors and documents that are not objects, which are never converted.
     Plain,
 }
 
-/// What was chosen of a client's wishes.
+/// The result of content negotiation.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Negotiated {
-    /// How the answer is written.
     pub encoding: Encoding,
-    /// What it is turned into before.
     pub form: OutputForm,
-    /// The media type asked for an answer that is fit to be read.
+    /// Whether the media type requests indented output.
     pub pretty: bool,
 }
 
-/// One kind of answer that a client accepts, with what it says of it.
+/// One entry of an `Accept` header.
 #[derive(Clone, Debug, PartialEq)]
 pub struct MediaRange<'a> {
     media_type: [&'a str; 2],
@@ -78,7 +76,7 @@ pub struct MediaRange<'a> {
     parameters: Vec<(&'a str, &'a str)>,
 }
 
-/// The kind into which a client wants an answer turned.
+/// The kind to which the client wants the response converted.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Target<'a> {
     /// The parameter `g`.
@@ -98,19 +96,19 @@ impl MediaRange<'_> {
         }
     }
 
-    /// Gives the last value of a parameter.
+    /// Returns the last value of a parameter.
     fn parameter(&self, name: &str) -> Option<&str> {
         self.parameters.iter().rfind(|(named, _)| *named == name).map(|(_, value)| *value)
     }
 
-    /// Tells whether the clause stands for a media type.
+    /// Returns whether this entry matches a media type.
     pub(crate) fn names(&self, media_type: &str) -> bool {
         let [ty, subtype] = self.media_type;
         let (wanted, of) = media_type.split_once('/').unwrap_or((media_type, ""));
         matches!(ty, "*") && matches!(subtype, "*") || ty == wanted && (subtype == of || subtype == "*")
     }
 
-    /// Gives what the answer is to be turned into, if anything.
+    /// Returns the conversion target, if the entry has one.
     pub(crate) fn target(&self) -> Option<Target<'_>> {
         let [group, version, kind] = ["g", "v", "as"].map(|name| self.parameter(name));
         let wanted = group.is_some() || version.is_some() || kind.is_some();
@@ -119,11 +117,12 @@ impl MediaRange<'_> {
     }
 }
 
-/// Reads the header `Accept`, the preferred clause first. What is malformed is left out.
+/// Parses an `Accept` header, most preferred entry first. Malformed entries are skipped.
 pub fn clauses(header: &str) -> Vec<MediaRange<'_>> {
     let mut clauses: Vec<MediaRange<'_>> = header.split(',').filter_map(clause).collect();
-    // The order of preference is no order: a wildcard comes after what it is compared with even if it weighs more. So
-    // the steps of sorting count, which for up to twelve clauses are these.
+    // Upstream's comparison is not a total order: a wildcard sorts after any entry it is compared with,
+    // whatever its quality. The result therefore depends on the algorithm, and this is the one Go uses for up
+    // to twelve entries.
     for at in 1..clauses.len() {
         let mut at = at;
         while at > 0 && comes_before(&clauses[at], &clauses[at - 1]) {
@@ -167,10 +166,10 @@ fn clause(text: &str) -> Option<MediaRange<'_>> {
     Some(clause)
 }
 
-/// Chooses the first clause and the first encoding that fit, as far as `allows` lets them.
+/// Selects the first entry and encoding that `allows` accepts.
 ///
-/// `allows` is asked about an encoding and what the answer is to be turned into; `server_version` is the version that
-/// the parameter `sv` may name. A client that says nothing gets JSON.
+/// `allows` receives an encoding and the conversion target. `server_version` is the value that the `sv`
+/// parameter may have. An empty header selects JSON.
 pub fn choose<'a>(
     clauses: &'a [MediaRange<'a>],
     server_version: Option<&str>,
@@ -189,10 +188,10 @@ pub fn choose<'a>(
         .find_map(|clause| Encoding::ALL.into_iter().find(|it| fits(clause, *it)).map(|it| (clause, it)))
 }
 
-/// Chooses how an answer is shown, by the header `Accept`, `""` if there is none.
+/// Negotiates the form of a response from the `Accept` header, which is `""` if absent.
 ///
 /// # Errors
-/// When nothing fits; the message lists the media types that would.
+/// If no media type is acceptable. The message lists the supported ones.
 pub fn negotiate(header: &str, endpoint: Endpoint) -> Result<Negotiated, NotAcceptable> {
     if header.is_empty() {
         return Ok(Negotiated::default());
@@ -214,10 +213,10 @@ pub fn negotiate(header: &str, endpoint: Endpoint) -> Result<Negotiated, NotAcce
     Ok(Negotiated { encoding, form, pretty: clause.parameter("pretty") == Some("1") })
 }
 
-/// Chooses how a watch is shown.
+/// Negotiates the form of a watch.
 ///
 /// # Errors
-/// As [`negotiate`]; also when only an encoding fits that cannot write a sequence.
+/// As [`negotiate`], and also if the only acceptable encoding cannot be streamed.
 pub fn negotiate_watch(header: &str, endpoint: Endpoint) -> Result<Negotiated, NotAcceptable> {
     let accepted = negotiate(header, endpoint)?;
     if accepted.encoding.streams() {
@@ -226,7 +225,7 @@ pub fn negotiate_watch(header: &str, endpoint: Endpoint) -> Result<Negotiated, N
     Err(NotAcceptable::new(format!("{ONLY}{}", media_types(&STREAMING, WATCH))))
 }
 
-/// Says that a client accepts none of the encodings.
+/// Returns the error for a client that accepts none of the encodings.
 pub(crate) fn nothing_fits() -> NotAcceptable {
     NotAcceptable::new(format!("{ONLY}{}", media_types(&Encoding::ALL, "")))
 }
@@ -240,8 +239,8 @@ fn media_types(encodings: &[Encoding], suffix: &str) -> String {
     types.collect::<Vec<_>>().join(", ")
 }
 
-/// Tells whether the router lets a request to a built-in kind through. It knows `*/*` and no other wildcard, and looks
-/// at no parameter.
+/// Returns whether the router passes a request on to a built-in resource. The router ignores parameters and
+/// supports no wildcard other than `*/*`.
 ///
 /// Upstream: `matchesAccept` in `route.go` of `github.com/emicklei/go-restful`.
 fn router_accepts(header: &str) -> bool {
@@ -259,7 +258,7 @@ fn refused_by_router(is_collection: bool) -> NotAcceptable {
     NotAcceptable::by_router(format!("406: Not Acceptable\n\nAvailable representations: {available}"))
 }
 
-/// Gives the form that a target names, if the server has it in an encoding.
+/// Returns the output form for a target, if it is available in this encoding.
 fn form(encoding: Encoding, target: Target<'_>) -> Option<OutputForm> {
     let version = match (target.group, target.version) {
         ("meta.k8s.io", "v1") => MetaVersion::V1,
@@ -274,7 +273,8 @@ fn form(encoding: Encoding, target: Target<'_>) -> Option<OutputForm> {
     }
 }
 
-/// Tells whether JSON is indented for a request: by its query parameter `pretty`, or because people use such clients.
+/// Returns whether to indent JSON, based on the `pretty` query parameter or else on whether the user agent is
+/// an interactive client.
 pub fn wants_pretty(pretty: Option<&str>, user_agent: &str) -> bool {
     match pretty.filter(|text| !text.is_empty()) {
         Some(text) => matches!(text, "1" | "t" | "T" | "true" | "TRUE" | "True"),

@@ -1,4 +1,4 @@
-//! Ages and durations as people read them.
+//! Human-readable ages and durations.
 
 use object::{Time, Value};
 
@@ -7,10 +7,10 @@ const HOUR: i64 = 60 * MINUTE;
 const DAY: i64 = 24 * HOUR;
 const YEAR: i64 = 365 * DAY;
 
-/// Writes a number of seconds with two or three significant figures: `37s`, `5m`, `2d3h`.
+/// Formats seconds with two or three significant figures: `37s`, `5m`, `2d3h`.
 ///
-/// Upstream: `HumanDuration` in `k8s.io/apimachinery/pkg/util/duration/duration.go`, which takes a second in the future
-/// for a clock that is a little wrong.
+/// Upstream: `HumanDuration` in `k8s.io/apimachinery/pkg/util/duration/duration.go`, which tolerates one
+/// second of clock skew.
 pub fn human_duration(seconds: i64) -> String {
     let with_rest = |unit: i64, name: char, rest: i64, rest_name: char| {
         let (whole, rest) = (seconds / unit, seconds % unit / rest);
@@ -31,7 +31,7 @@ pub fn human_duration(seconds: i64) -> String {
     }
 }
 
-/// Writes how long one moment is after another; a fraction of a second does not count.
+/// Formats the time from `earlier` to `later`, in whole seconds.
 pub(crate) fn between(earlier: Time, later: Time) -> String {
     let nanos = i128::from(later.unix_seconds() - earlier.unix_seconds()) * 1_000_000_000
         + i128::from(later.subsec_nanos())
@@ -39,12 +39,12 @@ pub(crate) fn between(earlier: Time, later: Time) -> String {
     human_duration((nanos / 1_000_000_000) as i64)
 }
 
-/// Writes how long ago a time of an object was, `<unknown>` when it has none.
+/// Formats the time since a timestamp, or `<unknown>` if it is absent.
 pub(crate) fn since(time: &Value, now: Time) -> String {
     time.as_time().map_or_else(|| "<unknown>".to_owned(), |time| between(time, now))
 }
 
-/// Writes how long ago an object was created.
+/// Formats the time since `creationTimestamp`.
 pub(crate) fn age(object: &Value, now: Time) -> String {
     since(&object["metadata"]["creationTimestamp"], now)
 }

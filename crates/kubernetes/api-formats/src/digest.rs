@@ -1,16 +1,15 @@
-//! Digests by which the server names what it serves.
+//! Hashes that identify storage versions and documents.
 
 use base64ct::{Base64, Encoding};
 use sha2::{Digest, Sha256, Sha512};
 
-/// Gives the digest of the version in which objects are stored, as `storageVersionHash` holds it
-/// (`storageversionhash.go`).
+/// Returns the `storageVersionHash` of a kind (upstream: `storageversionhash.go`).
 pub(crate) fn storage_version(group: &str, version: &str, kind: &str) -> String {
     let digest = Sha256::digest(format!("{group}/{version}/{kind}"));
     Base64::encode_string(&digest[..8])
 }
 
-/// Gives the digest of a document, as its `ETag` and the addresses of schemas hold it.
+/// Returns the hash of a document, as used in its `ETag` and in OpenAPI URLs.
 pub(crate) fn document(text: &[u8]) -> String {
     Sha512::digest(text).iter().map(|byte| format!("{byte:02X}")).collect()
 }

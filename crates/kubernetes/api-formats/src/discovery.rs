@@ -1,7 +1,7 @@
-//! The documents by which clients find out what a server serves.
+//! API discovery documents.
 //!
-//! There are two forms. The older asks for groups, then for the resources of each group-version; the newer has all in
-//! two documents, `/api` and `/apis`, which clients keep until their digest changes.
+//! Legacy discovery needs one request for the groups and one for each group-version. Aggregated discovery
+//! returns everything in `/api` and `/apis`, which clients cache by `ETag`.
 
 use object::Value;
 use schema::{KubernetesVersion, Resource, Subresource, Verb, Verbs};
@@ -14,10 +14,10 @@ use crate::served::{CustomVersion, Group, ServedApis, storage_version};
 const CUSTOM_VERBS: [&str; 8] =
     ["delete", "deletecollection", "get", "list", "patch", "create", "update", "watch"];
 
-/// Those that remain while the definition is being deleted.
+/// The verbs that remain while the CRD is being deleted.
 const TERMINATING_VERBS: [&str; 5] = ["delete", "deletecollection", "get", "list", "watch"];
 
-/// Gives `GET /api`: the versions of the core group, and where the server is reached.
+/// Returns `GET /api`: the versions of the core group and the server's address.
 pub(crate) fn api_versions(server_address: &str) -> Node<'_> {
     let reached = Fields::new().with("clientCIDR", "0.0.0.0/0").with("serverAddress", server_address);
     Fields::new()
@@ -27,7 +27,7 @@ pub(crate) fn api_versions(server_address: &str) -> Node<'_> {
         .into()
 }
 
-/// Gives `GET /apis`: the groups with their versions.
+/// Returns `GET /apis`: the groups with their versions.
 pub(crate) fn group_list<'a>(served: &ServedApis<'a>) -> Node<'a> {
     let groups = served.groups().iter().map(|group| group_fields(Fields::new(), group).into()).collect();
     Fields::new()
@@ -37,7 +37,7 @@ pub(crate) fn group_list<'a>(served: &ServedApis<'a>) -> Node<'a> {
         .into()
 }
 
-/// Gives `GET /apis/GROUP`.
+/// Returns `GET /apis/GROUP`.
 pub(crate) fn group<'a>(served: &ServedApis<'a>, name: &str) -> Option<Node<'a>> {
     let groups = served.groups();
     let group = groups.iter().find(|group| group.name == name)?;
@@ -55,7 +55,7 @@ fn group_fields<'a>(fields: Fields<'a>, group: &Group<'a>) -> Fields<'a> {
         .with("preferredVersion", version(group.versions[0]))
 }
 
-/// Gives `GET /api/v1` or `GET /apis/GROUP/VERSION`: the resources and sub-resources of a group-version.
+/// Returns `GET /api/v1` or `GET /apis/GROUP/VERSION`: the resources and subresources of a group-version.
 pub(crate) fn resource_list<'a>(
     served: &ServedApis<'a>,
     group: &'a str,
@@ -83,7 +83,7 @@ pub(crate) fn resource_list<'a>(
     if entries.is_empty() {
         return None;
     }
-    // The core group is older than the field.
+    // Upstream omits this field for the core group, which predates it.
     let api_version = (!group.is_empty()).then_some("v1");
     let list = Fields::new()
         .with("kind", "APIResourceList")
@@ -119,13 +119,13 @@ fn subresource_entry<'a>(resource: &'a Resource, sub: &'a Subresource) -> Node<'
         .into()
 }
 
-/// Gives the items of the aggregated form: the core group for `/api`, all others for `/apis`.
+/// Returns the items of the aggregated form: the core group for `/api`, all others for `/apis`.
 pub(crate) fn aggregated<'a>(served: &ServedApis<'a>, core: bool) -> Node<'a> {
     let groups = if core { vec![Group { name: "", versions: vec!["v1"] }] } else { served.groups() };
     let item = |group: &Group<'a>| -> Node<'a> {
         let versions =
             group.versions.iter().map(|version| aggregated_version(served, group.name, version)).collect();
-        // Since 1.34 Go's encoder leaves out a time that is not set.
+        // Since 1.34, Go's encoder omits an unset time.
         let unset = (served.schema.version() < KubernetesVersion::V1_34).then_some(Node::Tree(Value::Null));
         let metadata = Fields::new()
             .with_some("name", Some(group.name).filter(|name| !name.is_empty()))
@@ -149,7 +149,8 @@ fn aggregated_version<'a>(served: &ServedApis<'a>, group: &'a str, version: &'a 
         .into()
 }
 
-/// Gives one resource; the kinds of built-in ones name their group and version only where these differ.
+/// Returns the entry of one resource. A built-in kind names its group and version only if they differ from
+/// the resource's.
 fn aggregated_resource<'a>(resource: &'a Resource, verbs_of: Node<'a>, named: bool) -> Node<'a> {
     let kind_of = |group: &'a str, version: &'a str, kind: &'a str| {
         let foreign = named || *resource.group != *group || *resource.version != *version;
@@ -181,7 +182,7 @@ fn verbs(verbs: Verbs) -> Node<'static> {
 
 fn custom_verbs(custom: &CustomVersion) -> Node<'static> {
     match custom.resource.verbs {
-        // What another server answers for may only be read.
+        // Resources of an aggregated API server can be read-only.
         few if few != Verbs::ALL => verbs(few),
         _ if custom.terminating => Node::texts(TERMINATING_VERBS),
         _ => Node::texts(CUSTOM_VERBS),

@@ -1,6 +1,5 @@
-//! The checks by which a server says that it is alive and ready, as `kube-apiserver` 1.36 lists them.
+//! The checks that the health endpoints of `kube-apiserver` 1.36 list.
 
-/// A family of checks: the path that asks for all of them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum HealthEndpoint {
     Healthz,
@@ -8,11 +7,11 @@ pub(crate) enum HealthEndpoint {
     Readyz,
 }
 
-/// The checks before those of [`HOOKS`].
+/// The checks listed before [`HOOKS`].
 const ALIVE: [&str; 4] = ["ping", "log", "loopback-serving-certificate", "etcd"];
 const READY: [&str; 5] = ["ping", "log", "etcd", "etcd-readiness", "informer-sync"];
 
-/// What was started and has to have come up, in the order in which it is listed.
+/// The post-start hooks, in the order of the listing.
 const HOOKS: [&str; 30] = [
     "poststarthook/start-apiserver-admission-initializer",
     "poststarthook/generic-apiserver-start-informers",
@@ -57,7 +56,6 @@ impl HealthEndpoint {
         }
     }
 
-    /// Lists the checks in the order in which they are made.
     pub(crate) fn checks(self) -> impl Iterator<Item = &'static str> {
         let (first, last) = match self {
             Self::Readyz => (&READY[..], Some("shutdown")),
@@ -66,7 +64,7 @@ impl HealthEndpoint {
         first.iter().chain(&HOOKS).copied().chain(last)
     }
 
-    /// Writes what every check found, without those that are not wanted (`pkg/server/healthz/healthz.go`).
+    /// Formats the result of each check except the excluded ones (upstream: `pkg/server/healthz/healthz.go`).
     pub(crate) fn verbose(self, excluded: &[String]) -> String {
         let mut text = String::new();
         for check in self.checks() {

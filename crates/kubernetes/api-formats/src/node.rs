@@ -1,13 +1,12 @@
-//! Documents whose fields keep the order in which the real server writes them.
+//! JSON documents that preserve the order of their fields.
 //!
-//! Objects are trees with sorted keys ([`object::Value`]). What clients ask before they ask for objects is different:
-//! the server names these documents by a digest of their text, so that the order of fields and the escapes count.
+//! [`object::Value`] sorts its keys. Discovery and OpenAPI documents are identified by a hash of their bytes,
+//! so field order and escaping must match the real server.
 
 use std::borrow::Cow;
 
 use object::{Value, json};
 
-/// One value of a document.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Node<'a> {
     Bool(bool),
@@ -15,7 +14,7 @@ pub(crate) enum Node<'a> {
     Text(Cow<'a, str>),
     List(Vec<Node<'a>>),
     Map(Fields<'a>),
-    /// A tree from elsewhere, written with sorted keys.
+    /// An embedded [`Value`], serialized with sorted keys.
     Tree(Value),
 }
 
@@ -24,18 +23,15 @@ pub(crate) enum Node<'a> {
 pub(crate) struct Fields<'a>(pub(crate) Vec<(Cow<'a, str>, Node<'a>)>);
 
 impl<'a> Fields<'a> {
-    /// Begins a map.
     pub(crate) fn new() -> Self {
         Self::default()
     }
 
-    /// Adds a field.
     pub(crate) fn with(mut self, name: impl Into<Cow<'a, str>>, value: impl Into<Node<'a>>) -> Self {
         self.0.push((name.into(), value.into()));
         self
     }
 
-    /// Adds a field if there is a value for it.
     pub(crate) fn with_some(self, name: &'a str, value: Option<impl Into<Node<'a>>>) -> Self {
         match value {
             Some(value) => self.with(name, value),
@@ -48,33 +44,31 @@ impl<'a> Fields<'a> {
         if items.is_empty() { self } else { self.with(name, Node::List(items)) }
     }
 
-    /// Gives a field's value.
     pub(crate) fn get(&self, name: &str) -> Option<&Node<'a>> {
         self.0.iter().find(|(known, _)| known == name).map(|(_, value)| value)
     }
 }
 
 impl<'a> Node<'a> {
-    /// Makes a list of texts.
     pub(crate) fn texts(texts: impl IntoIterator<Item = impl Into<Cow<'a, str>>>) -> Self {
         Self::List(texts.into_iter().map(|text| Self::Text(text.into())).collect())
     }
 
-    /// Writes the document as Go's `json.Marshal` does.
+    /// Serializes like Go's `json.Marshal`.
     pub(crate) fn to_json(&self) -> String {
         let mut out = String::new();
         self.write(&mut out, Style { depth: None, for_html: true });
         out
     }
 
-    /// Writes the document without the escapes that are for HTML.
+    /// Serializes without HTML escaping.
     pub(crate) fn to_plain_json(&self) -> String {
         let mut out = String::new();
         self.write(&mut out, Style { depth: None, for_html: false });
         out
     }
 
-    /// Writes the document as Go's `json.MarshalIndent` does with two spaces.
+    /// Serializes like Go's `json.MarshalIndent` with two spaces.
     pub(crate) fn to_json_indented(&self) -> String {
         let mut out = String::new();
         self.write(&mut out, Style { depth: Some(0), for_html: true });
@@ -102,12 +96,11 @@ impl<'a> Node<'a> {
     }
 }
 
-/// How JSON is written.
 #[derive(Clone, Copy)]
 struct Style {
-    /// How far the value is indented, if lines are broken.
+    /// The current indentation, or `None` for compact output.
     depth: Option<usize>,
-    /// Whether texts are escaped so that HTML may hold them.
+    /// Whether to escape characters that are special in HTML.
     for_html: bool,
 }
 
@@ -173,7 +166,7 @@ fn write_text(text: &str, for_html: bool, out: &mut String) {
     out.push('"');
 }
 
-/// Copies written JSON, escaping what HTML would read; these characters stand only inside strings.
+/// Copies serialized JSON with HTML escaping. The affected characters occur only inside strings.
 fn escape_html(written: &str, out: &mut String) {
     for found in written.chars() {
         match found {

@@ -1,6 +1,7 @@
-//! What clients ask that is about no object: which resources there are, how they look, and whether the server is well.
+//! Non-resource paths: discovery, OpenAPI, the version and health checks.
 //!
-//! A [`NonResourceRequest`] goes in, an [`NonResourceResponse`] comes out; whoever speaks HTTP turns refusals into a `Status`.
+//! [`answer`] maps a [`NonResourceRequest`] to a [`NonResourceResponse`]. The HTTP layer converts errors to a
+//! `Status`.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,7 +17,7 @@ use crate::openapi_cache::{self, CachedDocument};
 use crate::presenter::NotAcceptable;
 use crate::served::ServedApis;
 
-/// A request for a path that names no resource.
+/// A request for a path that is not a resource.
 #[derive(Clone, Copy, Debug)]
 pub struct NonResourceRequest<'a> {
     /// The method, in upper case.
@@ -25,41 +26,40 @@ pub struct NonResourceRequest<'a> {
     pub path: &'a str,
     /// The query's names and values, decoded, in order.
     pub query: &'a [(String, String)],
-    /// The header `Accept`, empty if there is none.
+    /// The `Accept` header, or empty.
     pub accept: &'a str,
-    /// The header `If-None-Match`, empty if there is none.
+    /// The `If-None-Match` header, or empty.
     pub if_none_match: &'a str,
-    /// Whether documents are broken into lines, as for people.
+    /// Whether to indent JSON.
     pub pretty: bool,
-    /// Where clients reach the server: `127.0.0.1:6443`.
+    /// The server's address as seen by clients, such as `127.0.0.1:6443`.
     pub server_address: &'a str,
-    /// The moment, from which the life of what may be kept is counted.
+    /// The current time, from which cache expiry is calculated.
     pub now: Time,
 }
 
-/// What is answered to a [`NonResourceRequest`].
+/// The response to a [`NonResourceRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub enum NonResourceResponse {
-    /// This document.
     Document(Document),
-    /// The server has no such path; said in plain text.
+    /// A plain-text 404.
     NoSuchPath,
-    /// The server has no such resource; said as a `Status`.
+    /// A 404 `Status`.
     NoSuchResource,
-    /// The path does not know the method; said as a `Status`.
+    /// A 405 `Status`.
     MethodNotAllowed,
-    /// The client accepts nothing that there is; said as a `Status`.
+    /// A 406 `Status`.
     NotAcceptable(NotAcceptable),
 }
 
-/// A document with what HTTP says of it.
+/// A response body with its status code and headers.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Document {
     /// The status: 200, 301, 304, 404 or 406.
     pub code: u16,
     /// The headers, names in lower case.
     pub headers: Vec<(&'static str, String)>,
-    /// The text, shared with whoever else asked for it.
+    /// The body, shared between requests.
     pub body: Arc<[u8]>,
 }
 
@@ -83,12 +83,12 @@ const JSON: &str = "application/json";
 const AGGREGATED: &str = "g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList";
 const ROUTED: &str = "406: Not Acceptable\n\nAvailable representations: ";
 
-/// How long clients may keep what its address names by digest.
+/// How long clients may cache a document whose URL contains its hash.
 const KEPT: Duration = Duration::from_hours(365 * 24);
 
-/// Answers a question.
+/// Serves a non-resource request.
 ///
-/// Which paths look at the method and which do not is upstream's: some are routes, others are handlers around them.
+/// As upstream, only some paths check the method: those that are routes rather than wrapping handlers.
 pub fn answer(served: &ServedApis<'_>, question: &NonResourceRequest<'_>) -> NonResourceResponse {
     let path = question.path;
     let trimmed = path.strip_suffix('/').unwrap_or(path);
@@ -142,7 +142,7 @@ fn indented(node: &Node<'_>) -> NonResourceResponse {
     )
 }
 
-/// Lists the paths that there are.
+/// Returns `GET /`, the list of paths.
 fn root<'a>(served: &ServedApis<'a>) -> Node<'a> {
     let others = "/.well-known/openid-configuration /api /api/v1 /apis /apis/ /flagz /metrics /metrics/slis /openapi/v2 \
                   /openapi/v3 /openapi/v3/ /openid/v1/jwks /statusz /version";
@@ -159,7 +159,7 @@ fn root<'a>(served: &ServedApis<'a>) -> Node<'a> {
     Fields::new().with("paths", Node::texts(paths)).into()
 }
 
-/// Gives what `GET /version` says; everything of the build that clients could tell apart is that of a release.
+/// Returns `GET /version`, with the build information of an official release.
 fn version(served: &ServedApis<'_>) -> Node<'static> {
     let release = served.schema.version();
     let minor = release.minor();
@@ -181,7 +181,7 @@ fn version(served: &ServedApis<'_>) -> Node<'static> {
         .into()
 }
 
-/// Says where the keys are with which tokens of service accounts are signed.
+/// Returns the OpenID configuration, which locates the signing keys of ServiceAccount tokens.
 fn issuer(server_address: &str) -> Node<'_> {
     Fields::new()
         .with("issuer", "https://kubernetes.default.svc")
@@ -197,7 +197,7 @@ fn keys(content_type: &str, node: &Node<'_>) -> NonResourceResponse {
     NonResourceResponse::Document(document.with("cache-control", "public, max-age=3600"))
 }
 
-/// Gives the one metric that is the same for every server of a release.
+/// Returns the only metric that is the same on every server of a version.
 fn metrics(served: &ServedApis<'_>) -> NonResourceResponse {
     let labels: Vec<String> = match version(served) {
         Node::Map(fields) => fields
@@ -236,7 +236,7 @@ fn health(family: HealthEndpoint, check: &str, query: &[(String, String)]) -> No
     Document::plain(&family.verbose(&excluded))
 }
 
-/// Answers on a route: it knows only `GET` and looks at the media types by name before it lets anybody in.
+/// Serves a route, which allows only `GET` and first checks the `Accept` header by media type name.
 fn routed(
     question: &NonResourceRequest<'_>,
     produces: &[Encoding],
@@ -259,7 +259,7 @@ fn routed(
     serve(question)
 }
 
-/// Answers with the form of a document that the client accepts.
+/// Serves a document in the negotiated encoding.
 fn negotiated(question: &NonResourceRequest<'_>, node: &Node<'_>) -> NonResourceResponse {
     let clauses = accept::clauses(question.accept);
     let chosen = if question.accept.is_empty() {
@@ -298,7 +298,7 @@ fn resources(
     if let Some(node) = discovery::resource_list(served, group, version) {
         return routed(question, &Encoding::ALL, |question| negotiated(question, &node));
     }
-    // Below a group that there is, paths are taken for resources.
+    // Paths below an existing group are treated as resources.
     if group.is_empty() || discovery::group(served, group).is_some() {
         NonResourceResponse::NoSuchResource
     } else {
@@ -306,7 +306,8 @@ fn resources(
     }
 }
 
-/// Answers `/api` and `/apis`: with everything at once if the client accepts that, with a list of names otherwise.
+/// Serves `/api` and `/apis` as aggregated discovery if the client accepts it, and as legacy discovery
+/// otherwise.
 fn aggregated_or(
     served: &ServedApis<'_>,
     question: &NonResourceRequest<'_>,
@@ -353,7 +354,7 @@ fn aggregated(
     }
 }
 
-/// Answers with a published schema (`pkg/handler` and `pkg/handler3` of `kube-openapi`).
+/// Serves an OpenAPI document (upstream: `pkg/handler` and `pkg/handler3` of `kube-openapi`).
 fn published(
     question: &NonResourceRequest<'_>,
     document: &CachedDocument,

@@ -1,6 +1,6 @@
-//! The published schemas of everything that is served, in both editions.
+//! OpenAPI v2 and v3 documents for all served resources.
 //!
-//! `kubectl` reads them to find out how lists are merged, what a request may ask for, and what `kubectl explain` says.
+//! `kubectl` uses them for list merge strategies, supported request parameters and `kubectl explain`.
 
 mod components;
 mod custom;

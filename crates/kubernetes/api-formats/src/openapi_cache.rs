@@ -1,6 +1,7 @@
-//! Published schemas as they are handed out, each made once.
+//! A cache of serialized OpenAPI documents.
 //!
-//! Those of a release are the same for the whole process. With custom resources only what these change is made anew.
+//! The built-in documents of a Kubernetes version are generated once per process. Only documents affected by
+//! CRDs are regenerated.
 
 use std::sync::{Arc, LazyLock, OnceLock};
 
@@ -11,19 +12,19 @@ use crate::node::{Fields, Node};
 use crate::openapi;
 use crate::served::ServedApis;
 
-/// A document with its digest.
+/// A serialized document and its hash.
 #[derive(Debug)]
 pub(crate) struct CachedDocument {
     pub(crate) text: Arc<[u8]>,
     pub(crate) digest: String,
-    /// The same as a protocol buffer, once somebody asked for it.
+    /// The protobuf form, generated on first use.
     protobuf: OnceLock<Arc<[u8]>>,
 }
 
-/// What a release publishes without custom resources.
+/// The documents of one Kubernetes version without CRDs.
 struct VersionDocuments {
     v2: OnceLock<Arc<CachedDocument>>,
-    /// By name, in order.
+    /// Sorted by name.
     v3: Vec<(String, OnceLock<Arc<CachedDocument>>)>,
 }
 
@@ -45,13 +46,13 @@ impl CachedDocument {
         Arc::new(Self { digest: digest::document(&text), text: text.into(), protobuf: OnceLock::new() })
     }
 
-    /// Gives the second edition as a protocol buffer.
+    /// Returns OpenAPI v2 as a protocol buffer.
     pub(crate) fn v2_protobuf(&self, served: &ServedApis<'_>) -> Arc<[u8]> {
         let make = || openapi::protobuf::v2(&openapi::v2_document(served)).into();
         self.protobuf.get_or_init(make).clone()
     }
 
-    /// Gives a document of the third edition as a protocol buffer.
+    /// Returns a document of OpenAPI v3 as a protocol buffer.
     pub(crate) fn v3_protobuf(&self, served: &ServedApis<'_>, name: &str) -> Arc<[u8]> {
         let make =
             || openapi::v3_document(served, name).map_or_else(Vec::new, |it| openapi::protobuf::v3(&it));
@@ -66,7 +67,7 @@ impl VersionDocuments {
     }
 }
 
-/// Gives what is served without custom resources.
+/// Returns the built-in APIs, without CRDs.
 fn own(schema: &'static Schema) -> ServedApis<'static> {
     ServedApis { schema, custom: &[] }
 }
@@ -75,7 +76,6 @@ fn documents_of(served: &ServedApis<'_>) -> &'static VersionDocuments {
     &DOCUMENTS[served.schema.version().index()]
 }
 
-/// Gives the document of the second edition.
 pub(crate) fn v2(served: &ServedApis<'_>) -> Arc<CachedDocument> {
     let make = |served: &ServedApis<'_>| CachedDocument::new(openapi::v2_document(served).to_plain_json());
     if served.custom.is_empty() {
@@ -84,7 +84,7 @@ pub(crate) fn v2(served: &ServedApis<'_>) -> Arc<CachedDocument> {
     make(served)
 }
 
-/// Gives a document of the third edition by its name.
+/// Returns a document of OpenAPI v3 by its name.
 pub(crate) fn v3(served: &ServedApis<'_>, name: &str) -> Option<Arc<CachedDocument>> {
     let documents_of = documents_of(served);
     match documents_of.v3.binary_search_by(|(known, _)| (**known).cmp(name)) {
@@ -98,7 +98,7 @@ pub(crate) fn v3(served: &ServedApis<'_>, name: &str) -> Option<Arc<CachedDocume
     }
 }
 
-/// Gives the index of the third edition: where each document is, by its digest.
+/// Returns the OpenAPI v3 index, which lists the URL and hash of each document.
 pub(crate) fn index(served: &ServedApis<'_>) -> String {
     let place = |name: String| {
         let digest = v3(served, &name).map(|document| document.digest.clone()).unwrap_or_default();
@@ -109,9 +109,9 @@ pub(crate) fn index(served: &ServedApis<'_>) -> String {
     Node::from(Fields::new().with("paths", Fields(paths))).to_json()
 }
 
-/// Makes every document of a release, so that nobody waits for it later.
+/// Generates all documents of a version ahead of the first request.
 ///
-/// It takes some tens of milliseconds; a front does it on a thread of its own when it starts.
+/// This takes tens of milliseconds, so a server calls it on a background thread at startup.
 pub fn prepare(version: KubernetesVersion) {
     let served = own(Schema::for_version(version));
     drop((index(&served), v2(&served)));

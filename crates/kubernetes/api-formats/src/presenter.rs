@@ -1,4 +1,4 @@
-//! Giving an answer the form that its client asked for.
+//! Converts a response to the negotiated output form.
 //!
 //! Upstream: `pkg/endpoints/handlers/response.go` of `k8s.io/apiserver`.
 
@@ -6,7 +6,7 @@ use crate::table::{Include, Printer};
 use object::{List, Time, Value, value};
 use std::borrow::Cow;
 
-/// A version of the kinds into which objects are turned, `meta.k8s.io`.
+/// The version of `meta.k8s.io` to convert to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum MetaVersion {
     /// `meta.k8s.io/v1`
@@ -16,7 +16,6 @@ pub enum MetaVersion {
 }
 
 impl MetaVersion {
-    /// Gives the `apiVersion`.
     pub fn api_version(self) -> &'static str {
         match self {
             Self::V1 => "meta.k8s.io/v1",
@@ -25,10 +24,10 @@ impl MetaVersion {
     }
 }
 
-/// What objects are turned into before they are written.
+/// The form to which objects are converted before encoding.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum OutputForm {
-    /// Nothing: they are written whole.
+    /// No conversion.
     #[default]
     Whole,
     /// `PartialObjectMetadata`
@@ -39,12 +38,12 @@ pub enum OutputForm {
     Table(MetaVersion),
 }
 
-/// Says why an answer cannot have the form asked for.
+/// A response that cannot be produced in the requested form.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NotAcceptable {
     message: String,
     code: u16,
-    /// The refusal is the router's, whose `details` are there and empty.
+    /// Whether the error comes from the router, whose `Status` has empty `details`.
     by_router: bool,
 }
 
@@ -57,12 +56,11 @@ impl NotAcceptable {
         Self { message, code: 406, by_router: true }
     }
 
-    /// Gives the HTTP status.
     pub fn code(&self) -> u16 {
         self.code
     }
 
-    /// Gives the `Status` with which the server answers.
+    /// Returns the `Status` for the response.
     pub fn status(&self) -> Value {
         let mut status = value!({
             "kind": "Status", "apiVersion": "v1", "metadata": {}, "status": "Failure",
@@ -86,44 +84,43 @@ impl std::fmt::Display for NotAcceptable {
 
 impl std::error::Error for NotAcceptable {}
 
-/// Gives the answers to one request the form that it asked for.
+/// Converts the responses of one request to its output form.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Presenter<'a> {
     printer: Cow<'a, Printer>,
     form: OutputForm,
     include: Include,
-    /// The columns were told, as they are once in a watch.
+    /// Whether the column definitions were already sent. A watch sends them only once.
     headless: bool,
 }
 
 impl<'a> Presenter<'a> {
-    /// Makes a presenter of one kind; rows carry the metadata of their object.
+    /// Creates a presenter for one kind. Table rows include their object's metadata.
     pub fn new(printer: &'a Printer, form: OutputForm) -> Self {
         Self { printer: Cow::Borrowed(printer), form, include: Include::default(), headless: false }
     }
 
-    /// Makes one that owns its columns, and so outlives the request: a watch.
+    /// Returns a presenter that owns its printer, so that a watch can outlive the request.
     pub fn into_owned(self) -> Presenter<'static> {
         let printer = Cow::Owned(self.printer.into_owned());
         Presenter { printer, form: self.form, include: self.include, headless: self.headless }
     }
 
-    /// Says what the rows of a table carry.
+    /// Sets how much of its object a table row includes.
     #[must_use]
     pub fn including(mut self, include: Include) -> Self {
         self.include = include;
         self
     }
 
-    /// Gives the form.
     pub fn form(&self) -> OutputForm {
         self.form
     }
 
-    /// Shows one object as a client asked for it. A `Status` stays one.
+    /// Converts one object. A `Status` is returned unchanged.
     ///
     /// # Errors
-    /// When one object cannot have the form of a list.
+    /// If a list form was requested.
     pub fn object(&self, object: &Value, now: Time) -> Result<Value, NotAcceptable> {
         let is_status = object["kind"] == "Status" && object["apiVersion"] == "v1";
         match self.form {
@@ -149,10 +146,10 @@ impl<'a> Presenter<'a> {
         }
     }
 
-    /// Shows a list, given as it goes over the wire except that its items may carry their kind.
+    /// Converts a list in wire form, whose items may additionally have a `kind`.
     ///
     /// # Errors
-    /// When a list cannot have the form of one object.
+    /// If a single-object form was requested.
     pub fn list(&self, list: &Value, now: Time) -> Result<Value, NotAcceptable> {
         let items = list["items"].items();
         match self.form {
@@ -183,17 +180,17 @@ impl<'a> Presenter<'a> {
         }
     }
 
-    /// Shows the object of a watch event; of a table's columns only the first event tells.
+    /// Converts the object of a watch event. Only the first event has the column definitions.
     ///
     /// # Errors
-    /// When no event can have the form asked for: upstream's server then ends the watch without a word.
+    /// If events cannot have the requested form. The real server then closes the watch silently.
     pub fn event(&mut self, object: &Value, now: Time) -> Result<Value, NotAcceptable> {
         let shown = self.object(object, now);
         self.headless = true;
         shown
     }
 
-    /// Names the type that holds an object within upstream's server, which its messages show.
+    /// Returns the Go type of an object, as upstream's messages show it.
     fn go_type(&self, object: &Value) -> String {
         if self.printer.is_custom() {
             return "*unstructured.UnstructuredList".to_owned();
@@ -217,7 +214,8 @@ impl<'a> Presenter<'a> {
     }
 }
 
-/// Gives the metadata of a list. Lists of custom resources have the token also when it is empty, other forms do not.
+/// Returns the metadata of a list. Custom resource lists have `continue` even if it is empty; converted forms
+/// do not.
 fn of_list(list: &Value) -> Value {
     let mut metadata = list["metadata"].clone();
     if metadata["continue"].is_empty() {
@@ -226,7 +224,7 @@ fn of_list(list: &Value) -> Value {
     metadata
 }
 
-/// Gives an object's metadata as an object of its own, without the annotations named.
+/// Returns an object's `PartialObjectMetadata`, without the `hidden` annotations.
 pub(crate) fn metadata_of(object: &Value, hidden: &[&str], version: MetaVersion) -> Value {
     let mut metadata = match &object["metadata"] {
         Value::Null => Value::map(),

@@ -1,12 +1,12 @@
-//! What a server serves: the resources of its release and those of custom resource definitions.
+//! The served APIs: the built-in resources of a Kubernetes version plus CRDs.
 
 use object::{Text, Value};
 use schema::{Resource, Schema, Subresource, Verb, Verbs};
 
-/// What a server serves, as discovery and the published schemas show it.
+/// The APIs that discovery and OpenAPI describe.
 #[derive(Clone, Copy, Debug)]
 pub struct ServedApis<'a> {
-    /// The release: its group-versions that are on by default are served.
+    /// The Kubernetes version. Its group-versions that are enabled by default are served.
     pub schema: &'static Schema,
     /// The served versions of established custom resources, in any order.
     pub custom: &'a [CustomVersion],
@@ -15,22 +15,22 @@ pub struct ServedApis<'a> {
 /// One served version of a custom resource.
 #[derive(Clone, Debug)]
 pub struct CustomVersion {
-    /// The resource in this version, with `status` and `scale` among its sub-resources if it has them.
+    /// The resource in this version, with `status` and `scale` among its subresources if it has them.
     pub resource: Resource,
     /// The kind of its lists.
     pub list_kind: Text,
     /// The version in which its objects are stored.
     pub storage_version: Text,
-    /// Whether its definition is being deleted, so that nothing can be written any more.
+    /// Whether the CRD is being deleted, which rejects writes.
     pub terminating: bool,
-    /// The version's `openAPIV3Schema`, null without one.
+    /// The version's `openAPIV3Schema`, or null.
     pub schema: Value,
-    /// The version's `selectableFields`, null without any.
+    /// The version's `selectableFields`, or null.
     pub selectable_fields: Value,
 }
 
 impl CustomVersion {
-    /// Reads what a CustomResourceDefinition adds: its served versions, once the definition is established.
+    /// Returns the served versions of a CRD, or nothing until it is established.
     pub fn all(definition: &Value) -> Vec<Self> {
         let is = |condition: &str| {
             let conditions = definition["status"]["conditions"].items().iter();
@@ -94,10 +94,10 @@ pub(crate) struct Group<'a> {
 }
 
 impl<'a> ServedApis<'a> {
-    /// Lists the groups but for the core group, in the order of `/apis`.
+    /// Lists all groups except the core group, in the order of `/apis`.
     ///
-    /// Groups of the release precede those of definitions, whose priority is lower than any of theirs
-    /// (`crdregistration_controller.go`). Among these the name decides.
+    /// Built-in groups come first. CRD groups have a lower priority (`crdregistration_controller.go`) and are
+    /// sorted by name.
     pub(crate) fn groups(&self) -> Vec<Group<'a>> {
         let mut groups: Vec<Group<'a>> = Vec::new();
         let built_in = self.schema.group_versions().filter(|(group, _, on)| *on && !group.is_empty());
@@ -122,7 +122,7 @@ impl<'a> ServedApis<'a> {
         groups
     }
 
-    /// Lists the resources that the release itself has in a group-version, by plural.
+    /// Lists the built-in resources of a group-version, sorted by plural.
     pub(crate) fn built_in(
         &self,
         group: &'a str,
@@ -143,12 +143,12 @@ impl<'a> ServedApis<'a> {
     }
 }
 
-/// Gives the group and version in which the release stores the objects of a resource, none for what is not stored.
+/// Returns the storage group and version of a resource, or `None` if it is not stored.
 ///
-/// Most are stored in the version in which they are served. The exceptions follow `storageVersionHash` in each release's
-/// `api/discovery`; there the release lags behind its own API by one, so that it can be rolled back.
+/// Most resources are stored in the served version. The exceptions follow `storageVersionHash` in each
+/// release's `api/discovery`: their storage version lags one release behind to allow a rollback.
 pub(crate) fn storage_version(release: u8, resource: &Resource) -> Option<(&str, &str)> {
-    // Component statuses and reviews are made up when somebody asks.
+    // ComponentStatuses and reviews are computed per request.
     if !resource.verbs.contains(Verb::Update) {
         return None;
     }

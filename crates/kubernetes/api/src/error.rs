@@ -1,37 +1,37 @@
-//! What a client of the API makes of an answer that is a failure, or of none.
+//! The errors that an API client receives.
 
 use object::{Text, Value, value};
 
-/// Why a request did not succeed.
+/// A failed API request.
 #[derive(Clone, Debug, PartialEq, thiserror::Error)]
 pub enum ApiError {
-    /// The server answered with a failure.
+    /// The server responded with an error status.
     #[error("{message}")]
     Status {
         /// The HTTP status.
         code: u16,
         /// The machine-readable reason.
         reason: Text,
-        /// The text for people.
+        /// The human-readable message.
         message: Text,
         /// The whole `Status` object.
         status: Value,
-        /// Seconds after which to try again, if the server said.
+        /// The `Retry-After` header, in seconds.
         retry_after_s: Option<u32>,
     },
-    /// No connection could be made; nothing was sent.
+    /// The connection failed, so nothing was sent.
     #[error("connection refused")]
     Refused,
-    /// The connection ended before the answer; the request may have been carried out.
+    /// The connection closed before the response. The request may have been executed.
     #[error("connection lost before the answer")]
     Disconnected,
-    /// The answer took too long; the request may have been carried out.
+    /// The request timed out. It may have been executed.
     #[error("timed out before the answer")]
     TimedOut,
 }
 
 impl ApiError {
-    /// Reads a `Status` object.
+    /// Converts a `Status` object.
     pub fn from_status(status: &Value) -> Self {
         Self::Status {
             code: u16::try_from(status["code"].int()).unwrap_or(500),
@@ -42,67 +42,62 @@ impl ApiError {
         }
     }
 
-    /// Gives the HTTP status, 0 when there was no answer.
+    /// Returns the HTTP status, or 0 if there was no response.
     pub fn code(&self) -> u16 {
         if let Self::Status { code, .. } = self { *code } else { 0 }
     }
 
-    /// Gives the reason, `""` when there was no answer.
+    /// Returns the reason, or `""` if there was no response.
     pub fn reason(&self) -> &str {
         if let Self::Status { reason, .. } = self { reason } else { "" }
     }
 
-    /// Tells whether the object does not exist.
     pub fn is_not_found(&self) -> bool {
         self.reason() == "NotFound"
     }
 
-    /// Tells whether the object exists already.
     pub fn is_already_exists(&self) -> bool {
         self.reason() == "AlreadyExists"
     }
 
-    /// Tells whether the object changed meanwhile.
+    /// Returns whether the write conflicted with a concurrent change.
     pub fn is_conflict(&self) -> bool {
         self.reason() == "Conflict"
     }
 
-    /// Tells whether the request was refused as forbidden.
     pub fn is_forbidden(&self) -> bool {
         self.reason() == "Forbidden"
     }
 
-    /// Tells whether the request was invalid.
     pub fn is_invalid(&self) -> bool {
         self.reason() == "Invalid"
     }
 
-    /// Tells whether the server asked for patience.
+    /// Returns whether the status is 429.
     pub fn is_too_many_requests(&self) -> bool {
         self.code() == 429
     }
 
-    /// Tells whether the revision asked for is no longer kept.
+    /// Returns whether the requested resourceVersion has been compacted.
     pub fn is_expired(&self) -> bool {
         self.reason() == "Expired" || self.reason() == "Gone"
     }
 
-    /// Tells whether the revision asked for lies in the server's future.
+    /// Returns whether the requested resourceVersion is newer than the server's.
     pub fn is_too_large(&self) -> bool {
         self.has_cause("ResourceVersionTooLarge")
     }
 
-    /// Tells whether no connection could be made.
     pub fn is_connection_refused(&self) -> bool {
         *self == Self::Refused
     }
 
-    /// Tells whether the namespace is being deleted.
+    /// Returns whether the namespace is being deleted.
     pub fn is_namespace_terminating(&self) -> bool {
         self.has_cause("NamespaceTerminating")
     }
 
-    /// Tells whether the request may have been carried out without our knowing.
+    /// Returns whether the request may have been executed despite the error.
     pub fn is_outcome_unknown(&self) -> bool {
         matches!(self, Self::Disconnected | Self::TimedOut) || self.code() == 504
     }

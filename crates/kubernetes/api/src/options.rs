@@ -2,68 +2,60 @@
 
 use object::{Text, Value};
 
-/// What must hold of an object that is to be deleted.
+/// The UID and resourceVersion that an object must have to be deleted.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Preconditions {
-    /// The uid it must have.
     pub uid: Option<Text>,
-    /// The resourceVersion it must have.
     pub resource_version: Option<Text>,
 }
 
-/// All options that any verb knows; each verb reads its own.
+/// The options of all verbs. Each verb uses only its own.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Options {
-    /// Which labels the objects of a list or watch must have.
     pub label_selector: Text,
-    /// Which fields the objects of a list or watch must have.
     pub field_selector: Text,
-    /// The revision that a read asks for.
+    /// The resourceVersion of a read.
     pub resource_version: Text,
-    /// How [`Options::resource_version`] is meant: `Exact` or `NotOlderThan`.
+    /// How to interpret [`Options::resource_version`]: `Exact` or `NotOlderThan`.
     pub resource_version_match: Text,
-    /// The most objects that a list gives at once; 0 for all.
+    /// The page size of a list, or 0 for no limit.
     pub limit: usize,
-    /// The token with which a list goes on.
+    /// The token for the next page of a list.
     pub continue_token: Text,
-    /// When a watch ends, in seconds.
+    /// The timeout of a watch, in seconds.
     pub timeout_s: Option<u64>,
-    /// Whether a watch wants bookmarks.
     pub allow_watch_bookmarks: bool,
-    /// Whether a watch begins with all objects and a bookmark after them.
+    /// Whether a watch starts with all existing objects, followed by a bookmark.
     pub send_initial_events: Option<bool>,
-    /// `All` if nothing is to be stored.
+    /// `All` for a dry run.
     pub dry_run: Vec<Text>,
-    /// Who is said to manage the fields written.
     pub field_manager: Text,
-    /// What becomes of unknown fields: `Ignore`, `Warn` or `Strict`.
+    /// How to handle unknown fields: `Ignore`, `Warn` or `Strict`.
     pub field_validation: Text,
-    /// Whether an apply takes fields over from other managers.
+    /// Whether a server-side apply takes ownership of conflicting fields.
     pub force: Option<bool>,
-    /// How long a deleted object may take to end, in seconds.
+    /// The grace period of a deletion, in seconds.
     pub grace_period_seconds: Option<i64>,
-    /// What becomes of the dependents of a deleted object: `Orphan`, `Background` or `Foreground`.
+    /// How dependents are deleted: `Orphan`, `Background` or `Foreground`.
     pub propagation_policy: Option<Text>,
-    /// The old form of [`Options::propagation_policy`].
+    /// The deprecated form of [`Options::propagation_policy`].
     pub orphan_dependents: Option<bool>,
-    /// What must hold of an object to be deleted.
     pub preconditions: Preconditions,
-    /// What only sub-resources read, such as `container`.
+    /// Query parameters that only subresources use, such as `container`.
     pub others: Vec<(Text, Text)>,
 }
 
 impl Options {
-    /// Tells whether nothing is to be stored.
     pub fn is_dry_run(&self) -> bool {
         !self.dry_run.is_empty()
     }
 
-    /// Gives an option that only sub-resources read.
+    /// Returns a query parameter that only subresources use.
     pub fn other(&self, name: &str) -> Option<&str> {
         self.others.iter().find(|(found, _)| &**found == name).map(|(_, text)| &**text)
     }
 
-    /// Reads a `DeleteOptions` object over the options of the query.
+    /// Overwrites the delete options with those of a `DeleteOptions` body.
     pub fn read_delete_body(&mut self, body: &Value) {
         let text = |value: &Value| value.as_text().cloned();
         self.grace_period_seconds = body["gracePeriodSeconds"].as_i64();

@@ -1,4 +1,4 @@
-//! What a client asks: the request, already taken apart.
+//! A parsed API request.
 
 use crate::body::BodySource;
 use crate::options::Options;
@@ -6,21 +6,21 @@ use crate::user::User;
 use object::{GroupResource, GroupVersionResource, ObjectExt, Text, Value};
 pub use schema::Verb;
 
-/// How a patch is written.
+/// The format of a patch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum PatchType {
-    /// RFC 6902: a list of operations.
+    /// JSON Patch (RFC 6902).
     Json,
-    /// RFC 7386: the changed fields.
+    /// JSON Merge Patch (RFC 7386).
     Merge,
-    /// The changed fields, lists merged by the keys of their items.
+    /// Strategic merge patch, which merges lists by the keys of their items.
     StrategicMerge,
-    /// Server-side apply: the fields that the manager wants.
+    /// Server-side apply.
     Apply,
 }
 
 impl PatchType {
-    /// Reads a media type, without parameters.
+    /// Parses a media type without parameters.
     pub fn from_media_type(media_type: &str) -> Option<Self> {
         match media_type {
             "application/json-patch+json" => Some(Self::Json),
@@ -32,19 +32,18 @@ impl PatchType {
     }
 }
 
-/// The protocol in which a client asks to go on.
+/// The protocol upgrade that a client requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Upgrade {
-    /// WebSocket, with channels by this name.
+    /// WebSocket with this channel subprotocol.
     Channels(&'static str),
-    /// Any other.
+    /// Any other protocol.
     Other,
 }
 
-/// One request.
+/// A request for a resource of the Kubernetes API.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Request {
-    /// What is to be done.
     pub verb: Verb,
     /// The API group, `""` for the core group.
     pub group: Text,
@@ -54,28 +53,26 @@ pub struct Request {
     pub resource: Text,
     /// The namespace; `""` for a cluster-scoped resource, and for a list over all namespaces.
     pub namespace: Text,
-    /// The object's name, `""` where the request names none.
+    /// The object's name, or `""`.
     pub name: Text,
-    /// The sub-resource, such as `status`; mostly `""`.
+    /// The subresource, such as `status`, or `""`.
     pub subresource: Text,
-    /// The options, from the query or the body.
     pub options: Options,
-    /// The body of a write.
     pub body: Option<Value>,
-    /// What is known of the body beside its tree.
+    /// The raw bytes of the body and what the parser noticed in them.
     pub source: BodySource,
-    /// How the body of a patch is written; none if the media type is none of the four.
+    /// The format of a patch, or `None` if the media type is unsupported.
     pub patch_type: Option<PatchType>,
     /// The client's `User-Agent`.
     pub user_agent: Text,
-    /// The protocol in which the client asks to go on, as it must to run commands.
+    /// The requested protocol upgrade, which `exec` and `attach` require.
     pub upgrade: Option<Upgrade>,
-    /// Who asks; a component of the simulation where it is the default.
+    /// The authenticated user. The default is a trusted component of the simulation.
     pub user: User,
 }
 
 impl Request {
-    /// Makes a request without a name, options or body.
+    /// Creates a request without a name, options or body.
     pub fn new(verb: Verb, resource: &GroupVersionResource, namespace: &str) -> Self {
         Self {
             verb,
@@ -95,37 +92,37 @@ impl Request {
         }
     }
 
-    /// Asks for one object.
+    /// Gets one object.
     pub fn get(resource: &GroupVersionResource, namespace: &str, name: &str) -> Self {
         Self::new(Verb::Get, resource, namespace).named(name)
     }
 
-    /// Asks for all objects of a namespace, or of all namespaces if that is `""`.
+    /// Lists the objects of a namespace, or of all namespaces if it is `""`.
     pub fn list(resource: &GroupVersionResource, namespace: &str) -> Self {
         Self::new(Verb::List, resource, namespace)
     }
 
-    /// Asks to be told of changes in a namespace, or in all namespaces if that is `""`.
+    /// Watches a namespace, or all namespaces if it is `""`.
     pub fn watch(resource: &GroupVersionResource, namespace: &str) -> Self {
         Self::new(Verb::Watch, resource, namespace)
     }
 
-    /// Asks to store a new object, in the namespace that its metadata names.
+    /// Creates an object in the namespace from its metadata.
     pub fn create(resource: &GroupVersionResource, object: Value) -> Self {
         Self::new(Verb::Create, resource, object.namespace()).with_body(object)
     }
 
-    /// Asks to replace the object whose name and namespace its metadata give.
+    /// Replaces the object identified by the metadata of `object`.
     pub fn update(resource: &GroupVersionResource, object: Value) -> Self {
         Self::new(Verb::Update, resource, object.namespace()).named(object.name()).with_body(object)
     }
 
-    /// Asks to replace the status of the object whose name and namespace its metadata give.
+    /// Replaces the status of the object identified by the metadata of `object`.
     pub fn update_status(resource: &GroupVersionResource, object: Value) -> Self {
         Self::update(resource, object).with_subresource("status")
     }
 
-    /// Asks to change one object.
+    /// Patches one object.
     pub fn patch(
         resource: &GroupVersionResource,
         namespace: &str,
@@ -137,29 +134,26 @@ impl Request {
         Self { patch_type: Some(patch_type), ..request }
     }
 
-    /// Asks to delete one object.
+    /// Deletes one object.
     pub fn delete(resource: &GroupVersionResource, namespace: &str, name: &str) -> Self {
         Self::new(Verb::Delete, resource, namespace).named(name)
     }
 
-    /// Asks to delete all objects of a namespace that the options select.
+    /// Deletes the objects of a namespace that match the selectors in the options.
     pub fn delete_collection(resource: &GroupVersionResource, namespace: &str) -> Self {
         Self::new(Verb::DeleteCollection, resource, namespace)
     }
 
-    /// Names the object.
     #[must_use]
     pub fn named(self, name: &str) -> Self {
         Self { name: name.into(), ..self }
     }
 
-    /// Goes to a sub-resource.
     #[must_use]
     pub fn with_subresource(self, subresource: &str) -> Self {
         Self { subresource: subresource.into(), ..self }
     }
 
-    /// Sets the body.
     #[must_use]
     pub fn with_body(self, body: Value) -> Self {
         Self { body: Some(body), ..self }
@@ -172,18 +166,18 @@ impl Request {
         self
     }
 
-    /// Says which program asks.
+    /// Sets the user agent.
     #[must_use]
     pub fn by(self, user_agent: &Text) -> Self {
         Self { user_agent: user_agent.clone(), ..self }
     }
 
-    /// Gives the resource without its version.
+    /// Returns the resource without its version.
     pub fn group_resource(&self) -> GroupResource {
         GroupResource { group: self.group.clone(), resource: self.resource.clone() }
     }
 
-    /// Gives `apiVersion` as objects carry it.
+    /// Returns the group and version in the form of `apiVersion`.
     pub fn api_version(&self) -> String {
         if self.group.is_empty() {
             self.version.to_string()

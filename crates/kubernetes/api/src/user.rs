@@ -3,32 +3,30 @@
 use object::Text;
 use std::collections::BTreeMap;
 
-/// Who sends a request.
+/// The user who sends a request.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct User {
     /// The name, such as `system:serviceaccount:shop:default`.
     pub name: Text,
-    /// What tells apart users that had the same name at different times; mostly `""`.
+    /// Distinguishes users that had the same name at different times. Usually `""`.
     pub uid: Text,
-    /// The groups.
     pub groups: Vec<Text>,
-    /// What else the authenticator knows of the user.
+    /// Additional attributes from the authenticator.
     pub extra: BTreeMap<Text, Vec<Text>>,
 }
 
 impl User {
-    /// Makes a user of a name in some groups.
     pub fn new(name: &str, groups: &[&str]) -> Self {
         let groups = groups.iter().map(|group| Text::from(*group)).collect();
         Self { name: name.into(), groups, ..Self::default() }
     }
 
-    /// Gives the user of a request without credentials.
+    /// Returns the user of a request without credentials.
     pub fn anonymous() -> Self {
         Self::new("system:anonymous", &["system:unauthenticated"])
     }
 
-    /// Adds the group that all have who proved who they are.
+    /// Adds the `system:authenticated` group.
     #[must_use]
     pub fn authenticated(mut self) -> Self {
         if !self.is_in("system:authenticated") {
@@ -37,7 +35,6 @@ impl User {
         self
     }
 
-    /// Tells whether the user is in a group.
     pub fn is_in(&self, group: &str) -> bool {
         self.groups.iter().any(|found| **found == *group)
     }
@@ -48,7 +45,7 @@ impl User {
         self.name.is_empty() || self.is_in("system:masters")
     }
 
-    /// Gives namespace and name of the service account that the user is.
+    /// Returns the namespace and name if the user is a ServiceAccount.
     pub fn service_account(&self) -> Option<(&str, &str)> {
         self.name.strip_prefix("system:serviceaccount:")?.split_once(':')
     }

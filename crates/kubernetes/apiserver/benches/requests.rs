@@ -1,6 +1,7 @@
-//! What a request costs, over a store that holds 10,000 pods.
+//! The cost of a request against a store with 10,000 pods.
 //!
-//! `cargo bench -p seaworthy-apiserver`. A simulated hour of a large cluster is some millions of such requests.
+//! Run with `cargo bench -p seaworthy-apiserver`. One simulated hour of a large cluster takes millions of
+//! such requests.
 
 use apiserver::{Body, MemoryDriver, PatchType, Request, Server};
 use divan::{Bencher, black_box};
@@ -71,7 +72,7 @@ fn create_and_delete(bencher: Bencher<'_, '_>) {
     });
 }
 
-/// A controller or a kubelet writes back what it read, with another status.
+/// A controller or kubelet writes back an object with a new status.
 #[divan::bench]
 fn update_status(bencher: Bencher<'_, '_>) {
     let (server, driver) = cluster();
@@ -105,7 +106,7 @@ fn merge_patch_of_a_label(bencher: Bencher<'_, '_>) {
     });
 }
 
-/// An object of the Gateway API is judged by its schema and some hundred rules.
+/// A Gateway API object is validated against its schema and a few hundred CEL rules.
 #[divan::bench]
 fn create_a_custom_resource_with_rules(bencher: Bencher<'_, '_>) {
     let (server, driver) = cluster();

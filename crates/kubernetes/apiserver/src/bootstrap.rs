@@ -1,7 +1,8 @@
-//! What a real server stores when it starts: its namespaces, the bootstrap roles, the system's priority classes.
+//! The objects that a real server creates at startup: namespaces, bootstrap RBAC roles and system
+//! PriorityClasses.
 //!
-//! Upstream spreads this over `plugin/pkg/auth/authorizer/rbac/bootstrappolicy`, `pkg/registry/rbac/rest` and the post-start
-//! hooks of `pkg/controlplane`. Here it is one table, recorded on a real server.
+//! Upstream creates them in `plugin/pkg/auth/authorizer/rbac/bootstrappolicy`, `pkg/registry/rbac/rest` and
+//! the post-start hooks of `pkg/controlplane`. Here they come from one table, recorded from a real server.
 
 use object::{ObjectExt, Time, Value, json, value};
 use schema::{KubernetesVersion, Schema, split_api_version};
@@ -26,7 +27,7 @@ const MISSING_UNTIL: [(&str, u8); 7] = [
 
 const FLOW_CONTROL: &str = "flowcontrol.apiserver.k8s.io";
 
-/// Gives [`initial_objects`] for a version of Kubernetes: without the kinds that it does not serve and the roles of
+/// Returns [`initial_objects`] for a version of Kubernetes: without the kinds that it does not serve and the roles of
 /// controllers that it does not run, and with the APIService of `flowcontrol.apiserver.k8s.io/v1beta3` where that is served.
 pub fn initial_objects_of(version: KubernetesVersion, now: Time) -> Vec<Value> {
     let schema = Schema::for_version(version);
@@ -53,9 +54,9 @@ fn uid(position: usize) -> String {
     format!("{:08x}-0000-4000-8000-000000000000", position + 1)
 }
 
-/// Gives the objects that a real server creates when it starts, complete but for their resourceVersion.
+/// Returns the objects that a real server creates at startup, without `resourceVersion`.
 ///
-/// They are those of release 1.36; later and earlier ones differ in few rules.
+/// They are those of Kubernetes 1.36. Other versions differ in a few RBAC rules.
 pub fn initial_objects(now: Time) -> Vec<Value> {
     let mut objects: Vec<Value> = Vec::new();
     for line in TABLE.lines().filter(|line| !line.is_empty() && !line.starts_with('#')) {
@@ -88,7 +89,7 @@ pub fn initial_objects(now: Time) -> Vec<Value> {
     objects
 }
 
-/// Sets the times that the recording left open.
+/// Fills in the timestamps that the recording omits.
 fn timed(value: &Value, now: Time) -> Value {
     match value {
         Value::Map(map) => map.iter().map(|(key, field)| (key.clone(), timed(field, now))).collect(),
@@ -103,7 +104,7 @@ fn texts(list: &str) -> Value {
     list.split(',').map(|text| Value::from(if text == "core" { "" } else { text })).collect()
 }
 
-/// Makes an object of RBAC; `place` is `NAME` or `NAMESPACE/NAME`.
+/// Creates an RBAC object. `place` is `NAME` or `NAMESPACE/NAME`.
 fn bootstrapped(kind: &str, place: &str) -> Value {
     let mut object = value!({
         "apiVersion": format!("{RBAC}/v1"), "kind": kind,
@@ -172,7 +173,7 @@ fn binding(rest: &str) -> Value {
     binding
 }
 
-/// Says who manages the fields of a bootstrapped object: the server, and the rules that are gathered a controller.
+/// Returns the `managedFields` of a bootstrap object. The server manages all fields except aggregated rules.
 fn managed_fields(object: &Value, now: Time) -> Value {
     let named = |map: &Value| -> Value {
         let fields =

@@ -1,7 +1,7 @@
-//! What clients ask of a container: its log, what it writes from now on, and a command that is run in it.
+//! Requests for container logs, `attach` and `exec`.
 //!
-//! What is wrong with that is found here, by what the pod's status shows; what the container writes, whoever drives the
-//! server sends, as it does the events of a watch. Upstream: `validateContainerLogStatus`, `GetExec` and `GetAttach` of
+//! This module validates them against the pod's status. The caller of the server streams the output, as it
+//! does for a watch. Upstream: `validateContainerLogStatus`, `GetExec` and `GetAttach` in
 //! `pkg/kubelet/kubelet_pods.go`.
 
 use crate::options::boolean;
@@ -11,76 +11,72 @@ use api::Options;
 use object::{ObjectExt, Text, Time, Value, value};
 use std::time::Duration;
 
-/// What a client asks of a container.
+/// A validated log, attach or exec request, with the pod as it was at that time.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ContainerRequest {
-    /// The pod, as it was then.
     pub pod: Value,
-    /// The container's name.
     pub container: Text,
-    /// What is asked.
     pub wants: ContainerStream,
 }
 
-/// What is wanted of a container.
+/// The requested output of a container.
 #[derive(Clone, Debug, PartialEq)]
 pub enum ContainerStream {
-    /// What it has written to its log.
+    /// The log.
     Log(LogOptions),
-    /// What it writes from now on.
+    /// Output from now on (`attach`).
     Output,
-    /// What a command writes that is run in it, and how that ends.
+    /// The output and exit status of a command (`exec`).
     Command(Vec<Text>),
 }
 
-/// Which part of a log is wanted, and how it is written.
+/// The options of a log request.
 #[derive(Clone, Debug, PartialEq)]
 pub struct LogOptions {
-    /// When the run began that wrote it.
+    /// The start time of the container run.
     pub started: Time,
-    /// Whether what is written from now on is wanted, too.
+    /// The `follow` option.
     pub follows: bool,
-    /// Whether each line begins with its time.
+    /// The `timestamps` option.
     pub shows_times: bool,
-    /// The oldest line that is wanted.
+    /// The time of the oldest line to return.
     pub since: Time,
-    /// How many of the last lines are wanted.
+    /// The `tailLines` option.
     pub lines_max: usize,
-    /// How many bytes are wanted.
+    /// The `limitBytes` option.
     pub bytes_max: usize,
 }
 
-/// What a container's output travels in: the numbers of `v4.channel.k8s.io`
-/// (`k8s.io/apimachinery/pkg/util/remotecommand`).
+/// A channel of the `v4.channel.k8s.io` protocol (`k8s.io/apimachinery/pkg/util/remotecommand`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Channel {
-    /// What is written.
+    /// Standard output.
     Output = 1,
-    /// How it ended, as a Status.
+    /// The exit status, as a `Status`.
     End = 3,
 }
 
 impl ContainerRequest {
-    /// Gives the container as the pod declares it.
     pub fn spec(&self) -> &Value {
         let lists = ["containers", "initContainers", "ephemeralContainers"];
         let mut all = lists.iter().flat_map(|list| self.pod["spec"][*list].items());
         all.find(|container| container["name"] == *self.container).unwrap_or(&Value::Null)
     }
 
-    /// Gives what a pod's status shows of the container.
+    /// Returns the container's status in a pod.
     pub fn status<'a>(&self, pod: &'a Value) -> &'a Value {
         status(pod, &self.container)
     }
 }
 
 impl WatchEvent {
-    /// Carries what a container writes.
+    /// Wraps container output as an event.
     pub fn output(channel: Channel, text: &str) -> Self {
         Self { kind: WatchEventKind::Added, object: value!({"channel": channel as i64, "text": text}) }
     }
 
-    /// Carries how a command ended (`pkg/util/exec` and `remotecommand.NonZeroExitCodeReason`).
+    /// Wraps the exit code of a command as an event (`pkg/util/exec` and
+    /// `remotecommand.NonZeroExitCodeReason`).
     pub fn end(code: u8) -> Self {
         let mut status = value!({"metadata": {}, "status": "Success"});
         if code != 0 {
@@ -101,10 +97,10 @@ fn status<'a>(pod: &'a Value, container: &str) -> &'a Value {
     all.find(|status| status["name"] == *container).unwrap_or(&Value::Null)
 }
 
-/// Reads which part of a log is wanted.
+/// Parses the options of a log request.
 ///
 /// # Errors
-/// When there is none.
+/// Status 400 if the container has no such log.
 pub(crate) fn log_options(
     pod: &Value,
     container: &str,
@@ -149,7 +145,6 @@ fn run<'a>(pod: &'a Value, container: &str, previous: bool) -> Result<&'a Value,
     Err(StatusError::bad_request(message))
 }
 
-/// Tells whether a container runs.
 pub(crate) fn is_running(pod: &Value, container: &str) -> bool {
     !status(pod, container)["state"]["running"].is_null()
 }

@@ -1,47 +1,45 @@
-//! The server's only outside: reads, writes, time and entropy, given by whoever drives it.
+//! The [`Driver`] trait, through which the server reaches storage, webhooks, time and randomness.
 
 use object::{GroupResource, Text, Time, Value};
 use std::fmt;
 use std::time::Duration;
 use store::{Committed, Conflict, Snapshot, Transaction};
 
-/// How fresh a read must be.
+/// The consistency of a read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ReadAt {
-    /// The present state, agreed upon by the storage.
+    /// A consistent (quorum) read of the current state.
     Latest,
-    /// Any state the server happens to hold.
+    /// Any cached state, possibly stale.
     Any,
-    /// A state that is not older than this revision. The driver waits for it as long as the server would, 3 s.
+    /// A state at this revision or newer. Like the real server, the driver waits up to 3 s for it.
     NotOlderThan(u64),
     /// The state at exactly this revision.
     Exact(u64),
 }
 
-/// Why a read failed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ReadError {
-    /// The revision asked for lies in the future, and did not come while the driver waited.
+    /// The requested revision is in the future and was not reached in time.
     #[error("revision lies in the future, the present one is {current}")]
     Future {
         /// The newest revision known.
         current: u64,
     },
-    /// The revision asked for is no longer kept.
+    /// The requested revision has been compacted.
     #[error("revision is no longer kept, the oldest one is {oldest}")]
     Compacted {
-        /// The oldest revision still kept.
+        /// The oldest available revision.
         oldest: u64,
     },
-    /// The storage cannot be reached; the text is what the server tells its client.
+    /// Storage is unreachable. Holds the message for the client.
     #[error("{0}")]
     Unavailable(String),
 }
 
-/// Why a write failed.
 #[derive(Clone, Debug, PartialEq, thiserror::Error)]
 pub enum CommitError {
-    /// A precondition did not hold; the conflict carries what is stored.
+    /// A precondition failed. The conflict holds the stored object.
     #[error(transparent)]
     Conflict(Box<Conflict>),
     /// The object is too large for the storage.
@@ -50,10 +48,10 @@ pub enum CommitError {
         /// The limit, in bytes.
         limit: usize,
     },
-    /// The storage cannot be reached and nothing was written; the text is what the server tells its client.
+    /// Storage is unreachable and nothing was written. Holds the message for the client.
     #[error("{0}")]
     Unavailable(String),
-    /// No answer came: the write may have happened, or may happen yet.
+    /// Storage did not respond. The write may have happened or may still happen.
     #[error("no answer from the storage")]
     UnknownOutcome,
 }
@@ -63,26 +61,26 @@ impl From<store::CommitError> for CommitError {
         match error {
             store::CommitError::Conflict(conflict) => Self::Conflict(conflict),
             store::CommitError::TooLarge { limit } => Self::TooLarge { limit },
-            // The server checks names before it writes, and writes one object at a time.
+            // Not expected: the server validates names first and writes one object at a time.
             other => Self::Unavailable(other.to_string()),
         }
     }
 }
 
-/// A question to a program outside the server, such as a webhook of admission.
+/// A request to an admission or conversion webhook.
 #[derive(Clone, Debug, PartialEq)]
 pub struct WebhookCall {
-    /// Where it is sent, with the time allowed as a parameter.
+    /// The URL, including the `timeout` parameter.
     pub url: String,
-    /// Host and port to connect to, which for a service are not those of the URL: `10.96.0.7:443`.
+    /// The host and port to connect to. For a Service this is its cluster IP, such as `10.96.0.7:443`, not
+    /// the URL's host.
     pub address: Text,
-    /// The service whose own address that is.
+    /// The Service, if `address` is its cluster IP.
     pub service: Option<WebhookService>,
-    /// The certificates that the program's own must be signed by, in base64; those of the system if empty.
+    /// The base64-encoded CA bundle. If empty, the system's roots are trusted.
     pub ca_bundle: Text,
-    /// What is sent, as JSON.
+    /// The JSON request body.
     pub body: Value,
-    /// How long an answer may take.
     pub timeout: Duration,
 }
 
@@ -98,34 +96,32 @@ pub enum WebhookError {
 }
 
 impl WebhookCall {
-    /// Words an error as Go's HTTP client does: `Post "URL": …`.
+    /// Returns a transport error for this call.
     pub fn failed(&self, reason: impl fmt::Display) -> WebhookError {
         WebhookError::Transport { url: self.url.clone(), reason: reason.to_string() }
     }
 
-    /// Words that nobody listens.
+    /// Returns a "connection refused" error for this call.
     pub fn refused(&self) -> WebhookError {
         self.failed(format_args!("dial tcp {}: connect: connection refused", self.address))
     }
 }
 
-/// The service by which a program is asked.
+/// The Service port that a webhook is called through.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct WebhookService {
-    /// Its namespace.
     pub namespace: Text,
-    /// Its name.
     pub name: Text,
-    /// The port, which it has.
     pub port: i64,
 }
 
-/// What the server needs of the world around it.
+/// The server's access to storage, webhooks, time and randomness.
 ///
-/// Everything that may wait or fail is here, so the same request, answered with the same reads, is answered alike.
+/// Every operation that can block or fail goes through this trait, so the same request with the same driver
+/// results produces the same response.
 #[expect(async_fn_in_trait, reason = "a run is one thread: the futures need not be Send")]
 pub trait Driver {
-    /// Reads one object; `namespace` is `""` for one in none.
+    /// Reads one object. `namespace` is `""` if it is cluster-scoped.
     async fn get(
         &self,
         resource: &GroupResource,
@@ -134,10 +130,11 @@ pub trait Driver {
         at: ReadAt,
     ) -> Result<Option<Value>, ReadError>;
 
-    /// Reads all objects of a resource. The snapshot may hold others, too; its revision is the list's.
+    /// Reads all objects of a resource. The snapshot may contain other resources too, and its revision is
+    /// that of the list.
     async fn list(&self, resource: &GroupResource, at: ReadAt) -> Result<Snapshot, ReadError>;
 
-    /// Tells whether a resource's cache was read while etcd was away, and has had no event since.
+    /// Returns whether a resource's cache was read during an etcd outage and has received no event since.
     fn is_unconfirmed(&self, _resource: &GroupResource) -> bool {
         false
     }
@@ -145,44 +142,41 @@ pub trait Driver {
     /// Writes one object.
     async fn commit(&self, transaction: Transaction) -> Result<Committed, CommitError>;
 
-    /// Asks a program outside; the error is worded as Go's HTTP client words it: `Post "URL": …`.
-    ///
-    /// Where nothing outside can be reached, nobody listens.
+    /// Calls a webhook and returns its response body. By default the connection is refused.
     async fn call_webhook(&self, call: WebhookCall) -> Result<Value, WebhookError> {
         Err(call.refused())
     }
 
-    /// Tells whether conversion webhooks are asked. A server without a cluster asks none, and stores a custom resource in the
-    /// version in which it came.
+    /// Returns whether conversion webhooks are called. By default they are not, and a custom resource is
+    /// stored in the version in which it was submitted.
     fn asks_converters(&self) -> bool {
         false
     }
 
-    /// Tells whether a program listens on a port of the server's own machine; where there is none, nothing does.
+    /// Returns whether a process listens on a port of the server's host.
     fn is_listening(&self, _port: u16) -> bool {
         false
     }
 
-    /// Tells whether the kubelet of a node answers; where there are no nodes, none does.
+    /// Returns whether a node's kubelet is reachable.
     async fn reaches_kubelet(&self, _node: &str) -> bool {
         false
     }
 
-    /// Gives what the containers of pods use, as the metrics API shows it, each with the place of its pod in the list;
-    /// nothing where nothing is measured.
+    /// Returns container usage in the form of the metrics API, each with the index of its pod in `pods`.
+    /// Empty if there are no metrics.
     fn measure(&self, _pods: &[Value]) -> Vec<(usize, Value)> {
         Vec::new()
     }
 
-    /// Waits.
     async fn sleep(&self, duration: Duration);
 
-    /// Gives the server's wall-clock time.
+    /// Returns the server's wall-clock time.
     fn now(&self) -> Time;
 
-    /// Invents a uid: a version 4 UUID in lower case.
+    /// Generates a UID: a lower-case version 4 UUID.
     fn uid(&self) -> Text;
 
-    /// Invents five characters of `bcdfghjklmnpqrstvwxz2456789`, what `generateName` appends.
+    /// Generates the suffix for `generateName`: five characters of `bcdfghjklmnpqrstvwxz2456789`.
     fn name_suffix(&self) -> Text;
 }

@@ -1,4 +1,4 @@
-//! Small edits that the rules of kinds are made of.
+//! Helpers that edit objects, used by the strategies of kinds.
 
 use object::{Key, Quantity, QuantityError, Value};
 
@@ -34,14 +34,14 @@ pub fn try_each<E>(
     outcome
 }
 
-/// Changes what stands at `path`, if it is a map.
+/// Changes the map at `path`, if there is one.
 pub fn inside(value: &mut Value, path: &[&str], change: impl FnOnce(&mut Value)) {
     if value.at(path).as_map().is_some() {
         change(value.slot(path));
     }
 }
 
-/// Removes the fields that are zero, false or empty, as Go's `omitempty` does when it writes them.
+/// Removes fields that are zero, false or empty, like Go's `omitempty`.
 pub fn omit_zeros(value: &mut Value, fields: &[&str]) {
     for field in fields {
         let found = &value[*field];
@@ -53,7 +53,7 @@ pub fn omit_zeros(value: &mut Value, fields: &[&str]) {
     }
 }
 
-/// Makes `new` have at `path` what `old` has there, be it nothing.
+/// Copies `path` from `old` to `new`, or removes it if `old` lacks it.
 pub fn keep(new: &mut Value, old: &Value, path: &[&str]) {
     let found = old.at(path);
     if new.at(path).same(found) {
@@ -66,10 +66,7 @@ pub fn keep(new: &mut Value, old: &Value, path: &[&str]) {
     }
 }
 
-/// Writes every quantity of the map at `path` in its canonical form.
-///
-/// # Errors
-/// When a value is no quantity; the text is the API server's.
+/// Canonicalizes every quantity in the map at `path`.
 pub fn canonical_quantities(value: &mut Value, path: &[&str]) -> Result<(), QuantityError> {
     let mut changed: Vec<(Key, String)> = Vec::new();
     for (key, found) in value.at(path).entries() {
@@ -91,10 +88,7 @@ pub fn canonical_quantities(value: &mut Value, path: &[&str]) -> Result<(), Quan
     Ok(())
 }
 
-/// Writes the quantity at `path`, if there is one, in its canonical form.
-///
-/// # Errors
-/// When it is no quantity; the text is the API server's.
+/// Canonicalizes the quantity at `path`, if there is one.
 pub fn canonical_quantity(value: &mut Value, path: &[&str]) -> Result<(), QuantityError> {
     let found = value.at(path);
     if found.is_null() {

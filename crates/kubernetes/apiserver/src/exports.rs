@@ -1,14 +1,14 @@
-//! Where objects that were exported from a cluster lie in the storage, and in which form.
+//! Maps objects from a cluster dump to their storage resource and form.
 //!
-//! What `kubectl get -o json` shows is not always stored: reviews and component statuses are computed, and other
-//! programs answer for the groups that are aggregated. Events are shown in two groups and stored once.
+//! Not everything that `kubectl get -o json` returns is stored: reviews and ComponentStatuses are computed,
+//! and aggregated API servers serve their own groups. Events appear in two groups but are stored once.
 
 use crate::kinds::{stored_resource, to_stored};
 use object::{GroupResource, ObjectExt, Text, Value};
 use schema::{Schema, Verb, split_api_version};
 use std::collections::BTreeMap;
 
-/// Finds the places of exported objects, those of custom kinds by the definitions among them.
+/// Finds where exported objects are stored, using the CRDs among them for custom kinds.
 #[derive(Clone, Debug)]
 pub struct StorageLocator {
     schema: &'static Schema,
@@ -17,7 +17,7 @@ pub struct StorageLocator {
 }
 
 impl StorageLocator {
-    /// Learns the definitions of custom resources among the objects.
+    /// Creates a locator from the CRDs among `objects`.
     pub fn of<'a>(schema: &'static Schema, objects: impl IntoIterator<Item = &'a Value>) -> Self {
         let is_definition = |object: &&Value| object.kind() == "CustomResourceDefinition";
         let defined = objects.into_iter().filter(is_definition).map(|definition| {
@@ -29,7 +29,8 @@ impl StorageLocator {
         Self { schema, custom: defined.collect() }
     }
 
-    /// Gives where an object is stored and how; none if no API server of this release would store it.
+    /// Returns an object's storage resource and stored form, or `None` if this Kubernetes version would not
+    /// store it.
     pub fn place(&self, object: &Value) -> Option<(GroupResource, Value)> {
         let (group, version) = split_api_version(object.api_version());
         if let Some(resource) = self.schema.resource_for_kind(group, version, object.kind()) {
@@ -43,7 +44,7 @@ impl StorageLocator {
         Some((resource.clone(), object.clone()))
     }
 
-    /// Tells whether an object is of a kind that the release itself serves, stored or not.
+    /// Returns whether an object's kind is built into this Kubernetes version, whether or not it is stored.
     pub fn is_built_in(&self, object: &Value) -> bool {
         let (group, version) = split_api_version(object.api_version());
         self.schema.resource_for_kind(group, version, object.kind()).is_some()

@@ -1,6 +1,6 @@
-//! Field errors: what is wrong with which field of an object, in the words of the API server.
+//! Validation errors and field paths, with the API server's messages.
 //!
-//! Upstream: `k8s.io/apimachinery/pkg/util/validation/field`. Nothing here knows a kind.
+//! Upstream: `k8s.io/apimachinery/pkg/util/validation/field`.
 
 use object::{Value, value};
 use std::fmt::{self, Display};
@@ -10,30 +10,30 @@ use std::fmt::{self, Display};
 pub struct FieldPath(String);
 
 impl FieldPath {
-    /// Begins at a field of the object.
+    /// Creates the path of a top-level field.
     pub fn new(name: &str) -> Self {
         Self(name.to_owned())
     }
 
-    /// Gives the path as Go writes it where there is none: `<nil>` for a whole object.
+    /// Returns the path, or `<nil>` if it is empty, as Go prints it.
     #[must_use]
     pub fn or_nil(&self) -> Self {
         if self.0.is_empty() { Self::new("<nil>") } else { self.clone() }
     }
 
-    /// Goes on to a field.
+    /// Appends a field name.
     #[must_use]
     pub fn child(&self, name: &str) -> Self {
         if self.0.is_empty() { Self::new(name) } else { Self(format!("{}.{name}", self.0)) }
     }
 
-    /// Goes on to an item of a list.
+    /// Appends a list index.
     #[must_use]
     pub fn index(&self, at: usize) -> Self {
         Self(format!("{}[{at}]", self.0))
     }
 
-    /// Goes on to an entry of a map.
+    /// Appends a map key.
     #[must_use]
     pub fn key(&self, key: &str) -> Self {
         Self(format!("{}[{key}]", self.0))
@@ -46,9 +46,8 @@ impl Display for FieldPath {
     }
 }
 
-/// A value as messages show it: texts quoted, everything else as JSON.
+/// A value that can appear in an error message. Strings are quoted, and everything else is JSON.
 pub trait ErrorValue {
-    /// Writes the value.
     fn shown(&self) -> String;
 }
 
@@ -79,7 +78,8 @@ pub(crate) enum Exemption {
     UnqualifiedFinalizer,
 }
 
-/// One thing that is wrong with one field.
+/// A validation error of one field. The constructors correspond to upstream's `field.Required`, `field.Invalid`
+/// and so on.
 #[derive(Clone, Debug, PartialEq)]
 pub struct FieldError {
     reason: &'static str,
@@ -89,32 +89,29 @@ pub struct FieldError {
 }
 
 impl FieldError {
-    /// Says that a field must be given.
     pub fn required(field: &impl Display, detail: &str) -> Self {
         Self::make("FieldValueRequired", field, "Required value", None, detail)
     }
 
-    /// Says that a field has a value that it may not have.
     pub fn invalid(field: &impl Display, found: impl ErrorValue, detail: &str) -> Self {
         Self::invalid_shown(field, &found.shown(), detail)
     }
 
-    /// Says that a field has a value that it may not have, which is shown in the words given.
+    /// Like [`Self::invalid`], with a preformatted value.
     pub fn invalid_shown(field: &impl Display, found: &str, detail: &str) -> Self {
         Self::make("FieldValueInvalid", field, "Invalid value", Some(found), detail)
     }
 
-    /// Says that a field has a value that it may not have, without showing it.
+    /// Like [`Self::invalid`], without the value.
     pub fn invalid_omitted(field: &impl Display, detail: &str) -> Self {
         Self::make("FieldValueInvalid", field, "Invalid value", None, detail)
     }
 
-    /// Says that a field has a value of the wrong type.
     pub fn type_invalid(field: &impl Display, found: impl ErrorValue, detail: &str) -> Self {
         Self::make("FieldValueTypeInvalid", field, "Invalid value", Some(&found.shown()), detail)
     }
 
-    /// Says that a list or map has more entries than it may have.
+    /// Reports a list or map with too many entries.
     pub fn too_many(field: &impl Display, found: impl Display, max: impl Display) -> Self {
         let (found, max) = (found.to_string(), max.to_string());
         let items = if max == "1" { "item" } else { "items" };
@@ -122,51 +119,48 @@ impl FieldError {
         Self::make("FieldValueTooMany", field, "Too many", Some(&found), &detail)
     }
 
-    /// Says that a field may not be given, or not be changed.
     pub fn forbidden(field: &impl Display, detail: &str) -> Self {
         Self::make("FieldValueForbidden", field, "Forbidden", None, detail)
     }
 
-    /// Says that a value occurs twice.
     pub fn duplicate(field: &impl Display, found: impl ErrorValue) -> Self {
         Self::make("FieldValueDuplicate", field, "Duplicate value", Some(&found.shown()), "")
     }
 
-    /// Says that a value, shown in the words given, occurs twice.
+    /// Like [`Self::duplicate`], with a preformatted value.
     pub fn duplicate_shown(field: &impl Display, found: &str) -> Self {
         Self::make("FieldValueDuplicate", field, "Duplicate value", Some(found), "")
     }
 
-    /// Says that a value occurs twice, without showing it.
+    /// Like [`Self::duplicate`], without the value.
     pub fn duplicate_omitted(field: &impl Display) -> Self {
         Self::make("FieldValueDuplicate", field, "Duplicate value", None, "")
     }
 
-    /// Says that a field refers to nothing.
+    /// Reports a reference to something that does not exist.
     pub fn not_found(field: &impl Display, found: impl ErrorValue) -> Self {
         Self::make("FieldValueNotFound", field, "Not found", Some(&found.shown()), "")
     }
 
-    /// Says that a value is none of those that are supported.
     pub fn not_supported(field: &impl Display, found: impl ErrorValue, supported: &[&str]) -> Self {
         Self::not_supported_shown(field, &found.shown(), supported)
     }
 
-    /// Says that a value, shown in the words given, is none of those that are supported.
+    /// Like [`Self::not_supported`], with a preformatted value.
     pub fn not_supported_shown(field: &impl Display, found: &str, supported: &[&str]) -> Self {
         let list = supported.iter().map(|text| format!("{text:?}")).collect::<Vec<_>>().join(", ");
         let detail = if list.is_empty() { list } else { format!("supported values: {list}") };
         Self::make("FieldValueNotSupported", field, "Unsupported value", Some(found), &detail)
     }
 
-    /// Says that a field is longer than so many bytes.
+    /// Reports a value longer than `bytes_max`.
     pub fn too_long(field: &impl Display, bytes_max: usize) -> Self {
         let bytes = if bytes_max == 1 { "byte" } else { "bytes" };
         let detail = format!("may not be more than {bytes_max} {bytes}");
         Self::make("FieldValueTooLong", field, "Too long", None, &detail)
     }
 
-    /// Says that the server could not judge a field.
+    /// Reports that the server failed to validate a field.
     pub fn internal(field: &impl Display, detail: &str) -> Self {
         Self::make("InternalError", field, "Internal error", None, detail)
     }
@@ -195,7 +189,7 @@ impl FieldError {
         Self { reason, field: field.to_string(), message, exemption: None }
     }
 
-    /// Gives what kind of error it is, as causes name it.
+    /// Returns the error type, such as `FieldValueInvalid`.
     pub fn reason(&self) -> &'static str {
         self.reason
     }
@@ -208,7 +202,7 @@ impl FieldError {
         self.exemption == Some(exemption)
     }
 
-    /// Gives the entry for `details.causes` of a Status.
+    /// Returns the entry for `details.causes` of a Status.
     pub fn cause(&self) -> Value {
         let mut cause = value!({"reason": self.reason, "message": &self.message});
         cause.set_or_omit(&["field"], &self.field);
@@ -223,7 +217,7 @@ impl Display for FieldError {
     }
 }
 
-/// Joins errors as upstream's aggregate does: equal ones once, several in brackets.
+/// Joins errors like upstream's aggregate: without duplicates, and in brackets if there are several.
 pub fn aggregate(errors: &[FieldError]) -> String {
     let mut texts: Vec<String> = Vec::new();
     for error in errors {

@@ -1,4 +1,4 @@
-//! Which fields a field selector may ask for, per resource, and how they are read.
+//! The fields that field selectors support for each resource.
 //!
 //! Upstream: the field label conversions in `pkg/apis/*/v1/conversion.go` and `GetAttrs` of each strategy.
 
@@ -6,7 +6,7 @@ use crate::status::StatusError;
 use object::{FieldSelector, GroupResource, Value};
 use std::borrow::Cow;
 
-/// The words for a field that is not known.
+/// The message for an unsupported field, which differs between resources.
 enum UnknownFieldMessage {
     /// `field label not supported: x`
     Plain,
@@ -42,8 +42,8 @@ const EVENT: &[&str] = &[
     "type",
 ];
 
-/// What `events.k8s.io` calls the fields of events, which are stored as those of the core group; `reason` and `type` are the
-/// same in both.
+/// Maps `events.k8s.io` field names to those of the stored core Events. `reason` and `type` are the same in
+/// both.
 const EVENT_RENAMED: [(&str, &str); 8] = [
     ("regarding.kind", "involvedObject.kind"),
     ("regarding.namespace", "involvedObject.namespace"),
@@ -55,7 +55,7 @@ const EVENT_RENAMED: [(&str, &str); 8] = [
     ("reportingController", "reportingComponent"),
 ];
 
-/// Gives the fields of a resource besides name and namespace.
+/// Returns the fields of a resource besides name and namespace.
 fn known(resource: &GroupResource) -> (&'static [&'static str], UnknownFieldMessage) {
     match (&*resource.group, &*resource.resource) {
         ("", "pods") => (POD, UnknownFieldMessage::Plain),
@@ -77,10 +77,10 @@ fn known(resource: &GroupResource) -> (&'static [&'static str], UnknownFieldMess
     }
 }
 
-/// Checks that a stored resource, as served in a group, knows every field of a selector.
+/// Checks that a resource, as served in `group`, supports every field of a selector.
 ///
 /// # Errors
-/// With status 400 and the words of the resource's conversion when it does not.
+/// Status 400 if it does not.
 pub fn check(resource: &GroupResource, group: &str, selector: &FieldSelector) -> Result<(), StatusError> {
     let (fields, complaint) = known(resource);
     let always = ["metadata.name", "metadata.namespace"];
@@ -106,7 +106,7 @@ pub fn check(resource: &GroupResource, group: &str, selector: &FieldSelector) ->
     }))
 }
 
-/// Gives the name of a field in what is stored; `spec.host` is an old one.
+/// Returns the stored name of a field. For example, `spec.host` is a legacy alias.
 fn current_name<'a>(resource: &GroupResource, field: &'a str) -> &'a str {
     match &*resource.resource {
         "pods" if field == "spec.host" => "spec.nodeName",
@@ -115,7 +115,7 @@ fn current_name<'a>(resource: &GroupResource, field: &'a str) -> &'a str {
     }
 }
 
-/// Tells whether an object has the fields that a selector asks for.
+/// Returns whether an object matches a field selector.
 pub fn matches(resource: &GroupResource, selector: &FieldSelector, object: &Value) -> bool {
     selector.requirements().iter().all(|requirement| {
         let found = read(current_name(resource, &requirement.field), object);
@@ -125,7 +125,7 @@ pub fn matches(resource: &GroupResource, selector: &FieldSelector, object: &Valu
 
 fn read<'a>(field: &str, object: &'a Value) -> Cow<'a, str> {
     match field {
-        // An event's source is who reported it; `source.component` is where older recorders wrote that.
+        // Older event recorders set `source.component` instead of the reporting controller.
         "source" => {
             let source = object["source"]["component"].str();
             return if source.is_empty() { object["reportingComponent"].str().into() } else { source.into() };
@@ -139,7 +139,7 @@ fn read<'a>(field: &str, object: &'a Value) -> Cow<'a, str> {
         Value::Str(text) => Cow::Borrowed(text),
         Value::Int(number) => number.to_string().into(),
         Value::Bool(flag) => Cow::Borrowed(if *flag { "true" } else { "false" }),
-        // What is absent reads as Go's zero value of the field's type.
+        // An absent field reads as the zero value of its Go type.
         _ if matches!(field, "spec.unschedulable" | "spec.hostNetwork") => Cow::Borrowed("false"),
         _ if matches!(field, "status.replicas" | "status.successful") => Cow::Borrowed("0"),
         _ => Cow::Borrowed(""),

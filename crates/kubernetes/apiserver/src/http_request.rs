@@ -4,11 +4,10 @@ use api::{Upgrade, User};
 use object::Text;
 use percent_encoding::percent_decode_str;
 
-/// The protocols of WebSocket in which containers are spoken with, the newest first
+/// The WebSocket subprotocols for container streams, newest first
 /// (`k8s.io/apimachinery/pkg/util/remotecommand`).
 const CHANNEL_PROTOCOLS: [&str; 2] = ["v5.channel.k8s.io", "v4.channel.k8s.io"];
 
-/// A request as it came over HTTP.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct HttpRequest {
     /// The method, in upper case.
@@ -17,19 +16,19 @@ pub struct HttpRequest {
     pub target: Text,
     /// The headers in their order, names in lower case.
     pub headers: Vec<(Text, Text)>,
-    /// The body, without any encoding of the transfer.
+    /// The body, with any transfer encoding removed.
     pub body: Vec<u8>,
-    /// The user whom a client certificate named.
+    /// The user from a verified client certificate.
     pub certificate_user: Option<User>,
 }
 
 impl HttpRequest {
-    /// Gives the first header of a name.
+    /// Returns the first header of a name.
     pub fn header(&self, name: &str) -> Option<&str> {
         self.headers.iter().find(|(found, _)| **found == *name).map(|(_, value)| &**value)
     }
 
-    /// Gives the protocol in which the client asks to go on; a connection that is to end cannot.
+    /// Returns the protocol upgrade that the `Connection` header requests.
     pub(crate) fn upgrade(&self) -> Option<Upgrade> {
         let upgrades = self.header("connection")?.to_ascii_lowercase().contains("upgrade");
         let offered = self.headers.iter().filter(|(name, _)| &**name == "sec-websocket-protocol");
@@ -38,7 +37,7 @@ impl HttpRequest {
         upgrades.then(|| known.map_or(Upgrade::Other, Upgrade::Channels))
     }
 
-    /// Gives a query parameter whose value needs no decoding.
+    /// Returns a query parameter whose value needs no decoding.
     pub(crate) fn query(&self, name: &str) -> Option<&str> {
         let (_, query) = self.target.split_once('?')?;
         query.split('&').find_map(|pair| pair.strip_prefix(name)?.strip_prefix('='))

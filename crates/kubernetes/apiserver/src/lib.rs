@@ -1,8 +1,8 @@
-//! The semantics of the Kubernetes API, without input or output.
+//! The semantics of the Kubernetes API server, without I/O.
 //!
-//! A [`Request`] goes in, a [`Response`] comes out. All that lies outside is behind a [`Driver`]: reads of the
-//! storage, writes to it, waiting, the time and entropy. So the same server stands behind a simulated control plane,
-//! behind a real HTTPS endpoint and in tests.
+//! [`Server::handle`] maps a [`Request`] to a [`Response`], and [`Server::handle_http`] adds authentication,
+//! authorization and encodings. Storage, webhooks, time and randomness are behind a [`Driver`], so the same
+//! code serves the simulated control plane, a real HTTPS endpoint and tests.
 //!
 //! ```
 //! use apiserver::{MemoryDriver, Request, Server};
@@ -18,7 +18,36 @@
 //! assert_eq!((again.code, again.reason()), (409, "AlreadyExists"));
 //! ```
 //!
-//! This crate must never know how a request arrived, how objects are stored, or what time it is.
+//! # Layers
+//!
+//! A module imports only from its own row and the rows below it.
+//!
+//! | Modules | Purpose |
+//! |---|---|
+//! | `http` | Routing, body parsing and response encoding |
+//! | `handlers` | Verbs, subresources, managed fields and the CRD controllers |
+//! | `admission`, `quota`, `access` | Admission plugins, authentication and RBAC |
+//! | `call` | The context of one request |
+//! | `server`, `restore`, `response`, `watch` | Configuration, served resources and results |
+//! | `custom` | Schemas and CEL rules of CRDs |
+//! | `kinds` | Defaulting and validation of built-in kinds |
+//! | `decode`, `protobuf`, `status`, `driver` | Decoders, errors and the driver interface |
+//!
+//! # Usage
+//!
+//! - Call [`Server::tend_definitions`] after writes, so that CRDs are established and deleted. Handlers treat
+//!   custom and built-in resources alike.
+//! - Pass objects from a cluster dump through [`Server::restored`] before storing them. A dump may be
+//!   incomplete or use a removed API version, and controllers rely on defaults.
+//! - Every write updates `managedFields` from the submitted object, before admission. A server that only
+//!   simulated controllers use can skip that with [`ServerOptions::for_models`].
+//!
+//! # Invariants
+//!
+//! - The crate has no clock, randomness or network access. Two drivers that return the same results produce
+//!   the same response.
+//! - A rejected request yields a response whose `Status` has the real server's wording. [`Server::handle`]
+//!   does not return a Rust error.
 
 mod access;
 mod admission;

@@ -1,6 +1,6 @@
-//! A driver in memory: one store, nothing that waits, time that only moves when told.
+//! An in-memory driver for tests, examples and tools that need API semantics without a cluster.
 //!
-//! For tests, examples and whatever needs the API's semantics without a cluster around it.
+//! It never blocks, and its clock moves only when advanced.
 
 use crate::driver::{CommitError, Driver, ReadAt, ReadError};
 use crate::http::HttpResponse;
@@ -18,9 +18,9 @@ use store::{Committed, Snapshot, Store, Transaction};
 
 const LETTERS: &[u8] = b"bcdfghjklmnpqrstvwxz2456789";
 
-/// A driver over a store of its own.
+/// A driver that owns a store.
 ///
-/// Uids and names are numbered, so the same requests always give the same objects.
+/// UIDs and name suffixes come from a counter, so the same requests always produce the same objects.
 #[derive(Debug)]
 pub struct MemoryDriver {
     store: RefCell<Store>,
@@ -29,32 +29,31 @@ pub struct MemoryDriver {
 }
 
 impl MemoryDriver {
-    /// Makes a driver over an empty store.
+    /// Creates a driver over an empty store.
     pub fn new(now: Time) -> Self {
         Self::over(Store::new(), now)
     }
 
-    /// Makes a driver over a store.
+    /// Creates a driver over a store.
     pub fn over(store: Store, now: Time) -> Self {
         Self { store: RefCell::new(store), now: Cell::new(now), drawn: Cell::new(0) }
     }
 
-    /// Gives the present state.
+    /// Returns the present state.
     pub fn snapshot(&self) -> Snapshot {
         self.store.borrow().snapshot()
     }
 
-    /// Looks at the store, or changes it behind the server's back.
+    /// Accesses the store directly, bypassing the server.
     pub fn with_store<T>(&self, look: impl FnOnce(&mut Store) -> T) -> T {
         look(&mut self.store.borrow_mut())
     }
 
-    /// Lets time pass.
     pub fn advance(&self, duration: Duration) {
         self.now.set(self.now.get() + duration);
     }
 
-    /// Has a request answered.
+    /// Handles a request synchronously.
     pub fn handle(&self, server: &Server, request: Request) -> Response {
         at_once(async {
             let response = server.handle(self, request).await;
@@ -63,7 +62,7 @@ impl MemoryDriver {
         })
     }
 
-    /// Has a request answered that came over HTTP.
+    /// Handles an HTTP request synchronously.
     pub fn handle_http(&self, server: &Server, request: HttpRequest) -> HttpResponse {
         at_once(async {
             let response = server.handle_http(self, request).await;
@@ -74,7 +73,7 @@ impl MemoryDriver {
 
     fn draw(&self) -> u64 {
         self.drawn.set(self.drawn.get() + 1);
-        // An odd factor spreads neighbouring numbers over all bits.
+        // Multiplying by an odd constant spreads consecutive numbers over all bits.
         self.drawn.get().wrapping_mul(0x9e37_79b9_7f4a_7c15)
     }
 
@@ -93,7 +92,7 @@ impl MemoryDriver {
     }
 }
 
-/// Gives the outcome of a future over this driver: nothing in it waits, so the first poll is the last.
+/// Runs a future to completion. This driver never blocks, so one poll suffices.
 fn at_once<T>(answer: impl Future<Output = T>) -> T {
     match pin!(answer).as_mut().poll(&mut Context::from_waker(Waker::noop())) {
         Poll::Ready(response) => response,

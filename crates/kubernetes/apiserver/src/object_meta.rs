@@ -1,4 +1,4 @@
-//! Metadata: what the server sets, what it keeps, and what it refuses, for all kinds alike.
+//! Validation and preparation of `ObjectMeta` for all kinds.
 //!
 //! Upstream: `rest.BeforeCreate`, `rest.BeforeUpdate`, `ValidateObjectMeta` and `ValidateObjectMetaUpdate`.
 
@@ -7,15 +7,15 @@ use crate::field_error::{Exemption, FieldError, FieldPath};
 use crate::resource_traits::{MetadataChecks, NameRule};
 use object::{GroupVersion, Value, names, value};
 
-/// The most bytes that all annotations of an object may have.
+/// The maximum total size of an object's annotations.
 const ANNOTATION_BYTES_MAX: usize = 256 * 1024;
 
-/// The finalizer with which dependents are left behind.
+/// The finalizer of the `Orphan` propagation policy.
 pub const ORPHAN: &str = "orphan";
-/// The finalizer with which dependents are deleted first.
+/// The finalizer of the `Foreground` propagation policy.
 pub const FOREGROUND: &str = "foregroundDeletion";
 
-/// Finds what is wrong with the metadata of a new object.
+/// Validates the metadata of a new object.
 pub fn validate(object: &Value, rule: NameRule, errors: &mut Vec<FieldError>) {
     let path = FieldPath::new("metadata");
     let metadata = &object["metadata"];
@@ -36,7 +36,7 @@ pub fn validate(object: &Value, rule: NameRule, errors: &mut Vec<FieldError>) {
     validate_maps(metadata, &Value::Null, &path, errors);
 }
 
-/// Finds what is wrong with the metadata of an object within another.
+/// Validates the metadata of an embedded object.
 pub fn validate_embedded(metadata: &Value, path: &FieldPath, errors: &mut Vec<FieldError>) {
     let name = &metadata["name"];
     if matches!(name.str(), "." | "..") {
@@ -50,7 +50,7 @@ pub fn validate_embedded(metadata: &Value, path: &FieldPath, errors: &mut Vec<Fi
     validate_maps(metadata, &Value::Null, path, errors);
 }
 
-/// Finds what is wrong with labels, annotations, owners and finalizers; what `old` has, too, is not looked at.
+/// Validates labels, annotations, owner references and finalizers, skipping those unchanged from `old`.
 fn validate_maps(new: &Value, old: &Value, path: &FieldPath, errors: &mut Vec<FieldError>) {
     let is_new = |field: &str| !new[field].is_null() && !new[field].same(&old[field]);
     if is_new("labels") {
@@ -121,12 +121,12 @@ fn validate_owners(owners: &Value, path: &FieldPath, errors: &mut Vec<FieldError
     }
 }
 
-/// Shows an absent text as an empty one.
+/// Treats an absent string as empty.
 fn text(value: &Value) -> Value {
     value!(value.str())
 }
 
-/// Forgives what custom resources may do.
+/// Removes the errors that do not apply to custom resources.
 pub fn drop_errors_exempt_for_custom_resources(errors: &mut Vec<FieldError>) {
     errors.retain(|error| !error.has_exemption(Exemption::UnqualifiedFinalizer));
 }
@@ -151,7 +151,7 @@ fn validate_finalizers(finalizers: &Value, path: &FieldPath, errors: &mut Vec<Fi
     }
 }
 
-/// Makes the metadata of an update keep what a client cannot change.
+/// Restores the metadata fields that a client cannot change.
 pub fn keep_system_fields(new: &mut Value, old: &Value) {
     if new["metadata"].same(&old["metadata"]) {
         return;
@@ -162,7 +162,7 @@ pub fn keep_system_fields(new: &mut Value, old: &Value) {
     for field in ["creationTimestamp", "generation", "selfLink"] {
         keep(new, old, &["metadata", field]);
     }
-    // An object never comes back from its deletion.
+    // A deletion cannot be undone.
     if !old["metadata"]["deletionTimestamp"].is_null() {
         keep(new, old, &["metadata", "deletionTimestamp"]);
     }
@@ -171,7 +171,7 @@ pub fn keep_system_fields(new: &mut Value, old: &Value) {
     }
 }
 
-/// Finds what is wrong with a change of metadata, and says it as often as the real server does.
+/// Validates a metadata update, repeating errors as often as the real server does.
 pub fn validate_update(new: &Value, old: &Value, checks: MetadataChecks, errors: &mut Vec<FieldError>) {
     let (now, before) = (&new["metadata"], &old["metadata"]);
     if now.same(before) {
@@ -226,7 +226,7 @@ fn validate_no_new_finalizers(now: &Value, before: &Value, path: &FieldPath, err
     errors.push(FieldError::forbidden(&path.child("finalizers"), &detail));
 }
 
-/// Cuts a `generateName` so that a suffix fits, and adds it.
+/// Truncates a `generateName` if necessary and appends the suffix.
 pub fn generated_name(base: &str, suffix: &str) -> String {
     const BASE_BYTES_MAX: usize = 63 - 5;
     let end =

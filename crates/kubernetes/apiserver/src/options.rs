@@ -1,19 +1,20 @@
-//! The options of requests: read from a query or from a `DeleteOptions` body, and checked.
+//! Parsing and validation of request options.
 //!
-//! Upstream: `metav1.{Get,List,Create,Update,Patch,Delete}Options` and `k8s.io/apimachinery/pkg/apis/meta/*/validation`.
+//! Upstream: `metav1.{Get,List,Create,Update,Patch,Delete}Options` and
+//! `k8s.io/apimachinery/pkg/apis/meta/*/validation`.
 
 use crate::field_error::{FieldError, FieldPath};
 use crate::status::StatusError;
 use api::{Options, PatchType, Request, Verb};
 use object::{Value, value};
 
-/// The longest name of a field manager, in bytes.
+/// The maximum length of a field manager name.
 pub(crate) const MANAGER_BYTES_MAX: usize = 128;
 
-/// Sets the option of a query by its name; unknown names are ignored, as the real server ignores them.
+/// Sets an option from a query parameter. As upstream, an unknown name is not an error.
 ///
 /// # Errors
-/// When a number or boolean cannot be read.
+/// Status 400 if a number is malformed.
 pub(crate) fn set_query(options: &mut Options, name: &str, text: &str) -> Result<(), StatusError> {
     match name {
         "labelSelector" => options.label_selector = text.into(),
@@ -37,10 +38,10 @@ pub(crate) fn set_query(options: &mut Options, name: &str, text: &str) -> Result
     Ok(())
 }
 
-/// Checks the options that `verb` reads.
+/// Validates the options that the request's verb uses.
 ///
 /// # Errors
-/// With status 422 when one breaks its rule.
+/// Status 422 if one is invalid.
 pub(crate) fn validate(request: &Request) -> Result<(), StatusError> {
     let (options, verb, patch_type) = (&request.options, request.verb, request.patch_type);
     let mut errors = Vec::new();
@@ -172,7 +173,7 @@ fn number(text: &str) -> Result<i64, StatusError> {
         .map_err(|_| StatusError::bad_request(format!("strconv.ParseInt: parsing {text:?}: invalid syntax")))
 }
 
-/// Reads a boolean of a query: an empty one is true, and so is all but `false` and `0`.
+/// Parses a boolean query parameter. Everything except `false` and `0` is true, including the empty string.
 pub(crate) fn boolean(text: &str) -> bool {
     !matches!(text.to_ascii_lowercase().as_str(), "false" | "0")
 }

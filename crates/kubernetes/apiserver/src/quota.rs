@@ -1,7 +1,7 @@
-//! Resource quotas: what an object uses is charged to every quota of its namespace that counts it.
+//! The ResourceQuota admission plugin, and the usage calculation that it shares with the quota controller.
 //!
-//! Upstream: `k8s.io/apiserver/pkg/admission/plugin/resourcequota`. What is used is read from the quota's status, which
-//! its controller computes anew from time to time by the same rules: what is public here is for it.
+//! Current usage is read from each quota's status, which the controller recalculates periodically with the
+//! public functions of this module. Upstream: `k8s.io/apiserver/pkg/admission/plugin/resourcequota`.
 
 mod evaluate;
 
@@ -15,11 +15,11 @@ use object::{GroupResource, ObjectExt, Quantity, Value};
 use std::collections::BTreeMap;
 use store::{Precondition, Transaction};
 
-/// How often a charge is computed anew because another write came first, as upstream.
+/// The maximum number of attempts after conflicts, as upstream.
 const ATTEMPTS_MAX: usize = 3;
 
 impl<D: Driver> Call<'_, D> {
-    /// Charges a new object, or what a changed one uses more, to the quotas of its namespace; or refuses it.
+    /// Charges the additional usage of a write to the namespace's quotas, or rejects the write.
     pub async fn charge_quota(
         &self,
         admission: AdmissionRequest<'_>,
@@ -53,11 +53,11 @@ impl<D: Driver> Call<'_, D> {
         Err(StatusError::conflict(&quotas, object.name(), crate::status::OPTIMISTIC_LOCK))
     }
 
-    /// Tells whether the write can make an object use more: `Handles` of upstream's evaluators.
+    /// Returns whether the write can increase usage (`Handles` of upstream's evaluators).
     fn may_use_more(&self, admission: AdmissionRequest<'_>, object: &Value) -> bool {
         let is_core = self.storage.group.is_empty();
         match (&*self.request.subresource, &*self.storage.resource) {
-            // Its scope may change with the limit of its life.
+            // Setting `activeDeadlineSeconds` can change a pod's scope.
             ("", "pods") if is_core && admission.updates() => {
                 is_terminating(object) != is_terminating(admission.old)
             }
@@ -71,7 +71,7 @@ impl<D: Driver> Call<'_, D> {
         }
     }
 
-    /// Gives the quota after it was charged, `None` if it does not count the object.
+    /// Returns the quota with the new usage added, or `None` if it does not apply to the object.
     fn charged(
         &self,
         admission: AdmissionRequest<'_>,
@@ -93,7 +93,7 @@ impl<D: Driver> Call<'_, D> {
         let refuse = |why: String| Err(self.forbidden(object, &why));
         let asked: Vec<&str> =
             hard.keys().filter(|name| counts(&self.storage, name)).map(String::as_str).collect();
-        // What is stated for the pod as a whole need not be stated for each container.
+        // With pod-level resources, containers need not declare their own.
         if is_pod && object["spec"]["resources"].is_empty() {
             let lacking = lacking_amounts(object, &hard);
             if !lacking.is_empty() {
@@ -107,7 +107,7 @@ impl<D: Driver> Call<'_, D> {
         if !admission.old.is_null() && in_scope(quota, &self.storage, admission.old) {
             let before = usage_of(&self.storage, admission.old, self.driver.now());
             for (name, amount) in &mut counted {
-                // What is used less is given back by the quota's controller.
+                // The quota controller releases decreased usage.
                 *amount = (*amount - *before.get(name).unwrap_or(&Quantity::ZERO)).max(Quantity::ZERO);
             }
         }
@@ -142,7 +142,7 @@ impl<D: Driver> Call<'_, D> {
         Ok((charged != *quota).then_some(charged))
     }
 
-    /// Stores what was charged; gives whether nothing came first.
+    /// Stores the updated quotas. Returns false after a conflict.
     async fn store_charges(&self, quotas: &GroupResource, charged: Vec<Value>) -> Result<bool, StatusError> {
         for quota in charged {
             let precondition = Precondition::revision(quota.revision());
@@ -156,7 +156,7 @@ impl<D: Driver> Call<'_, D> {
     }
 }
 
-/// Names the amounts that a quota counts and a container does not state.
+/// Lists the resources that a quota limits and a container does not declare.
 fn lacking_amounts(pod: &Value, hard: &Usage) -> String {
     let mut lacking: BTreeMap<String, Vec<&str>> = BTreeMap::new();
     for name in hard.keys() {

@@ -1,64 +1,59 @@
-//! What distinguishes the kinds for the server, as plain facts.
+//! Static properties of each resource that the generic handlers depend on.
 //!
-//! Upstream: the strategies in `pkg/registry/*/*/strategy.go`. What kinds do, rather than are, is in
+//! Upstream: the strategies in `pkg/registry/*/*/strategy.go`. The behaviour of each kind is in
 //! [`crate::kinds`].
 
 use object::names;
 use schema::{KubernetesVersion, Resource};
 
-/// What becomes of an object's dependents if its deletion does not say.
+/// The default treatment of dependents when an object is deleted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Dependents {
-    /// They are deleted.
     Delete,
-    /// They are left.
     Orphan,
-    /// There cannot be any.
+    /// The kind does not support garbage collection.
     None,
 }
 
-/// Which names a kind allows.
+/// The validation rule for object names.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum NameRule {
-    /// A DNS subdomain, as most kinds.
+    /// A DNS subdomain, the rule for most kinds.
     Subdomain,
     /// A DNS label of RFC 1123.
     Label,
     /// The canonical form of an IP address.
     Address,
-    /// Whatever can stand in a path.
+    /// Any valid URL path segment.
     PathSegment,
 }
 
-/// The facts about one kind.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ResourceTraits {
-    /// Whether `metadata.generation` counts the changes of what is wanted.
+    /// Whether `metadata.generation` counts changes of the spec.
     pub tracks_generation: bool,
-    /// Whether the status has its own sub-resource, and the two halves ignore each other.
+    /// Whether the status has its own subresource and is ignored in other writes.
     pub splits_status: bool,
-    /// Whether an update may leave out the resourceVersion.
+    /// Whether an update may omit the resourceVersion.
     pub unconditional_update: bool,
-    /// Whether an update of what is not there creates it.
+    /// Whether an update creates a missing object.
     pub create_on_update: bool,
-    /// Whether a deletion answers with the object rather than a Status.
+    /// Whether a delete returns the object instead of a `Status`.
     pub returns_deleted: bool,
-    /// What becomes of dependents by default.
     pub dependents: Dependents,
-    /// Which names are allowed.
     pub name: NameRule,
-    /// How often an update has its metadata checked: each time the same faults are told again.
+    /// How often an update's metadata is validated. Each pass repeats the same errors.
     pub metadata_checks: MetadataChecks,
-    /// What every answer says about the kind's future.
+    /// The deprecation warning added to every response.
     pub deprecation: Option<&'static str>,
 }
 
-/// How often the real server looks at the metadata of an update, in the several places where it does.
+/// The number of times that the real server validates the metadata of an update.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct MetadataChecks {
-    /// As a change.
+    /// Passes that validate the change.
     pub of_change: usize,
-    /// As that of a new object.
+    /// Passes that validate the metadata as if it were new.
     pub of_whole: usize,
 }
 
@@ -161,7 +156,7 @@ const WHOLE_CHECKED: &[&str] = &[
 ];
 
 impl ResourceTraits {
-    /// Gives the facts about a resource in a version of Kubernetes.
+    /// Returns the traits of a built-in resource in a Kubernetes version.
     pub fn of(resource: &Resource, version: KubernetesVersion) -> Self {
         let name = if resource.group.is_empty() {
             resource.plural.to_string()
@@ -177,7 +172,7 @@ impl ResourceTraits {
             splits_status: resource.subresource("status").is_some(),
             unconditional_update: !is_in(CONDITIONAL_UPDATE) && !decides,
             create_on_update: is_in(CREATE_ON_UPDATE),
-            // A namespace goes later than it is deleted, and is shown as it is until then.
+            // A deleted Namespace remains while it terminates, and the response shows it.
             returns_deleted: api_formats::RETURN_DELETED.contains(&&*resource.plural) || name == "namespaces",
             dependents: match name.as_str() {
                 "batch/jobs" | "replicationcontrollers" => Dependents::Orphan,
@@ -219,7 +214,7 @@ impl ResourceTraits {
 }
 
 impl ResourceTraits {
-    /// Gives the facts about a custom resource.
+    /// Returns the traits of a custom resource.
     ///
     /// Upstream: `customResourceStrategy` of `k8s.io/apiextensions-apiserver`.
     pub fn custom(resource: &Resource) -> Self {
@@ -238,7 +233,7 @@ impl ResourceTraits {
 }
 
 impl NameRule {
-    /// Says what is wrong with a name; nothing for a good one.
+    /// Returns the validation errors of a name.
     pub fn messages(self, name: &str) -> Vec<String> {
         match self {
             Self::Subdomain => names::dns1123_subdomain_errors(name),
@@ -248,11 +243,11 @@ impl NameRule {
         }
     }
 
-    /// Says what is wrong with the beginning of a name, to which a suffix is still to be added.
+    /// Returns the validation errors of a `generateName` prefix.
     pub fn prefix_errors(self, prefix: &str) -> Vec<String> {
         match (self, prefix.strip_suffix('-')) {
             (Self::PathSegment, _) => Vec::new(),
-            // A dash may stand at the end, because more follows it.
+            // A prefix may end with a dash, because a suffix follows.
             (_, Some(stem)) => self.messages(&format!("{stem}a")),
             (_, None) => self.messages(prefix),
         }

@@ -1,4 +1,4 @@
-//! What the server answers.
+//! The response to a request, before encoding.
 
 use crate::container_stream::ContainerRequest;
 use crate::status::StatusError;
@@ -6,57 +6,52 @@ use crate::watch::WatchStart;
 use api::ApiError;
 use object::{Text, Value, value};
 
-/// The answer to one request.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Response {
-    /// The HTTP status.
     pub code: u16,
-    /// The body.
     pub body: Body,
     /// The texts of `Warning: 299` headers, in order.
     pub warnings: Vec<String>,
-    /// The value of the header `Retry-After`, in seconds.
+    /// The `Retry-After` header, in seconds.
     pub retry_after_s: Option<u32>,
 }
 
-/// The body of an answer.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Body {
     /// One object, or a Status.
     Object(Value),
-    /// A list of objects.
     List(Box<List>),
-    /// Plain text.
     Text(String),
-    /// The beginning of a watch; its events are for the driver's owner to send.
+    /// The start of a watch. The caller streams its events.
     Watch(Box<WatchStart>),
-    /// What a container writes, which is for the driver's owner to send, too.
+    /// A container stream. The caller streams its output.
     Container(Box<ContainerRequest>),
 }
 
-/// A list of objects that share their kind.
+/// A list of objects of one kind.
 ///
-/// The items carry `kind` and `apiVersion`; on the wire those of built-in kinds do not, see [`List::to_value`].
+/// The items have `kind` and `apiVersion`. On the wire, items of built-in kinds do not; see
+/// [`List::to_value`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct List {
     /// The list's kind, such as `PodList`.
     pub kind: Text,
     /// The list's and the items' `apiVersion`.
     pub api_version: Text,
-    /// The revision of which the list tells; 0 if it is of nothing that is stored.
+    /// The list's resourceVersion, or 0 if the resource is not stored.
     pub revision: u64,
-    /// The token with which the list goes on, `""` at its end.
+    /// The token for the next page, or `""` on the last one.
     pub continue_token: String,
-    /// How many objects follow, where that is known.
+    /// The number of remaining objects, if known.
     pub remaining: Option<usize>,
-    /// The objects, in the order of namespaces and names.
+    /// The objects, sorted by namespace and name.
     pub items: Vec<Value>,
-    /// Whether they are custom resources, which carry `kind` and `apiVersion` on the wire, too.
+    /// Whether the items are custom resources, which keep `kind` and `apiVersion` on the wire.
     pub is_custom: bool,
 }
 
 impl List {
-    /// Gives the list as it goes over the wire.
+    /// Returns the list in wire form.
     pub fn to_value(&self) -> Value {
         let mut list = value!({"kind": &self.kind, "apiVersion": &self.api_version, "metadata": {}});
         if self.revision > 0 {
@@ -83,34 +78,32 @@ impl List {
 }
 
 impl Response {
-    /// Answers with an object.
     pub fn object(code: u16, object: Value) -> Self {
         Self { code, body: Body::Object(object), warnings: Vec::new(), retry_after_s: None }
     }
 
-    /// Answers with a plain text.
     pub fn text(code: u16, text: &str) -> Self {
         Self { code, body: Body::Text(text.to_owned()), warnings: Vec::new(), retry_after_s: None }
     }
 
-    /// Answers with `Status: Success`.
+    /// Creates a response with a success `Status`.
     pub fn success(code: u16) -> Self {
         let status = value!({"kind": "Status", "apiVersion": "v1", "metadata": {}, "status": "Success"});
         Self::object(code, status.with(&["code"], u32::from(code)))
     }
 
-    /// Tells whether the request was carried out.
+    /// Returns whether the status code is below 400.
     pub fn is_success(&self) -> bool {
         self.code < 400
     }
 
-    /// Gives the object, or the Status; null when the body is none.
+    /// Returns the object or `Status`, or null for other bodies.
     pub fn value(&self) -> &Value {
         static NONE: Value = Value::Null;
         if let Body::Object(object) = &self.body { object } else { &NONE }
     }
 
-    /// Gives the items of a list; none when the body is no list.
+    /// Returns the items of a list, or nothing for other bodies.
     pub fn items(&self) -> &[Value] {
         if let Body::List(list) = &self.body { &list.items } else { &[] }
     }
@@ -136,7 +129,7 @@ impl Response {
         error
     }
 
-    /// Gives `reason` of a Status, `""` otherwise.
+    /// Returns `reason` of a Status, `""` otherwise.
     pub fn reason(&self) -> &str {
         let body = self.value();
         if body["kind"] == "Status" { body["reason"].str() } else { "" }

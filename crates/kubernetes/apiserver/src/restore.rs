@@ -1,8 +1,8 @@
-//! Objects that another server stored once, as dumps and exports hold them: often incomplete, now and then in a version
-//! that is gone.
+//! Restores objects from dumps of other clusters, which are often incomplete and may use removed API
+//! versions.
 //!
-//! Nothing is created here, so nothing is refused for what a real cluster took: no admission, and of all rules only those
-//! without which an object cannot be read, or would keep its controller busy for ever.
+//! A real cluster already accepted these objects, so admission and most validation are skipped. An object is
+//! rejected only if it cannot be decoded or would make its controller loop forever.
 
 use crate::decode::conform::Normalizer;
 use crate::decode::document::Node;
@@ -16,13 +16,13 @@ use crate::server::Server;
 use object::{ObjectExt, Selector, SelectorError, Text, Time, Value, fnv, value};
 use schema::{KubernetesVersion, Resource, TypeRef, split_api_version};
 
-/// Why an object cannot be in a cluster.
+/// Why an object cannot be restored.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RestoreError {
-    /// The release has no such kind; a definition may.
+    /// The kind is not built into this Kubernetes version. A CRD may define it.
     #[error("Kubernetes {0} does not serve this kind itself")]
     NotServed(KubernetesVersion),
-    /// A value is not of its field's type.
+    /// A value does not fit the type of its field.
     #[error(transparent)]
     Undecodable(DecodeError),
     /// A value does not fit the type of its field, and the decoder cannot say which.
@@ -30,19 +30,21 @@ pub enum RestoreError {
     WrongType,
     #[error("spec.selector: {0}")]
     InvalidSelector(#[source] SelectorError),
-    /// Its controller would make pods, not know them for its own, and make more.
+    /// The controller would not recognize its own pods and would create them forever.
     #[error("spec.selector does not match the labels of spec.template")]
     SelectsOthers,
 }
 
-/// Tells whether an object was in a cluster, as far as it shows: it has what only a server or a controller writes.
+/// Returns whether an object appears to come from a cluster, because it has fields that only a server or
+/// controller sets.
 pub fn was_stored(object: &Value) -> bool {
     let metadata = &object["metadata"];
     ["uid", "resourceVersion", "creationTimestamp"].iter().any(|field| !metadata[*field].is_empty())
         || has_content(&object["status"])
 }
 
-/// Tells whether a value is more than the empty frame that tools write for a status: `{loadBalancer: {}}`, `{replicas: 0}`.
+/// Returns whether a value is more than the empty status that tools emit, such as `{loadBalancer: {}}` or
+/// `{replicas: 0}`.
 fn has_content(value: &Value) -> bool {
     match value {
         Value::Map(map) => map.iter().any(|(_, field)| has_content(field)),
@@ -53,20 +55,18 @@ fn has_content(value: &Value) -> bool {
 }
 
 impl Server {
-    /// Gives an object that was stored in some cluster as this server would have stored it: in a version of today, with
-    /// the defaults of its kind, with its uid, age and generation. What is there stays, and what is complete stays the same.
+    /// Converts an object from another cluster to the form in which this server would store it: in a served
+    /// version, with defaults, UID, creation time and generation. Existing values are kept, so a complete
+    /// object is unchanged.
     ///
-    /// `now` is when an object was created that does not say. One without a uid gets one that follows from its name.
-    ///
-    /// # Errors
-    /// [`RestoreError`] for what no server of this release could hold.
+    /// `now` is the creation time of an object that has none. A missing UID is derived from the name.
     pub fn restored(&self, object: Value, now: Time) -> Result<Value, RestoreError> {
         let (resource, object) = self.in_served_version(object)?;
         let api_version = Text::from(resource.api_version());
         let unreadable = |error| RestoreError::Undecodable(DecodeError::Quantity(error));
         let ty = self.schema().type_for_kind(&resource.group, &resource.version, &resource.kind);
         let object = match ty {
-            // Fields that nobody knows go: what is made from a template would lack them, and differ from it for ever.
+            // Drop unknown fields. Pods created from a template would lack them and never match it.
             Some(ty) => in_form(&object, ty, Normalizer::default())?,
             None => object,
         };
@@ -83,8 +83,8 @@ impl Server {
         }
     }
 
-    /// Gives the fields of an object of today's versions that this release does not know, without places in lists: it would
-    /// drop them.
+    /// Returns the paths, without list indexes, of the fields that this Kubernetes version would drop as
+    /// unknown. The object must be in a current API version.
     pub fn unknown_fields(&self, object: &Value) -> Vec<String> {
         let (group, version) = split_api_version(object.api_version());
         let ty = self.schema().type_for_kind(group, version, object.kind());
@@ -101,7 +101,7 @@ impl Server {
         fields
     }
 
-    /// Finds the resource of an object, and converts one of a version that is gone.
+    /// Finds the resource of an object, converting it from a removed version if necessary.
     fn in_served_version(&self, object: Value) -> Result<(&'static Resource, Value), RestoreError> {
         let schema = self.schema();
         let (group, version) = split_api_version(object.api_version());
@@ -110,7 +110,7 @@ impl Server {
         }
         let successor = match (group, version, object.kind()) {
             ("autoscaling", "v2beta1" | "v2beta2", "HorizontalPodAutoscaler") => Some("autoscaling"),
-            // Too much of them is different.
+            // These changed too much to be converted.
             (_, _, "CustomResourceDefinition" | "Event") | ("resource.k8s.io", _, _) => None,
             (group, version, kind) => former_groups::group(group, version, kind)
                 .or_else(|| schema::lifecycle(group, version, kind).map(|_| group)),
@@ -124,7 +124,7 @@ impl Server {
     }
 }
 
-/// Leaves the places in lists out of a path: `spec.containers[0].image` becomes `spec.containers.image`.
+/// Removes list indexes from a path: `spec.containers[0].image` becomes `spec.containers.image`.
 fn without_indexes(path: &str) -> String {
     let steps = path.split('[').enumerate();
     steps
@@ -132,7 +132,7 @@ fn without_indexes(path: &str) -> String {
         .collect()
 }
 
-/// Brings an object into the form in which Go holds it, or writes it.
+/// Normalizes an object and reports a wrong type as a [`RestoreError`].
 fn in_form(object: &Value, ty: TypeRef<'_>, mut conform: Normalizer) -> Result<Value, RestoreError> {
     conform.object(object, ty, &Value::Null).map_err(|_| {
         diagnose::explain(&Node::from(object), ty)
@@ -168,17 +168,17 @@ fn complete_metadata(object: &mut Value, resource: &Resource, version: Kubernete
     default_to(object, &["status", "phase"], phase);
 }
 
-/// Gives what makes pods a selector that selects them.
+/// Ensures that a workload has a selector that matches its pods.
 fn complete_workload(object: &mut Value, resource: &Resource, now: Time) -> Result<(), RestoreError> {
     let strategy = registry::strategy(&resource.group_resource());
     match &*resource.group {
         "apps" if !object["spec"]["template"].is_null() => {
             let labels = object["spec"]["template"]["metadata"]["labels"].clone();
             if object["spec"]["selector"].is_null() && !labels.is_empty() {
-                // As the versions before v1 did.
+                // The versions before v1 defaulted the selector this way.
                 object.set(&["spec", "selector"], value!({"matchLabels": labels}));
             }
-            // It drops fields of templates that pods lose when they are created.
+            // This drops the template fields that pods lose on creation.
             strategy.prepare_create(object, now);
         }
         "batch" if &*resource.kind == "Job" && object["spec"]["selector"].is_null() => {
@@ -200,13 +200,13 @@ fn complete_workload(object: &mut Value, resource: &Resource, now: Time) -> Resu
     }
 }
 
-/// Makes a uid that is always the same for a name, by FNV-1a.
+/// Derives a stable UID from a name with FNV-1a.
 fn uid_by_name(name: &str) -> String {
     let hash = |seed: u64| fnv::extend(seed, name.as_bytes());
     uid(hash(fnv::OFFSET), hash(0x6c62_272e_07bb_0142))
 }
 
-/// Writes 128 bits as a uid.
+/// Writes 128 bits as a UID.
 pub(crate) fn uid(high: u64, low: u64) -> String {
     format!(
         "{:08x}-{:04x}-4{:03x}-{:04x}-{:012x}",

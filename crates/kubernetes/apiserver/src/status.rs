@@ -1,16 +1,16 @@
-//! Refusals: every `Status` body with which the server says no.
+//! The failure `Status` objects of the API.
 //!
-//! Upstream: `k8s.io/apimachinery/pkg/api/errors`. `details.kind` holds the resource of what was not found, was there
-//! already, conflicts or is forbidden, but the kind of what is invalid: so does the real server.
+//! Upstream: `k8s.io/apimachinery/pkg/api/errors`. As there, `details.kind` holds the resource for NotFound,
+//! AlreadyExists, Conflict and Forbidden, but the kind for Invalid.
 
 use crate::field_error::{FieldError, aggregate};
 use object::{GroupKind, GroupResource, Value, value};
 
-/// The message of a write whose `resourceVersion` is no longer current.
+/// The message for a write with a stale `resourceVersion`.
 pub const OPTIMISTIC_LOCK: &str =
     "the object has been modified; please apply your changes to the latest version and try again";
 
-/// What the server answers instead of doing what was asked.
+/// A rejected request, which becomes a failure `Status` in the response.
 #[derive(Clone, Debug, PartialEq)]
 pub struct StatusError {
     code: u16,
@@ -19,7 +19,7 @@ pub struct StatusError {
     details: Option<Value>,
     continue_token: Option<String>,
     retry_after_s: Option<u32>,
-    /// A Status that somebody else worded.
+    /// A complete `Status` that is returned unchanged.
     given: Option<Box<Value>>,
 }
 
@@ -32,7 +32,7 @@ fn details(name: &str, group: &str, kind: &str) -> Value {
 }
 
 impl StatusError {
-    /// Makes a refusal without details.
+    /// Creates an error without details.
     pub fn new(code: u16, reason: &'static str, message: impl Into<String>) -> Self {
         Self {
             code,
@@ -45,7 +45,7 @@ impl StatusError {
         }
     }
 
-    /// Passes on a `Status` that somebody else worded.
+    /// Wraps a complete `Status`, such as a webhook's.
     pub fn given(code: u16, status: Value) -> Self {
         Self { given: Some(Box::new(status)), ..Self::new(code, "", "") }
     }
@@ -54,48 +54,45 @@ impl StatusError {
         self.with_details(details(name, &resource.group, &resource.resource))
     }
 
-    /// Replaces the details.
     #[must_use]
     pub fn with_details(self, details: Value) -> Self {
         Self { details: Some(details), ..self }
     }
 
-    /// Says that an object does not exist.
     pub fn not_found(resource: &GroupResource, name: &str) -> Self {
         Self::new(404, "NotFound", format!("{resource} {name:?} not found")).about(resource, name)
     }
 
-    /// Says that the server has no such resource or sub-resource.
+    /// 404: the resource or subresource is not served.
     pub fn no_such_resource() -> Self {
         let message = "the server could not find the requested resource";
         Self::new(404, "NotFound", message).with_details(Value::map())
     }
 
-    /// Says that the resource does not know the method.
+    /// 405: the resource does not support the method.
     pub fn method_not_allowed() -> Self {
         let message = "the server does not allow this method on the requested resource";
         Self::new(405, "MethodNotAllowed", message).with_details(Value::map())
     }
 
-    /// Says that the kind of patch is not understood.
+    /// 415: the patch type is unknown.
     pub fn unsupported_patch_type() -> Self {
         let message = "415: Unsupported Media Type";
         Self::new(415, "UnsupportedMediaType", message).with_details(Value::map())
     }
 
-    /// Says that a strategic merge needs types that custom resources do not have.
+    /// 415: custom resources do not support strategic merge patches.
     pub fn untyped_patch() -> Self {
         let message = "the body of the request was in an unknown format - accepted media types include: \
                        application/json-patch+json, application/merge-patch+json, application/apply-patch+yaml";
         Self::new(415, "UnsupportedMediaType", message)
     }
 
-    /// Says that an object exists already.
     pub fn already_exists(resource: &GroupResource, name: &str) -> Self {
         Self::new(409, "AlreadyExists", format!("{resource} {name:?} already exists")).about(resource, name)
     }
 
-    /// Says that no free name was found for a `generateName`.
+    /// 409: no unused name was found for a `generateName`.
     pub fn name_not_generated(resource: &GroupResource, name: &str) -> Self {
         let message = format!(
             "{resource} {name:?} already exists, the server was not able to generate a unique name for the object"
@@ -103,13 +100,13 @@ impl StatusError {
         Self::new(409, "AlreadyExists", message).about(resource, name)
     }
 
-    /// Says that a write lost against another one.
+    /// 409: the write conflicts with another one.
     pub fn conflict(resource: &GroupResource, name: &str, why: &str) -> Self {
         let message = format!("Operation cannot be fulfilled on {resource} {name:?}: {why}");
         Self::new(409, "Conflict", message).about(resource, name)
     }
 
-    /// Says that something may not be done.
+    /// 403: the request is forbidden.
     pub fn forbidden(resource: &GroupResource, name: &str, why: &str) -> Self {
         let what = match (&*resource.resource, name) {
             ("", _) => String::new(),
@@ -119,7 +116,7 @@ impl StatusError {
         Self::new(403, "Forbidden", format!("{what}forbidden: {why}")).about(resource, name)
     }
 
-    /// Says that an object breaks the rules of its kind.
+    /// 422: the object failed validation.
     pub fn invalid(kind: &GroupKind, name: &str, errors: &[FieldError]) -> Self {
         let message = format!("{kind} {name:?} is invalid: {}", aggregate(errors));
         let mut details = details(name, &kind.group, &kind.kind);
@@ -127,46 +124,46 @@ impl StatusError {
         Self::new(422, "Invalid", message).with_details(details)
     }
 
-    /// Says that a request's options break their rules; `kind` is such as `ListOptions`.
+    /// 422: the options failed validation. `kind` is their type, such as `ListOptions`.
     pub fn invalid_options(kind: &str, errors: &[FieldError]) -> Self {
         Self::invalid(&GroupKind::new("meta.k8s.io", kind), "", errors)
     }
 
-    /// Says that a JSON patch does not apply; the server tells no more.
+    /// 422: a JSON Patch could not be applied. The real server gives no details.
     pub fn patch_does_not_apply() -> Self {
         let message = "the server rejected our request due to an error in our request";
         Self::new(422, "Invalid", message).with_details(Value::map())
     }
 
-    /// Says that a request makes no sense.
+    /// 400: the request is malformed.
     pub fn bad_request(message: impl Into<String>) -> Self {
         Self::new(400, "BadRequest", message)
     }
 
-    /// Says that the server failed; such a Status has no reason.
+    /// 500 without a reason.
     pub fn internal(message: impl Into<String>) -> Self {
         Self::new(500, "", message)
     }
 
-    /// Says that the server failed, in the frame of `InternalError`.
+    /// 500 with the reason `InternalError`.
     pub fn internal_error(message: impl std::fmt::Display) -> Self {
         let message = format!("Internal error occurred: {message}");
         let causes = value!({"causes": [{"message": &message["Internal error occurred: ".len()..]}]});
         Self::new(500, "InternalError", message).with_details(causes)
     }
 
-    /// Says that a revision is no longer kept.
+    /// 410: the resourceVersion has been compacted.
     pub fn expired(message: impl Into<String>) -> Self {
         Self::new(410, "Expired", message)
     }
 
-    /// Says that the server took too long; `seconds` is when to try again.
+    /// 504: the request timed out. `seconds` is the retry delay.
     pub fn timeout(message: &str, seconds: u32) -> Self {
         let details = if seconds > 0 { value!({"retryAfterSeconds": seconds}) } else { Value::map() };
         Self::new(504, "Timeout", format!("Timeout: {message}")).with_details(details).retry_after(seconds)
     }
 
-    /// Says that a revision lies in the future.
+    /// 504: the resourceVersion is in the future.
     pub fn future_revision(asked: u64, current: u64) -> Self {
         let message = format!("Too large resource version: {asked}, current: {current}");
         let cause = value!([{"reason": "ResourceVersionTooLarge", "message": "Too large resource version"}]);
@@ -175,8 +172,7 @@ impl StatusError {
         refusal.with_details(details)
     }
 
-    /// Says that a disruption budget does not allow an eviction, and why; `seconds` is when to try again, 0 if the
-    /// server does not know.
+    /// 429: a PDB does not allow the eviction. `seconds` is the retry delay, or 0 if unknown.
     pub fn budget_exhausted(why: &str, seconds: u32) -> Self {
         let mut details = value!({"causes": [{"reason": "DisruptionBudget", "message": why}]});
         details.set_or_omit(&["retryAfterSeconds"], seconds);
@@ -184,7 +180,7 @@ impl StatusError {
         Self::new(429, "TooManyRequests", message).with_details(details).retry_after(seconds)
     }
 
-    /// Says that the server cannot reach its storage.
+    /// 503: storage is unreachable.
     pub fn unavailable(message: &str) -> Self {
         Self::new(503, "ServiceUnavailable", message)
     }
@@ -193,7 +189,7 @@ impl StatusError {
         Self { retry_after_s: (seconds > 0).then_some(seconds), ..self }
     }
 
-    /// Adds a continue token to the Status's metadata, with which a list can go on inconsistently.
+    /// Adds a token with which an expired list can continue inconsistently.
     #[must_use]
     pub fn with_continue(self, token: String) -> Self {
         Self { continue_token: Some(token), ..self }
@@ -207,7 +203,6 @@ impl StatusError {
         self.with_details(details)
     }
 
-    /// Gives the HTTP status.
     pub fn code(&self) -> u16 {
         self.code
     }
@@ -217,17 +212,17 @@ impl StatusError {
         self.retry_after_s
     }
 
-    /// Gives the machine-readable reason.
+    /// Returns the machine-readable reason.
     pub fn reason(&self) -> &str {
         self.reason
     }
 
-    /// Tells whether a write lost against another one, and trying anew may help.
+    /// Returns whether the write conflicted, so that a retry may succeed.
     pub fn is_conflict(&self) -> bool {
         self.reason == "Conflict"
     }
 
-    /// Gives the `Status` object.
+    /// Returns the `Status` object.
     pub fn to_status(&self) -> Value {
         if let Some(given) = &self.given {
             return (**given).clone();
@@ -256,7 +251,7 @@ mod tests {
         assert_eq!(refusal.to_status(), expected);
     }
 
-    /// The bodies of the rows `sub/scale-missing`, `list/rv-future` and `crud/no-name` of the recorded answers.
+    /// The expected bodies are the recorded rows `sub/scale-missing`, `list/rv-future` and `crud/no-name`.
     #[test]
     fn bodies_are_those_of_the_real_server() {
         check(

@@ -1,4 +1,4 @@
-//! Watches: what a client is told of a change. When it is told is not decided here.
+//! Converts storage events to the watch events of one client. The caller decides when to send them.
 
 use crate::custom::CustomResource;
 use crate::driver::{Driver, ReadAt};
@@ -8,51 +8,48 @@ use object::{FieldSelector, GroupResource, ObjectExt, Selector, Text, Value, val
 use std::sync::Arc;
 use store::{Event, EventKind, Snapshot};
 
-/// What a watch begins with.
+/// The starting point of a watch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum WatchFrom {
-    /// An `ADDED` for every object of a state that is as fresh as asked, then all changes after it.
+    /// An `ADDED` event for every object in a state of this consistency, then all later changes.
     Initial(ReadAt),
-    /// All changes after this revision; it may lie in the future, and then nothing is said until it is past.
+    /// All changes after this revision. If it is in the future, no events are sent until it is reached.
     After(u64),
-    /// All changes after the present state.
+    /// All changes from now on.
     Now,
 }
 
-/// A watch that the server agreed to. The driver's owner sends the events and ends it.
+/// A validated watch request. The caller sends the events and closes the watch.
 #[derive(Clone, Debug, PartialEq)]
 pub struct WatchStart {
-    /// The resource watched.
     pub resource: GroupResource,
-    /// What it begins with.
     pub from: WatchFrom,
-    /// Which events the client is told of, and how.
+    /// Selects and converts the events.
     pub filter: WatchFilter,
     /// Whether the client wants bookmarks.
     pub bookmarks: bool,
     /// Whether the client wants a bookmark that marks the end of the initial events.
     pub initial_events_end: bool,
-    /// When the watch ends, in seconds; without it the server picks 30 to 60 minutes.
+    /// The timeout in seconds. By default the server picks 30 to 60 minutes.
     pub timeout_s: Option<u64>,
 }
 
-/// What happened, from the client's point of view.
+/// The type of a watch event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum WatchEventKind {
-    /// The object came to be, or came into view.
+    /// The object was created or now matches the selectors.
     Added,
-    /// The object changed.
     Modified,
-    /// The object is gone, or out of view.
+    /// The object was deleted or no longer matches the selectors.
     Deleted,
-    /// Everything up to a revision was told.
+    /// All events up to a revision have been sent.
     Bookmark,
-    /// The watch failed; its object is a Status.
+    /// The watch failed. The object is a `Status`.
     Error,
 }
 
 impl WatchEventKind {
-    /// Gives the `type` of the event as it goes over the wire.
+    /// Returns the event's `type` on the wire.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Added => "ADDED",
@@ -64,33 +61,31 @@ impl WatchEventKind {
     }
 }
 
-/// One event of a watch.
 #[derive(Clone, Debug, PartialEq)]
 pub struct WatchEvent {
-    /// What happened.
     pub kind: WatchEventKind,
-    /// The object; with an error a Status.
+    /// The object, or a `Status` for an error.
     pub object: Value,
 }
 
 impl WatchEvent {
-    /// Gives the event as it goes over the wire.
+    /// Returns the event in wire form.
     pub fn to_value(&self) -> Value {
         value!({"type": self.kind.as_str(), "object": &self.object})
     }
 
-    /// Says that the revision a watch was to begin after is no longer known; the watch ends with this.
+    /// Creates the final event of a watch whose starting revision has been compacted.
     pub fn expired(asked: u64, oldest: u64) -> Self {
         Self::error(&StatusError::expired(format!("too old resource version: {asked} ({oldest})")))
     }
 
-    /// Ends a watch with a refusal.
+    /// Creates the final event of a watch that failed.
     pub fn error(refusal: &StatusError) -> Self {
         Self { kind: WatchEventKind::Error, object: refusal.to_status() }
     }
 }
 
-/// Turns what the store tells into what one client is told.
+/// Converts storage events to the watch events of one client.
 #[derive(Clone, Debug, PartialEq)]
 pub struct WatchFilter {
     resource: GroupResource,
@@ -100,11 +95,11 @@ pub struct WatchFilter {
     labels: Selector,
     fields: FieldSelector,
     custom: Option<SharedCustomResource>,
-    /// Whether objects of other versions are left to [`Self::convert`].
+    /// Whether objects of other versions must go through [`Self::convert`].
     converts: bool,
 }
 
-/// What a definition says of the objects watched. Two are equal if they are one.
+/// The compiled CRD version of a watch, compared by identity.
 #[derive(Clone, Debug)]
 struct SharedCustomResource(Arc<CustomResource>);
 
@@ -115,7 +110,6 @@ impl PartialEq for SharedCustomResource {
 }
 
 impl WatchFilter {
-    /// Makes a filter; an empty namespace means all.
     pub fn new(
         resource: GroupResource,
         kind: Text,
@@ -127,38 +121,40 @@ impl WatchFilter {
         Self { resource, kind, api_version, namespace, labels, fields, custom: None, converts: false }
     }
 
-    /// Has objects read as a definition says.
+    /// Sets the CRD version with which objects are pruned and defaulted.
     pub(crate) fn reading(self, custom: Option<Arc<CustomResource>>, converts: bool) -> Self {
         Self { custom: custom.map(SharedCustomResource), converts, ..self }
     }
 
-    /// Gives the namespace watched, `""` for all.
+    /// Returns the namespace watched, `""` for all.
     pub fn namespace(&self) -> &str {
         &self.namespace
     }
 
-    /// Gives the one name that can pass, if there is only one: such a watch need not look at other objects.
+    /// Returns the only name that can match, if the field selector has one. Such a watch can skip other
+    /// objects.
     pub fn name(&self) -> Option<&str> {
         self.fields.exact("metadata.name")
     }
 
-    /// Gives the one node whose pods can pass, if there is only one: kubelets watch so, and there are thousands of them.
+    /// Returns the only node whose pods can match, if the field selector has one. Each of thousands of
+    /// kubelets has such a watch.
     pub fn node(&self) -> Option<&str> {
         let is_pods = self.resource.group.is_empty() && &*self.resource.resource == "pods";
         self.fields.exact("spec.nodeName").filter(|node| is_pods && !node.is_empty())
     }
 
-    /// Tells whether an object is in view.
+    /// Returns whether an object matches the namespace and selectors.
     pub fn matches(&self, object: &Value) -> bool {
         (self.namespace.is_empty() || *self.namespace == *object.namespace())
             && (self.labels.is_everything() || self.labels.matches(object.labels()))
             && (self.fields.is_everything() || field_selectors::matches(&self.resource, &self.fields, object))
     }
 
-    /// Gives what the client is told of an event; nothing if it concerns no object in view, before or after.
+    /// Converts a storage event, or returns `None` if the object matches neither before nor after it.
     ///
-    /// An object that comes into view is `ADDED`; one that goes out of view is `DELETED`, in the form it had in view
-    /// but with the revision of the change.
+    /// An object that starts to match is `ADDED`. One that stops matching is `DELETED`, in its last matching
+    /// state but with the revision of the change.
     pub fn apply(&self, event: &Event) -> Option<WatchEvent> {
         if event.resource != self.resource
             || !(self.namespace.is_empty() || *self.namespace == *event.namespace())
@@ -183,7 +179,7 @@ impl WatchFilter {
         Some(WatchEvent { kind, object: self.in_version(object) })
     }
 
-    /// Gives an `ADDED` for every object in view, in the order of keys: what a watch begins with.
+    /// Returns the initial `ADDED` events, in key order.
     pub fn initial<'a>(&'a self, snapshot: &'a Snapshot) -> impl Iterator<Item = WatchEvent> + 'a {
         let namespace = Some(&*self.namespace).filter(|namespace| !namespace.is_empty());
         let node = self.node();
@@ -195,7 +191,7 @@ impl WatchFilter {
             .map(|object| WatchEvent { kind: WatchEventKind::Added, object: self.in_version(object.clone()) })
     }
 
-    /// Says that everything up to a revision was told.
+    /// Creates a bookmark for a revision.
     pub fn bookmark(&self, revision: u64) -> WatchEvent {
         let object = value!({
             "kind": &self.kind, "apiVersion": &self.api_version,
@@ -204,19 +200,19 @@ impl WatchFilter {
         WatchEvent { kind: WatchEventKind::Bookmark, object }
     }
 
-    /// Says that all initial events were told.
+    /// Creates the bookmark that marks the end of the initial events.
     pub fn initial_events_end(&self, revision: u64) -> WatchEvent {
         let mut event = self.bookmark(revision);
         event.object.set(&["metadata", "annotations"], value!({"k8s.io/initial-events-end": "true"}));
         event
     }
 
-    /// Tells whether events have to pass [`Self::convert`] before they are sent.
+    /// Returns whether events have to pass [`Self::convert`] before they are sent.
     pub fn converts(&self) -> bool {
         self.converts
     }
 
-    /// Has the definition's webhook convert the object of an event; if it fails, the event is an error.
+    /// Converts an event's object with the CRD's webhook. A failure becomes an error event.
     pub async fn convert(&self, driver: &impl Driver, mut event: WatchEvent) -> WatchEvent {
         let converter = self.custom.as_ref().and_then(|custom| custom.0.converter.as_ref());
         let has_object = !matches!(event.kind, WatchEventKind::Bookmark | WatchEventKind::Error);
@@ -227,7 +223,7 @@ impl WatchFilter {
         }
     }
 
-    /// Gives the object in the version that the client asked for.
+    /// Returns the object in the version that the client asked for.
     fn in_version(&self, object: Value) -> Value {
         if self.converts && object["apiVersion"] != *self.api_version {
             return object;
@@ -237,7 +233,7 @@ impl WatchFilter {
     }
 }
 
-/// Names the version and kind asked for, which is all that versions of one resource differ in here.
+/// Converts an object to the requested version and kind.
 pub(crate) fn in_version(mut object: Value, api_version: &Text, kind: &Text) -> Value {
     if object["apiVersion"] != **api_version {
         object.set(&["apiVersion"], api_version);

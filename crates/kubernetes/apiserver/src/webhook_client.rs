@@ -4,11 +4,13 @@ use crate::driver::{Driver, ReadAt, WebhookCall, WebhookError, WebhookService};
 use object::{GroupResource, Text, Value};
 use std::time::Duration;
 
-/// The annotation that says what a program answers as a webhook without being asked: of a pod `allow`, `deny`, or `hang`
-/// for nothing; of a configuration or a definition `allow`, so that a copy of a cluster asks nobody who belongs to the original.
+/// The annotation that sets a webhook's response without a real call.
+///
+/// On a pod it is `allow`, `deny`, or `hang` for no response. On a webhook configuration or CRD it is
+/// `allow`, which keeps a copy of a cluster from calling the original's webhooks.
 pub const ANSWER_ANNOTATION: &str = "webhook.seaworthy.dev/answer";
 
-/// Says where a webhook is asked, and what.
+/// Builds the call to the URL or Service in a `clientConfig`.
 pub(crate) async fn webhook_call(
     driver: &impl Driver,
     client: &Value,
@@ -40,7 +42,7 @@ pub(crate) async fn webhook_call(
     let services = GroupResource::new("", "services");
     let found = driver.get(&services, namespace, name, ReadAt::Any).await.ok().flatten();
     let found = found.ok_or_else(|| call.failed(format_args!("service {name:?} not found")))?;
-    // As `ResolveCluster` in `k8s.io/apiserver/pkg/util/proxy` has it.
+    // Upstream: `ResolveCluster` in `k8s.io/apiserver/pkg/util/proxy`.
     let spec = &found["spec"];
     if spec["type"] == "ExternalName" {
         call.address = format!("{}:{port}", spec["externalName"].str()).into();

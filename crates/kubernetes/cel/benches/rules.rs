@@ -1,4 +1,4 @@
-//! What rules cost: compiling them once per definition, and evaluating them on every write of an object.
+//! The cost of compiling CEL rules, once per CRD, and of evaluating them, on every write.
 
 use cel::{COST_MAX, Environment, Field, Fields, ListIdentity, Program, Shape, ShapeKind, Val};
 use divan::{Bencher, black_box};
@@ -9,7 +9,7 @@ fn main() {
     divan::main();
 }
 
-/// Rules as definitions in the wild have them.
+/// Typical rules from public CRDs.
 const RULES: [&str; 4] = [
     "self.replicas <= self.maxReplicas",
     "!has(self.name) || self.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')",
@@ -59,7 +59,7 @@ fn evaluate(bencher: Bencher<'_, '_>, rule: &str) {
     bencher.bench_local(|| judge(&program, &spec, &shape));
 }
 
-/// All rules on one object, by how many ports it has.
+/// Evaluates all rules on one object with a varying number of ports.
 #[divan::bench(args = [1, 10, 100])]
 fn object_of_ports(bencher: Bencher<'_, '_>, ports: i64) {
     let shape = shape();

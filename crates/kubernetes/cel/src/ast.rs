@@ -1,17 +1,17 @@
-//! The tree of an expression after its macros were written out.
+//! The syntax tree of an expression after macro expansion.
 
 use crate::library::NativeFunction;
 use crate::pattern::Pattern;
 use object::Text;
 
-/// A part of an expression.
+/// A node of the syntax tree.
 #[derive(Clone, Debug)]
 pub(crate) struct Expr {
-    /// By which the checker and the estimate of costs remember it.
+    /// The key under which the checker and the cost estimator store results.
     pub id: u32,
-    /// Where it stands: of an operator its sign, of a call its bracket.
+    /// The source offset: that of the symbol for an operator, and of the parenthesis for a call.
     pub at: u32,
-    /// How many parts lie below one another in it.
+    /// The height of this subtree.
     pub depth: u32,
     pub node: Node,
 }
@@ -20,33 +20,33 @@ pub(crate) struct Expr {
 pub(crate) enum Node {
     Literal(Literal),
     Ident(Text, Slot),
-    /// `operand.field`, or with `test` whether that is there.
+    /// `operand.field`, or `has(operand.field)` if `test` is set.
     Select {
         operand: Box<Expr>,
         field: Text,
         test: bool,
     },
     Call(Box<Call>),
-    /// Items, each with whether it may be absent.
+    /// The items, each with whether it is optional.
     List(Vec<(Expr, bool)>),
-    /// Keys and values, each with whether it may be absent.
+    /// The keys and values, each with whether it is optional.
     Map(Vec<(Expr, Expr, bool)>),
     Fold(Box<Fold>),
-    /// What was refused already.
+    /// A placeholder for a reported syntax error.
     Faulty,
 }
 
-/// Where the value of a name is found.
+/// What an identifier resolves to.
 #[derive(Clone, Debug, Default)]
 pub(crate) enum Slot {
-    /// Not looked for yet.
+    /// Not resolved yet.
     #[default]
     Unknown,
-    /// Among the values that the expression is given.
+    /// A variable of the environment.
     Input(usize),
-    /// Among those that folds around it hold, counted from the outermost.
+    /// A variable of an enclosing comprehension, counted from the outermost.
     Local(usize),
-    /// It is the name of a type.
+    /// A type name.
     Type,
 }
 
@@ -64,24 +64,24 @@ pub(crate) enum Literal {
 #[derive(Clone, Debug)]
 pub(crate) struct Call {
     pub function: Text,
-    /// Whether the first argument stands before the dot.
+    /// Whether the first argument is the receiver.
     pub member: bool,
     pub args: Vec<Expr>,
-    /// What computes it; found by the checker.
+    /// The implementation, set by the checker.
     pub native: Option<NativeFunction>,
-    /// The regular expression among its arguments, if it is a literal one.
+    /// The precompiled regular expression, if that argument is a literal.
     pub pattern: Option<Pattern>,
 }
 
-/// A computation over the items of a list or the keys of a map, into which macros are written out.
+/// A comprehension over the items of a list or the keys of a map. Macros expand to these.
 #[derive(Clone, Debug)]
 pub(crate) struct Fold {
     pub range: Expr,
-    /// Names of the item, or of index and item, or of key and value.
+    /// The iteration variables: item, index and item, or key and value.
     pub names: (Text, Option<Text>),
     pub result_name: Text,
     pub start: Expr,
-    /// Whether to go on.
+    /// The loop condition.
     pub condition: Expr,
     pub step: Expr,
     pub result: Expr,
@@ -101,7 +101,7 @@ impl Expr {
         }
     }
 
-    /// Gives the text, if it is a literal one.
+    /// Returns the value of a string literal.
     pub fn as_text(&self) -> Option<&Text> {
         match &self.node {
             Node::Literal(Literal::Str(text)) => Some(text),
@@ -109,7 +109,7 @@ impl Expr {
         }
     }
 
-    /// Gives `a.b.c` as one name, if it is nothing else.
+    /// Returns `a.b.c` as one name, if the expression is only such a chain.
     pub fn qualified_name(&self) -> Option<String> {
         match &self.node {
             Node::Ident(name, _) => Some(name.to_string()),
@@ -122,7 +122,7 @@ impl Expr {
 }
 
 impl Node {
-    /// Lists the parts right below.
+    /// Returns the direct children.
     pub fn parts(&self) -> Vec<&Expr> {
         match self {
             Self::Literal(_) | Self::Ident(..) | Self::Faulty => Vec::new(),
@@ -134,7 +134,7 @@ impl Node {
         }
     }
 
-    /// Tells whether a name is used anywhere in it.
+    /// Returns whether the expression uses an identifier.
     pub fn mentions(&self, name: &str) -> bool {
         match self {
             Self::Ident(found, Slot::Input(_)) => &**found == name,

@@ -1,53 +1,44 @@
-//! The authorizer, which expressions of admission policies may ask.
+//! The `authorizer` variable of admission policies.
 //!
 //! Upstream: `k8s.io/apiserver/pkg/cel/library/authz.go`.
 
 use crate::value::{EvalError, EvalResult, Val};
 use std::rc::Rc;
 
-/// Answers whether somebody may do something.
+/// Makes authorization decisions for expressions.
 pub trait Authorizer: std::fmt::Debug {
-    /// Decides on a question.
     fn decide(&self, question: &AccessRequest) -> Decision;
 }
 
-/// What the authorizer is asked.
+/// The attributes of an authorization check.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct AccessRequest {
-    /// Namespace and name of a service account that is asked about instead of who made the request.
+    /// The namespace and name of a ServiceAccount to check instead of the requesting user.
     pub service_account: Option<(String, String)>,
-    /// The path, if it is no question about a resource.
+    /// The path, for a non-resource check.
     pub path: Option<String>,
-    /// The group of the resource.
     pub group: String,
-    /// The resource.
     pub resource: String,
-    /// The sub-resource.
     pub subresource: String,
-    /// The namespace.
     pub namespace: String,
-    /// The name of the object.
     pub name: String,
-    /// The field selector, as it was written.
+    /// The unparsed field selector.
     pub field_selector: String,
-    /// The label selector, as it was written.
+    /// The unparsed label selector.
     pub label_selector: String,
-    /// What would be done.
     pub verb: String,
 }
 
-/// The authorizer's answer.
+/// The result of an authorization check.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Decision {
-    /// Whether it is allowed.
     pub allowed: bool,
-    /// Why.
     pub reason: String,
-    /// Why there is no answer, empty if there is one.
+    /// The evaluation error, or empty.
     pub error: String,
 }
 
-/// A question as far as it was asked.
+/// An authorization check that an expression is still building.
 #[derive(Clone, Debug)]
 pub struct Check<'a> {
     authorizer: &'a dyn Authorizer,
@@ -64,12 +55,12 @@ enum Stage {
 }
 
 impl<'a> Check<'a> {
-    /// Makes the value of the variable `authorizer`.
+    /// Creates the value of the variable `authorizer`.
     pub fn begin(authorizer: &'a dyn Authorizer) -> Val<'a> {
         Val::Check(Rc::new(Self { authorizer, stage: Stage::Begin, question: AccessRequest::default() }))
     }
 
-    /// Makes the value of the variable `authorizer.requestResource`.
+    /// Creates the value of the variable `authorizer.requestResource`.
     pub fn of_resource(authorizer: &'a dyn Authorizer, question: AccessRequest) -> Val<'a> {
         Val::Check(Rc::new(Self { authorizer, stage: Stage::Resource, question }))
     }
@@ -83,7 +74,7 @@ impl<'a> Check<'a> {
         }
     }
 
-    /// Goes on with a question by one of its functions.
+    /// Applies one of the builder functions, such as `resource` or `check`.
     pub(crate) fn call(&self, function: &str, args: &[Val<'a>]) -> EvalResult<'a> {
         let texts: Option<Vec<String>> = args.iter().map(|arg| arg.as_str().map(str::to_owned)).collect();
         let mut texts = texts.ok_or_else(EvalError::no_overload)?.into_iter();

@@ -1,4 +1,4 @@
-//! Checks the types of an expression and finds out what its names mean.
+//! The type checker, which also resolves identifiers and overloads.
 //!
 //! Upstream: `checker/checker.go` of `cel-go`.
 
@@ -11,17 +11,17 @@ use crate::types::{Type, TypeBindings, more_general};
 use object::Text;
 use std::sync::Arc;
 
-/// What was found out about each part of an expression, by its id.
+/// The checker's results for each node, by ID.
 #[derive(Clone, Debug)]
 pub(crate) struct CheckedExpr {
     pub types: Vec<Type>,
     pub overloads: Vec<Vec<&'static Overload>>,
 }
 
-/// Checks an expression over variables of known types, and notes in it what its names mean.
+/// Type-checks an expression and records in it what each identifier resolves to.
 ///
 /// # Errors
-/// With everything that is wrong with it.
+/// All issues found.
 pub(crate) fn check(
     expr: &mut Expr,
     ids: u32,
@@ -49,7 +49,7 @@ pub(crate) fn check(
 
 struct Checker<'s> {
     variables: &'s [(Text, Type)],
-    /// What folds hold, outermost first: the order in which evaluation keeps them.
+    /// The comprehension variables in scope, outermost first, as in the interpreter.
     locals: Vec<(Text, Type)>,
     mapping: TypeBindings,
     checked: CheckedExpr,
@@ -119,7 +119,7 @@ impl Checker<'_> {
         self.report(at, format!("undeclared reference to '{name}' (in container '')"))
     }
 
-    /// Gives the type of a field; of what may be absent, its type is that of what may be absent, too.
+    /// Returns the type of a field. Selecting from an optional yields an optional.
     fn field(&mut self, at: u32, operand: &Type, field: &str, optional: bool) -> Type {
         let operand = self.known(operand);
         let inner = operand.unwrap_optional();
@@ -157,12 +157,12 @@ impl Checker<'_> {
             && let Some(prefix) = call.args[0].qualified_name()
             && functions::overloads(&format!("{prefix}.{}", call.function)).is_some()
         {
-            // What stands before the dot belongs to the function's name.
+            // The receiver is actually the namespace of the function name.
             call.function = format!("{prefix}.{}", call.function).into();
             call.member = false;
             call.args.remove(0);
         }
-        // Upstream looks at what stands before the dot last.
+        // Upstream checks the receiver last.
         let first = usize::from(call.member);
         for arg in &mut call.args[first..] {
             self.check(arg);
@@ -220,7 +220,7 @@ impl Checker<'_> {
         })
     }
 
-    /// Gives the type of an item that may be absent, if it is marked so.
+    /// Returns the type of a literal's item, unwrapped if it is marked optional.
     fn item(&mut self, expr: &mut Expr, optional: bool) -> Type {
         let ty = self.check(expr);
         if !optional {
@@ -233,7 +233,7 @@ impl Checker<'_> {
         }
     }
 
-    /// Gives the type of items of two types; that they are alike is demanded later, except where text is formatted.
+    /// Joins two item types. Homogeneity is checked later, except in the arguments of `format`.
     fn join(&mut self, before: Option<Type>, next: Type) -> Type {
         let Some(before) = before else { return next };
         if self.mapping.assign(&before, &next) { more_general(&before, &next) } else { Type::Dyn }
@@ -299,7 +299,7 @@ impl Checker<'_> {
     }
 }
 
-/// Puts the types of a call into a type of an overload.
+/// Substitutes a call's type parameters into an overload's type.
 fn instance(ty: &Type, params: &[Type]) -> Type {
     match ty {
         Type::Param(number) => params[*number as usize].clone(),
@@ -325,7 +325,7 @@ fn literal_type(literal: &Literal) -> Type {
     }
 }
 
-/// Finds a type by the name that expressions use for it, and gives its name at run time.
+/// Looks up a type by identifier and returns it with its runtime name.
 fn type_named(name: &str) -> Option<(&'static str, Type)> {
     let (name, ty) = match name {
         "bool" => ("bool", Type::Bool),

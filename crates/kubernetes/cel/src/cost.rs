@@ -1,7 +1,7 @@
-//! What evaluating an expression can cost, by what is declared of its variables.
+//! Static cost estimation from the declared shapes of variables.
 //!
-//! Upstream: `checker/cost.go` of `cel-go`. Definitions with rules that cost too much are refused by this, so every
-//! step of the estimate is upstream's.
+//! The real server rejects CRDs whose rules are estimated to be too expensive, so every step follows
+//! `checker/cost.go` of `cel-go`.
 
 mod calls;
 
@@ -16,7 +16,7 @@ use std::sync::Arc;
 const LIST: Range = Range::fixed(10);
 const MAP: Range = Range::fixed(30);
 
-/// The least and the most of a size or of a cost.
+/// The lower and upper bound of a size or cost.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Range {
     min: u64,
@@ -64,7 +64,7 @@ impl Entry {
     }
 }
 
-/// What is known of a name that a fold holds.
+/// The estimates for a comprehension variable.
 #[derive(Clone, Debug)]
 struct Local {
     path: Vec<Text>,
@@ -81,7 +81,7 @@ struct Estimate<'s> {
     entries: BTreeMap<u32, Entry>,
 }
 
-/// Gives the least and the most that an expression can cost.
+/// Returns the minimum and maximum cost of an expression.
 pub(crate) fn estimate(expr: &Expr, checked: &CheckedExpr, variables: &[(Text, Arc<Shape>)]) -> (u64, u64) {
     let mut estimate = Estimate {
         checked,
@@ -108,7 +108,7 @@ impl Estimate<'_> {
                 self.paths.insert(expr.id, path);
                 Range::fixed(1)
             }
-            // Asking whether a field is there costs nothing: Kubernetes chose so.
+            // Kubernetes makes presence tests free.
             Node::Select { operand, test: true, .. } => self.cost(operand),
             Node::Select { operand, field, .. } => {
                 let inner = self.cost(operand);
@@ -151,7 +151,7 @@ impl Estimate<'_> {
         let (size, entry) = (self.size(&fold.start), self.entry(&fold.start));
         self.locals.push(Local { path, size, entry });
         if &*fold.names.0 == "#unused" {
-            // A value that got a name.
+            // This is `cel.bind`, which only names a value.
             sum = sum.plus(self.cost(&fold.result));
             self.locals.truncate(outside);
             self.copy(expr, &fold.result);
@@ -233,7 +233,7 @@ impl Estimate<'_> {
         target.plus(cost)
     }
 
-    /// Gives the way from a variable to what a part stands for.
+    /// Returns the field path from a variable to this node.
     fn path(&self, expr: &Expr) -> Option<Vec<Text>> {
         if let Node::Ident(_, Slot::Local(at)) = expr.node {
             return Some(self.locals.get(at)?.path.clone());
@@ -288,11 +288,12 @@ impl Estimate<'_> {
             })
     }
 
-    /// Gives the size that is declared of what stands at a path.
+    /// Returns the declared size of the value at a path.
     fn declared(&self, path: &[Text]) -> Option<Range> {
         let (first, rest) = path.split_first()?;
         let known = self.variables.iter().find(|(name, _)| name == first);
-        // Upstream takes names of types for the first variable: without that, comparing types would cost too much.
+        // Upstream resolves type names to the first variable. Otherwise comparing types would be too
+        // expensive.
         let (_, root) = known.or_else(|| self.variables.first())?;
         let root = if let ShapeKind::Optional(inner) = &root.form { inner } else { root };
         let shape = rest.iter().try_fold(&**root, |shape, name| shape.step(name))?;

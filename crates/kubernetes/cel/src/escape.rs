@@ -1,8 +1,8 @@
-//! Names of fields as identifiers: `a.b` is written `a__dot__b` in expressions.
+//! Escapes field names as identifiers: `a.b` becomes `a__dot__b`.
 //!
 //! Upstream: `k8s.io/apiserver/pkg/cel/escaping.go`.
 
-/// The words that the language keeps for itself.
+/// The reserved words of CEL.
 const RESERVED: [&str; 21] = [
     "true",
     "false",
@@ -27,12 +27,12 @@ const RESERVED: [&str; 21] = [
     "while",
 ];
 
-/// Tells whether an expression may not use the word as a name of its own.
+/// Returns whether a word is reserved.
 pub(crate) fn is_reserved(word: &str) -> bool {
     RESERVED.contains(&word)
 }
 
-/// Gives the identifier by which expressions call a field; some fields have none.
+/// Returns the identifier for a field name, or `None` if it cannot be escaped.
 pub fn escape(name: &str) -> Option<String> {
     if name.is_empty() || name.starts_with(|first: char| first.is_ascii_digit()) {
         return None;

@@ -1,7 +1,7 @@
-//! Computes the value of a checked expression, and counts what it costs.
+//! The interpreter, which evaluates a checked expression and tracks its runtime cost.
 //!
-//! Upstream: `interpreter/` of `cel-go`; costs are those of `interpreter/runtimecost.go` and
-//! `k8s.io/apiserver/pkg/cel/library/cost.go`, without the folding of constants that upstream does beforehand.
+//! Upstream: `interpreter/` of `cel-go`. Costs follow `interpreter/runtimecost.go` and
+//! `k8s.io/apiserver/pkg/cel/library/cost.go`, without upstream's constant folding.
 
 use crate::ast::{Call, Expr, Fold, Literal, Node, Slot};
 use crate::library;
@@ -11,10 +11,10 @@ use std::rc::Rc;
 const LIST_COST: u64 = 10;
 const MAP_COST: u64 = 30;
 
-/// One evaluation.
+/// The state of one evaluation.
 pub(crate) struct Interpreter<'i, 'a> {
     pub inputs: &'i [Option<Val<'a>>],
-    /// What folds hold, outermost first.
+    /// The comprehension variables, outermost first.
     pub locals: Vec<EvalResult<'a>>,
     pub cost: u64,
     pub cost_max: u64,
@@ -65,7 +65,7 @@ impl<'a> Interpreter<'_, 'a> {
             return Ok(Val::Bool(false));
         }
         let found = match operand.find(&key) {
-            // Whether a field is there does not depend on what it holds.
+            // A field is present even if its value is invalid.
             Err(EvalError::Message(_) | EvalError::NoSuchOverload(_))
                 if test && matches!(operand, Val::Dict(..)) =>
             {
@@ -119,7 +119,7 @@ impl<'a> Interpreter<'_, 'a> {
         Ok(result)
     }
 
-    /// Adds one item to the list that a fold is making, without copying that.
+    /// Appends an item to a comprehension's accumulator without copying it.
     fn append(&mut self, call: &'a Call) -> Option<EvalResult<'a>> {
         let [into, one] = call.args.as_slice() else { return None };
         let (Node::Ident(name, Slot::Local(at)), Node::List(items)) = (&into.node, &one.node) else {
@@ -144,7 +144,7 @@ impl<'a> Interpreter<'_, 'a> {
         Some(Ok(Val::List(list, identity)))
     }
 
-    /// Joins truth values. What decides alone decides, whatever is wrong with the others.
+    /// Evaluates `&&` or `||`. A decisive operand wins even if others fail.
     fn logical(&mut self, args: &'a [Expr], decisive: bool) -> EvalResult<'a> {
         let mut fault = None;
         for arg in args {
@@ -244,12 +244,12 @@ impl<'a> Interpreter<'_, 'a> {
     }
 }
 
-/// Says that a function cannot take its arguments; some say which they are.
+/// Returns the error for arguments that match no overload. For some functions it lists their types.
 fn no_overload_for(function: &str, args: &[Val<'_>]) -> EvalError {
     match function {
         "size" => EvalError::NoSuchOverload(Some("size".into())),
         "startsWith" | "endsWith" | "contains" | "matches" => EvalError::no_overload(),
-        // So upstream says that a text is no address.
+        // This is how upstream reports a string that is not an IP address.
         "containsIP" if matches!(args, [Val::Cidr(_), Val::Str(_)]) => EvalError::no_overload(),
         operator if !operator.starts_with(|first: char| first.is_ascii_alphabetic()) => {
             EvalError::no_overload()
@@ -261,7 +261,7 @@ fn no_overload_for(function: &str, args: &[Val<'_>]) -> EvalError {
     }
 }
 
-/// Gives the name that a value's type has in Go.
+/// Returns the name that a value's type has in Go.
 fn go_type(value: &Val<'_>) -> &'static str {
     match value {
         Val::Null => "types.Null",

@@ -1,4 +1,4 @@
-//! The functions that expressions may call: `tables/functions.txt`, read at first use.
+//! The function declarations from `tables/functions.txt`, parsed on first use.
 
 use crate::types::Type;
 use object::Text;
@@ -7,15 +7,15 @@ use std::sync::{Arc, LazyLock};
 
 const TABLE: &str = include_str!("../tables/functions.txt");
 
-/// One way in which a function may be called.
+/// One signature of a function.
 #[derive(Debug)]
 pub(crate) struct Overload {
     pub id: Text,
-    /// Whether the first argument stands before the dot.
+    /// Whether the first argument is the receiver.
     pub member: bool,
     pub args: Vec<Type>,
     pub result: Type,
-    /// How many types of it depend on the call.
+    /// The number of type parameters.
     pub params: u32,
 }
 
@@ -28,7 +28,7 @@ static FUNCTIONS: LazyLock<BTreeMap<&str, Vec<Overload>>> = LazyLock::new(|| {
     functions
 });
 
-/// Lists the ways to call a function, `None` if there is none of that name.
+/// Returns the overloads of a function, or `None` if it is unknown.
 pub(crate) fn overloads(name: &str) -> Option<&'static [Overload]> {
     FUNCTIONS.get(name).map(Vec::as_slice)
 }
@@ -107,7 +107,7 @@ mod tests {
 
     #[test]
     fn every_function_of_the_table_is_computed_by_something() {
-        // These are decided by the evaluation itself, because they need not know all of their arguments.
+        // The interpreter implements these itself, because they do not evaluate all arguments.
         let special = ["_&&_", "_||_", "_?_:_", "@not_strictly_false"];
         let missing: Vec<&str> =
             names().filter(|name| !special.contains(name) && crate::library::find(name).is_none()).collect();

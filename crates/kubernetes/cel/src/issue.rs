@@ -1,19 +1,19 @@
-//! What is wrong with an expression, shown at its place.
+//! Compile errors with their source positions.
 //!
 //! Upstream: `common/error.go` of `cel-go`.
 
 use std::fmt::{self, Display};
 
-/// One thing that is wrong with an expression.
+/// One compile error.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Issue {
-    /// Where, in characters from the beginning.
+    /// The offset in characters.
     pub at: usize,
-    /// What, without its place.
+    /// The message, without the position.
     pub message: String,
 }
 
-/// Everything that is wrong with an expression, by place.
+/// All compile errors of an expression, sorted by position.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Issues {
     issues: Vec<Issue>,
@@ -26,13 +26,12 @@ impl Issues {
         Self { issues, source: source.to_owned() }
     }
 
-    /// Lists what is wrong.
     pub fn iter(&self) -> std::slice::Iter<'_, Issue> {
         self.issues.iter()
     }
 }
 
-/// Writes each issue with its line and a mark below its column, as the real server does.
+/// Formats each issue with its source line and a caret, like the real server.
 impl Display for Issues {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for (number, issue) in self.issues.iter().enumerate() {

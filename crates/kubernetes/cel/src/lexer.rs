@@ -1,16 +1,15 @@
-//! From the text of an expression to its words.
+//! The lexer.
 //!
 //! Upstream: the lexer rules of `parser/gen/CEL.g4` of `cel-go`.
 
 use crate::issue::Issue;
 use std::fmt::{self, Display};
 
-/// A word with its place.
 #[derive(Clone, Debug)]
 pub(crate) struct Token {
     pub kind: TokenKind,
     pub at: usize,
-    /// As it was written.
+    /// The source text.
     pub text: String,
 }
 
@@ -36,14 +35,14 @@ impl Display for Token {
     }
 }
 
-/// The signs, longer ones first.
+/// The operators and punctuation, longest first.
 const SIGNS: [&str; 24] = [
     "==", "!=", "<=", ">=", "&&", "||", "<", ">", "[", "]", "{", "}", "(", ")", ".", ",", "-", "!", "?", ":",
     "+", "*", "/", "%",
 ];
 const WORDS: [&str; 4] = ["in", "true", "false", "null"];
 
-/// Splits an expression into words; what is none is reported and left out.
+/// Splits an expression into tokens. Invalid input is reported and skipped.
 pub(crate) fn tokens(source: &[char], issues: &mut Vec<Issue>) -> Vec<Token> {
     let mut tokens = Vec::new();
     let mut at = 0;
@@ -72,7 +71,7 @@ pub(crate) fn tokens(source: &[char], issues: &mut Vec<Issue>) -> Vec<Token> {
     tokens
 }
 
-/// Reads one word: its kind and length, or how much is no word.
+/// Returns the kind and length of the next token, or the length of the invalid input.
 fn next(rest: &[char]) -> Result<(TokenKind, usize), usize> {
     if let Some((kind, length)) = number(rest) {
         return Ok((kind, length));
@@ -102,13 +101,13 @@ fn next(rest: &[char]) -> Result<(TokenKind, usize), usize> {
     let starts = |sign: &&str| sign.chars().eq(rest.iter().copied().take(sign.len()));
     match SIGNS.into_iter().find(starts) {
         Some(sign) => Ok((TokenKind::Sign(sign), sign.len())),
-        // Half of a sign swallows what stands where its other half should be.
+        // An incomplete two-character operator also consumes the next character.
         None if matches!(first, '=' | '&' | '|') => Err(2.min(rest.len())),
         None => Err(1),
     }
 }
 
-/// Finds letters before a quote: `b`, `r` or both.
+/// Recognizes a string prefix: `b`, `r` or both.
 fn string_prefix(rest: &[char]) -> Option<(TokenKind, usize)> {
     let quote = rest.iter().take(3).position(|c| matches!(c, '"' | '\''))?;
     let prefix: String = rest[..quote].iter().map(char::to_ascii_lowercase).collect();
@@ -123,7 +122,7 @@ fn is_raw(prefix: &[char]) -> bool {
     prefix.iter().any(|c| c.eq_ignore_ascii_case(&'r'))
 }
 
-/// Measures a text that begins with its quote, or how far it is none.
+/// Returns the length of a string literal, or the length of the invalid input.
 fn string(rest: &[char], raw: bool) -> Result<usize, usize> {
     let quote = rest[0];
     let long = rest.len() >= 3 && rest[1] == quote && rest[2] == quote;
@@ -149,7 +148,7 @@ fn quoted(rest: &[char], quotes: usize, raw: bool) -> Result<usize, usize> {
     Err(rest.len())
 }
 
-/// Measures an escape sequence, if it is one.
+/// Returns the length of a valid escape sequence.
 fn escape_length(rest: &[char]) -> Option<usize> {
     let digits = |count: usize, base: u32| {
         let digits = rest.get(2..2 + count)?;
@@ -196,9 +195,9 @@ fn number(rest: &[char]) -> Option<(TokenKind, usize)> {
     })
 }
 
-/// Gives the characters of a text as written, without quotes and escapes; `None` when they are none.
+/// Removes the quotes and escapes of a literal. Returns `None` if an escape is invalid.
 ///
-/// Of bytes, `\x` and octal escapes are bytes; of text they are characters.
+/// `\x` and octal escapes denote bytes in a bytes literal and code points in a string.
 pub(crate) fn unescape(written: &str, bytes: bool) -> Option<Vec<u8>> {
     let start = written.find(['"', '\''])?;
     let raw = written[..start].contains(['r', 'R']);

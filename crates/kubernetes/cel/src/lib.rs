@@ -1,24 +1,33 @@
-//! The Common Expression Language as Kubernetes speaks it: for rules of custom resources, for admission policies and
-//! match conditions, and for properties that users write.
+//! The Common Expression Language (CEL) with the Kubernetes libraries, for CRD validation rules, admission
+//! policies, match conditions and user-defined properties.
 //!
-//! An [`Environment`] says which variables there are and what is declared of them. It compiles expressions into
-//! [`Program`]s, with the type errors and cost estimates of the real server; a program is evaluated on values that
-//! are borrowed from trees, of which only what it reaches is looked at.
+//! An [`Environment`] declares variables and compiles an expression into a [`Program`], with the same type
+//! errors and cost estimates as the real server. A program evaluates on values borrowed from objects, and
+//! converts only the fields it accesses.
 //!
 //! ```
 //! use cel::{COST_MAX, Environment, Shape, Val};
 //! use object::value;
 //!
 //! let environment = Environment::new().with("object", Shape::any());
-//! let program = environment.compile("object.spec.replicas <= 5").expect("a good expression");
+//! let program = environment.compile("object.spec.replicas <= 5").expect("a valid expression");
 //! let deployment = value!({"spec": {"replicas": 7}});
 //! let outcome = program.evaluate(&[Some(Val::native(&deployment))], COST_MAX);
-//! assert_eq!(outcome.value.expect("it is there").as_bool(), Some(false));
-//! let wrong = environment.compile("object.spec.replicas <=").expect_err("something is missing");
+//! assert_eq!(outcome.value.expect("the field exists").as_bool(), Some(false));
+//! let wrong = environment.compile("object.spec.replicas <=").expect_err("an operand is missing");
 //! assert!(wrong.to_string().starts_with("ERROR: <input>:1:24: Syntax error: mismatched input '<EOF>'"));
 //! ```
 //!
-//! This crate must never know the time, what a kind means, or who asks.
+//! The function table is upstream's, and `tests/recorded` holds the results of `cel-go` for several hundred
+//! expressions. The `cel` crate on crates.io was not used because it has neither a type checker nor cost
+//! estimates, and those decide which CRDs and policies a real server accepts.
+//!
+//! # Invariants
+//!
+//! - Evaluation always terminates. Source length, nesting depth and runtime cost are bounded, and no input
+//!   panics.
+//! - A result depends only on the expression and its variables. There is no clock, and authorization goes
+//!   through the [`Authorizer`] trait.
 
 mod ast;
 mod authorizer;

@@ -1,16 +1,16 @@
-//! Macros: calls that are written out before types are checked.
+//! Macro expansion, which precedes type checking.
 //!
-//! Upstream: `parser/macro.go`, `cel/library.go`, `ext/comprehensions.go` and `ext/lists.go` of `cel-go`. What they
-//! are written out into is the same, because costs are estimated on it.
+//! The expansions are identical to upstream's, because costs are estimated on them. Upstream:
+//! `parser/macro.go`, `cel/library.go`, `ext/comprehensions.go` and `ext/lists.go` of `cel-go`.
 
 use crate::ast::{Call, Expr, Fold, Literal, Node, Slot};
 use crate::parser::Parser;
 use object::Text;
 
-/// The name of what a fold computes; no expression can write it.
+/// The accumulator variable of a comprehension. It is not a valid identifier.
 const RESULT: &str = "@result";
 
-/// Writes out a call that is a macro; gives back the arguments of one that is none.
+/// Expands a macro call. If the call is not a macro, returns its arguments unchanged.
 pub(crate) fn expand(
     parser: &mut Parser,
     at: u32,
@@ -33,7 +33,7 @@ pub(crate) fn expand(
     Ok(writer.member(function, names, args))
 }
 
-/// Makes `has(a.b)` a question for the field.
+/// Expands `has(a.b)` to a presence test.
 fn presence(parser: &mut Parser, at: u32, mut args: Vec<Expr>) -> Expr {
     let argument = args.remove(0);
     match argument.node {
@@ -166,7 +166,7 @@ impl MacroExpander<'_> {
         self.fold(range, names, parts)
     }
 
-    /// Makes a list of what is computed for each item; `itself` stands for it in a filter.
+    /// Builds a comprehension that collects one value per item. For a filter, `itself` is that value.
     fn collect(
         &mut self,
         range: Expr,
@@ -214,7 +214,7 @@ impl MacroExpander<'_> {
         self.fold(range, names, parts)
     }
 
-    /// Gives a value a name within an expression: a fold over nothing.
+    /// Expands `cel.bind` to a comprehension over an empty list.
     fn bind(&mut self, name: &Text, value: Expr, within: Expr) -> Expr {
         let (range, condition) = (self.make(Node::List(Vec::new())), self.literal(Literal::Bool(false)));
         let step = self.ident(name);
@@ -243,7 +243,7 @@ impl MacroExpander<'_> {
         self.call("_?_:_", vec![there, found, none])
     }
 
-    /// Copies a part, with ids of its own: the checker may learn other types for it.
+    /// Copies a subtree with new IDs, because the checker may infer different types for the copy.
     fn again(&mut self, expr: &Expr) -> Expr {
         let mut node = expr.node.clone();
         match &mut node {

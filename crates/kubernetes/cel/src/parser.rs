@@ -1,6 +1,7 @@
-//! From words to the tree of an expression.
+//! The parser.
 //!
-//! Upstream: `parser/gen/CEL.g4` and `parser/parser.go` of `cel-go`; errors are worded as its generated parser does.
+//! Upstream: `parser/gen/CEL.g4` and `parser/parser.go` of `cel-go`. Error messages match its generated
+//! parser.
 
 use crate::ast::{Call, Expr, Literal, Node, Slot};
 use crate::issue::Issue;
@@ -8,15 +9,15 @@ use crate::lexer::{self, Token, TokenKind};
 use crate::macros;
 use object::Text;
 
-/// The longest expression in characters.
+/// The maximum length of an expression.
 const CHARACTERS_MAX: usize = 100_000;
 
-/// How deep the parts of an expression may lie in one another. Upstream's number.
+/// The maximum nesting depth, as upstream.
 const DEPTH_MAX: u32 = 250;
 
 const OPERAND: &str = "'[', '{', '(', '.', '-', '!', 'true', 'false', 'null', NUM_FLOAT, NUM_INT, NUM_UINT, STRING, BYTES, IDENTIFIER";
 
-/// Says that parsing cannot go on; what is wrong is among the issues.
+/// Parsing cannot continue. The cause is already among the issues.
 pub(crate) struct ParseAbort;
 
 type Parsed<T> = Result<T, ParseAbort>;
@@ -24,7 +25,7 @@ type Parsed<T> = Result<T, ParseAbort>;
 /// Parses an expression.
 ///
 /// # Errors
-/// With everything that is wrong with it.
+/// All syntax errors found.
 pub(crate) fn parse(source: &str) -> Result<(Expr, u32), Vec<Issue>> {
     let characters: Vec<char> = source.chars().collect();
     if characters.len() > CHARACTERS_MAX {
@@ -78,7 +79,7 @@ impl Parser {
         found
     }
 
-    /// Reports what is wrong at a place.
+    /// Records an issue at an offset.
     pub fn report(&mut self, at: u32, message: impl Into<String>) {
         self.issues.push(Issue { at: at as usize, message: message.into() });
     }
@@ -88,7 +89,7 @@ impl Parser {
         self.report(at, format!("Syntax error: {message}"));
     }
 
-    /// Makes a part of an expression.
+    /// Creates a node.
     pub fn make(&mut self, at: u32, node: Node) -> Expr {
         let id = self.ids;
         self.ids += 1;
@@ -96,10 +97,10 @@ impl Parser {
         Expr { id, at, depth, node }
     }
 
-    /// Makes a part, and stops when the expression has become too deep.
+    /// Creates a node, and aborts if the expression has become too deep.
     fn grow(&mut self, at: u32, node: Node) -> Parsed<Expr> {
         let expr = self.make(at, node);
-        // Macros are written out into a few levels each; what a person wrote is held to upstream's number.
+        // Each macro expands to several levels. The source itself is held to upstream's limit.
         if expr.depth > DEPTH_MAX * 2 { Err(self.too_deep()) } else { Ok(expr) }
     }
 
@@ -108,7 +109,7 @@ impl Parser {
         ParseAbort
     }
 
-    /// Makes a call, or what the macro of that name makes of it.
+    /// Creates a call, or expands the macro of that name.
     fn call(&mut self, at: u32, function: &str, member: bool, args: Vec<Expr>) -> Parsed<Expr> {
         let node = match macros::expand(self, at, function, member, args) {
             Ok(expr) => return if expr.depth > DEPTH_MAX * 2 { Err(self.too_deep()) } else { Ok(expr) },
@@ -117,7 +118,7 @@ impl Parser {
         self.grow(at, node)
     }
 
-    /// Takes a sign that must come, in the way in which the generated parser recovers from its absence.
+    /// Consumes a required token, recovering from its absence like the generated parser.
     fn expect(&mut self, sign: &str, expecting: &str, follows: fn(TokenKind) -> bool) -> Parsed<()> {
         if self.takes(sign) {
             return Ok(());
@@ -192,7 +193,7 @@ impl Parser {
         self.call(signs[middle], function, false, vec![left, right])
     }
 
-    /// Operators of two sides, by how tightly they bind; all group to the left.
+    /// Parses binary operators by precedence. All are left-associative.
     fn relation(&mut self, level: usize) -> Parsed<Expr> {
         const LEVELS: [&[(&str, &str)]; 3] = [
             &[
@@ -240,7 +241,7 @@ impl Parser {
         self.member()
     }
 
-    /// Fields, calls and indexes after a primary.
+    /// Parses the selections, calls and indexes after a primary expression.
     fn member(&mut self) -> Parsed<Expr> {
         let mut expr = self.primary()?;
         loop {
@@ -343,7 +344,7 @@ impl Parser {
                 self.literal(at, kind, &found.text)
             }
             _ => {
-                // One word too many is skipped, if what follows it can begin an operand.
+                // An extra token is skipped if the next one can start an operand.
                 if found.kind != TokenKind::End && starts_operand(self.after()) {
                     self.syntax(&format!("extraneous input '{found}' expecting {{{OPERAND}}}"));
                     self.take();
@@ -445,7 +446,7 @@ fn starts_operand(kind: TokenKind) -> bool {
     }
 }
 
-/// Tells whether a word can stand after an operand, so that a closing bracket was only forgotten.
+/// Returns whether a token can follow an operand, which suggests a missing closing bracket.
 fn follows_operand(kind: TokenKind) -> bool {
     match kind {
         TokenKind::Sign(sign) => !matches!(sign, "{" | "(" | "!" | "true" | "false" | "null"),

@@ -1,20 +1,20 @@
-//! Regular expressions as Go writes them.
+//! Regular expressions in Go syntax.
 //!
-//! Go's `regexp` and Rust's `regex` share RE2's ideas and most of its syntax. What differs is rewritten: `\d`, `\s`,
-//! `\w` and `\b` know ASCII only, and within brackets `[`, `&&`, `--` and `~~` stand for themselves.
+//! Go's `regexp` and Rust's `regex` share most of the RE2 syntax, and the differences are rewritten. In Go,
+//! `\d`, `\s`, `\w` and `\b` are ASCII-only, and `[`, `&&`, `--` and `~~` are literal inside a character
+//! class.
 
 use regex::{Regex, RegexBuilder};
 
-/// The longest pattern in bytes.
+/// The maximum length of a pattern.
 const BYTES_MAX: usize = 100_000;
 
-/// How much memory a compiled pattern may take.
+/// The maximum memory of a compiled pattern.
 const COMPILED_BYTES_MAX: usize = 4 * 1024 * 1024;
 
-/// The largest count in `x{count}`. Go's number.
+/// The maximum count in `x{count}`, as in Go.
 const REPEAT_MAX: u32 = 1_000;
 
-/// A compiled pattern.
 #[derive(Clone, Debug)]
 pub struct Pattern(Regex);
 
@@ -50,10 +50,6 @@ pub enum PatternError {
 }
 
 impl Pattern {
-    /// Compiles a pattern.
-    ///
-    /// # Errors
-    /// When it is none, in Go's words.
     pub fn new(text: &str) -> Result<Self, PatternError> {
         if text.len() > BYTES_MAX {
             return Err(PatternError::TooLarge);
@@ -63,18 +59,18 @@ impl Pattern {
         compiled.map(Self).map_err(|_| PatternError::Invalid(text.to_owned()))
     }
 
-    /// Tells whether the pattern is found anywhere in a text.
+    /// Returns whether the pattern matches anywhere in a string.
     pub fn is_match(&self, text: &str) -> bool {
         self.0.is_match(text)
     }
 
-    /// Lists the parts of a text that match, at most so many.
+    /// Returns up to `count_max` matches.
     pub(crate) fn find_all<'t>(&self, text: &'t str, count_max: usize) -> impl Iterator<Item = &'t str> {
         self.0.find_iter(text).take(count_max).map(|found| found.as_str())
     }
 }
 
-/// Rewrites a pattern of Go for the crate that runs it.
+/// Translates a Go pattern to the syntax of the `regex` crate.
 fn rewrite(text: &str) -> Result<String, PatternError> {
     let mut out = String::with_capacity(text.len() + 16);
     let mut rest = text;
@@ -107,7 +103,7 @@ fn rewrite(text: &str) -> Result<String, PatternError> {
             }
             '*' | '+' | '?' | '{' => {
                 let Some(length) = repetition(rest)? else {
-                    // A brace that counts nothing stands for itself.
+                    // A brace that is not a repetition is literal.
                     out.push_str("\\{");
                     rest = &rest[1..];
                     can_repeat = true;
@@ -142,7 +138,7 @@ fn rewrite(text: &str) -> Result<String, PatternError> {
     if open > 0 { Err(PatternError::MissingParen(text.to_owned())) } else { Ok(out) }
 }
 
-/// Measures a repetition; a brace that is none gives nothing.
+/// Returns the length of a repetition operator, or `None` if there is none.
 fn repetition(rest: &str) -> Result<Option<usize>, PatternError> {
     match rest.as_bytes().first() {
         Some(b'*' | b'+' | b'?') => return Ok(Some(1)),
@@ -163,7 +159,7 @@ fn repetition(rest: &str) -> Result<Option<usize>, PatternError> {
     }
 }
 
-/// Measures the beginning of a group, with its flags or name.
+/// Returns the length of a group's opening, including its flags or name.
 fn group(rest: &str) -> Result<usize, PatternError> {
     let Some(inside) = rest.strip_prefix("(?") else { return Ok(1) };
     let named = inside.strip_prefix("P<").or_else(|| inside.strip_prefix('<'));
@@ -188,7 +184,7 @@ fn group(rest: &str) -> Result<usize, PatternError> {
     }
 }
 
-/// Rewrites an escape sequence and measures it.
+/// Translates an escape sequence and returns its length.
 fn escape(rest: &str, out: &mut String, in_class: bool) -> Result<usize, PatternError> {
     let Some(c) = rest[1..].chars().next() else {
         return Err(PatternError::TrailingBackslash);
@@ -245,7 +241,7 @@ fn escape(rest: &str, out: &mut String, in_class: bool) -> Result<usize, Pattern
     Ok(plain)
 }
 
-/// Rewrites what stands in brackets and measures it.
+/// Translates a character class and returns its length.
 fn class(text: &str, out: &mut String) -> Result<usize, PatternError> {
     let mut at = 1;
     out.push('[');
@@ -254,7 +250,7 @@ fn class(text: &str, out: &mut String) -> Result<usize, PatternError> {
         at += 1;
     }
     let first = at;
-    // The character before, with which a range could begin, and whether one has.
+    // The previous character, which could start a range, and whether a range has started.
     let (mut low, mut is_range) = (None, false);
     loop {
         let rest = &text[at..];
@@ -300,7 +296,7 @@ fn class(text: &str, out: &mut String) -> Result<usize, PatternError> {
     }
 }
 
-/// Tells whether one character comes next within brackets, rather than their end or a class.
+/// Returns whether a class continues with a single character rather than its end or a nested class.
 fn begins_with_one(rest: &str) -> bool {
     let mut chars = rest.chars();
     match chars.next() {

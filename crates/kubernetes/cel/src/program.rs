@@ -12,7 +12,7 @@ use crate::value::{EvalError, Val};
 use object::Text;
 use std::sync::Arc;
 
-/// What evaluating one expression may cost: upstream's `PerCallLimit`, about a tenth of a second there.
+/// The runtime cost limit of one expression (upstream: `PerCallLimit`, about 0.1 s).
 pub const COST_MAX: u64 = 1_000_000;
 
 /// The variables that expressions may use.
@@ -22,22 +22,19 @@ pub struct Environment {
 }
 
 impl Environment {
-    /// Makes an environment without variables.
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// Adds a variable. Programs are given their values in the order in which they were added.
+    /// Adds a variable. [`Program::evaluate`] takes the values in the order in which the variables were
+    /// added.
     #[must_use]
     pub fn with(mut self, name: &str, shape: impl Into<Arc<Shape>>) -> Self {
         self.variables.push((name.into(), shape.into()));
         self
     }
 
-    /// Compiles an expression.
-    ///
-    /// # Errors
-    /// With everything that is wrong with it.
+    /// Parses and type-checks an expression.
     pub fn compile(&self, source: &str) -> Result<Program, Issues> {
         let (mut expr, ids) = parser::parse(source).map_err(|issues| Issues::new(source, issues))?;
         let types: Vec<(Text, Type)> =
@@ -49,7 +46,7 @@ impl Environment {
     }
 }
 
-/// An expression that can be evaluated.
+/// A compiled expression.
 #[derive(Clone, Debug)]
 pub struct Program {
     expr: Expr,
@@ -57,32 +54,31 @@ pub struct Program {
     cost: (u64, u64),
 }
 
-/// What became of an evaluation.
+/// The result and cost of an evaluation.
 #[derive(Clone, Debug)]
 pub struct Evaluation<'a> {
-    /// The value, or why there is none.
     pub value: Result<Val<'a>, EvalError>,
-    /// What it cost, in upstream's units.
+    /// The runtime cost, in upstream's units.
     pub cost: u64,
 }
 
 impl Program {
-    /// Gives the type of its value.
+    /// Returns the result type.
     pub fn output(&self) -> &Type {
         &self.output
     }
 
-    /// Gives the least and the most that evaluating it can cost, by what is declared of its variables.
+    /// Returns the estimated minimum and maximum cost.
     pub fn cost(&self) -> (u64, u64) {
         self.cost
     }
 
-    /// Tells whether it uses a variable.
+    /// Returns whether it uses a variable.
     pub fn uses(&self, name: &str) -> bool {
         self.expr.node.mentions(name)
     }
 
-    /// Evaluates it on the values of its variables, which may cost so much.
+    /// Evaluates the program on the values of its variables, stopping at `cost_max`.
     pub fn evaluate<'a>(&'a self, inputs: &[Option<Val<'a>>], cost_max: u64) -> Evaluation<'a> {
         let mut machine = Interpreter { inputs, locals: Vec::new(), cost: 0, cost_max };
         let value = machine.eval(&self.expr);

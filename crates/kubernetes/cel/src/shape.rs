@@ -1,4 +1,4 @@
-//! What is declared of a value before it is there: its type, its fields and how large it may be.
+//! The declared type and size bounds of a value.
 //!
 //! Upstream: `DeclType` of `k8s.io/apiserver/pkg/cel`.
 
@@ -7,66 +7,60 @@ use crate::types::Type;
 use object::Text;
 use std::sync::{Arc, LazyLock};
 
-/// The largest request in bytes, from which it follows how often anything can occur in an object.
+/// The maximum request size, which bounds the size of any value without a declared limit.
 pub const REQUEST_BYTES_MAX: u64 = 3 * 1024 * 1024;
 
-/// A declared type.
+/// A declared type with its size bounds.
 #[derive(Clone, Debug)]
 pub struct Shape {
-    /// What it is made of.
     pub form: ShapeKind,
-    /// How many characters, items or entries it may have.
+    /// The maximum number of characters, items or entries.
     pub elements_max: u64,
-    /// How many bytes it takes at least, as JSON.
+    /// The minimum size as JSON.
     pub bytes_min: u64,
     /// Whether it may be null.
     pub nullable: bool,
 }
 
-/// What a declared type is made of.
+/// The structure of a declared type.
 #[derive(Clone, Debug)]
 pub enum ShapeKind {
-    /// Any value, typed by what is found.
+    /// Any value, typed dynamically.
     Any,
-    /// A whole number or text.
+    /// An integer or string.
     IntOrString,
-    /// True or false.
     Bool,
-    /// A whole number.
     Int,
-    /// A number, which is a floating point number also where it is whole.
+    /// A number, which is a double even if it has no fraction.
     Double,
-    /// Text.
     String,
-    /// Bytes, written as Base64.
+    /// Bytes, stored as base64.
     Bytes,
-    /// A span of time, written as Go does.
+    /// A duration, stored in Go syntax.
     Duration,
-    /// A day.
+    /// A date without a time.
     Date,
-    /// A moment.
     Timestamp,
-    /// A list.
     List(Arc<Shape>, ListIdentity),
-    /// A map from text to values of one type.
+    /// A map with string keys.
     Map(Arc<Shape>),
     /// An object with known fields.
     Object(Arc<Fields>),
-    /// A value that may be absent.
+    /// An optional value.
     Optional(Arc<Shape>),
-    /// A value of a library.
+    /// A library type.
     Library(Type),
 }
 
-/// By what the items of a list are compared (`x-kubernetes-list-type`).
+/// How the items of a list are identified (`x-kubernetes-list-type`).
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum ListIdentity {
-    /// By their place.
+    /// By position.
     #[default]
     Place,
-    /// By themselves.
+    /// By value.
     Set,
-    /// By the values of fields.
+    /// By these key fields.
     Keys(Vec<Text>),
 }
 
@@ -80,28 +74,26 @@ pub struct Fields {
 /// A field of an object type.
 #[derive(Clone, Debug)]
 pub struct Field {
-    /// The name in expressions.
+    /// The escaped name used in expressions.
     pub name: Text,
     /// The name in objects.
     pub key: Text,
-    /// What it holds.
     pub shape: Arc<Shape>,
 }
 
 impl Fields {
-    /// Makes an object type of a name with fields in any order.
+    /// Creates an object type. The fields may be in any order.
     pub fn new(name: &str, mut fields: Vec<Field>) -> Self {
         fields.sort_by(|a, b| a.name.cmp(&b.name));
         Self { name: name.into(), fields }
     }
 
-    /// Gives the type's name, by which types are told apart.
+    /// Returns the name that identifies the type.
     pub fn name(&self) -> &str {
         &self.name
     }
 
-    /// Finds a field by its name in expressions. Words that the language keeps for itself need no escaping where only
-    /// a field can stand.
+    /// Finds a field by its escaped name. Reserved words need no escaping in field position.
     pub fn find(&self, name: &str) -> Option<&Field> {
         let found = |name: &str| self.fields.binary_search_by(|field| (*field.name).cmp(name)).ok();
         let at = found(name).or_else(|| found(&escape(name).filter(|_| is_reserved(name))?));
@@ -116,7 +108,7 @@ impl Fields {
         }
     }
 
-    /// Lists the fields by name.
+    /// Iterates over the fields, sorted by name.
     pub fn iter(&self) -> std::slice::Iter<'_, Field> {
         self.fields.iter()
     }
@@ -127,7 +119,7 @@ impl Fields {
 }
 
 impl Shape {
-    /// Makes a shape of a form that has no size.
+    /// Creates a shape without size bounds.
     pub fn new(form: ShapeKind) -> Self {
         let (elements_max, bytes_min) = match form {
             ShapeKind::Bool => (0, 4),
@@ -137,17 +129,17 @@ impl Shape {
         Self { form, elements_max, bytes_min, nullable: false }
     }
 
-    /// Makes text of at most so many bytes.
+    /// Creates a string shape with a maximum length.
     pub fn text(bytes_max: u64) -> Self {
         Self { elements_max: bytes_max, ..Self::new(ShapeKind::String) }
     }
 
-    /// Makes a shape for any value.
+    /// Creates a shape for any value.
     pub fn any() -> Self {
         Self { elements_max: REQUEST_BYTES_MAX, nullable: true, ..Self::new(ShapeKind::Any) }
     }
 
-    /// Gives the type that expressions see.
+    /// Returns the type that expressions see.
     pub fn ty(&self) -> Type {
         match &self.form {
             ShapeKind::Any | ShapeKind::IntOrString => Type::Dyn,
@@ -178,5 +170,5 @@ impl Shape {
     }
 }
 
-/// The shape of any value, for what lies below the declared.
+/// The dynamic shape, used below the declared levels.
 pub(crate) static ANY: LazyLock<Shape> = LazyLock::new(Shape::any);

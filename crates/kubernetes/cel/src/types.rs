@@ -1,7 +1,7 @@
-//! The types of expressions, and when a value of one may stand where another is wanted.
+//! CEL types and assignability.
 //!
-//! Upstream: `checker/types.go` of `cel-go`, whose unification this follows step by step, because error texts show
-//! the types it arrives at.
+//! Unification follows `checker/types.go` of `cel-go` step by step, because error messages show the inferred
+//! types.
 
 use crate::shape::Fields;
 use object::Text;
@@ -11,27 +11,20 @@ use std::sync::Arc;
 /// The type of an expression.
 #[derive(Clone, Debug)]
 pub enum Type {
-    /// Any value; what is done with it is checked when it is evaluated.
+    /// Any value, checked at runtime.
     Dyn,
-    /// The type of what is wrong: everything may be done with it, so that one fault is reported once.
+    /// The type of an invalid expression. It is compatible with everything, so that each error is reported
+    /// once.
     Error,
     /// The type of `null`.
     Null,
-    /// True or false.
     Bool,
-    /// A whole number of 64 bits.
     Int,
-    /// A whole number of 64 bits without sign.
     Uint,
-    /// A floating point number.
     Double,
-    /// Text.
     String,
-    /// Bytes.
     Bytes,
-    /// A span of time.
     Duration,
-    /// A moment.
     Timestamp,
     /// A list of items of one type.
     List(Arc<Type>),
@@ -39,15 +32,15 @@ pub enum Type {
     Map(Arc<(Type, Type)>),
     /// An object with known fields.
     Object(Arc<Fields>),
-    /// A type of a library, such as `kubernetes.Quantity` or `optional_type(int)`.
+    /// A library type, such as `kubernetes.Quantity` or `optional_type(int)`.
     Opaque(Text, Arc<[Type]>),
     /// The type of a type.
     Kind(Option<Arc<Type>>),
-    /// A type that is not known yet.
+    /// A type parameter.
     Param(u32),
 }
 
-/// The name of the type of values that may be absent.
+/// The name of the optional type.
 pub(crate) const OPTIONAL: &str = "optional_type";
 
 impl Type {
@@ -59,17 +52,17 @@ impl Type {
         Self::Map(Arc::new((keys, values)))
     }
 
-    /// Makes the type of values that may be absent.
+    /// Creates an optional type.
     pub fn optional(inner: Self) -> Self {
         Self::Opaque(OPTIONAL.into(), Arc::new([inner]))
     }
 
-    /// Makes a type of a library by its name.
+    /// Creates a library type.
     pub fn opaque(name: &str) -> Self {
         Self::Opaque(name.into(), Arc::new([]))
     }
 
-    /// Gives what may be absent, if this is such a type.
+    /// Returns the inner type of an optional type.
     pub(crate) fn unwrap_optional(&self) -> Option<&Self> {
         match self {
             Self::Opaque(name, inner) if &**name == OPTIONAL => inner.first(),
@@ -85,7 +78,7 @@ impl Type {
         matches!(self, Self::Dyn | Self::Error)
     }
 
-    /// Tells whether `null` may stand for a value of the type.
+    /// Returns whether `null` is assignable to the type.
     fn takes_null(&self) -> bool {
         matches!(
             self,
@@ -93,7 +86,7 @@ impl Type {
         )
     }
 
-    /// Tells whether both are one type, to the letter.
+    /// Returns whether both types are identical.
     pub(crate) fn is_exactly(&self, other: &Self) -> bool {
         match (self, other) {
             (Self::List(a), Self::List(b)) => a.is_exactly(b),
@@ -108,7 +101,7 @@ impl Type {
         }
     }
 
-    /// Tells whether the type says as much as the other or less, by `dyn`.
+    /// Returns whether the type equals the other or is less specific because of `dyn`.
     fn is_at_most_as_specific(&self, other: &Self) -> bool {
         match (self, other) {
             (Self::Dyn | Self::Param(_), _) => true,
@@ -129,7 +122,7 @@ impl Type {
 }
 
 impl Type {
-    /// Gives the name that values of the type have at run time, without what they are made of.
+    /// Returns the runtime name of the type, without its parameters.
     pub(crate) fn runtime_name(&self) -> &str {
         match self {
             Self::Dyn => "dyn",
@@ -152,7 +145,7 @@ impl Type {
     }
 }
 
-/// Writes the type as messages hold it.
+/// Formats the type as error messages show it.
 impl Display for Type {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
@@ -182,12 +175,11 @@ impl Display for Type {
     }
 }
 
-/// What is known of the types that were not known at first.
+/// The inferred values of type parameters.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct TypeBindings(Vec<Option<Type>>);
 
 impl TypeBindings {
-    /// Gives a new type that is not known yet.
     pub fn fresh(&mut self) -> Type {
         self.0.push(None);
         Type::Param(self.0.len() as u32 - 1)
@@ -208,7 +200,7 @@ impl TypeBindings {
         }
     }
 
-    /// Puts what is known into a type; what is not becomes `dyn` if that is asked for.
+    /// Substitutes bound type parameters. With `to_dyn`, unbound ones become `dyn`.
     pub fn substitute(&self, ty: &Type, to_dyn: bool) -> Type {
         if let Some(known) = self.find(ty) {
             return self.substitute(known, to_dyn);
@@ -227,7 +219,7 @@ impl TypeBindings {
         }
     }
 
-    /// Tells whether all of one list may stand for all of the other, and learns what follows from it if so.
+    /// Like [`Self::assign`], for pairs of types.
     pub fn assign_all(&mut self, from: &[Type], to: &[Type]) -> bool {
         let mut tried = self.clone();
         let fits = tried.fits_all(from, to);
@@ -237,7 +229,7 @@ impl TypeBindings {
         fits
     }
 
-    /// Tells whether one may stand for the other, and learns what follows from it if so.
+    /// Returns whether `from` is assignable to `to`, and if so records the resulting bindings.
     pub fn assign(&mut self, from: &Type, to: &Type) -> bool {
         self.assign_all(std::slice::from_ref(from), std::slice::from_ref(to))
     }
@@ -265,7 +257,7 @@ impl TypeBindings {
         }
     }
 
-    /// Tells whether `param` may be `ty`, and whether something was known of it already.
+    /// Returns whether `param` can be bound to `ty`, and whether it was already bound.
     fn stands_for(&mut self, ty: &Type, param: &Type) -> (bool, bool) {
         if ty.is_exactly(param) {
             return (true, true);
@@ -290,7 +282,7 @@ impl TypeBindings {
         (free, false)
     }
 
-    /// Tells whether a type that is not known yet stands within another.
+    /// Returns whether a type parameter occurs in a type.
     fn occurs(&self, param: &Type, within: &Type) -> bool {
         if param.is_exactly(within) {
             return true;
@@ -306,7 +298,7 @@ impl TypeBindings {
     }
 }
 
-/// Gives the type that says less, of two that fit.
+/// Returns the less specific of two compatible types.
 pub(crate) fn more_general(a: &Type, b: &Type) -> Type {
     if a.is_at_most_as_specific(b) { a.clone() } else { b.clone() }
 }

@@ -1,4 +1,4 @@
-//! Values of expressions. What stands in an object is borrowed from its tree and typed when it is reached.
+//! Runtime values. Parts of an object are borrowed from it and converted on access.
 //!
 //! Upstream: `k8s.io/apiserver/pkg/cel/common/valuesunstructured.go` and `common/types` of `cel-go`.
 
@@ -12,19 +12,18 @@ use std::net::IpAddr;
 use std::ops::Deref;
 use std::rc::Rc;
 
-/// Why an expression has no value.
+/// A runtime error of an expression.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum EvalError {
-    /// Something cannot be computed, in the words of the real server.
+    /// An error value, with the message of `cel-go`.
     Message(Cow<'static, str>),
     /// No overload of a function accepts the arguments. Holds the call where upstream names it.
     NoSuchOverload(Option<Box<str>>),
-    /// Evaluating costs more than is allowed.
+    /// The runtime cost limit was exceeded.
     CostLimitExceeded,
 }
 
 impl EvalError {
-    /// Makes a fault of a message.
     pub fn new(message: impl Into<Cow<'static, str>>) -> Self {
         Self::Message(message.into())
     }
@@ -54,12 +53,10 @@ impl std::error::Error for EvalError {}
 
 pub(crate) type EvalResult<'a> = Result<Val<'a>, EvalError>;
 
-/// Text, from an object or computed.
+/// A string that is either borrowed from the input or computed.
 #[derive(Clone, Debug)]
 pub enum Str<'a> {
-    /// It stands in an object or in the expression.
     Borrowed(&'a str),
-    /// It was computed.
     Shared(Rc<str>),
 }
 
@@ -74,73 +71,54 @@ impl Deref for Str<'_> {
     }
 }
 
-/// Values by name that are computed when they are asked for, such as the variables of an admission policy.
+/// Named values that are computed on access, such as the variables of an admission policy.
 pub trait Scope: std::fmt::Debug {
-    /// Gives the value of a name, `None` if there is none.
-    ///
-    /// # Errors
-    /// When it cannot be computed.
+    /// Returns the value of a name, or `None` if it is undefined.
     fn get<'a>(&'a self, name: &str) -> Option<Result<Val<'a>, EvalError>>;
 }
 
-/// A value.
 #[derive(Clone, Debug)]
 pub enum Val<'a> {
-    /// `null`
     Null,
-    /// True or false.
     Bool(bool),
-    /// A whole number.
     Int(i64),
-    /// A whole number without sign.
     Uint(u64),
-    /// A floating point number.
     Double(f64),
-    /// Text.
     Str(Str<'a>),
-    /// Bytes.
     Bytes(Rc<[u8]>),
-    /// A span of time in nanoseconds.
+    /// A duration in nanoseconds.
     Duration(i64),
-    /// A moment.
     Timestamp(Time),
-    /// A list of an object, with the shape of its items and by what they are told apart.
+    /// A borrowed list, with the shape and identity of its items.
     Array(&'a [Value], &'a Shape, &'a ListIdentity),
-    /// A map of an object, with its declared form.
+    /// A borrowed map or object, with its declared shape.
     Dict(&'a Map, &'a ShapeKind),
-    /// A list that was computed, and by what its items are told apart.
+    /// A computed list, with the identity of its items.
     List(Rc<Vec<Val<'a>>>, &'a ListIdentity),
-    /// A map that was computed, in the order of its entries.
+    /// A computed map, in insertion order.
     Entries(Rc<Vec<(Val<'a>, Val<'a>)>>),
-    /// A value that may be absent.
+    /// An optional value.
     Optional(Option<Rc<Val<'a>>>),
     /// A type, by its name.
     Type(Text),
-    /// An amount of a resource.
     Quantity(Quantity),
-    /// A URL.
     Url(Rc<Url>),
-    /// An IP address.
     Ip(IpAddr),
-    /// A range of IP addresses.
     Cidr(Cidr),
-    /// A semantic version.
     Semver(Rc<Semver>),
-    /// A named format of text.
     Format(NamedFormat),
-    /// A question to the authorizer, as far as it was asked.
+    /// An authorization check that is still being built.
     Check(Rc<Check<'a>>),
-    /// The authorizer's answer.
     Decision(Rc<Decision>),
-    /// Values that are computed when they are asked for.
+    /// Named values that are computed on access.
     Scope(&'a dyn Scope),
 }
 
 impl<'a> Val<'a> {
-    /// Reads a value of an object by its declared shape.
+    /// Borrows a value with a declared shape.
     ///
     /// # Errors
-    /// When it is of another type.
+    /// If the value has a different type.
     pub fn bind(value: &'a Value, shape: &'a Shape) -> Result<Self, EvalError> {
         let wrong = |expected: &str| Err(EvalError::new(format!("invalid data, expected {expected}")));
         Ok(match (&shape.form, value) {
@@ -184,7 +162,7 @@ impl<'a> Val<'a> {
         })
     }
 
-    /// Reads a value of an object by what it is.
+    /// Borrows a value with a dynamic type.
     pub fn native(value: &'a Value) -> Self {
         match value {
             Value::Null => Self::Null,
@@ -198,32 +176,28 @@ impl<'a> Val<'a> {
         }
     }
 
-    /// Makes a text.
     pub fn text(text: impl Into<Rc<str>>) -> Self {
         Self::Str(Str::Shared(text.into()))
     }
 
-    /// Makes a list.
     pub fn list(items: Vec<Self>) -> Self {
         Self::List(Rc::new(items), &ListIdentity::Place)
     }
 
-    /// Makes a value that is there although it might not be.
+    /// Creates an optional that has a value.
     pub fn some(value: Self) -> Self {
         Self::Optional(Some(Rc::new(value)))
     }
 
-    /// Gives the text, if it is one.
     pub fn as_str(&self) -> Option<&str> {
         if let Self::Str(text) = self { Some(text) } else { None }
     }
 
-    /// Gives the truth value, if it is one.
     pub fn as_bool(&self) -> Option<bool> {
         if let Self::Bool(flag) = self { Some(*flag) } else { None }
     }
 
-    /// Gives the name of the value's type.
+    /// Returns the name of the value's type.
     pub fn type_name(&self) -> &str {
         match self {
             Self::Null => "null_type",
@@ -250,7 +224,7 @@ impl<'a> Val<'a> {
         }
     }
 
-    /// Counts items, entries, characters or bytes; of what has no size, nothing.
+    /// Returns the number of items, entries, characters or bytes, or `None` for other types.
     pub fn size(&self) -> Option<usize> {
         Some(match self {
             Self::Str(text) if text.is_ascii() => text.len(),
@@ -264,7 +238,7 @@ impl<'a> Val<'a> {
         })
     }
 
-    /// Gives the items of a list; of anything else, nothing.
+    /// Returns the items of a list, or `None` for other types.
     pub fn items(&self) -> Option<Result<Vec<Self>, EvalError>> {
         match self {
             Self::Array(items, shape, _) => Some(items.iter().map(|item| Self::bind(item, shape)).collect()),
@@ -273,7 +247,7 @@ impl<'a> Val<'a> {
         }
     }
 
-    /// Gives an item of a list by its place.
+    /// Returns a list item by index.
     pub(crate) fn item(&self, at: usize) -> Option<EvalResult<'a>> {
         match self {
             Self::Array(items, shape, _) => items.get(at).map(|item| Self::bind(item, shape)),
@@ -282,7 +256,7 @@ impl<'a> Val<'a> {
         }
     }
 
-    /// Lists keys and values of a map, with the names that expressions use; of anything else, nothing.
+    /// Returns the entries of a map with escaped field names, or `None` for other types.
     pub fn pairs(&self) -> Option<Result<Vec<(Self, Self)>, EvalError>> {
         match self {
             Self::Dict(map, form) => {
@@ -305,10 +279,10 @@ impl<'a> Val<'a> {
         }
     }
 
-    /// Finds the value of a key in a map or object, `None` if it has none.
+    /// Looks up a key in a map or object.
     ///
     /// # Errors
-    /// When this is no map.
+    /// If the value is neither.
     pub(crate) fn find(&self, key: &Self) -> Result<Option<Self>, EvalError> {
         match (self, key) {
             (Self::Dict(map, form), Self::Str(name)) => {
@@ -332,7 +306,7 @@ impl<'a> Val<'a> {
         }
     }
 
-    /// Tells whether two values are equal; values of different types are not, but numbers compare as numbers.
+    /// Tests equality. Values of different types are unequal, except that numbers compare numerically.
     pub fn equals(&self, other: &Self) -> bool {
         match (self, other) {
             (Self::Null, Self::Null) => true,
@@ -375,7 +349,7 @@ impl<'a> Val<'a> {
         }
     }
 
-    /// Compares two values that have an order, `None` if they have none.
+    /// Compares two values, or returns `None` if they are not ordered.
     pub fn compare(&self, other: &Self) -> Option<Ordering> {
         Some(match (self, other) {
             (Self::Int(a), Self::Int(b)) => a.cmp(b),
@@ -403,7 +377,7 @@ fn same(a: &[Value], b: &[Value]) -> bool {
     std::ptr::eq(a, b)
 }
 
-/// Compares lists whose items have no order: sets, and lists of objects told apart by keys.
+/// Compares `set` or `map` lists, ignoring order.
 fn equal_unordered(list: &Val<'_>, other: &Val<'_>, identity: &ListIdentity) -> bool {
     let (Some(Ok(items)), Some(Ok(others))) = (list.items(), other.items()) else { return false };
     let alike = |a: &Val<'_>, b: &Val<'_>| match identity {

@@ -1,6 +1,6 @@
-//! The types that documents refer to.
+//! The schemas that OpenAPI documents reference.
 //!
-//! What upstream's generator writes into `zz_generated.openapi.go`, and how `kube-openapi` serves it in either form.
+//! Upstream: the generated `zz_generated.openapi.go`, as `kube-openapi` serves it in each version.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -12,7 +12,6 @@ use schema::{
 
 use crate::node::{Fields, Node};
 
-/// The two forms in which the same types are published.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum OpenApiVersion {
     /// `/openapi/v2`: one document for everything.
@@ -21,7 +20,7 @@ pub(crate) enum OpenApiVersion {
     V3,
 }
 
-/// Types that take any value of a form, by their short names.
+/// Types with a fixed, hand-written schema, by short name.
 const KEPT: [(&str, ScalarSchema); 11] = [
     ("api.resource.Quantity", ScalarSchema::Either(["string", "number"], None)),
     ("util.intstr.IntOrString", ScalarSchema::Either(["integer", "string"], Some("int-or-string"))),
@@ -38,24 +37,24 @@ const KEPT: [(&str, ScalarSchema); 11] = [
 
 #[derive(Clone, Copy)]
 enum ScalarSchema {
-    /// One of two types; the second edition knows only text.
+    /// Either of two types. OpenAPI v2 declares a string.
     Either([&'static str; 2], Option<&'static str>),
     Formatted(&'static str, &'static str),
     Object,
     Anything,
 }
 
-/// The first release that no longer says that items of lists default to their zero value.
+/// The first minor version that omits the zero-value default of list items.
 const ITEMS_WITHOUT_DEFAULTS_SINCE: u8 = 37;
 
-/// The types of a document and all that they refer to, by their full names.
+/// The schemas of a document and all schemas they reference, by full name.
 pub(crate) struct Components<'a> {
     schema: &'a Schema,
     edition: OpenApiVersion,
-    /// The group-versions of the document, for the kinds that each of them has, such as `DeleteOptions`.
+    /// The document's group-versions, needed for kinds that exist in each of them, such as `DeleteOptions`.
     group_versions: Vec<[&'a str; 2]>,
     found: BTreeMap<String, Node<'a>>,
-    /// Short names of types that were referred to and are not in `found` yet.
+    /// Short names of referenced types that are not in `found` yet.
     wanted: Vec<Cow<'a, str>>,
 }
 
@@ -68,7 +67,7 @@ impl<'a> Components<'a> {
         Self { schema, edition, group_versions, found: BTreeMap::new(), wanted: Vec::new() }
     }
 
-    /// Gives a reference to a type and sees to it that the document has the type.
+    /// Returns a reference to a type and adds the type to the document.
     pub(crate) fn refer(&mut self, short_name: Cow<'a, str>) -> Node<'a> {
         let name = full_name(&short_name);
         self.wanted.push(short_name);
@@ -77,17 +76,16 @@ impl<'a> Components<'a> {
         Fields::new().with("$ref", format!("{place}{name}")).into()
     }
 
-    /// Tells in which form the types are published.
     pub(crate) fn edition(&self) -> OpenApiVersion {
         self.edition
     }
 
-    /// Refers to a type and says what it is there for.
+    /// Returns a reference with a description.
     pub(crate) fn described_reference(&mut self, short_name: &'a str, text: &'a str) -> Node<'a> {
         self.reference(short_name.into(), Fields::new().with("description", text), None)
     }
 
-    /// Gives the properties `apiVersion` and `kind` that every object has.
+    /// Returns the properties `apiVersion` and `kind` that every object has.
     pub(crate) fn type_meta(&self) -> [Node<'a>; 2] {
         let said = self.schema.descriptions().of_type("core.v1.Pod");
         ["apiVersion", "kind"].map(|name| {
@@ -96,17 +94,17 @@ impl<'a> Components<'a> {
         })
     }
 
-    /// Adds a type from elsewhere.
+    /// Adds a schema that the caller built.
     pub(crate) fn add(&mut self, name: String, node: Node<'a>) {
         self.found.insert(name, node);
     }
 
-    /// Gives all types by their full names.
+    /// Returns all types by their full names.
     pub(crate) fn finish(mut self) -> Node<'a> {
         while let Some(short_name) = self.wanted.pop() {
             let name = full_name(&short_name);
             if !self.found.contains_key(&name) {
-                // Taken before it is made, since types may hold themselves.
+                // Insert a placeholder first, because types can be recursive.
                 self.found.insert(name.clone(), Node::Bool(true));
                 let node = self.component(&short_name);
                 self.found.insert(name, node);
@@ -161,7 +159,8 @@ impl<'a> Components<'a> {
         fields.into()
     }
 
-    /// Lists the kinds of a type; those that every group-version has are listed for those of the document.
+    /// Lists the kinds of a type. Kinds that exist in every group-version are listed for the document's
+    /// group-versions.
     fn kinds(&self, of: TypeRef<'a>) -> Vec<Node<'a>> {
         let one = |[group, version, kind]: [&'a str; 3]| -> Node<'a> {
             Fields::new().with("group", group).with("kind", kind).with("version", version).into()
@@ -208,7 +207,7 @@ impl<'a> Components<'a> {
             .into()
     }
 
-    /// Tells whether the type says of itself that it is atomic, whichever field has it.
+    /// Returns whether the type itself is atomic, regardless of the field that uses it.
     fn is_atomic_itself(&self, of: TypeRef<'a>) -> bool {
         of.name().and_then(|name| self.schema.type_named(name)).is_some_and(TypeRef::is_atomic)
     }
@@ -254,7 +253,7 @@ impl<'a> Components<'a> {
         fields.into()
     }
 
-    /// Refers to a type; in the third edition nothing may stand beside a reference, so that it is wrapped.
+    /// Returns a reference. OpenAPI v3 allows no siblings of `$ref`, so there it is wrapped.
     fn reference(&mut self, name: Cow<'a, str>, fields: Fields<'a>, default: Option<Node<'a>>) -> Node<'a> {
         let reference = self.refer(name);
         let fields = fields.with_some("default", default);
@@ -283,7 +282,7 @@ impl<'a> Components<'a> {
     }
 }
 
-/// Gives a scalar's type and format, if it is no type of its own.
+/// Returns the type and format of a scalar that has no named schema.
 fn plain(scalar: Scalar) -> Option<(&'static str, Option<&'static str>)> {
     Some(match scalar {
         Scalar::String => ("string", None),
@@ -296,7 +295,7 @@ fn plain(scalar: Scalar) -> Option<(&'static str, Option<&'static str>)> {
     })
 }
 
-/// Gives the short name of a scalar's own type.
+/// Returns the short name of a scalar's named schema.
 fn referred(scalar: Scalar, said: Option<&FieldDescription>) -> Option<&str> {
     match scalar {
         Scalar::Quantity => Some("api.resource.Quantity"),
@@ -314,7 +313,7 @@ fn strategy(strategy: PatchStrategy) -> Option<String> {
     (!words.is_empty()).then(|| words.join(","))
 }
 
-/// Gives the name by which documents know a type.
+/// Returns the name of a type in OpenAPI documents.
 pub(crate) fn full_name(short_name: &str) -> String {
     if let Some(whole) = short_name.strip_prefix(WHOLE) {
         return whole.to_owned();
@@ -329,7 +328,7 @@ pub(crate) fn full_name(short_name: &str) -> String {
     format!("io.k8s.{place}.{short_name}")
 }
 
-/// Stands before names that are whole already, as those of custom resources are.
+/// The prefix of names that are already fully qualified, such as those of custom resources.
 pub(crate) const WHOLE: char = '=';
 
 impl<'a> From<&'a Value> for Node<'a> {

@@ -1,7 +1,7 @@
-//! Custom resources in the published documents.
+//! Custom resources in OpenAPI documents.
 //!
-//! Follows `pkg/controller/openapi/builder/builder.go` of upstream's `apiextensions-apiserver`: a definition's schema with
-//! the fields that every object has, a list type, and the requests that custom resources answer.
+//! Follows `pkg/controller/openapi/builder/builder.go` of `apiextensions-apiserver`: the CRD's schema plus
+//! the standard object fields, a list type, and the operations.
 
 use object::Value;
 use schema::Resource;
@@ -11,10 +11,10 @@ use super::routes::{self, Body, Operation, ParameterDescriptions, Paths, Respons
 use crate::node::{Fields, Node};
 use crate::served::CustomVersion;
 
-/// How deep a schema may be before the rest is left out; definitions are refused much earlier.
+/// The depth at which a schema is truncated. Validation rejects CRDs long before that.
 const SCHEMA_DEPTH_MAX: usize = 512;
 
-/// The fields of a schema in the order in which they are written; those of `x-kubernetes-…` follow by name.
+/// The output order of schema fields. The `x-kubernetes-…` extensions follow, sorted by name.
 const ORDER: [&str; 31] = [
     "id",
     "description",
@@ -54,13 +54,13 @@ const LIST_METADATA: &str = "Standard list metadata. More info: https://git.k8s.
 const EMBEDDED_API_VERSION: &str = "apiVersion defines the versioned schema of this representation of an object. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources";
 const EMBEDDED_KIND: &str = "kind is a string value representing the type of this object. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds";
 
-/// Gives the name by which documents know a custom kind: `io.sea.v1.Ship`.
+/// Returns the OpenAPI name of a custom kind, such as `io.sea.v1.Ship`.
 fn model_name(resource: &Resource, kind: &str) -> String {
     let group: Vec<&str> = resource.group.rsplit('.').collect();
     format!("{}.{}.{kind}", group.join("."), resource.version)
 }
 
-/// Adds a custom resource's requests and types.
+/// Adds the operations and schemas of a custom resource.
 pub(crate) fn add<'a>(
     custom: &'a CustomVersion,
     texts: ParameterDescriptions<'a>,
@@ -168,7 +168,7 @@ fn add_paths<'a>(
     paths.insert(path, item);
 }
 
-/// Gives the type of the objects: the definition's schema with what every object has.
+/// Returns the CRD's schema plus the standard object fields.
 fn object_schema<'a>(custom: &'a CustomVersion, components: &mut Components<'a>) -> Node<'a> {
     let mut fields = Fields::new().with("type", "object");
     let blurred = components.edition() == OpenApiVersion::V2
@@ -228,7 +228,7 @@ fn selectable_fields(custom: &CustomVersion) -> Option<Node<'_>> {
     (!fields.is_empty()).then(|| fields.into())
 }
 
-/// Brings a schema of a definition into the order in which documents write it.
+/// Converts a CRD schema to output order.
 fn convert<'a>(schema: &Value, components: &mut Components<'a>, depth: usize) -> Fields<'a> {
     let mut fields = Fields::new();
     if depth > SCHEMA_DEPTH_MAX {
@@ -254,7 +254,7 @@ fn convert<'a>(schema: &Value, components: &mut Components<'a>, depth: usize) ->
                 names if names.is_empty() => continue,
                 names => names.into(),
             },
-            // What Go would not write, as it is the zero value.
+            // Go omits zero values.
             ("nullable" | "exclusiveMaximum" | "exclusiveMinimum" | "uniqueItems", Value::Bool(false)) => {
                 continue;
             }
@@ -296,8 +296,8 @@ fn convert<'a>(schema: &Value, components: &mut Components<'a>, depth: usize) ->
     fields
 }
 
-/// Tells whether the second edition, whose readers know less, does without a field of a schema
-/// (`pkg/controller/openapi/v2/conversion.go`).
+/// Returns whether a schema field is dropped in OpenAPI v2 (upstream:
+/// `pkg/controller/openapi/v2/conversion.go`).
 fn is_left_out(schema: &Value, name: &str) -> bool {
     let unsure = schema["nullable"].bool() || schema["x-kubernetes-preserve-unknown-fields"].bool();
     match name {
@@ -309,7 +309,7 @@ fn is_left_out(schema: &Value, name: &str) -> bool {
     }
 }
 
-/// Lists the required fields that may not be null.
+/// Lists the required fields that are not nullable.
 fn required(schema: &Value, names: &[Value]) -> Vec<Node<'static>> {
     if schema["additionalProperties"]["nullable"].bool() {
         return Vec::new();
@@ -318,7 +318,7 @@ fn required(schema: &Value, names: &[Value]) -> Vec<Node<'static>> {
     names.iter().filter(is_sure).map(|name| Node::Tree(name.clone())).collect()
 }
 
-/// Brings the rules of a schema into the order in which documents write them.
+/// Converts validation rules to output order.
 fn rules(rules: &Value) -> Node<'static> {
     const ORDER: [&str; 6] =
         ["rule", "message", "messageExpression", "reason", "fieldPath", "optionalOldSelf"];
@@ -329,7 +329,7 @@ fn rules(rules: &Value) -> Node<'static> {
     Node::List(rules.items().iter().map(one).collect())
 }
 
-/// Puts properties among those of a schema, in the order of their names.
+/// Inserts properties into a schema, sorted by name.
 fn set_properties<'a>(fields: &mut Fields<'a>, own: [(&'static str, Node<'a>); 3]) {
     let place = place_of(fields, "properties");
     if !matches!(fields.0.get(place), Some((name, _)) if name == "properties") {
@@ -342,7 +342,7 @@ fn set_properties<'a>(fields: &mut Fields<'a>, own: [(&'static str, Node<'a>); 3
     }
 }
 
-/// Requires fields that are not required yet.
+/// Adds names to `required` unless they are already there.
 fn require(fields: &mut Fields<'_>, names: [&'static str; 2]) {
     let place = place_of(fields, "required");
     let mut required: Vec<Node<'_>> = match fields.0.get(place) {
@@ -363,13 +363,13 @@ fn require(fields: &mut Fields<'_>, names: [&'static str; 2]) {
     fields.0[place].1 = required.into();
 }
 
-/// Finds where a field stands or would stand.
+/// Returns the position or insertion point of a field.
 fn place_of(fields: &Fields<'_>, name: &str) -> usize {
     let rank = |name: &str| ORDER.iter().position(|known| *known == name).unwrap_or(ORDER.len());
     fields.0.iter().position(|(known, _)| rank(known) >= rank(name)).unwrap_or(fields.0.len())
 }
 
-/// Adds a field among those of `x-kubernetes-…`, in the order of their names.
+/// Inserts an `x-kubernetes-…` extension, sorted by name.
 fn extend<'a>(fields: &mut Fields<'a>, name: &'static str, node: Node<'a>) {
     let after = |(known, _): &(std::borrow::Cow<'_, str>, Node<'_>)| {
         known.starts_with("x-kubernetes-") && known.as_ref() > name

@@ -1,13 +1,12 @@
-//! Published schemas as protocol buffers, which older clients ask for and nothing else.
+//! OpenAPI documents as protobuf, the only form that older clients request.
 //!
-//! The messages are those of `OpenAPIv2.proto` and `OpenAPIv3.proto` in `github.com/google/gnostic-models`. A document is
-//! written from its JSON form, field by field in the order of their numbers.
+//! The messages are defined in `OpenAPIv2.proto` and `OpenAPIv3.proto` of `github.com/google/gnostic-models`.
+//! A document is encoded from its JSON form, in the order of field numbers.
 
 use object::{Value, json, yaml};
 
 use crate::node::{Fields, Node};
 
-/// How a field is written.
 #[derive(Clone, Copy)]
 enum FieldEncoding {
     Text,
@@ -25,7 +24,7 @@ enum FieldEncoding {
 /// Writes a value as the content of a message.
 type Encode = fn(&Node<'_>, &mut Vec<u8>);
 
-/// The fields of a message: the name in JSON, the number, and how it is written.
+/// The fields of a message: JSON name, field number and encoding.
 type Table = [(&'static str, u32, FieldEncoding)];
 
 use FieldEncoding::{Any, Anys, Each, Flag, Float, Inner, Int, Text, Texts};
@@ -34,7 +33,6 @@ const VARINT: u32 = 0;
 const FIXED64: u32 = 1;
 const BYTES: u32 = 2;
 
-/// Writes a document of the second edition.
 pub(crate) fn v2(document: &Node<'_>) -> Vec<u8> {
     let mut out = Vec::new();
     let table: &Table = &[
@@ -50,7 +48,6 @@ pub(crate) fn v2(document: &Node<'_>) -> Vec<u8> {
     out
 }
 
-/// Writes a document of the third edition.
 pub(crate) fn v3(document: &Node<'_>) -> Vec<u8> {
     let mut out = Vec::new();
     let table: &Table = &[
@@ -63,7 +60,7 @@ pub(crate) fn v3(document: &Node<'_>) -> Vec<u8> {
     out
 }
 
-/// The messages of the second edition.
+/// The messages of OpenAPI v2.
 mod v2 {
     use super::*;
 
@@ -103,7 +100,7 @@ mod v2 {
         bytes(1, &content, out);
     }
 
-    /// Writes a parameter where a reference to one may stand.
+    /// Encodes a parameter-or-reference.
     fn parameter_item(node: &Node<'_>, out: &mut Vec<u8>) {
         if has(node, "$ref") { inner(node, 2, reference, out) } else { inner(node, 1, parameter, out) }
     }
@@ -203,7 +200,7 @@ mod v2 {
     }
 }
 
-/// The messages of the third edition.
+/// The messages of OpenAPI v3.
 mod v3 {
     use super::*;
 
@@ -265,7 +262,7 @@ mod v3 {
         message(node, table, 14, out);
     }
 
-    /// Writes a schema where a reference to one may stand.
+    /// Encodes a schema-or-reference.
     fn schema(node: &Node<'_>, out: &mut Vec<u8>) {
         if has(node, "$ref") { inner(node, 2, reference, out) } else { inner(node, 1, own_schema, out) }
     }
@@ -305,7 +302,8 @@ mod v3 {
         message(node, table, 36, out);
     }
 
-    /// Writes a default, of which this edition knows numbers, truth and text only; being a choice, also zero is written.
+    /// Encodes a default, which can only be a number, boolean or string. It is a `oneof`, so zero values are
+    /// encoded too.
     fn default(node: &Node<'_>, out: &mut Vec<u8>) {
         match tree(node) {
             Value::Bool(value) => out.extend([2 << 3 | VARINT as u8, u8::from(value)]),
@@ -349,7 +347,7 @@ fn strings(node: &Node<'_>, out: &mut Vec<u8>) {
     field(node, 1, Texts, out);
 }
 
-/// Writes a schema or a truth value where either may stand.
+/// Encodes a schema-or-boolean.
 fn either(node: &Node<'_>, schema: Encode, out: &mut Vec<u8>) {
     match tree_of_scalar(node) {
         Some(Value::Bool(value)) => varint_field(2, u64::from(value), out),
@@ -357,7 +355,7 @@ fn either(node: &Node<'_>, schema: Encode, out: &mut Vec<u8>) {
     }
 }
 
-/// Writes a map's known fields, and those of `x-…` under the number `extensions` unless that is 0.
+/// Encodes the known fields of a map, and its `x-…` fields under the number `extensions` unless that is 0.
 fn message(node: &Node<'_>, table: &Table, extensions: u32, out: &mut Vec<u8>) {
     let owned;
     let fields = match node {
@@ -412,7 +410,7 @@ fn field(node: &Node<'_>, number: u32, form: FieldEncoding, out: &mut Vec<u8>) {
     }
 }
 
-/// Writes a value as YAML; the fields of a map keep their order.
+/// Serializes a value as YAML, preserving field order.
 fn as_yaml(node: &Node<'_>) -> String {
     match node {
         Node::Map(fields) if !fields.0.is_empty() => {
@@ -428,7 +426,7 @@ fn as_yaml(node: &Node<'_>) -> String {
     }
 }
 
-/// Writes every entry of a map as a message of its name and its value.
+/// Encodes each map entry as a name-value message.
 fn named(node: &Node<'_>, number: u32, value: Encode, out: &mut Vec<u8>) {
     let owned;
     let fields = match node {
@@ -446,7 +444,7 @@ fn named(node: &Node<'_>, number: u32, value: Encode, out: &mut Vec<u8>) {
     }
 }
 
-/// Takes one level of a tree apart.
+/// Returns the top-level fields of a node.
 fn unfold<'a>(node: &Node<'a>) -> Fields<'a> {
     let Node::Tree(tree) = node else { return Fields::new() };
     let one =
@@ -458,7 +456,7 @@ fn has(node: &Node<'_>, name: &str) -> bool {
     matches!(node, Node::Map(fields) if fields.get(name).is_some())
 }
 
-/// Gives a scalar as a tree.
+/// Converts a scalar node to a [`Value`].
 fn tree_of_scalar(node: &Node<'_>) -> Option<Value> {
     match node {
         Node::Text(text) => Some(Value::from(&**text)),
@@ -469,7 +467,7 @@ fn tree_of_scalar(node: &Node<'_>) -> Option<Value> {
     }
 }
 
-/// Gives any value as a tree.
+/// Converts a node to a [`Value`].
 fn tree(node: &Node<'_>) -> Value {
     tree_of_scalar(node).unwrap_or_else(|| json::parse(node.to_json().as_bytes()).unwrap_or(Value::Null))
 }
@@ -486,7 +484,7 @@ fn bytes(number: u32, content: &[u8], out: &mut Vec<u8>) {
     out.extend_from_slice(content);
 }
 
-/// Writes a number unless it is zero, which is what a missing one means.
+/// Encodes a varint field, omitting zero.
 fn varint_field(number: u32, value: u64, out: &mut Vec<u8>) {
     if value != 0 {
         varint(u64::from(number << 3 | VARINT), out);

@@ -1,14 +1,14 @@
-//! The requests that a group-version answers, as the published documents list them.
+//! The operations of a group-version in OpenAPI documents.
 //!
-//! Names, descriptions and parameters follow `registerResourceHandlers` in upstream's `pkg/endpoints/installer.go` and,
-//! for custom resources, `pkg/controller/openapi/builder/builder.go` of `apiextensions-apiserver`.
+//! Names, descriptions and parameters follow `registerResourceHandlers` in upstream's
+//! `pkg/endpoints/installer.go` and, for custom resources, `pkg/controller/openapi/builder/builder.go` of
+//! `apiextensions-apiserver`.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use schema::{Descriptions, Resource, Schema, Subresource, Verb};
 
-/// The operations of each path; the paths in order.
 pub(crate) type Paths<'a> = BTreeMap<String, Vec<Operation<'a>>>;
 
 /// One method on one path.
@@ -19,14 +19,14 @@ pub(crate) struct Operation<'a> {
     pub(crate) description: Cow<'a, str>,
     pub(crate) id: String,
     pub(crate) tag: String,
-    /// What it does and to which kind (group, version, kind); not for discovery's own paths.
+    /// The action and its (group, version, kind). `None` for discovery paths.
     pub(crate) action: Option<(&'static str, [&'a str; 3])>,
     pub(crate) parameters: Vec<Parameter<'a>>,
     pub(crate) body: Option<Body<'a>>,
     pub(crate) consumes: &'static [&'static str],
     pub(crate) produces: &'static [&'static str],
     pub(crate) returns: ResponseType<'a>,
-    /// The codes of success, each with its name.
+    /// The success status codes with their names.
     pub(crate) codes: Codes,
 }
 
@@ -46,17 +46,15 @@ pub(crate) struct Body<'a> {
     pub(crate) required: bool,
 }
 
-/// What an operation answers.
 #[derive(Clone, Debug)]
 pub(crate) enum ResponseType<'a> {
     /// An object of a type, by the type's short name.
     Type(Cow<'a, str>),
     Text,
-    /// Nothing is said of it.
+    /// The response has no schema.
     Unspecified,
 }
 
-/// Codes of success with their names.
 type Codes = &'static [(&'static str, &'static str)];
 
 const OK: (&str, &str) = ("200", "OK");
@@ -110,7 +108,7 @@ pub(super) const DELETE: &[&str] = &[
 ];
 pub(super) const WRITE: &[&str] = &["dryRun", "fieldManager", "fieldValidation"];
 
-/// Kinds whose deletion answers with the object, `ReturnDeletedObject` of their stores; all others give a `Status`.
+/// Kinds for which a delete returns the object instead of a `Status` (`ReturnDeletedObject` upstream).
 pub const RETURN_DELETED: [&str; 18] = [
     "csidrivers",
     "csinodes",
@@ -132,15 +130,15 @@ pub const RETURN_DELETED: [&str; 18] = [
     "volumeattributesclasses",
 ];
 
-/// Finds what is said of parameters.
+/// Looks up the descriptions of parameters.
 #[derive(Clone, Copy)]
 pub(crate) struct ParameterDescriptions<'a>(pub(crate) &'a Descriptions);
 
-/// What gives the routes of one resource their names.
+/// Builds the operations of one resource.
 struct RouteBuilder<'a> {
     schema: &'a Schema,
     texts: ParameterDescriptions<'a>,
-    /// `AppsV1`, which follows the verb in an operation's name.
+    /// The part of an operation ID after the verb, such as `AppsV1`.
     title: String,
     tag: String,
     resource: &'a Resource,
@@ -182,7 +180,7 @@ pub(crate) fn built_in<'a>(
     paths
 }
 
-/// Makes an operation of discovery's own paths.
+/// Creates the operation of a discovery path.
 pub(crate) fn discovery<'a>(description: &'a str, id: String, tag: String, of: &'a str) -> Operation<'a> {
     Operation {
         method: "get",
@@ -199,25 +197,25 @@ pub(crate) fn discovery<'a>(description: &'a str, id: String, tag: String, of: &
     }
 }
 
-/// Gives the path before a group-version's resources.
+/// Returns the path prefix of a group-version.
 pub(crate) fn root(group: &str, version: &str) -> String {
     if group.is_empty() { format!("/api/{version}") } else { format!("/apis/{group}/{version}") }
 }
 
-/// Gives what a group, or a group-version, is called in the names of operations: `RbacAuthorizationV1`.
+/// Returns the name of a group or group-version in operation IDs, such as `RbacAuthorizationV1`.
 pub(crate) fn title(group: &str, version: Option<&str>) -> String {
     let group = if group.is_empty() { "core" } else { group.strip_suffix(".k8s.io").unwrap_or(group) };
     operation_name(group, true) + &version.map(|version| operation_name(version, true)).unwrap_or_default()
 }
 
-/// Gives the tag of a group's, or a group-version's, operations: `rbacAuthorization_v1`.
+/// Returns the tag of a group's, or a group-version's, operations: `rbacAuthorization_v1`.
 pub(crate) fn tag(group: &str, version: Option<&str>) -> String {
     let group = if group.is_empty() { "core" } else { group.strip_suffix(".k8s.io").unwrap_or(group) };
     operation_name(group, false)
         + &version.map(|version| format!("_{}", operation_name(version, false))).unwrap_or_default()
 }
 
-/// Drops what no name may hold and writes the letter after it large (`ToValidOperationID`).
+/// Removes invalid characters and capitalizes the letter after each (`ToValidOperationID`).
 fn operation_name(text: &str, mut capitalize: bool) -> String {
     let mut name = String::with_capacity(text.len());
     for (index, letter) in text.char_indices() {
@@ -234,7 +232,7 @@ fn operation_name(text: &str, mut capitalize: bool) -> String {
     name
 }
 
-/// Writes the first letter large and all others small.
+/// Converts a word to title case.
 fn titled(word: &str) -> String {
     let mut letters = word.chars();
     letters
@@ -243,7 +241,7 @@ fn titled(word: &str) -> String {
         .unwrap_or_default()
 }
 
-/// Gives the article before a kind, with the spaces around it (`GetArticleForNoun`).
+/// Returns the article before a kind, with the spaces around it (`GetArticleForNoun`).
 pub(super) fn article(kind: &str) -> &'static str {
     if kind.ends_with('s') && !kind.ends_with("ss") {
         " "
@@ -255,7 +253,7 @@ pub(super) fn article(kind: &str) -> &'static str {
 }
 
 impl<'a> ParameterDescriptions<'a> {
-    /// Finds parameters of the query by their names; a release may lack some. `pretty` is always among them.
+    /// Looks up query parameters by name, skipping those that the version lacks. Always includes `pretty`.
     pub(crate) fn query(self, names: &[&str]) -> Vec<Parameter<'a>> {
         let wanted = |parameter: &&schema::Parameter| {
             !parameter.in_path && (&*parameter.name == "pretty" || names.contains(&&*parameter.name))
@@ -263,14 +261,14 @@ impl<'a> ParameterDescriptions<'a> {
         self.0.parameters("*").filter(wanted).map(parameter).collect()
     }
 
-    /// Gives those of a patch, whose `fieldManager` may be required.
+    /// Returns the parameters of a patch, whose `fieldManager` can be required.
     pub(crate) fn patch(self) -> Vec<Parameter<'a>> {
         let mut parameters = self.query(&["dryRun", "fieldValidation", "force"]);
         parameters.extend(self.0.parameters("patch").map(parameter));
         parameters
     }
 
-    /// Gives the parameters of the path; `named` is the kind whose name the path holds.
+    /// Returns the path parameters. `named` is the kind whose name is in the path.
     pub(crate) fn in_path(self, namespaced: bool, named: Option<&str>) -> Vec<Parameter<'a>> {
         let mut found = Vec::new();
         if namespaced {
@@ -285,12 +283,12 @@ impl<'a> ParameterDescriptions<'a> {
         found
     }
 
-    /// Finds a part of paths by its name.
+    /// Looks up a path parameter by name.
     fn part(self, name: &'static str) -> Option<Parameter<'a>> {
         self.0.parameters("*").find(|parameter| parameter.in_path && &*parameter.name == name).map(parameter)
     }
 
-    /// Gives the parameters of one use.
+    /// Returns the parameters of one use.
     fn of(self, use_of: &'a str) -> impl Iterator<Item = Parameter<'a>> {
         self.0.parameters(use_of).map(parameter)
     }
@@ -338,7 +336,7 @@ impl<'a> RouteBuilder<'a> {
         [&self.resource.group, &self.resource.version, &self.resource.kind]
     }
 
-    /// Adds what is asked of all objects at once.
+    /// Adds the operations on the collection.
     fn collection(&self, root: &str, paths: &mut Paths<'a>) {
         let resource = self.resource;
         let (kind, verbs, own) = (&*resource.kind, resource.verbs, self.own_kind());
@@ -413,7 +411,7 @@ impl<'a> RouteBuilder<'a> {
         }
     }
 
-    /// Adds what is asked of one object.
+    /// Adds the operations on a single object.
     fn item(&self, root: &str, paths: &mut Paths<'a>) {
         let resource = self.resource;
         let (kind, verbs, own) = (&*resource.kind, resource.verbs, self.own_kind());
@@ -453,7 +451,8 @@ impl<'a> RouteBuilder<'a> {
         }
     }
 
-    /// Gives reading, replacing and patching of an object or of a sub-resource, whose name then stands before `of`.
+    /// Returns the get, put and patch operations of an object or subresource. A subresource's name precedes
+    /// `of` in descriptions.
     fn reading_and_writing(
         &self,
         verbs: schema::Verbs,
@@ -532,7 +531,7 @@ impl<'a> RouteBuilder<'a> {
         paths.insert(path, operations);
     }
 
-    /// Adds a sub-resource that hands the connection on; proxies do so for every method and for paths behind them.
+    /// Adds a connect subresource. Proxies accept every method and subpaths.
     fn connection(&self, path: &str, sub: &'a Subresource, kind: [&'a str; 3], paths: &mut Paths<'a>) {
         const ALL: [&str; 7] = ["get", "post", "put", "delete", "head", "options", "patch"];
         let proxy = &*sub.name == "proxy";

@@ -1,4 +1,4 @@
-//! The second edition: one document for everything.
+//! OpenAPI v2: a single document for all groups.
 
 use std::collections::BTreeMap;
 
@@ -14,16 +14,16 @@ use crate::served::ServedApis;
 /// The order of methods in a path's entry.
 const METHODS: [&str; 7] = ["get", "put", "post", "delete", "options", "head", "patch"];
 
-/// What is written once and referred to: parameters by the name they get, which holds a digest of their text.
+/// Parameters that are defined once and referenced, by a name that contains a hash of their content.
 type SharedParameters<'a> = BTreeMap<String, Node<'a>>;
 
-/// Gives the document.
 pub(crate) fn document<'a>(served: &ServedApis<'a>) -> Node<'a> {
     let mut paths = other_paths(served);
     for (group, version, _) in served.schema.group_versions().filter(|(_, _, on)| *on) {
         paths.append(&mut routes::built_in(served.schema, group, version, served.built_in(group, version)));
     }
-    // What every group-version has is listed for all that the release's programs ever knew.
+    // Kinds common to all group-versions are listed for every group-version compiled into this Kubernetes
+    // version.
     let known = served.schema.descriptions().group_versions();
     let mut components = Components::new(served.schema, OpenApiVersion::V2, known.collect());
     for custom in served.custom {
@@ -108,7 +108,7 @@ fn operation_fields<'a>(
         .with("responses", responses);
     match operation.action {
         Some((action, [group, version, kind])) => {
-            // The document is merged from those of three servers, and two of them have sorted theirs by then.
+            // Upstream merges the documents of three servers, two of which have already sorted these keys.
             let of = Fields::new().with("group", group);
             let of = match group {
                 "apiregistration.k8s.io" => of.with("version", version).with("kind", kind),
@@ -128,14 +128,14 @@ fn parameter<'a>(parameter: Parameter<'a>, shared: &mut SharedParameters<'a>) ->
         .with("name", parameter.name)
         .with("in", if parameter.in_path { "path" } else { "query" })
         .with_some("required", parameter.in_path.then_some(true));
-    // Clients look for the last two in the operation itself.
+    // Clients expect the last two inline in the operation.
     if matches!(parameter.name, "name" | "fieldValidation" | "dryRun") {
         return fields.into();
     }
     share(parameter.name, fields, shared)
 }
 
-/// Refers to a parameter that is written once (`pkg/builder/parameters.go` of `kube-openapi`).
+/// Returns a reference to a shared parameter (`pkg/builder/parameters.go` of `kube-openapi`).
 fn share<'a>(name: &str, fields: Fields<'a>, shared: &mut SharedParameters<'a>) -> Node<'a> {
     let node = Node::from(fields);
     let digest = fnv(node.to_json().as_bytes()).to_be_bytes();

@@ -1,4 +1,4 @@
-//! The third edition: a document for each group-version.
+//! OpenAPI v3: one document per group-version.
 
 use super::components::{Components, OpenApiVersion};
 use super::custom;
@@ -9,16 +9,16 @@ use crate::served::ServedApis;
 /// The documents that belong to no group.
 const OTHERS: [&str; 5] = [".well-known/openid-configuration", "api", "apis", "openid/v1/jwks", "version"];
 
-/// The title of documents that are not those of custom resources.
+/// The title of the documents of built-in APIs.
 const OWN: &str = "Kubernetes";
 
-/// Lists the names of the documents: what follows `/openapi/v3/` in their addresses.
+/// Lists the document names, which are the URL paths after `/openapi/v3/`.
 pub(crate) fn names(served: &ServedApis<'_>) -> Vec<String> {
     let mut names: Vec<String> = OTHERS.map(str::to_owned).into();
     names.push("api/v1".to_owned());
     let own = |group: &str| served.schema.preferred_version(group).is_some();
     for group in served.groups() {
-        // Groups of definitions only have documents for their versions.
+        // CRD groups have documents only for their versions.
         if own(group.name) {
             names.push(format!("apis/{}", group.name));
         }
@@ -28,7 +28,7 @@ pub(crate) fn names(served: &ServedApis<'_>) -> Vec<String> {
     names
 }
 
-/// Gives a document by its name.
+/// Returns a document by its name.
 pub(crate) fn document<'a>(served: &ServedApis<'a>, name: &'a str) -> Option<Node<'a>> {
     let parts: Vec<&str> = name.split('/').collect();
     let (group, version) = match parts[..] {
@@ -53,21 +53,21 @@ pub(crate) fn document<'a>(served: &ServedApis<'a>, name: &'a str) -> Option<Nod
     Some(write(paths, components, title, release))
 }
 
-/// Lists the group-versions that upstream's client library knows: the documents of definitions are made with it.
+/// Lists the group-versions known to client-go, which upstream uses to build the documents of CRDs.
 fn known_to_clients<'a>(served: &ServedApis<'a>) -> Vec<[&'a str; 2]> {
     const OF_SERVERS: [&str; 4] =
         ["admission.k8s.io", "apiextensions.k8s.io", "apiregistration.k8s.io", "imagepolicy.k8s.io"];
     served.schema.descriptions().group_versions().filter(|[group, _]| !OF_SERVERS.contains(group)).collect()
 }
 
-/// Gives the documents of discovery's own paths.
+/// Returns the document of a discovery path.
 fn other<'a>(served: &ServedApis<'a>, name: &'a str) -> Option<Node<'a>> {
     let paths = Paths::from([(format!("/{name}/"), vec![other_operation(served, name)?])]);
     let components = Components::new(served.schema, OpenApiVersion::V3, Vec::new());
     Some(write(paths, components, OWN, served.schema.version().to_string()))
 }
 
-/// Lists discovery's own paths but for those of group-versions.
+/// Lists the discovery paths other than those of group-versions.
 pub(crate) fn other_paths<'a>(served: &ServedApis<'a>) -> Paths<'a> {
     let groups = served.schema.group_versions().filter(|(group, _, on)| *on && !group.is_empty());
     let of_groups = groups.map(|(group, _, _)| format!("apis/{group}"));
@@ -134,7 +134,7 @@ fn write<'a>(paths: Paths<'a>, mut components: Components<'a>, title: &'a str, r
         .into_iter()
         .map(|(path, operations)| (path.into(), path_item(operations, &mut components)))
         .collect();
-    // Documents of definitions are made by a server that knows of no tokens.
+    // The server that builds CRD documents has no bearer token configuration.
     let is_own = title == OWN;
     let bearer = Fields::new()
         .with("type", "apiKey")
@@ -168,7 +168,7 @@ fn path_item<'a>(operations: Vec<Operation<'a>>, components: &mut Components<'a>
     fields.with_list("parameters", common.into_iter().map(parameter).collect()).into()
 }
 
-/// Takes out the parameters that all operations of a path have; what remains is sorted by name.
+/// Extracts the parameters common to all operations of a path. The remaining ones are sorted by name.
 pub(crate) fn split_common(mut operations: Vec<Operation<'_>>) -> (Vec<Operation<'_>>, Vec<Parameter<'_>>) {
     let key = |parameter: &Parameter<'_>| (parameter.name.to_owned(), !parameter.in_path);
     let everywhere = |parameter: &Parameter<'_>| {
@@ -218,7 +218,7 @@ fn operation_fields<'a>(operation: Operation<'a>, components: &mut Components<'a
     }
 }
 
-/// Gives what a body is in each media type.
+/// Returns the schema of a body for each media type.
 fn media<'a>(
     types: &'static [&'static str],
     of: &ResponseType<'a>,

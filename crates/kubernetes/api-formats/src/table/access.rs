@@ -1,4 +1,4 @@
-//! Roles' bindings, certificates, admission and flow control in a table.
+//! Table rows of role bindings, certificates, admission and flow control.
 
 use super::cells::{Cells, cells, condition, or_none, text_or};
 use super::columns::definition;
@@ -89,7 +89,7 @@ pub(super) fn policy_binding(object: &Value, now: Time) -> Cells {
     cells![name(object), spec["policyName"].str(), parameters, age(object, now)]
 }
 
-/// Writes a label selector as the generated `String` of Go's type does.
+/// Formats a label selector like the generated `String` method of its Go type.
 fn go_selector(selector: &Value) -> String {
     let labels: String =
         selector["matchLabels"].entries().map(|(key, value)| format!("{key}: {},", value.str())).collect();
@@ -139,7 +139,7 @@ pub(super) fn priority_level(object: &Value, now: Time) -> Cells {
     ]
 }
 
-/// Gives the columns of an APIService, which another part of the server has than those of the other kinds.
+/// Returns the columns of an APIService, which the aggregator defines.
 ///
 /// Upstream: `pkg/registry/apiservice/etcd/etcd.go` of `k8s.io/kube-aggregator`.
 pub(super) fn api_service_columns(namespace: &Value) -> Value {

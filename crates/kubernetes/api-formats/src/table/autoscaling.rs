@@ -1,10 +1,10 @@
-//! HorizontalPodAutoscalers in a table: what is measured and what is wanted.
+//! Table rows of HorizontalPodAutoscalers.
 
 use super::cells::{Cells, cells, quantity};
 use crate::age::age;
 use object::{Time, Value};
 
-/// How many metrics are written out.
+/// The maximum number of metrics in a cell.
 const METRICS_SHOWN: usize = 2;
 
 pub(super) fn autoscaler(object: &Value, now: Time) -> Cells {
@@ -45,8 +45,8 @@ fn metrics(spec: &Value, status: &Value) -> String {
     }
 }
 
-/// Writes one metric as `current/target`. The status of the same place may be of another metric, which upstream does
-/// not look at either.
+/// Formats a metric as `current/target`. As upstream, the status at the same index is used even if it belongs
+/// to another metric.
 fn one(metric: &Value, status: &Value) -> String {
     let (field, is_resource) = match metric["type"].str() {
         "External" => ("external", false),
@@ -78,7 +78,7 @@ fn one(metric: &Value, status: &Value) -> String {
     format!("{current}/{} (avg)", quantity(average))
 }
 
-/// Writes a quantity that may be absent as Go does.
+/// Formats an optional quantity like Go formats a pointer.
 fn pointer(value: &Value) -> String {
     if value.is_null() { "<nil>".to_owned() } else { quantity(value) }
 }

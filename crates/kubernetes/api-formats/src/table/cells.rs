@@ -1,4 +1,4 @@
-//! What printers share: building a row and writing lists, labels and selectors.
+//! Helpers that format table cells.
 
 use object::{Quantity, Selector, Value};
 
@@ -10,12 +10,12 @@ macro_rules! cells {
 }
 pub(super) use cells;
 
-/// Gives the text, `<none>` if it is empty.
+/// Returns the text, `<none>` if it is empty.
 pub(super) fn or_none(text: &str) -> &str {
     if text.is_empty() { "<none>" } else { text }
 }
 
-/// Gives the text of a field that may be absent; an empty text is one too.
+/// Returns a string field, or `absent` if it is not set. An empty string counts as set.
 pub(super) fn text_or<'a>(field: &'a Value, absent: &'a str) -> &'a str {
     field.as_str().unwrap_or(absent)
 }
@@ -25,12 +25,12 @@ pub(super) fn joined(items: &Value, field: &str) -> String {
     joined_with(",", items.items().iter().map(|item| item[field].str()))
 }
 
-/// Joins texts.
 pub(super) fn joined_with<'a>(separator: &str, texts: impl Iterator<Item = &'a str>) -> String {
     texts.collect::<Vec<_>>().join(separator)
 }
 
-/// Joins the first texts with commas and says how many more there are; `empty` if there are none.
+/// Joins up to `max` strings with commas and appends the number of the remaining ones. Returns `empty` if
+/// there are none.
 pub(super) fn first_of(texts: &[String], max: usize, empty: &str) -> String {
     match texts.len() {
         0 => empty.to_owned(),
@@ -39,7 +39,6 @@ pub(super) fn first_of(texts: &[String], max: usize, empty: &str) -> String {
     }
 }
 
-/// Writes labels as `a=1,b=2`, `<none>` if there are none. The order is that of the written pairs.
 pub(super) fn labels(labels: &Value) -> String {
     let mut pairs: Vec<String> =
         labels.entries().map(|(name, value)| format!("{name}={}", value.str())).collect();
@@ -69,7 +68,7 @@ pub(super) fn count(value: &Value) -> usize {
     value.as_map().map_or_else(|| value.items().len(), object::Map::len)
 }
 
-/// Gives the first condition of a type.
+/// Returns the first condition of a type.
 pub(super) fn condition<'a>(object: &'a Value, name: &str) -> Option<&'a Value> {
     object["status"]["conditions"].items().iter().find(|condition| condition["type"] == name)
 }

@@ -1,4 +1,4 @@
-//! Nodes, namespaces, events and small core kinds in a table.
+//! Table rows of Nodes, Namespaces, Events and small core kinds.
 
 use super::cells::{Cells, cells, count, labels, or_none, quantity};
 use crate::age::{age, since};
@@ -8,7 +8,7 @@ fn name(object: &Value) -> &str {
     object["metadata"]["name"].str()
 }
 
-/// Gives the cells of a kind of which only name and age are shown.
+/// Returns the cells of a kind that shows only name and age.
 pub(super) fn name_and_age(object: &Value, now: Time) -> Cells {
     cells![name(object), age(object, now)]
 }
@@ -48,7 +48,7 @@ pub(super) fn node(object: &Value, now: Time) -> Cells {
     ]
 }
 
-/// Lists what a node's labels say it is there for.
+/// Lists a node's roles from its labels.
 fn roles(labels: &Value) -> Vec<&str> {
     let mut roles: Vec<&str> = labels
         .entries()
@@ -75,7 +75,7 @@ pub(super) fn secret(object: &Value, now: Time) -> Cells {
     cells![name(object), object["type"].str(), count(&object["data"]), age(object, now)]
 }
 
-/// Gives the cells of an Event, be it written as `v1` or as `events.k8s.io/v1`.
+/// Returns the cells of a `v1` or `events.k8s.io/v1` Event.
 pub(super) fn event(object: &Value, now: Time) -> Cells {
     let either = |a: &str, b: &str| {
         let first = &object[a];

@@ -5,15 +5,12 @@ use std::collections::BTreeMap;
 
 const COLUMNS: &str = include_str!("../../tables/columns.txt");
 
-/// Column definitions by kind, each a list as it goes over the wire.
+/// Returns the column definitions by kind, in wire form.
 pub(super) fn by_kind() -> BTreeMap<&'static str, Value> {
     read(COLUMNS).unwrap_or_else(|line| panic!("a committed table is broken: columns.txt: {line}"))
 }
 
-/// Reads the table.
-///
-/// # Errors
-/// With the line that could not be read.
+/// Parses the table, or returns its first malformed line.
 fn read(text: &str) -> Result<BTreeMap<&str, Value>, &str> {
     let mut texts = BTreeMap::new();
     let mut kinds: BTreeMap<&str, Vec<Value>> = BTreeMap::new();
@@ -32,7 +29,8 @@ fn read(text: &str) -> Result<BTreeMap<&str, Value>, &str> {
     Ok(kinds.into_iter().map(|(kind, columns)| (kind, Value::from(columns))).collect())
 }
 
-/// Reads `NAME|TYPE|FORMAT|PRIORITY|DESCRIPTION`, whose last part is a quoted text, the name of one, or nothing.
+/// Parses `NAME|TYPE|FORMAT|PRIORITY|DESCRIPTION`. The description is a quoted string, the name of one, or
+/// empty.
 fn column(line: &str, texts: &BTreeMap<&str, Value>) -> Option<Value> {
     let mut parts = line.splitn(5, '|');
     let (name, ty, format) = (parts.next()?, parts.next()?, parts.next()?);
@@ -45,12 +43,11 @@ fn column(line: &str, texts: &BTreeMap<&str, Value>) -> Option<Value> {
     Some(definition(name, ty, format, description, priority))
 }
 
-/// Reads a text quoted as Go does it, of whose escapes upstream's documentation only uses those that JSON has too.
+/// Parses a Go string literal. Upstream's descriptions use only escapes that JSON also has.
 fn literal(text: &str) -> Option<Value> {
     json::parse(text.as_bytes()).ok()
 }
 
-/// Gives a column definition as it goes over the wire.
 pub(super) fn definition(name: &str, ty: &str, format: &str, description: Value, priority: i64) -> Value {
     value!({"name": name, "type": ty, "format": format, "description": description, "priority": priority})
 }

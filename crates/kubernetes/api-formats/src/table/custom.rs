@@ -14,10 +14,10 @@ pub(super) struct CustomColumn {
     kind: String,
 }
 
-/// Reads `additionalPrinterColumns`; without any the age is shown.
+/// Parses `additionalPrinterColumns`. Without any, the table shows the age.
 ///
-/// `name` and `age` describe the columns that are not declared. What stands after a path that cannot be read is not
-/// shown, as upstream does it.
+/// `name` and `age` are the descriptions of the implicit columns. As upstream, an invalid path drops its
+/// column and all later ones.
 pub(super) fn read(declared: &Value, name: Value, age: Value) -> (Value, Vec<CustomColumn>) {
     let by_default = value!([
         {"name": "Age", "type": "date", "description": age, "jsonPath": ".metadata.creationTimestamp"}
@@ -40,7 +40,7 @@ pub(super) fn read(declared: &Value, name: Value, age: Value) -> (Value, Vec<Cus
     (definitions.into(), columns)
 }
 
-/// Gives the cells of a custom resource.
+/// Returns the cells of a custom resource.
 pub(super) fn cells(columns: &[CustomColumn], object: &Value, now: Time) -> Cells {
     let mut cells = vec![Value::from(object["metadata"]["name"].str())];
     cells.extend(columns.iter().map(|column| column.cell(object, now)));
@@ -63,13 +63,13 @@ impl CustomColumn {
     }
 }
 
-/// Writes what a column of type string shows of any value, as Go's `fmt` and `encoding/json` do.
+/// Formats any value for a string column, like Go's `fmt` and `encoding/json`.
 fn text(value: &Value) -> String {
     match value {
         Value::Null => "<no value>".to_owned(),
         Value::Str(text) => text.to_string(),
         Value::Float(number) => go_float(*number),
-        // What a browser could take for markup is escaped within texts, and stands nowhere else in JSON.
+        // Go escapes HTML characters, which in JSON occur only inside strings.
         Value::Map(_) | Value::List(_) => {
             let json = json::to_string(value);
             json.replace('&', "\\u0026").replace('<', "\\u003c").replace('>', "\\u003e")
@@ -78,7 +78,7 @@ fn text(value: &Value) -> String {
     }
 }
 
-/// Writes a number with the fewest digits that tell it apart, with an exponent where Go's `%v` has one.
+/// Formats a float like Go's `%v`: the shortest exact digits, with an exponent where Go uses one.
 fn go_float(number: f64) -> String {
     let scientific = format!("{number:e}");
     let exponent: i32 =

@@ -1,4 +1,4 @@
-//! The kinds of dynamic resource allocation in a table.
+//! Table rows of the Dynamic Resource Allocation kinds.
 
 use super::cells::{Cells, cells, condition};
 use crate::age::{age, since};

@@ -1,11 +1,11 @@
-//! Which built-in kind has which cells.
+//! Maps built-in kinds to their row functions.
 
 use super::cells::Cells;
 use super::{access, autoscaling, cluster, devices, network, pods, storage, workloads};
 use object::{Time, Value};
 use std::borrow::Cow;
 
-/// Gives how the cells of a kind are made; none for kinds of which the server shows name and creation alone.
+/// Returns the row function of a kind, or `None` if its table has only name and creation time.
 pub(super) fn cells_of(kind: &str) -> Option<fn(&Value, Time) -> Cells> {
     Some(match kind {
         "Pod" => pods::pod,
@@ -71,8 +71,8 @@ pub(super) fn cells_of(kind: &str) -> Option<fn(&Value, Time) -> Cells> {
     })
 }
 
-/// Lists the annotations that hold fields which a version of a kind does not have. Upstream's server shows the metadata
-/// of its internal version, which has the fields.
+/// Lists the annotations that carry fields missing from an API version. Tables omit them, because upstream
+/// prints the internal version, which has those fields.
 pub(super) fn fields_in_annotations(kind: &str) -> &'static [&'static str] {
     match kind {
         "DaemonSet" => &["deprecated.daemonset.template.generation"],
@@ -86,12 +86,12 @@ pub(super) fn fields_in_annotations(kind: &str) -> &'static [&'static str] {
     }
 }
 
-/// Gives what the row of an object says of its state.
+/// Returns the conditions of a table row.
 pub(super) fn conditions(kind: &str, object: &Value) -> Option<Value> {
     if kind == "Pod" { pods::pod_conditions(object) } else { None }
 }
 
-/// Gives objects in the order of their rows, which is that of the list but for one kind.
+/// Returns objects in row order, which differs from list order only for FlowSchemas.
 pub(super) fn in_order<'a>(kind: &str, objects: &'a [Value]) -> Cow<'a, [Value]> {
     if kind != "FlowSchema" {
         return Cow::Borrowed(objects);

@@ -1,7 +1,7 @@
-//! Objects as the rows of a table, with the columns that `kubectl get` shows.
+//! The tables of `kubectl get`.
 //!
-//! A [`Printer`] has the columns of one kind. Upstream's server writes all of them, also those that only `-o wide`
-//! shows; the client leaves out what has a priority.
+//! A [`Printer`] holds the columns of one kind. The server returns all columns; the client hides those with a
+//! priority unless `-o wide` is set.
 
 mod access;
 mod autoscaling;
@@ -23,15 +23,13 @@ use object::{Time, Value, value};
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
-/// What a row of a table carries of its object: the query parameter `includeObject`.
+/// The `includeObject` query parameter: how much of its object a row includes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Include {
-    /// Nothing.
     None,
-    /// Its metadata, which is what clients get that do not say.
+    /// The default.
     #[default]
     Metadata,
-    /// All of it.
     Object,
 }
 
@@ -46,10 +44,7 @@ pub struct IncludeError {
 }
 
 impl Include {
-    /// Reads the query parameter.
-    ///
-    /// # Errors
-    /// With the message of status 400.
+    /// Parses the query parameter.
     pub fn parse(text: &str) -> Result<Self, IncludeError> {
         match text {
             "None" => Ok(Self::None),
@@ -60,21 +55,21 @@ impl Include {
     }
 }
 
-/// The columns of one kind and how their cells are made.
+/// The columns and row function of one kind.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Printer {
     columns: Value,
     rows: Rows,
 }
 
-/// How the cells of an object are made.
+/// How the cells of a row are computed.
 #[derive(Clone, Debug)]
 enum Rows {
-    /// As a built-in kind has them.
+    /// By the row function of a built-in kind.
     Of(&'static str, fn(&Value, Time) -> Cells),
     /// Name and time of creation, for built-in kinds that have no columns of their own.
     Created,
-    /// As a definition declares them.
+    /// From the printer columns of a CRD.
     Custom(Vec<CustomColumn>),
 }
 
@@ -89,7 +84,7 @@ impl PartialEq for Rows {
     }
 }
 
-/// The printers of the built-in kinds that have columns of their own, and the one of all others.
+/// The printers of built-in kinds with their own columns, and the default printer.
 static BUILT_IN: LazyLock<(BTreeMap<&'static str, Printer>, Printer)> = LazyLock::new(|| {
     let columns = columns::by_kind();
     let created = Printer::created(&columns["Pod"]);
@@ -102,20 +97,20 @@ static BUILT_IN: LazyLock<(BTreeMap<&'static str, Printer>, Printer)> = LazyLock
 });
 
 impl Printer {
-    /// Gives the printer of a built-in kind.
+    /// Returns the printer of a built-in kind.
     pub fn of_kind(kind: &str) -> &'static Self {
         let (printers, created) = &*BUILT_IN;
         printers.get(kind).unwrap_or(created)
     }
 
-    /// Makes the printer of a custom resource from its version's `additionalPrinterColumns`, null if it has none.
+    /// Creates the printer of a custom resource from its version's `additionalPrinterColumns`, null if it has none.
     pub fn custom(declared: &Value) -> Self {
         let described = |at: usize| Self::of_kind("Namespace").columns[at]["description"].clone();
         let (columns, cells) = custom::read(declared, described(0), described(2));
         Self { columns, rows: Rows::Custom(cells) }
     }
 
-    /// Makes the printer of kinds without columns of their own, whose texts are those of a Pod.
+    /// Creates the default printer, which reuses the column descriptions of a Pod.
     fn created(pod: &Value) -> Self {
         let columns = vec![
             pod[0].clone(),
@@ -124,22 +119,21 @@ impl Printer {
         Self { columns: columns.into(), rows: Rows::Created }
     }
 
-    /// Gives the column definitions.
     pub fn columns(&self) -> &Value {
         &self.columns
     }
 
-    /// Lists the annotations that metadata is shown without.
+    /// Lists the annotations that are omitted from metadata.
     pub(crate) fn hidden_annotations(&self) -> &'static [&'static str] {
         if let Rows::Of(kind, _) = self.rows { kinds::fields_in_annotations(kind) } else { &[] }
     }
 
-    /// Tells whether the columns are those of custom resources.
+    /// Returns whether the columns are those of custom resources.
     pub(crate) fn is_custom(&self) -> bool {
         matches!(self.rows, Rows::Custom(_))
     }
 
-    /// Gives one row for each object.
+    /// Returns one row for each object.
     pub(crate) fn rows(&self, objects: &[Value], include: Include, version: MetaVersion, now: Time) -> Value {
         let kind = if let Rows::Of(kind, _) = self.rows { kind } else { "" };
         let row = |object: &Value| {
@@ -170,9 +164,10 @@ impl Printer {
         }
     }
 
-    /// Gives what a row carries of its object.
+    /// Returns the part of an object that its row includes.
     fn carried(&self, object: &Value, include: Include, version: MetaVersion) -> Value {
-        // The bookmark that ends a watch's first events is known by an annotation, which must reach the client.
+        // The bookmark that ends a watch's initial events is marked by an annotation, which the client must
+        // receive.
         let ends_initial_events = || object["metadata"]["annotations"]["k8s.io/initial-events-end"] == "true";
         match include {
             Include::Object => object.clone(),

@@ -1,10 +1,10 @@
-//! Services and what leads to them in a table.
+//! Table rows of Services, endpoints, Ingresses and other networking kinds.
 
 use super::cells::{Cells, cells, first_of, joined_with, labels, or_none, selector, text_or};
 use crate::age::age;
 use object::{Time, Value};
 
-/// How many addresses, ports and hosts are written out.
+/// The maximum number of addresses, ports or hosts in a cell.
 const SHOWN: usize = 3;
 
 fn name(object: &Value) -> &str {
@@ -75,7 +75,7 @@ pub(super) fn ingress(object: &Value, now: Time) -> Cells {
     ]
 }
 
-/// Lists hosts; rules without one count among those that are not shown.
+/// Lists hosts. Rules without a host count toward the omitted ones.
 fn hosts(rules: &[Value]) -> String {
     let mut shown: Vec<&str> = Vec::new();
     let mut more = false;
@@ -144,7 +144,7 @@ pub(super) fn endpoint_slice(object: &Value, now: Time) -> Cells {
     cells![name(object), object["addressType"].str(), listed(&ports), listed(&addresses), age(object, now)]
 }
 
-/// Joins the first texts, `<unset>` if that gives nothing.
+/// Joins the first strings, or returns `<unset>` if the result is empty.
 pub(super) fn listed(texts: &[String]) -> String {
     let listed = first_of(texts, SHOWN, "");
     if listed.is_empty() { "<unset>".to_owned() } else { listed }
@@ -159,7 +159,7 @@ pub(super) fn service_cidr(object: &Value, now: Time) -> Cells {
     cells![name(object), joined_with(",", cidrs), age(object, now)]
 }
 
-/// Gives the cells of an IPAddress: one more than there are columns, as upstream does.
+/// Returns the cells of an IPAddress: one more than there are columns, as upstream does.
 pub(super) fn ip_address(object: &Value, now: Time) -> Cells {
     let parent = &object["spec"]["parentRef"];
     let parent = if parent.is_null() {

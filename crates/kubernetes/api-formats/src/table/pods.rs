@@ -1,10 +1,10 @@
-//! Pods in a table: what a pod is doing, in a word.
+//! Table rows of Pods.
 
 use super::cells::{Cells, cells, joined, or_none};
 use crate::age::{age, since};
 use object::{ObjectExt, Time, Value, value};
 
-/// Gives the cells of a Pod.
+/// Returns the cells of a Pod.
 ///
 /// Upstream: `printPod` in `pkg/printers/internalversion/printers.go`.
 pub(super) fn pod(pod: &Value, now: Time) -> Cells {
@@ -36,7 +36,7 @@ pub(super) fn pod(pod: &Value, now: Time) -> Cells {
     ]
 }
 
-/// Says on a row that its pod has ended, so that clients can leave it out.
+/// Returns the row condition that marks a finished pod, so that clients can hide it.
 pub(super) fn pod_conditions(pod: &Value) -> Option<Value> {
     let (reason, message) = match pod.phase() {
         "Succeeded" => ("Succeeded", "The pod has completed successfully."),
@@ -46,7 +46,6 @@ pub(super) fn pod_conditions(pod: &Value) -> Option<Value> {
     Some(value!([{"type": "Completed", "status": "True", "reason": reason, "message": message}]))
 }
 
-/// Gives the cells of a PodTemplate.
 pub(super) fn pod_template(object: &Value, _: Time) -> Cells {
     let template = &object["template"];
     let containers = &template["spec"]["containers"];
@@ -58,7 +57,7 @@ pub(super) fn pod_template(object: &Value, _: Time) -> Cells {
     ]
 }
 
-/// What the statuses of a pod's containers come down to.
+/// The aggregated state of a pod's containers.
 struct ContainerSummary {
     reason: String,
     ready: usize,
@@ -97,8 +96,8 @@ impl ContainerSummary {
         seen
     }
 
-    /// Goes through the init containers up to the one that holds up the pod. Gives the restarts of the sidecars if
-    /// the pod's own containers count already.
+    /// Adds init containers up to the one that blocks the pod. Returns the sidecars' restarts if the regular
+    /// containers count as well.
     fn add_init_containers(&mut self, spec: &Value, status: &Value) -> Option<Restarts> {
         let declared = spec["initContainers"].items();
         let mut of_sidecars = Restarts::default();
@@ -129,7 +128,7 @@ impl ContainerSummary {
         Some(of_sidecars)
     }
 
-    /// Goes through the containers from the last to the first, so that the first one's reason is shown.
+    /// Adds containers from last to first, so that the first container's reason wins.
     fn add_containers(&mut self, status: &Value) {
         let (mut has_running, mut failure) = (false, None);
         for container in status["containerStatuses"].items().iter().rev() {
@@ -159,7 +158,7 @@ impl ContainerSummary {
     }
 }
 
-/// Gives what is known before any container is looked at.
+/// Returns the status text before containers are considered.
 fn first_reason(status: &Value) -> String {
     const GATED: &str = "SchedulingGated";
     let gated = status["conditions"]
@@ -170,7 +169,7 @@ fn first_reason(status: &Value) -> String {
     if reason.is_empty() { status["phase"].str().to_owned() } else { reason.to_owned() }
 }
 
-/// Says how a container ended.
+/// Describes how a container terminated.
 fn ending(terminated: &Value) -> String {
     match (terminated["reason"].str(), terminated["signal"].int()) {
         ("", 0) => format!("ExitCode:{}", terminated["exitCode"].int()),
@@ -183,7 +182,7 @@ fn is_sidecar(container: &Value) -> bool {
     container["restartPolicy"] == "Always"
 }
 
-/// Tells whether the first condition of a type is true.
+/// Returns whether the first condition of a type is true.
 fn has_condition(status: &Value, name: &str) -> bool {
     let found = status["conditions"].items().iter().find(|condition| condition["type"] == name);
     found.is_some_and(|condition| condition["status"] == "True")

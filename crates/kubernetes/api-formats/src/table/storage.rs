@@ -1,4 +1,4 @@
-//! Volumes, claims and their classes in a table.
+//! Table rows of PVs, PVCs and other storage kinds.
 
 use super::cells::{Cells, cells, joined, or_none, quantity, text_or};
 use crate::age::age;
@@ -27,7 +27,7 @@ fn phase(object: &Value) -> &str {
     if deleting { "Terminating" } else { object.phase() }
 }
 
-/// Gives the storage class, for which the annotation of old counts first.
+/// Returns the StorageClass. The legacy annotation takes precedence.
 fn class(object: &Value) -> &str {
     let of_old = &object["metadata"]["annotations"]["volume.beta.kubernetes.io/storage-class"];
     of_old.as_str().unwrap_or_else(|| object["spec"]["storageClassName"].str())

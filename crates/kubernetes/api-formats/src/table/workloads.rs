@@ -1,6 +1,6 @@
-//! Controllers of pods in a table.
+//! Table rows of workload controllers.
 //!
-//! Upstream: `pkg/printers/internalversion/printers.go`, as everywhere in this folder.
+//! Upstream, as for this whole directory: `pkg/printers/internalversion/printers.go`.
 
 use super::cells::{Cells, cells, condition, joined, labels, selector, text_or};
 use crate::age::{age, between, since};
@@ -10,7 +10,7 @@ fn name(object: &Value) -> &str {
     object["metadata"]["name"].str()
 }
 
-/// Gives the names and the images of a template's containers.
+/// Returns the names and the images of a template's containers.
 fn containers(template: &Value) -> [String; 2] {
     let containers = &template["spec"]["containers"];
     [joined(containers, "name"), joined(containers, "image")]
@@ -31,13 +31,13 @@ pub(super) fn deployment(object: &Value, now: Time) -> Cells {
         age(object, now),
         names,
         images,
-        // Unlike the others it has no word for a selector that is empty.
+        // Unlike other kinds, this one has no placeholder for an empty selector.
         object::Selector::from_label_selector(&spec["selector"])
             .map_or_else(|_| "<invalid>".to_owned(), |selector| selector.to_string()),
     ]
 }
 
-/// Gives the cells of a ReplicaSet, or with `selected_by` of a ReplicationController.
+/// Returns the cells of a ReplicaSet, or with `selected_by` of a ReplicationController.
 fn replicas(object: &Value, now: Time, selected_by: String) -> Cells {
     let (spec, status) = (&object["spec"], &object["status"]);
     let [names, images] = containers(&spec["template"]);

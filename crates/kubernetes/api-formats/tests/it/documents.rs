@@ -1,4 +1,4 @@
-//! What the server says of itself, byte for byte as a real one does.
+//! Discovery and OpenAPI documents are byte-identical to those of a real server.
 
 use api_formats::{CustomVersion, Document, NonResourceRequest, NonResourceResponse, ServedApis, answer};
 use object::Time;
@@ -6,11 +6,11 @@ use schema::{KubernetesVersion, Schema};
 use sha2::{Digest, Sha512};
 
 const RECORDED: &str = include_str!("../fixtures/documents-1.36.3.txt");
-/// The definitions that were there when the rows of the forms `custom…` were recorded.
+/// The CRDs that existed when the `custom…` rows were recorded.
 const DEFINITIONS: &str = include_str!("../fixtures/definitions.json");
 const AGGREGATED: &str = "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList";
 
-/// Asks as a program does, without custom resources unless some are given.
+/// Sends a request as a non-interactive client, with the given custom resources.
 fn ask(
     version: KubernetesVersion,
     target: &str,

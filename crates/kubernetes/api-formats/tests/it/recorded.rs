@@ -1,4 +1,4 @@
-//! Objects are shown as upstream's server showed them: see `fixtures/README.md`.
+//! Tables and metadata match recordings of a real server; see `fixtures/README.md`.
 
 use api_formats::accept::{Endpoint, negotiate};
 use api_formats::table::{Include, Printer};
@@ -9,7 +9,7 @@ fn lines(text: &str) -> impl Iterator<Item = Value> {
     text.lines().map(|line| json::parse(line.as_bytes()).expect("a line of a recording is JSON"))
 }
 
-/// Gives the printer of what a plain answer holds.
+/// Returns the printer for the kind of a recorded response.
 fn printer(line: &Value, kind: &str) -> Printer {
     match line.get("declared") {
         Some(declared) => Printer::custom(declared),
@@ -21,7 +21,7 @@ fn now(line: &Value) -> Time {
     Time::from_unix_seconds(line["now"].int())
 }
 
-/// Notes where our answer is not the real one.
+/// Records a difference from the real response.
 fn compare(what: &str, ours: &Value, real: &Value, wrong: &mut Vec<String>) {
     if ours != real {
         wrong.push(format!("{what}:\n{}", object::diff::readable(real, ours)));

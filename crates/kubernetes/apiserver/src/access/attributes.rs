@@ -1,46 +1,39 @@
-//! What a request wants to do, as authorisation sees it.
+//! The attributes of a request that authorization uses.
 //!
-//! Upstream: `RequestInfoFactory` in `k8s.io/apiserver/pkg/endpoints/request/requestinfo.go`, and the texts of
-//! `pkg/endpoints/handlers/responsewriters/errors.go`.
+//! Upstream: `RequestInfoFactory` in `k8s.io/apiserver/pkg/endpoints/request/requestinfo.go`, and the
+//! messages of `pkg/endpoints/handlers/responsewriters/errors.go`.
 
 use crate::http_request::percent_decode;
 use crate::status::StatusError;
 use api::User;
 use object::{FieldSelector, GroupResource};
 
-/// What a request wants to do.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Attributes<'a> {
-    /// Who asks.
     pub user: &'a User,
-    /// `get`, `list`, `watch`, `create`, `update`, `patch`, `delete`, `deletecollection`; the method in lower case for
-    /// what is no resource.
+    /// The API verb, such as `list` or `deletecollection`. For a non-resource path, the HTTP method in lower
+    /// case.
     pub verb: String,
     /// The path without the query.
     pub path: String,
-    /// The resource asked for; none for other paths.
+    /// `None` for a non-resource path.
     pub resource: Option<ResourceAttributes>,
 }
 
-/// The resource that a request is about.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct ResourceAttributes {
-    /// The API group.
     pub group: String,
-    /// The version within the group.
     pub version: String,
-    /// The namespace; `""` for all, and for resources in none.
     pub namespace: String,
-    /// The resource.
     pub resource: String,
-    /// The sub-resource, mostly `""`.
+    /// The subresource, or `""`.
     pub subresource: String,
-    /// The object's name, `""` where the request names none.
+    /// The object's name, or `""`.
     pub name: String,
 }
 
 impl<'a> Attributes<'a> {
-    /// Reads what a request wants of its method and its path with query.
+    /// Derives the attributes from the method and the path with its query.
     pub fn parse(user: &'a User, method: &str, target: &str) -> Self {
         let (path, query) = target.split_once('?').unwrap_or((target, ""));
         let mut resource = ResourceAttributes::parse(path);
@@ -74,7 +67,7 @@ impl<'a> Attributes<'a> {
         Self { user, verb, path: path.to_owned(), resource }
     }
 
-    /// Says that the user may not do it; the reason is mostly empty.
+    /// Returns the Forbidden error for this request. `reason` is usually empty.
     pub fn refusal(&self, reason: &str) -> StatusError {
         let reason = if reason.is_empty() { String::new() } else { format!(": {reason}") };
         let (user, verb) = (&*self.user.name, &self.verb);
@@ -109,7 +102,7 @@ impl ResourceAttributes {
             _ => return None,
         };
         let (namespace, rest) = match rest {
-            // A namespace is a resource in itself, and so are its sub-resources.
+            // These paths are subresources of the Namespace itself.
             ["namespaces", name, "status" | "finalize"] => (*name, rest),
             ["namespaces", namespace, _, ..] => (*namespace, &rest[2..]),
             ["namespaces", name] => (*name, rest),
@@ -130,7 +123,7 @@ impl ResourceAttributes {
     }
 }
 
-/// Gives the name of the one object that a field selector chooses; mostly there is none.
+/// Returns the name that a field selector restricts the request to, or `""`.
 fn selected_name(query: &str) -> String {
     let selectors = query.split('&').filter_map(|pair| pair.strip_prefix("fieldSelector="));
     let mut names = selectors.filter_map(|selector| {

@@ -1,7 +1,7 @@
-//! Acting as another user, by the headers `Impersonate-*`.
+//! Impersonation through the `Impersonate-*` headers.
 //!
-//! Upstream: `pkg/endpoints/filters/impersonation` of `k8s.io/apiserver`. Since 1.36 there are verbs for each kind of user
-//! and for what is done in their name (KEP-5284); who has the old verb `impersonate` needs none of them.
+//! Upstream: `pkg/endpoints/filters/impersonation` of `k8s.io/apiserver`. Since 1.36 there are separate verbs
+//! per type of user and per impersonated action (KEP-5284). The legacy verb `impersonate` covers all of them.
 
 use super::{Attributes, ResourceAttributes};
 use crate::driver::Driver;
@@ -16,10 +16,10 @@ const AUTHENTICATION: &str = "authentication.k8s.io";
 const EXTRA: &str = "impersonate-extra-";
 
 impl Server {
-    /// Gives the user in whose name a request is to be carried out: mostly its sender.
+    /// Returns the effective user of a request, which is the sender unless it impersonates another.
     ///
     /// # Errors
-    /// With status 403 when the sender may not act as that user, with 400 when the headers name none.
+    /// Status 403 if the sender may not impersonate that user, and 400 if the headers name no user.
     pub(crate) async fn impersonate(
         &self,
         driver: &impl Driver,
@@ -50,7 +50,7 @@ impl Server {
         }
     }
 
-    /// Checks the verbs of a kind of user: for what is done, and for whom.
+    /// Checks the constrained impersonation verbs for both the action and the identity.
     async fn check_mode(
         &self,
         driver: &impl Driver,
@@ -107,7 +107,7 @@ impl Server {
     }
 }
 
-/// Reads whom the headers name.
+/// Parses the user from the headers.
 fn wanted(request: &HttpRequest) -> User {
     let text = |name: &str| Text::from(request.header(name).unwrap_or(""));
     let mut wanted = User { name: text("impersonate-user"), uid: text("impersonate-uid"), ..User::default() };
@@ -122,7 +122,7 @@ fn wanted(request: &HttpRequest) -> User {
     wanted
 }
 
-/// Gives the part of the new verbs that stands for a kind of user.
+/// Returns the part of the constrained verbs that names the type of user.
 fn mode_for(wanted: &User) -> &'static str {
     if wanted.service_account().is_some() {
         "serviceaccount"
@@ -133,7 +133,7 @@ fn mode_for(wanted: &User) -> &'static str {
     }
 }
 
-/// Adds the groups that follow from the name.
+/// Adds the groups implied by the user name.
 fn complete(mut user: User) -> User {
     if user.groups.is_empty()
         && let Some((namespace, _)) = user.service_account()
@@ -154,7 +154,7 @@ fn complete(mut user: User) -> User {
     }
 }
 
-/// Shows a user as Go prints its struct.
+/// Formats a user like Go prints its struct.
 fn shown(user: &User) -> String {
     let list = |texts: &[Text]| {
         let texts: Vec<String> = texts.iter().map(|text| format!("{text:?}")).collect();

@@ -1,12 +1,12 @@
-//! Signed tokens: the form of JSON Web Tokens, signed with a shared key (RFC 7515, `HS256`).
+//! JSON Web Tokens signed with a shared key (RFC 7515, `HS256`).
 //!
-//! The real server signs with a private key that it reads from a file; clients only pass its tokens on.
+//! The real server signs with a private key from a file. Clients treat tokens as opaque, so the difference
+//! does not affect them.
 
 use base64ct::{Base64UrlUnpadded, Encoding};
 use object::sha256::sha256;
 use object::{Value, json, value};
 
-/// Signs claims.
 pub(super) fn sign(key: &[u8], claims: &Value) -> String {
     let encoded = |value: &Value| Base64UrlUnpadded::encode_string(&json::to_vec(value));
     let signed = format!("{}.{}", encoded(&value!({"alg": "HS256", "typ": "JWT"})), encoded(claims));
@@ -14,12 +14,12 @@ pub(super) fn sign(key: &[u8], claims: &Value) -> String {
     format!("{signed}.{signature}")
 }
 
-/// Gives the claims of a token that was signed with the key.
+/// Returns the claims of a token that was signed with the key.
 pub(super) fn verified(key: &[u8], token: &str) -> Option<Value> {
     let (signed, signature) = token.rsplit_once('.')?;
     let signature = Base64UrlUnpadded::decode_vec(signature).ok()?;
     let expected = hmac(key, signed.as_bytes());
-    // All bytes are looked at, so that the time taken tells nothing.
+    // Compare in constant time.
     let differs = signature.iter().zip(&expected).fold(0, |found, (a, b)| found | (a ^ b));
     if signature.len() != expected.len() || differs != 0 {
         return None;
@@ -28,7 +28,7 @@ pub(super) fn verified(key: &[u8], token: &str) -> Option<Value> {
     json::parse(&Base64UrlUnpadded::decode_vec(claims).ok()?).ok()
 }
 
-/// Gives the HMAC-SHA-256 of a text (RFC 2104).
+/// Returns the HMAC-SHA-256 of a text (RFC 2104).
 fn hmac(key: &[u8], text: &[u8]) -> [u8; 32] {
     const BLOCK_BYTES: usize = 64;
     let mut block = [0; BLOCK_BYTES];
@@ -48,7 +48,7 @@ fn hmac(key: &[u8], text: &[u8]) -> [u8; 32] {
 mod tests {
     use super::*;
 
-    /// The second case of RFC 4231.
+    /// Test case 2 of RFC 4231.
     #[test]
     fn hmac_is_that_of_the_standard() {
         let found = hmac(b"Jefe", b"what do ya want for nothing?");

@@ -1,7 +1,7 @@
-//! Who asks, and what they may do.
+//! Authentication and authorization.
 //!
-//! Upstream: the filters `WithAuthentication`, `WithImpersonation` and `WithAuthorization` of `k8s.io/apiserver`. Requests
-//! that components of the simulation make as trees do not pass here: they are trusted.
+//! Upstream: the filters `WithAuthentication`, `WithImpersonation` and `WithAuthorization` of
+//! `k8s.io/apiserver`. In-process requests from simulated components are trusted and bypass them.
 
 mod attributes;
 mod impersonate;
@@ -24,10 +24,10 @@ pub(crate) use rbac::Roles;
 pub(crate) use reviews::user_info;
 
 impl Server {
-    /// Finds out who sent a request.
+    /// Authenticates a request.
     ///
     /// # Errors
-    /// With status 401 when it carries credentials that are not known.
+    /// Status 401 if its credentials are invalid.
     pub(crate) async fn authenticate(
         &self,
         driver: &impl Driver,
@@ -43,10 +43,7 @@ impl Server {
         known.map(|known| known.user).map_err(|_| StatusError::new(401, "Unauthorized", "Unauthorized"))
     }
 
-    /// Finds the user of a bearer token.
-    ///
-    /// # Errors
-    /// With why the token is not believed.
+    /// Authenticates a bearer token.
     async fn user_of_token(
         &self,
         driver: &impl Driver,
@@ -54,7 +51,7 @@ impl Server {
         audiences: &[Text],
     ) -> Result<AuthenticatedToken, TokenError> {
         if let Some(user) = self.options().tokens.user(token) {
-            // A token that names no audiences is meant for this server.
+            // A static token has no audiences and is valid for this server.
             let own = Text::from(tokens::ISSUER);
             return if audiences.is_empty() || audiences.contains(&own) {
                 Ok(AuthenticatedToken { user: user.authenticated(), audiences: vec![own] })
@@ -67,10 +64,10 @@ impl Server {
         Ok(AuthenticatedToken { user: known.user.authenticated(), ..known })
     }
 
-    /// Decides whether a user may do what the attributes describe.
+    /// Authorizes a request.
     ///
     /// # Errors
-    /// With status 403 when not.
+    /// Status 403 if it is not allowed.
     pub(crate) async fn authorize(
         &self,
         driver: &impl Driver,
@@ -81,7 +78,7 @@ impl Server {
     }
 }
 
-/// Takes the token out of a header; other kinds of credentials are not looked at.
+/// Extracts a bearer token from an `Authorization` header. Other schemes are ignored.
 fn bearer_token(header: &str) -> Option<&str> {
     let mut parts = header.trim().split(' ');
     let is_bearer = parts.next()?.eq_ignore_ascii_case("bearer");

@@ -1,4 +1,4 @@
-//! Which rules a user has by the roles that are bound to them, and what follows for a request.
+//! The RBAC authorizer.
 //!
 //! Upstream: `plugin/pkg/auth/authorizer/rbac` and `pkg/registry/rbac/validation/rule.go`.
 
@@ -14,23 +14,23 @@ use store::Snapshot;
 
 const GROUP: &str = "rbac.authorization.k8s.io";
 
-/// A rule with the binding by which a user has it.
+/// A rule and the binding that grants it.
 pub(super) struct Grant {
     pub rule: Value,
     binding: Value,
     subject: usize,
 }
 
-/// What a user may do in a namespace, and which roles could not be found.
+/// The RBAC rules of a user in a namespace, and errors from resolving roles.
 #[derive(Default)]
 pub(super) struct Grants {
     pub rules: Vec<Grant>,
     pub errors: Vec<String>,
-    /// The names of roles that are bound and not there.
+    /// The names of bound roles that do not exist.
     pub missing: Vec<String>,
 }
 
-/// The roles and bindings that are stored.
+/// A snapshot of all roles and bindings.
 pub(crate) struct Roles {
     cluster_bindings: Snapshot,
     bindings: Snapshot,
@@ -48,7 +48,7 @@ enum RoleRefError {
 }
 
 impl Roles {
-    /// Reads what the server holds; nothing if it cannot.
+    /// Reads the roles and bindings, or returns `None` if storage is unavailable.
     pub async fn read(driver: &impl Driver) -> Option<Self> {
         let read =
             async |plural: &str| driver.list(&GroupResource::new(GROUP, plural), ReadAt::Any).await.ok();
@@ -60,7 +60,7 @@ impl Roles {
         })
     }
 
-    /// Finds the rules of the role that a binding names.
+    /// Returns the rules of the role that a `roleRef` names.
     fn rules_of(&self, reference: &Value, namespace: &str) -> Result<Value, RoleRefError> {
         let name = reference["name"].str();
         let (found, kind) = match reference["kind"].str() {
@@ -75,7 +75,7 @@ impl Roles {
             .ok_or_else(|| RoleRefError::NotFound { kind, name: name.to_owned() })
     }
 
-    /// Decides whether a user may do what the attributes describe, and says why.
+    /// Returns whether the request is allowed, and the reason.
     pub fn decide(&self, wanted: &Attributes<'_>) -> (bool, String) {
         if wanted.user.is_master() {
             return (true, String::new());
@@ -124,7 +124,7 @@ impl Roles {
     }
 }
 
-/// Tells whether the subject of a binding is the user or a group of theirs.
+/// Returns whether a binding's subject is the user or one of the user's groups.
 fn applies(subject: &Value, user: &User, namespace: &str) -> bool {
     let name = subject["name"].str();
     match subject["kind"].str() {
@@ -140,7 +140,7 @@ fn applies(subject: &Value, user: &User, namespace: &str) -> bool {
 }
 
 impl Grant {
-    /// Says by which binding the user has the rule.
+    /// Describes the binding that grants the rule.
     fn source(&self) -> String {
         let (binding, reference) = (&self.binding, &self.binding["roleRef"]);
         let subject = &binding["subjects"][self.subject];
@@ -167,7 +167,7 @@ fn aggregate(errors: &[String]) -> String {
 }
 
 impl Server {
-    /// Decides whether a user may do what the attributes describe, and says why.
+    /// Returns whether the request is allowed, and the reason.
     pub(super) async fn decide(&self, driver: &impl Driver, wanted: &Attributes<'_>) -> (bool, String) {
         if wanted.user.is_master() {
             return (true, String::new());
@@ -178,7 +178,7 @@ impl Server {
         }
     }
 
-    /// Gives the rules that a user has in a namespace, and everywhere.
+    /// Returns the user's cluster-wide rules and those in a namespace.
     pub(super) async fn grants(&self, driver: &impl Driver, user: &User, namespace: &str) -> Grants {
         let roles = Roles::read(driver).await;
         roles.map(|roles| roles.grants(user, namespace)).unwrap_or_default()
@@ -186,7 +186,7 @@ impl Server {
 }
 
 impl<D: Driver> Call<'_, D> {
-    /// Refuses a role or a binding that gives more than its writer has.
+    /// Rejects a role or binding that grants permissions the requesting user does not have.
     ///
     /// Upstream: `pkg/registry/rbac/*/policybased/storage.go`.
     pub(crate) async fn check_escalation(
@@ -256,12 +256,12 @@ impl<D: Driver> Call<'_, D> {
 
     async fn bound_rules(&self, reference: &Value) -> Result<Value, StatusError> {
         let Some(roles) = Roles::read(self.driver).await else { return Ok(Value::Null) };
-        // What is missing is called by the resource that is written: so it is upstream.
+        // As upstream, the error names the resource being written rather than the missing role.
         let rules = roles.rules_of(reference, &self.request.namespace);
         rules.map_err(|_| StatusError::not_found(&self.storage, reference["name"].str()))
     }
 
-    /// Says which roles of the user's bindings are not there.
+    /// Formats the errors for bound roles that do not exist.
     fn unresolved(&self, missing: &[String]) -> String {
         if missing.is_empty() {
             return String::new();

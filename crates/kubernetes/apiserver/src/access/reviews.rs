@@ -1,4 +1,4 @@
-//! Reviews: questions about access, answered at once and never stored.
+//! Token, access and rules reviews, which are evaluated immediately and never stored.
 //!
 //! Upstream: `pkg/registry/authorization` and `pkg/registry/authentication`.
 
@@ -12,7 +12,7 @@ use api::User;
 use object::{GroupKind, ObjectExt, Selector, Text, Value, value};
 
 impl<D: Driver> Call<'_, D> {
-    /// Answers a question about access.
+    /// Handles a review request.
     pub async fn review(&self) -> Result<Response, StatusError> {
         let body = self.body()?;
         let mut review = self.decoded(body, None)?;
@@ -88,7 +88,7 @@ impl<D: Driver> Call<'_, D> {
         let is_local = &*self.storage.resource == "localsubjectaccessreviews";
         let errors = errors_of(review, is_self, is_local);
         if !errors.is_empty() {
-            // The kind is lost on the way: so it is upstream.
+            // Upstream also omits the kind here.
             let kind = GroupKind::new(&self.storage.group, "");
             return Err(StatusError::invalid(&kind, "", &errors));
         }
@@ -123,7 +123,7 @@ impl<D: Driver> Call<'_, D> {
     }
 }
 
-/// Shows a user as answers do.
+/// Converts a user to a `UserInfo`.
 pub(crate) fn user_info(user: &User) -> Value {
     let texts = |texts: &[Text]| texts.iter().map(Value::from).collect::<Value>();
     let mut info = value!({});
@@ -137,7 +137,7 @@ pub(crate) fn user_info(user: &User) -> Value {
     info
 }
 
-/// Finds what is wrong with a question.
+/// Validates an access review.
 ///
 /// Upstream: `pkg/apis/authorization/validation`.
 fn errors_of(review: &Value, is_self: bool, is_local: bool) -> Vec<FieldError> {
@@ -187,7 +187,7 @@ fn errors_of(review: &Value, is_self: bool, is_local: bool) -> Vec<FieldError> {
     errors
 }
 
-/// Shows the attributes of a path as the server holds them: by the names of Go's fields.
+/// Formats non-resource attributes as the internal type, with Go field names.
 fn internal(attributes: &Value) -> Value {
     value!({"Path": attributes["path"].str(), "Verb": attributes["verb"].str()})
 }
@@ -204,7 +204,8 @@ fn validate_selector(selector: &Value, path: &FieldPath, errors: &mut Vec<FieldE
     }
 }
 
-/// Names the selectors that cannot be read. They change nothing here: RBAC does not look at selectors.
+/// Lists the selectors that cannot be parsed. They do not affect the decision, because RBAC ignores
+/// selectors.
 fn unread_selectors(resource: &Value) -> Vec<&'static str> {
     let raw = |selector: &str| resource[selector]["rawSelector"].str().to_owned();
     let mut unread = Vec::new();

@@ -1,6 +1,7 @@
-//! What one rule of a role allows, and which rules cover others.
+//! Evaluation and comparison of RBAC policy rules.
 //!
-//! Upstream: `pkg/apis/rbac/v1/evaluation_helpers.go` and `policy_comparator.go` of `k8s.io/component-helpers`.
+//! Upstream: `pkg/apis/rbac/v1/evaluation_helpers.go` and `policy_comparator.go` of
+//! `k8s.io/component-helpers`.
 
 use super::Attributes;
 use object::{Value, value};
@@ -14,7 +15,7 @@ fn has_or_all(list: &Value, text: &str) -> bool {
     has(list, "*") || has(list, text)
 }
 
-/// Tells whether a rule allows what a request wants.
+/// Returns whether a rule allows a request.
 pub(super) fn allows(rule: &Value, wanted: &Attributes<'_>) -> bool {
     if !has_or_all(&rule["verbs"], &wanted.verb) {
         return false;
@@ -28,7 +29,7 @@ pub(super) fn allows(rule: &Value, wanted: &Attributes<'_>) -> bool {
         && (names.is_empty() || has(names, &resource.name))
 }
 
-/// Tells whether one of the resources is this one; `*/x` is the sub-resource `x` of any.
+/// Returns whether a rule's resources include this one. `*/x` matches the subresource `x` of any resource.
 fn resource_covers(resources: &Value, resource: &str, subresource: &str) -> bool {
     if subresource.is_empty() {
         return has_or_all(resources, resource);
@@ -41,7 +42,7 @@ fn path_covers(allowed: &str, path: &str) -> bool {
     allowed == path || allowed.strip_suffix('*').is_some_and(begins)
 }
 
-/// Takes a rule apart into rules of one verb and one thing each.
+/// Splits a rule into rules with one verb and one resource or URL each.
 fn parts(rule: &Value) -> Vec<Value> {
     let mut parts = Vec::new();
     let names = rule["resourceNames"].items();
@@ -64,7 +65,7 @@ fn parts(rule: &Value) -> Vec<Value> {
     parts
 }
 
-/// Tells whether a rule allows all that a part allows.
+/// Returns whether a rule allows everything that `part` allows.
 fn covers(rule: &Value, part: &Value) -> bool {
     if !has_or_all(&rule["verbs"], part["verbs"][0].str()) {
         return false;
@@ -81,7 +82,7 @@ fn covers(rule: &Value, part: &Value) -> bool {
         && (names.is_empty() || (!name.is_null() && has(names, name.str())))
 }
 
-/// Describes what `wanted` allows beyond `held`, one line for each resource; nothing if all is held.
+/// Describes the permissions in `wanted` that `held` lacks, one line per resource.
 pub(super) fn missing(held: &[Value], wanted: &[Value]) -> Vec<String> {
     let lacking = wanted.iter().flat_map(parts).filter(|part| !held.iter().any(|rule| covers(rule, part)));
     let mut joined: Vec<Value> = Vec::new();
@@ -114,7 +115,7 @@ fn described(rule: &Value) -> String {
     format!("{{{}}}", shown.collect::<Vec<_>>().join(", "))
 }
 
-/// Writes texts as Go's `%q` writes a slice.
+/// Formats strings like Go's `%q` formats a slice.
 pub(super) fn go_list<'a>(texts: impl Iterator<Item = &'a str>) -> String {
     format!("[{}]", texts.map(|text| format!("{text:?}")).collect::<Vec<_>>().join(" "))
 }

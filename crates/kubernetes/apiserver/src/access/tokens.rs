@@ -1,4 +1,4 @@
-//! Tokens of service accounts: made on request, and believed until they expire or their account is gone.
+//! ServiceAccount tokens: issued on request, and valid until they expire or a bound object is deleted.
 //!
 //! Upstream: `pkg/registry/core/serviceaccount/storage/token.go` and `pkg/serviceaccount`.
 
@@ -13,19 +13,19 @@ use api::User;
 use object::{GroupKind, GroupResource, ObjectExt, Text, Value, value};
 use std::time::Duration;
 
-/// Who makes the tokens, and for whom they are meant unless a request says otherwise.
+/// The issuer and default audience of tokens.
 pub(super) const ISSUER: &str = "https://kubernetes.default.svc";
 
 const SECONDS_DEFAULT: i64 = 3_600;
 const SECONDS_MIN: i64 = 600;
 const SECONDS_MAX: i64 = 1 << 32;
 
-/// How long the tokens of kubelets ask for; such a token lasts a year.
+/// The lifetime that kubelets request. Such tokens are extended to one year.
 const SECONDS_OF_KUBELETS: i64 = 3_607;
 const SECONDS_EXTENDED: i64 = 365 * 24 * 3_600;
 
 impl<D: Driver> Call<'_, D> {
-    /// Answers with a token of the service account that the request names.
+    /// Handles a TokenRequest.
     pub async fn issue_token(&self) -> Result<Response, StatusError> {
         let asked = self.body()?;
         let name = &*self.request.name;
@@ -100,7 +100,7 @@ impl<D: Driver> Call<'_, D> {
         Ok(Response::object(201, answer))
     }
 
-    /// Ties a token to the life of a pod, a node or a Secret.
+    /// Binds a token to the lifetime of a Pod, Node or Secret.
     async fn bind_token(&self, reference: &Value, claims: &mut Value) -> Result<(), StatusError> {
         let (version, kind) = (reference["apiVersion"].str(), reference["kind"].str());
         let (plural, namespace) = match (version, kind) {
@@ -144,10 +144,10 @@ impl<D: Driver> Call<'_, D> {
     }
 }
 
-/// A token that is believed.
+/// The result of authenticating a token.
 pub(super) struct AuthenticatedToken {
     pub user: User,
-    /// For whom the token is meant, among those who asked.
+    /// The token's audiences that are among the requested ones.
     pub audiences: Vec<Text>,
 }
 
@@ -169,10 +169,7 @@ fn go_list(audiences: &[Text]) -> String {
 }
 
 impl Server {
-    /// Finds the service account of a token; none if the token is not ours.
-    ///
-    /// # Errors
-    /// With why a token of ours is no longer good.
+    /// Authenticates a ServiceAccount token. Returns `None` if this server did not sign it.
     pub(super) async fn service_account_of(
         &self,
         driver: &impl Driver,

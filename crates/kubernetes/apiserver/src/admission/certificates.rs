@@ -1,4 +1,4 @@
-//! CertificateApproval, CertificateSigning and CertificateSubjectRestriction: who may make whom trusted.
+//! The CertificateApproval, CertificateSigning and CertificateSubjectRestriction admission plugins.
 
 use crate::access::{Attributes, ResourceAttributes};
 use crate::call::{AdmissionRequest, Call};
@@ -9,12 +9,12 @@ use object::Value;
 
 const GROUP: &str = "certificates.k8s.io";
 
-/// How the subject's organisation `system:masters` stands in a request: the type 2.5.4.10 and a text of 14 bytes.
+/// The DER encoding of the organization `system:masters` in a CSR: OID 2.5.4.10 and a string of 14 bytes.
 const ORGANISATION: [u8; 5] = [0x06, 0x03, 0x55, 0x04, 0x0a];
 const MASTERS: &[u8] = b"\x0esystem:masters";
 
 impl<D: Driver> Call<'_, D> {
-    /// Lets only who may act for a signer approve its requests.
+    /// Requires permission on the signer to approve a CSR.
     pub(super) async fn validate_csr_approval(
         &self,
         admission: AdmissionRequest<'_>,
@@ -26,7 +26,7 @@ impl<D: Driver> Call<'_, D> {
         self.check_signer("approve", admission.old, request).await
     }
 
-    /// Lets only who may act for a signer give its certificates.
+    /// Requires permission on the signer to sign a CSR.
     pub(super) async fn validate_csr_signing(
         &self,
         admission: AdmissionRequest<'_>,
@@ -40,7 +40,7 @@ impl<D: Driver> Call<'_, D> {
         self.check_signer("sign", admission.old, request).await
     }
 
-    /// Lets nobody become an administrator by a certificate.
+    /// Rejects a CSR for the `system:masters` group.
     pub(super) fn validate_csr_subject(
         &self,
         admission: AdmissionRequest<'_>,
@@ -88,13 +88,13 @@ impl<D: Driver> Call<'_, D> {
     }
 }
 
-/// Tells whether a request for a certificate, PEM within base64, asks for the group of administrators.
+/// Returns whether a CSR (base64-encoded PEM) requests the `system:masters` group.
 fn names_masters(request: &str) -> bool {
     let Ok(pem) = Base64::decode_vec(request) else { return false };
     let pem = String::from_utf8_lossy(&pem);
     let body: String = pem.lines().filter(|line| !line.starts_with("-----")).map(str::trim).collect();
     let Ok(bytes) = Base64::decode_vec(&body) else { return false };
-    // Behind the type stand the kind of text, its length and the text.
+    // The OID is followed by the string's tag, length and content.
     bytes
         .windows(ORGANISATION.len() + 1 + MASTERS.len())
         .any(|found| found.starts_with(&ORGANISATION) && found.ends_with(MASTERS))

@@ -1,4 +1,4 @@
-//! The expressions of webhooks and policies: on which variables they are evaluated, and what their errors say.
+//! Evaluation of the CEL expressions of admission webhooks and policies.
 //!
 //! Upstream: `pkg/admission/plugin/cel` and `plugin/webhook/matchconditions` of `k8s.io/apiserver`.
 
@@ -14,7 +14,7 @@ use cel::{
 use object::{ObjectExt, Text, Value};
 use std::fmt;
 
-/// What expressions are evaluated on.
+/// The values of the CEL variables.
 #[derive(Debug, Default)]
 pub(super) struct ExpressionInputs {
     pub object: Value,
@@ -25,12 +25,12 @@ pub(super) struct ExpressionInputs {
     pub asker: RequestAuthorizer,
 }
 
-/// Answers the questions of expressions about access.
+/// Implements the CEL `authorizer` variable.
 #[derive(Default)]
 pub(super) struct RequestAuthorizer {
     pub roles: Option<Roles>,
     pub user: User,
-    /// What the request itself is about.
+    /// The resource of the request being admitted.
     pub resource: AccessRequest,
 }
 
@@ -69,7 +69,7 @@ impl Authorizer for RequestAuthorizer {
 }
 
 impl<D: Driver> Call<'_, D> {
-    /// Gives what expressions about the request are evaluated on; the roles only if one asks about access.
+    /// Builds the CEL inputs for the request. RBAC roles are read only if an expression uses the authorizer.
     pub(super) async fn inputs(
         &self,
         admission: AdmissionRequest<'_>,
@@ -103,7 +103,7 @@ impl<D: Driver> Call<'_, D> {
     }
 }
 
-/// The variables of a policy that were computed so far.
+/// The policy variables evaluated so far.
 #[derive(Debug)]
 struct VariableScope<'a> {
     name: &'a str,
@@ -126,7 +126,7 @@ impl Scope for EmptyScope {
     }
 }
 
-/// An expression with its program, or why it has none.
+/// An expression and its program or compile errors.
 pub(super) struct CompiledExpression {
     source: String,
     program: Result<Program, Issues>,
@@ -157,18 +157,16 @@ impl fmt::Display for ConditionErrors {
 }
 
 impl CompiledExpression {
-    /// Compiles an expression.
     pub fn new(environment: &Environment, source: &str) -> Self {
         let program = environment.compile(source);
         Self { source: source.to_owned(), program }
     }
 
-    /// Tells whether the expression asks about access.
+    /// Returns whether the expression uses the authorizer.
     pub fn asks(&self) -> bool {
         self.source.contains("authorizer")
     }
 
-    /// Evaluates the expression; the error is worded as upstream words it.
     fn evaluate<'a>(&'a self, inputs: &'a [Option<Val<'a>>]) -> Result<Val<'a>, ExpressionError> {
         let program = self.program.as_ref().map_err(|issues| ExpressionError::Compile(issues.clone()))?;
         let outcome = program.evaluate(inputs, COST_MAX);
@@ -191,10 +189,10 @@ impl ExpressionInputs {
         ]
     }
 
-    /// Tells whether all conditions hold.
+    /// Returns whether all match conditions are true.
     ///
     /// # Errors
-    /// When none is false and one cannot be evaluated.
+    /// If no condition is false and at least one fails to evaluate.
     pub fn meets(&self, conditions: &[CompiledExpression]) -> Result<bool, ConditionErrors> {
         let values = self.values(&EmptyScope);
         let mut errors = Vec::new();
@@ -208,7 +206,7 @@ impl ExpressionInputs {
         if errors.is_empty() { Ok(true) } else { Err(ConditionErrors(errors)) }
     }
 
-    /// Evaluates expressions beside variables; gives to each whether it is true, or text if it is text.
+    /// Evaluates expressions with a policy's variables in scope.
     pub fn evaluate_all(
         &self,
         variables: &[(Text, CompiledExpression)],
@@ -231,13 +229,13 @@ impl ExpressionInputs {
                 .map(|expression| expression.evaluate(&values).map(|value| ExpressionValue::of(&value)));
             return found.collect();
         };
-        // Each variable may use those before it, so each is computed on what they were.
+        // Each variable can reference the variables before it.
         let value = variable.evaluate(&values).map_err(|error| EvalError::new(error.to_string()));
         self.after(rest, Some(&VariableScope { name, value, before: known }), expressions)
     }
 }
 
-/// What an expression came to, as far as policies ask.
+/// The result of an expression, reduced to what policies need.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum ExpressionValue {
     True,

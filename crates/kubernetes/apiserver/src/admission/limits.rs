@@ -1,4 +1,4 @@
-//! LimitRanger: containers get the amounts that their namespace has as defaults, and stay within its limits.
+//! The LimitRanger admission plugin, which applies and enforces LimitRanges.
 
 use crate::call::{AdmissionRequest, Call};
 use crate::driver::{Driver, ReadAt};
@@ -8,11 +8,10 @@ use crate::status::StatusError;
 use object::{GroupResource, Quantity, Value};
 use std::collections::BTreeMap;
 
-/// The largest number of units that is still compared in thousandths.
 const UNITS_MAX: i64 = i64::MAX / 1000;
 
 impl<D: Driver> Call<'_, D> {
-    /// Gives the containers of a new pod the defaults of every LimitRange.
+    /// Applies the defaults of every LimitRange to the containers of a new pod.
     pub(super) async fn set_limits(
         &self,
         admission: AdmissionRequest<'_>,
@@ -27,7 +26,7 @@ impl<D: Driver> Call<'_, D> {
         Ok(())
     }
 
-    /// Checks a pod or claim against every LimitRange.
+    /// Checks a pod or PVC against every LimitRange.
     pub(super) async fn validate_limit_ranges(
         &self,
         admission: AdmissionRequest<'_>,
@@ -56,7 +55,7 @@ impl<D: Driver> Call<'_, D> {
     }
 }
 
-/// Words several errors as one, as upstream's aggregate does.
+/// Joins errors like upstream's aggregate.
 fn joined(errors: Vec<String>) -> String {
     let mut kept: Vec<String> = Vec::new();
     for error in errors {
@@ -99,9 +98,8 @@ fn set_defaults(range: &Value, pod: &mut Value) {
     }
 }
 
-/// What a limit is compared with.
+/// The requests and limits that are checked against a LimitRange item.
 struct Amounts<'a> {
-    /// `Container`, `Pod` or `PersistentVolumeClaim`.
     of: &'a str,
     requests: Value,
     limits: Value,
@@ -174,7 +172,7 @@ fn shown(amount: &Value) -> String {
     amount.as_str().map_or_else(|| Quantity::of(amount).unwrap_or_default().to_string(), str::to_owned)
 }
 
-/// Gives amounts as numbers of the same unit: thousandths, unless one is too large for that.
+/// Converts quantities to a common unit: milli-units, unless one is too large for that.
 fn comparable(amounts: [&Value; 3]) -> [i64; 3] {
     let amounts = amounts.map(|amount| Quantity::of(amount).unwrap_or_default());
     let is_small = amounts.iter().all(|amount| amount.value() <= UNITS_MAX);
@@ -194,7 +192,7 @@ fn pod_errors(range: &Value, pod: &Value) -> Vec<String> {
                 }
             }
             "Pod" => {
-                // What the runtime takes on top is not the user's to limit.
+                // LimitRanges do not apply to pod overhead.
                 let mut pod = pod.clone();
                 pod.remove(&["spec", "overhead"]);
                 let of = |list: &str| -> Value {

@@ -1,4 +1,4 @@
-//! Which requests a webhook or a policy is asked about.
+//! Matches requests against the rules and selectors of webhooks and policies.
 //!
 //! Upstream: `pkg/admission/plugin/webhook/predicates` and `plugin/policy/matching` of `k8s.io/apiserver`.
 
@@ -10,13 +10,12 @@ use api::{Request, Verb};
 use object::{GroupResource, ObjectExt, Selector, Text, Value, value};
 use schema::Resource;
 
-/// The version of the resource that a rule names, in which the object is shown.
+/// The resource version that a rule matched. Objects are converted to it.
 pub(super) struct MatchedResource<'a> {
     resource: &'a Resource,
 }
 
 impl Operation {
-    /// Gives the operation as rules and reviews name it.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Create => "CREATE",
@@ -27,12 +26,12 @@ impl Operation {
 }
 
 impl<'c, D: Driver> Call<'c, D> {
-    /// Tells whether the request is about the configuration of admission, which is never asked about itself.
+    /// Returns whether the request is for an admission configuration, which bypasses webhooks and policies.
     pub(super) fn configures_admission(&self) -> bool {
         &*self.storage.group == "admissionregistration.k8s.io"
     }
 
-    /// Tells whether selectors choose the request by its namespace and its object.
+    /// Returns whether the namespace selector and object selector match.
     pub(super) async fn is_selected(
         &self,
         admission: AdmissionRequest<'_>,
@@ -58,7 +57,6 @@ impl<'c, D: Driver> Call<'c, D> {
         Ok(wanted.matches(self.namespace_object().await?.labels()))
     }
 
-    /// Reads the request's namespace.
     pub(super) async fn namespace_object(&self) -> Result<Value, StatusError> {
         let (namespaces, name) = (GroupResource::new("", "namespaces"), &*self.request.namespace);
         if name.is_empty() {
@@ -68,7 +66,7 @@ impl<'c, D: Driver> Call<'c, D> {
         held.ok_or_else(|| StatusError::not_found(&namespaces, name))
     }
 
-    /// Finds the first rule that means the request, or, if that is allowed, means it in another version.
+    /// Finds the first rule that matches the request or, unless `exactly`, an equivalent version of it.
     pub(super) fn matched(
         &self,
         admission: AdmissionRequest<'_>,
@@ -95,7 +93,7 @@ impl<'c, D: Driver> Call<'c, D> {
         custom.chain(others).find(|other| means(other)).map(|resource| MatchedResource { resource })
     }
 
-    /// Gives the object and the old one in the version that a rule names.
+    /// Converts the new and old object to the matched version.
     pub(super) async fn convert_to_matched(
         &self,
         matched: &MatchedResource<'_>,
@@ -110,12 +108,12 @@ impl<'c, D: Driver> Call<'c, D> {
         Ok(objects.map(|object| if object.is_null() { object } else { in_version(object, &version, kind) }))
     }
 
-    /// Gives the version of the resource in which the request was made.
+    /// Returns the resource and version of the request itself.
     pub(super) fn requested_resource(&self) -> MatchedResource<'c> {
         MatchedResource { resource: self.resource }
     }
 
-    /// Describes the request as webhooks and policies see it, without its objects.
+    /// Builds the `request` that webhooks and policies see, without its objects.
     ///
     /// Upstream: `CreateV1AdmissionReview` in `plugin/webhook/request`.
     pub(super) fn described(
@@ -173,7 +171,7 @@ impl<'c, D: Driver> Call<'c, D> {
     }
 }
 
-/// Shows the options of a request as an object of their own.
+/// Converts the request's options to an options object.
 fn options_of(request: &Request) -> Value {
     let options = &request.options;
     let kind = match request.verb {

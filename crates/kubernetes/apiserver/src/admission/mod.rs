@@ -1,7 +1,7 @@
-//! Admission: what a write needs of other objects, gets from them, or is refused for.
+//! The admission chain.
 //!
-//! Plugins are asked in upstream's order, twice: first those that change the object, before the rules of its kind are
-//! asked, then those that judge it as it would be stored.
+//! Plugins run in upstream's order, in two phases: mutating plugins before the object is validated, and
+//! validating plugins on the object as it would be stored.
 
 mod certificates;
 mod conditions;
@@ -26,9 +26,7 @@ use crate::status::StatusError;
 use object::{ObjectExt, Value};
 
 impl<D: Driver> Call<'_, D> {
-    /// Has the plugins change an object, or refuse to.
-    ///
-    /// If a webhook or a policy changes it, all are asked once more.
+    /// Runs the mutating phase. If a webhook changes the object, the phase runs a second time.
     pub async fn run_mutating_admission(
         &self,
         admission: AdmissionRequest<'_>,
@@ -42,7 +40,7 @@ impl<D: Driver> Call<'_, D> {
         self.check_escalation(admission, object).await
     }
 
-    /// Asks every plugin once; gives whether something outside the server changed the object.
+    /// Runs every mutating plugin once and returns whether a webhook changed the object.
     async fn run_mutating_plugins(
         &self,
         admission: AdmissionRequest<'_>,
@@ -72,7 +70,7 @@ impl<D: Driver> Call<'_, D> {
         Ok(changed)
     }
 
-    /// Has the plugins judge an object as it would be stored.
+    /// Runs the validating phase.
     pub async fn run_validating_admission(
         &self,
         admission: AdmissionRequest<'_>,
@@ -105,14 +103,14 @@ impl<D: Driver> Call<'_, D> {
         Ok(())
     }
 
-    /// Tells whether the request is about objects of a resource themselves, and no sub-resource of them.
+    /// Returns whether the request is for this resource itself, not for a subresource.
     fn is_for_resource(&self, group: &str, resource: &str) -> bool {
         self.request.subresource.is_empty()
             && &*self.storage.resource == resource
             && &*self.storage.group == group
     }
 
-    /// Refuses an object that may not have its name yet.
+    /// Returns a Forbidden error for an object that may not have a name yet.
     ///
     /// Upstream: `admission.NewForbidden`.
     pub(crate) fn forbidden(&self, object: &Value, why: &str) -> StatusError {

@@ -1,11 +1,11 @@
-//! NamespaceLifecycle: nothing is made in a namespace that is not there, or that goes.
+//! The NamespaceLifecycle admission plugin, which rejects creation in missing and terminating namespaces.
 
 use crate::call::{AdmissionRequest, Call, Operation};
 use crate::driver::{Driver, ReadAt};
 use crate::status::StatusError;
 use object::{GroupResource, ObjectExt, Value, value};
 
-/// The namespaces that the cluster needs.
+/// The namespaces that cannot be deleted.
 const IMMORTAL: [&str; 3] = ["default", "kube-system", "kube-public"];
 
 impl<D: Driver> Call<'_, D> {
@@ -28,12 +28,12 @@ impl<D: Driver> Call<'_, D> {
         }
     }
 
-    /// Checks that the request's namespace exists and stays; the object is for the refusal.
+    /// Checks that the request's namespace exists and is not terminating. `object` is only used in the error.
     pub async fn check_namespace(&self, object: &Value) -> Result<(), StatusError> {
         let namespaces = GroupResource::new("", "namespaces");
         let asked = &*self.request.namespace;
         let held = self.read_other(&namespaces, "", asked, ReadAt::Any).await?;
-        // The second read after an outage of etcd is in the traces of released run keys.
+        // Released run keys depend on this second read after an etcd outage.
         let found = match held.filter(|_| !self.driver.is_unconfirmed(&namespaces)) {
             Some(found) => found,
             None => {

@@ -1,15 +1,15 @@
-//! TaintNodesByCondition and PodTopologyLabels.
+//! The TaintNodesByCondition and PodTopologyLabels admission plugins.
 
 use crate::call::{AdmissionRequest, Call};
 use crate::driver::{Driver, ReadAt};
 use crate::status::StatusError;
 use object::{GroupResource, ObjectExt, Value, value};
 
-/// The labels of nodes that pods inherit.
+/// The node labels that are copied to pods.
 const TOPOLOGY_LABELS: [&str; 2] = ["topology.kubernetes.io/zone", "topology.kubernetes.io/region"];
 
 impl<D: Driver> Call<'_, D> {
-    /// Nothing is scheduled to a node before its controller has seen that it is ready.
+    /// Taints a new node as not ready until the node lifecycle controller has observed it.
     pub(super) fn taint_new_node(&self, admission: AdmissionRequest<'_>, node: &mut Value) {
         if !admission.creates() || !self.is_for_resource("", "nodes") {
             return;
@@ -21,7 +21,8 @@ impl<D: Driver> Call<'_, D> {
         }
     }
 
-    /// Labels a new pod that has its node already, or a binding, whose labels go to the pod.
+    /// Copies topology labels to a new pod that already has a node, or to a Binding, which passes them to the
+    /// pod.
     pub(super) async fn set_topology_labels(
         &self,
         admission: AdmissionRequest<'_>,

@@ -1,6 +1,7 @@
-//! ValidatingAdmissionPolicy: expressions that judge objects within the server.
+//! The ValidatingAdmissionPolicy admission plugin.
 //!
-//! Upstream: `pkg/admission/plugin/policy` of `k8s.io/apiserver`. What is only audited leaves no trace in an answer.
+//! Upstream: `pkg/admission/plugin/policy` of `k8s.io/apiserver`. The `Audit` action does not affect
+//! responses.
 
 use super::conditions::{CompiledExpression, ExpressionValue};
 use super::matching::MatchedResource;
@@ -12,16 +13,16 @@ use object::{GroupResource, ObjectExt, Selector, SelectorError, Text, Value, val
 
 const GROUP: &str = "admissionregistration.k8s.io";
 
-/// The longest message that an expression may give.
+/// The maximum length of the result of a `messageExpression`.
 const MESSAGE_BYTES_MAX: usize = 5 * 1024;
 
-/// What a policy has against an object.
+/// A failed validation.
 struct Denial {
     message: String,
     reason: Text,
 }
 
-/// The expressions of a policy, compiled.
+/// The compiled expressions of a policy.
 struct CompiledPolicy {
     conditions: Vec<CompiledExpression>,
     variables: Vec<(Text, CompiledExpression)>,
@@ -67,7 +68,7 @@ impl CompiledPolicy {
 }
 
 impl<D: Driver> Call<'_, D> {
-    /// Has every policy that is bound judge the object; the first that denies it words the refusal.
+    /// Evaluates every bound policy. The first denial becomes the error.
     pub(super) async fn validate_with_policies(
         &self,
         admission: AdmissionRequest<'_>,
@@ -104,7 +105,7 @@ impl<D: Driver> Call<'_, D> {
         refusal.map_or(Ok(()), Err)
     }
 
-    /// Does with a denial what the binding says.
+    /// Applies the binding's `validationActions` to a denial.
     fn act(
         &self,
         policy: &Value,
@@ -132,7 +133,7 @@ impl<D: Driver> Call<'_, D> {
         }
     }
 
-    /// Tells whether constraints mean the request, and in which version.
+    /// Returns the matched resource version if the constraints match the request.
     async fn constrained(
         &self,
         admission: AdmissionRequest<'_>,
@@ -202,7 +203,8 @@ impl<D: Driver> Call<'_, D> {
         Ok(denials)
     }
 
-    /// Finds the parameters of a binding: nothing, once, where there are none; or says why they cannot be had.
+    /// Resolves the parameters of a binding. Without parameters, returns a single null so that the policy
+    /// runs once.
     async fn params(
         &self,
         policy: &Value,
@@ -245,7 +247,7 @@ impl<D: Driver> Call<'_, D> {
         Ok(Ok(found))
     }
 
-    /// Finds the resource of a kind, built in or custom, and whether its objects lie in namespaces.
+    /// Returns the resource of a built-in or custom kind, and whether it is namespaced.
     async fn resource_of_kind(
         &self,
         group: &str,
@@ -267,7 +269,7 @@ impl<D: Driver> Call<'_, D> {
     }
 }
 
-/// Words why a validation failed: by its expression for that, its message, or itself.
+/// Returns the message of a failed validation: from `messageExpression`, `message` or the expression itself.
 fn message_of(validation: &Value, computed: Option<ExpressionValue>) -> String {
     if let Some(ExpressionValue::Text(text)) = computed {
         let text = text.trim();
@@ -281,7 +283,7 @@ fn message_of(validation: &Value, computed: Option<ExpressionValue>) -> String {
     }
 }
 
-/// Gives the refusal the reason that the policy chose.
+/// Sets the policy's `reason` and the matching status code on an error.
 fn denied(refusal: &StatusError, message: &str, reason: &str) -> StatusError {
     let code = match reason {
         "Forbidden" => 403,

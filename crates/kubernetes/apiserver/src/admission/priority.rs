@@ -1,4 +1,4 @@
-//! Priority: pods get the number that their priority class stands for.
+//! The Priority admission plugin, which resolves a pod's PriorityClass.
 
 use crate::call::{AdmissionRequest, Call};
 use crate::driver::{Driver, ReadAt};
@@ -70,7 +70,7 @@ impl<D: Driver> Call<'_, D> {
         Ok(())
     }
 
-    /// Finds the class of pods that name none; of several the lowest wins.
+    /// Returns the default PriorityClass. If there are several, the lowest value wins.
     async fn default_priority_class(&self) -> Result<Option<Value>, StatusError> {
         let classes = priority_classes();
         let snapshot = self.list_other(&classes, ReadAt::Any).await?;
@@ -78,7 +78,7 @@ impl<D: Driver> Call<'_, D> {
         Ok(defaults.min_by_key(|class| class["value"].int()).cloned())
     }
 
-    /// Lets only one class be the default.
+    /// Rejects a second default PriorityClass.
     pub(super) async fn validate_priority_class(
         &self,
         admission: AdmissionRequest<'_>,
@@ -108,7 +108,7 @@ fn priority_classes() -> GroupResource {
     GroupResource::new("scheduling.k8s.io", "priorityclasses")
 }
 
-/// The two classes that every cluster has; a real server creates them when it starts.
+/// Returns one of the two system PriorityClasses, which a real server creates at startup.
 fn system_class(name: &str) -> Option<Value> {
     let number: i64 = match name {
         "system-node-critical" => 2_000_001_000,

@@ -1,4 +1,4 @@
-//! RuntimeClass: pods carry the overhead and the constraints of the runtime they name.
+//! The RuntimeClass admission plugin.
 
 use crate::call::{AdmissionRequest, Call};
 use crate::driver::{Driver, ReadAt};
@@ -6,7 +6,7 @@ use crate::status::StatusError;
 use object::{GroupResource, Value};
 
 impl<D: Driver> Call<'_, D> {
-    /// Gives a new pod what its runtime class defines.
+    /// Applies the overhead and scheduling constraints of its RuntimeClass to a new pod.
     pub(super) async fn set_overhead(
         &self,
         admission: AdmissionRequest<'_>,
@@ -41,7 +41,7 @@ impl<D: Driver> Call<'_, D> {
         Ok(())
     }
 
-    /// Checks that a new pod has the overhead of its runtime class and no other.
+    /// Checks that a new pod's overhead equals that of its RuntimeClass.
     pub(super) async fn validate_overhead(
         &self,
         admission: AdmissionRequest<'_>,
@@ -84,7 +84,7 @@ impl<D: Driver> Call<'_, D> {
     }
 }
 
-/// Joins two lists of tolerations; what another one covers is left out.
+/// Merges two lists of tolerations, dropping those that another one covers.
 ///
 /// Upstream: `MergeTolerations` in `pkg/util/tolerations`.
 fn merged(first: &[Value], second: &[Value]) -> Value {
@@ -100,7 +100,7 @@ fn merged(first: &[Value], second: &[Value]) -> Value {
     merged.into_iter().cloned().collect()
 }
 
-/// Tells whether whatever `toleration` tolerates is tolerated by `wider`, too.
+/// Returns whether `wider` tolerates every taint that `toleration` does.
 fn covers(wider: &Value, toleration: &Value) -> bool {
     if wider == toleration {
         return true;

@@ -1,4 +1,4 @@
-//! ServiceAccount: every pod has an account, and mounts a token of it.
+//! The ServiceAccount admission plugin, which assigns a ServiceAccount to each pod and mounts its token.
 
 use crate::call::{AdmissionRequest, Call};
 use crate::driver::{Driver, ReadAt};
@@ -7,22 +7,21 @@ use crate::status::StatusError;
 use object::{GroupResource, ObjectExt, Value, value};
 use std::time::Duration;
 
-/// The account of pods that name none.
 const DEFAULT: &str = "default";
 
-/// Where programs look for their token.
+/// The mount path of the token.
 const MOUNT_PATH: &str = "/var/run/secrets/kubernetes.io/serviceaccount";
 
-/// How often a default account is looked for: its controller makes it soon after the namespace.
+/// How often to look for the default ServiceAccount, which a controller creates shortly after the namespace.
 const ATTEMPTS_MAX: usize = 10;
 
-/// How long each of these attempts waits; upstream draws 100 to 200 ms.
+/// The delay between attempts. Upstream uses a random 100 to 200 ms.
 const RETRY_AFTER: Duration = Duration::from_millis(150);
 
 const MIRROR: &str = "kubernetes.io/config.mirror";
 
 impl<D: Driver> Call<'_, D> {
-    /// Gives a new pod its account, the token and the secrets for pulling images.
+    /// Sets the ServiceAccount, token volume and image pull secrets of a new pod.
     pub(super) async fn set_service_account(
         &self,
         admission: AdmissionRequest<'_>,
@@ -38,7 +37,7 @@ impl<D: Driver> Call<'_, D> {
             pod.set(&["spec", "serviceAccountName"], DEFAULT);
         }
         let name = pod["spec"]["serviceAccountName"].clone();
-        // The field's old name has the same value in what is stored.
+        // The stored object also has the value in the deprecated field.
         pod.set(&["spec", "serviceAccount"], &name);
         let account = self.service_account(pod, name.str()).await?;
         let field = "automountServiceAccountToken";
@@ -85,7 +84,7 @@ impl<D: Driver> Call<'_, D> {
         Err(self.forbidden(pod, &why))
     }
 
-    /// Checks a pod that stands for one that its kubelet runs without the API.
+    /// Validates a mirror pod.
     fn check_mirror(&self, pod: &Value) -> Result<(), StatusError> {
         let sources = pod["spec"]["volumes"].items().iter().flat_map(|v| v["projected"]["sources"].items());
         let mut sources = sources.map(|source| &source["serviceAccountToken"]);
@@ -101,7 +100,7 @@ impl<D: Driver> Call<'_, D> {
         Err(self.forbidden(pod, why))
     }
 
-    /// Adds the volume with the token, and mounts it wherever nothing else is mounted in its place.
+    /// Adds the token volume and mounts it in every container that has no mount at that path.
     fn mount_token(&self, pod: &mut Value) {
         let has_prefix = |volume: &&Value| volume["name"].str().starts_with("kube-api-access-");
         let existing = pod["spec"]["volumes"].items().iter().find(has_prefix);
@@ -137,7 +136,7 @@ fn token_volume(name: &str) -> Value {
     ]}})
 }
 
-/// Tells whether a pod refers to any Secret, in its volumes, its environment or for its images.
+/// Returns whether a pod references a Secret in its volumes, environment or image pull secrets.
 fn has_secrets(pod: &Value) -> bool {
     let spec = &pod["spec"];
     let in_volume = |volume: &Value| {
@@ -154,7 +153,7 @@ fn has_secrets(pod: &Value) -> bool {
         || containers.iter().any(|list| spec[*list].items().iter().any(in_container))
 }
 
-/// Finds the first Secret that a pod uses and its account does not list; gives the refusal.
+/// Returns the error message for the first Secret that a pod uses and its ServiceAccount does not list.
 fn unlisted_secret(account: &Value, pod: &Value) -> Option<String> {
     let owner = account.name();
     let is_listed =

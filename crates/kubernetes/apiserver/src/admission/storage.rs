@@ -1,15 +1,16 @@
-//! DefaultStorageClass, StorageObjectInUseProtection, PersistentVolumeClaimResize and DefaultIngressClass.
+//! The DefaultStorageClass, StorageObjectInUseProtection, PersistentVolumeClaimResize and DefaultIngressClass
+//! admission plugins.
 
 use crate::call::{AdmissionRequest, Call};
 use crate::driver::{Driver, ReadAt};
 use crate::status::StatusError;
 use object::{GroupResource, ObjectExt, Quantity, Value};
 
-/// How a claim named its class before there was a field for it.
+/// The legacy annotation for a PVC's StorageClass.
 const OLD_CLASS: &str = "volume.beta.kubernetes.io/storage-class";
 
 impl<D: Driver> Call<'_, D> {
-    /// Gives a claim that names no class the default one, if there is one.
+    /// Sets the default StorageClass on a PVC that has none.
     pub(super) async fn set_storage_class(
         &self,
         admission: AdmissionRequest<'_>,
@@ -30,7 +31,7 @@ impl<D: Driver> Call<'_, D> {
         Ok(())
     }
 
-    /// Gives an ingress that names no class the default one, if there is one.
+    /// Sets the default IngressClass on an Ingress that has none.
     pub(super) async fn set_ingress_class(
         &self,
         admission: AdmissionRequest<'_>,
@@ -52,7 +53,7 @@ impl<D: Driver> Call<'_, D> {
         Ok(())
     }
 
-    /// Finds the class that is marked as the default: of several the newest, of equally new ones the first by name.
+    /// Returns the class marked as default. If there are several, the newest wins, then the first by name.
     async fn default_class(
         &self,
         classes: &GroupResource,
@@ -65,7 +66,7 @@ impl<D: Driver> Call<'_, D> {
         Ok(best.map(|class| class.name().to_owned()))
     }
 
-    /// Keeps what is in use from being removed.
+    /// Adds the finalizer that protects storage objects while they are in use.
     pub(super) fn protect_storage(&self, admission: AdmissionRequest<'_>, object: &mut Value) {
         if !admission.creates() {
             return;
@@ -84,7 +85,7 @@ impl<D: Driver> Call<'_, D> {
         }
     }
 
-    /// Lets a claim grow only where its volume can.
+    /// Allows a PVC to grow only if its volume supports expansion.
     pub(super) async fn validate_pvc_resize(
         &self,
         admission: AdmissionRequest<'_>,

@@ -1,4 +1,5 @@
-//! DefaultTolerationSeconds: pods stay for five minutes on a node that is lost.
+//! The DefaultTolerationSeconds admission plugin: pods tolerate a NotReady or unreachable node for five
+//! minutes.
 
 use crate::call::{AdmissionRequest, Call};
 use crate::driver::Driver;

@@ -1,4 +1,4 @@
-//! MutatingAdmissionWebhook and ValidatingAdmissionWebhook: programs outside the server that change or refuse objects.
+//! The MutatingAdmissionWebhook and ValidatingAdmissionWebhook admission plugins.
 //!
 //! Upstream: `pkg/admission/plugin/webhook` of `k8s.io/apiserver`.
 
@@ -17,19 +17,18 @@ use std::task::Poll;
 
 const GROUP: &str = "admissionregistration.k8s.io";
 
-/// Which webhooks were asked about a request, and which are to be asked again because the object changed since.
+/// Tracks which webhooks were called and which must be reinvoked because the object changed afterwards.
 #[derive(Default)]
 pub(super) struct ReinvocationState {
     asked: Vec<String>,
     again: Vec<String>,
-    /// The object as the last webhook left it.
+    /// The object after the last webhook.
     left: Value,
-    /// Whether this is the second round, in which only some are asked.
+    /// Whether this is the reinvocation round, which calls only some webhooks.
     is_second: bool,
 }
 
 impl ReinvocationState {
-    /// Begins the second round.
     pub fn begin_reinvocation(&mut self) {
         self.is_second = true;
     }
@@ -39,11 +38,11 @@ impl ReinvocationState {
     }
 }
 
-/// Why a webhook did not let a request pass.
+/// Why a webhook did not admit a request.
 enum WebhookFailure {
-    /// It could not be asked, or gave no sensible answer: its failure policy decides.
+    /// The call failed or the response was invalid, so `failurePolicy` applies.
     Call(CallError),
-    /// It refused, or nothing can be done with what it said.
+    /// The request fails regardless of `failurePolicy`.
     Rejected(StatusError),
 }
 
@@ -88,7 +87,7 @@ enum ResponseError {
 }
 
 impl<D: Driver> Call<'_, D> {
-    /// Has the mutating webhooks change the object; gives whether one did.
+    /// Calls the mutating webhooks in order and returns whether one changed the object.
     pub(super) async fn call_mutating_webhooks(
         &self,
         admission: AdmissionRequest<'_>,
@@ -124,7 +123,7 @@ impl<D: Driver> Call<'_, D> {
         Ok(changed)
     }
 
-    /// Has the validating webhooks judge the object, all at once; the first who refuses it is heard.
+    /// Calls the validating webhooks concurrently. The first rejection to arrive is returned.
     pub(super) async fn call_validating_webhooks(
         &self,
         admission: AdmissionRequest<'_>,
@@ -146,7 +145,7 @@ impl<D: Driver> Call<'_, D> {
         all(meant.into_iter().map(judged)).await.into_iter().collect()
     }
 
-    /// Lists webhooks with what tells them apart, in the order of their configurations' names.
+    /// Lists webhooks with a unique ID each, sorted by configuration name.
     async fn webhooks(&self, plural: &str) -> Result<Vec<(String, Value)>, StatusError> {
         if self.configures_admission() {
             return Ok(Vec::new());
@@ -189,7 +188,7 @@ impl<D: Driver> Call<'_, D> {
         }
     }
 
-    /// Lets a failed call pass if the webhook's policy says so.
+    /// Applies the webhook's `failurePolicy` to a failed call.
     fn unless_ignored<T>(
         &self,
         hook: &Value,
@@ -206,7 +205,7 @@ impl<D: Driver> Call<'_, D> {
         }
     }
 
-    /// Asks a mutating webhook; gives the object as it wants it, if it wants anything.
+    /// Calls a mutating webhook and returns the patched object, or `None` if there is no patch.
     async fn mutated(
         &self,
         admission: AdmissionRequest<'_>,
@@ -237,7 +236,7 @@ impl<D: Driver> Call<'_, D> {
             (false, false) => {}
         }
 
-        // Go's decoder takes bytes as a list of numbers as well, and kube-rs writes them so.
+        // Go's decoder also accepts bytes as an array of numbers, which is how kube-rs serializes them.
         let listed =
             patch.as_list().map(|list| list.iter().map(|byte| u8::try_from(byte.int()).unwrap_or_default()));
         let bytes = match listed {
@@ -270,7 +269,7 @@ impl<D: Driver> Call<'_, D> {
         })
     }
 
-    /// Asks a webhook; gives its `response` if it allows the request.
+    /// Calls a webhook and returns its `response` if it allows the request.
     async fn review_with_webhook(
         &self,
         admission: AdmissionRequest<'_>,
@@ -332,7 +331,7 @@ impl<D: Driver> Call<'_, D> {
         }
     }
 
-    /// Makes the question that a webhook is asked.
+    /// Builds the `AdmissionReview` request.
     fn admission_review(
         &self,
         admission: AdmissionRequest<'_>,
@@ -349,7 +348,7 @@ impl<D: Driver> Call<'_, D> {
     }
 }
 
-/// Waits for all futures together; gives what came of them, in the order in which they were ready.
+/// Runs futures concurrently and returns their results in order of completion.
 async fn all<T>(futures: impl Iterator<Item = impl Future<Output = T>>) -> Vec<T> {
     let mut waiting: Vec<Pin<Box<_>>> = futures.map(Box::pin).collect();
     let mut ready = Vec::new();
@@ -367,7 +366,7 @@ async fn all<T>(futures: impl Iterator<Item = impl Future<Output = T>>) -> Vec<T
     ready
 }
 
-/// Words the refusal of a webhook.
+/// Converts a webhook's denial to an error.
 ///
 /// Upstream: `ToStatusErr` in `plugin/webhook/errors/statuserror.go`.
 fn refusal(name: &str, response: &Value) -> StatusError {

@@ -8,12 +8,12 @@ use object::Value;
 use store::{Committed, Op, Transaction};
 
 impl<D: Driver> Call<'_, D> {
-    /// Gives the webhook that converts the request's objects, if there is one to ask.
+    /// Returns the conversion webhook of the requested resource, if one must be called.
     pub fn converter(&self) -> Option<&Converter> {
         self.custom?.converter.as_ref().filter(|_| self.driver.asks_converters())
     }
 
-    /// Brings objects into the version asked for, where that takes a webhook.
+    /// Converts objects to the requested version if that requires a webhook.
     pub async fn convert(&self, objects: &mut [Value]) -> Result<(), StatusError> {
         let Some(converter) = self.converter() else { return Ok(()) };
         converter.convert(self.driver, objects, &self.api_version).await?;
@@ -23,7 +23,7 @@ impl<D: Driver> Call<'_, D> {
         Ok(())
     }
 
-    /// Writes an object of the request's resource. What goes in and what comes out is in the version asked for.
+    /// Commits a transaction. Both its object and the result are in the requested version.
     pub async fn commit(
         &self,
         mut transaction: Transaction,

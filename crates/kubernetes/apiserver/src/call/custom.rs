@@ -1,4 +1,4 @@
-//! From a body to an object of a custom resource.
+//! Decodes and validates the body of a request for a custom resource.
 //!
 //! Upstream: `schemaCoercingDecoder` and `unstructuredDefaulter` in
 //! `k8s.io/apiextensions-apiserver/pkg/apiserver/customresource_handler.go`.
@@ -15,11 +15,11 @@ use object::{GroupKind, ObjectExt, Value};
 use schema::split_api_version;
 use std::time::Duration;
 
-/// How long the first objects of a new resource wait, so that every server has learned of it.
+/// How long creates are delayed after a CRD is established, so that all servers have observed it.
 const SETTLING: Duration = Duration::from_secs(2);
 
 impl<D: Driver> Call<'_, D> {
-    /// Waits if the resource was established a moment ago.
+    /// Delays the request if the CRD was just established.
     pub async fn settle(&self) {
         if let Some(since) = self.custom.and_then(|custom| custom.established)
             && self.driver.now().since(since) < SETTLING
@@ -28,12 +28,12 @@ impl<D: Driver> Call<'_, D> {
         }
     }
 
-    /// Gives the body as an object of the resource, without what its schema does not know and with its defaults.
+    /// Decodes the body as a custom resource, with pruning and defaulting.
     pub fn decoded_custom(&self, custom: &CustomResource, body: &Value) -> Result<Value, BodyError> {
         let (kind, api_version) = (body.kind(), body.api_version());
         let wanted = &self.resource.kind;
         let (group, version) = split_api_version(api_version);
-        // What a patch made of the version is judged with the object.
+        // A patch that changes `apiVersion` is rejected later, in validation.
         let is_asked = api_version == &*self.api_version || self.request.verb == Verb::Patch;
         if is_asked || group == &*self.resource.group {
             let mut unknown = Vec::new();
@@ -59,7 +59,7 @@ impl<D: Driver> Call<'_, D> {
         Err(StatusError::bad_request(error.to_string()).into())
     }
 
-    /// Checks that a custom resource says that it is what it was written as.
+    /// Checks that the `kind` and `apiVersion` of a custom resource match the request.
     pub fn check_sent_type(&self, object: &Value) -> Result<(), StatusError> {
         let wanted = [("kind", &self.resource.kind), ("apiVersion", &self.api_version)];
         let wrong = wanted.into_iter().filter(|(field, wanted)| object[*field] != ***wanted);
@@ -74,7 +74,7 @@ impl<D: Driver> Call<'_, D> {
         Err(StatusError::invalid(&GroupKind::new(&self.storage.group, object.kind()), object.name(), &errors))
     }
 
-    /// Finds what is wrong with an update, and tells what was wrong before.
+    /// Validates an update of a custom resource. Errors that the old object also had become warnings.
     pub fn validate_custom_update(
         &self,
         new: &Value,

@@ -1,4 +1,4 @@
-//! From a body to an object of the kind that the request is about.
+//! Decodes a request body as an object of the requested kind.
 
 use crate::call::Call;
 use crate::decode::conform::Normalizer;
@@ -11,7 +11,7 @@ use api::{BodySource, Options};
 use object::{ObjectExt, Value, value};
 use schema::{Schema, TypeRef, split_api_version};
 
-/// What becomes of fields that are unknown or stand twice.
+/// How to handle unknown and duplicate fields.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum FieldValidation {
     Ignore,
@@ -20,7 +20,6 @@ pub(crate) enum FieldValidation {
 }
 
 impl FieldValidation {
-    /// Returns the mode that the `fieldValidation` option selects.
     pub fn of(options: &Options) -> Self {
         match &*options.field_validation {
             "Ignore" => Self::Ignore,
@@ -30,24 +29,24 @@ impl FieldValidation {
     }
 }
 
-/// A tree that is to become an object, with what its text says beyond it.
+/// A parsed body that is not yet decoded as its type.
 pub(super) struct RawObject<'a> {
     pub tree: &'a Value,
-    /// Gives the text's fields in their order, should something have to be said about them.
+    /// Returns the body with its original field order. Only needed to report errors.
     pub document: &'a dyn Fn() -> Node,
-    /// Whether the text names a field twice.
+    /// Whether the body has a duplicate field.
     pub repeats: bool,
-    /// What was found before, to be told with the rest.
+    /// Strict errors found while parsing.
     pub strict_errors: Vec<StrictError>,
 }
 
-/// What a request's body must be: the resource's own kind, or that of a sub-resource such as `scale`.
+/// The expected type of a request body: the resource's kind, or that of a subresource such as `scale`.
 #[derive(Clone, Copy)]
 pub(crate) struct BodyType<'a> {
     pub group: &'a str,
     pub version: &'a str,
     pub kind: &'a str,
-    /// Nothing where the kind's fields are not known.
+    /// `None` if the kind has no built-in schema.
     pub ty: Option<TypeRef<'a>>,
 }
 
@@ -77,7 +76,6 @@ impl From<BodyError> for StatusError {
 }
 
 impl<D: Driver> Call<'_, D> {
-    /// Gives what the request's body must be.
     pub fn target(&self) -> BodyType<'_> {
         let resource = self.resource;
         match resource.subresource(&self.request.subresource) {
@@ -99,10 +97,7 @@ impl<D: Driver> Call<'_, D> {
         }
     }
 
-    /// Gives the body as an object of the resource's kind, with its defaults; `old` is what is stored.
-    ///
-    /// # Errors
-    /// With status 400 when the body is something else.
+    /// Decodes the body as the resource's kind and applies defaults. `old` is the stored object.
     pub fn decoded(&self, body: &Value, old: Option<&Value>) -> Result<Value, BodyError> {
         if let Some(custom) = self.custom {
             self.check_kind_is_text(body)?;
@@ -112,10 +107,7 @@ impl<D: Driver> Call<'_, D> {
         self.with_defaults(object, old).map_err(|error| self.cannot_be_handled(body, error))
     }
 
-    /// Gives the body as an object of the kind that the request wants, as Go holds it before defaults are set.
-    ///
-    /// # Errors
-    /// With status 400 when the body is something else.
+    /// Decodes the body as the expected kind, without defaults.
     pub fn typed(&self, body: &Value, known: &Value) -> Result<Value, BodyError> {
         self.check_kind_is_text(body)?;
         let source = &self.request.source;
@@ -138,16 +130,17 @@ impl<D: Driver> Call<'_, D> {
         })
     }
 
-    /// Reads a tree as an object of the kind that the request wants.
+    /// Decodes a parsed body as the expected kind.
     ///
-    /// The tree is read as what it says it is, and only then converted: so its own faults come first.
+    /// The body is first decoded as the kind it declares and then converted, so decoding errors take
+    /// precedence.
     pub(super) fn decode(&self, undecoded: RawObject<'_>, known: &Value) -> Result<Value, DecodeError> {
         let target = self.target();
         let tree = undecoded.tree;
         let kind = if tree.kind().is_empty() { target.kind } else { tree.kind() };
         let (group, version) = match tree.api_version() {
             "" => (target.group, target.version),
-            // Evictions are taken in their former version, too.
+            // Evictions are also accepted in their removed version.
             "policy/v1beta1" if kind == "Eviction" => (target.group, target.version),
             api_version => split_api_version(api_version),
         };
@@ -192,7 +185,7 @@ impl<D: Driver> Call<'_, D> {
         })
     }
 
-    /// Brings a tree into the form of its type, without what Go writes for fields that are not set.
+    /// Normalizes a body to its type, without adding the zero values that Go serializes.
     pub(super) fn conformed(
         &self,
         undecoded: RawObject<'_>,
@@ -212,7 +205,7 @@ impl<D: Driver> Call<'_, D> {
         Ok(object)
     }
 
-    /// Warns of fields that are unknown or stand twice, or refuses them.
+    /// Reports unknown and duplicate fields as the `fieldValidation` option requires.
     pub fn apply_field_validation(&self, strict_errors: Vec<StrictError>) -> Result<(), DecodeError> {
         match FieldValidation::of(&self.request.options) {
             FieldValidation::Strict if !strict_errors.is_empty() => Err(DecodeError::Strict(strict_errors)),
@@ -233,7 +226,7 @@ impl<D: Driver> Call<'_, D> {
         }
     }
 
-    /// Sets the defaults of an object's kind, and completes it by what Go always writes.
+    /// Applies the kind's defaults and adds the fields that Go always serializes.
     pub(super) fn with_defaults(&self, mut object: Value, old: Option<&Value>) -> Result<Value, DecodeError> {
         if object.api_version().is_empty() {
             object.set(&["apiVersion"], &self.api_version);
@@ -249,7 +242,8 @@ impl<D: Driver> Call<'_, D> {
             |field: &str| old.is_some_and(|old| old[field].same(&object[field]) && !old[field].is_null());
         let (spec_known, status_known) = (known("spec"), known("status"));
         let strategy = self.strategy;
-        // Defaults are those of the spec; only a namespace's label is not, and that follows its metadata.
+        // Defaults depend only on the spec, except for a Namespace's name label, which depends on its
+        // metadata.
         let has_defaults = spec_known && (known("metadata") || &*self.resource.plural != "namespaces");
         let outcome = if has_defaults { Ok(()) } else { strategy.default(&mut object) };
         let outcome =
@@ -258,7 +252,8 @@ impl<D: Driver> Call<'_, D> {
         Ok(self.completed(object, old.unwrap_or(&Value::Null)))
     }
 
-    /// Gives an object as Go writes it; what `known` has in the same memory is in that form.
+    /// Returns an object as Go serializes it. Subtrees shared with `known` are already in that form and are
+    /// skipped.
     pub fn completed(&self, object: Value, known: &Value) -> Value {
         if self.custom.is_some() {
             return object;
@@ -266,7 +261,7 @@ impl<D: Driver> Call<'_, D> {
         let ty = if object["apiVersion"] == *self.api_version {
             self.object_type
         } else {
-            // It is stored in the form of another version.
+            // The object is stored in another version.
             let (group, version) = split_api_version(object.api_version());
             self.server.schema().type_for_kind(group, version, &self.resource.kind)
         };
@@ -275,7 +270,7 @@ impl<D: Driver> Call<'_, D> {
         conform.object(&object, ty, known).unwrap_or(object)
     }
 
-    /// Checks that kind and version can be read at all, which is done before anything else.
+    /// Checks that `kind` and `apiVersion` can be read, which precedes all other decoding.
     fn check_kind_is_text(&self, body: &Value) -> Result<(), StatusError> {
         match type_meta_error(body) {
             None => self.check_names(body),
@@ -286,7 +281,7 @@ impl<D: Driver> Call<'_, D> {
     fn check_names(&self, body: &Value) -> Result<(), StatusError> {
         let api_version = body.api_version();
         if self.custom.is_some() && body.kind().is_empty() {
-            // Nothing else says what the object is.
+            // A custom resource has no default kind.
             let text = self.request.source.text.as_deref().map(String::from_utf8_lossy);
             let text = text.map_or_else(|| body.to_string(), String::from);
             return Err(self.unrecognized(&format!("Object 'Kind' is missing in '{text}'")));
@@ -320,10 +315,10 @@ impl<D: Driver> Call<'_, D> {
         }
     }
 
-    /// Gives the request's body.
+    /// Returns the request body.
     ///
     /// # Errors
-    /// With status 400 when there is none, or its text could not be read.
+    /// Status 400 if it is missing or could not be parsed.
     pub fn body(&self) -> Result<&Value, StatusError> {
         self.request.body.as_ref().ok_or_else(|| {
             let source = &self.request.source;
@@ -337,10 +332,10 @@ impl<D: Driver> Call<'_, D> {
         })
     }
 
-    /// Makes the object lie in the namespace of the request.
+    /// Sets the object's namespace to that of the request.
     ///
     /// # Errors
-    /// With status 400 when it says that it lies elsewhere.
+    /// Status 400 if the object names a different namespace.
     pub fn ensure_namespace(&self, object: &mut Value) -> Result<(), StatusError> {
         let asked = &self.request.namespace;
         if !self.resource.namespaced {
@@ -356,10 +351,10 @@ impl<D: Driver> Call<'_, D> {
     }
 }
 
-/// How much of a body is shown in a message, in bytes.
+/// The number of body bytes quoted in an error message.
 const SHOWN_BYTES: usize = 30;
 
-/// Says why it cannot be told what kind a body is of, in the words of upstream's `SimpleMetaFactory`.
+/// Returns the error of upstream's `SimpleMetaFactory` if `kind` or `apiVersion` cannot be read.
 fn type_meta_error(body: &Value) -> Option<DecodeError> {
     let name = |value: &Value| diagnose::name(&Node::from(value)).to_owned();
     let why = if body.as_map().is_none() && !body.is_null() {
@@ -378,10 +373,8 @@ fn type_meta_error(body: &Value) -> Option<DecodeError> {
     Some(DecodeError::TypeMeta(Box::new(why)))
 }
 
-/// Checks the body of a deletion, which is read before anything is known of what it deletes.
-///
-/// # Errors
-/// With the decoder's words when it holds no `DeleteOptions`.
+/// Checks that the body of a delete request is a valid `DeleteOptions`. This precedes any lookup of the
+/// object.
 pub(crate) fn check_delete_options(
     body: &Value,
     source: &BodySource,
@@ -403,7 +396,7 @@ pub(crate) fn check_delete_options(
     diagnose::explain(&body_document(source, body), ty).map(drop)
 }
 
-/// Gives a body with its fields in the order of the text; without a JSON text, in that of their names.
+/// Returns a body with its fields in their original JSON order, or sorted by name if it was not JSON.
 fn body_document(source: &BodySource, body: &Value) -> Node {
     match source.text.as_deref().filter(|_| source.is_json).map(Node::parse) {
         Some(Ok(document)) => document,
@@ -411,7 +404,7 @@ fn body_document(source: &BodySource, body: &Value) -> Node {
     }
 }
 
-/// Shows the beginning of the text, as upstream's `summarizeData` does.
+/// Returns the start of the body, like upstream's `summarizeData`.
 fn body_summary(source: &BodySource) -> String {
     let text = source.text.as_deref().unwrap_or_default();
     let shown = &text[..text.len().min(SHOWN_BYTES)];

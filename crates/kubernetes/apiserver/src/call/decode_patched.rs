@@ -1,4 +1,4 @@
-//! From a patched tree to an object, and what is said when it is none.
+//! Decodes the result of a patch.
 
 use super::decode::{BodyError, FieldValidation, RawObject};
 use crate::call::Call;
@@ -16,10 +16,10 @@ use schema::{Form, TypeRef};
 use std::fmt::Display;
 
 impl<D: Driver> Call<'_, D> {
-    /// Gives a patched object with its defaults; `old` is what is stored.
+    /// Decodes a patched object and applies defaults. `old` is the stored object.
     ///
     /// # Errors
-    /// With status 422 when the patch made something else of it.
+    /// Status 422 if the result is not a valid object of its kind.
     pub fn decoded_patch(&self, patched: &Value, old: &Value) -> Result<Value, StatusError> {
         if let Some(custom) = self.custom {
             return self.decoded_custom(custom, patched).map_err(|error| match error {
@@ -42,10 +42,10 @@ impl<D: Driver> Call<'_, D> {
         outcome.map_err(|error| self.invalid_patch(Some(document()), error))
     }
 
-    /// Gives a patched object of a type that is not the resource's own, such as a `Scale`.
+    /// Decodes a patched subresource object, such as a `Scale`.
     ///
     /// # Errors
-    /// With status 422 when the patch made something else of it.
+    /// Status 422 if the result is not a valid object of its kind.
     pub fn decoded_part(&self, patched: &Value) -> Result<Value, StatusError> {
         let Some(ty) = self.target().ty else { return Ok(patched.clone()) };
         if self.request.patch_type == Some(PatchType::StrategicMerge) {
@@ -58,7 +58,8 @@ impl<D: Driver> Call<'_, D> {
             .map_err(|error| self.invalid_patch(Some(document()), error))
     }
 
-    /// Reads a strategically merged tree, which the real server copies into the object field by field.
+    /// Decodes the result of a strategic merge, which the real server converts field by field instead of
+    /// through JSON.
     fn converted(&self, patched: &Value, ty: Option<TypeRef<'_>>, old: &Value) -> Result<Value, StatusError> {
         let Some(ty) = ty else { return Ok(patched.clone()) };
         let mut conform = Normalizer::default();
@@ -69,14 +70,14 @@ impl<D: Driver> Call<'_, D> {
         }
         let judged = self.apply_field_validation(strict_errors);
         judged.map_err(|error| self.invalid_patch(None, error))?;
-        // The converter lets pass what a text could not say, such as a whole number with a fraction.
+        // The converter accepts some values that JSON decoding rejects, such as `3.0` for an integer.
         outcome
             .or_else(|_| conform.object(&whole_numbers(patched), ty, old))
             .map_err(|_| self.invalid_patch(None, "cannot convert a value of another type"))
     }
 
-    /// Gives the fields that stand twice in the text that a client sent, and the unknown ones of a JSON patch's
-    /// operations: all that can be said of a text without knowing the type of what it holds.
+    /// Returns the strict errors that need no schema: duplicate fields in the body, and unknown fields in
+    /// JSON Patch operations.
     pub fn strict_errors_in_body(&self) -> Vec<StrictError> {
         let source = &self.request.source;
         let is_list = self.request.patch_type == Some(PatchType::Json);
@@ -88,7 +89,7 @@ impl<D: Driver> Call<'_, D> {
         if is_list { strict_errors_in_operations(&patch) } else { diagnose::duplicates(&patch) }
     }
 
-    /// Gives a patched object as the text that the real server makes of it.
+    /// Returns a patched object with the field order that the real server serializes.
     fn patched_document(&self, patched: &Value, ty: Option<TypeRef<'_>>) -> Node {
         let patch = self.request.body.as_ref().unwrap_or(&Value::Null);
         let touched = match patch {
@@ -98,7 +99,7 @@ impl<D: Driver> Call<'_, D> {
         written(patched, ty, Some(&touched))
     }
 
-    /// Says that a patch made something of an object that it cannot be; `document` is what it made.
+    /// Returns the error for a patch whose result cannot be decoded. `document` is that result.
     fn invalid_patch(&self, document: Option<Node>, error: impl Display) -> StatusError {
         let shown = match (document, &self.request.body) {
             (Some(document), _) => document.to_json(),
@@ -106,12 +107,12 @@ impl<D: Driver> Call<'_, D> {
             (None, None) => String::new(),
         };
         let error = FieldError::invalid(&FieldPath::new("patch"), &value!(shown), &error.to_string());
-        // The server knows neither kind nor name of what it cannot read.
+        // The real server reports neither kind nor name here.
         StatusError::invalid(&GroupKind::new("", ""), "", &[error])
     }
 }
 
-/// Gives the fields of a JSON patch's operations that have no meaning or stand twice.
+/// Returns the unknown and duplicate fields of JSON Patch operations.
 fn strict_errors_in_operations(patch: &Node) -> Vec<StrictError> {
     let Node::List(operations) = patch else { return Vec::new() };
     let mut strict_errors = Vec::new();
@@ -133,7 +134,7 @@ fn strict_errors_in_operations(patch: &Node) -> Vec<StrictError> {
     strict_errors
 }
 
-/// Gives the maps and lists that a JSON patch goes through, as nested maps.
+/// Returns the maps and lists that a JSON Patch traverses, as nested maps.
 fn touched_by(operations: &[Value]) -> Value {
     let mut touched = Value::map();
     for operation in operations {
@@ -149,8 +150,8 @@ fn touched_by(operations: &[Value]) -> Value {
     touched
 }
 
-/// Writes a value as the server has it: `touched` maps in the order of their names, as the patch's library writes them,
-/// all others as Go writes their types.
+/// Orders fields like the real server: `touched` maps by name, as the patch library serializes them, and all
+/// others in Go's declaration order.
 fn written(value: &Value, ty: Option<TypeRef<'_>>, touched: Option<&Value>) -> Node {
     let below = |key: &str| touched.and_then(|touched| touched.get(key));
     match (value, ty.map(TypeRef::form), touched) {
@@ -189,9 +190,9 @@ fn written(value: &Value, ty: Option<TypeRef<'_>>, touched: Option<&Value>) -> N
     }
 }
 
-/// Gives a tree in which `2.0` is `2`.
+/// Converts floats without a fraction, such as `2.0`, to integers.
 fn whole_numbers(value: &Value) -> Value {
-    /// Beyond it a float no longer holds every whole number.
+    /// Above this, a float cannot represent every integer.
     const EXACT_BELOW: f64 = 9e15;
     match value {
         Value::Float(number) if number.fract() == 0.0 && number.abs() < EXACT_BELOW => {

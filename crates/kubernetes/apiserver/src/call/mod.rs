@@ -1,4 +1,4 @@
-//! One request being handled: what it is about, and the reads that all verbs share.
+//! The context of one request, with the decoding and storage access that admission and all handlers share.
 
 mod admission_request;
 mod conversion;
@@ -24,35 +24,34 @@ use std::cell::RefCell;
 use std::sync::Arc;
 use store::Snapshot;
 
-/// A request with all that its verb needs.
+/// A request, its resolved resource and the driver to execute it with.
 pub(crate) struct Call<'a, D> {
     pub server: &'a Server,
     pub driver: &'a D,
     pub request: &'a Request,
     pub resource: &'a Resource,
-    /// The type of the resource's objects; none where nothing is known of it.
+    /// The type of the resource's objects, if known.
     pub object_type: Option<TypeRef<'a>>,
-    /// What a definition says of the resource; none if it is built in.
+    /// `None` for a built-in resource.
     pub custom: Option<&'a Arc<CustomResource>>,
-    /// Where the objects are stored, and what messages call them.
+    /// The resource under which objects are stored. Error messages use this name.
     pub storage: GroupResource,
-    /// The `apiVersion` asked for.
     pub api_version: Text,
     pub traits: ResourceTraits,
     pub strategy: &'a dyn Strategy,
-    /// What the client is told beside the answer.
+    /// The `Warning` headers of the response.
     warnings: RefCell<Vec<String>>,
 }
 
 impl<'a, D: Driver> Call<'a, D> {
-    /// Handles a request for a resource that is built in.
+    /// Creates the context of a request for a built-in resource.
     pub fn built_in(server: &'a Server, driver: &'a D, request: &'a Request, resource: &'a Resource) -> Self {
         let object_type = server.schema().type_for_kind(&resource.group, &resource.version, &resource.kind);
         let strategy = strategy(&resource.group_resource());
         Self::new(server, driver, request, resource, object_type, strategy)
     }
 
-    /// Handles a request for a resource that a definition describes.
+    /// Creates the context of a request for a custom resource.
     pub fn custom(
         server: &'a Server,
         driver: &'a D,
@@ -89,7 +88,7 @@ impl<'a, D: Driver> Call<'a, D> {
         }
     }
 
-    /// Tells the client something beside the answer; the same text only once.
+    /// Adds a warning to the response, unless it is a duplicate.
     pub fn warn(&self, text: String) {
         let mut warnings = self.warnings.borrow_mut();
         if !warnings.contains(&text) {
@@ -97,38 +96,36 @@ impl<'a, D: Driver> Call<'a, D> {
         }
     }
 
-    /// Takes what the client is to be told beside the answer.
     pub fn take_warnings(&self) -> Vec<String> {
         self.warnings.take()
     }
 
-    /// Gives the kind as messages about invalid objects name it.
+    /// Returns the kind that validation errors name.
     pub fn group_kind(&self) -> GroupKind {
         GroupKind { group: self.storage.group.clone(), kind: self.resource.kind.clone() }
     }
 
-    /// Gives an object in the version asked for.
+    /// Converts a stored object to the requested version.
     pub fn shown(&self, object: Value) -> Value {
         let object = in_version(object, &self.api_version, &self.resource.kind);
         self.custom.map_or_else(|| object.clone(), |custom| custom.completed(&object))
     }
 
-    /// Says that the object asked for is not there.
+    /// Returns the NotFound error for the requested object.
     pub fn not_found(&self) -> StatusError {
         StatusError::not_found(&self.storage, &self.request.name)
     }
 
-    /// Reads the object that the request names.
     pub async fn read(&self, at: ReadAt) -> Result<Option<Value>, StatusError> {
         self.read_named(&self.request.name, at).await
     }
 
-    /// Reads the object that the request names, which must be there.
+    /// Reads the requested object, or fails with NotFound.
     pub async fn read_present(&self, at: ReadAt) -> Result<Value, StatusError> {
         self.read(at).await?.ok_or_else(|| self.not_found())
     }
 
-    /// Reads the object of a name in the request's namespace.
+    /// Reads an object by name from the request's namespace.
     pub async fn read_named(&self, name: &str, at: ReadAt) -> Result<Option<Value>, StatusError> {
         let found = self.driver.get(&self.storage, &self.request.namespace, name, at).await;
         let mut found = found.map_err(|error| read_error_status(error, at))?;
@@ -153,7 +150,7 @@ impl<'a, D: Driver> Call<'a, D> {
     }
 }
 
-/// Words a failed read.
+/// Converts a failed read to a `Status`.
 pub(crate) fn read_error_status(error: ReadError, at: ReadAt) -> StatusError {
     match (error, at) {
         (ReadError::Future { current }, ReadAt::NotOlderThan(asked) | ReadAt::Exact(asked)) => {
@@ -167,7 +164,7 @@ pub(crate) fn read_error_status(error: ReadError, at: ReadAt) -> StatusError {
     }
 }
 
-/// Words a failed write; a conflict is for the verb to word, this is for where none can be.
+/// Converts a failed write to a `Status`. Handlers that expect conflicts handle them before calling this.
 pub(crate) fn commit_error_status(error: CommitError) -> StatusError {
     match error {
         CommitError::Conflict(conflict) => {
@@ -182,7 +179,7 @@ pub(crate) fn commit_error_status(error: CommitError) -> StatusError {
     }
 }
 
-/// Gives the key under which the real server keeps an object in etcd: some of its messages show it.
+/// Returns the etcd key of an object, which appears in some error messages.
 ///
 /// Upstream: `SpecialDefaultResourcePrefixes` in `pkg/kubeapiserver/default_storage_factory_builder.go`.
 pub(crate) fn etcd_key(resource: &GroupResource, namespace: &str, name: &str) -> String {

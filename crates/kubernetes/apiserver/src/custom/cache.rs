@@ -1,4 +1,4 @@
-//! Which custom resources are served, by the definitions that are stored.
+//! A cache of compiled CRD versions.
 
 use super::CustomResource;
 use object::{GroupResource, ObjectExt, Text, Value};
@@ -7,12 +7,12 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::sync::Arc;
 
-/// How many versions of resources are remembered before all are forgotten: enough for any cluster.
+/// The number of entries at which the cache is cleared. No real cluster reaches it.
 const KNOWN_MAX: usize = 10_000;
 
-/// What was read of definitions, so that their schemas and rules are compiled once.
+/// Caches compiled schemas and rules per CRD version.
 ///
-/// It holds nothing that the definitions do not say: whoever asks brings the definition along.
+/// Entries cannot go stale, because each lookup passes the current CRD and is compared with it.
 #[derive(Clone, Default)]
 pub(crate) struct CustomResourceCache(Rc<RefCell<BTreeMap<(Text, Text), Entry>>>);
 
@@ -47,7 +47,7 @@ impl CustomResourceCache {
     }
 }
 
-/// Gives the resource of definitions.
+/// Returns the `customresourcedefinitions` resource.
 pub(crate) fn definitions() -> GroupResource {
     GroupResource::new("apiextensions.k8s.io", "customresourcedefinitions")
 }

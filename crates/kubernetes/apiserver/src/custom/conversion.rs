@@ -1,6 +1,6 @@
-//! Conversion of custom resources by the webhook that their definition names.
+//! CRD conversion webhooks.
 //!
-//! A request works on objects in the version that it asks for: they are converted when they are read, and back when they are
+//! A request works on objects in the requested version: they are converted when read and converted back when
 //! written. Upstream: `k8s.io/apiextensions-apiserver/pkg/apiserver/conversion/webhook_converter.go`.
 
 use crate::driver::{Driver, WebhookError};
@@ -10,14 +10,14 @@ use crate::status::StatusError;
 use crate::webhook_client::{ANSWER_ANNOTATION, webhook_call};
 use object::{ObjectExt, Value, value};
 
-/// How long a webhook may take (`defaultRequestTimeout` of `k8s.io/apiserver/pkg/util/webhook`).
+/// The timeout of a call (`defaultRequestTimeout` of `k8s.io/apiserver/pkg/util/webhook`).
 const TIMEOUT_SECONDS: u64 = 30;
 
-/// The conversion webhook of a definition.
+/// The conversion webhook of a CRD.
 #[derive(Debug)]
 pub(crate) struct Converter {
     client: Value,
-    /// The `apiVersion` of the reviews that it takes.
+    /// The `apiVersion` of the `ConversionReview` that the webhook accepts.
     review_version: String,
     /// The `apiVersion` in which objects are stored.
     pub storage_version: String,
@@ -54,7 +54,7 @@ enum InvalidConversion {
 }
 
 impl Converter {
-    /// Reads a definition; none if it names no webhook, or one that is not to be asked.
+    /// Reads the webhook of a CRD. Returns `None` if there is none, or if an annotation disables it.
     pub fn read(definition: &Value) -> Option<Self> {
         let (spec, conversion) = (&definition["spec"], &definition["spec"]["conversion"]);
         if conversion["strategy"] != "Webhook" || definition.annotation(ANSWER_ANNOTATION) == Some("allow") {
@@ -70,7 +70,7 @@ impl Converter {
         })
     }
 
-    /// Converts the objects that are of another version, all in one call.
+    /// Converts all objects of other versions in one call.
     pub async fn convert(
         &self,
         driver: &impl Driver,
@@ -96,7 +96,7 @@ impl Converter {
         Ok(())
     }
 
-    /// Sends a review; gives the objects of its answer.
+    /// Sends a `ConversionReview` and returns the converted objects.
     async fn send_review(
         &self,
         driver: &impl Driver,
@@ -133,7 +133,7 @@ impl Converter {
     }
 }
 
-/// Takes what a webhook made of an object. Of the metadata it may change labels and annotations only.
+/// Validates a converted object. Of its metadata, the webhook may change only labels and annotations.
 fn accept(original: &Value, converted: &Value, to: &str) -> Result<Value, InvalidConversion> {
     for (what, expected, found) in
         [("groupVersion", to, converted.api_version()), ("kind", original.kind(), converted.kind())]

@@ -1,4 +1,4 @@
-//! Whole objects within custom resources (`x-kubernetes-embedded-resource`).
+//! Embedded objects in custom resources (`x-kubernetes-embedded-resource`).
 //!
 //! Upstream: `objectmeta/` in `k8s.io/apiextensions-apiserver/pkg/apiserver/schema`.
 
@@ -7,7 +7,7 @@ use crate::field_error::{FieldError, FieldPath};
 use crate::object_meta;
 use object::{GroupVersion, Value, names};
 
-/// Finds what is wrong with the type and metadata of embedded objects.
+/// Validates the type and metadata of embedded objects.
 pub(crate) fn validate(value: &Value, schema: &Schema, path: &FieldPath, errors: &mut Vec<FieldError>) {
     match value {
         Value::Map(map) => {

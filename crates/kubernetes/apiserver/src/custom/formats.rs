@@ -1,7 +1,7 @@
-//! Formats of texts that schemas may demand.
+//! String formats in CRD schemas.
 //!
-//! Upstream: `k8s.io/kube-openapi/pkg/validation/strfmt`, and `formats.go` of
-//! `k8s.io/apiextensions-apiserver/pkg/apiserver/validation`, which says which of them count.
+//! Upstream: `k8s.io/kube-openapi/pkg/validation/strfmt`. `formats.go` of
+//! `k8s.io/apiextensions-apiserver/pkg/apiserver/validation` lists the supported ones.
 
 use cel::{Pattern, Url};
 use object::{GoDuration, Time, names};
@@ -11,7 +11,7 @@ use std::sync::LazyLock;
 
 type FormatCheck = fn(&str) -> bool;
 
-/// Every format by its name without dashes, and how it is recognised.
+/// The check of each format, by its name without dashes.
 const FORMATS: &[(&str, FormatCheck)] = &[
     ("bsonobjectid", |text| text.len() == 24 && text.bytes().all(|byte| byte.is_ascii_hexdigit())),
     ("byte", |text| matches("byte", text)),
@@ -73,7 +73,7 @@ fn matches(name: &str, text: &str) -> bool {
     COMPILED.get(name).is_some_and(|pattern| pattern.is_match(text))
 }
 
-/// Tells whether a format counts for values of a type; others are ignored, with a warning.
+/// Returns whether a format is supported for a type. Unsupported formats are ignored with a warning.
 pub(crate) fn is_recognised(format: &str, ty: &str) -> bool {
     match ty {
         "" | "string" => find(format).is_some(),
@@ -88,12 +88,12 @@ fn find(format: &str) -> Option<FormatCheck> {
     FORMATS.iter().find(|(known, _)| *known == name).map(|(_, check)| *check)
 }
 
-/// Tells whether a text has a format; every text has one that is not known.
+/// Returns whether a string has a format. Unknown formats accept everything.
 pub(crate) fn holds(format: &str, text: &str) -> bool {
     find(format).is_none_or(|check| check(text))
 }
 
-/// Reads an address whose numbers may begin with zeroes.
+/// Parses an IPv4 address, allowing leading zeros.
 fn lenient_ipv4(text: &str) -> Option<Ipv4Addr> {
     let parts: Option<Vec<u8>> = text
         .split('.')
@@ -102,7 +102,7 @@ fn lenient_ipv4(text: &str) -> Option<Ipv4Addr> {
     <[u8; 4]>::try_from(parts?).ok().map(Ipv4Addr::from)
 }
 
-/// Tells whether a text is the name of a host: letters of any language, and dashes between them.
+/// Returns whether a string is a host name: Unicode letters with dashes between them.
 fn is_hostname(text: &str) -> bool {
     let is_label = |part: &str| {
         part.len() <= 63
@@ -141,7 +141,7 @@ fn is_duration(text: &str) -> bool {
     }
 }
 
-/// Tells whether a text is an address of mail, with or without the name of who is meant.
+/// Returns whether a string is an email address, with or without a display name.
 fn is_email(text: &str) -> bool {
     let address = match text.rsplit_once('<') {
         Some((_, rest)) => match rest.strip_suffix('>') {

@@ -1,4 +1,4 @@
-//! Lists whose items may occur once only.
+//! Uniqueness of items in `set` and `map` lists.
 //!
 //! Upstream: `k8s.io/apiextensions-apiserver/pkg/apiserver/schema/listtype/validation.go`.
 
@@ -7,7 +7,7 @@ use crate::field_error::{FieldError, FieldPath};
 use object::{Key, Value};
 use std::collections::BTreeMap;
 
-/// Finds items that occur twice in sets and in lists with keys.
+/// Reports duplicate items.
 pub(crate) fn validate(value: &Value, schema: &Schema, path: &FieldPath, errors: &mut Vec<FieldError>) {
     match value {
         Value::Map(map) => {
@@ -48,7 +48,7 @@ pub(crate) fn validate(value: &Value, schema: &Schema, path: &FieldPath, errors:
     }
 }
 
-/// Reports the second of equal items; what comes later is not told.
+/// Reports only the second occurrence of each duplicate.
 fn duplicates(
     items: &[Value],
     key_of: impl Fn(&Value) -> Value,

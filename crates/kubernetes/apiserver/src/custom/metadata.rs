@@ -1,4 +1,4 @@
-//! The metadata of custom resources, and of whole objects within them: it has a type, whatever the schema says.
+//! Decodes the metadata of custom resources and embedded objects as `ObjectMeta`, regardless of the schema.
 //!
 //! Upstream: `objectmeta/coerce.go` in `k8s.io/apiextensions-apiserver/pkg/apiserver/schema`.
 
@@ -6,11 +6,7 @@ use crate::decode::error::DecodeError;
 use object::{Key, Time, Value};
 use schema::{Form, Scalar, TypeRef};
 
-/// Brings metadata into the form in which Go writes it: without unknown fields, whose paths are noted, and without what
-/// is empty.
-///
-/// # Errors
-/// With Go's words when a field has the wrong type.
+/// Normalizes metadata like Go: drops empty values and unknown fields, and records the paths of the latter.
 pub(crate) fn typed(
     value: &Value,
     ty: TypeRef<'_>,
@@ -22,7 +18,7 @@ pub(crate) fn typed(
 
 struct MetadataDecoder<'a, 'b> {
     dropped: &'a mut Vec<String>,
-    /// The field of the metadata in which the value lies.
+    /// The top-level metadata field being decoded.
     field: &'b str,
 }
 
@@ -69,7 +65,7 @@ impl<'b> MetadataDecoder<'_, 'b> {
         }
     }
 
-    /// Checks the type of a value that holds no others.
+    /// Checks the type of a scalar value.
     fn check(&self, value: Value, ty: TypeRef<'_>) -> Result<Value, DecodeError> {
         let fits = match (ty.form(), &value) {
             (Form::Scalar(Scalar::Raw), _) => true,

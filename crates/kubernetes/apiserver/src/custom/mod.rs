@@ -1,4 +1,4 @@
-//! Custom resources: what a stored CustomResourceDefinition adds to what the server serves.
+//! Custom resources: schemas, pruning, defaulting, validation and conversion as defined by a CRD.
 //!
 //! Upstream: `k8s.io/apiextensions-apiserver/pkg/apiserver/customresource_handler.go`.
 
@@ -31,25 +31,25 @@ use ::api_formats::table::Printer;
 use ::object::{FieldSelector, ObjectExt, Text, Time, Value};
 use ::schema::{CustomType, Resource, Subresource, TypeRef, Verb, Verbs};
 
-/// One version of a custom resource, as its definition describes it.
+/// One compiled version of a CRD.
 #[derive(Debug)]
 pub(crate) struct CustomResource {
-    /// Its names, scope, verbs and sub-resources.
+    /// Its names, scope, verbs and subresources.
     pub resource: Resource,
-    /// What a client is warned of that uses this version.
+    /// The warning for clients that use this version.
     pub deprecation: Option<String>,
-    /// Since when it is served.
+    /// The time at which the CRD was established.
     pub established: Option<Time>,
-    /// The paths of fields that field selectors may ask for.
+    /// The paths of `selectableFields`.
     pub selectable: Vec<Text>,
-    /// The columns in which its objects are shown.
+    /// The printer columns.
     pub printer: Printer,
     /// The same resource in the other versions that are served.
     pub equivalents: Vec<Resource>,
-    /// The webhook that converts between versions; without one they differ by their name.
+    /// The conversion webhook. Without one, conversion changes only `apiVersion`.
     pub converter: Option<Converter>,
     schema: Schema,
-    /// The schema of the version in which objects are stored, if that is another one.
+    /// The schema of the storage version, if that is a different version.
     stored: Option<Schema>,
     ty: CustomType,
     rules: Option<Rules>,
@@ -57,8 +57,8 @@ pub(crate) struct CustomResource {
 }
 
 impl CustomResource {
-    /// Reads a version of a definition; none if the definition does not serve it. `metadata` is the type of
-    /// `metadata` in all kinds.
+    /// Compiles a version of a CRD, or returns `None` if it is not served. `metadata` is the `ObjectMeta`
+    /// type.
     pub fn read(definition: &Value, version: &str, metadata: Option<TypeRef<'_>>) -> Option<Self> {
         let spec = &definition["spec"];
         let found = spec["versions"].items().iter().find(|found| found["name"] == *version)?;
@@ -123,12 +123,11 @@ impl CustomResource {
         })
     }
 
-    /// Gives the type of its objects.
     pub fn object_type(&self) -> TypeRef<'_> {
         self.ty.ty()
     }
 
-    /// Gives a stored object as it is read: without what the schema no longer knows, with what it declares since.
+    /// Prunes and defaults an object read from storage with the current schema.
     pub fn completed(&self, object: &Value) -> Value {
         if prune::is_complete(object, &self.schema, true) {
             return object.clone();
@@ -155,21 +154,21 @@ impl CustomResource {
         prune::default(object, &self.schema)
     }
 
-    /// Gives an object as it is stored, unless a webhook has to convert it first.
+    /// Prunes an object for storage, unless a webhook has to convert it first.
     pub fn stored(&self, object: &Value) -> Value {
         if self.converter.is_some() { object.clone() } else { self.pruned_for_storage(object) }
     }
 
-    /// Drops what the version of the storage does not know.
+    /// Prunes an object with the schema of the storage version.
     pub fn pruned_for_storage(&self, object: &Value) -> Value {
         let pruned = self.stored.as_ref().map(|schema| prune::prune(object, schema, None, &mut Vec::new()));
         pruned.and_then(Result::ok).unwrap_or_else(|| object.clone())
     }
 
-    /// Checks that field selectors may ask for the fields.
+    /// Checks that a field selector uses only selectable fields.
     ///
     /// # Errors
-    /// With status 400 when one is unknown.
+    /// Status 400 if it does not.
     pub fn check_fields(&self, selector: &FieldSelector) -> Result<(), StatusError> {
         let is_known = |field: &str| {
             matches!(field, "metadata.name" | "metadata.namespace")
@@ -183,20 +182,19 @@ impl CustomResource {
         }
     }
 
-    /// Shows an object as what scales it.
+    /// Returns the `Scale` of an object.
     ///
     /// # Errors
-    /// With status 500 when it does not say how many replicas it wants.
+    /// Status 500 if the object has no desired replica count.
     pub fn scale_of(&self, object: &Value) -> Result<Value, StatusError> {
         self.scale.as_ref().ok_or_else(StatusError::no_such_resource)?.show(object)
     }
 
-    /// Gives the names that lead to the number of replicas that an object wants; none if it does not scale.
+    /// Returns the path of the desired replica count, which is empty without a `scale` subresource.
     pub fn replicas_path(&self) -> Vec<&str> {
         self.scale.as_ref().map_or_else(Vec::new, Scale::replicas_path)
     }
 
-    /// Sets how many replicas an object wants.
     pub fn rescale(&self, object: &mut Value, replicas: i64) {
         if let Some(scale) = &self.scale {
             scale.set(object, replicas);
@@ -204,7 +202,7 @@ impl CustomResource {
     }
 }
 
-/// Tells whether a definition serves a version.
+/// Returns whether a CRD serves a version.
 fn is_served(definition: &Value, version: &str) -> bool {
     let is = |name: &str| definition.condition(name)["status"] == "True";
     let versions = definition["spec"]["versions"].items();
@@ -212,7 +210,7 @@ fn is_served(definition: &Value, version: &str) -> bool {
         && versions.iter().any(|found| found["name"] == *version && found["served"].bool())
 }
 
-/// Words the warning for a version that goes away.
+/// Returns the warning for a deprecated version.
 fn deprecation(version: &Value, group: &str, kind: &str, versions: &[Value]) -> Option<String> {
     if !version["deprecated"].bool() {
         return None;

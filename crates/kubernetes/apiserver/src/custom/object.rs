@@ -1,4 +1,4 @@
-//! The rules of custom resources: what happens to their objects on the way in.
+//! The strategy of custom resources.
 //!
 //! Upstream: `k8s.io/apiextensions-apiserver/pkg/registry/customresource`.
 
@@ -8,7 +8,7 @@ use crate::field_error::{FieldError, FieldPath};
 use crate::kinds::Strategy;
 use object::{Time, Value, names};
 
-/// What rules say when other errors come first.
+/// The error that replaces CEL validation if other errors prevent it.
 const NOT_CHECKED: &str = "some validation rules were not checked because the object was invalid; correct the existing \
                            errors to complete validation";
 
@@ -23,7 +23,7 @@ impl Strategy for CustomResource {
         differs(new, old) || differs(old, new)
     }
 
-    /// Takes nothing but the status from what was sent.
+    /// Keeps only the status of the submitted object.
     fn prepare_status(&self, new: &mut Value, old: &Value, _: Time) {
         let (status, managed) = (new.get("status").cloned(), new["metadata"]["managedFields"].clone());
         *new = old.clone();
@@ -44,8 +44,8 @@ impl Strategy for CustomResource {
 }
 
 impl CustomResource {
-    /// Finds what is wrong with an object, and what was before and need not be set right now. `old` is what is stored;
-    /// `status` says that only the status is written.
+    /// Validates an object and returns errors and warnings. Errors that `old`, the stored object, also had
+    /// are ratcheted. `status` is true for a status update.
     pub fn validate_object(
         &self,
         new: &Value,
@@ -87,7 +87,7 @@ impl CustomResource {
     }
 }
 
-/// Finds items that occur twice, unless some did before.
+/// Reports duplicate list items, unless the old object also had some.
 fn duplicates(new: &Value, old: Option<&Value>, schema: &Schema) -> Vec<FieldError> {
     let find = |value: &Value| {
         let mut errors = Vec::new();
@@ -98,7 +98,7 @@ fn duplicates(new: &Value, old: Option<&Value>, schema: &Schema) -> Vec<FieldErr
     if !found.is_empty() && old.is_some_and(|old| !find(old).is_empty()) { Vec::new() } else { found }
 }
 
-/// Tells whether rules cannot be evaluated on an object with such an error.
+/// Returns whether an error prevents the evaluation of CEL rules.
 fn blocks_rules(error: &FieldError) -> bool {
     matches!(
         error.reason(),
@@ -110,7 +110,7 @@ fn blocks_rules(error: &FieldError) -> bool {
     )
 }
 
-/// Lists warnings for finalizers whose names may clash.
+/// Returns warnings for new finalizers whose names are not domain-qualified.
 fn finalizer_warnings(new: &Value, old: Option<&Value>) -> Vec<String> {
     let known = old.map_or(&[][..], |old| old["metadata"]["finalizers"].items());
     let mut finalizers: Vec<&str> = new["metadata"]["finalizers"]

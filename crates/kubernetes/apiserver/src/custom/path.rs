@@ -1,4 +1,4 @@
-//! Paths to fields that definitions name: `.spec.size`, `.spec['a.b']`.
+//! Field paths in CRDs, such as `.spec.size` and `.spec['a.b']`.
 //!
 //! Upstream: `ValidFieldPath` in `k8s.io/apiextensions-apiserver/pkg/apiserver/schema/cel/validation.go`.
 
@@ -23,10 +23,7 @@ pub(crate) enum PathError {
     UnknownField,
 }
 
-/// Follows a path through a schema, and gives it as messages write it with the schema at its end.
-///
-/// # Errors
-/// When it is no path, or leads to nothing that the schema knows.
+/// Resolves a path in a schema. Returns the path as error messages show it, and the schema of the field.
 pub(crate) fn resolve<'a>(
     path: &str,
     schema: &'a Schema,
@@ -67,7 +64,7 @@ pub(crate) fn resolve<'a>(
     Ok((shown, at))
 }
 
-/// Splits at dots and brackets, which are words of their own outside of quotes.
+/// Splits a path into tokens. Dots and brackets outside quotes are tokens of their own.
 fn words(path: &str) -> Vec<String> {
     let mut words: Vec<String> = Vec::new();
     let (mut quoted, mut escaped, mut open) = (false, false, false);

@@ -1,6 +1,7 @@
-//! Dropping what a schema does not know, and filling in what it declares.
+//! Pruning and defaulting of custom resources.
 //!
-//! Upstream: `pruning/algorithm.go` and `defaulting/` in `k8s.io/apiextensions-apiserver/pkg/apiserver/schema`.
+//! Upstream: `pruning/algorithm.go` and `defaulting/` in
+//! `k8s.io/apiextensions-apiserver/pkg/apiserver/schema`.
 
 use super::metadata;
 use super::schema::Schema;
@@ -8,10 +9,10 @@ use crate::decode::error::DecodeError;
 use object::{Key, Value};
 use schema::TypeRef;
 
-/// The fields that every object has, whatever its schema says.
+/// The fields that are never pruned from an object.
 const META: [&str; 3] = ["apiVersion", "kind", "metadata"];
 
-/// Tells whether an object can stay as it is, with nothing to drop and nothing to fill in. It may say no without need.
+/// Returns whether an object needs neither pruning nor defaulting. May return false negatives.
 pub(crate) fn is_complete(value: &Value, schema: &Schema, root: bool) -> bool {
     match value {
         Value::Map(map) => {
@@ -46,11 +47,10 @@ pub(crate) fn is_complete(value: &Value, schema: &Schema, root: bool) -> bool {
     }
 }
 
-/// Drops the unknown fields of a whole object, and notes their paths. `metadata` is the type of its metadata and that of
-/// objects within it.
+/// Removes unknown fields and records their paths. `metadata` is the `ObjectMeta` type.
 ///
 /// # Errors
-/// When metadata has the wrong type, in the words of Go's decoder.
+/// If a metadata field has the wrong type.
 pub(crate) fn prune(
     value: &Value,
     schema: &Schema,
@@ -66,7 +66,7 @@ pub(crate) fn prune(
     Ok(pruned.unwrap_or_else(|| value.clone()))
 }
 
-/// Lists what a value says that its schema does not know.
+/// Lists the paths of a value's unknown fields.
 pub(crate) fn unknown(value: &Value, schema: &Schema) -> Vec<String> {
     let mut dropped = Vec::new();
     let mut pruner = Pruner { dropped: &mut dropped, metadata: None, path: String::new(), fault: None };
@@ -83,7 +83,7 @@ struct Pruner<'a> {
 }
 
 impl Pruner<'_> {
-    /// Gives the metadata of an object as its type has it, `None` if it is so already.
+    /// Returns normalized metadata, or `None` if it is unchanged.
     fn metadata(&mut self, value: &Value) -> Option<Value> {
         let dot = if self.path.is_empty() { "" } else { "." };
         let path = format!("{}{dot}metadata", self.path);
@@ -96,7 +96,7 @@ impl Pruner<'_> {
         }
     }
 
-    /// Gives the value without what is unknown, `None` if it knows all: most trees are left as they are.
+    /// Returns the pruned value, or `None` in the common case that it is unchanged.
     fn value(&mut self, value: &Value, schema: Option<&Schema>, root: bool) -> Option<Value> {
         let length = self.path.len();
         match value {
@@ -159,12 +159,12 @@ impl Pruner<'_> {
     }
 }
 
-/// Fills in what the schema declares where nothing is, and drops nulls that may not be.
+/// Applies defaults and removes nulls from fields that are not nullable.
 pub(crate) fn default(value: &Value, schema: &Schema) -> Value {
     defaulted(value, Some(schema)).unwrap_or_else(|| value.clone())
 }
 
-/// Gives the value with its defaults, `None` if nothing is missing.
+/// Returns the defaulted value, or `None` if it is unchanged.
 fn defaulted(value: &Value, schema: Option<&Schema>) -> Option<Value> {
     let schema = schema?;
     match value {
@@ -175,7 +175,7 @@ fn defaulted(value: &Value, schema: Option<&Schema>) -> Option<Value> {
                 let child = schema.child(key.as_str());
                 if field.is_null() && child.is_some_and(|child| !child.nullable) {
                     changed = true;
-                    // With a default it comes back below, without one it is gone.
+                    // If the field has a default, it is added again below.
                     continue;
                 }
                 let new = defaulted(field, child);

@@ -1,6 +1,7 @@
-//! Rules of a schema (`x-kubernetes-validations`): compiled once, evaluated on every write.
+//! CEL validation rules (`x-kubernetes-validations`), compiled once and evaluated on every write.
 //!
-//! Upstream: `cel/compilation.go` and `cel/validation.go` in `k8s.io/apiextensions-apiserver/pkg/apiserver/schema`.
+//! Upstream: `cel/compilation.go` and `cel/validation.go` in
+//! `k8s.io/apiextensions-apiserver/pkg/apiserver/schema`.
 
 use super::path;
 use super::schema::{Rule, Schema};
@@ -10,16 +11,16 @@ use cel::{COST_MAX, Environment, EvalError, Issues, Program, Shape, ShapeKind, T
 use object::{Key, Value};
 use std::sync::Arc;
 
-/// What all rules of one object may cost together: upstream's `RuntimeCELCostBudget`.
+/// The total runtime cost limit per object (upstream: `RuntimeCELCostBudget`).
 pub(crate) const BUDGET: u64 = 10_000_000;
 
-/// The longest message that a rule may compute, in bytes.
+/// The maximum length of the result of a `messageExpression`.
 const MESSAGE_BYTES_MAX: usize = 5 * 1024;
 
 const OUT_OF_BUDGET: &str =
     "validation failed due to running out of cost budget, no further validation rules will be run";
 
-/// The compiled rules of a schema and of those below it.
+/// The compiled rules of a schema and its children.
 #[derive(Debug)]
 pub(crate) struct Rules {
     shape: Arc<Shape>,
@@ -30,15 +31,13 @@ pub(crate) struct Rules {
     items: Option<Box<Rules>>,
 }
 
-/// A compiled rule.
 #[derive(Debug)]
 pub(crate) struct CompiledRule {
     pub rule: Rule,
-    /// The rule, or why it is none.
     pub program: Result<Program, CompileError>,
     pub message: Option<Result<Program, CompileError>>,
     pub uses_old_self: bool,
-    /// Which field below the value is at fault.
+    /// The resolved `fieldPath` of the rule.
     field: Option<String>,
 }
 
@@ -55,7 +54,7 @@ pub(crate) enum CompileError {
     MessageNotString,
 }
 
-/// Compiles one rule over values of a shape.
+/// Compiles a rule in which `self` has the given shape.
 pub(crate) fn compile(rule: &Rule, schema: &Schema, shape: &Arc<Shape>) -> CompiledRule {
     let old = if rule.optional_old_self == Some(true) {
         Arc::new(Shape::new(ShapeKind::Optional(shape.clone())))
@@ -119,7 +118,8 @@ impl Rules {
         })
     }
 
-    /// Finds what a value breaks. `old` is what was there before; warnings are given for what was broken already.
+    /// Evaluates the rules and returns errors and warnings. Failures on values unchanged from `old` are
+    /// ratcheted to warnings.
     pub fn validate(
         &self,
         value: &Value,
@@ -134,14 +134,14 @@ impl Rules {
 }
 
 struct RuleEvaluator {
-    /// What may still be spent; nothing once it was exceeded.
+    /// The remaining cost budget, or `None` once it is exceeded.
     budget: Option<u64>,
     errors: Vec<FieldError>,
     warnings: Vec<String>,
 }
 
 impl RuleEvaluator {
-    /// Judges a value by its rules and those below. `same` says that something around it is as it was.
+    /// Evaluates the rules of a value and its children. `same` is true if an enclosing value is unchanged.
     fn node(
         &mut self,
         rules: &Rules,
@@ -268,7 +268,7 @@ impl RuleEvaluator {
         self.budget.is_some()
     }
 
-    /// Gives what a broken rule says.
+    /// Returns the message of a failed rule.
     fn message(&mut self, compiled: &CompiledRule, inputs: &[Option<Val<'_>>]) -> String {
         if let Some(Ok(program)) = &compiled.message {
             let outcome = program.evaluate(inputs, COST_MAX);

@@ -1,13 +1,14 @@
-//! The sub-resource `scale` of custom resources.
+//! The `scale` subresource of custom resources.
 //!
-//! Upstream: `ScaleREST` in `k8s.io/apiextensions-apiserver/pkg/registry/customresource/etcd.go`, and `validator.go`.
+//! Upstream: `ScaleREST` in `k8s.io/apiextensions-apiserver/pkg/registry/customresource/etcd.go`, and
+//! `validator.go`.
 
 use crate::field_error::{FieldError, FieldPath};
 use crate::status::StatusError;
 use cel::number_text;
 use object::{Text, Value, value};
 
-/// Where a custom resource keeps what scales it.
+/// The field paths of a CRD's `scale` subresource.
 #[derive(Clone, Debug)]
 pub(crate) struct Scale {
     spec: Text,
@@ -16,7 +17,6 @@ pub(crate) struct Scale {
 }
 
 impl Scale {
-    /// Reads `subresources.scale` of a version.
     pub fn read(scale: &Value) -> Option<Self> {
         let text = |name: &str| scale[name].as_text().cloned();
         Some(Self {
@@ -26,10 +26,10 @@ impl Scale {
         })
     }
 
-    /// Shows an object as what scales it.
+    /// Returns the `Scale` of an object.
     ///
     /// # Errors
-    /// With status 500 when a field has the wrong type, or the object does not say how many replicas it wants.
+    /// Status 500 if a field has the wrong type or the desired replica count is missing.
     pub fn show(&self, object: &Value) -> Result<Value, StatusError> {
         let wanted = number(object, &self.spec)?;
         let Some(wanted) = wanted else {
@@ -52,18 +52,16 @@ impl Scale {
         }))
     }
 
-    /// Gives the names that lead to the number of replicas that an object wants.
+    /// Returns the path of the desired replica count.
     pub fn replicas_path(&self) -> Vec<&str> {
         parts(&self.spec).collect()
     }
 
-    /// Sets how many replicas an object wants.
     pub fn set(&self, object: &mut Value, replicas: i64) {
         object.set(&self.replicas_path(), replicas);
     }
 
-    /// Finds what is wrong with the numbers of replicas; in a write to the status that of the specification does not
-    /// matter.
+    /// Validates the replica counts and the selector. A status update ignores the count in the spec.
     pub fn validate_object(&self, object: &Value, status: bool, errors: &mut Vec<FieldError>) {
         let paths = [(&self.spec, !status), (&self.status, true)];
         for (path, _) in paths.into_iter().filter(|(_, counts)| *counts) {
@@ -107,7 +105,7 @@ fn parts(path: &str) -> impl Iterator<Item = &str> {
     path.strip_prefix('.').unwrap_or(path).split('.')
 }
 
-/// Follows a path, `None` if it ends early.
+/// Looks up a path, returning `None` if a field is missing.
 fn find<'a>(object: &'a Value, path: &str) -> Result<Option<&'a Value>, AccessorError> {
     let mut at = object;
     let mut gone = String::new();

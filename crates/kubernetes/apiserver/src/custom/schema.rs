@@ -1,11 +1,11 @@
-//! The schema of a custom resource, read from its definition once.
+//! The parsed schema of a CRD version.
 //!
 //! Upstream: `Structural` of `k8s.io/apiextensions-apiserver/pkg/apiserver/schema` and `JSONSchemaProps`.
 
 use cel::{Pattern, PatternError};
 use object::{Key, Text, Value};
 
-/// A schema of OpenAPI v3 with the extensions of Kubernetes.
+/// An OpenAPI v3 schema with the Kubernetes extensions.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Schema {
     /// `object`, `array`, `string`, `integer`, `number`, `boolean`, or empty.
@@ -15,7 +15,7 @@ pub(crate) struct Schema {
     pub has_title: bool,
     pub has_description: bool,
     pub default: Option<Value>,
-    /// In the order of their names.
+    /// Sorted by name.
     pub properties: Vec<(Key, Schema)>,
     pub additional: Option<Additional>,
     pub items: Option<Box<Schema>>,
@@ -38,14 +38,14 @@ pub(crate) struct Schema {
     pub rules: Vec<Rule>,
 }
 
-/// What `additionalProperties` allows.
+/// The value of `additionalProperties`.
 #[derive(Clone, Debug)]
 pub(crate) struct Additional {
     pub allowed: bool,
     pub schema: Option<Box<Schema>>,
 }
 
-/// What is demanded of values beside their type.
+/// The value constraints of a schema.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Limits {
     pub required: Vec<Text>,
@@ -85,7 +85,7 @@ fn texts(value: &Value) -> Vec<Text> {
 }
 
 impl Schema {
-    /// Reads a schema; what has a wrong type is taken for absent, for the definition was decoded before.
+    /// Parses a schema. Fields of the wrong type count as absent, since the CRD was already decoded.
     pub fn read(value: &Value) -> Self {
         let list = |name: &str| value[name].items().iter().map(Self::read).collect();
         let boxed = |value: &Value| value.as_map().is_some().then(|| Box::new(Self::read(value)));
@@ -122,18 +122,17 @@ impl Schema {
         }
     }
 
-    /// Gives the schema of a field.
     pub fn property(&self, name: &str) -> Option<&Self> {
         let found = self.properties.binary_search_by(|(key, _)| key.as_str().cmp(name)).ok()?;
         Some(&self.properties[found].1)
     }
 
-    /// Gives the schema of a field, or of the values of a map.
+    /// Returns the schema of a field, or of the values of a map.
     pub fn child(&self, name: &str) -> Option<&Self> {
         self.property(name).or_else(|| self.additional.as_ref()?.schema.as_deref())
     }
 
-    /// Tells whether the schema or one below it has a rule.
+    /// Returns whether the schema or one below it has a rule.
     pub fn has_rules(&self) -> bool {
         !self.rules.is_empty()
             || self.items.as_deref().is_some_and(Self::has_rules)
@@ -141,7 +140,7 @@ impl Schema {
             || self.additional.as_ref().and_then(|more| more.schema.as_deref()).is_some_and(Self::has_rules)
     }
 
-    /// Finds the old item that a new one of a list with keys stands for.
+    /// Finds the old item that corresponds to a new item of a `map` list.
     pub fn correlated<'a>(&self, item: &Value, old: &'a [Value]) -> Option<&'a Value> {
         if &*self.list_type != "map" || item.as_map().is_none() {
             return None;
@@ -191,7 +190,7 @@ impl Rule {
         }
     }
 
-    /// Gives what messages call the rule: its message, or itself.
+    /// Returns the rule's name in error messages: its `message`, or else its expression.
     pub fn shown(&self) -> &str {
         if self.message.is_empty() { self.rule.trim() } else { self.message.trim() }
     }

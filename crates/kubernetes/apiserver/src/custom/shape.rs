@@ -1,14 +1,14 @@
-//! What rules of a custom resource may know of its values.
+//! Derives CEL types from a CRD schema.
 //!
-//! Upstream: `SchemaDeclType` in `k8s.io/apiserver/pkg/cel/common/schemas.go`; the sizes decide which rules are too
-//! expensive.
+//! Upstream: `SchemaDeclType` in `k8s.io/apiserver/pkg/cel/common/schemas.go`. The size bounds feed the cost
+//! estimate.
 
 use super::schema::Schema;
 use cel::{Field, Fields, ListIdentity, REQUEST_BYTES_MAX, Shape, ShapeKind, escape};
 use std::sync::Arc;
 
-/// Gives the shape of a schema's values, `None` if rules may not see them. `root` says that it is that of a whole
-/// object; `name` is what its type is called.
+/// Returns the shape of a schema, or `None` if rules cannot access it. `root` is true for a whole object, and
+/// `name` is the type name.
 pub(crate) fn shape(schema: &Schema, root: bool, name: &str) -> Option<Shape> {
     let limits = &schema.limits;
     let text_max = REQUEST_BYTES_MAX - 2;
@@ -86,7 +86,7 @@ fn object(schema: &Schema, root: bool, name: &str) -> Shape {
         }
     }
     if root {
-        // These every object has, whether its schema says so or not.
+        // Every object has these fields, regardless of its schema.
         let text = Arc::new(Shape::text(REQUEST_BYTES_MAX - 2));
         let field = |name: &str, shape: &Arc<Shape>| Field {
             name: name.into(),
@@ -101,7 +101,7 @@ fn object(schema: &Schema, root: bool, name: &str) -> Shape {
     Shape { bytes_min, ..Shape::new(ShapeKind::Object(Arc::new(Fields::new(name, fields)))) }
 }
 
-/// Gives how often values of a shape fit into one request, where nothing else bounds their number.
+/// Returns how many values of a shape fit into one request, the fallback bound for their number.
 pub(crate) fn count_max(shape: &Shape) -> u64 {
     REQUEST_BYTES_MAX / (shape.bytes_min + 1)
 }
@@ -113,8 +113,8 @@ mod tests {
     use object::json;
     use std::fmt::Write;
 
-    /// Replays what the real implementation says to rules over a schema that has something of everything: type errors,
-    /// estimated costs, which decide whether a definition is accepted, and values.
+    /// Replays upstream's type errors, cost estimates and results for rules on a schema that uses every
+    /// feature.
     #[test]
     fn rules_are_typed_and_priced_by_the_schema() {
         let mut lines = include_str!("../../tests/fixtures/rules.jsonl").lines();

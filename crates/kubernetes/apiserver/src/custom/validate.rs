@@ -1,7 +1,7 @@
-//! Judging values by a schema, in the words of the library that the real server uses.
+//! OpenAPI schema validation of custom resources, with upstream's error messages.
 //!
-//! Upstream: `k8s.io/kube-openapi/pkg/validation/validate` and `errors`; `validation.go` and `ratcheting.go` in
-//! `k8s.io/apiextensions-apiserver/pkg/apiserver/validation`.
+//! Upstream: `k8s.io/kube-openapi/pkg/validation/validate` and `errors`; `validation.go` and `ratcheting.go`
+//! in `k8s.io/apiextensions-apiserver/pkg/apiserver/validation`.
 
 use super::formats;
 use super::schema::{Limits, Schema};
@@ -9,19 +9,17 @@ use crate::field_error::{FieldError, FieldPath};
 use cel::number_text;
 use object::Value;
 
-/// What was found out about a value.
 #[derive(Debug, Default)]
 struct ValidationResult {
     problems: Vec<Violation>,
-    /// How many checks were made: of several alternatives, the one with the most explains best.
+    /// The number of checks that ran. Among failed alternatives, the one with the most checks is reported.
     checks: usize,
 }
 
-/// One thing that is wrong.
 #[derive(Clone, Debug)]
 struct Violation {
     error: FieldError,
-    /// By which equal problems are told once.
+    /// The key for deduplication.
     text: String,
 }
 
@@ -40,8 +38,7 @@ impl ValidationResult {
     }
 }
 
-/// Judges a value that stands at `place` by a schema. What an update left as it was is not held against it: `old` is
-/// what was there.
+/// Validates the value at `place`. Errors in parts that are unchanged from `old` are ratcheted.
 pub(crate) fn validate(
     value: &Value,
     old: Option<&Value>,
@@ -54,9 +51,9 @@ pub(crate) fn validate(
 
 #[derive(Clone, Copy)]
 struct Validator<'a> {
-    /// The way from the judged value: texts name it alone.
+    /// The path relative to the validated value, which messages show.
     path: &'a str,
-    /// Where the judged value stands.
+    /// The path of the validated value.
     place: &'a FieldPath,
 }
 
@@ -70,7 +67,7 @@ impl Validator<'_> {
         Violation { error: FieldError::invalid(&self.field(), value, &text), text }
     }
 
-    /// Says something about the value that the library ties to no field.
+    /// Returns a violation that upstream attaches to no field.
     fn general(&self, text: String) -> Violation {
         Violation { error: FieldError::invalid(&self.place.or_nil(), &Value::from(""), &text), text }
     }
@@ -80,7 +77,7 @@ impl Validator<'_> {
         Violation { error: FieldError::type_invalid(&self.field(), &Value::from(found), &text), text }
     }
 
-    /// Judges a value, but forgives what was so before.
+    /// Validates a value, ignoring errors if it is unchanged.
     fn ratcheted(&self, value: &Value, old: Option<&Value>, schema: &Schema) -> ValidationResult {
         let mut found = self.value(value, old, schema);
         if !found.problems.is_empty() && old.is_some_and(|old| old == value) {
@@ -148,7 +145,7 @@ impl Validator<'_> {
         if is(name) || (whole && is("integer")) || (name == "integer" && is("number")) {
             return found;
         }
-        // A format stands for the type it belongs to.
+        // A format implies its type.
         let problem = match name {
             "boolean" | "integer" | "number" | "object" if recognised => {
                 let format = match name {
@@ -221,7 +218,7 @@ impl Validator<'_> {
             found.add(self.general(text));
         }
         let is_whole = value.as_i64().is_some();
-        // Limits of whole numbers are whole numbers.
+        // The limits of an integer are printed as integers.
         let shown = |limit: f64| if is_whole { (limit as i64).to_string() } else { number_text(limit) };
         if let Some(factor) = limits.multiple_of {
             let factor = if is_whole { factor.trunc() } else { factor };
@@ -286,10 +283,10 @@ impl Validator<'_> {
         if self.path.is_empty() { name.to_owned() } else { format!("{}.{name}", self.path) }
     }
 
-    /// Judges a field of an object or an entry of a map.
+    /// Validates an object field or map entry.
     fn member(&self, name: &str, field: &Value, old: Option<&Value>, inner: &Schema) -> ValidationResult {
         let path = self.below(name);
-        // The type's name is the same before and after, whatever version was sent.
+        // `kind` and `apiVersion` count as unchanged, whichever version was sent.
         let counts = !self.path.is_empty() || !matches!(name, "kind" | "apiVersion");
         let before = old.filter(|_| counts).and_then(|old| old.get(name));
         Validator { path: &path, ..*self }.ratcheted(field, before, inner)

@@ -1,21 +1,20 @@
-//! Base64 as Go's `encoding/base64` reads and writes it.
+//! Base64 compatible with Go's `encoding/base64`, including its error offsets.
 
 use base64ct::{Base64, Encoding};
 
-/// Writes bytes with padding.
 pub fn encode(bytes: &[u8]) -> String {
     Base64::encode_string(bytes)
 }
 
-/// Tells how many bytes a text stands for.
+/// Returns the decoded length.
 pub fn length(text: &str) -> usize {
     text.trim_end_matches('=').len() * 3 / 4
 }
 
-/// Reads padded base64; line ends are passed over.
+/// Decodes padded base64, ignoring line breaks.
 ///
 /// # Errors
-/// With the place of the byte at which Go's decoder stops.
+/// The offset at which Go's decoder fails.
 pub fn decode(text: &str) -> Result<Vec<u8>, usize> {
     let source = text.as_bytes();
     let mut letters = source.iter().enumerate().filter(|(_, byte)| !matches!(byte, b'\r' | b'\n'));
@@ -73,7 +72,7 @@ mod tests {
             assert_eq!(decode(&encode(bytes)).as_deref(), Ok(bytes));
             assert_eq!(length(&encode(bytes)), bytes.len());
         }
-        // Asked of Go 1.26.
+        // The expected offsets are from Go 1.26.
         for (text, at) in [
             ("1", 0),
             ("YQ", 0),

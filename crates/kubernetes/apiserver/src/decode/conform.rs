@@ -1,28 +1,29 @@
-//! Objects in the form in which Go holds and writes them.
+//! Normalizes objects as a round trip through their Go type would.
 //!
-//! The real server decodes every body into a struct and writes that out again. What that does to a tree is done here by
-//! the types of its fields: unknown fields go, zeros and nulls go where Go omits them and appear where it does not,
-//! quantities, times and bytes get their canonical texts. Two bodies that mean the same thing become equal, or a write
-//! that changes nothing would look like a change.
+//! The real server decodes each body into a struct and serializes it again. This module has the same effect,
+//! driven by the schema: it drops unknown fields, omits or adds zero values and nulls as Go does, and
+//! canonicalizes quantities, times and bytes. Equivalent bodies must become equal, or a no-op write would
+//! look like a change.
 
 use super::{base64, go_time};
 use object::{Key, List, Map, Quantity, Time, Value};
 use schema::{Field, Form, Scalar, TypeRef};
 
-/// Says that a value has another type than its field: [`super::explain`] knows the words for it.
+/// A value does not fit the type of its field. [`super::diagnose`] produces the message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct WrongType;
 
-/// How an object is brought into form.
+/// Normalizes one object.
 #[derive(Default)]
 pub struct Normalizer {
-    /// Whether to write what Go always writes. Before defaults are set, it must stay absent, as it is unset then.
+    /// Whether to add the zero values that Go always serializes. Must be false before defaulting, which
+    /// treats only absent fields as unset.
     pub completes: bool,
-    /// Whether fields were dropped that the type does not have.
+    /// Whether unknown fields were dropped.
     pub has_unknown: bool,
 }
 
-/// What became of a value: nothing, another value, or none that is worth writing.
+/// The result for one value: unchanged, replaced or omitted.
 enum Normalized {
     Same,
     New(Value),
@@ -30,11 +31,8 @@ enum Normalized {
 }
 
 impl Normalizer {
-    /// Gives an object of type `ty` in form. Subtrees that `known` has at the same place, in the same memory, are in
-    /// form already and are not looked at.
-    ///
-    /// # Errors
-    /// When a value has the wrong type.
+    /// Normalizes an object of type `ty`. Subtrees that are shared with `known` at the same path are already
+    /// normalized and are skipped.
     pub fn object(&mut self, object: &Value, ty: TypeRef<'_>, known: &Value) -> Result<Value, WrongType> {
         match self.value(object, ty, known)? {
             Normalized::Same => Ok(object.clone()),
@@ -93,13 +91,13 @@ impl Normalizer {
         } else if changed.is_empty() {
             Normalized::Same
         } else {
-            // Of equal keys the last one counts.
+            // The last duplicate key wins.
             let all = map.iter().map(|(key, value)| (key.clone(), value.clone())).chain(changed);
             Normalized::New(all.collect())
         })
     }
 
-    /// Goes through an object's fields and those of its type together: both are in the order of their names.
+    /// Walks an object's fields and its type's fields in step. Both are sorted by name.
     fn fields(&mut self, map: &Map, ty: TypeRef<'_>, known: &Value) -> Result<Normalized, WrongType> {
         let mut form = NormalizedFields { map, kept: None, passed: 0 };
         let mut declared = ty.fields().peekable();
@@ -138,7 +136,7 @@ impl Normalizer {
         Ok(form.finish())
     }
 
-    /// Brings a schema into form that stands where something else may, too: nobody is told of its unknown fields.
+    /// Normalizes a schema in a union field. Its unknown fields are dropped silently.
     fn schema(&mut self, value: &Value, ty: TypeRef<'_>, known: &Value) -> Result<Normalized, WrongType> {
         let had_unknown = self.has_unknown;
         let outcome = self.value(value, ty, known);
@@ -152,24 +150,24 @@ impl Normalizer {
         }
     }
 
-    /// Gives what stands for a value of a list or a map that is not set.
+    /// Returns the zero value that replaces a null list item or map value.
     fn zero(&self, ty: TypeRef<'_>) -> Value {
         if self.completes || !matches!(ty.form(), Form::Object) { ty.zero() } else { Value::map() }
     }
 }
 
-/// Gives the type of a schema where a field holds one or something else, such as `items` of a custom resource's schema.
+/// Returns the schema type of a union field, such as `items` in a CRD schema.
 fn schema_type(field: Field<'_>) -> Option<TypeRef<'_>> {
     let is_any = field.ty().scalar() == Some(Scalar::Any);
     (is_any && field.go_type().contains("JSONSchemaPropsOr"))
         .then(|| field.ty().sibling("apiextensions.v1.JSONSchemaProps"))?
 }
 
-/// An object's fields as far as they are in form: copied only once something changes.
+/// The normalized fields of an object, copied on the first change.
 struct NormalizedFields<'a> {
     map: &'a Map,
     kept: Option<Vec<(Key, Value)>>,
-    /// How many of the map's fields were looked at.
+    /// The number of fields processed so far.
     passed: usize,
 }
 
@@ -209,7 +207,7 @@ impl NormalizedFields<'_> {
     }
 }
 
-/// Tells whether Go's encoder takes a value for empty. A struct never is.
+/// Returns whether Go's `omitempty` omits a value. It never omits a struct.
 fn is_zero(value: &Value) -> bool {
     match value {
         Value::Null | Value::Bool(false) | Value::Int(0) => true,
@@ -254,5 +252,5 @@ fn conform_scalar(value: &Value, scalar: Scalar) -> Result<Normalized, WrongType
     if fits { Ok(Normalized::Same) } else { Err(WrongType) }
 }
 
-/// The beginning of the year 1, which Go takes for no time at all.
+/// Go's zero time, the start of the year 1.
 const ZERO: Time = Time::from_unix_seconds(-62_135_596_800);

@@ -1,7 +1,7 @@
-//! What the API server says of a strategically merged object that does not fit its type.
+//! Type errors in the result of a strategic merge.
 //!
-//! Such an object is not read from a text but copied field by field, which has words of its own. Upstream:
-//! `k8s.io/apimachinery/pkg/runtime/converter.go`.
+//! The real server converts such an object field by field rather than decoding JSON, so the messages differ.
+//! Upstream: `k8s.io/apimachinery/pkg/runtime/converter.go`.
 
 use super::base64;
 use super::diagnose::{self, name};
@@ -29,10 +29,10 @@ pub enum ConvertError {
     Scalar(DecodeError),
 }
 
-/// Tells what is against an object as one of type `ty`; gives its unknown fields, sorted.
+/// Checks an object against type `ty` and returns its unknown fields, sorted.
 ///
 /// # Errors
-/// With the text about the first value, in the order in which Go declares the fields, that has the wrong type.
+/// For the first value of the wrong type, in Go's declaration order.
 pub fn convert(object: &Value, ty: TypeRef<'_>) -> Result<Vec<StrictError>, ConvertError> {
     let mut unknown = Vec::new();
     value(object, ty, &ty.go_type(), "", &mut unknown)?;

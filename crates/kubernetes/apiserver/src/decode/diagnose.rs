@@ -1,7 +1,8 @@
-//! What Go's decoder says of a text: the first wrong type, and fields that are unknown or stand there twice.
+//! Reproduces the errors of Go's JSON decoder: the first wrong type, and unknown and duplicate fields.
 //!
-//! Upstream: `sigs.k8s.io/json`, a case-sensitive copy of Go's `encoding/json`. A wrong type is noted and reading goes
-//! on, so the first one in the text counts; a quantity, a time or another value that reads itself ends it at once.
+//! Upstream: `sigs.k8s.io/json`, a case-sensitive fork of `encoding/json`. Decoding continues after a wrong
+//! type, and the first one is reported. An error from a custom unmarshaler, as for quantities and times,
+//! stops decoding immediately.
 
 use super::document::Node;
 use super::error::{DecodeError, StrictError};
@@ -10,25 +11,20 @@ use object::{Quantity, Time};
 use schema::{Form, Scalar, TypeRef};
 use std::collections::BTreeSet;
 
-/// How many unknown and duplicate fields are told, as upstream.
+/// The maximum number of reported unknown and duplicate fields, as upstream.
 const STRICT_ERRORS_MAX: usize = 100;
 
-/// The form of a time with microseconds, as Go writes it.
+/// The Go layout of `metav1.MicroTime`.
 const MICRO_LAYOUT: &str = "2006-01-02T15:04:05.000000Z07:00";
 
-/// Tells what Go's decoder has against a document as an object of type `ty`.
-///
-/// Gives the unknown and duplicate fields in the order of the document.
-///
-/// # Errors
-/// With the text about the value that cannot be read.
+/// Checks a document against type `ty` and returns its unknown and duplicate fields in document order.
 pub fn explain(document: &Node, ty: TypeRef<'_>) -> Result<Vec<StrictError>, DecodeError> {
     let mut decoder = Decoder::default();
     decoder.value(document, ty, &ty.go_type())?;
     decoder.wrong.map_or(Ok(decoder.strict_errors), Err)
 }
 
-/// Gives the duplicate fields of a document that has no type; all fields are known there.
+/// Returns the duplicate fields of an untyped document.
 pub fn duplicates(document: &Node) -> Vec<StrictError> {
     let mut decoder = Decoder::default();
     decoder.untyped(document);
@@ -39,9 +35,9 @@ pub fn duplicates(document: &Node) -> Vec<StrictError> {
 struct Decoder<'a> {
     /// The name of the innermost struct.
     structure: &'a str,
-    /// The fields that lead to the present value, without places in lists and keys of maps.
+    /// The field names leading to the current value, without list indexes and map keys.
     fields: Vec<&'a str>,
-    /// The same with them.
+    /// The full path of the current value.
     path: String,
     /// The first wrong type.
     wrong: Option<DecodeError>,
@@ -75,7 +71,7 @@ impl<'a> Decoder<'a> {
         }
     }
 
-    /// Reads a value that lies at `step` of the present path.
+    /// Runs `read` with `step` appended to the path.
     fn within<T>(&mut self, step: std::fmt::Arguments<'_>, read: impl FnOnce(&mut Self) -> T) -> T {
         let length = self.path.len();
         let step = step.to_string();
@@ -200,15 +196,11 @@ impl<'a> Decoder<'a> {
     }
 }
 
-/// Tells what a quantity, a time or a number that may be a text has against a value that stands for itself.
-///
-/// # Errors
-/// With the text about it.
+/// Checks a quantity, time or int-or-string like its custom Go unmarshaler.
 pub fn read_itself(node: &Node, scalar: Scalar) -> Result<(), DecodeError> {
     Decoder::default().scalar(node, scalar, "")
 }
 
-/// Names a JSON value as Go does.
 pub fn name(node: &Node) -> &'static str {
     match node {
         Node::Null => "null",

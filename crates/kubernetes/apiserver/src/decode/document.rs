@@ -1,12 +1,12 @@
-//! A JSON text as it stands: fields in their order, twice if they stand there twice.
+//! A JSON parser that preserves field order and duplicate fields, which [`Value`] does not.
 //!
-//! Objects are trees, which know neither. This is read only where a client is told what is wrong with its text, so its
-//! errors are those of Go's `encoding/json/scanner.go`.
+//! It is only used to report errors to the client, and its messages are those of Go's
+//! `encoding/json/scanner.go`.
 
 use object::{Text, Value};
 use patch::go;
 
-/// The deepest nesting: what is nested deeper was refused before.
+/// The maximum nesting depth. Deeper bodies are rejected earlier.
 const DEPTH_MAX: usize = 256;
 
 /// A JSON syntax error, worded as by Go's `encoding/json`.
@@ -20,12 +20,11 @@ pub enum SyntaxError {
     InvalidCharacter { character: String, context: String },
 }
 
-/// One value of a text.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Node {
     Null,
     Bool(bool),
-    /// A number as it was written.
+    /// A number in its original spelling.
     Number(Text),
     Str(Text),
     List(Vec<Node>),
@@ -33,10 +32,6 @@ pub enum Node {
 }
 
 impl Node {
-    /// Reads a text.
-    ///
-    /// # Errors
-    /// In Go's words when it is no JSON.
     pub fn parse(text: &[u8]) -> Result<Self, SyntaxError> {
         let mut reader = Parser { text, at: 0 };
         let node = reader.value(DEPTH_MAX)?;
@@ -46,7 +41,6 @@ impl Node {
         }
     }
 
-    /// Gives the JSON text of the value.
     pub fn to_json(&self) -> String {
         let mut text = String::new();
         self.write(&mut text);
@@ -81,7 +75,7 @@ impl Node {
     }
 }
 
-/// Writes a text as Go's encoder does, which escapes what HTML could take for markup.
+/// Serializes a string like Go's encoder, with HTML escaping.
 fn go_string(plain: &str) -> String {
     let text = object::json::to_string(&Value::from(plain));
     if !text.contains(['<', '>', '&', '\u{2028}', '\u{2029}']) {
@@ -99,7 +93,7 @@ fn go_string(plain: &str) -> String {
     escaped
 }
 
-/// Gives a tree as a document; its fields stand in the order of their names.
+/// Converts a value, with its fields sorted by name.
 impl From<&Value> for Node {
     fn from(value: &Value) -> Self {
         match value {
@@ -120,7 +114,7 @@ struct Parser<'a> {
     at: usize,
 }
 
-/// Says which character was not expected, as Go quotes one.
+/// Returns the error for an unexpected character, quoted as Go does.
 fn unexpected(byte: u8, context: &str) -> SyntaxError {
     let shown = match byte {
         b'\'' => r"'\''".to_owned(),
@@ -134,7 +128,7 @@ fn unexpected(byte: u8, context: &str) -> SyntaxError {
 }
 
 impl Parser<'_> {
-    /// Gives the next byte that is no blank, without taking it.
+    /// Skips whitespace and returns the next byte without consuming it.
     fn peek(&mut self) -> Option<u8> {
         while matches!(self.text.get(self.at), Some(b' ' | b'\t' | b'\r' | b'\n')) {
             self.at += 1;
@@ -287,7 +281,7 @@ impl Parser<'_> {
     }
 }
 
-/// Reads a quoted text that is well-formed; what is no Unicode is replaced, as Go does.
+/// Unescapes a well-formed string literal. Invalid Unicode is replaced, as in Go.
 fn unescaped(quoted: &[u8]) -> Text {
     let lossy = String::from_utf8_lossy(quoted);
     let plain = &lossy[1..lossy.len() - 1];

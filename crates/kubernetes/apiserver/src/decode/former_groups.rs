@@ -1,9 +1,9 @@
-//! Versions of kinds that are no longer served, or under another group: the real server still reads them, to say that
-//! they are not what was expected.
+//! Removed API versions and groups. The real server still decodes them, in order to report a version
+//! mismatch.
 
-/// Gives the group that has the kind today; `None` if the server never knew it by that name.
+/// Returns the current group of a kind, or `None` if it never existed in this group and version.
 ///
-/// Upstream: the packages of `k8s.io/api` that `pkg/apis/*/install` of `k8s.io/kubernetes` registers, 1.36.
+/// Upstream: the `k8s.io/api` packages that `pkg/apis/*/install` of `k8s.io/kubernetes` 1.36 registers.
 pub fn group(group: &str, version: &str, kind: &str) -> Option<&'static str> {
     Some(match (group, version, kind) {
         ("extensions", "v1beta1", "DaemonSet" | "Deployment" | "ReplicaSet")

@@ -1,17 +1,16 @@
-//! What Go's `time.Parse` says of a text that is no time.
+//! Reproduces the error messages of Go's `time.Parse`.
 
 use patch::go::quoted;
 
-/// How many digits a fraction of microseconds has.
 const MICRO_DIGITS: usize = 6;
 
-/// Tells whether a time has microseconds, as `metav1.MicroTime` wants it.
+/// Returns whether a time has the six fractional digits that `metav1.MicroTime` requires.
 pub fn has_micros(text: &str) -> bool {
     let fraction = text.find(['.', ',']).map_or("", |at| &text[at + 1..]);
     fraction.bytes().take_while(u8::is_ascii_digit).count() == MICRO_DIGITS
 }
 
-/// An element of a layout: how Go writes it, and what it reads.
+/// An element of a Go time layout.
 enum Element {
     Literal(&'static str),
     Year,
@@ -20,7 +19,7 @@ enum Element {
     Zone,
 }
 
-/// Says why `text` is no time of the layout, which is RFC 3339 with or without microseconds.
+/// Returns Go's error for `text`. The layout is RFC 3339, with or without microseconds.
 ///
 /// Upstream: `parse` of Go's `time/format.go`.
 pub fn error(text: &str, layout: &str) -> String {
@@ -105,7 +104,7 @@ mod tests {
 
     #[test]
     fn faults_are_worded_as_go_words_them() {
-        // Asked of Go 1.26.
+        // The expected messages are from Go 1.26.
         let check = |text: &str, expected: &str| {
             assert_eq!(error(text, "2006-01-02T15:04:05Z07:00"), format!("parsing time {text:?}{expected}"));
         };

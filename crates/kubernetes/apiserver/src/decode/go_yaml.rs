@@ -1,9 +1,9 @@
-//! What upstream's YAML reader says of a text that is none.
+//! Translates YAML syntax errors to the messages of upstream's parser.
 
 use object::yaml::YamlError;
 
-/// Messages of our parser by what they hold, those of `go.yaml.in/yaml/v2`, and whether its parser says so. Its scanner
-/// counts lines from 1, its parser from 0.
+/// A substring of our parser's message, the message of `go.yaml.in/yaml/v2`, and whether it comes from that
+/// library's parser, which counts lines from 0, rather than its scanner, which counts from 1.
 const MESSAGES: &[(&str, &str, bool)] = &[
     ("expected key", "did not find expected key", true),
     ("invalid indentation", "did not find expected key", true),
@@ -28,11 +28,11 @@ const MESSAGES: &[(&str, &str, bool)] = &[
     ("unexpected character", "found character that cannot start any token", false),
 ];
 
-/// Words an error as upstream's reader does, as far as our parser finds the same fault.
+/// Returns upstream's message for an error, provided that both parsers detect the same problem.
 pub fn message(error: &YamlError, source: &str) -> String {
     let found = MESSAGES.iter().find(|(part, ..)| error.message.contains(part));
     let (text, line) = match found {
-        // What is not closed is missed at the end of the text.
+        // Upstream reports an unclosed bracket at the end of the input.
         Some((_, text, true)) if error.message.starts_with("unclosed") => {
             (*text, source.matches('\n').count())
         }
@@ -49,7 +49,7 @@ mod tests {
 
     #[test]
     fn faults_are_worded_as_upstream_words_them() {
-        // Recorded of kube-apiserver 1.36.3.
+        // Recorded from kube-apiserver 1.36.3.
         for (text, expected) in [
             ("metadata:\n  name: a\n data:\n", "yaml: line 2: did not find expected key"),
             ("metadata:\n\tname: a\n", "yaml: line 2: found character that cannot start any token"),

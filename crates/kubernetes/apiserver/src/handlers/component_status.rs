@@ -1,7 +1,7 @@
-//! ComponentStatuses: whether the programs beside the server say that they are well.
+//! ComponentStatuses, the health of the other control plane components.
 //!
-//! They are no objects: each is asked when somebody looks. Upstream: `pkg/registry/core/componentstatus`, and
-//! `componentStatusStorage` in `pkg/registry/core/rest/storage_core.go`.
+//! They are not stored: each component is probed per request. Upstream: `pkg/registry/core/componentstatus`,
+//! and `componentStatusStorage` in `pkg/registry/core/rest/storage_core.go`.
 
 use crate::call::Call;
 use crate::driver::{Driver, ReadAt};
@@ -10,11 +10,11 @@ use crate::status::StatusError;
 use api::Verb;
 use object::{GroupResource, ObjectExt, Value, value};
 
-/// The programs on the server's own machine, and where they say whether they are well.
+/// The components on the server's host, with their health ports.
 const NEIGHBOURS: [(&str, u16); 2] = [("controller-manager", 10_257), ("scheduler", 10_259)];
 
 impl<D: Driver> Call<'_, D> {
-    /// Answers with one component or with all of them.
+    /// Handles get and list.
     pub async fn component_statuses(&self) -> Result<Response, StatusError> {
         let (labels, fields) = self.selectors()?;
         let mut items = self.components().await;

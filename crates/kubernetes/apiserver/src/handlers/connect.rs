@@ -1,8 +1,8 @@
-//! Requests that a real server hands on to a pod's node or to the pod itself: logs, commands, ports, proxies.
+//! Requests that the real server forwards to a kubelet or pod: logs, exec, attach, port-forward and proxy.
 //!
-//! Whatever the real server finds wrong before it connects is found here, too. Then kubelets that answer are asked for logs
-//! and commands, and all other connections are refused. Upstream: `LogLocation`, `streamLocation` and `ResourceLocation` of
-//! `pkg/registry/core/{pod,node,service}`, and `pkg/kubelet/client`.
+//! This module performs all checks that precede the connection. Log, exec and attach requests then succeed if
+//! the kubelet is reachable, and all other connections are refused. Upstream: `LogLocation`, `streamLocation`
+//! and `ResourceLocation` in `pkg/registry/core/{pod,node,service}`, and `pkg/kubelet/client`.
 
 use crate::call::Call;
 use crate::container_stream::{ContainerRequest, ContainerStream, is_running, log_options};
@@ -15,11 +15,11 @@ use api::{Options, Upgrade};
 use object::{GroupKind, GroupResource, ObjectExt, Value};
 use std::net::IpAddr;
 
-/// The port of a kubelet that names no other one.
+/// The default port of a kubelet.
 const KUBELET_PORT: i64 = 10_250;
 /// The addresses of a node in the order in which they are tried: kubeadm's `--kubelet-preferred-address-types`.
 const ADDRESS_TYPES: &[&str] = &["InternalIP", "ExternalIP", "Hostname"];
-/// What a kubelet is told of the logs that are wanted, in the order of an encoded query, and whether it is a switch.
+/// The log options passed to the kubelet, in query order, and whether each is a boolean.
 const LOG_OPTIONS: &[(&str, bool)] = &[
     ("follow", true),
     ("limitBytes", false),
@@ -31,7 +31,7 @@ const LOG_OPTIONS: &[(&str, bool)] = &[
 ];
 
 impl<D: Driver> Call<'_, D> {
-    /// Answers a request for a sub-resource that only nodes and pods have.
+    /// Handles a connect subresource.
     pub async fn handle_connect(&self) -> Result<Response, StatusError> {
         match (&*self.storage.resource, &*self.request.subresource) {
             ("nodes", _) => self.proxy_to_node().await,
@@ -60,7 +60,7 @@ impl<D: Driver> Call<'_, D> {
         Err(StatusError::internal(format!("Get \"https://{host}{path}{}\": {refused}", log_query(options))))
     }
 
-    /// Answers requests to run a command, to attach to a container and to forward ports.
+    /// Handles exec, attach and port-forward.
     async fn stream(&self) -> Result<Response, StatusError> {
         let pod = self.read_present(ReadAt::Latest).await?;
         let (options, subresource) = (&self.request.options, &*self.request.subresource);
@@ -99,11 +99,11 @@ impl<D: Driver> Call<'_, D> {
         Err(StatusError::internal(format!("error dialing backend: {}", refused(&host))))
     }
 
-    /// Finds where the kubelet of a pod's node should listen.
+    /// Returns the address of the kubelet on a pod's node.
     async fn kubelet_of(&self, pod: &Value) -> Result<String, StatusError> {
         let name = pod.node_name();
         let node = self.read_other(&GroupResource::new("", "nodes"), "", name, ReadAt::Latest).await?;
-        // The real server speaks of the resource asked for, though it is the node that it does not find.
+        // The real server names the requested resource, although the node is what is missing.
         let node = node.ok_or_else(|| StatusError::not_found(&self.storage, name))?;
         let (host, port) = kubelet_address(&node)?;
         Ok(host_and_port(host, port))
@@ -131,7 +131,7 @@ impl<D: Driver> Call<'_, D> {
         let (name, port) = name_and_port(&self.request.name);
         let service = self.read_named(name, ReadAt::Latest).await?;
         let service = service.ok_or_else(|| StatusError::not_found(&self.storage, name))?;
-        // A port can be given by its number or by its name; endpoints know it by its name.
+        // A Service port can be given by number or name. Endpoints identify it by name.
         let port = match port.unwrap_or("").parse::<i64>() {
             Err(_) => port.unwrap_or(""),
             Ok(number) => {
@@ -158,7 +158,7 @@ impl<D: Driver> Call<'_, D> {
     }
 }
 
-/// Hands on what is asked of a container.
+/// Returns the response that starts a container stream.
 fn asked(pod: &Value, container: &str, wants: ContainerStream) -> Response {
     let code = if matches!(wants, ContainerStream::Log(_)) { 200 } else { 101 };
     let call = ContainerRequest { pod: pod.clone(), container: container.into(), wants };
@@ -169,12 +169,12 @@ fn host_and_port(host: &str, port: impl std::fmt::Display) -> String {
     if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") }
 }
 
-/// Says that nothing listens, as Go does.
+/// Returns Go's message for a refused connection.
 fn refused(host: &str) -> String {
     format!("dial tcp {host}: connect: connection refused")
 }
 
-/// Says of a proxy that nothing listens there, or that it leads to nowhere outside.
+/// Returns the error for a proxy target that refuses the connection or is not a permitted address.
 fn unreachable_error(host: &str, port: String) -> StatusError {
     let is_outside = host.parse::<IpAddr>().is_ok_and(|ip| {
         let is_link_local = match ip {
@@ -192,7 +192,7 @@ fn unreachable_error(host: &str, port: String) -> StatusError {
     ))
 }
 
-/// Takes `name`, `name:port` or `scheme:name:port` apart.
+/// Splits `name`, `name:port` or `scheme:name:port`.
 fn name_and_port(text: &str) -> (&str, Option<&str>) {
     match text.split(':').collect::<Vec<_>>()[..] {
         [name, port] | [_, name, port] => (name, Some(port).filter(|port| !port.is_empty())),
@@ -200,7 +200,7 @@ fn name_and_port(text: &str) -> (&str, Option<&str>) {
     }
 }
 
-/// Gives the address and the port of a node's kubelet.
+/// Returns the address and the port of a node's kubelet.
 fn kubelet_address(node: &Value) -> Result<(&str, i64), StatusError> {
     let known = node["status"]["addresses"].items();
     let found = ADDRESS_TYPES.iter().find_map(|wanted| known.iter().find(|known| known["type"] == **wanted));
@@ -213,7 +213,7 @@ fn kubelet_address(node: &Value) -> Result<(&str, i64), StatusError> {
     Ok((found["address"].str(), if port == 0 { KUBELET_PORT } else { port }))
 }
 
-/// Gives the query with which a kubelet is asked for logs.
+/// Returns the query of the log request to the kubelet.
 fn log_query(options: &Options) -> String {
     let told = LOG_OPTIONS.iter().filter_map(|(name, is_switch)| {
         let text = options.other(name)?;
@@ -244,7 +244,7 @@ fn check_log_options(pod: &str, options: &Options) -> Result<(), StatusError> {
     }
 }
 
-/// Finds the container that is meant.
+/// Returns the requested container or the default one.
 fn container<'a>(pod: &'a Value, asked: &'a str) -> Result<&'a str, StatusError> {
     let lists = ["initContainers", "containers", "ephemeralContainers"];
     let all = lists.iter().flat_map(|list| pod["spec"][*list].items());

@@ -1,7 +1,7 @@
-//! Continue tokens: where a list goes on, and at which revision.
+//! Continue tokens of paginated lists.
 //!
-//! Upstream: `k8s.io/apiserver/pkg/storage/continue.go`. A token is URL-safe Base64 without padding of a small JSON
-//! object; clients must not look into it, but error messages do.
+//! Upstream: `k8s.io/apiserver/pkg/storage/continue.go`. A token is a small JSON object in unpadded URL-safe
+//! base64. It is opaque to clients, but error messages reveal its structure.
 
 use crate::decode::base64;
 use base64ct::{Base64UrlUnpadded, Encoding};
@@ -9,15 +9,15 @@ use object::{Value, value};
 
 const VERSION: &str = "meta.k8s.io/v1";
 
-/// The longest token that is read, in bytes.
+/// The maximum length of a token.
 const TOKEN_BYTES_MAX: usize = 4 * 1024;
 
-/// Where a list goes on.
+/// The position at which a list continues.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ContinueToken {
-    /// The revision of the whole list; none if the rest may come from a later state.
+    /// The revision of the whole list, or `None` if the remaining pages may come from a later state.
     pub revision: Option<u64>,
-    /// The key of the last object given.
+    /// The key of the last object returned.
     pub after: String,
 }
 
@@ -41,24 +41,21 @@ pub enum ContinueTokenError {
 }
 
 impl ContinueToken {
-    /// Goes on after a key, at the revision of the list.
     pub fn new(revision: u64, after: &str) -> Self {
         Self { revision: Some(revision), after: after.to_owned() }
     }
 
-    /// Goes on at the same place, in whatever state there is then.
+    /// Returns a token that continues at the same key but at the latest revision.
     pub fn inconsistent(&self) -> Self {
         Self { revision: None, after: self.after.clone() }
     }
 
-    /// Writes the token.
     pub fn encode(&self) -> String {
         let revision = self.revision.map_or(Value::Int(-1), Value::from);
         let token = value!({"v": VERSION, "rv": revision, "start": format!("/{}\0", self.after)});
         Base64UrlUnpadded::encode_string(object::json::to_string(&token).as_bytes())
     }
 
-    /// Reads a token; the error is what the server says of it.
     pub fn decode(text: &str) -> Result<Self, ContinueTokenError> {
         let bytes = Some(text).filter(|text| text.len() <= TOKEN_BYTES_MAX).and_then(decode_base64);
         let bytes = bytes.ok_or(ContinueTokenError::Base64)?;
@@ -78,7 +75,7 @@ impl ContinueToken {
     }
 }
 
-/// Says what Go's JSON decoder says of a text that does not begin like an object.
+/// Returns the error of Go's JSON decoder for a token that is not valid JSON.
 fn not_json(bytes: &[u8]) -> ContinueTokenError {
     match bytes.first() {
         None => ContinueTokenError::Empty,
@@ -87,7 +84,7 @@ fn not_json(bytes: &[u8]) -> ContinueTokenError {
     }
 }
 
-/// Reads what Go's decoder reads, which passes over bits that no byte needs.
+/// Decodes like Go, which ignores unused trailing bits.
 fn decode_base64(text: &str) -> Option<Vec<u8>> {
     if text.contains(|letter: char| !letter.is_ascii_alphanumeric() && !matches!(letter, '-' | '_')) {
         return None;
@@ -108,7 +105,7 @@ mod tests {
             let later = ContinueToken { revision: None, after: after.to_owned() };
             assert_eq!(ContinueToken::decode(&token.inconsistent().encode()), Ok(later));
         }
-        // The token of a real server, as in the reference: `{"v":"meta.k8s.io/v1","rv":235,"start":"/c1\u0000"}`.
+        // A token from a real server: `{"v":"meta.k8s.io/v1","rv":235,"start":"/c1\u0000"}`.
         let real = "eyJ2IjoibWV0YS5rOHMuaW8vdjEiLCJydiI6MjM1LCJzdGFydCI6Ii9jMVx1MDAwMCJ9";
         assert_eq!(ContinueToken::decode(real), Ok(ContinueToken::new(235, "c1")));
     }

@@ -1,5 +1,4 @@
-//! The life of definitions: their names are accepted, their resources established, and what they defined is removed
-//! with them.
+//! The CRD controllers: they accept names, establish CRDs and delete the objects of a deleted CRD.
 //!
 //! Upstream: the controllers `status`, `establish`, `apiapproval` and `finalizer` of
 //! `k8s.io/apiextensions-apiserver/pkg/controller`, which run inside the API server.
@@ -11,26 +10,26 @@ use api::Request;
 use object::{GroupResource, GroupVersionResource, ObjectExt, Text, Time, Value, value};
 use std::collections::BTreeSet;
 
-/// What keeps a definition until its objects are gone.
+/// The finalizer that keeps a CRD until its objects are deleted.
 const FINALIZER: &str = "customresourcecleanup.apiextensions.k8s.io";
 
-/// How often all definitions are looked at in a row; each time at least one of them is written.
+/// The maximum number of passes over all CRDs. Each pass writes at least one.
 const ROUNDS_MAX: usize = 10_000;
 
-/// What is to be done about a definition.
+/// The next action for a CRD.
 #[derive(Debug, PartialEq)]
 enum CrdAction {
-    /// Its status is written, with the whole object.
+    /// Write this updated CRD.
     Write(Value),
-    /// The objects it defined are deleted, and then it.
+    /// Delete its objects, then the CRD.
     Empty,
 }
 
 impl Server {
-    /// Brings all definitions of custom resources to where they belong after a write: accepts names, establishes
-    /// resources, removes the objects of deleted definitions. It tells whether some still wait for objects to go.
+    /// Reconciles all CRDs: accepts names, establishes CRDs and deletes the objects of deleted ones. Returns
+    /// whether a CRD is still waiting for its objects to be deleted.
     ///
-    /// The real server does this beside its requests; so should whoever drives this one.
+    /// The real server does this in the background. Call it after writes.
     pub async fn tend_definitions(&self, driver: &impl Driver) -> bool {
         let mut is_waiting = false;
         for _ in 0..ROUNDS_MAX {
@@ -41,7 +40,7 @@ impl Server {
             for definition in &all {
                 let done = match step(definition, &all, driver.now()) {
                     None => continue,
-                    // Whoever came first with another write will have us look again.
+                    // After a conflict, the other write triggers another pass.
                     Some(CrdAction::Write(new)) => self.write_definition(driver, new).await,
                     Some(CrdAction::Empty) => {
                         let done = self.empty(driver, definition).await;
@@ -51,7 +50,7 @@ impl Server {
                 };
                 is_done &= !done;
                 if done {
-                    // The others are judged by what this one has become.
+                    // Restart, because the names of other CRDs depend on this one.
                     break;
                 }
             }
@@ -62,7 +61,7 @@ impl Server {
         is_waiting
     }
 
-    /// Tells whether the definition is another one now, or gone.
+    /// Returns whether the CRD has changed or is gone.
     async fn write_definition(&self, driver: &impl Driver, new: Value) -> bool {
         let revision = new["metadata"]["resourceVersion"].clone();
         let resource = GroupVersionResource::new("apiextensions.k8s.io", "v1", "customresourcedefinitions");
@@ -73,7 +72,7 @@ impl Server {
         response.code == 200 && (is_last || metadata["resourceVersion"] != revision)
     }
 
-    /// Deletes the objects of a definition, and lets it go once there are none.
+    /// Deletes a CRD's objects and removes its finalizer once none remain.
     async fn empty(&self, driver: &impl Driver, definition: &Value) -> bool {
         let now = driver.now();
         let is_established = definition.condition("Established")["status"] == "True";
@@ -93,12 +92,12 @@ impl Server {
         self.write_definition(driver, last).await
     }
 
-    /// Tells whether none is left.
+    /// Returns whether no objects remain.
     async fn delete_objects(&self, driver: &impl Driver, definition: &Value) -> bool {
         let spec = &definition["spec"];
         let plural = definition["status"]["acceptedNames"]["plural"].str();
         let stored = GroupResource::new(spec["group"].str(), plural);
-        // The version of the storage needs no conversion webhook, which may be gone already.
+        // The storage version needs no conversion webhook, which may already be gone.
         let served = spec["versions"].items().iter().filter(|version| version["served"].bool());
         let Some(version) = served.min_by_key(|version| !version["storage"].bool()) else {
             return true;
@@ -114,7 +113,7 @@ impl Server {
     }
 }
 
-/// Marks a definition for deletion: it stays until the objects it defined are gone.
+/// Marks a CRD as terminating and adds the cleanup finalizer.
 pub(crate) fn marked_for_deletion(definition: &Value, now: Time) -> Value {
     let mut marked = definition.clone();
     marked.set(&["metadata", "deletionTimestamp"], now);
@@ -126,7 +125,7 @@ pub(crate) fn marked_for_deletion(definition: &Value, now: Time) -> Value {
     marked
 }
 
-/// Finds what is to be done about a definition next.
+/// Returns the next action for a CRD.
 fn step(definition: &Value, all: &[&Value], now: Time) -> Option<CrdAction> {
     let mut new = definition.clone();
     if definition.is_deleting()
@@ -165,7 +164,7 @@ fn step(definition: &Value, all: &[&Value], now: Time) -> Option<CrdAction> {
     None
 }
 
-/// Takes the names that a definition wants, as far as no other of its group has them.
+/// Accepts the requested names that no other CRD in the group uses.
 fn accept_names(definition: &mut Value, all: &[&Value], now: Time) {
     let wanted = definition["spec"]["names"].clone();
     let mut accepted = definition["status"]["acceptedNames"].clone();
@@ -227,7 +226,7 @@ fn in_use(name: &str) -> String {
     format!("{name:?} is already in use")
 }
 
-/// Sets a condition of a definition, with the time at which its status changed last.
+/// Sets a condition, updating `lastTransitionTime` if its status changes.
 fn set_condition(definition: &mut Value, name: &str, status: bool, reason: &str, message: &str, now: Time) {
     let status = if status { "True" } else { "False" };
     let mut conditions: Vec<Value> = definition.conditions().to_vec();

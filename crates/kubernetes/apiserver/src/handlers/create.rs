@@ -1,4 +1,4 @@
-//! Creating objects.
+//! The create verb.
 
 use crate::call::{AdmissionRequest, Call, commit_error_status};
 use crate::driver::{CommitError, Driver};
@@ -8,11 +8,10 @@ use crate::status::StatusError;
 use object::{ObjectExt, Value};
 use store::{Transaction, Unmet};
 
-/// How often a generated name is drawn anew when it is taken.
+/// The maximum number of attempts to generate an unused name.
 const NAME_ATTEMPTS_MAX: usize = 8;
 
 impl<D: Driver> Call<'_, D> {
-    /// Answers with the object created.
     pub async fn create(&self) -> Result<Response, StatusError> {
         self.settle().await;
         let body = self.body()?;
@@ -59,7 +58,7 @@ impl<D: Driver> Call<'_, D> {
         unreachable!("the loop ends by returning")
     }
 
-    /// Stores an object under the name it has; gives `None` if the name is taken.
+    /// Stores an object under its current name. Returns `None` if the name is taken.
     async fn create_named(&self, mut object: Value) -> Result<Option<Value>, StatusError> {
         let decoded = object.clone();
         let traits = self.traits;

@@ -1,6 +1,7 @@
-//! Deleting objects: preconditions, grace, finalizers, dependents.
+//! The delete verbs: preconditions, grace periods, finalizers and propagation policies.
 //!
-//! Upstream: `rest.BeforeDelete` and `Store.Delete` of `k8s.io/apiserver`, and the namespaces' own `Delete`.
+//! Upstream: `rest.BeforeDelete` and `Store.Delete` of `k8s.io/apiserver`, and the `Delete` method of
+//! Namespaces.
 
 use super::crd_lifecycle;
 use crate::call::{AdmissionRequest, Call, commit_error_status};
@@ -14,31 +15,28 @@ use object::{GroupResource, ObjectExt, Time, Value, value};
 use std::time::Duration;
 use store::{Op, Precondition, Transaction, Unmet};
 
-/// How often a deletion is computed anew because another write came first.
+/// The maximum number of retries after conflicts.
 const ATTEMPTS_MAX: usize = 1_000;
 
-/// What came of a deletion.
 pub(crate) struct Deleted {
-    /// The object as it was last.
+    /// The last state of the object.
     pub object: Value,
-    /// Whether it is gone, or only marked.
+    /// Whether the object was removed rather than only marked for deletion.
     pub gone: bool,
 }
 
-/// What a deletion does to a stored object.
+/// The effect of a delete request on a stored object.
 enum DeleteAction {
-    /// It is stored with these marks, and ends later.
+    /// Store this object, marked for deletion.
     Mark(Value),
-    /// It is stored with these marks and then removed.
+    /// Store this marked object, then remove it.
     MarkAndRemove(Value),
-    /// It is removed.
     Remove,
-    /// Its deletion is under way and is not hastened.
+    /// Do nothing, because deletion is already in progress.
     Pending,
 }
 
 impl<D: Driver> Call<'_, D> {
-    /// Answers with what came of the deletion.
     pub async fn delete(&self) -> Result<Response, StatusError> {
         let options = &self.request.options;
         let deleted = self.delete_named(&self.request.name, options).await?;
@@ -48,7 +46,7 @@ impl<D: Driver> Call<'_, D> {
         Ok(response)
     }
 
-    /// Most kinds answer with a Status once the object is gone.
+    /// Returns the response body, which for most kinds is a `Status` once the object is removed.
     fn deletion_body(&self, deleted: Deleted) -> Value {
         if !deleted.gone || self.traits.returns_deleted {
             return self.shown(deleted.object);
@@ -69,7 +67,7 @@ impl<D: Driver> Call<'_, D> {
         })
     }
 
-    /// Answers with the list of all objects that were deleted.
+    /// Deletes all matching objects and responds with their list.
     pub async fn delete_collection(&self) -> Result<Response, StatusError> {
         let list = self.listed().await?;
         for object in &list.items {
@@ -87,7 +85,7 @@ impl<D: Driver> Call<'_, D> {
         })
     }
 
-    /// Deletes the object of a name in the request's namespace.
+    /// Deletes an object by name in the request's namespace.
     pub async fn delete_named(&self, name: &str, options: &Options) -> Result<Deleted, StatusError> {
         self.delete_in(&self.request.namespace, name, options).await
     }
@@ -132,7 +130,7 @@ impl<D: Driver> Call<'_, D> {
                 Ok((marked, false)) => return Ok(Deleted { object: marked, gone: false }),
                 Ok((marked, true)) => {
                     if preconditions.resource_version.is_some() {
-                        // The mark was our own write.
+                        // Our own write changed the resourceVersion.
                         preconditions.resource_version =
                             marked["metadata"]["resourceVersion"].as_text().cloned();
                     }
@@ -157,7 +155,7 @@ impl<D: Driver> Call<'_, D> {
         self.is_namespaces() || self.is_definitions()
     }
 
-    /// Checks what a deletion asks of the object.
+    /// Checks the UID and resourceVersion preconditions.
     pub fn check_preconditions(
         &self,
         object: &Value,
@@ -166,7 +164,7 @@ impl<D: Driver> Call<'_, D> {
         if self.has_custom_deletion() {
             return self.check_own_preconditions(object, preconditions);
         }
-        // Here the kind stands where the resource belongs: so it does upstream.
+        // As upstream, the message has the kind in place of the resource.
         let kind =
             || GroupResource { group: self.storage.group.clone(), resource: self.resource.kind.clone() };
         if let Some(uid) = preconditions.uid.as_ref().filter(|uid| ***uid != *object.uid()) {
@@ -188,7 +186,7 @@ impl<D: Driver> Call<'_, D> {
         Ok(())
     }
 
-    /// Namespaces and definitions have a deletion of their own, with words of its own.
+    /// Checks preconditions for Namespaces and CRDs, which have their own delete logic and messages.
     fn check_own_preconditions(&self, object: &Value, asked: &Preconditions) -> Result<(), StatusError> {
         let recorded = object["metadata"]["resourceVersion"].str();
         for (name, asked, found) in
@@ -204,7 +202,7 @@ impl<D: Driver> Call<'_, D> {
         Ok(())
     }
 
-    /// Decides what to do with the object as it is stored.
+    /// Decides the action for the stored object.
     fn deletion_step(&self, object: &Value, options: &Options) -> DeleteAction {
         let now = self.driver.now();
         if self.is_namespaces() {
@@ -244,7 +242,7 @@ impl<D: Driver> Call<'_, D> {
         }
     }
 
-    /// A namespace is emptied by its controller before it goes.
+    /// Decides the action for a Namespace, which its controller must empty first.
     fn namespace_step(&self, object: &Value, options: &Options, now: Time) -> DeleteAction {
         if object.is_deleting() {
             return if object["spec"]["finalizers"].is_empty() {
@@ -266,8 +264,8 @@ impl<D: Driver> Call<'_, D> {
         DeleteAction::Mark(marked)
     }
 
-    /// Gives the finalizers that an object has once its deletion began: those that say what becomes of its
-    /// dependents are added or taken away.
+    /// Returns the object's finalizers, with `orphan` and `foregroundDeletion` adjusted to the propagation
+    /// policy.
     fn finalizers_for(&self, object: &Value, options: &Options) -> Vec<Value> {
         let has = |name: &str| object.has_finalizer(name);
         let known = self.traits.dependents != Dependents::None;
@@ -290,7 +288,7 @@ impl<D: Driver> Call<'_, D> {
         finalizers
     }
 
-    /// Stores the marks of a deletion; gives what is stored instead if another write came first.
+    /// Stores the marked object. After a conflict, returns the currently stored object instead.
     async fn mark(&self, object: &Value, marked: Value) -> Result<Result<Value, Option<Value>>, StatusError> {
         let transaction =
             Transaction::put(&self.storage, marked).when(Precondition::revision(object.revision()));
@@ -301,7 +299,8 @@ impl<D: Driver> Call<'_, D> {
         }
     }
 
-    /// Removes the object; `marked` if it carries our mark, when nobody minds if another one removed it first.
+    /// Removes the object. If `marked`, this request already marked it, and a concurrent removal is not an
+    /// error.
     async fn remove(
         &self,
         object: Value,
@@ -342,7 +341,7 @@ fn set_finalizers(object: &mut Value, finalizers: Vec<Value>) {
     object.set_or_omit(&["metadata", "finalizers"], Value::from(finalizers));
 }
 
-/// Marks an object whose kind knows no grace: it ends when its last finalizer goes.
+/// Marks an object without graceful deletion. It is removed with its last finalizer.
 fn mark_as_deleting(object: &mut Value, now: Time) {
     let metadata = &object["metadata"];
     let first = metadata["deletionGracePeriodSeconds"].is_null();
@@ -359,19 +358,19 @@ fn mark_as_deleting(object: &mut Value, now: Time) {
     }
 }
 
-/// How long a pod may take to end.
+/// The grace period of a pod deletion.
 #[derive(Debug, PartialEq, Eq)]
 enum GracePeriod {
-    /// There is nothing to wait for any more: the pod can be removed.
+    /// There is nothing to wait for, so the pod can be removed.
     Unknown,
-    /// The deletion under way is not hastened.
+    /// Deletion is in progress and its grace period is unchanged.
     Pending,
-    /// The pod has this long from when its deletion began.
+    /// The grace period, counted from the start of the deletion.
     Set { seconds: i64, deadline: Time },
 }
 
 impl GracePeriod {
-    /// Decides the grace of a pod. A deletion under way can only be hastened.
+    /// Computes a pod's grace period. A later request can only shorten it.
     fn of(pod: &Value, options: &Options, now: Time) -> Self {
         let asked = options.grace_period_seconds.map(|seconds| if seconds < 0 { 1 } else { seconds });
         if pod.is_deleting() {
@@ -450,7 +449,7 @@ mod tests {
         check(deleting(30, NOW + 20), None, None);
         check(deleting(30, NOW + 20), Some(30), None);
         check(deleting(30, NOW + 20), Some(60), None);
-        // It began 10 s ago, so 5 s of grace ended 5 s ago.
+        // Deletion started 10 s ago, so a 5 s grace period ended 5 s ago.
         check(deleting(30, NOW + 20), Some(5), Some((5, NOW - 5)));
         check(deleting(30, NOW + 20), Some(0), Some((0, NOW - 10)));
         let options = Options::default();

@@ -14,28 +14,24 @@ use object::ObjectExt;
 use schema::Resource;
 use std::sync::Arc;
 
-/// What a request is about.
+/// The resource that a request refers to.
 #[derive(Clone, Debug)]
 pub(crate) enum ResolvedResource {
-    /// A built-in resource.
     BuiltIn(&'static Resource),
-    /// A resource that a definition describes.
     Custom(Arc<CustomResource>),
-    /// Nothing that is served.
     Unknown,
 }
 
 impl Server {
-    /// Answers a request.
+    /// Handles a request.
     ///
-    /// Every outcome is an answer: what the client did wrong, what it lost against another, and what the server could
-    /// not do.
+    /// Client errors, conflicts and server errors are all returned as responses.
     pub async fn handle(&self, driver: &impl Driver, request: Request) -> Response {
         let subject = self.subject(driver, &request).await;
         self.handle_resolved(driver, request, subject).await
     }
 
-    /// Finds what a request is about.
+    /// Resolves the resource of a request.
     pub(crate) async fn subject(&self, driver: &impl Driver, request: &Request) -> ResolvedResource {
         let (group, version, plural) = (&*request.group, &*request.version, &*request.resource);
         match self.resource(group, version, plural) {
@@ -47,7 +43,7 @@ impl Server {
         }
     }
 
-    /// Answers a request whose subject was found.
+    /// Handles a request whose resource is already resolved.
     pub(crate) async fn handle_resolved(
         &self,
         driver: &impl Driver,
@@ -60,7 +56,7 @@ impl Server {
             {
                 let name = request.body.as_ref().map_or("", ObjectExt::name).into();
                 let (resource, subresource) = ("pods".into(), "binding".into());
-                // The older way to bind a pod, whose name stands in the body alone (`LegacyBindingREST`).
+                // The legacy `bindings` resource has the pod's name only in the body (`LegacyBindingREST`).
                 let request = Request { resource, name, subresource, ..request };
                 Box::pin(self.handle(driver, request)).await
             }
@@ -127,9 +123,9 @@ impl Server {
         }
     }
 
-    /// Answers a request for a resource that is not served.
+    /// Responds to a request for a resource that is not served.
     fn unknown(&self, request: &Request) -> Response {
-        // Whatever the version: below the path of a group, everything is taken for a resource.
+        // Any path below a known group is treated as a resource, whatever the version.
         let group_is_known = request.group.is_empty()
             || self
                 .schema()
@@ -142,7 +138,7 @@ impl Server {
         }
     }
 
-    /// Checks that the resource knows the verb and lies where the path says.
+    /// Checks that the resource supports the verb and that its scope matches the path.
     fn check_route(&self, request: &Request, resource: &Resource) -> Result<(), StatusError> {
         let verbs = if request.subresource.is_empty() {
             resource.verbs
@@ -154,7 +150,7 @@ impl Server {
             return Err(StatusError::no_such_resource());
         }
         if !in_namespace && resource.namespaced && !matches!(request.verb, Verb::List | Verb::Watch) {
-            // A namespaced resource has only collection paths outside of namespaces, for reading.
+            // Outside a namespace, a namespaced resource supports only list and watch.
             let named = !request.name.is_empty();
             return Err(if named {
                 StatusError::no_such_resource()
@@ -165,7 +161,7 @@ impl Server {
         if verbs.contains(request.verb) {
             return Ok(());
         }
-        // What is only asked, as a review of access, has no objects that a path could name.
+        // Resources that are not stored, such as reviews, have no named objects.
         let is_stored =
             [Verb::Get, Verb::Update, Verb::Patch, Verb::Delete].iter().any(|v| verbs.contains(*v));
         let names_nothing = !request.name.is_empty() && request.subresource.is_empty() && !is_stored;

@@ -1,4 +1,4 @@
-//! Evicting pods within their disruption budgets.
+//! The `eviction` subresource, which respects PodDisruptionBudgets.
 //!
 //! Upstream: `pkg/registry/core/pod/storage/eviction.go`.
 
@@ -12,23 +12,23 @@ use object::{GroupResource, ObjectExt, Selector, Text, Time, Value, value};
 use std::time::Duration;
 use store::{Precondition, Transaction};
 
-/// How often an eviction is tried anew when it loses against another write.
+/// The maximum number of attempts after conflicts.
 const ATTEMPTS_MAX: usize = 20;
 
-/// How long it waits in between. Upstream adds up to a tenth of jitter, which changes nothing here.
+/// The delay between attempts. Upstream adds up to 10% jitter, which is irrelevant here.
 const RETRY_AFTER: Duration = Duration::from_millis(500);
 
-/// The most evicted pods that a budget's controller may have left to notice.
+/// The maximum size of a PDB's `status.disruptedPods`.
 const DISRUPTED_PODS_MAX: usize = 2_000;
 
-/// What a budget says to an eviction.
+/// The decision of a PDB about an eviction.
 #[derive(Debug, PartialEq)]
 pub(crate) enum EvictionDecision {
-    /// The pod may go, and the budget is charged.
+    /// Allowed, and counted against the PDB.
     Charge,
-    /// The pod may go and does not count, provided it is still as it was.
+    /// Allowed without counting, provided the pod has not changed.
     Free,
-    /// The pod stays.
+    /// Denied.
     Refuse(StatusError),
 }
 
@@ -72,7 +72,7 @@ impl<D: Driver> Call<'_, D> {
         }
     }
 
-    /// Deletes the pod if no budget protects one like it; gives the pod if one may.
+    /// Deletes the pod if PDBs do not apply to it. Otherwise returns the pod.
     async fn evict_uncounted(
         &self,
         name: &str,
@@ -101,7 +101,7 @@ impl<D: Driver> Call<'_, D> {
         unreachable!("the last attempt returns")
     }
 
-    /// Marks the pod as disrupted and deletes it.
+    /// Adds the `DisruptionTarget` condition to the pod and deletes it.
     async fn delete_evicted(&self, name: &str, options: &Options) -> Result<(), StatusError> {
         let mut options = options.clone();
         if !options.is_dry_run() {
@@ -124,7 +124,7 @@ impl<D: Driver> Call<'_, D> {
         self.delete_named(name, &options).await.map(drop)
     }
 
-    /// Gives the budgets that select a pod.
+    /// Returns the PDBs that select a pod.
     async fn budgets_of(&self, pod: &Value) -> Result<Vec<Value>, StatusError> {
         let resource = budgets();
         let snapshot = self.list_other(&resource, ReadAt::Latest).await?;
@@ -136,7 +136,7 @@ impl<D: Driver> Call<'_, D> {
         Ok(snapshot.list(&resource, Some(pod.namespace())).filter(selects).cloned().collect())
     }
 
-    /// Asks the budget whether the pod may go, and charges it; gives whether the pod must not have changed since.
+    /// Checks and decrements the PDB. Returns whether the deletion requires that the pod is unchanged.
     async fn check_budget(&self, pod: &Value, budget: &Value, dry_run: bool) -> Result<bool, StatusError> {
         let mut budget = budget.clone();
         for attempt in 1..=ATTEMPTS_MAX {
@@ -178,7 +178,7 @@ fn revision_of(object: &Value) -> Option<Text> {
     object["metadata"]["resourceVersion"].as_text().cloned()
 }
 
-/// Tells whether a pod is no loss: it has ended, has not started, or is on its way out.
+/// Returns whether PDBs ignore a pod because it is finished, pending or terminating.
 fn is_unprotected(pod: &Value) -> bool {
     pod.is_finished() || pod.phase() == "Pending" || pod.is_deleting()
 }
@@ -190,7 +190,7 @@ fn being_processed(budget: &str) -> StatusError {
     )
 }
 
-/// Judges the eviction of a pod that exactly one budget selects.
+/// Decides the eviction of a pod that exactly one PDB selects.
 pub(crate) fn verdict(pod: &Value, budget: &Value) -> EvictionDecision {
     let status = &budget["status"];
     let (healthy, desired) = (status["currentHealthy"].int(), status["desiredHealthy"].int());
@@ -240,7 +240,7 @@ fn why_exhausted(budget: &Value, healthy: i64, desired: i64) -> String {
     format!("The disruption budget {name} does not allow evicting pods currently")
 }
 
-/// Gives the budget after a pod was let go: one disruption less, and a note of the pod until it is seen to be gone.
+/// Returns the PDB after an eviction: with one allowed disruption less, and the pod in `disruptedPods`.
 pub(crate) fn charged(budget: &Value, pod: &str, now: Time) -> Value {
     let mut charged = budget.clone();
     let left = budget["status"]["disruptionsAllowed"].int() - 1;
@@ -252,7 +252,7 @@ pub(crate) fn charged(budget: &Value, pod: &str, now: Time) -> Value {
     charged
 }
 
-/// Says in the budget's conditions that nothing more is allowed.
+/// Updates the `DisruptionAllowed` condition when no disruptions remain.
 ///
 /// Upstream: `pdbhelper.UpdateDisruptionAllowedCondition`.
 fn set_allowed_condition(budget: &mut Value, now: Time) {
@@ -331,7 +331,7 @@ mod tests {
             seen(3, 2, -1),
             "403 after 0: poddisruptionbudget.policy \"b\" is forbidden: pdb disruptions allowed is negative",
         );
-        // A pod that is not ready goes freely as long as enough others are.
+        // An unready pod is evicted without counting while enough others are healthy.
         check(pod(false), seen(2, 2, 0), "free");
         check(
             pod(false),

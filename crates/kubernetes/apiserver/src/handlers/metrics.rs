@@ -1,4 +1,4 @@
-//! The metrics API, for which a metrics server answers in a real cluster: what nodes and pods use, as `kubectl top` asks it.
+//! The resource metrics API behind `kubectl top`, which metrics-server provides in a real cluster.
 //!
 //! Upstream: `k8s.io/metrics/pkg/apis/metrics/v1beta1`, and `pkg/api` of `sigs.k8s.io/metrics-server`.
 
@@ -11,15 +11,13 @@ use object::{Format, GroupResource, ObjectExt, Quantity, Selector, Text, Value, 
 use schema::{Resource, Verbs};
 use std::collections::BTreeMap;
 
-/// The group for which this module answers.
 pub(crate) const GROUP: &str = "metrics.k8s.io";
 const VERSION: &str = "v1beta1";
-/// Over which time use is averaged; metrics-server shows the time between two of its own questions.
+/// The averaging window. metrics-server reports its scrape interval here.
 const WINDOW: &str = "15s";
-/// Its resources and their kinds.
 const RESOURCES: [(&str, &str, bool); 2] = [("nodes", "NodeMetrics", false), ("pods", "PodMetrics", true)];
 
-/// Gives what the containers of running pods use, each with its pod; nothing where nothing is measured.
+/// Returns running pods with their containers' usage. Empty if there are no metrics.
 async fn measured(driver: &impl Driver) -> Vec<(Value, Value)> {
     let pods = GroupResource::new("", "pods");
     let Ok(state) = driver.list(&pods, ReadAt::Any).await else { return Vec::new() };
@@ -27,7 +25,7 @@ async fn measured(driver: &impl Driver) -> Vec<(Value, Value)> {
     driver.measure(&pods).into_iter().map(|(at, containers)| (pods[at].clone(), containers)).collect()
 }
 
-/// Gives what discovery lists of the group; nothing where nothing is measured.
+/// Returns the group's discovery entries. Empty if there are no metrics.
 pub(crate) async fn versions(driver: &impl Driver) -> Vec<CustomVersion> {
     let one = |(plural, kind, namespaced): (&str, &str, bool)| CustomVersion {
         resource: Resource {
@@ -51,7 +49,7 @@ pub(crate) async fn versions(driver: &impl Driver) -> Vec<CustomVersion> {
     if measured(driver).await.is_empty() { Vec::new() } else { RESOURCES.map(one).into() }
 }
 
-/// Answers a request for the group; none where nothing is measured.
+/// Handles a request for the group, or returns `None` if there are no metrics.
 pub(crate) async fn answer(driver: &impl Driver, request: &Request) -> Option<Result<Response, StatusError>> {
     let measured = measured(driver).await;
     let (_, kind, _) = RESOURCES.into_iter().find(|(plural, ..)| *plural == &*request.resource)?;
@@ -107,7 +105,7 @@ pub(crate) async fn answer(driver: &impl Driver, request: &Request) -> Option<Re
     Some(Ok(Response { body: Body::List(Box::new(list)), ..Response::object(200, Value::Null) }))
 }
 
-/// Sums what the pods of each node use: thousandths of cores, and bytes.
+/// Sums pod usage per node, in millicores and bytes.
 fn by_node(measured: &[(Value, Value)]) -> BTreeMap<&str, (i64, i64)> {
     let mut uses: BTreeMap<&str, (i64, i64)> = BTreeMap::new();
     for (pod, containers) in measured {

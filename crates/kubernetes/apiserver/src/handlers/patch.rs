@@ -1,4 +1,4 @@
-//! The verb patch: a change computed by the server from what is stored.
+//! The patch verb.
 
 use super::managed_fields::settled;
 use super::update::UpdateScope;
@@ -11,7 +11,6 @@ use object::{Value, value};
 use patch::{JsonPatchError, StrategicError};
 
 impl<D: Driver> Call<'_, D> {
-    /// Answers with the object as it is after the patch.
     pub async fn patch(&self, half: UpdateScope) -> Result<Response, StatusError> {
         if self.request.patch_type == Some(PatchType::Apply) {
             return self.apply(half).await;
@@ -31,7 +30,7 @@ impl<D: Driver> Call<'_, D> {
         Ok(Response::object(200, self.shown(patched.await?)))
     }
 
-    /// Applies the request's patch to an object; what comes out is not yet decoded.
+    /// Applies the request's patch to an object, without decoding the result.
     pub fn apply_patch(&self, object: &Value) -> Result<Value, StatusError> {
         let patch_type = self.request.patch_type;
         let source = &self.request.source;
@@ -66,7 +65,7 @@ impl<D: Driver> Call<'_, D> {
     }
 }
 
-/// Says that a body is no map, in the words of Go's decoder.
+/// Returns the message of Go's decoder for a body that is not an object.
 pub(crate) fn no_map(body: &Value) -> String {
     let name = match body {
         Value::List(_) => "array",
@@ -78,10 +77,10 @@ pub(crate) fn no_map(body: &Value) -> String {
     format!("json: cannot unmarshal {name} into Go value of type map[string]interface {{}}")
 }
 
-/// Words why a strategic merge patch does not apply.
+/// Converts a strategic merge error to a `Status`.
 ///
-/// Upstream: `interpretStrategicMergePatchError` in `pkg/endpoints/handlers/patch.go` of `k8s.io/apiserver`, which takes
-/// what it does not know for the server's own failure.
+/// Upstream: `interpretStrategicMergePatchError` in `pkg/endpoints/handlers/patch.go` of `k8s.io/apiserver`,
+/// which treats unrecognized errors as internal.
 fn strategic_merge_status(error: &StrategicError) -> StatusError {
     match error {
         StrategicError::ListOfLists => StatusError::patch_does_not_apply(),
@@ -91,7 +90,7 @@ fn strategic_merge_status(error: &StrategicError) -> StatusError {
 }
 
 fn apply_json(object: &Value, body: &Value) -> Result<Value, StatusError> {
-    // The library behind the real server cannot address the whole document.
+    // Upstream's JSON Patch library cannot address the document root.
     if body.items().iter().any(|operation| operation["path"].is_empty()) {
         return Err(StatusError::patch_does_not_apply());
     }

@@ -1,4 +1,4 @@
-//! The verbs that read: get, list, watch.
+//! The get, list and watch verbs.
 
 use super::continue_token::ContinueToken;
 use crate::call::{Call, read_error_status};
@@ -11,12 +11,11 @@ use object::{FieldSelector, Selector, Value};
 use store::Snapshot;
 
 impl<D: Driver> Call<'_, D> {
-    /// Answers with one object.
     pub async fn get(&self) -> Result<Response, StatusError> {
         let at = match &*self.request.options.resource_version {
             "" => ReadAt::Latest,
             "0" => ReadAt::Any,
-            // The list of the same resource answers 400; a get and a watch answer 500 without a reason.
+            // As upstream, get and watch fail with 500 and no reason here, while list fails with 400.
             text => ReadAt::NotOlderThan(
                 revision(text).map_err(|error| StatusError::internal(error.to_string()))?,
             ),
@@ -24,7 +23,7 @@ impl<D: Driver> Call<'_, D> {
         Ok(Response::object(200, self.shown(self.read_present(at).await?)))
     }
 
-    /// Agrees to a watch.
+    /// Validates a watch request and returns its starting point.
     pub fn watch(&self) -> Result<Response, StatusError> {
         let options = &self.request.options;
         let (labels, fields) = self.selectors()?;
@@ -67,7 +66,6 @@ impl<D: Driver> Call<'_, D> {
         })
     }
 
-    /// Answers with all objects that the options select.
     pub async fn list(&self) -> Result<Response, StatusError> {
         let list = self.listed().await?;
         Ok(Response {
@@ -78,7 +76,7 @@ impl<D: Driver> Call<'_, D> {
         })
     }
 
-    /// Lists what the options select.
+    /// Lists the objects that match the options.
     pub async fn listed(&self) -> Result<List, StatusError> {
         let (labels, fields) = self.selectors()?;
         let plan = self.plan()?;
@@ -118,7 +116,7 @@ impl<D: Driver> Call<'_, D> {
         if let (Some(name), true, "") =
             (only_name, namespace.is_some() || !self.resource.namespaced, plan.after())
         {
-            // One name within one scope is one object: no need to look at the others.
+            // A name selector within one scope matches at most one object, so look it up directly.
             let found = snapshot.get(&self.storage, &self.request.namespace, name);
             list.items.extend(found.filter(|object| pass(object)).cloned());
             return;
@@ -140,7 +138,7 @@ impl<D: Driver> Call<'_, D> {
         }
     }
 
-    /// Reads the selectors of the options.
+    /// Parses the label and field selectors.
     pub fn selectors(&self) -> Result<(Selector, FieldSelector), StatusError> {
         let options = &self.request.options;
         let bad = |error: object::SelectorError| StatusError::bad_request(error.to_string());
@@ -153,7 +151,7 @@ impl<D: Driver> Call<'_, D> {
         Ok((labels, fields))
     }
 
-    /// Decides which state a list shows, and from where on.
+    /// Decides the revision and starting key of a list.
     fn plan(&self) -> Result<ListPlan, StatusError> {
         let options = &self.request.options;
         if !options.continue_token.is_empty() {
@@ -179,14 +177,15 @@ impl<D: Driver> Call<'_, D> {
             _ => options.limit > 0 && asked > 0,
         };
         Ok(match asked {
-            // What the server happens to hold is given whole.
+            // A read from the cache ignores the limit.
             0 => ListPlan { at: ReadAt::Any, limit: 0, token: None },
             _ if exact => ListPlan { at: ReadAt::Exact(asked), limit: options.limit, token: None },
             _ => ListPlan { at: ReadAt::NotOlderThan(asked), limit: options.limit, token: None },
         })
     }
 
-    /// Words a failed list; an expired token comes with one that goes on from the same place, inconsistently.
+    /// Converts a failed list to a `Status`. For an expired token, it includes an inconsistent continue
+    /// token.
     fn list_error_status(&self, error: ReadError, plan: &ListPlan) -> StatusError {
         match (&error, &plan.token) {
             (ReadError::Compacted { .. }, Some(token)) => StatusError::expired(
@@ -202,7 +201,6 @@ impl<D: Driver> Call<'_, D> {
     }
 }
 
-/// How a list is read.
 struct ListPlan {
     at: ReadAt,
     limit: usize,
@@ -210,7 +208,7 @@ struct ListPlan {
 }
 
 impl ListPlan {
-    /// Gives the key after which the list goes on.
+    /// Returns the key after which the list continues.
     fn after(&self) -> &str {
         self.token.as_ref().map_or("", |token| &token.after)
     }
@@ -224,7 +222,6 @@ struct ResourceVersionError {
     reason: &'static str,
 }
 
-/// Reads a resourceVersion; the message is Go's.
 fn revision(text: &str) -> Result<u64, ResourceVersionError> {
     let reason = match text.parse::<u64>() {
         Ok(revision) => return Ok(revision),

@@ -1,7 +1,7 @@
-//! Addresses and node ports of services.
+//! Allocation of cluster IPs and node ports for Services.
 //!
-//! Upstream: `pkg/registry/core/service/{ipallocator,portallocator}`. What is taken is read from the services
-//! themselves; the choice among what is free is the driver's entropy.
+//! Upstream: `pkg/registry/core/service/{ipallocator,portallocator}`. The allocated values are read from the
+//! stored Services, and the driver's randomness selects a free one.
 
 use crate::call::Call;
 use crate::driver::{Driver, ReadAt};
@@ -12,10 +12,9 @@ use crate::status::StatusError;
 use object::{GroupResource, ObjectExt, Text, Value, value};
 use std::collections::BTreeSet;
 
-/// The message about a port that is taken.
 const ALLOCATED: &str = "provided port is already allocated";
 
-/// What is taken of the ranges, and what they are.
+/// The configured ranges and their allocated values.
 pub(crate) struct Ranges<'a> {
     options: &'a ServerOptions,
     addresses: BTreeSet<u32>,
@@ -23,7 +22,7 @@ pub(crate) struct Ranges<'a> {
 }
 
 impl<D: Driver> Call<'_, D> {
-    /// Reads what other services have taken; nothing for any other resource.
+    /// Reads the allocations of other Services. Returns `None` for other resources.
     pub async fn ranges(&self) -> Result<Option<Ranges<'_>>, StatusError> {
         if !self.storage.group.is_empty() || &*self.storage.resource != "services" {
             return Ok(None);
@@ -43,10 +42,10 @@ impl<D: Driver> Call<'_, D> {
         Ok(Some(ranges))
     }
 
-    /// Gives a service the families, the address and the ports that it lacks; `old` is what was stored.
+    /// Assigns the IP families, cluster IP and node ports that a Service lacks. `old` is the stored Service.
     ///
     /// # Errors
-    /// With status 422 when it asks for one that is taken or out of range, 500 when nothing is free.
+    /// Status 422 if a requested value is taken or out of range, and 500 if a range is exhausted.
     pub fn allocate(
         &self,
         ranges: Option<&Ranges<'_>>,
@@ -106,7 +105,7 @@ impl<D: Driver> Call<'_, D> {
         Ok(())
     }
 
-    /// Gives the ports their numbers on nodes; `own` are those that the service has already.
+    /// Assigns node ports. `own` are those that the Service already has.
     fn allocate_ports(
         &self,
         ranges: &Ranges<'_>,
@@ -114,11 +113,11 @@ impl<D: Driver> Call<'_, D> {
         own: &mut BTreeSet<u16>,
         errors: &mut Vec<FieldError>,
     ) -> Result<(), StatusError> {
-        // Some load balancers reach pods without the nodes' ports.
+        // Some load balancers reach pods without node ports.
         let is_asked_only = service["spec"]["type"] == "LoadBalancer"
             && service["spec"]["allocateLoadBalancerNodePorts"].as_bool() == Some(false);
         let kept: BTreeSet<u16> = own.clone();
-        // One number of a port, in several protocols, is reached through one number on nodes.
+        // Ports with the same number and different protocols share one node port.
         let mut shared: Vec<(i64, u16)> = Vec::new();
         for at in 0..service["spec"]["ports"].items().len() {
             let port = &service["spec"]["ports"][at];
@@ -185,7 +184,7 @@ impl<D: Driver> Call<'_, D> {
     }
 }
 
-/// Gives the ports on nodes that a service has.
+/// Returns the node ports of a Service.
 fn node_ports(service: &Value) -> impl Iterator<Item = u16> {
     let ports: Vec<i64> =
         service["spec"]["ports"].items().iter().map(|port| port["nodePort"].int()).collect();
@@ -198,13 +197,13 @@ impl Ranges<'_> {
         u32::from_be_bytes(self.options.service_range_start)
     }
 
-    /// How many addresses can be given out: all but the first and the last of the range.
+    /// Returns the number of usable addresses, which excludes the first and last of the range.
     fn address_count(&self) -> u32 {
         let host_bits = 32 - u32::from(self.options.service_range_prefix.clamp(1, 30));
         (1_u32 << host_bits) - 2
     }
 
-    /// Gives a free address. The lower part of the range is used last: it is for those who choose their own.
+    /// Returns a free address. The lower band is used last, because it is meant for static allocation.
     fn free_address(&self, entropy: u32) -> Option<u32> {
         let (first, count) = (self.first_address() + 1, self.address_count());
         let lower = if count < 16 { 0 } else { (count / 16).clamp(16, 256) };
@@ -217,7 +216,8 @@ impl Ranges<'_> {
             .find(|address| !self.addresses.contains(address))
     }
 
-    /// Says why an address cannot be had. A dry run has other words, and does not ask whether the address is free.
+    /// Returns why an address cannot be allocated. A dry run has different messages and does not check
+    /// whether the address is free.
     fn address_error(&self, text: &str, is_dry_run: bool) -> Option<String> {
         let first = self.first_address() + 1;
         let Some(address) = address(text).filter(|ip| (first..first + self.address_count()).contains(ip))
@@ -241,7 +241,7 @@ impl Ranges<'_> {
         offsets.filter_map(|offset| low.checked_add(u16::try_from(offset).ok()?)).find(|port| !taken(port))
     }
 
-    /// Says why a port cannot be had. A dry run does not look at the range.
+    /// Returns why a port cannot be allocated. A dry run does not check the range.
     fn port_error(&self, port: u16, is_dry_run: bool) -> Option<String> {
         let (low, high) = (self.options.node_port_min, self.options.node_port_max);
         if !is_dry_run && !(low..=high).contains(&port) {
@@ -257,7 +257,7 @@ fn address(text: &str) -> Option<u32> {
     text.parse::<std::net::Ipv4Addr>().ok().map(u32::from)
 }
 
-/// Makes a number of the letters of a suffix, so that one source of entropy is enough.
+/// Derives a number from a name suffix, so that the driver needs only one source of randomness.
 fn number(suffix: &Text) -> u32 {
     suffix.bytes().fold(0, |sum: u32, byte| sum.wrapping_mul(31).wrapping_add(byte.into())) % (1 << 24)
 }

@@ -1,4 +1,4 @@
-//! Sub-resources: which there are, and `scale` and `binding`.
+//! Subresource dispatch, and the `scale` and `binding` subresources.
 
 use super::managed_fields::{set_entries, settled};
 use super::update::UpdateScope;
@@ -12,7 +12,6 @@ use api::Verb;
 use object::{GroupKind, GroupResource, ObjectExt, Selector, Value, value};
 
 impl<D: Driver> Call<'_, D> {
-    /// Answers a request for a sub-resource.
     pub async fn subresource(&self) -> Result<Response, StatusError> {
         if self.request.verb == Verb::Patch && self.request.patch_type.is_none() {
             return Err(StatusError::unsupported_patch_type());
@@ -42,7 +41,7 @@ impl<D: Driver> Call<'_, D> {
         }
     }
 
-    /// Changes how many replicas are wanted.
+    /// Updates the replica count.
     async fn rescale(&self) -> Result<Response, StatusError> {
         let changed = self.change(None, async |old| {
             let (scale, entries) = self.rescaled(old, &self.scale_of(old)?)?;
@@ -61,14 +60,13 @@ impl<D: Driver> Call<'_, D> {
         Ok(Response::object(200, self.scale_of(&changed.await?)?))
     }
 
-    /// Shows an object as what scales it.
     fn scale_of(&self, object: &Value) -> Result<Value, StatusError> {
         self.custom.map_or_else(|| Ok(scale_of(object)), |custom| custom.scale_of(object))
     }
 
     fn check_scale(&self, scale: &Value, old: &Value) -> Result<(), StatusError> {
         let replicas = &scale["spec"]["replicas"];
-        // What a custom resource may want, its schema says.
+        // For a custom resource, its schema validates the count.
         if replicas.int() < 0 && self.custom.is_none() {
             let path = FieldPath::new("spec").child("replicas");
             let error = FieldError::invalid(&path, replicas, "must be greater than or equal to 0");
@@ -85,7 +83,7 @@ impl<D: Driver> Call<'_, D> {
         Ok(())
     }
 
-    /// Gives a pod its node.
+    /// Binds a pod to a node.
     async fn bind(&self) -> Result<Response, StatusError> {
         let binding = &self.typed(self.body()?, &Value::Null)?;
         if binding.name() != &*self.request.name {
@@ -118,10 +116,10 @@ impl<D: Driver> Call<'_, D> {
                 new.set(&["metadata", "annotations", key.as_str()], text);
             }
             for (key, text) in binding.labels().entries() {
-                // What the pod is labelled with already stays.
+                // Existing labels of the pod take precedence.
                 crate::edit::default_to(&mut new, &["metadata", "labels", key.as_str()], text);
             }
-            // A pod that has its node needs no nomination (`ClearingNominatedNodeNameAfterBinding`, KEP-5278).
+            // A bound pod needs no nominated node (`ClearingNominatedNodeNameAfterBinding`, KEP-5278).
             new.remove(&["status", "nominatedNodeName"]);
             set_pod_condition(&mut new, value!({"type": "PodScheduled", "status": "True"}), now);
             Ok(new)
@@ -141,11 +139,11 @@ fn check_target(binding: &Value) -> Result<(), StatusError> {
     if target["name"].is_empty() {
         errors.push(FieldError::required(&path.child("name"), ""));
     }
-    // The real server gives these errors no status of their own.
+    // The real server reports these as internal errors.
     if errors.is_empty() { Ok(()) } else { Err(StatusError::internal(aggregate(&errors))) }
 }
 
-/// Shows a workload as what scales it.
+/// Returns the `Scale` of a workload.
 fn scale_of(object: &Value) -> Value {
     let selector = &object["spec"]["selector"];
     let is_plain = object.kind() == "ReplicationController";

@@ -1,4 +1,4 @@
-//! Updating objects: the loop in which every change of a stored object runs, and the verb update.
+//! The update verb, and the retry loop that all changes to stored objects use.
 //!
 //! Upstream: `Store.Update` and `GuaranteedUpdate` of `k8s.io/apiserver`.
 
@@ -13,33 +13,31 @@ use crate::status::{OPTIMISTIC_LOCK, StatusError};
 use object::{GroupKind, ObjectExt, Text, Value, value};
 use store::{Op, Precondition, Transaction};
 
-/// How often a change is computed anew because another write came first. The real server never gives up; it is
-/// bounded here so that no request can run for ever.
+/// The maximum number of retries after conflicts. The real server retries indefinitely.
 const ATTEMPTS_MAX: usize = 1_000;
 
-/// Which half of an object a write may change.
+/// The part of an object that a write may change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum UpdateScope {
-    /// What is wanted.
+    /// Everything except the parts that have a subresource.
     Main,
-    /// What is the case.
+    /// The `status` subresource.
     Status,
-    /// Whether a request for a certificate is granted.
+    /// The `approval` subresource of a CSR.
     Approval,
-    /// A namespace's own finalizers.
+    /// The `finalize` subresource of a Namespace.
     Finalize,
-    /// The containers that look at those of a pod.
+    /// The `ephemeralcontainers` subresource of a pod.
     Debug,
-    /// How much a pod's containers may use.
+    /// The `resize` subresource of a pod.
     Resize,
 }
 
 impl<D: Driver> Call<'_, D> {
-    /// Answers with the object as it is after the update.
     pub async fn update(&self, half: UpdateScope) -> Result<Response, StatusError> {
         let body = self.body()?;
         if self.request.source.text.is_some() && self.custom.is_none() {
-            // What a client sent is judged before it is known whether there is anything to change.
+            // The body is decoded first, so that its errors take precedence over NotFound.
             match self.custom {
                 Some(_) => self.decoded(body, None)?,
                 None => self.typed(body, &Value::Null)?,
@@ -59,7 +57,7 @@ impl<D: Driver> Call<'_, D> {
             object.remove(&["metadata", "resourceVersion"]);
             match self.create_object(object).await {
                 Ok(created) => return Ok(Response::object(201, self.shown(created))),
-                // Somebody else created it in the meantime: then this is an update after all.
+                // The object was created concurrently, so update it instead.
                 Err(refusal) if refusal.reason() == "AlreadyExists" => {}
                 Err(refusal) => return Err(refusal),
             }
@@ -78,7 +76,7 @@ impl<D: Driver> Call<'_, D> {
         Ok(Response::object(200, self.shown(updated)))
     }
 
-    /// Checks that a body names the object that the path names.
+    /// Checks that the name in the body matches the name in the path.
     pub fn check_name(&self, body: &Value) -> Result<(), StatusError> {
         let (found, asked) = (body.name(), &self.request.name);
         if found.is_empty() {
@@ -94,8 +92,8 @@ impl<D: Driver> Call<'_, D> {
         )))
     }
 
-    /// Makes the object to be stored of what a client sent: the resourceVersion is judged, what the client cannot
-    /// change is kept, the rules of the kind are asked.
+    /// Prepares a submitted object for storage: checks its resourceVersion, restores the fields that the
+    /// client cannot change, and runs the kind's strategy.
     pub fn prepared(
         &self,
         mut new: Value,
@@ -154,7 +152,7 @@ impl<D: Driver> Call<'_, D> {
         Ok(self.custom.map_or_else(|| new.clone(), |custom| custom.stored(&new)))
     }
 
-    /// Refuses an object with which something is wrong.
+    /// Fails with Invalid if any errors remain after exemptions.
     pub fn reject_if_invalid(&self, mut errors: Vec<FieldError>, name: &str) -> Result<(), StatusError> {
         if self.server.options().allow_privileged {
             errors.retain(|error| !error.has_exemption(Exemption::PrivilegedContainer));
@@ -162,7 +160,7 @@ impl<D: Driver> Call<'_, D> {
         if errors.is_empty() { Ok(()) } else { Err(StatusError::invalid(&self.group_kind(), name, &errors)) }
     }
 
-    /// Tells the client what works but should not be relied upon.
+    /// Adds the strategy's warnings to the response.
     pub fn add_warnings(&self, new: &Value, old: Option<&Value>) {
         let mut warnings = Vec::new();
         self.strategy.warn(new, old, &mut warnings);
@@ -171,7 +169,7 @@ impl<D: Driver> Call<'_, D> {
         }
     }
 
-    /// Judges the resourceVersion that a client sent, and sets the present one.
+    /// Checks the submitted resourceVersion and sets the current one.
     fn check_revision(&self, new: &mut Value, old: &Value) -> Result<(), StatusError> {
         let (sent, present) =
             (new["metadata"]["resourceVersion"].str(), old["metadata"]["resourceVersion"].str());
@@ -179,7 +177,7 @@ impl<D: Driver> Call<'_, D> {
             if !self.traits.unconditional_update {
                 let path = FieldPath::new("metadata").child("resourceVersion");
                 let error = FieldError::invalid(&path, &value!(0), "must be specified for an update");
-                // The resource stands where the kind belongs: so it does upstream.
+                // As upstream, the message has the resource in place of the kind.
                 let kind = GroupKind::new(&self.storage.group, &self.storage.resource);
                 return Err(StatusError::invalid(&kind, &self.request.name, &[error]));
             }
@@ -190,10 +188,10 @@ impl<D: Driver> Call<'_, D> {
         Ok(())
     }
 
-    /// Changes the stored object that the request names, and gives it as it is afterwards.
+    /// Updates the requested object and returns the result.
     ///
-    /// The change is computed from what the server happens to hold; only where that leads to a refusal or to nothing,
-    /// or the write is overtaken, is it computed anew from the present state.
+    /// The change is first computed from the cached object. It is recomputed from a consistent read if that
+    /// yields an error or no change, or if the write conflicts.
     pub async fn change(
         &self,
         uid: Option<&Text>,
@@ -203,7 +201,7 @@ impl<D: Driver> Call<'_, D> {
         self.change_named(&name, uid, make).await
     }
 
-    /// Changes the stored object of that name, like [`Call::change`].
+    /// Like [`Call::change`], for an object with the given name.
     pub async fn change_named(
         &self,
         name: &str,
@@ -227,7 +225,7 @@ impl<D: Driver> Call<'_, D> {
                 Ok(new) => *new == old,
             };
             if unfinished && !is_present {
-                // What was held may be old: no refusal and no silence may rest on it.
+                // The cached object may be stale, so neither an error nor a no-op may be based on it.
                 old = self.read_named(name, ReadAt::Latest).await?.ok_or_else(absent)?;
                 is_present = true;
                 continue;
@@ -264,7 +262,7 @@ impl<D: Driver> Call<'_, D> {
         Err(StatusError::conflict(&self.storage, old.name(), &why))
     }
 
-    /// Tells whether an update took away the last thing that kept a deleting object.
+    /// Returns whether an update removes the last finalizer of a terminating object.
     fn is_end(&self, new: &Value, old: &Value) -> bool {
         let namespace_is_kept = &*self.resource.plural == "namespaces"
             && self.resource.group.is_empty()
@@ -275,7 +273,8 @@ impl<D: Driver> Call<'_, D> {
             && !namespace_is_kept
     }
 
-    /// Removes an object whose update was its end. The client gets the object it sent, watchers the one stored.
+    /// Removes an object whose update finalized it. The client receives the updated object, and watchers the
+    /// stored one.
     async fn remove_changed(&self, new: Value, uid: Option<&Text>) -> Result<Value, StatusError> {
         let precondition = match uid {
             Some(uid) => Precondition::uid(uid),
@@ -290,7 +289,7 @@ impl<D: Driver> Call<'_, D> {
         };
         match self.commit(transaction).await? {
             Ok(_) => Ok(new),
-            // Another one removed the last finalizer, too.
+            // A concurrent request also removed the last finalizer.
             Err(CommitError::Conflict(conflict)) if conflict.current.is_none() => Ok(new),
             Err(CommitError::Conflict(_)) => {
                 Err(StatusError::conflict(&self.storage, new.name(), OPTIMISTIC_LOCK))

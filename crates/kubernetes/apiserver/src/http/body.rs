@@ -1,4 +1,4 @@
-//! From the bytes of a body to its tree: media types, and what is known of the text beside it.
+//! Parses a request body according to its media type.
 
 use crate::call::check_delete_options;
 use crate::decode::document::{Node, SyntaxError};
@@ -11,13 +11,13 @@ use object::json::{self, JsonError, Limits};
 use object::{Value, value, yaml};
 use patch::go::quoted;
 
-/// The largest body, in bytes: upstream's limit for everything but some uploads.
+/// The maximum size of a body. Upstream uses the same limit, except for some uploads.
 pub const BODY_BYTES_MAX: usize = 3 * 1024 * 1024;
 
-/// The deepest nesting of a body.
+/// The maximum nesting depth of a body.
 const DEPTH_MAX: usize = 128;
 
-/// The most nodes of a body in YAML, where aliases can make much of little.
+/// The maximum number of nodes in a YAML body, which bounds alias expansion.
 const NODES_MAX: usize = 1 << 20;
 
 /// A body that is malformed in its media type.
@@ -34,13 +34,13 @@ enum ParseError {
 }
 
 impl Server {
-    /// Reads the body of a request that came over HTTP.
+    /// Parses an HTTP body and attaches it to the request.
     ///
-    /// Bodies of reads are ignored, as are those of deletions if they are empty.
+    /// The bodies of reads and empty bodies of deletes are ignored.
     ///
     /// # Errors
-    /// With status 413 when it is too large, 415 when its media type is not understood, 400 when the options of a
-    /// deletion are malformed. Other bodies are judged by their verb.
+    /// Status 413 if the body is too large, 415 if its media type is unsupported, and 400 if `DeleteOptions`
+    /// are malformed. Other parse errors are reported later by the verb's handler.
     pub fn with_body(
         &self,
         mut request: Request,
@@ -97,7 +97,7 @@ impl Server {
         Ok(request)
     }
 
-    /// Gives `GROUP/VERSION/KIND` of what a request's body holds if it does not say so.
+    /// Returns the `GROUP/VERSION/KIND` assumed for a body that declares none.
     fn default_kind(&self, request: &Request) -> String {
         if matches!(request.verb, Verb::Delete | Verb::DeleteCollection) {
             return "v1/DeleteOptions".to_owned();
@@ -112,7 +112,6 @@ impl Server {
     }
 }
 
-/// How a body is written.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum BodyFormat {
     Json,

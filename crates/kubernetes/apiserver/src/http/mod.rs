@@ -1,7 +1,7 @@
-//! The frame of HTTP around the server: from the head and the body of a request to those of the answer.
+//! The HTTP handler chain.
 //!
-//! The order is upstream's (`DefaultBuildHandlerChain` of `k8s.io/apiserver`): who asks, what they may do, which form of
-//! answer they take, and only then what they sent.
+//! The order is that of `DefaultBuildHandlerChain` in `k8s.io/apiserver`: authentication, authorization,
+//! content negotiation, and then the body.
 
 mod body;
 mod non_resource;
@@ -21,7 +21,7 @@ use crate::server::Server;
 use object::GoDuration;
 
 impl Server {
-    /// Answers a request that came over HTTP.
+    /// Handles an HTTP request.
     pub async fn handle_http(&self, driver: &impl Driver, request: HttpRequest) -> HttpResponse {
         let form = ResponseEncoder::default();
         let answer = self.serve_http(driver, &request).await;
@@ -29,7 +29,7 @@ impl Server {
     }
 
     async fn serve_http(&self, driver: &impl Driver, http: &HttpRequest) -> Result<HttpResponse, Response> {
-        // Whoever asks for how long is refused before anybody knows who it is (`withRequestDeadline`).
+        // An invalid timeout is rejected before authentication (`withRequestDeadline`).
         let timeout = http.query("timeout").filter(|text| !text.is_empty());
         if timeout.is_some_and(|text| GoDuration::parse(text).is_err()) {
             return Err(Response::text(400, "invalid timeout specified in the request URL\n"));

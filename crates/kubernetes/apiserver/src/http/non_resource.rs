@@ -1,4 +1,4 @@
-//! Paths that name no resource: discovery, published schemas, the version, health.
+//! Serves non-resource paths: discovery, OpenAPI, the version and health checks.
 
 use super::response::{HttpBody, HttpResponse};
 use crate::driver::{Driver, ReadAt};
@@ -10,14 +10,11 @@ use crate::status::StatusError;
 use api_formats::{CustomVersion, NonResourceRequest, NonResourceResponse, ServedApis, accept};
 use object::GroupResource;
 
-/// Where a client that does not say so has reached the server.
+/// The server address if the request has no `Host` header.
 const ADDRESS: &str = "127.0.0.1:6443";
 
 impl Server {
-    /// Answers a request for a path that names no resource.
-    ///
-    /// # Errors
-    /// With a refusal.
+    /// Serves a request for a non-resource path.
     pub(crate) async fn serve_non_resource_path(
         &self,
         driver: &impl Driver,
@@ -31,7 +28,7 @@ impl Server {
         let query: Vec<(String, String)> =
             query.split('&').filter(|pair| !pair.is_empty()).map(pair).collect();
         let pretty = query.iter().find(|(name, _)| name == "pretty").map(|(_, value)| &**value);
-        // Whether the server is well does not depend on what it can read.
+        // Health endpoints must not depend on storage.
         let mut custom = Vec::new();
         if !path.ends_with('z') {
             custom = custom_versions(driver).await;
@@ -65,7 +62,7 @@ impl Server {
     }
 }
 
-/// Lists what the stored definitions add to what is served; nothing while they cannot be read.
+/// Lists the served versions of all CRDs. Empty if storage is unavailable.
 async fn custom_versions(driver: &impl Driver) -> Vec<CustomVersion> {
     let definitions = GroupResource::new("apiextensions.k8s.io", "customresourcedefinitions");
     match driver.list(&definitions, ReadAt::Any).await {

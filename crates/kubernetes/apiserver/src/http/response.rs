@@ -1,4 +1,4 @@
-//! The form of an answer over HTTP: what of an object the client wants to see, and how it is written.
+//! Converts and encodes responses as the client negotiated.
 //!
 //! Upstream: `pkg/endpoints/handlers/response.go` and `responsewriters/writers.go` of `k8s.io/apiserver`.
 
@@ -16,41 +16,38 @@ use api_formats::{NotAcceptable, OutputForm, Presenter};
 use object::{Time, Value, json, yaml};
 use schema::Schema;
 
-/// The answer to an [`HttpRequest`].
+/// The response to an [`HttpRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct HttpResponse {
-    /// The HTTP status.
     pub code: u16,
-    /// The headers, names in lower case. Length and transfer are the front's.
+    /// The headers, with lower-case names. The transport adds length and transfer encoding.
     pub headers: Vec<(&'static str, String)>,
-    /// The body.
     pub body: HttpBody,
 }
 
-/// The body of an answer, not yet written out: that costs time, and another thread may spend it.
+/// A response body. Serialization is deferred so that another thread can do it.
 #[derive(Clone, Debug, PartialEq)]
 pub enum HttpBody {
-    /// These bytes.
     Bytes(Vec<u8>),
     /// An object as JSON.
     Object(Value),
     /// A list as JSON.
     List(Box<List>),
-    /// The events of a watch as they come; see [`EventEncoder`].
+    /// A stream of watch events; see [`EventEncoder`].
     Watch(Box<WatchStart>, EventEncoder),
-    /// What a container writes, as it comes.
+    /// A stream of container output.
     Container(Box<ContainerRequest>, EventEncoder),
 }
 
 impl HttpResponse {
-    /// Writes an answer that was decided without looking at the request, such as that of a server at its limits.
+    /// Encodes a response that was produced without handling the request, such as an overload error.
     pub fn of(response: Response, request: &HttpRequest, now: Time) -> Self {
         ResponseEncoder::default().write(response, request, now)
     }
 }
 
 impl HttpBody {
-    /// Writes the body out; nothing if events follow.
+    /// Serializes the body. A stream yields no bytes.
     pub fn into_bytes(self) -> Vec<u8> {
         let line = |value: &Value| {
             let mut bytes = json::to_vec(value);
@@ -65,7 +62,7 @@ impl HttpBody {
         }
     }
 
-    /// Gives how events are written that follow; none if this is all.
+    /// Returns the encoder of a stream, or `None` if the body is complete.
     pub fn events(&self) -> Option<&EventEncoder> {
         match self {
             Self::Watch(_, form) | Self::Container(_, form) => Some(form),
@@ -74,32 +71,32 @@ impl HttpBody {
     }
 }
 
-/// The form that a client asked for.
+/// The negotiated form of a response.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ResponseEncoder {
     accepted: Negotiated,
-    /// None if objects are shown whole.
+    /// `None` if objects are not converted.
     presenter: Option<Presenter<'static>>,
-    /// The types of what is answered, where it can be written as protobuf.
+    /// The schema for protobuf encoding, where that is possible.
     schema: Option<&'static Schema>,
 }
 
-/// How events are written that follow an answer.
+/// Encodes the events of a streaming response.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub enum EventEncoder {
-    /// Those of a watch, with their objects whole.
+    /// Watch events with whole objects.
     #[default]
     Whole,
-    /// Those of a watch, with their objects in the form that the client asked for.
+    /// Watch events with objects converted to the negotiated form.
     Converted(Box<Presenter<'static>>),
-    /// What a container writes, as it is.
+    /// Raw container output.
     Text,
-    /// What a container writes, each part behind the number of its channel.
+    /// Container output with a channel number before each frame.
     Channels,
 }
 
 impl EventEncoder {
-    /// Writes an event as it goes over the wire; `now` is the moment to which ages are relative.
+    /// Encodes an event. Ages are relative to `now`.
     pub fn write(&mut self, event: &WatchEvent, now: Time) -> Vec<u8> {
         let text = event.object["text"].str().as_bytes();
         match self {
@@ -118,10 +115,10 @@ impl EventEncoder {
 }
 
 impl ResponseEncoder {
-    /// Chooses the form of the answer to a request.
+    /// Negotiates the form of the response.
     ///
     /// # Errors
-    /// With the answer to give when the server has none that the client accepts.
+    /// The response to send if no form is acceptable.
     pub fn choose(
         http: &HttpRequest,
         request: &Request,
@@ -147,13 +144,13 @@ impl ResponseEncoder {
         Ok(Self { accepted, presenter: Some(presenter), schema: None })
     }
 
-    /// Adds the types of a release, without which nothing is written as protobuf.
+    /// Sets the schema, which enables protobuf encoding.
     #[must_use]
     pub fn of(self, schema: &'static Schema) -> Self {
         Self { schema: Some(schema), ..self }
     }
 
-    /// Gives an answer this form, and the headers that it has over HTTP.
+    /// Encodes a response and sets its headers.
     pub fn write(self, response: Response, http: &HttpRequest, now: Time) -> HttpResponse {
         let (code, warnings, retry_after_s) = (response.code, response.warnings, response.retry_after_s);
         let written = match response.body {
@@ -196,7 +193,7 @@ impl ResponseEncoder {
             ("cache-control", "no-cache, private".to_owned()),
             ("content-type", written.content_type.to_owned()),
         ];
-        // An answer without content has no type.
+        // A response without content has no content type.
         headers.retain(|(name, _)| !matches!(code, 101 | 204) || *name != "content-type");
         if let (101, Some(Upgrade::Channels(protocol))) = (code, http.upgrade()) {
             let answers =
@@ -208,7 +205,7 @@ impl ResponseEncoder {
         HttpResponse { code: written.code, headers, body: written.body }
     }
 
-    /// Tells whether the answer is JSON on one line.
+    /// Returns whether the response is compact JSON.
     fn is_plain(&self, http: &HttpRequest) -> bool {
         self.accepted.encoding != Encoding::Yaml
             && !self.accepted.pretty
@@ -216,7 +213,7 @@ impl ResponseEncoder {
             && self.protobuf(http).is_none()
     }
 
-    /// Gives the types by which the answer is written as protobuf, if the client accepts nothing else.
+    /// Returns the schema if the client accepts only protobuf.
     fn protobuf(&self, http: &HttpRequest) -> Option<&'static Schema> {
         let accepts_json = http.header("accept").unwrap_or("").contains("json");
         self.schema.filter(|_| self.accepted.encoding == Encoding::Protobuf && !accepts_json)
@@ -231,7 +228,7 @@ impl ResponseEncoder {
             let body = HttpBody::Bytes(bytes);
             return EncodedBody { code, content_type: Encoding::Protobuf.media_type(), body };
         }
-        // Whoever accepts both gets JSON, which every client of Kubernetes reads by its content type.
+        // A client that accepts both gets JSON. Kubernetes clients decode by content type.
         let body = if self.is_plain(http) {
             HttpBody::Object(object)
         } else {
@@ -241,7 +238,7 @@ impl ResponseEncoder {
     }
 }
 
-/// An answer on its way out, without the headers that do not depend on its form.
+/// An encoded body with its status code and content type.
 struct EncodedBody {
     code: u16,
     content_type: &'static str,
@@ -249,7 +246,7 @@ struct EncodedBody {
 }
 
 impl EncodedBody {
-    /// Writes a refusal, for which a client's wishes count as far as they can be met.
+    /// Encodes an error in the client's preferred encoding, where possible.
     fn refusal(code: u16, status: Value, http: &HttpRequest) -> Self {
         let accepted = negotiate(http.header("accept").unwrap_or(""), Endpoint::Plain).unwrap_or_default();
         ResponseEncoder { accepted, ..ResponseEncoder::default() }.written(code, status, http)
@@ -257,14 +254,14 @@ impl EncodedBody {
 }
 
 impl HttpRequest {
-    /// Tells whether a person is likely to read the answer.
+    /// Returns whether to indent the response.
     fn wants_pretty(&self) -> bool {
         wants_pretty(self.query("pretty"), self.header("user-agent").unwrap_or(""))
     }
 }
 
-/// Gives which forms the answer to a request may have; none where that is not negotiated: unknown resources, and
-/// sub-resources that are streams.
+/// Returns the endpoint type for content negotiation, or `None` for unknown resources and streaming
+/// subresources.
 fn endpoint(request: &Request, subject: &ResolvedResource) -> Option<Endpoint> {
     Some(match (subject, &*request.subresource) {
         (ResolvedResource::Unknown, _) | (_, "log" | "exec" | "attach" | "portforward" | "proxy") => {

@@ -1,4 +1,4 @@
-//! From a method and a path to a [`Request`].
+//! Parses a method and path into a [`Request`].
 
 use crate::http_request::percent_decode;
 use crate::options::set_query;
@@ -7,16 +7,16 @@ use crate::status::StatusError;
 use api::{BodySource, Options, PatchType, Request, User, Verb};
 use object::{Text, Value};
 
-/// The longest path with query that is read, in bytes.
+/// The maximum length of a path with its query.
 const PATH_BYTES_MAX: usize = 64 * 1024;
 
-/// Takes apart what came over HTTP; `path_and_query` is still percent-encoded.
+/// Parses the method and the percent-encoded path and query of an HTTP request.
 ///
-/// `content_type` may be `""`, which means JSON. The user and the user agent are left empty.
+/// An empty `content_type` means JSON. The user and user agent are left empty.
 ///
 /// # Errors
-/// With the answer to give: 404 in plain text for a path that is none of a resource, 405 for a method that makes
-/// no sense there.
+/// The response to send: a plain-text 404 if the path is not a resource, or 405 if the method is not allowed
+/// there.
 pub fn parse_request(
     method: &str,
     path_and_query: &str,
@@ -73,7 +73,6 @@ pub fn parse_request(
     })
 }
 
-/// What a path names.
 struct ResourcePath {
     group: Text,
     version: Text,
@@ -95,19 +94,19 @@ impl ResourcePath {
             _ => return None,
         };
         let (namespace, rest) = match rest {
-            // `status` and `finalize` are sub-resources of the namespace itself, not resources within it.
+            // `status` and `finalize` are subresources of the namespace itself, not resources within it.
             ["namespaces", name, "status" | "finalize"] if group.is_empty() && !name.is_empty() => ("", rest),
             ["namespaces", namespace, rest @ ..] if !rest.is_empty() => (*namespace, rest),
             _ => ("", rest),
         };
         let (resource, name, subresource) = match rest {
             [resource] => (*resource, "", String::new()),
-            // What follows is for whom the request is handed on to.
+            // The rest of the path belongs to the proxy target.
             [resource, name, "proxy", ..] if !name.is_empty() => (*resource, *name, "proxy".to_owned()),
             [resource, name, sub @ ..] if !name.is_empty() => (*resource, *name, sub.join("/")),
             _ => return None,
         };
-        // A version that is missing between two slashes is one that is not served.
+        // An empty version is accepted here and later treated as not served.
         (!resource.is_empty()).then(|| Self {
             group: group.into(),
             version: version.into(),

@@ -1,22 +1,22 @@
-//! IP addresses and ranges, with Go's ways of reading and writing them.
+//! Parsing and validation of IP addresses and CIDRs, compatible with Go.
 //!
 //! Upstream: `k8s.io/apimachinery/pkg/util/validation/ip.go`.
 
 use super::path::{ErrorList, PathRef};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
-/// How an address was written.
+/// An IP address and the irregularities of its spelling.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Address {
-    /// The address; an IPv4 address within an IPv6 one is the IPv4 address, as Go has it.
+    /// The address. As in Go, an IPv4-mapped IPv6 address is treated as IPv4.
     pub ip: IpAddr,
     /// Whether a number has a leading zero.
     padded: bool,
-    /// Whether it was written as an IPv6 address that holds an IPv4 one.
+    /// Whether it was written as an IPv4-mapped IPv6 address.
     mapped: bool,
 }
 
-/// Reads an address as Go's old parser does, which takes leading zeros for decoration.
+/// Parses an address like Go's legacy parser, which ignores leading zeros.
 pub fn parse(text: &str) -> Option<Address> {
     if text.contains(':') {
         let ip: Ipv6Addr = text.parse().ok()?;
@@ -42,7 +42,7 @@ pub fn parse(text: &str) -> Option<Address> {
     Some(Address { ip: Ipv4Addr::from(bytes).into(), padded, mapped: false })
 }
 
-/// A range of addresses.
+/// A CIDR.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Range {
     address: Address,
@@ -51,7 +51,7 @@ pub struct Range {
 }
 
 impl Range {
-    /// Reads a range as Go's old parser does.
+    /// Parses a CIDR like Go's legacy parser.
     pub fn parse(text: &str) -> Option<Self> {
         let (address, length) = text.split_once('/')?;
         let address = parse(address)?;
@@ -62,12 +62,10 @@ impl Range {
         (prefix <= bits).then_some(Self { address, prefix, padded })
     }
 
-    /// Tells whether the range has IPv6 addresses.
     pub fn is_v6(self) -> bool {
         self.address.ip.is_ipv6()
     }
 
-    /// Gives the first address of the range.
     pub fn first(self) -> IpAddr {
         match self.address.ip {
             IpAddr::V4(ip) => {
@@ -81,7 +79,7 @@ impl Range {
         }
     }
 
-    /// Tells whether the range holds all of the other one, and more.
+    /// Returns whether this CIDR strictly contains the other.
     pub fn holds(self, other: Self) -> bool {
         let within = Self { address: other.address, ..self };
         within.first() == self.first() && self.prefix < other.prefix && self.is_v6() == other.is_v6()
@@ -93,7 +91,7 @@ impl Range {
     }
 }
 
-/// Checks an address in a field that once took addresses of any form.
+/// Validates an IP address in a legacy field, which accepts non-canonical forms.
 pub fn address(text: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
     at.messages(errors, text, messages(text));
 }
@@ -109,7 +107,7 @@ fn messages(text: &str) -> Vec<String> {
     rules.iter().filter(|(broken, _)| *broken).map(|(_, fault)| (*fault).to_owned()).collect()
 }
 
-/// Says what is wrong with an address that must be in its canonical form.
+/// Returns the errors of an IP address that must be canonical.
 pub fn canonical_address_errors(text: &str) -> Vec<String> {
     let canonical = parse(text).map(|found| found.ip.to_string());
     match (messages(text), canonical) {
@@ -125,7 +123,7 @@ pub fn canonical_address(text: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
     at.messages(errors, text, canonical_address_errors(text));
 }
 
-/// Checks a range in a field that once took ranges of any form.
+/// Validates a CIDR in a legacy field, which accepts non-canonical forms.
 pub fn range(text: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
     let Some(found) = Range::parse(text) else {
         let detail = "must be a valid CIDR value, (e.g. 10.9.8.0/24 or 2001:db8::/64)";
@@ -140,7 +138,7 @@ pub fn range(text: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
     }
 }
 
-/// Checks a range that must be in its canonical form.
+/// Validates a CIDR that must be canonical.
 pub fn canonical_range(text: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
     let before = errors.len();
     range(text, at, errors);
@@ -152,7 +150,7 @@ pub fn canonical_range(text: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
     }
 }
 
-/// Checks that traffic can go to an address.
+/// Checks that an IP address is usable as an endpoint.
 pub fn endpoint(text: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
     let Some(Address { ip, .. }) = parse(text) else {
         return at.invalid(errors, text, "must be a valid IP address");
@@ -172,7 +170,7 @@ pub fn endpoint(text: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
     }
 }
 
-/// Warns of an address that is not written as it should be.
+/// Warns about a non-canonical IP address.
 pub fn warn_address(text: &str, at: &PathRef<'_>, warnings: &mut Vec<String>) {
     let Some(found) = parse(text) else { return };
     let canonical = found.ip.to_string();
@@ -185,7 +183,7 @@ pub fn warn_address(text: &str, at: &PathRef<'_>, warnings: &mut Vec<String>) {
     }
 }
 
-/// Warns of a range that is not written as it should be.
+/// Warns about a non-canonical CIDR.
 pub fn warn_range(text: &str, at: &PathRef<'_>, warnings: &mut Vec<String>) {
     let Some(found) = Range::parse(text) else { return };
     let canonical = found.canonical();

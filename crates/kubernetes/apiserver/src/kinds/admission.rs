@@ -1,4 +1,4 @@
-//! What decides about requests: webhooks and policies.
+//! The kinds of `admissionregistration.k8s.io`: webhook configurations, policies and bindings.
 //!
 //! Upstream: `pkg/apis/admissionregistration/validation`.
 

@@ -1,4 +1,4 @@
-//! Autoscalers, in the form of `autoscaling/v2`.
+//! HorizontalPodAutoscalers, in their `autoscaling/v2` form.
 //!
 //! Upstream: `pkg/apis/autoscaling/v2/defaults.go`, `pkg/apis/autoscaling/validation`.
 
@@ -11,9 +11,9 @@ use crate::edit::{canonical_quantity, default_to, each, omit_zeros, try_each};
 use object::{QuantityError, Value, value};
 
 const SPEC: PathRef<'static> = PathRef::root("spec");
-/// The longest time over which a policy counts, in seconds.
+/// The maximum `periodSeconds` of a scaling policy.
 const PERIOD_S_MAX: i64 = 1_800;
-/// The longest time for which a scaler hesitates, in seconds.
+/// The maximum `stabilizationWindowSeconds`.
 const HESITATION_S_MAX: i64 = 3_600;
 
 pub(super) struct HorizontalPodAutoscaler;
@@ -75,7 +75,7 @@ impl Strategy for HorizontalPodAutoscaler {
     }
 }
 
-/// Makes the metric that scales by the use of processors.
+/// Creates a CPU utilization metric.
 pub(super) fn cpu_metric(percent: i64) -> Value {
     let target = value!({"type": "Utilization", "averageUtilization": percent});
     value!({"type": "Resource", "resource": {"name": "cpu", "target": target}})

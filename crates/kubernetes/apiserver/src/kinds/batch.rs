@@ -11,13 +11,13 @@ use crate::edit::{default_to, each, keep, omit_zeros};
 use crate::field_error::FieldError;
 use object::{ObjectExt, QuantityError, Schedule, Selector, Time, Value, names, value};
 
-/// The most pods of an indexed Job that run at once.
+/// The maximum parallelism of an indexed Job.
 const PARALLELISM_MAX: i64 = 100_000;
-/// From so many completions on, a Job with limits per index has lower limits.
+/// The number of completions above which a Job with `backoffLimitPerIndex` has stricter limits.
 const COMPLETIONS_SOFT_MAX: i64 = 100_000;
-/// The limit of what may run or fail then.
+/// The limit on parallelism and failed indexes for such a Job.
 const HIGH_COMPLETIONS_MAX: i64 = 10_000;
-/// The longest name of what manages a Job.
+/// The maximum length of `managedBy`.
 const MANAGER_LENGTH_MAX: usize = 63;
 
 const SPEC: PathRef<'static> = PathRef::root("spec");
@@ -51,7 +51,7 @@ impl Strategy for Job {
         Ok(())
     }
 
-    /// A Job selects its own pods by its uid.
+    /// Generates the Job's selector from its UID.
     fn prepare_create(&self, object: &mut Value, _: Time) {
         spec::drop_disabled(object.slot(&["spec", "template", "spec"]));
         if object["spec"]["manualSelector"].bool() {
@@ -64,7 +64,8 @@ impl Strategy for Job {
             ("controller-uid", &uid),
             ("batch.kubernetes.io/controller-uid", &uid),
         ];
-        // Labels that were taken from the template are the same map upstream, and get what it gets.
+        // Upstream shares one map between the Job and its template if the labels were defaulted, so both get
+        // the new labels.
         let shares = object["metadata"]["labels"] == object["spec"]["template"]["metadata"]["labels"];
         let template = object.slot(&["spec", "template", "metadata", "labels"]);
         for (key, text) in labels {
@@ -155,7 +156,7 @@ fn default_labels(object: &mut Value) {
     }
 }
 
-/// Checks that a Job without a selector of its own has the one that was made for it.
+/// Checks that a Job without `manualSelector` has the generated selector.
 fn generated_selector(object: &Value, errors: &mut ErrorList) {
     let spec = &object["spec"];
     if spec["manualSelector"].bool() || spec["selector"].is_null() {
@@ -203,7 +204,7 @@ fn whole(object: &Value, errors: &mut ErrorList) {
     }
 }
 
-/// Checks what a Job and the template of one have in common.
+/// Validates the fields that a Job and a Job template share.
 fn validate_spec(spec: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let numbers = [
         "parallelism",
@@ -291,7 +292,7 @@ fn completions_change(new: &Value, old: &Value, errors: &mut ErrorList) {
     }
 }
 
-/// Checks fields that never change; structs among them are shown as upstream shows them.
+/// Checks immutable fields. Structs appear in errors in their Go form.
 fn immutable(new: &Value, old: &Value, fields: &[&str], errors: &mut ErrorList) {
     for field in fields.iter().filter(|field| new["spec"][**field] != old["spec"][**field]) {
         let found = &new["spec"][*field];
@@ -305,7 +306,7 @@ fn immutable(new: &Value, old: &Value, fields: &[&str], errors: &mut ErrorList) 
     }
 }
 
-/// The template of a Job is fixed, but for where its pods run and what they use while it is suspended.
+/// A Job's template is immutable, except for scheduling constraints and resources while the Job is suspended.
 fn template_change(new: &Value, old: &Value, errors: &mut ErrorList) {
     let (now, before) = (&new["spec"]["template"], &old["spec"]["template"]);
     if now == before {
@@ -419,7 +420,7 @@ fn cron_spec(spec: &Value, old: &Value, errors: &mut ErrorList) {
             at.invalid(errors, text, &fault);
         }
         if text.contains("TZ") {
-            // One that has always had it may go on.
+            // A schedule that already had a `TZ` prefix may keep it.
             let had = old["schedule"].str().contains("TZ");
             if had && !zone.is_null() {
                 at.invalid(errors, text, "cannot use both timeZone field and TZ or CRON_TZ in schedule");

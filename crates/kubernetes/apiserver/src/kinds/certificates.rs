@@ -13,7 +13,7 @@ use object::{ObjectExt, QuantityError, Time, Value, names, value};
 
 const SPEC: PathRef<'static> = PathRef::root("spec");
 const STATUS: PathRef<'static> = PathRef::root("status");
-/// The conditions that decide about a request.
+/// The condition types that decide a CSR.
 const DECISIONS: [&str; 2] = ["Approved", "Denied"];
 const USAGES: [&str; 23] = [
     "any",
@@ -117,12 +117,12 @@ impl Strategy for SigningRequest {
     }
 }
 
-/// Counts the conditions of a type.
 fn count(request: &Value, kind: &str) -> usize {
     request.conditions().iter().filter(|condition| condition["type"] == kind).count()
 }
 
-/// Judges what approvers write, who alone may add a decision; nobody takes one back.
+/// Validates a write to the `approval` subresource, the only way to add a decision. Decisions cannot be
+/// removed.
 pub(crate) fn validate_approval(new: &Value, old: &Value, errors: &mut ErrorList) {
     conditions(&new["status"]["conditions"], errors);
     for kind in
@@ -133,7 +133,7 @@ pub(crate) fn validate_approval(new: &Value, old: &Value, errors: &mut ErrorList
     }
 }
 
-/// Notes who asks for a certificate: a client cannot ask for another one.
+/// Records the requesting user in a CSR, overwriting what the client sent.
 pub(crate) fn set_requester(user: &User, request: &mut Value) {
     let spec = request.slot(&["spec"]);
     for (field, text) in [("username", &user.name), ("uid", &user.uid)] {

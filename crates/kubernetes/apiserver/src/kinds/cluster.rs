@@ -20,7 +20,7 @@ const METADATA: PathRef<'static> = PathRef::root("metadata");
 
 pub(super) struct Node;
 
-/// The fields of `status.nodeInfo` that Go writes even when they are empty.
+/// The fields of `status.nodeInfo` that Go serializes even when empty.
 const NODE_INFO: [&str; 10] = [
     "machineID",
     "systemUUID",
@@ -64,7 +64,7 @@ impl Strategy for Node {
                 default_to(condition, &["lastTransitionTime"], Value::Null);
             });
         }
-        // A node that does not reserve anything can give all it has.
+        // Allocatable defaults to capacity.
         let capacity = object["status"]["capacity"].clone();
         if !capacity.is_null() {
             default_to(object, &["status", "allocatable"], capacity);
@@ -217,7 +217,7 @@ impl Strategy for Namespace {
     }
 }
 
-/// Finds what is wrong with the finalizers of a namespace that are written by their own sub-resource.
+/// Validates a Namespace's `spec.finalizers`.
 pub(crate) fn validate_finalizers(namespace: &Value, errors: &mut ErrorList) {
     let at = SPEC.field("finalizers");
     for (place, finalizer) in namespace["spec"]["finalizers"].items().iter().enumerate() {
@@ -233,7 +233,7 @@ fn validate_finalizer(name: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
     }
 }
 
-/// Every namespace can be selected by its name.
+/// Sets the label that lets selectors match a Namespace by name.
 fn label_with_name(object: &mut Value) {
     let key = "kubernetes.io/metadata.name";
     if !object.name().is_empty() && object.label(key) != Some(object.name()) {
@@ -247,7 +247,7 @@ pub(super) struct Lease;
 impl Strategy for Lease {
     fn default(&self, object: &mut Value) -> Result<(), QuantityError> {
         default_to(object, &["spec"], value!({}));
-        // What coordinated elections need is switched off.
+        // Coordinated leader election is disabled.
         for field in ["strategy", "preferredHolder"] {
             object.remove(&["spec", field]);
         }

@@ -10,9 +10,9 @@ use crate::edit::each;
 use crate::field_error::FieldError;
 use object::{ObjectExt, QuantityError, Time, Value, json, value};
 
-/// The most bytes that all values together may have.
+/// The maximum total size of all values.
 const BYTES_MAX: usize = 1024 * 1024;
-/// The message about a change of what shall not change.
+/// The message for a change to an immutable ConfigMap or Secret.
 const FROZEN: &str = "field is immutable when `immutable` is set";
 const DATA: PathRef<'static> = PathRef::root("data");
 
@@ -144,7 +144,7 @@ fn docker(data: &Value, key: &str, errors: &mut ErrorList) {
     }
 }
 
-/// Says why a text is no JSON object, as Go does.
+/// Returns Go's error for a string that is not a JSON object.
 fn json_error(text: &[u8]) -> Option<String> {
     let first = text.iter().copied().find(|byte| !byte.is_ascii_whitespace());
     match json::parse(text) {
@@ -167,7 +167,7 @@ fn json_error(text: &[u8]) -> Option<String> {
     }
 }
 
-/// Says why a certificate and its key are no pair, as far as their frames tell.
+/// Returns why a certificate and key are not a valid pair, judging only by their PEM blocks.
 ///
 /// Upstream: `X509KeyPair` of Go's `crypto/tls`.
 fn key_pair_error(certificate: &[u8], key: &[u8]) -> Option<String> {
@@ -211,7 +211,7 @@ fn key_pair_error(certificate: &[u8], key: &[u8]) -> Option<String> {
 
 pub(super) struct ServiceAccount;
 
-/// The annotation that once kept pods from mounting other secrets.
+/// The deprecated annotation that restricts which Secrets pods may mount.
 const MOUNTABLE: &str = "kubernetes.io/enforce-mountable-secrets";
 
 impl Strategy for ServiceAccount {
@@ -233,7 +233,7 @@ impl Strategy for ServiceAccount {
     }
 }
 
-/// References to secrets are names and nothing more.
+/// Reduces Secret references to their names.
 fn keep_names(account: &mut Value) {
     if account["secrets"].items().iter().any(|secret| secret.entries().count() > 1) {
         each(account, &["secrets"], |secret| *secret = value!({"name": &secret["name"]}));

@@ -1,6 +1,7 @@
-//! Kinds that look different in their versions: they are stored in one form, and shown in the one asked for.
+//! Conversion for kinds whose versions differ in structure.
 //!
-//! All other kinds differ by the name of the version only.
+//! Such a kind is stored in one version and converted for each request. All other kinds differ only in
+//! `apiVersion`.
 
 mod events;
 mod hpa;
@@ -9,15 +10,15 @@ mod removed_versions;
 use object::{GroupResource, ObjectExt, Text, Value};
 pub(crate) use removed_versions::from_removed_version;
 
-/// Gives where the objects of a resource are stored, and what messages call them.
+/// Returns the storage resource of a served resource, which error messages also use.
 ///
-/// Events are served by two groups and are the same objects in both.
+/// Events are served by two groups but stored once.
 pub(crate) fn stored_resource(served: GroupResource) -> GroupResource {
     let is_event = &*served.group == "events.k8s.io" && &*served.resource == "events";
     if is_event { GroupResource::new("", "events") } else { served }
 }
 
-/// Gives an object that a client sent in the form in which it is stored; `api_version` is what was asked for.
+/// Converts a submitted object to its storage form. `api_version` is the requested version.
 pub(crate) fn to_stored(object: Value, api_version: &Text) -> Value {
     match (object.api_version(), object.kind()) {
         ("autoscaling/v1", "HorizontalPodAutoscaler") => {
@@ -25,13 +26,13 @@ pub(crate) fn to_stored(object: Value, api_version: &Text) -> Value {
         }
         ("events.k8s.io/v1", "Event") => events::to_core(object).with(&["apiVersion"], "v1"),
         ("autoscaling/v2", "HorizontalPodAutoscaler") | ("v1", "Event") => object,
-        // Everything else differs by its name.
+        // All other kinds differ only in `apiVersion`.
         (found, _) if found == &**api_version => object,
         _ => object.with(&["apiVersion"], api_version),
     }
 }
 
-/// Gives a stored object in the form of a version; its kind and version are those asked for already.
+/// Converts the fields of a stored object whose `kind` and `apiVersion` are already the requested ones.
 pub(crate) fn to_version(object: Value) -> Value {
     match (object.api_version(), object.kind()) {
         ("autoscaling/v1", "HorizontalPodAutoscaler") => hpa::to_v1(object),

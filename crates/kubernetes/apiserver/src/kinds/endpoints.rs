@@ -99,7 +99,7 @@ impl Strategy for EndpointSlice {
         if object["endpoints"].items().iter().any(|endpoint| endpoint["conditions"].is_null()) {
             each(object, &["endpoints"], |endpoint| default_to(endpoint, &["conditions"], value!({})));
         }
-        // Both lists are written even when there is nothing in them.
+        // Both lists are serialized even when empty.
         for list in ["endpoints", "ports"] {
             default_to(object, &[list], Value::Null);
         }
@@ -159,7 +159,7 @@ impl Strategy for EndpointSlice {
     }
 }
 
-/// The old description of where an endpoint lies is kept only for readers of old versions.
+/// Drops `deprecatedTopology`, which is kept only for readers of old API versions.
 fn drop_topology(slice: &mut Value) {
     if slice["endpoints"].items().iter().any(|endpoint| endpoint.get("deprecatedTopology").is_some()) {
         each(slice, &["endpoints"], |endpoint| drop(endpoint.remove(&["deprecatedTopology"])));
@@ -231,7 +231,7 @@ fn validate_endpoint(endpoint: &Value, family: &str, at: &PathRef<'_>, errors: &
     );
 }
 
-/// Checks the name of a host, which must have two parts at least.
+/// Validates a fully qualified domain name, which needs at least two labels.
 fn full_name(name: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
     if name.is_empty() {
         return at.required(errors, "");

@@ -9,14 +9,14 @@ use crate::edit::default_to;
 use crate::field_error::FieldError;
 use object::{ObjectExt, QuantityError, Value, names, value};
 
-/// The longest reason, action, or name of who reported.
+/// The maximum length of the reason, action and reporting instance.
 const TEXT_LENGTH_MAX: usize = 128;
-/// The longest message.
+/// The maximum length of the message.
 const NOTE_LENGTH_MAX: usize = 1024;
 
-/// Events in the form of the core group.
+/// The strategy of Events, which works on their core form.
 pub(super) struct Event {
-    /// Whether the newer group serves them, which is stricter.
+    /// Whether the request is for `events.k8s.io`, which validates more strictly.
     pub is_strict: bool,
 }
 
@@ -65,7 +65,7 @@ impl Strategy for Event {
         if new["series"] != old["series"] {
             series(&new["series"], errors);
         }
-        // Upstream looks at the reason twice.
+        // Upstream checks the reason twice.
         for (field, structure) in [
             ("involvedObject", "core.ObjectReference"),
             ("reason", ""),

@@ -1,4 +1,4 @@
-//! Which requests wait for which: FlowSchemas and PriorityLevelConfigurations.
+//! API Priority and Fairness: FlowSchemas and PriorityLevelConfigurations.
 //!
 //! Upstream: `pkg/apis/flowcontrol/validation`.
 
@@ -14,7 +14,7 @@ const VERBS: [&str; 9] =
     ["create", "delete", "deletecollection", "get", "list", "patch", "proxy", "update", "watch"];
 const PRECEDENCE_MAX: i64 = 10_000;
 const QUEUES_MAX: i64 = 10_000_000;
-/// How many bits of its hash a flow can use to choose its queues.
+/// The number of hash bits available for shuffle sharding.
 const HASH_BITS: i64 = 60;
 
 pub(super) struct FlowSchema;
@@ -151,7 +151,7 @@ fn subject(subject: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
             rules::label(namespace, &at, errors);
         }
     }
-    // Upstream looks at those that do not belong in an order that depends on the kind.
+    // Upstream checks the inapplicable fields in an order that depends on the subject kind.
     let others: &[&str] = match own {
         "serviceAccount" => &["user", "group"],
         "user" => &["serviceAccount", "group"],
@@ -348,7 +348,7 @@ fn queues(queuing: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     }
 }
 
-/// Tells whether choosing a hand takes more bits than a hash has: whether `queues` to the power of `hand` exceeds them.
+/// Returns whether `queues` to the power of `hand` needs more bits than the hash has.
 fn needs_more_bits(queues: i64, hand: i64) -> bool {
     let power = u32::try_from(hand).ok().and_then(|hand| i128::from(queues).checked_pow(hand));
     power.is_none_or(|power| power > 1 << HASH_BITS)

@@ -1,13 +1,13 @@
-//! Whole structs in messages, in the form of upstream's internal types.
+//! Formats structs for error messages like upstream's internal types.
 //!
-//! Upstream writes them with `encoding/json`, which takes the names of the Go fields, in their order, with all that is
-//! empty.
+//! Upstream uses `encoding/json` on untagged structs, which yields Go field names in declaration order,
+//! including empty values.
 
 use crate::kinds::line_diff;
 use object::Value;
 use schema::{InternalShape, internal_struct};
 
-/// Fields whose names in Go are not those of the API.
+/// Fields whose Go name differs from their API name.
 const RENAMED: [(&str, &str); 9] = [
     ("CephMonitors", "monitors"),
     ("DataDiskURI", "diskURI"),
@@ -20,10 +20,10 @@ const RENAMED: [(&str, &str); 9] = [
     ("SessionCHAPAuth", "chapAuthSession"),
 ];
 
-/// What upstream keeps in a pod's security context, and the API beside it.
+/// Fields that are in the security context of the internal type but in the pod spec of the API.
 const HOST_FIELDS: [&str; 5] = ["hostNetwork", "hostPID", "hostIPC", "shareProcessNamespace", "hostUsers"];
 
-/// The fields of metadata in the order of its Go struct; those that are empty are left out.
+/// The metadata fields in Go's order. Empty ones are omitted.
 const METADATA: [&str; 14] = [
     "name",
     "generateName",
@@ -41,19 +41,19 @@ const METADATA: [&str; 14] = [
     "managedFields",
 ];
 
-/// Shows a struct in one line.
+/// Formats a struct on one line.
 pub fn shown(name: &str, value: &Value) -> String {
     let mut writer = GoFormatter { text: String::new(), is_pretty: false, depth: 0 };
     writer.shape(&InternalShape::Struct(name.into()), value);
     writer.text
 }
 
-/// Shows a value that may be nothing.
+/// Formats a struct pointer that may be nil.
 pub fn shown_pointer(name: &str, value: &Value) -> String {
     if value.is_null() { "null".to_owned() } else { shown(name, value) }
 }
 
-/// Shows how two structs differ, as the command `diff` does.
+/// Formats a unified diff of two structs.
 ///
 /// Upstream: `k8s.io/apimachinery/pkg/util/diff`.
 pub fn difference(name: &str, old: &Value, new: &Value) -> String {
@@ -143,14 +143,14 @@ impl GoFormatter {
     }
 
     fn scalar(&mut self, value: &Value) {
-        // Go writes what could end a script in HTML by its number.
+        // Go escapes HTML characters.
         let text = object::json::to_string(value);
         let text = text.replace('<', "\\u003c").replace('>', "\\u003e").replace('&', "\\u0026");
         self.text.push_str(&text);
     }
 }
 
-/// Lists the fields of a struct with their values; those of embedded structs stand among them.
+/// Lists a struct's fields and values, flattening embedded structs.
 fn gather(name: &str, value: &Value, fields: &mut Vec<(String, InternalShape, Value)>) {
     let given = |names: &[&str], fields: &mut Vec<(String, InternalShape, Value)>| {
         for name in names.iter().filter(|name| !value[**name].is_empty()) {
@@ -180,7 +180,7 @@ fn gather(name: &str, value: &Value, fields: &mut Vec<(String, InternalShape, Va
     }
 }
 
-/// Finds the field of the API that has a name in Go: they differ in capitals only, with few exceptions.
+/// Finds the API field for a Go name. With few exceptions, they differ only in case.
 fn value_of<'a>(value: &'a Value, name: &str) -> &'a Value {
     static NONE: Value = Value::Null;
     let renamed = RENAMED.iter().find(|(go, _)| *go == name).map_or(name, |(_, renamed)| renamed);

@@ -1,4 +1,4 @@
-//! Limits of namespaces: ResourceQuotas and LimitRanges.
+//! ResourceQuotas and LimitRanges.
 //!
 //! Upstream: `ValidateResourceQuota` and `ValidateLimitRange` of `pkg/apis/core/validation`.
 
@@ -84,7 +84,7 @@ impl Strategy for ResourceQuota {
     }
 }
 
-/// Tells whether a scope makes sense for what a quota counts.
+/// Returns whether a quota scope supports a resource.
 fn scope_fits(scope: &str, resource: &str) -> bool {
     let computed = ["cpu", "memory", "limits.cpu", "limits.memory", "requests.cpu", "requests.memory"];
     match scope {
@@ -99,7 +99,7 @@ fn scope_fits(scope: &str, resource: &str) -> bool {
     }
 }
 
-/// Counts the resources that a scope does not fit.
+/// Counts the resources that a scope does not support.
 fn misfits(scope: &str, hard: &Value) -> usize {
     let names = hard.entries().map(|(key, _)| key.as_str());
     names.filter(|name| resource_lists::is_for_quotas(name) && !scope_fits(scope, name)).count()
@@ -174,7 +174,7 @@ fn scope_selector(spec: &Value, errors: &mut ErrorList) {
 
 pub(super) struct LimitRange;
 
-/// The maps of a limit, in the order in which upstream looks at them.
+/// The maps of a LimitRange item, in the order in which upstream checks them.
 const MAPS: [&str; 5] = ["max", "min", "default", "defaultRequest", "maxLimitRequestRatio"];
 
 impl Strategy for LimitRange {
@@ -197,7 +197,7 @@ impl Strategy for LimitRange {
         })
     }
 
-    /// A nameless one gets a random name, which is made of its uid here.
+    /// Names an unnamed object. Upstream picks a random name; here it is derived from the UID.
     fn prepare_create(&self, object: &mut Value, _: Time) {
         if object.name().is_empty() {
             let name: String =
@@ -261,7 +261,7 @@ fn validate_limit(limit: &Value, before: &[Value], at: &PathRef<'_>, errors: &mu
     }
 }
 
-/// Checks that the amounts of one resource fit together.
+/// Checks that the bounds and defaults of one resource are consistent.
 fn compare(limit: &Value, key: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
     let is_pod = limit["type"] == "Pod";
     let amount = |map: &str| {

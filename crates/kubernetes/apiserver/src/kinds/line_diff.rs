@@ -1,14 +1,14 @@
-//! Differences between texts, line by line, as the API server writes them into messages.
+//! Line diffs as they appear in the API server's error messages.
 //!
-//! Upstream uses a port of Python's `difflib`; what it calls equal is followed here to the letter, also where a human
-//! would see a shorter difference.
+//! Upstream uses a port of Python's `difflib`. This follows its matching exactly, even where a shorter diff
+//! exists.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
-/// How many equal lines are shown around those that differ.
+/// The number of context lines.
 const CONTEXT: usize = 3;
-/// From so many lines on, those that occur often are no anchors.
+/// The input length from which frequent lines cannot start a match.
 const POPULAR_FROM: usize = 200;
 
 /// A run of equal lines: where it begins in both texts, and its length.
@@ -27,7 +27,7 @@ struct Part {
     b: (usize, usize),
 }
 
-/// Writes the differences in the unified form, without names of files.
+/// Returns a unified diff without file headers.
 pub fn difference(old: &str, new: &str) -> String {
     let (a, b): (Vec<&str>, Vec<&str>) = (old.split('\n').collect(), new.split('\n').collect());
     let mut text = String::new();
@@ -69,7 +69,7 @@ fn parts(a: &[&str], b: &[&str]) -> Vec<Part> {
         places.retain(|_, found| found.len() <= b.len() / 100 + 1);
     }
     let mut runs = Vec::new();
-    // What is left to compare, the first last: an own stack, so that no text can exhaust that of the thread.
+    // An explicit stack of the remaining ranges, so that no input can overflow the call stack.
     let mut open = vec![Err((0, a.len(), 0, b.len()))];
     while let Some(next) = open.pop() {
         let (a0, a1, b0, b1) = match next {
@@ -106,7 +106,7 @@ fn parts(a: &[&str], b: &[&str]) -> Vec<Part> {
     parts
 }
 
-/// Makes one run of those that touch.
+/// Merges adjacent runs.
 fn joined(runs: Vec<Run>) -> Vec<Run> {
     let mut all: Vec<Run> = Vec::new();
     for run in runs {
@@ -139,7 +139,7 @@ fn longest(
         }
         lengths = next;
     }
-    // Lines that are no anchors may still prolong a run.
+    // Frequent lines can still extend a run.
     while best.a > a0 && best.b > b0 && a[best.a - 1] == b[best.b - 1] {
         best = Run { a: best.a - 1, b: best.b - 1, len: best.len + 1 };
     }
@@ -149,7 +149,7 @@ fn longest(
     best
 }
 
-/// Groups what differs with the equal lines around it.
+/// Groups changes into hunks with their context.
 fn grouped(mut parts: Vec<Part>) -> Vec<Vec<Part>> {
     if let Some(first) = parts.first_mut().filter(|part| part.is_equal) {
         first.a.0 = first.a.0.max(first.a.1.saturating_sub(CONTEXT));

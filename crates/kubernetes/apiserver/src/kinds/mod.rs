@@ -1,7 +1,8 @@
-//! The rules of each built-in kind: defaults, what create and update keep or drop, and what is refused.
+//! The strategy of each built-in kind: defaulting, preparation for create and update, validation and
+//! warnings.
 //!
-//! Upstream: `pkg/apis/*/v1/defaults.go`, `pkg/registry/*/*/strategy.go`, `pkg/apis/*/validation`. These are pure
-//! functions of objects; what needs a look at other objects is admission's.
+//! Upstream: `pkg/apis/*/v1/defaults.go`, `pkg/registry/*/*/strategy.go` and `pkg/apis/*/validation`. These
+//! are pure functions of one object. Checks that need other objects belong to admission.
 
 mod addresses;
 mod admission;
@@ -46,12 +47,12 @@ pub(crate) use pod::{is_ready as pod_is_ready, set_condition as set_pod_conditio
 pub(crate) use service::{needs_health_port, settle_families};
 pub(crate) use strategy::Strategy;
 
-/// A kind without rules of its own.
+/// The strategy of a kind without its own logic.
 struct Plain;
 
 impl Strategy for Plain {}
 
-/// Finds the rules of a resource.
+/// Returns the strategy of a built-in resource other than CustomResourceDefinitions.
 pub(crate) fn built_in_strategy(resource: &GroupResource) -> &'static dyn Strategy {
     match (&*resource.group, &*resource.resource) {
         ("", core) => core_strategy(core),

@@ -10,7 +10,7 @@ use object::{QuantityError, Value, names, value};
 
 const SPEC: PathRef<'static> = PathRef::root("spec");
 const CLASS: &str = "kubernetes.io/ingress.class";
-/// The longest name of a controller.
+/// The maximum length of an IngressClass's controller name.
 const CONTROLLER_LENGTH_MAX: usize = 250;
 
 pub(super) struct Ingress;
@@ -111,7 +111,7 @@ fn ingress_spec(spec: &Value, errors: &mut ErrorList) {
     }
 }
 
-/// Checks the name of a host, whose first part may be a star.
+/// Validates a host name whose first label may be a wildcard.
 fn host(name: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
     if !name.contains('*') {
         return rules::subdomain(name, at, errors);
@@ -427,7 +427,7 @@ impl Strategy for ServiceCidr {
     fn validate_update(&self, new: &Value, old: &Value, errors: &mut ErrorList) {
         let (now, before, at) =
             (new["spec"]["cidrs"].items(), old["spec"]["cidrs"].items(), SPEC.field("cidrs"));
-        // A second family may come.
+        // A second IP family may be added.
         let grows = (before.len(), now.len()) == (1, 2);
         if !grows && now.len() != before.len() {
             return at.invalid(errors, &new["spec"]["cidrs"], rules::IMMUTABLE);

@@ -1,12 +1,11 @@
-//! Places in an object, made of borrowed parts: naming one costs nothing until something is wrong there.
+//! Borrowed field paths, which allocate only when an error is reported.
 
 use crate::field_error::{ErrorValue, FieldError};
 use std::fmt::{self, Display};
 
-/// What was found wrong so far.
+/// The validation errors found so far.
 pub type ErrorList = Vec<FieldError>;
 
-/// The path of a field, such as `spec.containers[0].name`.
 #[derive(Clone, Copy, Debug)]
 pub struct PathRef<'a> {
     up: Option<&'a PathRef<'a>>,
@@ -21,52 +20,47 @@ enum Segment<'a> {
 }
 
 impl<'a> PathRef<'a> {
-    /// Begins at a field of the object; the empty name is the object itself.
+    /// Creates the path of a top-level field. An empty name denotes the object itself.
     pub const fn root(name: &'a str) -> Self {
         Self { up: None, step: Segment::Field(name) }
     }
 
-    /// Goes on to a field.
+    /// Appends a field name.
     pub const fn field<'b>(&'b self, name: &'b str) -> PathRef<'b> {
         PathRef { up: Some(self), step: Segment::Field(name) }
     }
 
-    /// Goes on to an item of a list.
+    /// Appends a list index.
     pub const fn index(&self, at: usize) -> PathRef<'_> {
         PathRef { up: Some(self), step: Segment::Index(at) }
     }
 
-    /// Goes on to an entry of a map.
+    /// Appends a map key.
     pub const fn key<'b>(&'b self, key: &'b str) -> PathRef<'b> {
         PathRef { up: Some(self), step: Segment::Key(key) }
     }
 
-    /// Says that the field must be given.
     pub fn required(&self, errors: &mut ErrorList, detail: &str) {
         errors.push(FieldError::required(self, detail));
     }
 
-    /// Says that the field may not be given, or not be changed.
     pub fn forbidden(&self, errors: &mut ErrorList, detail: &str) {
         errors.push(FieldError::forbidden(self, detail));
     }
 
-    /// Says that the field has a value that it may not have.
     pub fn invalid(&self, errors: &mut ErrorList, found: impl ErrorValue, detail: &str) {
         errors.push(FieldError::invalid(self, found, detail));
     }
 
-    /// Says of a text all that is wrong with it.
+    /// Adds an invalid-value error for each message.
     pub fn messages(&self, errors: &mut ErrorList, found: &str, messages: Vec<String>) {
         errors.extend(messages.iter().map(|fault| FieldError::invalid(self, found, fault)));
     }
 
-    /// Says that the value is none of those that are supported.
     pub fn unsupported(&self, errors: &mut ErrorList, found: impl ErrorValue, supported: &[&str]) {
         errors.push(FieldError::not_supported(self, found, supported));
     }
 
-    /// Says that the value occurs twice.
     pub fn duplicate(&self, errors: &mut ErrorList, found: impl ErrorValue) {
         errors.push(FieldError::duplicate(self, found));
     }

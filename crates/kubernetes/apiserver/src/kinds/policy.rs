@@ -1,4 +1,4 @@
-//! Disruption budgets and priorities.
+//! PodDisruptionBudgets and PriorityClasses.
 //!
 //! Upstream: `pkg/apis/policy/validation`, `pkg/apis/scheduling/validation`.
 
@@ -10,9 +10,9 @@ use crate::field_error::FieldError;
 use object::{ObjectExt, QuantityError, Value, value};
 
 const SPEC: PathRef<'static> = PathRef::root("spec");
-/// The highest priority that users can give.
+/// The highest priority of a user-defined class.
 const PRIORITY_MAX: i64 = 1_000_000_000;
-/// The classes that every cluster has.
+/// The built-in system classes.
 const SYSTEM_CLASSES: [(&str, i64); 2] =
     [("system-node-critical", 2_000_001_000), ("system-cluster-critical", 2_000_000_000)];
 
@@ -66,7 +66,7 @@ impl Strategy for PriorityClass {
         Ok(())
     }
 
-    /// Nothing of a class that matters can change.
+    /// The relevant fields of a PriorityClass are immutable.
     fn changes_spec(&self, _: &Value, _: &Value) -> bool {
         false
     }

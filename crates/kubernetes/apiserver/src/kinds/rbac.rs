@@ -1,4 +1,4 @@
-//! Roles and who has them.
+//! The RBAC kinds.
 //!
 //! Upstream: `pkg/apis/rbac/validation`.
 
@@ -11,7 +11,7 @@ use object::{QuantityError, Selector, Value, names};
 
 const GROUP: &str = "rbac.authorization.k8s.io";
 
-/// Roles, which give rights in one namespace or in all.
+/// The strategy of Roles and ClusterRoles.
 pub(super) struct Role {
     pub is_namespaced: bool,
 }
@@ -72,7 +72,7 @@ impl Role {
     }
 }
 
-/// Bindings, which give the rights of a role to subjects.
+/// The strategy of RoleBindings and ClusterRoleBindings.
 pub(super) struct Binding {
     pub is_namespaced: bool,
 }

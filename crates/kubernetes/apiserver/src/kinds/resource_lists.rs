@@ -31,7 +31,7 @@ const MEASURED: [&str; 9] = [
     "requests.memory",
 ];
 
-/// Tells whether a resource is one of Kubernetes' own.
+/// Returns whether a resource is native to Kubernetes.
 pub fn is_native(name: &str) -> bool {
     !name.contains('/') || name.contains("kubernetes.io/")
 }
@@ -40,34 +40,33 @@ fn is_huge_page(name: &str) -> bool {
     name.starts_with("hugepages-")
 }
 
-/// Tells whether a resource is one that a device plugin brings.
+/// Returns whether a resource is an extended resource, such as one from a device plugin.
 pub fn is_extended(name: &str) -> bool {
     !is_native(name)
         && !name.starts_with("requests.")
         && names::qualified_name_errors(&format!("requests.{name}")).is_empty()
 }
 
-/// Tells whether requests may differ from limits.
+/// Returns whether requests may differ from limits.
 pub fn can_overcommit(name: &str) -> bool {
     is_native(name) && !is_huge_page(name)
 }
 
-/// Tells whether a quota can count or measure this without a group's name.
+/// Returns whether this is a standard quota resource, which needs no domain prefix.
 pub fn is_for_quotas(name: &str) -> bool {
     let pages = is_huge_page(name) || name.starts_with("requests.hugepages-");
     pages || COUNTED.contains(&name) || MEASURED.contains(&name) || name == "requests.storage"
 }
 
-/// Which resources a list may name.
+/// The resource names that a list allows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum AllowedResources {
-    /// Whatever there is.
     Any,
-    /// What containers use.
+    /// Container resources.
     Container,
-    /// What pods as a whole use.
+    /// Pod-level resources.
     Pod,
-    /// What quotas limit.
+    /// Quota resources.
     Quota,
 }
 
@@ -105,12 +104,12 @@ pub fn name(name: &str, allowed: AllowedResources, at: &PathRef<'_>, errors: &mu
     }
 }
 
-/// Reads a quantity that was already found to be one.
+/// Parses a quantity that has already been validated.
 pub fn read(value: &Value) -> Quantity {
     Quantity::of(value).unwrap_or(Quantity::ZERO)
 }
 
-/// Checks the quantity of a resource: not negative, and whole where only whole ones exist.
+/// Checks that a quantity is not negative, and is an integer if the resource requires one.
 pub fn quantity(name: &str, value: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let amount = read(value);
     if amount.is_negative() {
@@ -121,7 +120,7 @@ pub fn quantity(name: &str, value: &Value, at: &PathRef<'_>, errors: &mut ErrorL
     }
 }
 
-/// Tells whether a quantity has thousandths.
+/// Returns whether a quantity has a fractional part.
 pub fn is_fractional(value: &Value) -> bool {
     !value.is_null() && read(value).nano_value() % 1_000_000_000 != 0
 }
@@ -135,7 +134,7 @@ pub fn map(amounts: &Value, allowed: AllowedResources, at: &PathRef<'_>, errors:
     }
 }
 
-/// Checks what is requested and what it is limited to.
+/// Validates requests and limits.
 pub fn requirements(resources: &Value, allowed: AllowedResources, at: &PathRef<'_>, errors: &mut ErrorList) {
     let (limits, requests) = (&resources["limits"], &resources["requests"]);
     let (limits_at, requests_at) = (at.field("limits"), at.field("requests"));
@@ -186,7 +185,7 @@ fn whole_pages(name: &str, value: &Value, at: &PathRef<'_>, errors: &mut ErrorLi
     }
 }
 
-/// Checks the names of a container's claims of devices; `known` are those of the pod.
+/// Validates a container's resource claims against those of the pod, which are `known`.
 pub fn claims(claims: &Value, known: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let mut seen: Vec<String> = Vec::new();
     for (place, claim) in claims.items().iter().enumerate() {
@@ -220,7 +219,7 @@ pub fn claims(claims: &Value, known: &Value, at: &PathRef<'_>, errors: &mut Erro
     }
 }
 
-/// Warns of bytes that are no whole number.
+/// Warns about a fractional number of bytes.
 pub fn warn_fraction(value: &Value, at: &PathRef<'_>, warnings: &mut Vec<String>) {
     if is_fractional(value) {
         let found = read(value).to_string();

@@ -1,23 +1,20 @@
-//! Rules about single values that many kinds share: numbers, texts, labels, paths.
+//! Validation of single values that many kinds share: numbers, names, labels and paths.
 //!
-//! Upstream: `k8s.io/apimachinery/pkg/util/validation` and the small helpers of `pkg/apis/core/validation`. Nothing
-//! here knows a kind.
+//! Upstream: `k8s.io/apimachinery/pkg/util/validation` and the helpers of `pkg/apis/core/validation`.
 
 use super::path::{ErrorList, PathRef};
 use crate::field_error::FieldError;
 use object::{Value, names};
 
-/// The longest name of a config key, in bytes.
+/// The maximum length of a ConfigMap or Secret key.
 const CONFIG_KEY_LENGTH_MAX: usize = 253;
-/// The longest reason of a condition.
+/// The maximum length of a condition's reason.
 const REASON_LENGTH_MAX: usize = 1024;
-/// The longest message of a condition.
+/// The maximum length of a condition's message.
 const MESSAGE_LENGTH_MAX: usize = 32 * 1024;
-/// The most bytes that all annotations of an object may have.
+/// The maximum total size of an object's annotations.
 const ANNOTATION_BYTES_MAX: usize = 256 * 1024;
-/// The message about a negative number.
 pub const NEGATIVE: &str = "must be greater than or equal to 0";
-/// The message about a field that was changed.
 pub const IMMUTABLE: &str = "field is immutable";
 
 /// Checks that a number, if given, is not negative.
@@ -27,7 +24,7 @@ pub fn not_negative(number: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     }
 }
 
-/// Checks the numbers of these fields: none may be negative.
+/// Checks that none of these fields is negative.
 pub fn none_negative(object: &Value, fields: &[&str], at: &PathRef<'_>, errors: &mut ErrorList) {
     for field in fields {
         not_negative(&object[*field], &at.field(field), errors);
@@ -41,14 +38,14 @@ pub fn unchanged(new: &Value, old: &Value, at: &PathRef<'_>, errors: &mut ErrorL
     }
 }
 
-/// Checks that a text is one of those that are supported.
+/// Validates an enum value.
 pub fn one_of(found: &Value, supported: &[&str], at: &PathRef<'_>, errors: &mut ErrorList) {
     if !supported.contains(&found.str()) {
         at.unsupported(errors, found.str(), supported);
     }
 }
 
-/// Checks a text that must be given and be one of those that are supported.
+/// Validates a required enum value.
 pub fn given_one_of(found: &Value, supported: &[&str], at: &PathRef<'_>, errors: &mut ErrorList) {
     if found.str().is_empty() {
         at.required(errors, "");
@@ -57,7 +54,7 @@ pub fn given_one_of(found: &Value, supported: &[&str], at: &PathRef<'_>, errors:
     }
 }
 
-/// Checks a text, if given: it must be one of those that are supported.
+/// Validates an optional enum value.
 pub fn any_one_of(found: &Value, supported: &[&str], at: &PathRef<'_>, errors: &mut ErrorList) {
     if !found.is_null() {
         one_of(found, supported, at, errors);
@@ -69,7 +66,7 @@ pub fn label(text: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
     at.messages(errors, text, names::dns1123_label_errors(text));
 }
 
-/// Checks a DNS label that must be given.
+/// Validates a required DNS label.
 pub fn given_label(text: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
     if text.is_empty() {
         at.required(errors, "");
@@ -83,7 +80,7 @@ pub fn subdomain(text: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
     at.messages(errors, text, names::dns1123_subdomain_errors(text));
 }
 
-/// Checks a DNS subdomain that must be given.
+/// Validates a required DNS subdomain.
 pub fn given_subdomain(text: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
     if text.is_empty() {
         at.required(errors, "");
@@ -92,14 +89,14 @@ pub fn given_subdomain(text: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
     }
 }
 
-/// Checks a DNS subdomain, if given.
+/// Validates an optional DNS subdomain.
 pub fn any_subdomain(text: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
     if !text.is_empty() {
         subdomain(text, at, errors);
     }
 }
 
-/// Checks the key of a label.
+/// Validates a qualified name, such as a label key.
 pub fn qualified(text: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
     at.messages(errors, text, names::qualified_name_errors(text));
 }
@@ -119,7 +116,7 @@ pub fn port(port: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     }
 }
 
-/// Says what is wrong with the name of a port.
+/// Returns the errors of a port name.
 pub fn port_name_errors(name: &str) -> Vec<String> {
     let rules = [
         (name.len() > 15, "must be no more than 15 characters"),
@@ -135,7 +132,7 @@ pub fn port_name_errors(name: &str) -> Vec<String> {
     rules.iter().filter(|(broken, _)| *broken).map(|(_, fault)| (*fault).to_owned()).collect()
 }
 
-/// Says what is wrong with the key of a ConfigMap or Secret.
+/// Returns the errors of a ConfigMap or Secret key.
 pub fn config_key_errors(key: &str) -> Vec<String> {
     let mut messages = Vec::new();
     if key.len() > CONFIG_KEY_LENGTH_MAX {
@@ -156,7 +153,7 @@ pub fn config_key_errors(key: &str) -> Vec<String> {
     messages
 }
 
-/// Says what is wrong with the name of an environment variable.
+/// Returns the errors of an environment variable name.
 pub fn variable_name_errors(name: &str) -> Vec<String> {
     if name.is_empty() {
         return vec!["environment variable name must be non-empty".to_owned()];
@@ -167,7 +164,7 @@ pub fn variable_name_errors(name: &str) -> Vec<String> {
     if good { Vec::new() } else { vec![fault.to_owned()] }
 }
 
-/// Says what is wrong with a name that stands in a path.
+/// Returns the errors of a name that is used as a URL path segment.
 pub fn path_segment_errors(name: &str) -> Vec<String> {
     if matches!(name, "." | "..") {
         return vec![format!("may not be '{name}'")];
@@ -176,7 +173,7 @@ pub fn path_segment_errors(name: &str) -> Vec<String> {
     found.map(|letter| format!("may not contain '{letter}'")).collect()
 }
 
-/// Checks a name that must be given and stands in a path.
+/// Validates a required name that is used as a URL path segment.
 pub fn given_segment(text: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
     if text.is_empty() {
         at.required(errors, "");
@@ -185,7 +182,7 @@ pub fn given_segment(text: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
     }
 }
 
-/// Checks a path that begins with a domain, such as `acme.io/foo`.
+/// Validates a domain-prefixed path, such as `acme.io/foo`.
 pub fn domain_path(text: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
     if text.is_empty() {
         return at.required(errors, "");
@@ -202,7 +199,7 @@ pub fn domain_path(text: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
     }
 }
 
-/// Checks labels, and whatever else has their form.
+/// Validates labels or a map of the same form.
 pub fn labels(labels: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     for (key, text) in labels.entries() {
         qualified(key.as_str(), at, errors);
@@ -210,7 +207,6 @@ pub fn labels(labels: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     }
 }
 
-/// Checks annotations.
 pub fn annotations(annotations: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let mut bytes = 0;
     for (key, text) in annotations.entries() {
@@ -222,7 +218,6 @@ pub fn annotations(annotations: &Value, at: &PathRef<'_>, errors: &mut ErrorList
     }
 }
 
-/// Checks a label selector.
 pub fn selector(selector: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     labels(&selector["matchLabels"], &at.field("matchLabels"), errors);
     let expressions = at.field("matchExpressions");
@@ -247,19 +242,19 @@ pub fn selector(selector: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     }
 }
 
-/// Tells whether a label selector selects everything.
+/// Returns whether a label selector selects everything.
 pub fn selects_all(selector: &Value) -> bool {
     selector["matchLabels"].is_empty() && selector["matchExpressions"].is_empty()
 }
 
-/// Checks that a path does not lead upwards.
+/// Checks that a path contains no `..`.
 pub fn no_backsteps(path: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
     if path.split('/').any(|part| part == "..") {
         at.invalid(errors, path, "must not contain '..'");
     }
 }
 
-/// Checks that a path leads downwards.
+/// Checks that a path is relative and contains no `..`.
 pub fn descending_path(path: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
     if path.starts_with('/') {
         at.invalid(errors, path, "must be a relative path");
@@ -267,7 +262,7 @@ pub fn descending_path(path: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
     no_backsteps(path, at, errors);
 }
 
-/// Checks that a path leads downwards, and not to where the kubelet keeps what belongs to it.
+/// Like [`descending_path`], and also rejects names that the kubelet reserves.
 pub fn unreserved_path(path: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
     descending_path(path, at, errors);
     if path.starts_with("..") && !path.starts_with("../") {
@@ -275,7 +270,7 @@ pub fn unreserved_path(path: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
     }
 }
 
-/// Says what is wrong with a number or percentage, of which `most_percent` may be the limit.
+/// Validates a non-negative integer or a percentage.
 pub fn amount_or_percent(amount: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     match amount.as_str() {
         None => not_negative(amount, at, errors),
@@ -288,7 +283,7 @@ pub fn amount_or_percent(amount: &Value, at: &PathRef<'_>, errors: &mut ErrorLis
     }
 }
 
-/// Checks that a percentage is not more than all.
+/// Checks that a percentage is at most 100%.
 pub fn at_most_all(amount: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     if percent(amount.str()).is_some_and(|number| number > 100) {
         at.invalid(errors, amount, "must not be greater than 100%");
@@ -302,7 +297,7 @@ fn percent(text: &str) -> Option<u64> {
     good.then(|| digits.parse().unwrap_or(u64::MAX))
 }
 
-/// Gives the number of an amount, be it one of things or of hundredths.
+/// Returns the number in an integer or percentage.
 pub fn bare_number(amount: &Value) -> i64 {
     match amount.as_str() {
         None => amount.int(),
@@ -313,7 +308,7 @@ pub fn bare_number(amount: &Value) -> i64 {
     }
 }
 
-/// Checks conditions that follow the common form.
+/// Validates standard `metav1.Condition`s.
 ///
 /// Upstream: `ValidateConditions` of `k8s.io/apimachinery/pkg/apis/meta/v1/validation`.
 pub fn conditions(list: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {

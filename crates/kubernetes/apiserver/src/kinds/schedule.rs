@@ -2,7 +2,7 @@
 
 use object::Zone;
 
-/// Says what is wrong with a time zone.
+/// Returns the errors of a time zone name.
 pub fn zone_errors(name: &str) -> Vec<String> {
     if name.is_empty() {
         return vec!["timeZone must be nil or non-empty string".to_owned()];

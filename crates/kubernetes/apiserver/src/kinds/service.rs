@@ -1,4 +1,4 @@
-//! Services. Addresses and ports on nodes are given out by [`crate::handlers::service_allocation`].
+//! Services. Cluster IPs and node ports are allocated in `handlers::service_allocation`.
 
 mod families;
 
@@ -12,7 +12,7 @@ use crate::field_error::FieldError;
 use object::{QuantityError, Value, value};
 
 const SPEC: PathRef<'static> = PathRef::root("spec");
-/// The longest time for which a client stays with its pod, in seconds.
+/// The maximum session affinity timeout.
 const AFFINITY_SECONDS_MAX: i64 = 86_400;
 const OLD_TOPOLOGY: &str = "service.kubernetes.io/topology-aware-hints";
 const TOPOLOGY: &str = "service.kubernetes.io/topology-mode";
@@ -20,7 +20,7 @@ const SOURCE_RANGES: &str = "service.beta.kubernetes.io/load-balancer-source-ran
 
 pub(super) struct Service;
 
-/// Tells whether a service has addresses of its own, or none by choice.
+/// Returns whether a Service has cluster IPs or is headless.
 fn has_addresses(service: &Value) -> bool {
     service["spec"]["type"] != "ExternalName"
 }
@@ -29,13 +29,13 @@ fn has_node_ports(service: &Value) -> bool {
     matches!(service["spec"]["type"].str(), "NodePort" | "LoadBalancer")
 }
 
-/// Tells whether traffic from outside may come in.
+/// Returns whether a Service is reachable from outside the cluster.
 fn is_external(spec: &Value) -> bool {
     matches!(spec["type"].str(), "NodePort" | "LoadBalancer")
         || spec["type"] == "ClusterIP" && !spec["externalIPs"].is_empty()
 }
 
-/// Tells whether load balancers ask nodes on a port of its own if they have pods.
+/// Returns whether a Service needs a `healthCheckNodePort`.
 pub(crate) fn needs_health_port(service: &Value) -> bool {
     service["spec"]["type"] == "LoadBalancer" && service["spec"]["externalTrafficPolicy"] == "Local"
 }
@@ -112,7 +112,7 @@ impl Strategy for Service {
         Ok(())
     }
 
-    /// What was allocated stays if the client left it out, and goes with what needed it.
+    /// Keeps allocated values that the client omitted, and drops those that the new type does not need.
     fn prepare_update(&self, new: &mut Value, old: &Value) {
         if new["spec"].same(&old["spec"]) {
             return;
@@ -175,7 +175,7 @@ impl Strategy for Service {
     }
 }
 
-/// Checks the address of a load balancer, unless it was there before.
+/// Validates a load balancer IP, unless it is unchanged.
 pub(super) fn balancer_address(entry: &Value, before: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let ip = entry["ip"].str();
     if !ip.is_empty() && !before.items().iter().any(|other| other["ip"] == ip) {
@@ -183,7 +183,7 @@ pub(super) fn balancer_address(entry: &Value, before: &Value, at: &PathRef<'_>, 
     }
 }
 
-/// Checks the name of a load balancer.
+/// Validates a load balancer host name.
 pub(super) fn balancer_name(name: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
     if !name.is_empty() {
         rules::subdomain(name, &at.field("hostname"), errors);
@@ -284,7 +284,7 @@ fn balancer_class(spec: &Value, errors: &mut ErrorList) {
     }
 }
 
-/// Finds what is wrong with a service; `old` is null for a new one.
+/// Validates a service; `old` is null for a new one.
 ///
 /// Upstream: `validateService`, in its order.
 fn validate(service: &Value, old: &Value, errors: &mut ErrorList) {

@@ -1,4 +1,4 @@
-//! Persistent volumes and claims.
+//! PersistentVolumes and PersistentVolumeClaims.
 //!
 //! Upstream: `pkg/api/persistentvolume`, `pkg/api/persistentvolumeclaim`, `ValidatePersistentVolume*` of
 //! `pkg/apis/core/validation`.
@@ -17,12 +17,12 @@ const ACCESS_MODES: [&str; 4] = ["ReadOnlyMany", "ReadWriteMany", "ReadWriteOnce
 const OLD_CLASS: &str = "volume.beta.kubernetes.io/storage-class";
 const OLD_OPTIONS: &str = "volume.beta.kubernetes.io/mount-options";
 const SNAPSHOTS: &str = "snapshot.storage.k8s.io";
-/// The message about a field that only stored volumes have.
+/// The message for a field that an inline volume may not have.
 const INLINE: &str = "may not be specified in the context of inline volumes";
-/// The longest name of a driver.
+/// The maximum length of a CSI driver name.
 const DRIVER_LENGTH_MAX: usize = 63;
 
-/// Sets the defaults of a claim, be it stored, in a StatefulSet or within a volume.
+/// Defaults a PVC spec, whether in a PVC, a StatefulSet or an ephemeral volume.
 pub fn default_claim_spec(claim: &mut Value) -> Result<(), QuantityError> {
     default_to(claim, &["spec", "volumeMode"], "Filesystem");
     canonical_quantities(claim, &["spec", "resources", "requests"])?;
@@ -30,7 +30,7 @@ pub fn default_claim_spec(claim: &mut Value) -> Result<(), QuantityError> {
     Ok(())
 }
 
-/// Finds what is wrong with what a claim asks for.
+/// Validates a PVC spec.
 pub fn validate_claim_spec(spec: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     if spec["accessModes"].is_empty() {
         at.field("accessModes").required(errors, "at least 1 access mode is required");
@@ -67,7 +67,7 @@ pub fn validate_claim_spec(spec: &Value, at: &PathRef<'_>, errors: &mut ErrorLis
     rules::any_subdomain(class, &at.field("volumeAttributesClassName"), errors);
 }
 
-/// Warns of sizes that are no whole number of bytes.
+/// Warns about a fractional storage size.
 pub fn warn_of_claim_spec(spec: &Value, at: &PathRef<'_>, warnings: &mut Vec<String>) {
     let at = at.field("resources");
     for list in ["requests", "limits"] {
@@ -79,7 +79,7 @@ pub fn warn_of_claim_spec(spec: &Value, at: &PathRef<'_>, warnings: &mut Vec<Str
     }
 }
 
-/// Checks the name of a driver of volumes.
+/// Validates a CSI driver name.
 pub fn driver_name(name: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
     if name.is_empty() {
         return at.required(errors, "");
@@ -126,7 +126,7 @@ fn data_source(source: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     }
 }
 
-/// Brings the two fields that name a claim's source into agreement.
+/// Synchronizes `dataSource` and `dataSourceRef`.
 fn agree_on_source(spec: &mut Value, old: &Value) {
     let in_use = !old["dataSource"].is_null() || !old["dataSourceRef"].is_null();
     if !spec["dataSourceRef"]["namespace"].is_empty() && old["dataSourceRef"].is_null() {
@@ -217,7 +217,7 @@ impl Strategy for PersistentVolumeClaim {
     }
 }
 
-/// Checks that a claim is what it was, but for what it may still get or grow to.
+/// Checks that a PVC update changes only the mutable fields.
 fn claim_change(new: &Value, old: &Value, errors: &mut ErrorList) {
     let (now, before) = (&new["spec"], &old["spec"]);
     let (class_now, class_before) = (new.annotation(OLD_CLASS), old.annotation(OLD_CLASS));
@@ -377,7 +377,7 @@ impl Strategy for PersistentVolume {
     }
 }
 
-/// Finds what is wrong with a volume; one within an attachment, of which no object tells, has few fields.
+/// Validates a PV spec. An inline spec in a VolumeAttachment allows fewer fields.
 ///
 /// Upstream: `ValidatePersistentVolumeSpec`.
 pub fn validate_volume_spec(spec: &Value, is_inline: bool, at: &PathRef<'_>, errors: &mut ErrorList) {
@@ -489,7 +489,7 @@ fn volume_change(now: &Value, before: &Value, errors: &mut ErrorList) {
     }
 }
 
-/// Tells whether two affinities differ only by labels of nodes that got new names.
+/// Returns whether two node affinities differ only in renamed node labels.
 fn only_renamed(now: &Value, before: &Value) -> bool {
     let mut renamed = before.clone();
     crate::edit::each(&mut renamed, &["required", "nodeSelectorTerms"], |term| {

@@ -1,4 +1,4 @@
-//! The kinds of `storage.k8s.io`: classes of volumes, drivers, and which volume is attached where.
+//! The kinds of `storage.k8s.io`, such as StorageClasses, CSIDrivers and VolumeAttachments.
 //!
 //! Upstream: `pkg/apis/storage/validation`, `pkg/api/storage`.
 
@@ -11,13 +11,12 @@ use crate::field_error::FieldError;
 use object::{ObjectExt, QuantityError, Time, Value, names, value};
 
 const SPEC: PathRef<'static> = PathRef::root("spec");
-/// The most parameters of a class.
 const PARAMETERS_MAX: usize = 512;
-/// The most bytes that the parameters of a class, or what is told of an attached volume, may have.
+/// The maximum size of a class's parameters or of attachment metadata.
 const PARAMETER_BYTES_MAX: usize = 256 * 1024;
-/// The longest message about a volume.
+/// The maximum length of a volume error message.
 const MESSAGE_LENGTH_MAX: usize = 1024;
-/// The longest name that a driver may give to a node.
+/// The maximum length of a CSI node ID.
 const NODE_ID_LENGTH_MAX: usize = 256;
 
 pub(super) struct StorageClass;
@@ -121,7 +120,7 @@ fn topologies(terms: &Value, errors: &mut ErrorList) {
     }
 }
 
-/// Tells whether two terms allow the same, in whatever order.
+/// Returns whether two topology terms are equal, ignoring order.
 fn same_choice(one: &Value, other: &Value) -> bool {
     let choices = |term: &Value| {
         let rules = term["matchLabelExpressions"].items().iter();
@@ -177,7 +176,7 @@ impl Strategy for CsiDriver {
         Ok(())
     }
 
-    /// Only changes are counted, not the first form.
+    /// The generation increases on updates but is not set on create.
     fn prepare_update(&self, new: &mut Value, old: &Value) {
         if new["spec"] != old["spec"] {
             new.set(&["metadata", "generation"], old.generation() + 1);
@@ -416,7 +415,7 @@ fn status(status: &Value, errors: &mut ErrorList) {
     for field in ["attachError", "detachError"] {
         let (error, at) = (&status[field], at.field(field));
         if error["message"].str().len() > MESSAGE_LENGTH_MAX {
-            // The limit that upstream tells is another one than it checks.
+            // Upstream reports a different limit than the one it checks.
             errors.push(FieldError::too_long(&at.field("message"), PARAMETER_BYTES_MAX));
         }
         if error["errorCode"].int() < 0 {

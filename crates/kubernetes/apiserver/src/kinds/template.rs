@@ -1,4 +1,4 @@
-//! Pod templates: within workloads, and as a kind of their own.
+//! Pod templates in workloads, and the PodTemplate kind.
 
 use super::path::{ErrorList, PathRef};
 use super::pod::{annotations, spec, warnings};
@@ -8,7 +8,6 @@ use crate::edit::default_to;
 use crate::field_error::FieldError;
 use object::{QuantityError, Selector, Value, value};
 
-/// The kind whose objects are nothing but a template.
 pub(super) struct PodTemplate;
 
 impl Strategy for PodTemplate {
@@ -29,13 +28,12 @@ impl Strategy for PodTemplate {
     }
 }
 
-/// Sets the defaults of a template.
 pub fn default(template: &mut Value) -> Result<(), QuantityError> {
     default_to(template, &["metadata"], value!({}));
     spec::default(template.slot(&["spec"]))
 }
 
-/// Finds what is wrong with a template.
+/// Validates a template.
 ///
 /// Upstream: `ValidatePodTemplateSpec`.
 pub fn validate(template: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
@@ -53,7 +51,7 @@ pub fn validate(template: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     }
 }
 
-/// Finds what is wrong with the template of a workload whose pods run for ever; `kind` is how upstream calls it.
+/// Validates the template of a workload whose pods always restart. `kind` is its name in messages.
 pub fn validate_long_running(template: &Value, kind: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
     let (spec, at) = (&template["spec"], at.field("spec"));
     if spec["restartPolicy"] != "Always" {
@@ -65,7 +63,7 @@ pub fn validate_long_running(template: &Value, kind: &str, at: &PathRef<'_>, err
     }
 }
 
-/// Checks that the selector selects something; gives it unless it is broken.
+/// Checks that a selector is not empty, and returns it if it is valid.
 pub fn selector(spec: &Value, kind: &str, at: &PathRef<'_>, errors: &mut ErrorList) -> Option<Selector> {
     let (selector, at) = (&spec["selector"], at.field("selector"));
     if selector.is_null() {
@@ -90,7 +88,7 @@ pub fn selector(spec: &Value, kind: &str, at: &PathRef<'_>, errors: &mut ErrorLi
     parsed
 }
 
-/// Checks that the pods of a template are selected by its owner.
+/// Checks that a selector matches the labels of its template.
 pub fn matches(selector: &Selector, template: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let labels = &template["metadata"]["labels"];
     if !selector.matches(labels) {

@@ -17,7 +17,7 @@ use object::{QuantityError, Selector, Time, Value, names, value};
 const SPEC: PathRef<'static> = PathRef::root("spec");
 const STATUS: PathRef<'static> = PathRef::root("status");
 
-/// Sets the fields of a status that Go always writes, and drops those that it omits when they are zero.
+/// Adds the status fields that Go always serializes, and removes zero values of those that it omits.
 fn shape(object: &mut Value, always: &[&str], omitted: &[&str]) {
     default_to(object, &["status"], value!({}));
     for field in always {
@@ -26,7 +26,7 @@ fn shape(object: &mut Value, always: &[&str], omitted: &[&str]) {
     omit_zeros(object.slot(&["status"]), omitted);
 }
 
-/// Checks the counts of a status: none is negative, and none of `parts` is more than all replicas.
+/// Checks that no status counter is negative and that none of `parts` exceeds `replicas`.
 fn counts(status: &Value, fields: &[&str], parts: &[&str], ready: &str, errors: &mut ErrorList) {
     rules::none_negative(status, fields, &STATUS, errors);
     let all = status["replicas"].int();
@@ -40,7 +40,7 @@ fn counts(status: &Value, fields: &[&str], parts: &[&str], ready: &str, errors: 
     }
 }
 
-/// Checks that collisions are never forgotten.
+/// Checks that `collisionCount` does not decrease.
 fn collisions(new: &Value, old: &Value, errors: &mut ErrorList) {
     let (now, before) = (&new["status"]["collisionCount"], &old["status"]["collisionCount"]);
     if !before.is_null() && now.int() < before.int() || now.is_null() && !before.is_null() {
@@ -48,7 +48,7 @@ fn collisions(new: &Value, old: &Value, errors: &mut ErrorList) {
     }
 }
 
-/// Checks a template whose pods run for ever, and that `selector` selects them.
+/// Validates a template whose pods always restart, and checks that `selector` matches it.
 fn long_running_template(object: &Value, selector: Option<&Selector>, errors: &mut ErrorList) {
     let (template, at) = (&object["spec"]["template"], SPEC.field("template"));
     let Some(selector) = selector else { return };
@@ -63,7 +63,7 @@ fn warn(new: &Value, warnings: &mut Vec<String>) {
     warnings::of_template(&new["spec"]["template"], &SPEC.field("template"), warnings);
 }
 
-/// Warns of a name that pods cannot be called after.
+/// Warns about a name that is unsuitable for pod names.
 pub(super) fn warn_name(new: &Value, warnings: &mut Vec<String>) {
     let messages = names::dns1123_label_errors(new["metadata"]["name"].str());
     if !messages.is_empty() {
@@ -107,7 +107,7 @@ impl Strategy for Deployment {
         Ok(())
     }
 
-    /// The controller's revision is an annotation, so a change of annotations counts, too.
+    /// Annotations count too, because they hold the controller's revision.
     fn changes_spec(&self, new: &Value, old: &Value) -> bool {
         differs_outside_metadata(new, old) || new["metadata"]["annotations"] != old["metadata"]["annotations"]
     }
@@ -207,7 +207,7 @@ pub(super) struct ReplicaSet;
 const REPLICA_ZEROS: [&str; 4] =
     ["fullyLabeledReplicas", "readyReplicas", "availableReplicas", "observedGeneration"];
 
-/// The counts in the status of a ReplicaSet and its predecessor.
+/// The status counters of ReplicaSets and ReplicationControllers.
 const REPLICA_COUNTS: [&str; 6] = [
     "replicas",
     "fullyLabeledReplicas",
@@ -219,7 +219,7 @@ const REPLICA_COUNTS: [&str; 6] = [
 
 const REPLICA_PARTS: [&str; 3] = ["fullyLabeledReplicas", "readyReplicas", "availableReplicas"];
 
-/// Sets what a ReplicaSet and its predecessor have in common.
+/// Sets the defaults that ReplicaSets and ReplicationControllers share.
 fn default_replicas_and_template(object: &mut Value) -> Result<(), QuantityError> {
     let spec = object.slot(&["spec"]);
     default_to(spec, &["replicas"], 1);
@@ -244,7 +244,7 @@ impl Strategy for ReplicaSet {
 
     fn validate(&self, object: &Value, errors: &mut ErrorList) {
         rules::none_negative(&object["spec"], &["replicas", "minReadySeconds"], &SPEC, errors);
-        // Upstream calls it a deployment here, too.
+        // Upstream's message says "deployment" here too.
         let selector = template::selector(&object["spec"], "deployment", &SPEC, errors);
         long_running_template(object, selector.as_ref(), errors);
     }

@@ -1,7 +1,8 @@
-//! Kubernetes' protobuf form of objects, read and written by the schema's tables.
+//! The protobuf encoding of Kubernetes objects, driven by the schema tables.
 //!
-//! Upstream: `k8s.io/apimachinery/pkg/runtime/serializer/protobuf` and the `generated.proto` files beside the API's
-//! types, whose field numbers the tables hold. An object stands in an envelope, `runtime.Unknown`, that names its type.
+//! Each object is wrapped in a `runtime.Unknown` envelope that names its type. Upstream:
+//! `k8s.io/apimachinery/pkg/runtime/serializer/protobuf`, and the `generated.proto` files from which the
+//! tables take their field numbers.
 
 mod envelope;
 mod error;
@@ -14,7 +15,6 @@ pub use error::ProtobufError;
 pub use read::decode;
 pub use write::encode;
 
-/// The media type.
 pub const MEDIA_TYPE: &str = "application/vnd.kubernetes.protobuf";
 
 #[cfg(test)]
@@ -62,8 +62,8 @@ mod tests {
         }));
     }
 
-    /// Messages that upstream's own serializer wrote (`k8s.io/apimachinery` v0.36.3), each with the object that it read
-    /// from them again, as JSON.
+    /// Messages encoded by upstream's serializer (`k8s.io/apimachinery` v0.36.3), each with the JSON of the
+    /// object that upstream decodes from it.
     const RECORDED: &str = include_str!("../../tests/fixtures/protobuf-1.36.3.jsonl");
 
     #[test]

@@ -1,4 +1,4 @@
-//! From bytes to objects.
+//! Protobuf decoding.
 
 use super::envelope::{self, MAGIC};
 use super::error::ProtobufError;
@@ -10,12 +10,9 @@ use schema::{Field, Form, Schema, TypeRef, split_api_version};
 /// The maximum nesting depth of messages.
 const DEPTH_MAX: usize = 128;
 
-/// Reads an object; `default_kind` is its kind as `GROUP/VERSION/KIND`, should the envelope not say it.
+/// Decodes an object. `default_kind`, as `GROUP/VERSION/KIND`, applies if the envelope names no type.
 ///
-/// Fields that the release does not know are passed over. Zeros stand where the message has them.
-///
-/// # Errors
-/// When the bytes are malformed, or the kind is unknown.
+/// Fields unknown to this Kubernetes version are skipped. Zero values in the message are kept.
 pub fn decode(bytes: &[u8], schema: &Schema, default_kind: &str) -> Result<Value, ProtobufError> {
     let unknown = bytes.strip_prefix(MAGIC).ok_or(ProtobufError::MissingPrefix)?;
     let (mut api_version, mut kind, mut raw) = (String::new(), String::new(), &[][..]);
@@ -50,11 +47,11 @@ pub fn decode(bytes: &[u8], schema: &Schema, default_kind: &str) -> Result<Value
     Ok(object)
 }
 
-/// The type of the schemas of custom resources, and how the names of the types begin that are a schema or else.
+/// The type of CRD schemas, and the name prefix of the union types that contain one.
 const SCHEMA: &str = "apiextensions.v1.JSONSchemaProps";
 const SCHEMA_OR: &str = "JSONSchemaPropsOr";
 
-/// A field as far as it was read: lists and maps come item by item.
+/// A partially decoded field. Lists and maps arrive one item at a time.
 enum Part {
     One(Value),
     Items(Vec<Value>),
@@ -74,8 +71,8 @@ pub(super) fn message(bytes: &[u8], ty: TypeRef<'_>, depth: usize) -> Result<Val
     Ok(parts.into_iter().map(|(key, part)| (key.clone(), value(part))).collect())
 }
 
-/// Reads a message's fields; `outer` are the numbers that led here from the message of the type itself, where JSON has
-/// the fields of both in one object.
+/// Decodes a message's fields. `outer` holds the field numbers of the enclosing messages that JSON inlines
+/// into one object.
 fn fields<'a>(
     bytes: &[u8],
     ty: TypeRef<'a>,
@@ -105,7 +102,7 @@ fn part<'a>(
     depth: usize,
 ) -> Result<(), ProtobufError> {
     let ty = field.ty();
-    // What belongs together mostly stands together.
+    // Repeated items are usually adjacent, so search from the end.
     let at = parts.iter().rposition(|(key, _)| *key == field.key());
     match (ty.form(), content) {
         (Form::List(items), _) => {
@@ -159,7 +156,7 @@ fn value(content: WireValue<'_>, ty: TypeRef<'_>, go: &str, depth: usize) -> Res
         }
         (Form::Scalar(scalar), _) => scalar::read(content, scalar, depth),
         (Form::Object, WireValue::Bytes(bytes)) => message(bytes, ty, depth),
-        // A list within a map or a list is a message of its own, whose only field has the items.
+        // A list nested in a map or list is a message with a single repeated field.
         (Form::List(items), WireValue::Bytes(bytes)) => {
             let depth = depth.checked_sub(1).ok_or(ProtobufError::TooDeep)?;
             let mut list = Vec::new();
@@ -172,7 +169,7 @@ fn value(content: WireValue<'_>, ty: TypeRef<'_>, go: &str, depth: usize) -> Res
     }
 }
 
-/// Reads what is a schema, or else a boolean, or a list of schemas or texts.
+/// Decodes a union of a schema with a boolean, or with a list of schemas or strings.
 fn schema_or(
     bytes: &[u8],
     schema: TypeRef<'_>,

@@ -1,4 +1,4 @@
-//! Values that are scalars in the tables; some are messages in protobuf.
+//! Scalar schema types, some of which are messages in protobuf.
 
 use super::error::ProtobufError;
 use super::wire::{Fields, WireValue, put_bytes, put_fixed64, put_number};
@@ -7,20 +7,19 @@ use object::json::{self, Limits};
 use object::{Quantity, Time, Value};
 use schema::Scalar;
 
-/// The largest JSON text within a message, in bytes.
+/// The maximum size of JSON embedded in a message.
 const RAW_BYTES_MAX: usize = 3 * 1024 * 1024;
 
-/// Reads a text; bytes that are no UTF-8 are replaced, as Go does when it writes JSON.
+/// Decodes a string, replacing invalid UTF-8 as Go's JSON encoder does.
 pub fn text(bytes: &[u8]) -> String {
     String::from_utf8_lossy(bytes).into_owned()
 }
 
-/// Tells whether lists of the scalar may stand in one run of bytes.
+/// Returns whether lists of this scalar can be packed.
 pub fn is_number(scalar: Scalar) -> bool {
     matches!(scalar, Scalar::Int32 | Scalar::Int64 | Scalar::Boolean)
 }
 
-/// Reads a scalar.
 pub fn read(content: WireValue<'_>, scalar: Scalar, depth: usize) -> Result<Value, ProtobufError> {
     Ok(match (scalar, content) {
         (Scalar::String, WireValue::Bytes(bytes)) => Value::from(text(bytes)),
@@ -70,7 +69,7 @@ pub fn read(content: WireValue<'_>, scalar: Scalar, depth: usize) -> Result<Valu
 struct Parts<'a> {
     first: &'a [u8],
     third: &'a [u8],
-    /// The numbers by their field's number.
+    /// The varint fields, indexed by field number.
     numbers: [u64; 3],
 }
 
@@ -89,7 +88,7 @@ impl<'a> Parts<'a> {
     }
 }
 
-/// Writes a scalar as the field `number`; what has another type than it should is left out.
+/// Encodes a scalar as field `number`. A value of the wrong type is omitted.
 pub fn write(number: u32, value: &Value, scalar: Scalar, message: &mut Vec<u8>) {
     match (scalar, value) {
         (Scalar::String, Value::Str(text)) => put_bytes(number, text.as_bytes(), message),

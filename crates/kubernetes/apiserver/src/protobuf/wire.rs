@@ -1,8 +1,7 @@
-//! Protobuf's wire format: numbered fields, each a number or a run of bytes.
+//! The protobuf wire format.
 
 use super::error::ProtobufError;
 
-/// The content of one field.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum WireValue<'a> {
     Varint(u64),
@@ -11,7 +10,7 @@ pub enum WireValue<'a> {
     Bytes(&'a [u8]),
 }
 
-/// Reads the fields of a message one after another; a malformed one is an error and the last item.
+/// Iterates over the fields of a message. A malformed field yields an error and ends the iteration.
 pub struct Fields<'a> {
     rest: &'a [u8],
 }
@@ -72,7 +71,7 @@ impl<'a> Iterator for Fields<'a> {
     }
 }
 
-/// Reads the numbers of a list that is written as one run of bytes.
+/// Decodes a packed list of varints.
 pub fn packed(bytes: &[u8]) -> impl Iterator<Item = u64> {
     let mut fields = Fields::of(bytes);
     std::iter::from_fn(move || if fields.rest.is_empty() { None } else { fields.varint() })

@@ -1,4 +1,4 @@
-//! From objects to bytes.
+//! Protobuf encoding.
 
 use super::envelope::{self, MAGIC};
 use super::scalar;
@@ -6,7 +6,7 @@ use super::wire::{put_bytes, put_number};
 use object::{ObjectExt, Value};
 use schema::{Field, Form, Schema, TypeRef, split_api_version};
 
-/// Writes an object in its envelope; `None` if its kind is not built in, for then it has no such form.
+/// Encodes an object in its envelope. Returns `None` for a custom kind, which has no protobuf form.
 pub fn encode(object: &Value, schema: &Schema) -> Option<Vec<u8>> {
     let (group, version) = split_api_version(object.api_version());
     let ty = schema.type_for_kind(group, version, object.kind())?;
@@ -31,7 +31,7 @@ fn message(object: &Value, ty: TypeRef<'_>) -> Vec<u8> {
     message
 }
 
-/// Writes fields that lie `outer` messages below that of their type.
+/// Encodes fields that are nested `outer` messages deep.
 fn fields(present: &[(Field<'_>, &Value)], outer: usize, message: &mut Vec<u8>) {
     let number = |field: &Field<'_>| field.numbers()[outer];
     for group in present.chunk_by(|(a, _), (b, _)| number(a) == number(b)) {
@@ -69,7 +69,7 @@ fn field(number: u32, found: &Value, ty: TypeRef<'_>, message: &mut Vec<u8>) {
     }
 }
 
-/// Writes one value; a list is a message of its own here.
+/// Encodes one value. A list becomes a nested message.
 fn value(number: u32, found: &Value, ty: TypeRef<'_>, to: &mut Vec<u8>) {
     match ty.form() {
         Form::Scalar(scalar) => scalar::write(number, found, scalar, to),
@@ -82,7 +82,7 @@ fn value(number: u32, found: &Value, ty: TypeRef<'_>, to: &mut Vec<u8>) {
     }
 }
 
-/// Writes what is a schema, or else a boolean or a list of schemas.
+/// Encodes a union of a schema with a boolean or with a list of schemas.
 fn schema_or(found: &Value, ty: TypeRef<'_>, is_boolean: bool, inner: &mut Vec<u8>) {
     let Some(schema) = ty.sibling("apiextensions.v1.JSONSchemaProps") else { return };
     match found {

@@ -1,13 +1,13 @@
-//! What objects use, and which quotas count them (`pkg/quota/v1/evaluator/core`).
+//! Calculates the quota usage of objects and matches quota scopes (upstream: `pkg/quota/v1/evaluator/core`).
 
 use object::{GroupResource, ObjectExt, Quantity, Time, Value, value};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// Amounts by the names that a quota knows them by.
+/// Quantities by quota resource name.
 pub type Usage = BTreeMap<String, Quantity>;
 
-/// Reads a map of amounts; what is no amount is left out.
+/// Parses a map of quantities, skipping invalid ones.
 pub fn amounts(map: &Value) -> Usage {
     map.entries()
         .filter_map(|(name, text)| Some((name.as_str().to_owned(), Quantity::of(text).ok()?)))
@@ -18,7 +18,7 @@ fn units(number: i64) -> Quantity {
     Quantity::from_units(number, object::Format::DecimalSi)
 }
 
-/// What a quota counts of running pods, beside what begins with a prefix.
+/// The quota resources of pods, other than those identified by a prefix.
 const OF_PODS: [&str; 10] = [
     "pods",
     "cpu",
@@ -35,15 +35,15 @@ const OF_SERVICES: [&str; 3] = ["services", "services.nodeports", "services.load
 const OF_CLAIMS: [&str; 2] = ["persistentvolumeclaims", "requests.storage"];
 const OF_CLASS: &str = ".storageclass.storage.k8s.io/";
 const OF_DEVICE_CLASS: &str = "deviceclass.resource.kubernetes.io/";
-/// The resources whose number has a name of its own, from before all could be counted.
+/// The resources whose object count has a legacy name without the `count/` prefix.
 const COUNTED: [&str; 4] = ["configmaps", "secrets", "replicationcontrollers", "resourcequotas"];
 
-/// Tells whether a resource is neither one of Kubernetes's own nor already prefixed (`IsExtendedResourceName`).
+/// Returns whether this is an extended resource without a quota prefix (`IsExtendedResourceName`).
 fn is_extended(name: &str) -> bool {
     name.contains('/') && !name.contains("kubernetes.io/") && !name.starts_with("requests.")
 }
 
-/// Tells whether objects of a resource use what a quota counts under `name` (`MatchingResources`).
+/// Returns whether objects of a resource count toward the quota resource `name` (`MatchingResources`).
 pub fn counts(resource: &GroupResource, name: &str) -> bool {
     if name.strip_prefix("count/").is_some_and(|counted| counted == resource.to_string()) {
         return true;
@@ -67,8 +67,7 @@ pub fn counts(resource: &GroupResource, name: &str) -> bool {
     }
 }
 
-/// Tells whether a pod uses anything: it has not ended, nor is it still there past the grace of its deletion
-/// (`QuotaV1Pod`).
+/// Returns whether a pod counts: it is neither finished nor past its deletion grace period (`QuotaV1Pod`).
 pub fn is_alive(pod: &Value, now: Time) -> bool {
     if pod.is_finished() {
         return false;
@@ -81,12 +80,12 @@ pub fn is_alive(pod: &Value, now: Time) -> bool {
     now <= deleted + Duration::from_secs(grace.unsigned_abs())
 }
 
-/// Tells whether a pod's life is limited (`IsTerminating`).
+/// Returns whether a pod has an active deadline (`IsTerminating`).
 pub fn is_terminating(pod: &Value) -> bool {
     pod["spec"]["activeDeadlineSeconds"].as_i64().is_some_and(|seconds| seconds >= 0)
 }
 
-/// Gives what an object uses, under every name that a quota may count.
+/// Returns an object's usage under every quota resource name.
 pub fn usage_of(resource: &GroupResource, object: &Value, now: Time) -> Usage {
     let mut usage = Usage::new();
     usage.insert(format!("count/{resource}"), units(1));
@@ -136,7 +135,7 @@ fn add_claim(usage: &mut Usage, claim: &Value) {
     if asked.is_null() {
         return;
     }
-    // A volume that was expanded further than the claim asks for now is charged as it is.
+    // If the volume was expanded beyond the PVC's current request, the allocated size counts.
     let allocated = Quantity::of(&claim["status"]["allocatedResources"]["storage"]).unwrap_or(Quantity::ZERO);
     let storage = Quantity::of(asked).unwrap_or(Quantity::ZERO).max(allocated);
     let is_whole = storage.nano_value() % 1_000_000_000 == 0;
@@ -159,8 +158,8 @@ fn add_service(usage: &mut Usage, service: &Value) {
     usage.insert("services.loadbalancers".to_owned(), units(balancers));
 }
 
-/// Gives what a pod requests, or is limited to: the sum of its containers, or the largest of those that run before;
-/// what is stated for the pod as a whole stands instead.
+/// Returns a pod's effective requests or limits: the sum of its containers or the largest init container,
+/// overridden by pod-level values.
 pub(crate) fn pod_amounts(pod: &Value, list: &str) -> Usage {
     let of = |container: &Value| amounts(&container["resources"][list]);
     let mut total = Usage::new();
@@ -199,8 +198,8 @@ pub(crate) fn pod_amounts(pod: &Value, list: &str) -> Usage {
     total
 }
 
-/// Tells whether a quota counts an object like this one, as far as its scopes go; scopes are about pods, and about
-/// claims with an attributes class.
+/// Returns whether a quota's scopes match an object. Scopes apply to pods, and to PVCs by
+/// VolumeAttributesClass.
 pub fn in_scope(quota: &Value, resource: &GroupResource, object: &Value) -> bool {
     let plain = quota["spec"]["scopes"]
         .items()
@@ -245,7 +244,7 @@ fn matches_claim(scope: &Value, claim: &Value) -> bool {
     matches_names(scope, &names)
 }
 
-/// Tells whether a scope's selector chooses one of the names that an object has, or that it has none.
+/// Evaluates a scope selector against the class names of an object, which may be empty.
 fn matches_names(scope: &Value, names: &[&str]) -> bool {
     let is_listed = |name: &&str| scope["values"].items().iter().any(|listed| *listed == *name);
     match scope["operator"].str() {

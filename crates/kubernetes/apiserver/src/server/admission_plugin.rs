@@ -1,10 +1,11 @@
-//! Which admission plugins there are, in the order in which they are asked.
+//! The admission plugins, in the order in which they run.
 
 use schema::KubernetesVersion;
 
-/// An admission plugin of the real server that is on by default.
+/// An admission plugin that the real server enables by default.
 ///
-/// Upstream: `AllOrderedPlugins` in `pkg/kubeapiserver/options/plugins.go`. Those that are off there are no part of this.
+/// Upstream: `AllOrderedPlugins` in `pkg/kubeapiserver/options/plugins.go`. Plugins that are disabled by
+/// default are not implemented.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[expect(missing_docs, reason = "each plugin has the name that the real server's options know")]
 pub enum AdmissionPlugin {
@@ -62,7 +63,7 @@ impl AdmissionPlugin {
         Self::ALL.into_iter().find(|plugin| format!("{plugin:?}") == name)
     }
 
-    /// Tells whether a release has the plugin on by default.
+    /// Returns whether a Kubernetes version enables the plugin by default.
     pub fn is_in(self, version: KubernetesVersion) -> bool {
         match self {
             Self::ValidatingAdmissionPolicy => version >= KubernetesVersion::V1_30,

@@ -1,4 +1,4 @@
-//! The server: finds what a request is about, checks its options, and hands it to its verb.
+//! The server's configuration and the resources that it serves.
 
 mod admission_plugin;
 mod token_table;
@@ -13,9 +13,9 @@ use schema::{KubernetesVersion, Resource, Schema};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// An API server of one Kubernetes release.
+/// An API server of one Kubernetes version.
 ///
-/// It holds no state of the cluster: any number of requests may be handled at once, by one server or by several.
+/// It holds no cluster state, so one or several servers can handle any number of concurrent requests.
 #[derive(Clone, Debug)]
 pub struct Server {
     schema: &'static Schema,
@@ -24,31 +24,31 @@ pub struct Server {
     custom_resources: CustomResourceCache,
 }
 
-/// What an operator sets when starting a server.
+/// The startup configuration of a server.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ServerOptions {
-    /// The first address of the range of services, as four numbers.
+    /// The base address of the Service CIDR.
     pub service_range_start: [u8; 4],
-    /// How many bits of the range's addresses are fixed.
+    /// The prefix length of the Service CIDR.
     pub service_range_prefix: u8,
-    /// The lowest port of services on nodes.
+    /// The lowest node port.
     pub node_port_min: u16,
-    /// The highest port of services on nodes.
+    /// The highest node port.
     pub node_port_max: u16,
-    /// Whether the server keeps account of who manages which fields (`metadata.managedFields`).
+    /// Whether to maintain `metadata.managedFields`.
     pub tracks_managed_fields: bool,
     /// Whether containers may be privileged (`--allow-privileged`).
     pub allow_privileged: bool,
-    /// The users that the server knows by their bearer tokens.
+    /// The static bearer tokens.
     pub tokens: TokenTable,
-    /// The key by which the tokens of service accounts are signed; who has it can be any of them.
+    /// The signing key of ServiceAccount tokens. Anyone who has it can act as any ServiceAccount.
     pub token_key: Text,
-    /// Plugins of admission that are not asked (`--disable-admission-plugins`).
+    /// The disabled admission plugins (`--disable-admission-plugins`).
     pub without_plugins: BTreeSet<AdmissionPlugin>,
-    /// Whether a service account that is not there is taken for one without settings.
+    /// Whether to treat a missing ServiceAccount as an empty one.
     ///
-    /// A real server refuses such pods. Where nothing makes the accounts, as in a simulation without their controller,
-    /// there would be no pods at all.
+    /// A real server rejects such pods. A simulation without the ServiceAccount controller could otherwise
+    /// create no pods.
     pub assumes_service_accounts: bool,
 }
 
@@ -71,15 +71,15 @@ impl Default for ServerOptions {
 }
 
 impl ServerOptions {
-    /// Gives the options of a server that only models ask: managed fields, which none of them reads, are not tracked,
-    /// and pods come before their service accounts.
+    /// Returns the options for a server that only simulated controllers use. They never read managed fields,
+    /// so tracking is off, and pods do not need an existing ServiceAccount.
     pub fn for_models() -> Self {
         Self { tracks_managed_fields: false, assumes_service_accounts: true, ..Self::default() }
     }
 }
 
 impl Server {
-    /// Makes a server of a release, with what that serves by default.
+    /// Creates a server with the default APIs of a Kubernetes version.
     pub fn new(version: KubernetesVersion) -> Self {
         Self {
             schema: Schema::for_version(version),
@@ -89,35 +89,31 @@ impl Server {
         }
     }
 
-    /// Serves a group-version that the release knows but does not serve by default, as `--runtime-config` does.
+    /// Enables a group-version that is disabled by default, like `--runtime-config`.
     #[must_use]
     pub fn serving(mut self, group: &str, version: &str) -> Self {
         self.switched_on.insert((group.to_owned(), version.to_owned()));
         self
     }
 
-    /// Replaces the options.
     #[must_use]
     pub fn with_options(self, options: ServerOptions) -> Self {
         Self { options, ..self }
     }
 
-    /// Gives the release.
     pub fn version(&self) -> KubernetesVersion {
         self.schema.version()
     }
 
-    /// Gives the options.
     pub fn options(&self) -> &ServerOptions {
         &self.options
     }
 
-    /// Gives the release's schema.
     pub fn schema(&self) -> &'static Schema {
         self.schema
     }
 
-    /// Gives the plugins of admission that are asked, in order.
+    /// Returns the enabled admission plugins, in order.
     pub(crate) fn admission_plugins(&self) -> impl Iterator<Item = AdmissionPlugin> {
         let is_on = |plugin: &AdmissionPlugin| {
             plugin.is_in(self.version()) && !self.options.without_plugins.contains(plugin)
@@ -130,12 +126,12 @@ impl Server {
             || self.switched_on.contains(&(group.to_owned(), version.to_owned()))
     }
 
-    /// Finds a resource that is served.
+    /// Finds a built-in resource that is served.
     pub fn resource(&self, group: &str, version: &str, plural: &str) -> Option<&'static Resource> {
         self.schema.resource(group, version, plural).filter(|_| self.serves(group, version))
     }
 
-    /// Finds a custom resource among the definitions that are stored.
+    /// Finds a custom resource among the stored CRDs.
     pub(crate) async fn custom_resource(
         &self,
         driver: &impl Driver,

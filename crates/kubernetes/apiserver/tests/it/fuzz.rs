@@ -1,6 +1,6 @@
-//! What clients can send, drawn at random: nothing may panic, hang or be answered outside the protocol.
+//! Random requests must not cause a panic, a hang or a response outside the protocol.
 //!
-//! A test run draws a little; `PROPTEST_CASES=1000000 cargo test --release -p seaworthy-apiserver --test it fuzz` goes on.
+//! For a long run: `PROPTEST_CASES=1000000 cargo test --release -p seaworthy-apiserver --test it fuzz`.
 
 use apiserver::{BODY_BYTES_MAX, MemoryDriver, Response, Server, ServerOptions, parse_request};
 use object::{FieldSelector, Selector, Time, Value, value};
@@ -9,13 +9,13 @@ use proptest::prelude::any;
 use proptest::test_runner::{Config, TestRunner};
 use schema::KubernetesVersion;
 
-/// How many draws a test makes unless the environment asks for more.
+/// The default number of cases per test.
 const DRAWS: u32 = 1_000;
 
-/// How many bytes are drawn at once.
+/// The number of random bytes per case.
 const DRAWN_BYTES: usize = 200;
 
-/// Hands drawn bytes to a test, which fails by a panic.
+/// Runs a test on random bytes. The test fails by panicking.
 fn each_draw(test: impl Fn(&[u8])) {
     let wanted = Config::default().cases.max(DRAWS);
     let mut runner =
@@ -27,7 +27,7 @@ fn each_draw(test: impl Fn(&[u8])) {
     outcome.unwrap_or_else(|why| panic!("{why}"));
 }
 
-/// Words that mean something to the server, of which bodies are made.
+/// Strings that are meaningful to the server, from which bodies are built.
 const WORDS: &[&str] = &[
     "metadata",
     "spec",
@@ -85,7 +85,7 @@ const WORDS: &[&str] = &[
     "type",
 ];
 
-/// Makes a tree of what was drawn.
+/// Builds a value from random bytes.
 fn tree(bytes: &mut impl Iterator<Item = u8>, depth: usize) -> Value {
     let Some(byte) = bytes.next() else { return Value::Null };
     let word = |byte: u8| WORDS[usize::from(byte) % WORDS.len()];
@@ -119,7 +119,7 @@ fn ask(server: &Server, driver: &MemoryDriver, request: (&str, &str, &str), body
     }
 }
 
-/// Makes a server with a pod, and checks that every answer to `request` is one that the protocol knows.
+/// Sends `request` to a server with one pod and checks that the response is valid.
 fn check(request: (&str, &str, &str), body: impl Fn(&[u8]) -> Vec<u8>) {
     let options = ServerOptions { assumes_service_accounts: true, ..ServerOptions::default() };
     let server = Server::new(KubernetesVersion::V1_36).with_options(options);
@@ -236,7 +236,7 @@ fn what_is_too_large_or_too_deep_is_refused() {
     for (open, form) in [("[", ""), ("{\"a\":", ""), ("[", "application/yaml"), ("- ", "application/yaml")] {
         assert_eq!(post(form, open.repeat(100_000).as_bytes()), 400, "{open} {form}");
     }
-    // Each line stands for ten times the one before.
+    // Each line expands to ten times the previous one.
     let bomb: String = (0..30).fold("a0: &a0 [x]\n".to_owned(), |text, at| {
         format!("{text}a{}: &a{} [{}]\n", at + 1, at + 1, vec![format!("*a{at}"); 10].join(", "))
     });

@@ -1,7 +1,6 @@
-//! What a real server stored is in form for ours: writing it back changes nothing and breaks no rule.
+//! Objects stored by a real server can be written back without changes or validation errors.
 //!
-//! The objects are those of a recorded cluster of 711 objects, which passed the defaults and the validation of
-//! upstream Kubernetes 1.36.
+//! The input is a recorded Kubernetes 1.36 cluster with 711 objects.
 
 use apiserver::{MemoryDriver, Request, Server};
 use object::{GroupVersionResource, ObjectExt, Time, Value, diff};
@@ -11,7 +10,7 @@ use store::{Indexes, Limits, Snapshot, Store};
 
 const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../core/rules/tests/fixtures/harbor");
 
-/// Gives the objects of a resource, with their kind and version.
+/// Returns the objects of a resource, with their kind and version.
 #[expect(clippy::disallowed_methods, reason = "a test reads its fixtures")]
 fn objects(resource: &Resource) -> Vec<Value> {
     let dot = if resource.group.is_empty() { "" } else { "." };
@@ -36,7 +35,7 @@ fn check(resource: &Resource, object: &Value, subresource: &str) -> Result<(), S
     let store = Store::from_snapshot(snapshot, Indexes::kubernetes(), Limits::default());
     let driver = MemoryDriver::over(store, Time::from_unix_seconds(1_800_000_000));
     let server = Server::new(KubernetesVersion::V1_36);
-    // A copy that shares no memory with the original, or the server would see at a glance that nothing changed.
+    // Use a deep copy, because the server skips subtrees that share memory with the stored object.
     let copy = object::json::parse(&object::json::to_vec(object)).map_err(|error| error.to_string())?;
     let request = Request::update(&gvr, copy).with_subresource(subresource);
     let response = driver.handle(&server, request);
@@ -54,7 +53,7 @@ fn check(resource: &Resource, object: &Value, subresource: &str) -> Result<(), S
 fn writing_back_what_a_real_server_stored_changes_nothing() {
     let (mut checked, mut faults) = (0, Vec::new());
     for resource in Schema::for_version(KubernetesVersion::V1_36).resources_by_default() {
-        // The newer group of events shows the objects of the older one.
+        // `events.k8s.io` serves the same objects as the core group.
         if !resource.verbs.contains(Verb::Update) || &*resource.group == "events.k8s.io" {
             continue;
         }
@@ -79,7 +78,7 @@ fn what_a_real_server_stored_is_restored_as_it_was() {
     let server = Server::new(KubernetesVersion::V1_36);
     let (mut checked, mut faults) = (0, Vec::new());
     for resource in Schema::for_version(KubernetesVersion::V1_36).resources_by_default() {
-        // What has no uid is made for each answer, and never stored.
+        // Objects without a UID are computed per request and never stored.
         let is_stored = |object: &Value| &*resource.group != "events.k8s.io" && !object.uid().is_empty();
         for object in objects(resource).into_iter().filter(is_stored) {
             checked += 1;

@@ -1,9 +1,9 @@
-//! Replays recorded answers of a real API server (upstream Kubernetes 1.36.3) and compares ours with them.
+//! Replays requests recorded against Kubernetes 1.36.3 and compares the responses.
 //!
-//! Each line of `recordings/NAME.jsonl` is a request with the answer it got, normalised; ours is normalised alike. A
-//! recording begins on a fresh server. Beside it, `NAME.differs` says how many answers are equal and names each that is
-//! not: `UPDATE_EXPECT=1` writes it, and a row that is new there is a regression. `SHOW=NAME` prints the differences of
-//! one recording, `SHOW=category/case` those of one row.
+//! Each line of `recordings/NAME.jsonl` is a request with its normalized response, and ours is normalized the
+//! same way. Each recording starts on a fresh server. `NAME.differs` counts the equal responses and lists the
+//! others; a new row there is a regression. `UPDATE_EXPECT=1` rewrites it. `SHOW=NAME` prints the differences
+//! of a recording, and `SHOW=category/case` those of one row.
 
 use crate::replay::{self, Player, Row};
 use object::{Value, value};
@@ -39,7 +39,7 @@ fn answers_are_those_of_the_real_server() {
     });
 }
 
-/// Shows where an answer differs from the recorded one.
+/// Describes how a response differs from the recorded one.
 fn difference(row: &Row, ours: &Value) -> String {
     let recorded = row.recorded();
     let body = replay::normalised(&recorded["body"], "");

@@ -1,4 +1,4 @@
-//! Plays recorded requests against a server in memory, and normalises the answers.
+//! Replays recorded requests against an in-memory server and normalizes the responses.
 
 use apiserver::{
     Driver as _, HttpBody, HttpRequest, HttpResponse, MemoryDriver, ReadAt, Server, ServerOptions,
@@ -12,30 +12,29 @@ use store::Transaction;
 /// One line of a recording.
 pub struct Row {
     line: Value,
-    /// The request's body as it was sent: the order of its fields counts where something is wrong with them.
+    /// The raw request body. Its field order affects error messages.
     body: Option<String>,
 }
 
 impl Row {
-    /// Reads a line.
     pub fn parse(line: &str) -> Self {
         let value = object::json::parse(line.as_bytes()).expect("the fixture is JSON");
         let body = (!value["request"]["body"].is_null()).then(|| first_body(line)).flatten();
         Self { line: value, body }
     }
 
-    /// Gives `category/case`.
+    /// Returns `category/case`.
     pub fn name(&self) -> &str {
         self.line["name"].str()
     }
 
-    /// Gives the whole line, of which `status`, `headers` and `body` are the answer.
+    /// Returns the whole line, whose `status`, `headers` and `body` are the response.
     pub fn recorded(&self) -> &Value {
         &self.line
     }
 }
 
-/// Cuts out the text of the first field `body`, which is the request's: whoever recorded it wrote it as it was sent.
+/// Extracts the raw text of the first `body` field, which the recorder wrote exactly as it was sent.
 fn first_body(line: &str) -> Option<String> {
     let (_, rest) = line.split_once("\"body\": ")?;
     let (mut depth, mut in_text, mut escaped) = (0_u32, false, false);
@@ -55,17 +54,17 @@ fn first_body(line: &str) -> Option<String> {
     None
 }
 
-/// A server that is asked one request after another.
+/// A server that handles recorded requests in order.
 pub struct Player {
     server: Server,
     driver: MemoryDriver,
     saved: BTreeMap<String, String>,
-    /// Which of our uids stands for which of the recorded ones, and the other way round.
+    /// The two-way mapping between our UIDs and the recorded ones.
     pairs: BTreeMap<String, String>,
 }
 
 impl Player {
-    /// Makes a server with what a real one has before the first request.
+    /// Creates a server with the bootstrap objects.
     pub fn new() -> Self {
         let driver = MemoryDriver::new(Time::from_unix_seconds(1_790_000_000));
         let user = |name: &str, group: &str| User { uid: name.into(), ..User::new(name, &[group]) };
@@ -104,7 +103,7 @@ impl Player {
         assert!(response.code < 400, "{method} {path}: {response:?}");
     }
 
-    /// Asks a row's request; gives `{status, headers, body}`.
+    /// Sends a row's request and returns `{status, headers, body}`.
     pub fn play(&mut self, row: &Row) -> Value {
         let asked = &row.recorded()["request"];
         self.play_controllers();
@@ -126,7 +125,7 @@ impl Player {
             http.headers.retain(|(other, _)| **other != *name);
             http.headers.push((name.into(), value.str().into()));
         }
-        // Whoever recorded asked one request a connection, and said so before all that a row says.
+        // The recorder used one connection per request and sent this header first.
         http.headers.insert(0, ("connection".into(), "close".into()));
         let response = self.ask(http);
         let mut headers = value!({});
@@ -155,7 +154,7 @@ impl Player {
             .fold(text.to_owned(), |text, (name, saved)| text.replace(&format!("${{{name}}}"), saved))
     }
 
-    /// Reads an answer as who recorded it did: JSON where it is JSON, text otherwise, a watch as so many lines.
+    /// Parses a response like the recorder: as JSON if possible, otherwise as text, and a watch as lines.
     fn answer_of(&self, body: HttpBody, asked: &Value) -> Value {
         let parsed = |bytes: &[u8]| {
             object::json::parse(bytes).unwrap_or_else(|_| String::from_utf8_lossy(bytes).as_ref().into())
@@ -176,7 +175,7 @@ impl Player {
         }
     }
 
-    /// Gives what a watch that begins now says at once.
+    /// Returns the events that a new watch sends immediately.
     fn watched(&self, start: &WatchStart) -> Vec<WatchEvent> {
         let snapshot = self.driver.snapshot();
         match start.from {
@@ -198,7 +197,7 @@ impl Player {
         }
     }
 
-    /// Does what the controllers of a real control plane do between the recorded requests.
+    /// Imitates what real controllers did between the recorded requests.
     fn play_controllers(&self) {
         let snapshot = self.driver.snapshot();
         for namespace in snapshot.list("namespaces", None).filter(|namespace| !namespace.is_deleting()) {
@@ -217,7 +216,7 @@ impl Player {
         }
     }
 
-    /// Compares an answer with the recorded one; uids must correspond one to one over the whole recording.
+    /// Compares a response with the recorded one. UIDs must map one to one across the whole recording.
     pub fn same(&mut self, ours: &Value, recorded: &Value) -> bool {
         if ours["status"] != recorded["status"] {
             return false;
@@ -273,7 +272,7 @@ enum Part {
     Uid(String),
 }
 
-/// Takes the uids, ours or recorded, out of a text.
+/// Splits a string at our UIDs and the recorded ones.
 fn uids_apart(text: &str) -> Vec<Part> {
     let mut parts = Vec::new();
     let mut plain = String::new();
@@ -331,7 +330,7 @@ pub fn normalised(value: &Value, key: &str) -> Value {
         }
         Value::List(list) => {
             let mut items: Vec<Value> = list.iter().map(|item| normalised(item, key)).collect();
-            // They stand in the order of their times, to the second: so it depends on how fast a script was played.
+            // The entries are sorted by time in seconds, so their order depends on the speed of the run.
             if matches!(key, "managedFields" | "/metadata/managedFields") {
                 items.sort_by_key(object::json::to_string);
             }
@@ -351,7 +350,7 @@ pub fn normalised(value: &Value, key: &str) -> Value {
     }
 }
 
-/// How the volume of a service account's token is named, before five letters of chance.
+/// The name prefix of a token volume, followed by five random characters.
 const TOKEN_VOLUME: &str = "kube-api-access-";
 
 fn normalised_text(text: &str) -> String {
@@ -364,7 +363,7 @@ fn normalised_text(text: &str) -> String {
             let start = at + before.len();
             let digits = text[start..].bytes().take_while(u8::is_ascii_digit).count();
             let next = text[start + digits..].chars().next();
-            // A uid may begin with digits.
+            // A UID may begin with digits.
             if digits > 0 && !next.is_some_and(|next| next == '-' || next.is_ascii_hexdigit()) {
                 text.replace_range(start..start + digits, "<rv>");
             }

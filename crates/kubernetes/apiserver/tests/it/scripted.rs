@@ -1,4 +1,4 @@
-//! Runs the commands of a script against a server in memory.
+//! Runs script commands against an in-memory server.
 
 use apiserver::{
     Body, CommitError, Driver, MemoryDriver, ReadAt, ReadError, Request, Response, Server, ServerOptions,
@@ -14,7 +14,7 @@ use std::time::Duration;
 use store::{Committed, EventKind, Snapshot, Transaction};
 use testkit::Case;
 
-/// A server, its store, and how far its events were shown.
+/// A server, its store, and the position up to which events were printed.
 pub struct Script {
     server: Server,
     driver: MemoryDriver,
@@ -23,7 +23,7 @@ pub struct Script {
 }
 
 impl Script {
-    /// Makes a server of 1.36 with the namespace `a`.
+    /// Creates a server of 1.36 with the namespace `a`.
     pub fn new() -> Self {
         let driver = MemoryDriver::new(Time::from_unix_seconds(1_790_000_000));
         let options = ServerOptions { assumes_service_accounts: true, ..ServerOptions::default() };
@@ -61,7 +61,7 @@ impl Script {
         }
     }
 
-    /// Gives an exported object as the server would have stored it.
+    /// Restores an exported object and prints the result.
     fn restored(&self, line: &str) -> String {
         let object = object::json::parse(line.as_bytes()).unwrap_or_else(|error| panic!("{line}: {error}"));
         match self.server.restored(object, self.driver.now()) {
@@ -103,7 +103,7 @@ impl Script {
         }
     }
 
-    /// Tells the events since the last time.
+    /// Prints the events since the last call.
     fn events(&mut self) -> String {
         let mut text = String::new();
         let newest = self.driver.with_store(|store| {
@@ -184,7 +184,7 @@ fn parse(line: &str) -> Result<Request, Response> {
     parse_request(method, path, content_type, body)
 }
 
-/// Tells an answer in one line.
+/// Formats a response on one line.
 fn told(response: &Response, show: &[&str]) -> String {
     let mut text = response.code.to_string();
     let value = match &response.body {
@@ -237,7 +237,7 @@ fn told(response: &Response, show: &[&str]) -> String {
     text
 }
 
-/// The driver of one request, between which and the store others come.
+/// A driver that lets another client write during a request.
 struct Between<'a> {
     script: &'a Script,
     race: RefCell<Option<Request>>,

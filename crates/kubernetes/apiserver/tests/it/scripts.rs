@@ -1,13 +1,13 @@
-//! Scripts of requests and what is answered: the files of `tests/scripts`, read by people.
+//! Runs the readable request scripts in `tests/scripts`. The commands are:
 //!
-//! - `ask [show=/pointer,/pointer]`: requests, one a line, `METHOD path [BODY]`; a patch is a merge patch, or a JSON
-//!   patch if its body is a list. A line `race METHOD path [BODY]` is what another client does just before the first
-//!   write of the next request. After the answers come the events that the writes caused.
-//! - `watch [path]`: what a watch says at once.
-//! - `restore`: exported objects, one a line, and what they are in the store.
-//! - `later seconds=N`: time passes.
-//! - `freeze`, `thaw`: the server's cache stands still, or follows again.
-//! - `compact`: the store forgets all but the present.
+//! - `ask [show=/pointer,/pointer]`: sends requests, one `METHOD path [BODY]` per line, and prints the
+//!   responses and resulting events. A patch is a merge patch, or a JSON Patch if its body is a list. A line
+//!   `race METHOD path [BODY]` is sent by another client just before the first write of the next request.
+//! - `watch [path]`: prints the initial events of a watch.
+//! - `restore`: restores exported objects, one per line, and prints the stored form.
+//! - `later seconds=N`: advances the clock.
+//! - `freeze`, `thaw`: pauses or resumes updates of the server's cache.
+//! - `compact`: compacts the store to the current revision.
 
 use crate::scripted::Script;
 

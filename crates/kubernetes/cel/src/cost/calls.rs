@@ -1,7 +1,7 @@
-//! What single calls can cost.
+//! Static cost estimates of function calls.
 //!
-//! Upstream: `EstimateCallCost` in `k8s.io/apiserver/pkg/cel/library/cost.go`, `functionCost` in `checker/cost.go`, and
-//! the estimators of `ext/lists.go` and `ext/sets.go` of `cel-go`.
+//! Upstream: `EstimateCallCost` in `k8s.io/apiserver/pkg/cel/library/cost.go`, `functionCost` in
+//! `checker/cost.go`, and the estimators of `ext/lists.go` and `ext/sets.go` of `cel-go`.
 
 use super::{Entry, Estimate, Range};
 use crate::ast::{Call, Expr, Literal, Node};
@@ -14,7 +14,7 @@ type Estimated = (Range, Option<Range>);
 const ONE: Range = Range::fixed(1);
 
 impl Estimate<'_> {
-    /// Gives the cost of a call by one of its overloads, with that of its arguments.
+    /// Returns the cost of a call to one overload, including its arguments.
     pub(super) fn of_call(&mut self, expr: &Expr, call: &Call, overload: &str, costs: &[Range]) -> Estimated {
         let args = costs.iter().fold(Range::fixed(0), |sum, cost| sum.plus(*cost));
         let by_library = self.of_list_function(call, overload).or_else(|| self.of_kubernetes(call, overload));
@@ -40,7 +40,7 @@ impl Estimate<'_> {
             "matches_string" => (a.plus(ONE).scaled(TRAVERSAL).times(b.scaled(PATTERN)), None),
             "contains_string" => (a.scaled(TRAVERSAL).times(b.scaled(TRAVERSAL)), None),
             "logical_and" | "logical_or" => {
-                // The left side alone may decide.
+                // The operator can short-circuit.
                 return (Range { min: costs[0].min, max: args.max }, None);
             }
             "conditional" => {
@@ -77,7 +77,7 @@ impl Estimate<'_> {
         (cost.plus(args), result)
     }
 
-    /// Estimates functions of lists and sets that make or compare whole lists.
+    /// Estimates the list and set functions that build or compare whole lists.
     fn of_list_function(&mut self, call: &Call, overload: &str) -> Option<Estimated> {
         let size = |estimate: &Self, at: usize| {
             call.args.get(at).and_then(|arg| estimate.size(arg)).unwrap_or(Range::UNKNOWN)
@@ -109,7 +109,7 @@ impl Estimate<'_> {
         }
     }
 
-    /// Estimates the functions that Kubernetes adds or prices itself.
+    /// Estimates the functions that Kubernetes adds or whose cost it overrides.
     fn of_kubernetes(&mut self, call: &Call, overload: &str) -> Option<Estimated> {
         let size = |estimate: &Self, at: usize| {
             call.args.get(at).and_then(|arg| estimate.size(arg)).unwrap_or(Range::UNKNOWN)
@@ -171,7 +171,7 @@ impl Estimate<'_> {
         }
     }
 
-    /// Gives the size of a list's items.
+    /// Returns the size of a list's items.
     fn item_size(&self, list: &Expr) -> Range {
         let path = self.path(list).filter(|path| !path.is_empty()).map(|mut path| {
             path.push("@items".into());
@@ -180,7 +180,7 @@ impl Estimate<'_> {
         path.and_then(|path| self.declared(&path)).unwrap_or(Range::UNKNOWN)
     }
 
-    /// Estimates the comparison of two values of one type of a library.
+    /// Estimates the comparison of two values of a library type.
     fn equality_of_library(&self, call: &Call) -> Option<Estimated> {
         let (Type::Opaque(a, _), Type::Opaque(b, _)) = (self.ty(&call.args[0]), self.ty(&call.args[1]))
         else {
@@ -202,7 +202,7 @@ impl Estimate<'_> {
     }
 }
 
-/// Gives the size of a text in which parts are replaced.
+/// Returns the result size of `replace`.
 fn replaced(text: Range, old: Range, new: Range) -> Range {
     let times = |text: u64, old: u64| (text as f64 / old as f64).ceil() as u64;
     let (most, kept_most) = if old.min == 0 {

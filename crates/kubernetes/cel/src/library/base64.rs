@@ -1,6 +1,6 @@
 //! Base64 in the standard alphabet, padded.
 
-/// Gives the bytes, `None` if the text is no Base64. Line breaks are left out, as Go does.
+/// Decodes base64, or returns `None` if it is invalid. Like Go, ignores line breaks and unused trailing bits.
 pub(crate) fn decode(text: &str) -> Option<Vec<u8>> {
     let letters: Vec<u8> = text.bytes().filter(|byte| !matches!(byte, b'\n' | b'\r')).collect();
     if !letters.len().is_multiple_of(4) {

@@ -1,9 +1,9 @@
-//! IP addresses and ranges of them, in the words of Go's `net/netip`.
+//! IP addresses and CIDRs, with the error messages of Go's `net/netip`.
 
 use std::fmt::{self, Display};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
-/// A range of addresses, as an address of it and how many of its bits are fixed.
+/// An address with a prefix length.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Cidr {
     pub(crate) address: IpAddr,
@@ -45,7 +45,6 @@ enum PrefixError {
     LengthOutOfRange,
 }
 
-/// Reads an address.
 pub(crate) fn parse_ip(text: &str) -> Result<IpAddr, IpError> {
     if let Some((address, _)) = text.split_once('%')
         && address.parse::<Ipv6Addr>().is_ok()
@@ -61,7 +60,7 @@ pub(crate) fn parse_ip(text: &str) -> Result<IpAddr, IpError> {
     }
 }
 
-/// Says why a text is no address.
+/// Returns Go's reason why a string is not an IP address.
 fn address_error_reason(text: &str) -> &'static str {
     match text.find(['.', ':']).map(|at| &text[at..=at]) {
         Some(".") => {
@@ -102,7 +101,7 @@ impl Cidr {
         Ok(Self { address, bits })
     }
 
-    /// Gives the range with the first of its addresses.
+    /// Returns the CIDR with its host bits cleared.
     pub(crate) fn masked(self) -> Self {
         let address = match self.address {
             IpAddr::V4(address) => {

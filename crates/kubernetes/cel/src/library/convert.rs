@@ -90,7 +90,7 @@ fn whole<'a>(value: &Val<'a>) -> EvalResult<'a> {
     }
 }
 
-/// Writes a value as `string()` does; of lists, maps and most values of libraries it gives nothing.
+/// Converts a value like `string()`. Returns `None` for lists, maps and most library types.
 pub(super) fn text_of(value: &Val<'_>) -> Option<String> {
     Some(match value {
         Val::Str(text) => text.to_string(),
@@ -108,7 +108,7 @@ pub(super) fn text_of(value: &Val<'_>) -> Option<String> {
     })
 }
 
-/// Writes a value as messages about keys show it.
+/// Formats a value for error messages about keys.
 pub(super) fn shown(value: &Val<'_>) -> String {
     text_of(value).unwrap_or_else(|| value.type_name().to_owned())
 }
@@ -131,7 +131,7 @@ pub fn number_text(number: f64) -> String {
     format!("{digits}e{sign}{:02}", exponent.abs())
 }
 
-/// Writes a span of time in seconds, with as many digits as it needs.
+/// Formats a duration in seconds, without trailing zeros.
 fn seconds_text(nanos: i64) -> String {
     let sign = if nanos < 0 { "-" } else { "" };
     let nanos = nanos.unsigned_abs();
@@ -141,12 +141,12 @@ fn seconds_text(nanos: i64) -> String {
     format!("{sign}{}{dot}{fraction}s", nanos / 1_000_000_000)
 }
 
-/// Makes a list of texts.
+/// Creates a list of strings.
 pub(super) fn texts<'a>(texts: impl IntoIterator<Item = String>) -> Val<'a> {
     Val::list(texts.into_iter().map(|text| Val::Str(Str::Shared(Rc::from(text)))).collect())
 }
 
-/// Tells whether a text is Base64.
+/// Returns whether a string is valid base64.
 pub(super) fn is_base64(text: &str) -> bool {
     base64::decode(text).is_some()
 }

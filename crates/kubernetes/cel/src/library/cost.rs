@@ -1,17 +1,17 @@
-//! What calls cost when they are evaluated.
+//! The runtime cost of function calls.
 //!
-//! Upstream: `CallCost` in `k8s.io/apiserver/pkg/cel/library/cost.go`, `interpreter/runtimecost.go`, and the trackers
-//! of `ext/lists.go` and `ext/sets.go` of `cel-go`.
+//! Upstream: `CallCost` in `k8s.io/apiserver/pkg/cel/library/cost.go`, `interpreter/runtimecost.go`, and the
+//! trackers of `ext/lists.go` and `ext/sets.go` of `cel-go`.
 
 use crate::value::Val;
 
-/// Of going through a text once, for each character.
+/// The cost per character of scanning a string.
 pub(crate) const TRAVERSAL: f64 = 0.1;
 
-/// Of a regular expression, for each of its characters.
+/// The cost per character of a regular expression.
 pub(crate) const PATTERN: f64 = 0.25;
 
-/// Of asking the authorizer, so that an expression can do it twice.
+/// The cost of an authorization check, which allows two per expression.
 pub(crate) const AUTHORIZER: u64 = 350_000;
 
 fn size(value: &Val<'_>) -> f64 {
@@ -25,7 +25,7 @@ fn units(cost: f64) -> u64 {
     cost.ceil() as u64
 }
 
-/// Gives what a call cost.
+/// Returns the runtime cost of a call.
 pub(crate) fn of_call(function: &str, args: &[Val<'_>], result: &Val<'_>) -> u64 {
     let Some(first) = args.first() else { return 1 };
     let of = |at: usize| args.get(at).map_or(0.0, size);
@@ -64,7 +64,7 @@ pub(crate) fn of_call(function: &str, args: &[Val<'_>], result: &Val<'_>) -> u64
     }
 }
 
-/// Gives the cost of going through a list with all that is in it.
+/// Returns the cost of traversing a value recursively.
 fn traversal(value: &Val<'_>) -> u64 {
     match value {
         Val::Str(text) => (text.len() as f64 * TRAVERSAL) as u64,

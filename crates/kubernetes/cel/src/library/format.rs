@@ -1,4 +1,4 @@
-//! Named formats of text that Kubernetes checks names by.
+//! The `format` library, which validates names and other strings.
 //!
 //! Upstream: `k8s.io/apiserver/pkg/cel/library/format.go`.
 
@@ -56,7 +56,7 @@ pub(super) fn find(name: &str) -> Option<NativeFunction> {
 }
 
 impl NamedFormat {
-    /// Lists what is wrong with a text.
+    /// Returns the validation errors of a string.
     fn errors(self, text: &str) -> Vec<String> {
         let unless = |good: bool, message: &str| if good { Vec::new() } else { vec![message.to_owned()] };
         // A prefix may end in a dash, because more follows.
@@ -82,7 +82,7 @@ impl NamedFormat {
     }
 }
 
-/// Tells whether a text is a UUID, with or without dashes.
+/// Returns whether a string is a UUID, with or without dashes.
 fn is_uuid(text: &str) -> bool {
     let mut rest = text;
     for length in [8, 4, 4, 4, 12] {

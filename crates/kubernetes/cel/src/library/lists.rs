@@ -9,7 +9,7 @@ use crate::value::{EvalError, EvalResult, Val};
 use std::cmp::Ordering;
 use std::rc::Rc;
 
-/// The longest list that `lists.range` makes.
+/// The maximum length of the result of `lists.range`.
 const RANGE_MAX: i64 = 1_000_000;
 
 pub(super) fn find(name: &str) -> Option<NativeFunction> {
@@ -21,7 +21,8 @@ pub(super) fn find(name: &str) -> Option<NativeFunction> {
         },
         "sum" => |args| {
             let mut items = items(&args[0])?.into_iter();
-            // The sum of nothing is a zero whose type only the checker knows; whole numbers compare with all.
+            // Only the checker knows the type of an empty sum. An integer zero compares equal to every
+            // numeric zero.
             let first = items.next().unwrap_or(Val::Int(0));
             if !matches!(first, Val::Int(_) | Val::Uint(_) | Val::Double(_) | Val::Duration(_)) {
                 return Err(EvalError::no_overload());

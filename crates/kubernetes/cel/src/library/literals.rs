@@ -1,4 +1,4 @@
-//! Checks of literals that can be made before anything is evaluated.
+//! Compile-time validation of literals.
 //!
 //! Upstream: `cel/validator.go` and `stringFormatValidator` in `ext/formatting.go` of `cel-go`.
 
@@ -9,8 +9,8 @@ use crate::pattern::Pattern;
 use crate::types::Type;
 use object::{GoDuration, Time};
 
-/// Reports literals that can never be what they stand for, and lists and maps of mixed types. `formats` says that the
-/// expression is an argument of `format`, which takes those.
+/// Reports invalid literal arguments and heterogeneous list and map literals. `formats` is true for an
+/// argument of `format`, which may be heterogeneous.
 pub(crate) fn check(expr: &Expr, types: &[Type], formats: bool, issues: &mut Vec<Issue>) {
     let mut formats = formats;
     match &expr.node {
@@ -36,7 +36,7 @@ fn report(at: &Expr, message: String, issues: &mut Vec<Issue>) {
     issues.push(Issue { at: at.at as usize, message });
 }
 
-/// Demands that all items have the type of the first; of a list only the first other one is told.
+/// Requires all items to have the type of the first. For a list, only the first mismatch is reported.
 fn alike<'a>(
     items: impl Iterator<Item = (&'a Expr, bool)>,
     once: bool,
@@ -92,7 +92,7 @@ fn arguments(expr: &Expr, call: &Call, types: &[Type], issues: &mut Vec<Issue>) 
     }
 }
 
-/// Checks a format string against the types of its values; an error may be about one of them.
+/// Checks a format string against its arguments. An error may point at one of them.
 fn formatted<'a>(
     format: &str,
     values: &[&'a Expr],
@@ -114,7 +114,7 @@ fn formatted<'a>(
     Ok(())
 }
 
-/// Finds the value, or the part of it, that a clause cannot write.
+/// Finds the argument, or part of it, that a clause cannot format.
 fn mismatched_argument<'a>(letter: char, value: &'a Expr, types: &[Type]) -> Option<&'a Expr> {
     let fits = match (letter, &types[value.id as usize]) {
         (_, Type::Dyn) => true,

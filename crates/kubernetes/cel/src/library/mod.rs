@@ -1,4 +1,4 @@
-//! What computes the functions of the table.
+//! The implementations of the declared functions.
 
 pub(crate) mod base64;
 pub(crate) mod cidr;
@@ -18,10 +18,10 @@ pub(crate) mod url;
 
 use crate::value::{EvalResult, Val};
 
-/// Computes a function of its arguments; what stands before the dot comes first.
+/// A function implementation. The receiver is the first argument.
 pub(crate) type NativeFunction = for<'a> fn(&[Val<'a>]) -> EvalResult<'a>;
 
-/// Finds what computes a function.
+/// Finds the implementation of a function.
 pub(crate) fn find(name: &str) -> Option<NativeFunction> {
     operators::find(name)
         .or_else(|| convert::find(name))

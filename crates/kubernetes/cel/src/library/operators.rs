@@ -81,7 +81,7 @@ fn order<'a>(args: &[Val<'a>], holds: fn(Ordering) -> bool) -> EvalResult<'a> {
     }
 }
 
-/// Moves a moment by nanoseconds, within the years 1 to 9999.
+/// Adds nanoseconds to a timestamp, which must stay within the years 1 to 9999.
 fn moved<'a>(time: Time, nanos: i64) -> EvalResult<'a> {
     const SECONDS: std::ops::RangeInclusive<i64> = -62_135_596_800..=253_402_300_799;
     let by = Duration::from_nanos(nanos.unsigned_abs());
@@ -109,7 +109,7 @@ pub(super) fn add<'a>(a: &Val<'a>, b: &Val<'a>) -> EvalResult<'a> {
                 a.items().ok_or_else(EvalError::no_overload)??,
                 b.items().ok_or_else(EvalError::no_overload)??,
             );
-            // Sets and lists with keys take in what they do not have yet, and replace what they have.
+            // Concatenating `set` and `map` lists appends new items and replaces existing ones.
             let identity = match a {
                 Val::Array(_, _, identity) | Val::List(_, identity) => *identity,
                 _ => &ListIdentity::Place,
@@ -155,11 +155,11 @@ fn subtract<'a>(a: &Val<'a>, b: &Val<'a>) -> EvalResult<'a> {
     }
 }
 
-/// Tells whether a list has an item, or a map a key.
+/// Returns whether a list has an item, or a map a key.
 fn contains<'a>(range: &Val<'a>, item: &Val<'a>) -> EvalResult<'a> {
     let Some(size) = range.size().filter(|_| matches!(range, Val::Array(..) | Val::List(..))) else {
         return match range.find(item) {
-            // A key is there also where its value cannot be read.
+            // A key is present even if its value is invalid.
             Err(EvalError::Message(_) | EvalError::NoSuchOverload(_)) if matches!(range, Val::Dict(..)) => {
                 Ok(Val::Bool(true))
             }
@@ -174,7 +174,7 @@ fn contains<'a>(range: &Val<'a>, item: &Val<'a>) -> EvalResult<'a> {
     Ok(Val::Bool(false))
 }
 
-/// Gives a number that stands for a place in a list, if it is whole.
+/// Converts a number to a list index, if it is an integer.
 fn place(index: &Val<'_>) -> Option<i64> {
     match index {
         Val::Int(at) => Some(*at),
@@ -218,7 +218,7 @@ fn optional_index<'a>(range: &Val<'a>, key: &Val<'a>) -> EvalResult<'a> {
     Ok(Val::Optional(found.map(Rc::new)))
 }
 
-/// Puts an entry, or those of another map, into a map that a macro makes.
+/// Inserts an entry, or all entries of a map, into a macro's accumulator.
 fn insert<'a>(args: &[Val<'a>]) -> EvalResult<'a> {
     let mut entries = args[0].pairs().ok_or_else(EvalError::no_overload)??;
     let more = match args {

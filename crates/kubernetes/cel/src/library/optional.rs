@@ -1,4 +1,4 @@
-//! Values that may be absent.
+//! Optional values.
 //!
 //! Upstream: `optionalLib` in `cel/library.go` of `cel-go`.
 

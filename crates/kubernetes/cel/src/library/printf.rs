@@ -11,7 +11,7 @@ const PRECISION: usize = 6;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Part<'a> {
     Text(&'a str),
-    /// A letter with its precision.
+    /// A verb with its precision.
     Clause(char, Option<usize>),
 }
 
@@ -49,7 +49,7 @@ pub(crate) enum ArgumentError {
     Evaluation(#[from] EvalError),
 }
 
-/// Takes a format string apart.
+/// Parses a format string.
 pub(crate) fn parts(format: &str) -> Result<Vec<Part<'_>>, FormatError> {
     let mut parts = Vec::new();
     let mut rest = format;
@@ -81,7 +81,7 @@ pub(crate) fn parts(format: &str) -> Result<Vec<Part<'_>>, FormatError> {
     Ok(parts)
 }
 
-/// Puts values into a format string.
+/// Formats values according to a format string.
 pub(super) fn format(format: &str, values: &[Val<'_>]) -> Result<String, FormatError> {
     let mut written = String::new();
     let mut next = 0;
@@ -155,7 +155,7 @@ fn signed(number: i64, digits: &str) -> String {
     format!("{}{digits}", if number < 0 { "-" } else { "" })
 }
 
-/// Separates thousands, as English does.
+/// Inserts English thousands separators.
 fn grouped(number: &str) -> String {
     let (whole, fraction) = number.split_once('.').map_or((number, None), |(a, b)| (a, Some(b)));
     let (sign, whole) = whole.strip_prefix('-').map_or(("", whole), |whole| ("-", whole));
@@ -169,7 +169,7 @@ fn grouped(number: &str) -> String {
     fraction.map_or(text.clone(), |fraction| format!("{text}.{fraction}"))
 }
 
-/// Writes a number as `1.050000×10⁰³`; the precision asked for counts for nothing, as upstream.
+/// Formats a number as `1.050000×10⁰³`. As upstream, the precision is ignored.
 fn scientific(number: f64) -> String {
     let written = format!("{number:.PRECISION$e}");
     let (mantissa, exponent) = written.split_once('e').unwrap_or((&written, "0"));

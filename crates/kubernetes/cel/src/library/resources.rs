@@ -1,4 +1,4 @@
-//! Functions of amounts, URLs, addresses, versions, and the authorizer.
+//! The Kubernetes libraries for quantities, URLs, IP addresses, semantic versions and the authorizer.
 //!
 //! Upstream: `quantity.go`, `urls.go`, `ip.go`, `cidr.go`, `semverlib.go` and `authz.go` in
 //! `k8s.io/apiserver/pkg/cel/library`.
@@ -47,12 +47,12 @@ fn quantities(name: &str) -> Option<NativeFunction> {
     })
 }
 
-/// Gives an amount; a whole number counts as one.
+/// Returns a value as a quantity. An integer counts as one.
 fn quantity(value: &Val<'_>) -> Result<Quantity, EvalError> {
     if let Val::Quantity(quantity) = value { Ok(*quantity) } else { Err(EvalError::no_overload()) }
 }
 
-/// Reads what is added to a quantity, which may be a whole number.
+/// Returns the operand of a quantity addition, which may be an integer.
 fn amount(value: &Val<'_>) -> Result<Quantity, EvalError> {
     match value {
         Val::Int(number) => Ok(Quantity::from_units(*number, Format::DecimalSi)),
@@ -60,7 +60,7 @@ fn amount(value: &Val<'_>) -> Result<Quantity, EvalError> {
     }
 }
 
-/// Gives an amount in whole units, if it is whole.
+/// Returns a quantity as an integer, if it is one.
 fn units(quantity: Quantity) -> Option<i64> {
     let nanos = quantity.nano_value();
     (nanos % 1_000_000_000 == 0).then(|| i64::try_from(nanos / 1_000_000_000).ok()).flatten()
@@ -139,7 +139,7 @@ fn addresses(name: &str) -> Option<NativeFunction> {
         "containsIP" => |args| {
             let address = match &args[1] {
                 Val::Ip(address) => *address,
-                // A text that is no address is told less about than one that is no range.
+                // Upstream gives less detail for an invalid address than for an invalid CIDR.
                 _ => cidr::parse_ip(text(args, 1)?).map_err(|_| EvalError::no_overload())?,
             };
             Ok(Val::Bool(range(&args[0])?.contains(address)))

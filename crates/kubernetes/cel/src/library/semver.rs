@@ -1,11 +1,8 @@
-//! Semantic versions.
-//!
-//! Upstream: `github.com/blang/semver/v4`, whose errors these are.
+//! Semantic versions, with the error messages of `github.com/blang/semver/v4`.
 
 use std::cmp::Ordering;
 use std::fmt::{self, Display};
 
-/// A semantic version.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Semver {
     /// Major, minor and patch.
@@ -41,7 +38,7 @@ pub(crate) enum SemverError {
 }
 
 impl Semver {
-    /// Reads a version; `normalize` takes `v1` for `1.0.0`.
+    /// Parses a version. With `normalize`, `v1` is accepted as `1.0.0`.
     pub(crate) fn parse(text: &str, normalize: bool) -> Result<Self, SemverError> {
         if normalize { Self::read(&complete(text)?) } else { Self::read(text) }
     }
@@ -101,7 +98,7 @@ impl Semver {
     }
 }
 
-/// Writes the version without what it says of its build.
+/// Formats the version without its build metadata.
 impl Display for Semver {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let [major, minor, patch] = self.numbers;

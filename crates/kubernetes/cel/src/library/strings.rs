@@ -1,4 +1,4 @@
-//! Functions of texts, and regular expressions.
+//! String functions and regular expressions.
 //!
 //! Upstream: `ext/strings.go` of `cel-go` and `k8s.io/apiserver/pkg/cel/library/regex.go`.
 
@@ -6,7 +6,7 @@ use super::{NativeFunction, convert::texts, printf};
 use crate::pattern::Pattern;
 use crate::value::{EvalError, EvalResult, Val};
 
-/// How long a text may become when parts of it are replaced.
+/// The maximum size of the result of `replace`.
 const REPLACED_BYTES_MAX: usize = 64 * 1024 * 1024;
 
 pub(super) fn find(name: &str) -> Option<NativeFunction> {
@@ -75,7 +75,7 @@ fn pattern(text: &str) -> Result<Pattern, EvalError> {
     Pattern::new(text).map_err(|why| EvalError::new(format!("Illegal regex: {why}")))
 }
 
-/// Computes a function of a text and a pattern that was read beforehand.
+/// Calls a regex function with a precompiled pattern.
 pub(crate) fn with_pattern<'a>(function: &str, args: &[Val<'a>], pattern: &Pattern) -> EvalResult<'a> {
     match function {
         "matches" => matches(text(args, 0)?, pattern),
@@ -110,7 +110,7 @@ fn split<'a>(args: &[Val<'a>]) -> EvalResult<'a> {
     }
     let count = text.chars().count().min(limit);
     let mut parts: Vec<String> = text.chars().take(count).map(String::from).collect();
-    // The last part is all that is left.
+    // The last part holds the remainder.
     if let Some(last) = parts.last_mut() {
         *last = text.chars().skip(count - 1).collect();
     }
@@ -131,7 +131,7 @@ fn substring<'a>(args: &[Val<'a>]) -> EvalResult<'a> {
     Ok(Val::text(part.collect::<String>()))
 }
 
-/// Finds a text within a text, in characters.
+/// Returns the index of a substring, in characters.
 pub(super) fn index_of<'a>(args: &[Val<'a>], last: bool) -> EvalResult<'a> {
     let (text, part): (Vec<char>, Vec<char>) =
         (text(args, 0)?.chars().collect(), text(args, 1)?.chars().collect());

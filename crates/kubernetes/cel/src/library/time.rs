@@ -1,4 +1,4 @@
-//! Parts of moments and of spans of time.
+//! The accessor functions of timestamps and durations.
 //!
 //! Upstream: `common/types/timestamp.go` of `cel-go`.
 
@@ -34,7 +34,7 @@ struct Date {
     day_of_year: i64,
 }
 
-/// Gives the seconds since 1970 that clocks of the zone asked for show.
+/// Returns the Unix time shifted to the requested time zone.
 fn local_seconds(time: Time, args: &[Val<'_>]) -> Result<i64, EvalError> {
     if args.len() < 2 {
         return Ok(time.unix_seconds());
@@ -59,7 +59,7 @@ fn date<'a>(args: &[Val<'a>], part: fn(&Date) -> i64) -> EvalResult<'a> {
     Ok(Val::Int(part(&calendar(local_seconds(*time, args)?.div_euclid(SECONDS_PER_DAY)))))
 }
 
-/// Finds the date of a day since 1970-01-01, in the years that begin in March, of which leap days are the last.
+/// Converts days since 1970-01-01 to a date. Years are counted from March, so that the leap day comes last.
 fn calendar(days: i64) -> Date {
     let shifted = days + 719_468;
     let era = shifted.div_euclid(146_097);
@@ -76,7 +76,7 @@ fn calendar(days: i64) -> Date {
     Date { days, year, month, day, day_of_year }
 }
 
-/// Gives a part of the time of day, or a whole span of time in that unit.
+/// Returns a component of a timestamp's time of day, or a whole duration in that unit.
 fn clock<'a>(args: &[Val<'a>], unit_nanos: i64, units: i64) -> EvalResult<'a> {
     match &args[0] {
         Val::Duration(nanos) => Ok(Val::Int(nanos / unit_nanos)),

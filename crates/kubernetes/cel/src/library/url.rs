@@ -1,4 +1,4 @@
-//! URLs as Go's `net/url` reads those of requests.
+//! URL parsing compatible with `ParseRequestURI` of Go's `net/url`.
 
 use std::collections::BTreeMap;
 
@@ -7,9 +7,9 @@ use std::collections::BTreeMap;
 pub struct Url {
     pub(crate) text: String,
     pub(crate) scheme: String,
-    /// With the port.
+    /// The host, including the port.
     pub(crate) host: String,
-    /// As it is written.
+    /// The escaped path.
     pub(crate) path: String,
     query: String,
 }
@@ -44,33 +44,29 @@ enum UrlSyntaxError {
 }
 
 impl Url {
-    /// Reads a URL.
-    ///
-    /// # Errors
-    /// When it is none, in Go's words.
     pub fn parse(text: &str) -> Result<Self, UrlError> {
         read(text).map_err(|source| UrlError { text: text.to_owned(), source })
     }
 
-    /// Gives the URL as it was written.
+    /// Returns the URL as it was written.
     pub fn text(&self) -> &str {
         &self.text
     }
 
-    /// Gives the host without port and brackets.
+    /// Returns the host without port and brackets.
     pub(crate) fn hostname(&self) -> &str {
         let host = self.host.strip_suffix(self.port()).unwrap_or(&self.host);
         let host = if self.port().is_empty() { host } else { host.strip_suffix(':').unwrap_or(host) };
         host.strip_prefix('[').and_then(|host| host.strip_suffix(']')).unwrap_or(host)
     }
 
-    /// Gives the port, empty if there is none.
+    /// Returns the port, empty if there is none.
     pub(crate) fn port(&self) -> &str {
         let after_bracket = self.host.rfind(']').map_or(0, |at| at + 1);
         self.host[after_bracket..].rsplit_once(':').map_or("", |(_, port)| port)
     }
 
-    /// Gives the values of each parameter, in the order of their names.
+    /// Returns the values of each parameter, in the order of their names.
     pub(crate) fn queries(&self) -> BTreeMap<String, Vec<String>> {
         let mut queries: BTreeMap<String, Vec<String>> = BTreeMap::new();
         for part in self.query.split('&').filter(|part| !part.is_empty() && !part.contains(';')) {
@@ -96,7 +92,7 @@ fn read(text: &str) -> Result<Url, UrlSyntaxError> {
         if scheme.is_empty() {
             return Err(UrlSyntaxError::Relative);
         }
-        // Such as `mailto:somebody`: there is neither host nor path.
+        // An opaque URL such as `mailto:user` has neither host nor path.
         let (host, path) = (String::new(), String::new());
         return Ok(Url { text: text.to_owned(), scheme, host, path, query: query.to_owned() });
     }

@@ -1,11 +1,11 @@
-//! Random expressions neither panic nor hang, whatever they are made of.
+//! Random expressions must neither panic nor hang.
 
 use cel::{Environment, Shape, Val};
 use object::{Value, value};
 
 const COST_MAX: u64 = 2_000;
 
-/// What random expressions are put together from: text of any kind would hardly ever pass the parser.
+/// The tokens from which random expressions are built, since arbitrary text would rarely parse.
 const WORDS: [&str; 96] = [
     "self",
     "self.a",

@@ -1,12 +1,12 @@
-//! Replays expressions that the real implementation was asked about: cel-go with the environment of a Kubernetes
-//! 1.36.3 API server. Each line holds the expression and its compile error, or its type, the least and the most that it
-//! may cost, and its value or why it has none.
+//! Replays expressions recorded against `cel-go` in the environment of a Kubernetes 1.36.3 API server.
+//!
+//! Each line holds an expression and either its compile error or its type, cost range and result.
 
 use cel::{COST_MAX, Environment, Val, number_text};
 use object::{Value, json, value};
 use std::fmt::Write;
 
-/// What differs, and why.
+/// The known differences, each with its reason.
 const DIFFERENT: [(&str, &str); 5] = [
     ("*", "upstream's parser complains once more about where it goes on"),
     ("a.in", "upstream's parser complains once more about where it goes on"),
@@ -42,10 +42,10 @@ fn expressions_are_what_the_real_server_makes_of_them() {
     assert_eq!(unlike, DIFFERENT.map(|(source, _)| source), "no difference is listed that is gone");
 }
 
-/// Gives what the recorder noted: an error, or the type, the estimated costs, and what became of it.
+/// Returns the recorded compile error, or the type, estimated cost and result.
 fn recorded(row: &Value) -> String {
     let (error, fault) = (row["error"].str(), row["evalError"].str());
-    // Calls on literals are computed before the first evaluation there.
+    // Upstream evaluates calls on literals when it builds the program.
     let fault = error.strip_prefix("program: ").unwrap_or(fault);
     if row["type"].is_null() {
         return error.to_owned();

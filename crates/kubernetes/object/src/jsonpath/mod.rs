@@ -1,24 +1,23 @@
-//! The JSON paths of printer columns: `.status.conditions[?(@.type=="Ready")].status`.
+//! Kubernetes JSONPath expressions, such as `.status.conditions[?(@.type=="Ready")].status`.
 //!
-//! Upstream: `k8s.io/client-go/util/jsonpath`, with missing keys allowed, as the API server uses it. Its templates with
-//! text between paths and its loops are not read, since a column is one path.
+//! Upstream: `k8s.io/client-go/util/jsonpath`, with missing keys allowed, as the API server uses it for
+//! printer columns. Only single paths are supported, not templates with text or `range` loops.
 
 mod parse;
 
 use crate::Value;
 use std::cmp::Ordering;
 
-/// How deeply filters may stand within filters.
+/// The maximum nesting depth of filters.
 const DEPTH_MAX: usize = 16;
 
-/// How many values `..` may visit.
+/// The maximum number of values that `..` visits.
 const VISITED_MAX: usize = 100_000;
 
-/// A path that was read.
 #[derive(Clone, Debug, PartialEq)]
 pub struct JsonPath(Vec<Step>);
 
-/// One step from values to values.
+/// One step of a path, which maps a set of values to another.
 #[derive(Clone, Debug, PartialEq)]
 enum Step {
     /// `.name` or `['name']`
@@ -33,9 +32,9 @@ enum Step {
     Union(Vec<JsonPath>),
     /// `[?(@.a == 1)]`
     Filter(JsonPath, Option<(Comparison, JsonPath)>),
-    /// What stands for itself.
+    /// A literal operand.
     Literal(Value),
-    /// What can be written and has no meaning, such as `[?(@.a = 1)]`.
+    /// Syntax that parses but always fails to evaluate, such as `[?(@.a = 1)]`.
     Meaningless,
 }
 
@@ -43,7 +42,7 @@ enum Step {
 struct Slice {
     start: Option<i64>,
     end: Option<i64>,
-    /// The end was not written: the slice is one item.
+    /// Whether this is a single index rather than a range.
     single: bool,
     step: Option<i64>,
 }
@@ -58,24 +57,24 @@ enum Comparison {
     GreaterOrEqual,
 }
 
-/// Why a path has no result: an index out of bounds, or things that cannot be compared. Whoever asks shows nothing.
+/// An index is out of bounds or two values cannot be compared. Callers see an empty result.
 #[derive(Debug, PartialEq, Eq)]
 struct NoResult;
 
 type Found = Result<Vec<Value>, NoResult>;
 
 impl JsonPath {
-    /// Reads a path; none if it cannot be read.
+    /// Parses a path, or returns `None` if it is malformed.
     pub fn parse(text: &str) -> Option<Self> {
         parse::parse(text, DEPTH_MAX)
     }
 
-    /// Gives the first value that the path leads to.
+    /// Returns the first matching value.
     pub fn first(&self, object: &Value) -> Option<Value> {
         self.all(object).into_iter().next()
     }
 
-    /// Gives the values that the path leads to.
+    /// Returns all matching values.
     pub fn all(&self, object: &Value) -> Vec<Value> {
         self.find(vec![object.clone()]).unwrap_or_default()
     }
@@ -126,7 +125,7 @@ impl Step {
     }
 }
 
-/// Gives what a map or a list holds.
+/// Returns the children of a map or list.
 fn inner(value: &Value) -> Vec<Value> {
     match value {
         Value::Map(map) => map.iter().map(|(_, value)| value.clone()).collect(),
@@ -134,7 +133,7 @@ fn inner(value: &Value) -> Vec<Value> {
     }
 }
 
-/// Visits everything that holds something, the outer before the inner.
+/// Collects all non-empty maps and lists, parents before children.
 fn recurse(values: &[Value], found: &mut Vec<Value>) -> Result<(), NoResult> {
     for value in values {
         let inner = inner(value);
@@ -154,7 +153,7 @@ impl Slice {
         let len = items.len() as i64;
         let start = self.start.map_or(0, |start| if start < 0 { start + len } else { start });
         let end = match self.end {
-            // Upstream adds one to what was written, before it counts from the end.
+            // Upstream adds one before it resolves negative indexes.
             _ if self.single => self.start.unwrap_or(0) + 1,
             end => end.unwrap_or(len),
         };
@@ -172,7 +171,7 @@ impl Slice {
     }
 }
 
-/// Tells whether a filter lets an item through.
+/// Returns whether an item matches a filter.
 fn passes(item: &Value, left: &JsonPath, right: Option<&(Comparison, JsonPath)>) -> Result<bool, NoResult> {
     let of_item = |path: &JsonPath| path.find(vec![item.clone()]);
     let Some((comparison, right)) = right else {
@@ -187,7 +186,7 @@ fn passes(item: &Value, left: &JsonPath, right: Option<&(Comparison, JsonPath)>)
 }
 
 impl Comparison {
-    /// Compares values of one kind; an integer and a fraction are of two.
+    /// Compares two values of the same type. Integers and floats are different types.
     fn holds(self, left: &Value, right: &Value) -> Result<bool, NoResult> {
         let order = match (left, right) {
             (Value::Int(a), Value::Int(b)) => a.cmp(b),

@@ -1,9 +1,9 @@
-//! Reading JSON paths as upstream's `parser.go` does, whose oddities are part of what is accepted.
+//! The JSONPath parser, which reproduces the quirks of upstream's `parser.go`.
 
 use super::{Comparison, JsonPath, Slice, Step};
 use crate::Value;
 
-/// Reads a path within which filters stand at most `depth` deep.
+/// Parses a path whose filters nest at most `depth` deep.
 pub(super) fn parse(text: &str, depth: usize) -> Option<JsonPath> {
     let mut reader = Reader { rest: text, steps: Vec::new(), depth: depth.checked_sub(1)? };
     reader.read()?;
@@ -33,7 +33,7 @@ impl<'a> Reader<'a> {
                 }
             } else {
                 match first {
-                    // What follows is another path, which no column shows.
+                    // The rest of the template is ignored.
                     '}' => return Some(()),
                     ' ' | '@' | '$' => self.rest = &self.rest[1..],
                     '[' => self.index()?,
@@ -52,14 +52,14 @@ impl<'a> Reader<'a> {
         Some(())
     }
 
-    /// Takes what stands before a position.
+    /// Consumes the input up to `end`.
     fn take(&mut self, end: usize) -> &'a str {
         let (taken, rest) = self.rest.split_at(end);
         self.rest = rest;
         taken
     }
 
-    /// Takes what stands before the next character that ends a name.
+    /// Consumes the input up to the next unescaped terminator.
     fn take_name(&mut self) -> &'a str {
         let mut escaped = false;
         let end = self.rest.find(|character: char| {
@@ -126,7 +126,7 @@ impl<'a> Reader<'a> {
         None
     }
 
-    /// Reads `[...]` that is no filter: an index, a slice, a key in quotes, or several of them.
+    /// Parses a `[...]` other than a filter: an index, slice, quoted key or union.
     fn index(&mut self) -> Option<()> {
         let end = self.rest.find([']', '\n']).filter(|end| self.rest[*end..].starts_with(']'))?;
         let text = &self.take(end + 1)[1..end];
@@ -145,7 +145,7 @@ impl<'a> Reader<'a> {
         Some(())
     }
 
-    /// Reads what follows `[?(`: a path that must be there, or two that are compared.
+    /// Parses the rest of `[?(`: an existence test or a comparison.
     fn filter(&mut self) -> Option<()> {
         let text = self.take_filter()?;
         let operator = text.find(['!', '<', '>', '=']).filter(|at| *at > 0);
@@ -173,7 +173,7 @@ impl<'a> Reader<'a> {
         Some(())
     }
 
-    /// Takes the text up to the `)]` that is not within the filter's one quoted text.
+    /// Consumes the input up to the `)]` that is outside the filter's quoted string.
     fn take_filter(&mut self) -> Option<&'a str> {
         let (mut quote, mut closed, mut before) = (None, false, ' ');
         for (at, character) in self.rest.char_indices() {

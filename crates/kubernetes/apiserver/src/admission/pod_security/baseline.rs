@@ -1,11 +1,11 @@
-//! The checks of the level `baseline`: no known way out of a container.
+//! The checks of the `baseline` level, which prevents known privilege escalations.
 
 use super::checks::{
     Check, CheckPod, Violation, containers, distinct, has_own_users, list, named, quoted, setters,
 };
 use object::Value;
 
-/// In the order of their names, as findings are told.
+/// Sorted by name, which is the order of reported violations.
 pub(super) const CHECKS: [Check; 12] = [
     check("appArmorProfile", &[(0, app_armor)]),
     check("capabilities_baseline", &[(0, capabilities)]),
@@ -41,7 +41,7 @@ const CAPABILITIES: [&str; 13] = [
     "SYS_CHROOT",
 ];
 
-/// The sysctls that are safe, those of later releases last.
+/// The safe sysctls, with those added in later versions last.
 const SYSCTLS: [&str; 12] = [
     "kernel.shm_rmid_forced",
     "net.ipv4.ip_local_port_range",
@@ -174,7 +174,7 @@ fn privileged(pod: &Value) -> Option<Violation> {
     })
 }
 
-/// Also asked by the level `restricted`.
+/// Also used by the `restricted` level.
 pub(super) fn proc_mount(pod: &Value) -> Option<Violation> {
     let kind = |container: &Value| {
         let mount = &container["securityContext"]["procMount"];
@@ -258,14 +258,14 @@ fn seccomp_annotations(pod: &Value) -> Option<Violation> {
     })
 }
 
-/// Gives the type of a seccomp profile that is none of the good ones.
+/// Returns the type of a seccomp profile if it is not allowed.
 pub(super) fn bad_seccomp(owner: &Value) -> Option<&str> {
     let profile = &owner["securityContext"]["seccompProfile"];
     let is_good = profile.is_null() || matches!(profile["type"].str(), "RuntimeDefault" | "Localhost");
     (!is_good).then(|| profile["type"].str())
 }
 
-/// Also asked by the level `restricted`.
+/// Also used by the `restricted` level.
 pub(super) fn seccomp(pod: &Value) -> Option<Violation> {
     let bad = named(pod, |container| bad_seccomp(container).is_some());
     let who = setters(bad_seccomp(&pod["spec"]).is_some(), &bad)?;

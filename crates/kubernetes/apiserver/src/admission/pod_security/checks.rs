@@ -1,34 +1,34 @@
-//! Which checks a level has in which release, and what they are made of.
+//! Selects the Pod Security checks of a level and version, and provides their helpers.
 
 use super::policy::{Level, LevelVersion};
 use super::{baseline, restricted};
 use object::Value;
 use schema::KubernetesVersion;
 
-/// What a check found.
+/// A failed check.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Violation {
-    /// In a word or two.
+    /// A short summary.
     pub reason: &'static str,
-    /// Where; may be empty.
+    /// The offending fields, or empty.
     pub detail: String,
 }
 
-/// Gives nothing for a good pod, which may also be a template.
+/// Checks a pod or pod template and returns `None` if it passes.
 pub(super) type CheckPod = fn(&Value) -> Option<Violation>;
 
-/// One check, and from which minor version on it is made how.
+/// A check, with its implementation for each minor version from which it applies.
 pub(super) struct Check {
     pub id: &'static str,
     pub versions: &'static [(u32, CheckPod)],
-    /// The baseline's check that this one stands instead of.
+    /// The baseline check that this check overrides.
     pub replaces: &'static str,
 }
 
-/// The last release that changed a check.
+/// The last minor version that changed a check.
 const NEWEST: u32 = 35;
 
-/// Finds what a pod or a template does that a level forbids.
+/// Returns the violations of a level by a pod or pod template.
 pub(super) fn run(asked: LevelVersion, server: KubernetesVersion, pod: &Value) -> Vec<Violation> {
     let minor = asked.version.unwrap_or(NEWEST).min(server.minor().into()).min(NEWEST);
     let made =
@@ -40,13 +40,13 @@ pub(super) fn run(asked: LevelVersion, server: KubernetesVersion, pod: &Value) -
     basic.chain(strict).filter_map(|check| made(check)?(pod)).collect()
 }
 
-/// Gives all containers of a pod, in the order in which upstream visits them.
+/// Returns all containers of a pod, in the order in which upstream visits them.
 pub(super) fn containers(pod: &Value) -> impl Iterator<Item = &Value> {
     let lists = ["initContainers", "containers", "ephemeralContainers"];
     lists.into_iter().flat_map(|list| pod["spec"][list].items())
 }
 
-/// Gives the names of the containers that a test is true for.
+/// Returns the names of the containers that match a predicate.
 pub(super) fn named(pod: &Value, is_bad: impl Fn(&Value) -> bool) -> Vec<&str> {
     containers(pod).filter(|container| is_bad(container)).map(|container| container["name"].str()).collect()
 }
@@ -61,7 +61,7 @@ pub(super) fn quoted(items: &[&str]) -> String {
     format!("\"{}\"", items.join("\", \""))
 }
 
-/// Joins who did something: `pod and containers "a", "b"`; nothing if nobody did.
+/// Formats the offenders, such as `pod and containers "a", "b"`, or returns `None` if there are none.
 pub(super) fn setters(pod: bool, containers: &[&str]) -> Option<String> {
     match (pod, containers) {
         (false, []) => None,
@@ -71,14 +71,14 @@ pub(super) fn setters(pod: bool, containers: &[&str]) -> Option<String> {
     }
 }
 
-/// Sorts texts and drops what occurs twice.
+/// Sorts and deduplicates strings.
 pub(super) fn distinct(mut texts: Vec<&str>) -> Vec<&str> {
     texts.sort_unstable();
     texts.dedup();
     texts
 }
 
-/// Tells whether the pod's users are not those of its node, so that root is harmless.
+/// Returns whether the pod has its own user namespace, which makes running as root safe.
 pub(super) fn has_own_users(pod: &Value) -> bool {
     pod["spec"]["hostUsers"].as_bool() == Some(false)
 }

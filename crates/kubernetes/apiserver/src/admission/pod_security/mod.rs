@@ -1,6 +1,7 @@
-//! PodSecurity: pods keep to the level that their namespace's labels set.
+//! The PodSecurity admission plugin, which enforces the level set by a namespace's labels.
 //!
-//! Upstream: `k8s.io/pod-security-admission`. What is only audited leaves no trace in an answer and is not looked at.
+//! Upstream: `k8s.io/pod-security-admission`. The `audit` mode does not affect responses and is not
+//! evaluated.
 
 mod baseline;
 mod checks;
@@ -15,14 +16,15 @@ use crate::status::StatusError;
 use object::{GroupResource, ObjectExt, Value};
 use std::collections::BTreeMap;
 
-/// How many of a namespace's pods are looked at when its level rises.
+/// The maximum number of existing pods to check when a namespace's level is raised.
 const PODS_MAX: usize = 3_000;
 
-/// The sub-resources of pods that leave the pod's spec alone.
+/// The pod subresources that cannot change the pod's spec.
 const IGNORED: [&str; 8] = ["exec", "attach", "binding", "eviction", "log", "portforward", "proxy", "status"];
 
 impl<D: Driver> Call<'_, D> {
-    /// Refuses pods that break their namespace's level, and warns of them and of what will make them.
+    /// Rejects pods that violate the enforced level, and warns about pods and workloads that violate the
+    /// `warn` level.
     pub(super) async fn validate_pod_security(
         &self,
         admission: AdmissionRequest<'_>,
@@ -70,7 +72,7 @@ impl<D: Driver> Call<'_, D> {
         Ok(())
     }
 
-    /// Refuses labels that name no level, and warns of pods that break a new one.
+    /// Rejects invalid Pod Security labels, and warns about existing pods that violate a new level.
     async fn validate_namespace_labels(
         &self,
         admission: AdmissionRequest<'_>,
@@ -135,7 +137,7 @@ impl<D: Driver> Call<'_, D> {
     }
 }
 
-/// Puts the first pod of each controller before its others, which are like it.
+/// Orders the first pod of each controller before its replicas.
 fn prioritized<'a>(pods: impl Iterator<Item = &'a Value>) -> Vec<&'a Value> {
     let mut seen: Vec<&str> = Vec::new();
     let (mut first, mut rest) = (Vec::new(), Vec::new());
@@ -153,7 +155,7 @@ fn prioritized<'a>(pods: impl Iterator<Item = &'a Value>) -> Vec<&'a Value> {
     first
 }
 
-/// Tells whether an update of a pod changes what runs in it: nothing else that can change matters here.
+/// Returns whether an update changes the pod's images, the only mutable fields that are relevant here.
 fn changes_images(new: &Value, old: &Value) -> bool {
     let same_list = |list: &str| {
         let (new, old) = (new["spec"][list].items(), old["spec"][list].items());

@@ -1,10 +1,10 @@
-//! What a namespace's labels ask of its pods.
+//! Parses the Pod Security labels of a namespace.
 
 use crate::field_error::{FieldError, FieldPath};
 use object::Value;
 use std::fmt::{self, Display};
 
-/// How much pods may do; the strictest last.
+/// A Pod Security level, from least to most restrictive.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Level {
     Privileged,
@@ -12,11 +12,11 @@ pub(super) enum Level {
     Restricted,
 }
 
-/// A level as a release of Kubernetes defined it.
+/// A level as defined by a Kubernetes version.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct LevelVersion {
     pub level: Level,
-    /// The minor version; the newest if there is none.
+    /// The minor version, or `None` for `latest`.
     pub version: Option<u32>,
 }
 
@@ -34,7 +34,7 @@ impl Display for LevelVersion {
     }
 }
 
-/// What breaks the first is refused, what breaks the second warned of.
+/// The `enforce` and `warn` levels of a namespace.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Policy {
     pub enforce: LevelVersion,
@@ -42,8 +42,7 @@ pub(super) struct Policy {
 }
 
 impl Policy {
-    /// Reads the labels; a label that says nothing sensible is an error, and counts as the strictest level when
-    /// enforced.
+    /// Parses the labels. An invalid label is an error and, for `enforce`, means the most restrictive level.
     ///
     /// Upstream: `PolicyToEvaluate` in `api/helpers.go`.
     pub fn of(labels: &Value) -> (Self, Vec<FieldError>) {
@@ -69,10 +68,10 @@ impl Policy {
             found
         };
         let enforce = read("enforce", Level::Restricted);
-        // Nobody sees here what is audited, but a label that says nothing is an error all the same.
+        // The audit level is not evaluated, but an invalid label is still an error.
         read("audit", Level::Privileged);
         let mut warn = read("warn", Level::Privileged);
-        // What will be refused is warned of where nothing else is said.
+        // The warn level defaults to the enforce level.
         let is_set = parse_level(labels["pod-security.kubernetes.io/enforce"].str()).is_some();
         if is_set && labels["pod-security.kubernetes.io/warn"].is_null() && enforce.level > Level::Privileged
         {
@@ -98,7 +97,7 @@ fn parse_level(text: &str) -> Option<Level> {
     }
 }
 
-/// Reads `latest`, which is no number, or `v1.N`.
+/// Parses `v1.N` as `Some(N)` and `latest` as `None`.
 fn parse_version(text: &str) -> Result<Option<u32>, ()> {
     if text == "latest" {
         return Ok(None);

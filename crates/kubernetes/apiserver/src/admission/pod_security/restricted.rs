@@ -1,10 +1,10 @@
-//! The checks that the level `restricted` adds: what every program should do without.
+//! The checks that the `restricted` level adds to `baseline`.
 
 use super::baseline::{bad_seccomp, proc_mount, seccomp};
 use super::checks::{Check, Violation, containers, distinct, has_own_users, list, named, quoted, setters};
 use object::Value;
 
-/// In the order of their names, as findings are told.
+/// Sorted by name, which is the order of reported violations.
 pub(super) const CHECKS: [Check; 7] = [
     Check {
         id: "allowPrivilegeEscalation",
@@ -27,7 +27,7 @@ pub(super) const CHECKS: [Check; 7] = [
     },
 ];
 
-/// The volumes that anybody may use.
+/// The allowed volume types.
 const VOLUMES: [&str; 9] = [
     "configMap",
     "csi",
@@ -40,7 +40,7 @@ const VOLUMES: [&str; 9] = [
     "secret",
 ];
 
-/// Other volumes, in the order in which upstream looks for them.
+/// The other volume types, in the order in which upstream checks them.
 const OTHER_VOLUMES: [&str; 21] = [
     "hostPath",
     "gcePersistentDisk",

@@ -1,23 +1,22 @@
-//! The approval that definitions in groups of Kubernetes itself need.
+//! The approval annotation that CRDs in Kubernetes' own API groups require.
 //!
 //! Upstream: `GetAPIApprovalState` in `k8s.io/apiextensions-apiserver/pkg/apihelpers/helpers.go`.
 
 use object::Value;
 
-/// The annotation that tells of it.
 pub(super) const ANNOTATION: &str = "api-approved.kubernetes.io";
 
-/// What the annotation says.
+/// The state of the approval annotation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Approval {
     Missing,
     Invalid,
-    /// It says why the definition goes without.
+    /// The annotation explains why the CRD is unapproved.
     Bypassed,
     Approved,
 }
 
-/// Gives the state of a definition's approval with its explanation, `None` where none is needed.
+/// Returns the approval state of a CRD with its message, or `None` if the group needs no approval.
 pub(crate) fn approval(definition: &Value) -> Option<(Approval, String)> {
     let group = definition["spec"]["group"].str();
     let within = |own: &str| group == own || group.strip_suffix(own).is_some_and(|rest| rest.ends_with('.'));

@@ -1,16 +1,16 @@
-//! What the rules of a definition may cost, before there is any object.
+//! Limits on the estimated cost of a CRD's CEL rules.
 //!
 //! Upstream: `cel_validation.go` in `k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/validation`.
 
 use crate::field_error::{FieldError, FieldPath};
 
-/// What one rule may cost.
+/// The cost limit of one rule.
 const RULE_MAX: u64 = 10_000_000;
 
-/// What all rules of a schema may cost.
+/// The total cost limit of a schema.
 const SCHEMA_MAX: u64 = 100_000_000;
 
-/// How many of the most expensive rules are named.
+/// The number of most expensive rules that an error names.
 const NAMED_MAX: usize = 4;
 
 /// The estimated costs of a schema's rules.
@@ -21,7 +21,7 @@ pub(super) struct CostBudget {
 }
 
 impl CostBudget {
-    /// Adds the cost of a rule, and says so when that is too much by itself.
+    /// Adds a rule's cost and returns an error if it exceeds the per-rule limit.
     pub fn add(&mut self, cost: u64, path: &FieldPath, name: &str) -> Option<FieldError> {
         self.total = self.total.saturating_add(cost);
         if cost >= SCHEMA_MAX / 100 {
@@ -32,7 +32,7 @@ impl CostBudget {
         (cost > RULE_MAX).then(|| FieldError::forbidden(path, &exceeds(name, cost, RULE_MAX)))
     }
 
-    /// Says so when all rules together cost too much.
+    /// Returns errors if the total cost exceeds the limit.
     pub fn errors(&self, path: &FieldPath) -> Vec<FieldError> {
         if self.total <= SCHEMA_MAX {
             return Vec::new();
@@ -62,7 +62,7 @@ fn exceeds(name: &str, cost: u64, limit: u64) -> String {
     )
 }
 
-/// Multiplies how often something can occur.
+/// Multiplies cardinalities, where `None` is unbounded.
 pub(super) fn times(count: Option<u64>, factor: Option<u64>) -> Option<u64> {
     Some(count?.saturating_mul(factor?))
 }

@@ -1,4 +1,4 @@
-//! Defaults that a schema declares must themselves be good values.
+//! Validation of the defaults in a CRD schema.
 //!
 //! Upstream: `defaulting/validation.go` in `k8s.io/apiextensions-apiserver/pkg/apiserver/schema`.
 
@@ -9,8 +9,8 @@ use crate::custom::schema::Schema;
 use crate::custom::validate::validate as validate_value;
 use crate::field_error::{FieldError, FieldPath};
 
-/// Finds what is wrong with the defaults of a schema. Those of metadata are not looked at: they are forbidden at the
-/// top, and elsewhere rare.
+/// Validates the defaults of a schema. Defaults in metadata are skipped: they are forbidden at the root and
+/// rare elsewhere.
 pub(super) fn validate(schema: &Schema, path: &FieldPath, root: bool, errors: &mut Vec<FieldError>) {
     if let Some(default) = &schema.default {
         let path = path.child("default");

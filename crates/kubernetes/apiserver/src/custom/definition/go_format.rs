@@ -1,17 +1,16 @@
-//! Parts of definitions as error messages show them: the fields of the real server's internal types, by their Go
-//! names.
+//! Formats parts of a CRD for error messages like upstream's internal types, with Go field names.
 //!
 //! Upstream: `types.go` and `types_jsonschema.go` in `k8s.io/apiextensions-apiserver/pkg/apis/apiextensions`.
 
 use object::{Value, json};
 
-/// How a field is written: what stands there when it is absent, or what it is made of.
+/// How a field is formatted, including its value when absent.
 #[derive(Clone, Copy)]
 enum FieldFormat {
-    /// Text, never null.
+    /// A string, never null.
     Text,
     Flag,
-    /// Anything that may be null.
+    /// Any nullable value.
     Plain,
     Schema,
     Schemas,
@@ -23,7 +22,7 @@ enum FieldFormat {
     Object(&'static [(&'static str, &'static str, FieldFormat)]),
 }
 
-/// Go's name, the name in JSON, and how it is written.
+/// The Go name, JSON name and format of each field.
 type Fields = &'static [(&'static str, &'static str, FieldFormat)];
 
 const SCHEMA: Fields = &[
@@ -122,17 +121,14 @@ const VERSION: Fields = &[
     ),
 ];
 
-/// Writes the versions of a definition.
 pub(super) fn versions(versions: &[Value]) -> String {
     list(versions.iter().map(|version| object(version, VERSION)))
 }
 
-/// Writes a schema.
 pub(super) fn schema(schema: &Value) -> String {
     object(schema, SCHEMA)
 }
 
-/// Writes a rule.
 pub(super) fn rule(rule: &Value) -> String {
     object(rule, RULE)
 }
@@ -146,7 +142,7 @@ fn object(value: &Value, fields: Fields) -> String {
     format!("{{{}}}", fields.collect::<Vec<_>>().join(","))
 }
 
-/// Writes a value as Go's encoder does, which escapes what could end a script.
+/// Serializes a value like Go's JSON encoder, with HTML escaping.
 fn plain(value: &Value) -> String {
     json::to_string(value).replace('<', "\\u003c").replace('>', "\\u003e").replace('&', "\\u0026")
 }

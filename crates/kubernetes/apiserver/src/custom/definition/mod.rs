@@ -1,8 +1,8 @@
-//! Definitions of custom resources: their defaults, and what is refused.
+//! Defaulting and validation of CustomResourceDefinitions.
 //!
 //! Upstream: `k8s.io/apiextensions-apiserver/pkg/registry/customresourcedefinition/strategy.go` and
-//! `pkg/apis/apiextensions/v1/defaults.go`. The real server holds what all versions share at the top of the
-//! specification, and says so in its messages: `spec.validation.openAPIV3Schema`.
+//! `pkg/apis/apiextensions/v1/defaults.go`. The internal type moves fields that all versions share to the top
+//! of the spec, so error paths look like `spec.validation.openAPIV3Schema`.
 
 mod approval;
 mod budget;
@@ -20,7 +20,7 @@ use crate::field_error::{FieldError, FieldPath};
 use crate::kinds::Strategy;
 use object::{ObjectExt, QuantityError, Time, Value, value};
 
-/// The rules of CustomResourceDefinition.
+/// The strategy of CustomResourceDefinitions.
 pub(crate) struct CrdStrategy;
 
 impl Strategy for CrdStrategy {
@@ -118,14 +118,14 @@ fn storage_version(object: &Value) -> Option<Value> {
     versions.iter().find(|version| version["storage"].bool()).map(|version| version["name"].clone())
 }
 
-/// Gives what all versions say alike, if they say anything.
+/// Returns a field's value if it is set and equal in all versions.
 fn shared<'a>(spec: &'a Value, field: &str) -> Option<&'a Value> {
     let versions = spec["versions"].items();
     let first = &versions.first()?[field];
     (!first.is_null() && versions.iter().all(|version| version[field] == *first)).then_some(first)
 }
 
-/// Lists the warnings for formats that count for nothing; those that were there before are not repeated.
+/// Returns warnings for unrecognized formats that the old CRD did not have.
 fn format_warnings(new: &Value, old: Option<&Value>) -> Vec<String> {
     let formats = |object: &Value| {
         let mut found = Vec::new();

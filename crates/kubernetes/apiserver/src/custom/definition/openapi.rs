@@ -1,4 +1,4 @@
-//! What schemas of definitions may say, and whether their rules can be compiled.
+//! Validation of CRD schemas, including compilation of their CEL rules.
 //!
 //! Upstream: `ValidateCustomResourceDefinitionOpenAPISchema` in `validation.go` of
 //! `k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/validation`.
@@ -18,22 +18,22 @@ const TYPES: [&str; 6] = ["array", "boolean", "integer", "number", "object", "st
 const REASONS: [&str; 4] =
     ["FieldValueDuplicate", "FieldValueForbidden", "FieldValueInvalid", "FieldValueRequired"];
 
-/// What is known on the way to a schema.
+/// State inherited from the enclosing schemas.
 #[derive(Clone, Copy)]
 struct SchemaContext<'a> {
-    /// Why there may be no default, if so.
+    /// The reason why defaults are forbidden here, if they are.
     no_default: Option<&'a str>,
     in_metadata: bool,
-    /// Below which schema old and new values cannot be told to belong together.
+    /// The enclosing schema below which old and new values cannot be correlated.
     uncorrelated: Option<&'a FieldPath>,
     root: bool,
-    /// How often values of the schema can occur in an object, if that is bounded.
+    /// The maximum number of values of this schema in one object, if bounded.
     count: Option<u64>,
-    /// Whether rules are looked at: not below `allOf` and its like.
+    /// Whether to check rules. False below `allOf` and the other junctors.
     rules: bool,
 }
 
-/// Checks the schema of a version. Rules are compiled only if `rules` says that all else is in order.
+/// Validates the schema of a version. CEL rules are compiled only if `rules` is true.
 pub(super) fn validate(schema: &Value, path: &FieldPath, rules: bool) -> Vec<FieldError> {
     let mut checker =
         Checker { about_schema: Vec::new(), about_rules: Vec::new(), budget: CostBudget::default() };
@@ -76,7 +76,7 @@ impl Checker {
         }
     }
 
-    /// Checks that nothing is used that schemas of definitions may not have.
+    /// Rejects OpenAPI features that CRDs do not support.
     fn supported(&mut self, schema: &Value, path: &FieldPath, way: SchemaContext<'_>) {
         let ty = schema["type"].str();
         if !ty.is_empty() && !TYPES.contains(&ty) {
@@ -151,7 +151,7 @@ impl Checker {
         self.schema(&schema["items"], &path.child("items"), SchemaContext { uncorrelated, ..inner });
     }
 
-    /// Checks the extensions of Kubernetes, except rules.
+    /// Validates the `x-kubernetes-*` extensions other than rules.
     fn extensions(&mut self, schema: &Value, path: &FieldPath) {
         if schema["x-kubernetes-preserve-unknown-fields"] == false {
             let path = path.child("x-kubernetes-preserve-unknown-fields");
@@ -194,7 +194,7 @@ impl Checker {
         }
     }
 
-    /// Checks that an extension stands beside the one type that it belongs to.
+    /// Checks that an extension is used on the type it requires.
     fn needs_type(&mut self, schema: &Value, name: &str, wanted: &str, path: &FieldPath) {
         let ty = &schema["type"];
         if schema[name].is_null() || *ty == wanted {
@@ -214,7 +214,7 @@ impl Checker {
             "array" if !matches!(items["x-kubernetes-list-type"].str(), "" | "atomic") => {
                 ("x-kubernetes-list-type", &items["x-kubernetes-list-type"])
             }
-            // Upstream shows the type of the list here, too.
+            // Upstream also shows the type of the list here.
             "object" if items["x-kubernetes-map-type"] != "atomic" => {
                 ("x-kubernetes-map-type", &items["x-kubernetes-list-type"])
             }
@@ -285,7 +285,7 @@ impl Checker {
         }
     }
 
-    /// Checks the rules of a schema; they are compiled only if nothing else was found at it or below.
+    /// Validates CEL rules. They are compiled only if this schema and its children have no other errors.
     fn rules(&mut self, schema: &Value, path: &FieldPath, way: SchemaContext<'_>, before: usize) {
         let read = Schema::read(schema);
         let rules = schema["x-kubernetes-validations"].items();

@@ -1,4 +1,4 @@
-//! Names, versions, conversion, columns and sub-resources of definitions.
+//! Validation of the names, versions, conversion, printer columns and subresources of a CRD.
 //!
 //! Upstream: `validation.go` of `k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/validation`.
 
@@ -13,12 +13,12 @@ const COLUMN_TYPES: &str = "boolean,date,integer,number,string";
 const COLUMN_FORMATS: &str = "byte,date,date-time,double,float,int32,int64,password";
 const SELECTABLE_MAX: usize = 8;
 
-/// What a schema may say at its top beside the sub-resource `status`, by Go's names.
+/// The Go names of the fields allowed at the schema root if the `status` subresource is enabled.
 const AT_ROOT: &str = "Description Type Format Title Maximum ExclusiveMaximum Minimum ExclusiveMinimum MaxLength \
                        MinLength Pattern MaxItems MinItems UniqueItems MultipleOf Required Items Properties \
                        ExternalDocs Example XPreserveUnknownFields XValidations";
 
-/// What it may not, in the order in which it is looked for.
+/// The fields that are not allowed there, in the order in which they are checked.
 const NOT_AT_ROOT: [&str; 17] = [
     "nullable",
     "default",
@@ -53,7 +53,7 @@ fn one_of(path: &FieldPath, found: &Value, accepted: &[&str], errors: &mut Vec<F
     }
 }
 
-/// Finds what is wrong with a specification.
+/// Validates the spec of a CRD.
 pub(super) fn validate(spec: &Value, errors: &mut Vec<FieldError>) {
     let path = FieldPath::new("spec");
     let group = &spec["group"];
@@ -80,7 +80,7 @@ pub(super) fn validate(spec: &Value, errors: &mut Vec<FieldError>) {
         validate_version(spec, version, &path.child("versions").index(at), errors);
     }
     let all = || {
-        // Of a definition without a specification nothing is known, not even that there are no versions.
+        // Upstream treats a missing spec differently from an empty list of versions.
         if spec["versions"].is_null() && spec["group"].is_empty() {
             "null".to_owned()
         } else {
@@ -130,7 +130,7 @@ pub(super) fn validate(spec: &Value, errors: &mut Vec<FieldError>) {
     validate_conversion(&spec["conversion"], &path.child("conversion"), errors);
 }
 
-/// Gives the versions as the real server holds them: without what they share.
+/// Returns the versions as the internal type holds them, without their shared fields.
 fn without_shared(spec: &Value) -> Vec<Value> {
     let mut versions = spec["versions"].items().to_vec();
     for field in ["schema", "subresources", "additionalPrinterColumns", "selectableFields"] {
@@ -215,7 +215,7 @@ fn validate_names(names: &Value, path: &FieldPath, errors: &mut Vec<FieldError>)
     each("categories", errors);
 }
 
-/// Checks a schema as a whole: its top, its structure, its defaults, what it says, and its rules.
+/// Validates a schema's root, structure, defaults, contents and rules.
 fn validate_schema(schema: &Value, has_status: bool, path: &FieldPath, errors: &mut Vec<FieldError>) {
     let before = errors.len();
     if has_status {
@@ -390,7 +390,7 @@ fn validate_conversion(conversion: &Value, path: &FieldPath, errors: &mut Vec<Fi
     }
 }
 
-/// Checks that every version in which objects may be stored still exists.
+/// Checks that every entry of `status.storedVersions` is still in the spec.
 pub(super) fn validate_stored_versions(object: &Value, errors: &mut Vec<FieldError>) {
     let path = FieldPath::new("status").child("storedVersions");
     let stored = &object["status"]["storedVersions"];
@@ -418,7 +418,7 @@ pub(super) fn validate_stored_versions(object: &Value, errors: &mut Vec<FieldErr
     }
 }
 
-/// Checks that a definition in a group of Kubernetes itself was approved.
+/// Checks the approval annotation of a CRD in one of Kubernetes' own API groups.
 pub(super) fn validate_approval(object: &Value, errors: &mut Vec<FieldError>) {
     let path = FieldPath::new("metadata").child("annotations").key(approval::ANNOTATION);
     match approval::approval(object) {

@@ -1,4 +1,4 @@
-//! What makes a schema structural: every field has one type, given outside of `allOf`, `anyOf`, `oneOf` and `not`.
+//! Checks that a schema is structural: every field has a type outside of `allOf`, `anyOf`, `oneOf` and `not`.
 //!
 //! Upstream: `validation.go` and `complete.go` in `k8s.io/apiextensions-apiserver/pkg/apiserver/schema`.
 
@@ -13,7 +13,8 @@ enum Level {
     Field,
 }
 
-/// Finds something in a schema for which structural ones have no place, by Go's name. Most of it is told elsewhere.
+/// Returns the Go name of a field that structural schemas cannot represent. Most such fields are also
+/// reported elsewhere.
 pub(super) fn unsupported(schema: &Value) -> Option<&'static str> {
     const FIELDS: [(&str, &str); 7] = [
         ("id", "id"),
@@ -33,7 +34,7 @@ pub(super) fn unsupported(schema: &Value) -> Option<&'static str> {
         .or_else(|| within.chain(parts).chain(properties).find_map(unsupported))
 }
 
-/// Finds what is not structural, in the order of the messages.
+/// Returns the structural errors, sorted by message.
 pub(super) fn validate(schema: &Schema, path: &FieldPath) -> Vec<FieldError> {
     let mut errors = Vec::new();
     invariants(schema, Level::Root, path, &mut errors);
@@ -128,7 +129,7 @@ fn wrong_type(path: &FieldPath, found: &str, rule: &str) -> FieldError {
     }
 }
 
-/// Tells whether the schema of metadata says something of names only.
+/// Returns whether the `metadata` schema restricts only names.
 fn restricts_names_only(metadata: &Schema) -> bool {
     let named = metadata.properties.iter().all(|(name, _)| matches!(name.as_str(), "name" | "generateName"));
     let limits = &metadata.limits;
@@ -149,7 +150,7 @@ fn restricts_names_only(metadata: &Schema) -> bool {
         && limits.properties_min.is_none()
 }
 
-/// Recognises the one way in which `anyOf` may name types: a whole number or text.
+/// Recognizes the only `anyOf` that may declare types: integer or string.
 fn is_int_or_string(any_of: &[Schema]) -> bool {
     let is = |schema: &Schema, ty: &str| {
         &*schema.ty == ty && schema.properties.is_empty() && schema.limits.pattern.is_none()
@@ -157,7 +158,7 @@ fn is_int_or_string(any_of: &[Schema]) -> bool {
     matches!(any_of, [first, second] if is(first, "integer") && is(second, "string"))
 }
 
-/// Checks what stands under the junctors of a schema, and its pattern.
+/// Validates a schema's junctors and its pattern.
 fn nested_parts(
     schema: &Schema,
     skip_any_of: bool,
@@ -186,7 +187,7 @@ fn nested_parts(
     }
 }
 
-/// Checks a schema under a junctor, which may demand but not declare.
+/// Validates a schema inside a junctor, which may constrain values but not declare them.
 fn nested(schema: &Schema, skip_any_of: bool, level: Level, path: &FieldPath, errors: &mut Vec<FieldError>) {
     nested_parts(schema, skip_any_of, false, level, path, errors);
     if let Some(items) = &schema.items {
@@ -221,7 +222,8 @@ fn nested(schema: &Schema, skip_any_of: bool, level: Level, path: &FieldPath, er
     }
 }
 
-/// Checks that what junctors speak of is declared: `at` is where it must stand, `by` where it is spoken of.
+/// Checks that fields used in junctors are declared outside them. `at` is the path of the declaration and
+/// `by` that of the use.
 fn complete(
     demands: &Schema,
     declared: Option<&Schema>,

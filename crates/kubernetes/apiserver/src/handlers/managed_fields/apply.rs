@@ -1,4 +1,4 @@
-//! The verb patch with server-side apply.
+//! Server-side apply.
 //!
 //! Upstream: `applyPatcher` in `k8s.io/apiserver/pkg/endpoints/handlers/patch.go`.
 
@@ -12,15 +12,15 @@ use crate::status::StatusError;
 use object::{ObjectExt, Value, value};
 use patch::apply::{ApplyError, Conflict, Writer};
 
-/// How the library that reads YAML begins its messages.
+/// The prefix of the YAML library's error messages.
 const CONVERTING: &str = "error converting YAML to JSON: ";
 
 impl<D: Driver> Call<'_, D> {
-    /// Answers with the object as it is after the apply, which creates it if it is not there.
+    /// Applies the request, creating the object if it does not exist.
     pub async fn apply(&self, half: UpdateScope) -> Result<Response, StatusError> {
         if self.request.subresource.is_empty() && self.read(ReadAt::Latest).await?.is_none() {
             match self.apply_new().await {
-                // Somebody else created it in the meantime.
+                // The object was created concurrently.
                 Err(refusal) if refusal.reason() == "AlreadyExists" => {}
                 outcome => return outcome,
             }
@@ -41,7 +41,7 @@ impl<D: Driver> Call<'_, D> {
         Ok(Response::object(200, self.shown(applied.await?)))
     }
 
-    /// Creates the object that is applied.
+    /// Creates the object from the applied configuration.
     async fn apply_new(&self) -> Result<Response, StatusError> {
         let applied = self.with_writer(|writer| self.applied_to(writer, writer.empty))?;
         let entries = applied["metadata"]["managedFields"].clone();
@@ -61,7 +61,8 @@ impl<D: Driver> Call<'_, D> {
         Ok(Response::object(201, self.shown(created)))
     }
 
-    /// Gives an applied object with its defaults. What cannot be one is an error of the server's own, says the real one.
+    /// Decodes an applied object and sets defaults. Like the real server, reports a decoding failure as an
+    /// internal error.
     fn decoded_apply(&self, applied: &Value, old: Option<&Value>) -> Result<Value, StatusError> {
         self.decoded(applied, old).map_err(|error| {
             let why = match error {
@@ -80,7 +81,7 @@ impl<D: Driver> Call<'_, D> {
         })
     }
 
-    /// Gives a live object with what the request applies, and its managed fields.
+    /// Merges the applied configuration into a live object and updates its managed fields.
     fn applied(&self, live: &Value) -> Result<Value, StatusError> {
         self.with_writer(|writer| self.applied_to(writer, live))
     }

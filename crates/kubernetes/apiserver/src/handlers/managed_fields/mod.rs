@@ -1,7 +1,7 @@
-//! Managed fields: every write says which fields are whose.
+//! Tracks field ownership in `metadata.managedFields`.
 //!
-//! Upstream: where the handlers of `k8s.io/apiserver` call their `FieldManager`: on the object that a client sent, with
-//! its defaults, before admission and before the rules of the kind change it.
+//! As with the `FieldManager` in the handlers of `k8s.io/apiserver`, ownership is computed from the submitted
+//! object after defaulting, before admission and the kind's strategy change it.
 
 mod apply;
 mod reset;
@@ -16,19 +16,20 @@ use object::Value;
 use patch::apply::{Type, Writer};
 use reset::reset_fields;
 
-/// The annotation in which a DaemonSet keeps a field that was dropped from its specification.
+/// The annotation that holds a field removed from the DaemonSet spec.
 const TEMPLATE_GENERATION: &str = "deprecated.daemonset.template.generation";
 
 impl<D: Driver> Call<'_, D> {
-    /// Gives an object its managed fields; `sent` is what the client says they are, and `old` what is stored.
+    /// Updates the managed fields of an object. `sent` is the client's `managedFields` and `old` the stored
+    /// object.
     ///
-    /// A server that does not track them keeps what there is.
+    /// If tracking is disabled, the existing entries are kept.
     pub fn track(&self, new: &mut Value, old: Option<&Value>, sent: &Value) {
         let held = old.map_or(&Value::Null, |old| &old["metadata"]["managedFields"]);
         let entries = if self.tracks_fields() {
             let new = &self.versioned(&self.asked_form(new));
             self.with_writer(|writer| match old {
-                // What the definition declares since is no change of this writer's.
+                // Defaults added to the CRD since the last write are not changes by this manager.
                 Some(old) if self.custom.is_some() => writer.update(&self.shown(old.clone()), new, sent),
                 Some(old) => writer.update(&self.asked_form(old), new, sent),
                 None => writer.update(writer.empty, new, sent),
@@ -39,13 +40,13 @@ impl<D: Driver> Call<'_, D> {
         set_entries(new, entries);
     }
 
-    /// Gives an object in the version of the request, should it be stored in another.
+    /// Converts an object to the requested version.
     fn asked_form(&self, object: &Value) -> Value {
         let is_asked = self.custom.is_some() || object["apiVersion"] == *self.api_version;
         if is_asked { object.clone() } else { self.shown(object.clone()) }
     }
 
-    /// Gives a new object as it comes out of the conversion to the version in which it is stored and back.
+    /// Round-trips a new object through its storage version.
     fn versioned(&self, new: &Value) -> Value {
         let annotation = ["metadata", "annotations", TEMPLATE_GENERATION];
         if &*self.resource.plural != "daemonsets" || !new.at(&annotation).is_null() {
@@ -54,12 +55,12 @@ impl<D: Driver> Call<'_, D> {
         new.clone().with(&annotation, "0")
     }
 
-    /// Tells whether the server keeps account of who manages which fields.
+    /// Returns whether the server tracks managed fields.
     fn tracks_fields(&self) -> bool {
         self.server.options().tracks_managed_fields
     }
 
-    /// Makes what the server knows of who writes, for the main resource and the sub-resources that show it.
+    /// Runs `work` with the field manager for the main resource or a subresource of the same kind.
     fn with_writer<T>(&self, work: impl FnOnce(&Writer<'_>) -> T) -> T {
         let is_custom = self.custom.is_some();
         let ty = self.object_type.map_or(Type::UNKNOWN, Type::from);
@@ -98,7 +99,7 @@ impl<D: Driver> Call<'_, D> {
         })
     }
 
-    /// Gives the manager's name: as the request says, or else as the client calls itself.
+    /// Returns the manager's name: the `fieldManager` option, or else one derived from the user agent.
     fn manager(&self) -> String {
         let asked = &self.request.options.field_manager;
         if !asked.is_empty() {
@@ -125,9 +126,10 @@ pub(crate) fn set_entries(object: &mut Value, entries: Value) {
     }
 }
 
-/// Gives the new object, with the old times of its managed fields if nothing but them has changed.
+/// Returns the new object, keeping the old `managedFields` timestamps if nothing else changed.
 ///
-/// Upstream: `IgnoreManagedFieldsTimestampsTransformer` in `k8s.io/apiserver/pkg/endpoints/handlers/fieldmanager`.
+/// Upstream: `IgnoreManagedFieldsTimestampsTransformer` in
+/// `k8s.io/apiserver/pkg/endpoints/handlers/fieldmanager`.
 pub(crate) fn settled(new: Value, old: &Value) -> Value {
     let (now, before) = (&new["metadata"]["managedFields"], &old["metadata"]["managedFields"]);
     if now.same(before) || now.items().len() != before.items().len() {

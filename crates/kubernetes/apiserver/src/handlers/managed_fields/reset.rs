@@ -1,12 +1,12 @@
-//! Which fields a write cannot change, so that nobody owns them through it.
+//! The fields that a write cannot change and therefore cannot own.
 //!
 //! Upstream: `GetResetFields` of the strategies in `pkg/registry/*/*/strategy.go`.
 
 use patch::apply::{FieldSet, Reset};
 use schema::Resource;
 
-/// Resources whose sub-resource `status` changes no metadata. All others, custom ones among them, have the newer form
-/// that changes the status alone.
+/// Resources whose `status` subresource does not reset metadata. For all others, including custom resources, a
+/// status write can own only the status.
 const STATUS_WITH_METADATA: &[(&str, &[&str])] = &[
     (
         "",
@@ -29,7 +29,7 @@ const STATUS_WITH_METADATA: &[(&str, &[&str])] = &[
     ("policy", &["poddisruptionbudgets"]),
 ];
 
-/// Gives the fields that are reset by writes through a resource or one of its sub-resources.
+/// Returns the fields that are reset by writes through a resource or one of its subresources.
 pub(super) fn reset_fields(resource: &Resource, subresource: &str) -> Reset {
     let (group, plural) = (&*resource.group, &*resource.plural);
     let has_status = resource.subresource("status").is_some();

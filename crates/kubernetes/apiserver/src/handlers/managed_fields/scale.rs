@@ -1,4 +1,4 @@
-//! Who manages the number of replicas, when that is written through the sub-resource `scale`.
+//! Field ownership for writes through the `scale` subresource.
 //!
 //! Upstream: `scaleUpdatedObjectInfo` in `pkg/registry/apps/deployment/storage/storage.go` and its like.
 
@@ -13,7 +13,7 @@ use schema::TypeRef;
 const SCALE: &str = "autoscaling/v1";
 
 impl<D: Driver> Call<'_, D> {
-    /// Gives what a write makes of a `Scale`, and the managed fields that its resource then has.
+    /// Returns the updated `Scale` and the resulting managed fields of its parent.
     pub fn rescaled(&self, old: &Value, scale: &Value) -> Result<(Value, Value), StatusError> {
         let parent = &old["metadata"]["managedFields"];
         let path = |version: &str| self.replicas_path(version);
@@ -54,7 +54,7 @@ impl<D: Driver> Call<'_, D> {
         })
     }
 
-    /// Gives the path of the number of replicas in a version of the resource.
+    /// Returns the path of the replica count in a version of the resource.
     fn replicas_path(&self, version: &str) -> Option<Vec<&str>> {
         let (group, _) = schema::split_api_version(version);
         let path = || match self.custom {

@@ -2,7 +2,7 @@
 
 use cel::{Environment, Shape, ShapeKind, Type};
 
-/// Gives the environment in which the expressions of webhooks and policies are compiled.
+/// Returns the environment in which the expressions of webhooks and policies are compiled.
 pub(crate) fn environment() -> Environment {
     let library = |name: &str| {
         Shape::new(ShapeKind::Library(Type::opaque(&format!("kubernetes.authorization.{name}"))))

@@ -1,4 +1,4 @@
-//! Which requests webhooks and policies are asked about, and what their expressions must be.
+//! Defaulting and validation of the match rules and CEL expressions of webhooks and policies.
 
 use super::environment::environment;
 use crate::edit::{default_to, each};
@@ -9,10 +9,10 @@ use cel::Type;
 use object::{Value, names, value};
 
 const OPERATIONS: [&str; 5] = ["*", "CONNECT", "CREATE", "DELETE", "UPDATE"];
-/// The most conditions that a webhook or policy can have.
+/// The maximum number of match conditions.
 const CONDITIONS_MAX: usize = 64;
 
-/// Sets the defaults of what is matched, in a webhook as in a policy.
+/// Defaults the matching fields that webhooks and policies share.
 pub fn default(matching: &mut Value) {
     default_to(matching, &["matchPolicy"], "Equivalent");
     for selector in ["namespaceSelector", "objectSelector"] {
@@ -23,7 +23,7 @@ pub fn default(matching: &mut Value) {
     }
 }
 
-/// Checks which resources a policy is about.
+/// Validates `matchConstraints` or `matchResources`.
 pub fn resources(matching: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     rules::one_of(&matching["matchPolicy"], &["Equivalent", "Exact"], &at.field("matchPolicy"), errors);
     for selector in ["namespaceSelector", "objectSelector"] {
@@ -114,7 +114,7 @@ fn resource_names(list: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     }
 }
 
-/// Checks the conditions under which a webhook or policy is asked.
+/// Validates `matchConditions`.
 pub fn conditions(list: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let list = list.items();
     if list.len() > CONDITIONS_MAX {
@@ -134,10 +134,11 @@ pub fn conditions(list: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     }
 }
 
-/// Checks a field that holds an expression: it compiles, and comes to one of some types; to any if there are none.
+/// Checks that an expression compiles and has one of the given types, or any type if none are given.
 ///
-/// What is only known while it is evaluated passes: upstream declares types for requests, namespaces and variables, which
-/// here may be anything. Upstream: `CompileCELExpression` in `pkg/admission/plugin/cel/compile.go` of `k8s.io/apiserver`.
+/// This is more lenient than upstream, which declares types for the request, namespace and variables; here
+/// they are dynamic. Upstream: `CompileCELExpression` in `pkg/admission/plugin/cel/compile.go` of
+/// `k8s.io/apiserver`.
 pub fn expression(
     holder: &Value,
     field: &str,

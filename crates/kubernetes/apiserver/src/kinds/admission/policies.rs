@@ -1,4 +1,4 @@
-//! Policies written in CEL, and where they hold.
+//! ValidatingAdmissionPolicies, MutatingAdmissionPolicies and their bindings.
 
 use super::matching;
 use crate::edit::{default_to, inside, keep};
@@ -34,7 +34,6 @@ const RESERVED: [&str; 21] = [
     "while",
 ];
 
-/// Policies that say no.
 pub(in crate::kinds) struct ValidatingPolicy;
 
 impl Strategy for ValidatingPolicy {
@@ -102,7 +101,7 @@ fn keep_metadata(new: &mut Value, old: &Value) {
     }
 }
 
-/// Checks what policies of both kinds have.
+/// Validates the fields that both kinds of policy have.
 fn common(spec: &Value, errors: &mut ErrorList) {
     rules::one_of(&spec["failurePolicy"], &["Fail", "Ignore"], &SPEC.field("failurePolicy"), errors);
     if !spec["paramKind"].is_null() {
@@ -179,7 +178,6 @@ fn validate_check(check: &Value, check_at: &PathRef<'_>, errors: &mut ErrorList)
     rules::any_one_of(&check["reason"], &reasons, &check_at.field("reason"), errors);
 }
 
-/// Policies that change objects.
 pub(in crate::kinds) struct MutatingPolicy;
 
 impl Strategy for MutatingPolicy {
@@ -238,9 +236,8 @@ fn validate_mutation(mutation: &Value, at: &PathRef<'_>, errors: &mut ErrorList)
     }
 }
 
-/// What says where a policy holds.
+/// The strategy of both kinds of policy binding.
 pub(in crate::kinds) struct Binding {
-    /// Whether the policy changes objects.
     pub is_mutating: bool,
 }
 

@@ -1,4 +1,4 @@
-//! Configurations of webhooks.
+//! Mutating and validating webhook configurations.
 
 use super::matching;
 use crate::edit::{default_to, each, inside};
@@ -7,12 +7,11 @@ use crate::kinds::rules;
 use crate::kinds::strategy::{Strategy, differs_outside_metadata};
 use object::{QuantityError, Value, names};
 
-/// The longest time that a webhook may take, in seconds.
+/// The maximum `timeoutSeconds`.
 const TIMEOUT_S_MAX: i64 = 30;
 
-/// A list of webhooks.
+/// The strategy of both kinds of webhook configuration.
 pub(in crate::kinds) struct Webhooks {
-    /// Whether they change objects.
     pub is_mutating: bool,
 }
 
@@ -113,7 +112,7 @@ fn review_versions(versions: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     }
 }
 
-/// Checks the address of a webhook outside of the cluster.
+/// Validates `clientConfig.url`.
 ///
 /// Upstream: `k8s.io/apiserver/pkg/util/webhook/validation.go`.
 fn validate_url(url: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
@@ -141,9 +140,9 @@ fn validate_url(url: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
     }
 }
 
-/// Checks the service through which a webhook is reached.
+/// Validates `clientConfig.service`.
 pub(in crate::kinds) fn service(service: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
-    // Upstream takes the one for the other.
+    // Upstream swaps these two field names in its errors.
     for (field, shown) in [("namespace", "name"), ("name", "namespace")] {
         if service[field].is_empty() {
             at.field(shown).required(errors, "");

@@ -1,15 +1,14 @@
-//! What an autoscaler looks at.
+//! Validation of HPA metrics.
 
 use crate::kinds::path::{ErrorList, PathRef};
 use crate::kinds::resource_lists::{self, AllowedResources};
 use crate::kinds::rules;
 use object::{GroupVersion, Quantity, Value};
 
-/// The fields that hold a metric, in the order in which upstream looks for them.
+/// The metric source fields, in the order in which upstream checks them.
 pub const SOURCES: [&str; 5] = ["object", "external", "pods", "resource", "containerResource"];
 const KINDS: [&str; 5] = ["ContainerResource", "External", "Object", "Pods", "Resource"];
 
-/// Finds what is wrong with one metric.
 pub fn validate(metric: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let (kind, type_at) = (metric["type"].str(), at.field("type"));
     if kind.is_empty() {
@@ -133,7 +132,7 @@ fn identifier(metric: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     }
 }
 
-/// Finds what is wrong with a reference to another object; its version is judged if `needs_group` says how.
+/// Validates a cross-version object reference. `needs_group` selects how its `apiVersion` is checked.
 pub fn reference(reference: &Value, needs_group: Option<bool>, at: &PathRef<'_>, errors: &mut ErrorList) {
     for field in ["kind", "name"] {
         rules::given_segment(reference[field].str(), &at.field(field), errors);

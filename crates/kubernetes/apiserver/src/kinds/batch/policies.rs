@@ -1,4 +1,4 @@
-//! When a Job has failed, when it has succeeded, and when its pods are replaced.
+//! The failure, success and pod replacement policies of Jobs.
 
 use crate::field_error::FieldError;
 use crate::kinds::path::{ErrorList, PathRef};
@@ -46,7 +46,7 @@ fn limited(count: usize, count_max: usize, at: &PathRef<'_>, errors: &mut ErrorL
     }
 }
 
-/// Checks a text that must be given; upstream lists the good ones in Go's way when it is not.
+/// Validates a required enum. If it is missing, upstream lists the valid values in Go syntax.
 fn listed(found: &Value, supported: &[&str], at: &PathRef<'_>, errors: &mut ErrorList) {
     if found.str().is_empty() {
         let quoted: Vec<String> = supported.iter().map(|text| format!("{text:?}")).collect();

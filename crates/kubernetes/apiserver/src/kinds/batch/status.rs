@@ -1,4 +1,4 @@
-//! What the status of a Job may say.
+//! Validation of Job status.
 
 use super::policies::count_indexes;
 use crate::field_error::FieldError;
@@ -13,7 +13,7 @@ fn is_so(object: &Value, kind: &str) -> bool {
     conditions.iter().any(|condition| condition["type"] == kind && condition["status"] == "True")
 }
 
-/// Finds what is wrong with a new status.
+/// Validates a new status.
 ///
 /// Upstream: `ValidateJobStatusUpdate`, with the options that its strategy sets for what changed.
 pub fn validate(new: &Value, old: &Value, errors: &mut ErrorList) {
@@ -96,7 +96,7 @@ fn indexes(new: &Value, old: &Value, indexed: bool, errors: &mut ErrorList) {
     }
 }
 
-/// What has ended does not go on, and what was counted stays counted.
+/// Checks that a finished Job stays finished and that counters do not decrease.
 fn change(new: &Value, old: &Value, errors: &mut ErrorList) {
     let (now, before) = (&new["status"], &old["status"]);
     for kind in ["Failed", "Complete", "FailureTarget"] {
@@ -105,7 +105,7 @@ fn change(new: &Value, old: &Value, errors: &mut ErrorList) {
             errors.push(FieldError::invalid_omitted(&STATUS.field("conditions"), &fault));
         }
     }
-    // A job with as many completions as it may have pods can be made smaller.
+    // An elastic indexed Job, whose completions equal its parallelism, can be scaled down.
     let is_elastic = new["spec"]["completionMode"] == "Indexed"
         && new["spec"]["completions"] == new["spec"]["parallelism"];
     for field in ["failed", "succeeded"] {

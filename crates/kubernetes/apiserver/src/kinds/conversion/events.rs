@@ -4,7 +4,7 @@
 
 use object::Value;
 
-/// What the fields are called in the core group, and in the other one.
+/// The field names in the core group and in `events.k8s.io`.
 const NAMES: [(&str, &str); 7] = [
     ("involvedObject", "regarding"),
     ("message", "note"),
@@ -24,12 +24,12 @@ fn renamed(mut object: Value, names: impl Iterator<Item = (&'static str, &'stati
     object
 }
 
-/// Gives an event in the form of the core group.
+/// Returns an event in the form of the core group.
 pub fn to_core(object: Value) -> Value {
     renamed(object, NAMES.iter().map(|(core, other)| (*other, *core)))
 }
 
-/// Gives an event of the core group in the form of `events.k8s.io/v1`, which leaves out empty texts.
+/// Converts a core Event to `events.k8s.io/v1`, which omits empty strings.
 pub fn from_core(object: Value) -> Value {
     let mut object = renamed(object, NAMES.iter().copied());
     crate::edit::omit_zeros(&mut object, &["reportingController", "reportingInstance"]);

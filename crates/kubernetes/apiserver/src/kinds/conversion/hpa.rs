@@ -1,4 +1,4 @@
-//! Autoscalers of `autoscaling/v1` know processors only; all else is told in annotations.
+//! HPA conversion. `autoscaling/v1` has fields only for CPU and keeps everything else in annotations.
 //!
 //! Upstream: `pkg/apis/autoscaling/v1/conversion.go`.
 
@@ -12,7 +12,7 @@ const STATUSES: &str = "autoscaling.alpha.kubernetes.io/current-metrics";
 const CONDITIONS: &str = "autoscaling.alpha.kubernetes.io/conditions";
 const BEHAVIOR: &str = "autoscaling.alpha.kubernetes.io/behavior";
 
-/// The order in which Go writes the fields of metrics and conditions.
+/// The order in which Go serializes the fields of metrics and conditions.
 const ORDER: [&str; 30] = [
     "type",
     "status",
@@ -46,14 +46,14 @@ const ORDER: [&str; 30] = [
     "values",
 ];
 
-/// Gives the share of processors by which a metric scales, if it is that one.
+/// Returns the target of a CPU utilization metric, or `None` for other metrics.
 fn cpu_percent(metric: &Value) -> Option<&Value> {
     let resource = &metric["resource"];
     let percent = &resource["target"]["averageUtilization"];
     (metric["type"] == "Resource" && resource["name"] == "cpu" && !percent.is_null()).then_some(percent)
 }
 
-/// Shows a stored autoscaler in the old version.
+/// Converts a stored HPA to `autoscaling/v1`.
 pub fn to_v1(mut object: Value) -> Value {
     let (spec, status) = (object["spec"].clone(), object["status"].clone());
     let metrics = spec["metrics"].items();
@@ -99,7 +99,7 @@ pub fn to_v1(mut object: Value) -> Value {
     object
 }
 
-/// Gives an autoscaler of the old version in the form in which it is stored.
+/// Converts an `autoscaling/v1` HPA to its storage form.
 pub fn from_v1(mut object: Value) -> Value {
     let note = |key: &str| object.annotation(key).and_then(|text| json::parse(text.as_bytes()).ok());
     let (others, behavior, current, conditions) =
@@ -135,7 +135,7 @@ pub fn from_v1(mut object: Value) -> Value {
     object
 }
 
-/// Gives an autoscaler of `autoscaling/v2beta1`, whose metrics had the form of the old version's annotations.
+/// Converts an `autoscaling/v2beta1` HPA, whose metrics have the same form as the v1 annotations.
 pub fn from_v2beta1(mut object: Value) -> Value {
     for (path, measure) in [(["spec", "metrics"], "target"), (["status", "currentMetrics"], "current")] {
         each(&mut object, &path, |metric| *metric = new_metric(metric, measure));
@@ -143,7 +143,7 @@ pub fn from_v2beta1(mut object: Value) -> Value {
     object
 }
 
-/// Writes a metric, or with `current` what was measured, as the old version has it.
+/// Converts a metric spec or, with `current`, a metric status to its v1 form.
 fn old_metric(metric: &Value, measure: &str) -> Value {
     let mut old = value!({"type": &metric["type"]});
     let capital = |name: &str| {
@@ -168,7 +168,7 @@ fn old_metric(metric: &Value, measure: &str) -> Value {
         if kind == "object" {
             found.set(&["target"], &source["describedObject"]);
         }
-        // Some amounts are always told.
+        // Some values are never omitted.
         let always = match (kind, measure) {
             ("object", _) | ("external", "current") => "value",
             ("pods", _) | ("resource" | "containerResource", "current") => "averageValue",
@@ -182,7 +182,7 @@ fn old_metric(metric: &Value, measure: &str) -> Value {
     old
 }
 
-/// Reads what [`old_metric`] writes.
+/// The inverse of [`old_metric`].
 fn new_metric(old: &Value, measure: &str) -> Value {
     let mut metric = value!({"type": &old["type"]});
     for (kind, source) in old.entries().filter(|(key, _)| key.as_str() != "type") {
@@ -246,7 +246,7 @@ fn ordered(value: &Value) -> String {
     }
 }
 
-/// Gives the fields the names that they have in the API; what is null was not given.
+/// Converts Go field names to API names and drops nulls.
 fn lowered(value: &Value) -> Value {
     match value {
         Value::List(items) => items.iter().map(lowered).collect(),

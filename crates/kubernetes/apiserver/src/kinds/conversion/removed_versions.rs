@@ -1,17 +1,17 @@
-//! Objects of versions that no release serves any more, in the form that took their place.
+//! Converts objects of removed API versions to their current version.
 //!
-//! Old exports hold them, and files that were written long ago. Upstream converted them in `pkg/apis/*/v*beta*`.
+//! They occur in old dumps and manifests. Upstream converted them in `pkg/apis/*/v*beta*`.
 
 use super::hpa;
 use crate::edit::{default_to, each};
 use object::{ObjectExt, Value, value};
 
-/// Gives an object of a version that is gone in the form of today's; what does not differ stays as it is.
+/// Converts the fields that differ between a removed version and the current one.
 pub fn from_removed_version(mut object: Value) -> Value {
     match (object.api_version(), object.kind()) {
         ("autoscaling/v2beta1", "HorizontalPodAutoscaler") => hpa::from_v2beta1(object),
         ("policy/v1beta1", "PodDisruptionBudget") => {
-            // An empty selector selected nothing; today it selects every pod.
+            // An empty selector used to match nothing and now matches every pod.
             let selector = &object["spec"]["selector"];
             if selector.as_map().is_some() && selector.is_empty() {
                 let key = "pdb.kubernetes.io/deprecated-v1beta1-empty-selector-match";

@@ -1,4 +1,4 @@
-//! Annotations that once said what fields say now, and those that mean something to the server.
+//! Pod annotations that the server interprets, including those replaced by fields.
 
 use super::security::VISITED;
 use crate::edit::each;
@@ -6,15 +6,15 @@ use crate::kinds::path::{ErrorList, PathRef};
 use crate::kinds::rules;
 use object::{Value, value};
 
-/// Marks the mirror of a pod that a kubelet made by itself.
+/// The deprecated annotation for tolerations.
 const TOLERATIONS: &str = "scheduler.alpha.kubernetes.io/tolerations";
 const MIRROR: &str = "kubernetes.io/config.mirror";
 const DELETION_COST: &str = "controller.kubernetes.io/pod-deletion-cost";
-/// The annotation that was the seccomp profile of a pod.
+/// The deprecated annotation for a pod's seccomp profile.
 pub const SECCOMP: &str = "seccomp.security.alpha.kubernetes.io/pod";
-/// Begins the annotation that was the seccomp profile of a container.
+/// The prefix of the deprecated annotation for a container's seccomp profile.
 pub const CONTAINER_SECCOMP: &str = "container.seccomp.security.alpha.kubernetes.io/";
-/// Begins the annotation that was the AppArmor profile of a container.
+/// The prefix of the deprecated annotation for a container's AppArmor profile.
 pub const APP_ARMOR: &str = "container.apparmor.security.beta.kubernetes.io/";
 
 /// Visits the containers of a pod in upstream's order.
@@ -27,7 +27,7 @@ pub fn containers<'a>(spec: &'a Value, at: &'a PathRef<'a>, mut visit: impl FnMu
     }
 }
 
-/// Checks the annotations that mean something.
+/// Validates the annotations that the server interprets.
 ///
 /// Upstream: `ValidatePodSpecificAnnotations`.
 pub fn validate(annotations: &Value, spec: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
@@ -70,7 +70,7 @@ pub fn validate(annotations: &Value, spec: &Value, at: &PathRef<'_>, errors: &mu
     }
 }
 
-/// Says why a text is no JSON, as far as its first letter tells.
+/// Returns Go's error for a string whose first character cannot start JSON.
 fn json_error(text: &str) -> Option<String> {
     let first = text.trim_start().chars().next()?;
     let begins = "{[\"-0123456789tfn".contains(first);
@@ -85,7 +85,7 @@ fn seccomp(profile: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
     }
 }
 
-/// Checks that annotations and the fields that replaced them say the same.
+/// Checks that annotations agree with the fields that replaced them.
 pub fn match_fields(annotations: &Value, spec: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     if annotations.is_empty() {
         return;
@@ -136,7 +136,7 @@ fn same(annotation: &str, profile: &Value, what: &str, at: &PathRef<'_>, errors:
     }
 }
 
-/// Checks that annotations which only a creation can set stay as they are.
+/// Checks that annotations that can only be set on create are unchanged.
 pub fn validate_update(new: &Value, old: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let fixed = |key: &str| key == MIRROR || key.starts_with(APP_ARMOR);
     for (key, _) in old.entries().filter(|(key, text)| fixed(key.as_str()) && new[key.as_str()] != **text) {
@@ -149,7 +149,7 @@ pub fn validate_update(new: &Value, old: &Value, at: &PathRef<'_>, errors: &mut 
     }
 }
 
-/// Gives the profile that an annotation means.
+/// Converts an AppArmor annotation to a profile.
 fn app_armor_field(annotation: &str) -> Option<Value> {
     match annotation {
         "unconfined" => Some(value!({"type": "Unconfined"})),
@@ -161,7 +161,7 @@ fn app_armor_field(annotation: &str) -> Option<Value> {
     }
 }
 
-/// Makes annotations and fields about AppArmor agree in a new pod.
+/// Synchronizes the AppArmor annotations and fields of a new pod.
 ///
 /// Upstream: `applyAppArmorVersionSkew` of the pod's strategy.
 pub fn spread_app_armor(pod: &mut Value) {
@@ -186,7 +186,7 @@ pub fn spread_app_armor(pod: &mut Value) {
     }
 }
 
-/// Warns of profiles that only annotations give, in a pod whose fields already follow them.
+/// Warns about AppArmor profiles set only by annotation. The pod's fields are already synchronized.
 pub fn warn_app_armor(new: &Value, warnings: &mut Vec<String>) {
     let (annotations, spec) = (&new["metadata"]["annotations"], &new["spec"]);
     if annotations.is_empty() {

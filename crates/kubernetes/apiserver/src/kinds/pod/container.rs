@@ -1,4 +1,4 @@
-//! Defaults and checks of containers.
+//! Defaulting and validation of containers.
 
 use super::{environment, mount, probe, security};
 use crate::edit::{canonical_quantities, default_to, each, inside, omit_zeros};
@@ -8,12 +8,10 @@ use crate::kinds::resource_lists::{self, AllowedResources};
 use crate::kinds::rules;
 use object::{QuantityError, Value, value};
 
-/// The most rules by which a container is restarted.
+/// The maximum number of `restartPolicyRules`.
 const RESTART_RULES_MAX: usize = 20;
-/// The most exit codes of one rule.
 const EXIT_CODES_MAX: usize = 255;
 
-/// Sets the defaults of one container.
 pub fn default(container: &mut Value) -> Result<(), QuantityError> {
     each(container, &["ports"], |port| default_to(port, &["protocol"], "TCP"));
     if container["imagePullPolicy"].is_empty() {
@@ -64,7 +62,7 @@ pub fn requests_from_limits(container: &mut Value) {
     }
 }
 
-/// An image without a tag, or with the tag `latest`, may be another one tomorrow.
+/// Returns the default pull policy, which is `Always` for an image that is untagged or tagged `latest`.
 pub fn pull_policy(image: &str) -> &'static str {
     let (name, has_digest) = match image.split_once('@') {
         Some((name, _)) => (name, true),
@@ -78,15 +76,14 @@ pub fn pull_policy(image: &str) -> &'static str {
     }
 }
 
-/// What the containers of a pod refer to.
+/// The parts of a pod that its containers can reference.
 pub struct PodContext<'a> {
-    /// The pod's spec.
     pub spec: &'a Value,
-    /// The volumes with which nothing is wrong.
+    /// The volumes that passed validation.
     pub volumes: Vec<&'a Value>,
 }
 
-/// Finds what is wrong with the containers that make the pod.
+/// Validates the regular containers.
 pub fn validate(around: &PodContext<'_>, at: &PathRef<'_>, errors: &mut ErrorList) {
     let containers = around.spec["containers"].items();
     if containers.is_empty() {
@@ -104,7 +101,7 @@ pub fn validate(around: &PodContext<'_>, at: &PathRef<'_>, errors: &mut ErrorLis
     host_ports(containers, at, errors);
 }
 
-/// Finds what is wrong with the containers that come before.
+/// Validates the init containers.
 pub fn validate_first(around: &PodContext<'_>, at: &PathRef<'_>, errors: &mut ErrorList) {
     let containers = around.spec["initContainers"].items();
     for (place, container) in containers.iter().enumerate() {
@@ -137,7 +134,7 @@ pub fn validate_first(around: &PodContext<'_>, at: &PathRef<'_>, errors: &mut Er
     }
 }
 
-/// Finds what is wrong with the containers that were added to look at the others.
+/// Validates the ephemeral containers.
 pub fn validate_ephemeral(around: &PodContext<'_>, at: &PathRef<'_>, errors: &mut ErrorList) {
     let containers = around.spec["ephemeralContainers"].items();
     let others = || around.spec["containers"].items().iter().chain(around.spec["initContainers"].items());
@@ -178,7 +175,7 @@ pub fn validate_ephemeral(around: &PodContext<'_>, at: &PathRef<'_>, errors: &mu
     }
 }
 
-/// Checks that the name of an image has no blanks around it, which only pods are asked.
+/// Checks that an image name has no surrounding whitespace. Templates are exempt.
 pub fn image_blanks(container: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let image = container["image"].str();
     if image.trim() != image {
@@ -186,7 +183,7 @@ pub fn image_blanks(container: &Value, at: &PathRef<'_>, errors: &mut ErrorList)
     }
 }
 
-/// Checks what all kinds of containers have.
+/// Validates the fields common to all container types.
 fn common(container: &Value, around: &PodContext<'_>, at: &PathRef<'_>, errors: &mut ErrorList) {
     rules::given_label(container["name"].str(), &at.field("name"), errors);
     if container["image"].str().is_empty() {
@@ -210,7 +207,7 @@ fn common(container: &Value, around: &PodContext<'_>, at: &PathRef<'_>, errors: 
     security::container(container, around.spec, &at.field("securityContext"), errors);
 }
 
-/// Checks what only containers have that run as long as their pod.
+/// Validates the fields that only regular containers and sidecars may have.
 fn running(container: &Value, around: &PodContext<'_>, at: &PathRef<'_>, errors: &mut ErrorList) {
     if !container["lifecycle"].is_null() {
         probe::lifecycle(&container["lifecycle"], around.spec, &at.field("lifecycle"), errors);
@@ -245,7 +242,7 @@ fn ports(ports: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     }
 }
 
-/// Checks that no two ports are the same one of the node.
+/// Checks that host ports are unique.
 fn host_ports(containers: &[Value], at: &PathRef<'_>, errors: &mut ErrorList) {
     let mut seen: Vec<String> = Vec::new();
     for (place, container) in containers.iter().enumerate() {
@@ -282,7 +279,7 @@ fn resize_policies(container: &Value, pod: &Value, at: &PathRef<'_>, errors: &mu
     }
 }
 
-/// Checks how a container is restarted if that differs from its pod.
+/// Validates a container's own restart policy and rules.
 fn restarts(container: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let (policy, policies) = (&container["restartPolicy"], ["Always", "Never", "OnFailure"]);
     let rules = container["restartPolicyRules"].items();

@@ -1,4 +1,4 @@
-//! Where a container's environment comes from.
+//! Validation of container environment variables.
 
 use crate::kinds::path::{ErrorList, PathRef};
 use crate::kinds::rules;
@@ -16,7 +16,7 @@ const FIELDS: [&str; 9] = [
     "status.podIPs",
 ];
 
-/// What upstream converts from the fields' names, beside [`FIELDS`].
+/// The field paths that upstream can convert, in addition to [`FIELDS`].
 const CONVERTIBLE: [&str; 6] = [
     "metadata.annotations",
     "metadata.labels",
@@ -190,7 +190,7 @@ pub fn resource_reference(reference: &Value, in_volume: bool, at: &PathRef<'_>, 
     }
 }
 
-/// Checks the sources of which a container takes all entries.
+/// Validates `envFrom`.
 pub fn whole_sources(list: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     for (place, source) in list.items().iter().enumerate() {
         let item = at.index(place);
@@ -207,7 +207,7 @@ pub fn whole_sources(list: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
             if name.is_empty() {
                 name_at.required(errors, "");
             } else {
-                // Upstream takes the name for the beginning of one.
+                // Upstream validates the name as a prefix.
                 name_at.messages(
                     errors,
                     name,
@@ -223,7 +223,7 @@ pub fn whole_sources(list: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     }
 }
 
-/// Warns of variables that hide others.
+/// Warns about variables that shadow earlier ones.
 pub fn warn_hidden(list: &Value, at: &PathRef<'_>, warnings: &mut Vec<String>) {
     let items = list.items();
     for (place, variable) in items.iter().enumerate() {

@@ -23,7 +23,7 @@ pub(super) struct Pod;
 
 impl Strategy for Pod {
     fn default(&self, object: &mut Value) -> Result<(), QuantityError> {
-        // Whatever is less than nothing is read as 1 (`Convert_v1_Pod_To_core_Pod`).
+        // A negative value becomes 1 (`Convert_v1_Pod_To_core_Pod`).
         if object["spec"]["terminationGracePeriodSeconds"].int() < 0 {
             object.set(&["spec", "terminationGracePeriodSeconds"], 1);
         }
@@ -43,7 +43,7 @@ impl Strategy for Pod {
         };
         if object["status"]["conditions"].items().iter().any(lacks_time) {
             each(object, &["status", "conditions"], |condition| {
-                // Go writes these two times even when they are not set.
+                // Go serializes these two times even when unset.
                 default_to(condition, &["lastProbeTime"], Value::Null);
                 default_to(condition, &["lastTransitionTime"], Value::Null);
             });
@@ -89,7 +89,7 @@ impl Strategy for Pod {
 
     fn prepare_status(&self, new: &mut Value, old: &Value, _: Time) {
         keep(new, old, &["spec"]);
-        // Old kubelets spoil them.
+        // Old kubelets corrupt owner references.
         keep(new, old, &["metadata", "ownerReferences"]);
         if new["status"]["qosClass"].is_empty() {
             keep(new, old, &["status", "qosClass"]);
@@ -129,7 +129,8 @@ impl Strategy for Pod {
     }
 }
 
-/// A status or condition without `observedGeneration` keeps the one it had: old kubelets do not know the field.
+/// Keeps the previous `observedGeneration` of a status or condition that lacks one, because old kubelets drop
+/// the field.
 fn keep_observed_generations(new: &mut Value, old: &Value) {
     if new["status"]["observedGeneration"].int() == 0 {
         keep(new, old, &["status", "observedGeneration"]);
@@ -150,15 +151,15 @@ fn keep_observed_generations(new: &mut Value, old: &Value) {
     }
 }
 
-/// Tells whether a pod takes traffic.
+/// Returns whether a pod is Ready.
 pub(crate) fn is_ready(pod: &Value) -> bool {
     let conditions = pod["status"]["conditions"].items();
     conditions.iter().any(|condition| condition["type"] == "Ready" && condition["status"] == "True")
 }
 
-/// Sets a condition; its time of transition stays if its status does.
+/// Sets a condition, keeping `lastTransitionTime` if its status is unchanged.
 ///
-/// Gives whether anything changed. Upstream: `podutil.UpdatePodCondition`.
+/// Returns whether anything changed. Upstream: `podutil.UpdatePodCondition`.
 pub(crate) fn set_condition(pod: &mut Value, condition: Value, now: Time) -> bool {
     let conditions = pod["status"]["conditions"].items();
     let place = conditions.iter().position(|found| found["type"] == condition["type"]);

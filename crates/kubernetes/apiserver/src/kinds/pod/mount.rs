@@ -1,11 +1,11 @@
-//! Volumes within a container: as folders, and as raw devices.
+//! Validation of volume mounts and raw block devices.
 
 use crate::field_error::FieldError;
 use crate::kinds::path::{ErrorList, PathRef};
 use crate::kinds::rules;
 use object::Value;
 
-/// Gives the volume of that name, if it is a good one.
+/// Finds a valid volume by name.
 fn volume<'a>(volumes: &'a [&'a Value], name: &str) -> Option<&'a Value> {
     volumes.iter().find(|volume| volume["name"] == name).copied()
 }
@@ -14,7 +14,7 @@ fn has(list: &Value, field: &str, text: &str) -> bool {
     list.items().iter().any(|item| item[field].str() == text)
 }
 
-/// Checks which volumes a container mounts, and where.
+/// Validates `volumeMounts`.
 pub fn mounts(container: &Value, volumes: &[&Value], at: &PathRef<'_>, errors: &mut ErrorList) {
     let devices = &container["volumeDevices"];
     let list = container["volumeMounts"].items();
@@ -80,7 +80,7 @@ fn recursion(mount: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     }
 }
 
-/// Checks which volumes a container takes as devices.
+/// Validates `volumeDevices`.
 pub fn devices(container: &Value, volumes: &[&Value], at: &PathRef<'_>, errors: &mut ErrorList) {
     let mounts = &container["volumeMounts"];
     let list = container["volumeDevices"].items();

@@ -1,8 +1,7 @@
-//! Warnings of files in volumes that hide each other.
+//! Warnings about overlapping file paths in volumes.
 
 use object::Value;
 
-/// A file, and where it comes from.
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct File {
     path: String,
@@ -18,7 +17,7 @@ impl std::fmt::Display for File {
     }
 }
 
-/// Warns of all volumes of a pod.
+/// Adds the warnings for all volumes of a pod.
 pub fn warn(volumes: &Value, warnings: &mut Vec<String>) {
     for volume in volumes.items() {
         let name = volume["name"].str();

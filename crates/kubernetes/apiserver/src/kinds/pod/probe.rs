@@ -1,4 +1,4 @@
-//! What the kubelet does to a container: probes, and hooks at its start and end.
+//! Container probes and lifecycle hooks.
 
 use crate::edit::{default_to, inside, omit_zeros};
 use crate::field_error::FieldError;
@@ -6,10 +6,8 @@ use crate::kinds::path::{ErrorList, PathRef};
 use crate::kinds::rules;
 use object::Value;
 
-/// The probes of a container.
 pub const PROBES: [&str; 3] = ["livenessProbe", "readinessProbe", "startupProbe"];
 
-/// Sets the defaults of a probe.
 pub fn default(probe: &mut Value) {
     inside(probe, &["httpGet"], default_http);
     inside(probe, &["grpc"], |grpc| default_to(grpc, &["service"], ""));
@@ -23,7 +21,7 @@ pub fn default(probe: &mut Value) {
     omit_zeros(probe, &["initialDelaySeconds"]);
 }
 
-/// Sets the defaults of a request over HTTP.
+/// Defaults an `httpGet` action.
 pub fn default_http(get: &mut Value) {
     for (field, text) in [("path", "/"), ("scheme", "HTTP")] {
         if get[field].is_empty() {
@@ -32,7 +30,7 @@ pub fn default_http(get: &mut Value) {
     }
 }
 
-/// Checks the probes of a container that runs as long as its pod.
+/// Validates the probes of a regular container or sidecar.
 pub fn probes(container: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     for name in PROBES {
         let probe = &container[name];
@@ -64,7 +62,7 @@ pub fn probes(container: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     }
 }
 
-/// Checks what is done at the start and at the end of a container.
+/// Validates the `postStart` and `preStop` hooks.
 pub fn lifecycle(lifecycle: &Value, pod: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     for hook in ["postStart", "preStop"] {
         if !lifecycle[hook].is_null() {
@@ -75,7 +73,7 @@ pub fn lifecycle(lifecycle: &Value, pod: &Value, at: &PathRef<'_>, errors: &mut 
     }
 }
 
-/// Checks that exactly one of several ways is given, and that way.
+/// Checks that a handler has exactly one action, and validates it.
 fn handler(handler: &Value, ways: &[&str], grace: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let mut count = 0;
     for way in ways.iter().filter(|way| !handler[**way].is_null()) {

@@ -1,4 +1,4 @@
-//! What a pod as a whole may use, and the devices that it claims.
+//! Pod-level resources, resource claims and the QoS class.
 
 use super::security::VISITED;
 use crate::field_error::FieldError;
@@ -8,7 +8,7 @@ use crate::kinds::{go_format, rules};
 use object::{Quantity, Value};
 use std::collections::BTreeMap;
 
-/// Checks the claims of devices.
+/// Validates `resourceClaims`.
 pub fn claims(list: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let items = list.items();
     for (place, claim) in items.iter().enumerate() {
@@ -41,10 +41,10 @@ pub fn claims(list: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     }
 }
 
-/// Adds up what the containers of a pod have in their lists of requests or limits.
+/// Aggregates the requests or limits of a pod's containers.
 ///
-/// Upstream: `AggregateContainerRequests` of `k8s.io/component-helpers/resource`: containers that come first run one
-/// after another, but those of them that stay are there together with all that follow.
+/// Init containers run one at a time, but sidecars run alongside all later containers. Upstream:
+/// `AggregateContainerRequests` of `k8s.io/component-helpers/resource`.
 fn sums(spec: &Value, list: &str) -> BTreeMap<String, Quantity> {
     let mut sums: BTreeMap<String, Quantity> = BTreeMap::new();
     let amounts = |item: &'_ Value| -> Vec<(String, Quantity)> {
@@ -79,7 +79,7 @@ fn sums(spec: &Value, list: &str) -> BTreeMap<String, Quantity> {
     sums
 }
 
-/// Sets what a pod requests as a whole from its limits and its containers.
+/// Defaults pod-level requests from the pod's limits and containers.
 pub fn default_pod(spec: &mut Value) {
     if spec["resources"]["limits"].is_empty() {
         return;
@@ -107,7 +107,7 @@ fn is_for_pods(name: &str) -> bool {
     matches!(name, "cpu" | "memory") || name.starts_with("hugepages-")
 }
 
-/// Checks what the pod as a whole requests and is limited to.
+/// Validates pod-level requests and limits.
 pub fn pod(spec: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let (resources, at) = (&spec["resources"], at.field("resources"));
     if resources.is_null() {
@@ -143,7 +143,7 @@ pub fn pod(spec: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     }
 }
 
-/// Gives the class of quality that a pod's requests and limits earn.
+/// Returns a pod's QoS class.
 ///
 /// Upstream: `pkg/apis/core/helper/qos`.
 pub fn quality(pod: &Value) -> &'static str {

@@ -1,4 +1,4 @@
-//! Where a pod may run: affinity, tolerations, spreading.
+//! Validation of affinity, tolerations and topology spread constraints.
 
 use crate::kinds::path::{ErrorList, PathRef};
 use crate::kinds::rules;
@@ -6,7 +6,7 @@ use object::{Value, names};
 
 const REQUIRED: &str = "requiredDuringSchedulingIgnoredDuringExecution";
 const PREFERRED: &str = "preferredDuringSchedulingIgnoredDuringExecution";
-/// What taints do to pods that do not tolerate them.
+/// The taint effects.
 const EFFECTS: [&str; 3] = ["NoSchedule", "PreferNoSchedule", "NoExecute"];
 
 /// Checks all affinities of a pod.
@@ -19,7 +19,7 @@ pub fn affinity(affinity: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     for (place, term) in node[PREFERRED].items().iter().enumerate() {
         let at = preferred_at.index(place);
         weight(term, &at, errors);
-        // The values of what is only preferred are not looked at.
+        // The values of preferred terms are not validated.
         node_term(&term["preference"], false, &at.field("preference"), errors);
     }
     for kind in ["podAffinity", "podAntiAffinity"] {
@@ -42,7 +42,7 @@ fn weight(term: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     }
 }
 
-/// Checks which nodes are selected.
+/// Validates a node selector.
 pub fn node_selector(selector: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let (terms, at) = (selector["nodeSelectorTerms"].items(), at.field("nodeSelectorTerms"));
     if terms.is_empty() {
@@ -124,7 +124,7 @@ fn pod_term(term: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     rules::qualified(key, &at.field("topologyKey"), errors);
 }
 
-/// Checks the labels whose values are taken from the pod itself.
+/// Validates `matchLabelKeys` and `mismatchLabelKeys`.
 fn label_keys(term: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let selector = &term["labelSelector"];
     for field in ["matchLabelKeys", "mismatchLabelKeys"] {
@@ -156,7 +156,7 @@ fn label_keys(term: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     }
 }
 
-/// Checks which taints are tolerated.
+/// Validates tolerations.
 pub fn tolerations(list: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     for (place, toleration) in list.items().iter().enumerate() {
         let at = at.index(place);
@@ -217,7 +217,7 @@ pub fn taints(list: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     }
 }
 
-/// Checks how pods are spread.
+/// Validates topology spread constraints.
 pub fn spread(list: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let items = list.items();
     let actions = ["DoNotSchedule", "ScheduleAnyway"];
@@ -258,7 +258,7 @@ fn positive(number: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     }
 }
 
-/// Adds to the pod's selectors the values that its own labels have for the keys named there.
+/// Merges the pod's own values for `matchLabelKeys` and `mismatchLabelKeys` into its selectors.
 ///
 /// Upstream: `mutatePodAffinity` and `mutateTopologySpreadConstraints` of the pod's strategy.
 pub fn take_own_labels(pod: &mut Value) {

@@ -1,19 +1,19 @@
-//! Whom a pod's processes run as, and what they may do.
+//! Validation of security contexts.
 
 use crate::field_error::{Exemption, FieldError};
 use crate::kinds::path::{ErrorList, PathRef};
 use crate::kinds::{go_format, rules};
 use object::{Value, names};
 
-/// The longest name of a kernel parameter.
+/// The maximum length of a sysctl name.
 const SYSCTL_LENGTH_MAX: usize = 253;
-/// The longest path of a profile on the node.
+/// The maximum length of a localhost profile path.
 const PROFILE_LENGTH_MAX: usize = 4_095;
 
-/// Gives the lists of a pod's containers in the order in which upstream visits them.
+/// The container lists of a pod, in the order in which upstream visits them.
 pub const VISITED: [&str; 3] = ["initContainers", "containers", "ephemeralContainers"];
 
-/// Checks what holds for the whole pod.
+/// Validates the pod's security context.
 pub fn pod(spec: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let context = &spec["securityContext"];
     for field in ["fsGroup", "runAsUser", "runAsGroup"] {
@@ -43,7 +43,7 @@ pub fn pod(spec: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     );
 }
 
-/// Checks what holds for one container.
+/// Validates a container's security context.
 pub fn container(container: &Value, pod: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let context = &container["securityContext"];
     if context.is_null() {
@@ -78,7 +78,7 @@ pub fn container(container: &Value, pod: &Value, at: &PathRef<'_>, errors: &mut 
     app_armor(&context["appArmorProfile"], &at.field("appArmorProfile"), errors);
 }
 
-/// Checks the number of a user or a group.
+/// Validates a user or group ID.
 fn id(number: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     if !number.is_null() && !(0..=i64::from(i32::MAX)).contains(&number.int()) {
         at.invalid(errors, number.int(), "must be between 0 and 2147483647, inclusive");
@@ -176,7 +176,7 @@ fn is_sysctl(name: &str) -> bool {
     name.len() <= SYSCTL_LENGTH_MAX && name.split(['.', '/']).all(segment)
 }
 
-/// Tells whether a kernel parameter belongs to a namespace of interprocess communication.
+/// Returns whether a sysctl belongs to the IPC namespace.
 fn is_ipc(name: &str) -> bool {
     ["kernel.shm", "kernel.msg", "fs.mqueue."].iter().any(|prefix| name.starts_with(prefix))
         || name == "kernel.sem"
@@ -214,7 +214,8 @@ fn windows(options: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     }
 }
 
-/// What a pod may not set on Windows, in upstream's order; a dot stands before what lies in its security context.
+/// The pod fields that are forbidden on Windows, in upstream's order. A leading dot marks a field of the
+/// security context.
 const NOT_ON_WINDOWS: [&str; 15] = [
     ".appArmorProfile",
     ".seLinuxOptions",
@@ -233,7 +234,7 @@ const NOT_ON_WINDOWS: [&str; 15] = [
     ".seLinuxChangePolicy",
 ];
 
-/// What the security context of a container may not have on Windows.
+/// The container security context fields that are forbidden on Windows.
 const NOT_IN_WINDOWS_CONTAINERS: [&str; 10] = [
     "appArmorProfile",
     "seLinuxOptions",
@@ -247,7 +248,7 @@ const NOT_IN_WINDOWS_CONTAINERS: [&str; 10] = [
     "runAsGroup",
 ];
 
-/// Checks that what is set fits the operating system.
+/// Checks that the fields are compatible with `spec.os`.
 pub fn system(spec: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let os_at = at.field("os");
     match spec["os"]["name"].str() {
@@ -279,7 +280,7 @@ fn refuse(
             Some(field) => (&spec["securityContext"], &context_at, field),
             None => (spec, at, *field),
         };
-        // Two of them are no pointers, so that false is as good as nothing.
+        // Two of these are not pointers in Go, so `false` equals unset.
         let found = &owner[field];
         if !found.is_null() && (found.bool() || !matches!(field, "hostPID" | "hostIPC")) {
             at.field(field).forbidden(errors, fault);

@@ -1,4 +1,4 @@
-//! Defaults and checks of `PodSpec`, in Pods and in templates.
+//! Defaulting and validation of `PodSpec`, in Pods and templates.
 
 use super::container::{self, PodContext};
 use super::{resources, scheduling, security, volume};
@@ -14,7 +14,6 @@ const NAMESERVERS_MAX: usize = 3;
 const SEARCHES_MAX: usize = 32;
 const SEARCH_LETTERS_MAX: usize = 2_048;
 
-/// Sets the defaults of a spec.
 pub fn default(spec: &mut Value) -> Result<(), QuantityError> {
     for list in security::VISITED {
         try_each(spec, &[list], container::default)?;
@@ -32,7 +31,7 @@ pub fn default(spec: &mut Value) -> Result<(), QuantityError> {
     }
     default_to(spec, &["terminationGracePeriodSeconds"], 30);
     default_to(spec, &["securityContext"], value!({}));
-    // The account has an old name beside its present one; both are written.
+    // The deprecated `serviceAccount` field is kept in sync with `serviceAccountName`.
     if spec["serviceAccountName"].is_empty() && !spec["serviceAccount"].is_empty() {
         let account = spec["serviceAccount"].clone();
         spec.set(&["serviceAccountName"], account);
@@ -49,7 +48,7 @@ pub fn default(spec: &mut Value) -> Result<(), QuantityError> {
     Ok(())
 }
 
-/// Without a network of its own, a pod's ports are those of its node; a template does not say so.
+/// With `hostNetwork`, defaults each host port to its container port. Templates are exempt.
 pub fn publish_ports(spec: &mut Value) {
     if !spec["hostNetwork"].bool() {
         return;
@@ -79,7 +78,7 @@ pub fn requests_from_limits(spec: &mut Value) {
     }
 }
 
-/// Drops the fields of features that are off by default.
+/// Drops the fields of feature gates that are disabled by default.
 ///
 /// Upstream: `DropDisabledPodFields` of `pkg/api/pod/util.go`, for the gates of 1.36.
 pub fn drop_disabled(spec: &mut Value) {
@@ -108,7 +107,7 @@ pub fn drop_disabled(spec: &mut Value) {
     }
 }
 
-/// Finds what is wrong with a spec; `pod` is the name of the pod, if it has one already.
+/// Validates a pod spec. `pod` is the pod's name, if it has one.
 ///
 /// Upstream: `ValidatePodSpec`, in its order.
 pub fn validate(spec: &Value, pod: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
@@ -274,7 +273,7 @@ fn dns(spec: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     }
     for (place, search) in searches.iter().enumerate().filter(|(_, search)| **search != ".") {
         let text = search.str().strip_suffix('.').unwrap_or(search.str());
-        // Underscores are fine where a letter would be, but for the end of a part.
+        // An underscore is allowed in place of a letter, except at the end of a label.
         let plain: String = text.split('.').map(without_underscores).collect::<Vec<_>>().join(".");
         if !names::dns1123_subdomain_errors(&plain).is_empty() {
             let part = "_?[a-z0-9]([-_a-z0-9]*[a-z0-9])?";
@@ -298,7 +297,7 @@ fn without_underscores(part: &str) -> String {
     part.strip_prefix('_').unwrap_or(part).replace('_', "-")
 }
 
-/// Checks that files from which variables come lie in volumes that containers can write.
+/// Checks that environment files are in volumes that containers can write to.
 fn file_references(spec: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     for list in security::VISITED {
         let list_at = at.field(list);

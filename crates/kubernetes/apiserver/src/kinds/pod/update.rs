@@ -1,4 +1,4 @@
-//! What may be changed of a pod: by its owner, by the kubelet, and through its sub-resources.
+//! Validation of pod updates, including those through subresources.
 //!
 //! Upstream: `ValidatePodUpdate` and its relatives in `pkg/apis/core/validation`.
 
@@ -9,7 +9,7 @@ use crate::kinds::path::{ErrorList, PathRef};
 use crate::kinds::{go_format, rules};
 use object::{ObjectExt, Value};
 
-/// What may be changed of a pod's spec, in the words of the refusal.
+/// The error message that lists the mutable fields of a pod spec.
 const CHANGEABLE: &str = "pod updates may not change fields other than `spec.containers[*].image`,\
      `spec.initContainers[*].image`,`spec.activeDeadlineSeconds`,`spec.tolerations` (only additions to existing \
      tolerations),`spec.terminationGracePeriodSeconds` (allow it to be set to 1 if it was previously negative)";
@@ -17,7 +17,7 @@ const CHANGEABLE: &str = "pod updates may not change fields other than `spec.con
 const SPEC: PathRef<'static> = PathRef::root("spec");
 const METADATA: PathRef<'static> = PathRef::root("metadata");
 
-/// Finds what is wrong with a pod as a whole, without its metadata.
+/// Validates a whole pod except its metadata.
 pub fn whole(pod: &Value, errors: &mut ErrorList) {
     let (spec, annotations) = (&pod["spec"], &pod["metadata"]["annotations"]);
     annotations::validate(annotations, spec, &METADATA.field("annotations"), errors);
@@ -44,7 +44,7 @@ pub fn whole(pod: &Value, errors: &mut ErrorList) {
     }
 }
 
-/// Finds what is wrong with a change by the pod's owner.
+/// Validates an update of the main resource.
 pub fn validate_spec_update(new: &Value, old: &Value, errors: &mut ErrorList) {
     let annotations_at = METADATA.field("annotations");
     let (now, before) = (&new["metadata"]["annotations"], &old["metadata"]["annotations"]);
@@ -109,7 +109,7 @@ fn with_old_images(new: &Value, old: &Value) -> Value {
     allowed
 }
 
-/// Checks that a deadline only comes nearer; tells whether the rest can be looked at.
+/// Checks that `activeDeadlineSeconds` only decreases. Returns whether validation can continue.
 fn deadline(new: &Value, old: &Value, errors: &mut ErrorList) -> bool {
     let field = "activeDeadlineSeconds";
     let (now, before, at) = (&new[field], &old[field], SPEC.field(field));
@@ -159,7 +159,7 @@ fn removed_gates(new: &Value, old: &Value, errors: &mut ErrorList) {
     }
 }
 
-/// A gated pod is not scheduled yet, so where it may go can still be narrowed.
+/// Checks that the node selection of a pod with scheduling gates is only narrowed.
 fn narrowed(allowed: &mut Value, old: &Value, errors: &mut ErrorList) {
     let (now, before) = (allowed["nodeSelector"].clone(), &old["nodeSelector"]);
     if now != *before {
@@ -209,7 +209,7 @@ fn only_adds(now: &Value, before: &Value) -> bool {
     lists.iter().all(|list| now[*list].items().starts_with(before[*list].items()))
 }
 
-/// Finds what is wrong with containers that are added to look at the others.
+/// Validates an update of the `ephemeralcontainers` subresource.
 pub fn validate_ephemeral_containers(new: &Value, old: &Value, errors: &mut ErrorList) {
     whole(new, errors);
     let at = SPEC.field("ephemeralContainers");
@@ -232,7 +232,7 @@ pub fn validate_ephemeral_containers(new: &Value, old: &Value, errors: &mut Erro
     }
 }
 
-/// Gives the stored pod with the part that a sub-resource may change: sizes, or containers that look at others.
+/// Returns the stored pod plus the part that the `resize` or `ephemeralcontainers` subresource may change.
 pub fn part_of_pod(new: &Value, old: &Value, is_size: bool) -> Value {
     let mut kept = old.clone();
     keep(&mut kept, new, &["metadata", "managedFields"]);
@@ -246,7 +246,7 @@ pub fn part_of_pod(new: &Value, old: &Value, is_size: bool) -> Value {
     kept
 }
 
-/// Keeps all but what a change of size may change.
+/// Restores everything that a resize may not change.
 fn keep_all_but_size(new: &mut Value, old: &Value) {
     let named = |pod: &Value, list: &str| -> Vec<Value> {
         pod["spec"][list].items().iter().map(|item| item["name"].clone()).collect()
@@ -274,7 +274,7 @@ fn keep_all_but_size(new: &mut Value, old: &Value) {
     new.set(&["spec"], spec);
 }
 
-/// Finds what is wrong with a change of size.
+/// Validates an update of the `resize` subresource.
 ///
 /// Upstream: `ValidatePodResize`.
 pub fn validate_resize(new: &Value, old: &Value, errors: &mut ErrorList) {
@@ -331,7 +331,7 @@ pub fn validate_resize(new: &Value, old: &Value, errors: &mut ErrorList) {
     }
 }
 
-/// Gives a container without the resources of which it can be given more while it runs.
+/// Returns a container without its resizable resources.
 fn fixed_size(container: &Value) -> Value {
     let mut fixed = container.clone();
     for list in ["requests", "limits"] {
@@ -345,7 +345,7 @@ fn fixed_size(container: &Value) -> Value {
     fixed
 }
 
-/// Finds what is wrong with a status.
+/// Validates a status.
 ///
 /// Upstream: `ValidatePodStatusUpdate`.
 pub fn validate_status_update(new: &Value, old: &Value, errors: &mut ErrorList) {
@@ -377,7 +377,7 @@ pub fn validate_status_update(new: &Value, old: &Value, errors: &mut ErrorList) 
     addresses(now, before, &at, errors);
 }
 
-/// A container that has ended for good does not come back.
+/// Checks that a container that has terminated permanently does not restart.
 fn states(new: &Value, old: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let policy = old["spec"]["restartPolicy"].str();
     for (list, specs) in [

@@ -1,4 +1,4 @@
-//! Defaults of a pod's volumes, and checks of where volumes come from.
+//! Defaulting and validation of volumes and their sources.
 
 mod in_tree;
 mod projected;
@@ -9,12 +9,10 @@ use crate::kinds::path::{ErrorList, PathRef};
 use crate::kinds::{rules, storage};
 use object::{Quantity, QuantityError, Value, names, value};
 
-/// The mode of files made of texts: 0644.
+/// The default mode of projected files.
 const FILE_MODE: i64 = 0o644;
-/// The highest mode of a file.
 const FILE_MODE_MAX: i64 = 0o777;
 
-/// Sets the defaults of one volume.
 pub fn default(volume: &mut Value) -> Result<(), QuantityError> {
     if volume.entries().all(|(key, _)| key.as_str() == "name") {
         volume.set(&["emptyDir"], value!({}));
@@ -42,7 +40,7 @@ pub fn default(volume: &mut Value) -> Result<(), QuantityError> {
     outcome
 }
 
-/// Sets the defaults of what volumes of pods and persistent volumes have alike.
+/// Defaults the sources that pod volumes and PVs share.
 pub fn default_source(source: &mut Value) {
     inside(source, &["hostPath"], |path| default_to(path, &["type"], ""));
     inside(source, &["iscsi"], |iscsi| default_to(iscsi, &["iscsiInterface"], "default"));
@@ -74,7 +72,7 @@ fn default_downward(source: &mut Value) {
     });
 }
 
-/// The sources of volumes of pods, in the order in which upstream looks for them.
+/// The sources of pod volumes, in the order in which upstream checks them.
 const OF_PODS: [&str; 30] = [
     "emptyDir",
     "hostPath",
@@ -134,16 +132,16 @@ pub const PERSISTENT: [&str; 22] = [
     "csi",
 ];
 
-/// Whose volume it is.
+/// Where a volume source is declared.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum VolumeOwner<'a> {
-    /// A pod's; with its name, if it has one already.
+    /// In a pod, with the pod's name if it has one.
     Pod(&'a str),
-    /// Nobody's yet.
+    /// In a PersistentVolume.
     Persistent,
 }
 
-/// Checks the volumes of a pod, and gives those with which nothing is wrong.
+/// Validates a pod's volumes and returns the valid ones.
 pub fn validate<'a>(list: &'a Value, pod: &str, at: &PathRef<'_>, errors: &mut ErrorList) -> Vec<&'a Value> {
     let mut good: Vec<&Value> = Vec::new();
     for (place, volume) in list.items().iter().enumerate() {
@@ -169,7 +167,7 @@ pub fn validate<'a>(list: &'a Value, pod: &str, at: &PathRef<'_>, errors: &mut E
     good
 }
 
-/// Checks that a volume has one source, and that source.
+/// Checks that a volume has exactly one source, and validates it.
 pub fn sources(volume: &Value, owner: VolumeOwner<'_>, at: &PathRef<'_>, errors: &mut ErrorList) {
     let names = if owner == VolumeOwner::Persistent { &PERSISTENT[..] } else { &OF_PODS[..] };
     let mut count = 0;
@@ -289,7 +287,7 @@ fn mode(mode: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     }
 }
 
-/// Checks which keys become which files.
+/// Validates key-to-path mappings.
 fn keys(items: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     for (place, item) in items.items().iter().enumerate() {
         key(item, &at.index(place), errors);

@@ -1,4 +1,4 @@
-//! What works but should not be relied upon, of pods and templates.
+//! Warnings for pods and pod templates.
 //!
 //! Upstream: `pkg/api/pod/warnings.go`, in its order.
 
@@ -11,7 +11,7 @@ use object::{Value, names};
 const REQUIRED: &str = "requiredDuringSchedulingIgnoredDuringExecution";
 const PREFERRED: &str = "preferredDuringSchedulingIgnoredDuringExecution";
 
-/// Labels of nodes that have other names today.
+/// Deprecated node labels.
 const OLD_LABELS: [(&str, &str); 8] = [
     ("beta.kubernetes.io/arch", "deprecated since v1.14; use \"kubernetes.io/arch\" instead"),
     ("beta.kubernetes.io/os", "deprecated since v1.14; use \"kubernetes.io/os\" instead"),
@@ -47,7 +47,7 @@ const OLD_ANNOTATIONS: [(&str, &str); 3] = [
     ),
 ];
 
-/// Sources of volumes that do nothing any more: the field, how the message names it, and since when.
+/// Volume sources that no longer work: the field, its name in the message, and the version.
 pub const OLD_VOLUMES: [(&str, &str, &str); 9] = [
     ("photonPersistentDisk", "photonPersistentDisk", "deprecated in v1.11, non-functional in v1.16+"),
     ("gitRepo", "gitRepo", "deprecated in v1.11, and disabled by default in v1.33+"),
@@ -60,12 +60,12 @@ pub const OLD_VOLUMES: [(&str, &str, &str); 9] = [
     ("rbd", "rbd", "deprecated in v1.28, non-functional in v1.31+"),
 ];
 
-/// Says what a label of nodes is called today, if it has another name.
+/// Returns the replacement of a deprecated node label.
 pub fn old_label(key: &str) -> Option<&'static str> {
     OLD_LABELS.iter().find(|(old, _)| *old == key).map(|(_, text)| *text)
 }
 
-/// Warns of one term that selects nodes.
+/// Adds the warnings for a node selector term.
 pub fn node_term(term: &Value, with_values: bool, at: &PathRef<'_>, warnings: &mut Vec<String>) {
     let at = at.field("matchExpressions");
     for (place, rule) in term["matchExpressions"].items().iter().enumerate() {
@@ -82,7 +82,7 @@ pub fn node_term(term: &Value, with_values: bool, at: &PathRef<'_>, warnings: &m
     }
 }
 
-/// Warns of a new pod.
+/// Adds the warnings for a new pod.
 pub fn of_pod(pod: &Value, warnings: &mut Vec<String>) {
     let messages = names::dns1123_label_errors(pod["metadata"]["name"].str());
     if !messages.is_empty() {
@@ -95,7 +95,7 @@ pub fn of_pod(pod: &Value, warnings: &mut Vec<String>) {
     all(&pod["spec"], &pod["metadata"], false, &PathRef::root(""), warnings);
 }
 
-/// Warns of a template.
+/// Adds the warnings for a pod template.
 pub fn of_template(template: &Value, at: &PathRef<'_>, warnings: &mut Vec<String>) {
     all(&template["spec"], &template["metadata"], true, at, warnings);
 }
@@ -224,7 +224,7 @@ fn repeated(list: &Value, field: &str, at: &PathRef<'_>, warnings: &mut Vec<Stri
     }
 }
 
-/// Warns of ports that are there twice.
+/// Warns about duplicate ports.
 fn ports(spec: &Value, at: &PathRef<'_>, warnings: &mut Vec<String>) {
     let mut seen: Vec<(&Value, String)> = Vec::new();
     annotations::containers(spec, at, |container, at| {

@@ -1,4 +1,4 @@
-//! The families of a service's addresses, on a cluster that has only IPv4.
+//! The IP families of a Service, for an IPv4-only cluster.
 //!
 //! Upstream: `initIPFamilyFields` in `pkg/registry/core/service/storage/alloc.go`.
 
@@ -10,7 +10,7 @@ use object::{Value, value};
 const POLICIES: [&str; 3] = ["PreferDualStack", "RequireDualStack", "SingleStack"];
 const ONCE: &str = "may not change once set";
 
-/// Sets the families and their policy; says what is wrong with those given.
+/// Defaults and validates `ipFamilies` and `ipFamilyPolicy`.
 pub fn settle(service: &mut Value, old: Option<&Value>, errors: &mut ErrorList) {
     if service["spec"]["clusterIPs"].is_empty() && !service["spec"]["clusterIP"].is_empty() {
         let first = value!([service["spec"]["clusterIP"].clone()]);
@@ -20,7 +20,7 @@ pub fn settle(service: &mut Value, old: Option<&Value>, errors: &mut ErrorList) 
     if spec["type"] == "ExternalName" {
         return;
     }
-    // What selects no pods may be given addresses of any family by hand.
+    // A headless Service without a selector can have manually managed endpoints of any family.
     let by_hand = spec["clusterIP"] == "None" && spec["selector"].is_empty();
     if spec["ipFamilyPolicy"].is_null() {
         let before = old.map_or(Value::Null, |old| old["spec"]["ipFamilyPolicy"].clone());
@@ -80,7 +80,7 @@ pub fn settle(service: &mut Value, old: Option<&Value>, errors: &mut ErrorList) 
     }
 }
 
-/// Checks that addresses and families go together.
+/// Checks that cluster IPs and IP families are consistent.
 ///
 /// Upstream: `ValidateServiceClusterIPsRelatedFields`.
 pub fn validate(spec: &Value, old: &Value, errors: &mut ErrorList) {
@@ -140,7 +140,7 @@ pub fn validate(spec: &Value, old: &Value, errors: &mut ErrorList) {
     }
 }
 
-/// Checks that a service keeps its addresses.
+/// Checks that an update keeps the cluster IPs.
 ///
 /// Upstream: `validateUpgradeDowngradeClusterIPs` and `validateUpgradeDowngradeIPFamilies`.
 pub fn validate_change(new: &Value, old: &Value, errors: &mut ErrorList) {

@@ -11,7 +11,7 @@ use object::{ObjectExt, QuantityError, Selector, Time, Value};
 
 pub(in crate::kinds) struct DaemonSet;
 
-/// Counts the changes of a DaemonSet's template, for clients from before there were ControllerRevisions.
+/// The annotation that counts template changes, for clients that predate ControllerRevisions.
 const TEMPLATE_GENERATION: &str = "deprecated.daemonset.template.generation";
 
 impl Strategy for DaemonSet {

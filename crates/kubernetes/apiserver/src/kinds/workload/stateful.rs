@@ -30,7 +30,7 @@ impl Strategy for StatefulSet {
         }
         if spec["updateStrategy"]["type"].is_empty() {
             spec.set(&["updateStrategy", "type"], "RollingUpdate");
-            // Only then is it made where it is missing.
+            // Only in this case is `rollingUpdate` created if missing.
             default_to(spec, &["updateStrategy", "rollingUpdate"], value!({}));
         }
         if spec["updateStrategy"]["type"] == "RollingUpdate"
@@ -71,7 +71,7 @@ impl Strategy for StatefulSet {
 
     fn prepare_create(&self, object: &mut Value, _: Time) {
         spec::drop_disabled(object.slot(&["spec", "template", "spec"]));
-        // The number of pods that may be away at once is a feature that is off.
+        // The `maxUnavailable` feature gate is disabled.
         object.remove(&["spec", "updateStrategy", "rollingUpdate", "maxUnavailable"]);
     }
 
@@ -165,7 +165,7 @@ fn validate(object: &Value, is_new: bool, errors: &mut ErrorList) {
             template::matches(&selector, &template, &template_at, errors);
         }
         template::validate(&template, &template_at, errors);
-        // Upstream looks at these twice.
+        // Upstream validates these twice.
         let metadata = &template["metadata"];
         rules::labels(&metadata["labels"], &template_at.field("labels"), errors);
         let annotations_at = template_at.field("annotations");
@@ -175,7 +175,8 @@ fn validate(object: &Value, is_new: bool, errors: &mut ErrorList) {
     template::validate_long_running(&spec["template"], "StatefulSet", &template_at, errors);
 }
 
-/// Gives the template with the volumes that its claims will make, and without the names that its pods will get.
+/// Returns the template plus the volumes from `volumeClaimTemplates`, without the host names that the
+/// controller sets.
 fn with_claims(spec: &Value) -> Value {
     let mut template = spec["template"].clone();
     for field in ["subdomain", "hostname"] {

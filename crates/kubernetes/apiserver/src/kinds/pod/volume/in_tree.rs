@@ -1,4 +1,4 @@
-//! Sources of volumes that drivers have replaced; objects that name them are still taken.
+//! In-tree volume sources that CSI drivers have replaced. The API still accepts them.
 
 use super::{VolumeOwner, given};
 use crate::field_error::FieldError;
@@ -6,12 +6,11 @@ use crate::kinds::path::{ErrorList, PathRef};
 use crate::kinds::rules;
 use object::Value;
 
-/// The highest number of a partition or unit.
 const NUMBER_MAX: i64 = 255;
-/// The longest name of a tenant.
+/// The maximum length of a Quobyte tenant.
 const TENANT_LENGTH_MAX: usize = 64;
 
-/// Checks one of them.
+/// Validates one in-tree source.
 pub fn validate(
     name: &str,
     source: &Value,
@@ -173,7 +172,8 @@ fn iscsi(source: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     }
 }
 
-/// Tells whether a name has the form of its kind: `iqn.2001-04.com.example:disk`, `eui.` or `naa.` and digits.
+/// Returns whether an iSCSI name is well-formed: `iqn.2001-04.com.example:disk`, or `eui.` or `naa.` followed
+/// by digits.
 fn is_initiator(name: &str) -> bool {
     let digits =
         |text: &str, length: usize| text.len() == length && text.bytes().all(|b| b.is_ascii_alphanumeric());

@@ -1,4 +1,4 @@
-//! Volumes that put several sources into one folder.
+//! Projected volumes.
 
 use super::{given, key, mode};
 use crate::kinds::path::{ErrorList, PathRef};
@@ -6,15 +6,13 @@ use crate::kinds::pod::environment;
 use crate::kinds::rules;
 use object::Value;
 
-/// The shortest life of a token, in seconds.
 const TOKEN_SECONDS_MIN: i64 = 600;
-/// The longest life of a token, in seconds.
 const TOKEN_SECONDS_MAX: i64 = 1 << 32;
 
 const FIELDS: [&str; 5] =
     ["metadata.annotations", "metadata.labels", "metadata.name", "metadata.namespace", "metadata.uid"];
 
-/// Checks a file that holds a field of the pod.
+/// Validates a downward API file.
 pub fn downward_file(file: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     given(file, &["path"], at, errors);
     rules::unreserved_path(file["path"].str(), &at.field("path"), errors);
@@ -85,7 +83,7 @@ pub fn validate(volume: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     }
 }
 
-/// The files that there are already.
+/// The file paths seen so far.
 struct Paths<'a> {
     seen: Vec<String>,
     at: &'a PathRef<'a>,
