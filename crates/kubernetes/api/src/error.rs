@@ -1,6 +1,6 @@
 //! The errors that an API client receives.
 
-use object::{Text, Value, value};
+use object::{Text, Value};
 
 /// A failed API request.
 #[derive(Clone, Debug, PartialEq, thiserror::Error)]

@@ -3,7 +3,7 @@
 //!
 //! A pod's program allows everything, changes nothing and is quick, unless its pod says otherwise.
 
-use apiserver::{ANSWER_ANNOTATION, WebhookCall};
+use apiserver::{ANSWER_ANNOTATION, WebhookCall, WebhookError};
 use object::{GoDuration, ObjectExt, Value, value};
 use sim::sync::oneshot;
 use std::time::Duration;
@@ -12,7 +12,7 @@ use std::time::Duration;
 pub const DELAY_ANNOTATION: &str = "webhook.seaworthy.dev/delay";
 
 /// Where the answer of a webhook outside goes; the error is worded as Go's HTTP client words it.
-pub type Asked = oneshot::Sender<Result<Value, String>>;
+pub type Asked = oneshot::Sender<Result<Value, WebhookError>>;
 
 /// Asks webhooks outside of the simulation. It is called while the kernel runs and must not wait.
 pub type Outside = Box<dyn Fn(WebhookCall, Asked)>;

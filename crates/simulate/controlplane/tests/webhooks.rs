@@ -202,7 +202,7 @@ fn an_endpoint_without_a_pod_leads_out_of_the_cluster() {
     let heard = asked.clone();
     *cluster.world.outside.borrow_mut() = Some(Box::new(move |call, answer| {
         heard.borrow_mut().push(format!("{} at {}", call.url, call.address));
-        drop(answer.send(Err("no time".to_owned())));
+        drop(answer.send(Err(apiserver::WebhookError::BadResponse { message: "no time".to_owned() })));
     }));
     cluster.user("kubectl", |ctx, client| async move {
         let slices = GroupVersionResource::new("discovery.k8s.io", "v1", "endpointslices");

@@ -6,7 +6,7 @@
 use crate::events::{EventSender, Recent};
 use crate::pace::{Pace, Speed};
 use crate::webhooks::Question;
-use apiserver::{HttpRequest, HttpResponse, WebhookCall};
+use apiserver::{HttpRequest, HttpResponse, WebhookCall, WebhookError};
 use controlplane::{Asked, Cluster, Gateway, Heard};
 use object::{ObjectExt, Text, Time, Value};
 use sim::Outcome;
@@ -58,7 +58,7 @@ pub(crate) enum Order {
         /// The question.
         id: u64,
         /// The answer.
-        answer: Result<Value, String>,
+        answer: Result<Value, WebhookError>,
     },
     /// Let time pass, and say when it has.
     Pass {

@@ -6,7 +6,7 @@ use base64ct::{Base64Url, Encoding};
 
 use super::components::{Components, OpenApiVersion};
 use super::custom;
-use super::routes::{self, Operation, Parameter, Paths, ResponseType, Texts};
+use super::routes::{self, Operation, Parameter, ParameterDescriptions, Paths, ResponseType};
 use super::v3::{other_paths, split_common};
 use crate::node::{Fields, Node};
 use crate::served::ServedApis;
@@ -27,7 +27,7 @@ pub(crate) fn document<'a>(served: &ServedApis<'a>) -> Node<'a> {
     let known = served.schema.descriptions().group_versions();
     let mut components = Components::new(served.schema, OpenApiVersion::V2, known.collect());
     for custom in served.custom {
-        custom::add(custom, Texts(served.schema.descriptions()), &mut paths, &mut components);
+        custom::add(custom, ParameterDescriptions(served.schema.descriptions()), &mut paths, &mut components);
     }
     write(paths, components, served.schema.version().to_string())
 }

@@ -2,7 +2,7 @@
 
 use super::process::ApiServer;
 use crate::wire::{EtcdReply, EtcdRequest};
-use apiserver::{CommitError, Driver, ReadAt, ReadError, Request, WebhookCall};
+use apiserver::{CommitError, Driver, ReadAt, ReadError, Request, WebhookCall, WebhookError};
 use object::{GroupResource, Text, Time, Value};
 use std::rc::Rc;
 use std::time::Duration;
@@ -119,7 +119,7 @@ impl Driver for RequestDriver {
         self.server.world.is_listening(port)
     }
 
-    async fn call_webhook(&self, call: WebhookCall) -> Result<Value, String> {
+    async fn call_webhook(&self, call: WebhookCall) -> Result<Value, WebhookError> {
         self.ask_webhook(call).await
     }
 

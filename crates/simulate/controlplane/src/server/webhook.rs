@@ -8,7 +8,7 @@ use crate::StandIns;
 use crate::constants::{WEBHOOK_DELAY_MAX, WEBHOOK_DELAY_MIN};
 use crate::dataplane::{Backend, Reach, of_service};
 use crate::webhooks::{Program, Question, Replied, SERVING, refusal};
-use apiserver::{Driver, ReadAt, WebhookCall, WebhookService};
+use apiserver::{Driver, ReadAt, WebhookCall, WebhookError, WebhookService};
 use object::{GroupResource, Value};
 use sim::ConnectError;
 use sim::sync::oneshot;
@@ -30,7 +30,7 @@ enum Failure {
 
 impl RequestDriver {
     /// Asks a webhook, wherever it is.
-    pub(super) async fn ask_webhook(&self, call: WebhookCall) -> Result<Value, String> {
+    pub(super) async fn ask_webhook(&self, call: WebhookCall) -> Result<Value, WebhookError> {
         let Some(service) = &call.service else {
             return match self.on_loopback(&call) {
                 Some((process, port)) => self.ask_process(&process, port, &call).await,
@@ -105,13 +105,13 @@ impl RequestDriver {
     }
 
     /// Asks a program that is a process.
-    async fn ask_process(&self, process: &str, port: u16, call: &WebhookCall) -> Result<Value, String> {
+    async fn ask_process(&self, process: &str, port: u16, call: &WebhookCall) -> Result<Value, WebhookError> {
         let asked = self.server.ctx.timeout(call.timeout, self.post(process, port, call)).await;
         asked.unwrap_or_else(|_| Err(call.failed("context deadline exceeded")))
     }
 
     /// Sends a question to a process; never ends if nothing comes back.
-    async fn post(&self, process: &str, port: u16, call: &WebhookCall) -> Result<Value, String> {
+    async fn post(&self, process: &str, port: u16, call: &WebhookCall) -> Result<Value, WebhookError> {
         let connection = loop {
             match self.server.ctx.connect(process, SERVING).await {
                 Ok(connection) => break connection,
@@ -126,14 +126,15 @@ impl RequestDriver {
         let Replied(code, body) = connection.recv().await.map_err(lost)?.take();
         match code {
             0 => Err(call.failed(body)),
-            200..=206 => object::json::parse(body.as_bytes())
-                .map_err(|error| format!("couldn't get version/kind; json parse error: {error}")),
-            code => Err(refusal(code, body.trim())),
+            200..=206 => object::json::parse(body.as_bytes()).map_err(|error| WebhookError::BadResponse {
+                message: format!("couldn't get version/kind; json parse error: {error}"),
+            }),
+            code => Err(WebhookError::BadResponse { message: refusal(code, body.trim()) }),
         }
     }
 
     /// Has whoever drives the simulation ask a program outside, who also sees to it that there is an answer in time.
-    async fn ask_outside(&self, call: WebhookCall) -> Result<Value, String> {
+    async fn ask_outside(&self, call: WebhookCall) -> Result<Value, WebhookError> {
         if self.server.world.stand_ins().is_some_and(StandIns::answers_for_webhooks) {
             // What a real cluster calls outside of itself allows everything in its copy.
             return Program::of(&Value::Null).answer(&call.body).ok_or_else(|| call.refused());

@@ -7,7 +7,7 @@ mod trust;
 
 use crate::engine::Order;
 use crate::front::Front;
-use apiserver::WebhookCall;
+use apiserver::{WebhookCall, WebhookError};
 use controlplane::refusal;
 use http_body_util::{BodyExt, Full, LengthLimitError, Limited};
 use hyper::body::{Bytes, Incoming};
@@ -53,11 +53,11 @@ pub(crate) async fn ask_all(mut questions: UnboundedReceiver<Question>, front: F
 }
 
 /// Asks one webhook, for no longer than it may take.
-async fn ask(call: &WebhookCall) -> Result<Value, String> {
+async fn ask(call: &WebhookCall) -> Result<Value, WebhookError> {
     match tokio::time::timeout(call.timeout, post(call)).await {
         Ok(Ok(answer)) => Ok(answer),
         Ok(Err(Failure::Lost(why))) => Err(call.failed(why)),
-        Ok(Err(Failure::Useless(why))) => Err(why),
+        Ok(Err(Failure::Useless(message))) => Err(WebhookError::BadResponse { message }),
         Err(_) => Err(call.failed("context deadline exceeded")),
     }
 }
