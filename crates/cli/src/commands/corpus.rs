@@ -6,6 +6,7 @@ use crate::console::Console;
 use crate::failure::Failure;
 use crate::output::print;
 use clap::Args;
+use explore::campaign_report::describe_settings;
 use explore::search::{Options, Progress, STRATEGIES, Search};
 use scenario::{FindingKind, RecordOptions, RunResult, ScenarioFile, Settings, for_each, library};
 use std::ops::Range;
@@ -66,7 +67,7 @@ pub(super) fn run(args: &CorpusArgs, console: &Console) -> Result<Answer, Failur
                 .values()
                 .next()
                 .cloned()
-                .unwrap_or_else(|| super::simulate::changes(&both[1]).join(", "));
+                .unwrap_or_else(|| describe_settings(&both[1]).join(", "));
             let fix = if both[1].fixed { "a switch" } else { &fix };
             row[0] = format!("[{}]({})", file.name(), scenario.issue);
             row.extend([file.title(), program.map_or("models", String::as_str), fix].map(|it| {

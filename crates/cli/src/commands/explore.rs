@@ -1,7 +1,6 @@
 //! `seaworthy explore`: the search for bugs, within a budget of time.
 
-mod bug;
-mod folder;
+mod directory;
 mod job;
 mod target;
 
@@ -14,8 +13,8 @@ use crate::output::{Format, Output};
 use crate::sources::{SourceArgs, parse_duration};
 use clap::Args;
 use clap::builder::PossibleValuesParser;
+use directory::SearchDirectory;
 use explore::search::{Options, Progress, STRATEGIES, Search, fault_names};
-use folder::Folder;
 use indicatif::ProgressBar;
 use report::{Draft, Source};
 use std::num::NonZeroUsize;
@@ -139,22 +138,22 @@ pub(super) fn run(args: &ExploreArgs, console: &Console) -> Result<Answer, Failu
     bar.set_message("running it without faults");
     let search = Search::new(&file, &settings, options)?;
     let path = args.output.clone().unwrap_or_else(|| ["seaworthy-explore", file.name()].iter().collect());
-    let (folder, mut progress) = Folder::open(&path, &file, &settings, &search.written)?;
+    let (directory, mut progress) = SearchDirectory::open(&path, &file, &settings, &search.written)?;
     if args.job.job {
-        return job::write(args, &folder, &search.written).map(Answer::Text);
+        return job::write(args, &directory, &search.written).map(Answer::Text);
     }
     if args.job.merge.is_empty() {
-        spend(args, &search, &folder, &mut progress, &bar)?;
+        spend(args, &search, &directory, &mut progress, &bar)?;
     } else {
-        folder::merge(&mut progress, &args.job.merge)?;
+        directory::merge(&mut progress, &args.job.merge)?;
     }
-    folder.save(&progress)?;
+    directory.save(&progress)?;
     bar.finish_and_clear();
     if args.job.shard.is_some() {
-        return Ok(Answer::Text(folder::line(&progress)?));
+        return Ok(Answer::Text(directory::line(&progress)?));
     }
     draft.notes.extend(search.notes);
-    let report = folder.report(draft, &progress);
+    let report = explore::search_report::report(&path, draft, &progress);
     Output::to_folder(args.format, &path).keep(&report, console)?;
     Ok(Answer::Report(Box::new(report)))
 }
@@ -163,7 +162,7 @@ pub(super) fn run(args: &ExploreArgs, console: &Console) -> Result<Answer, Failu
 fn spend(
     args: &ExploreArgs,
     search: &Search,
-    folder: &Folder,
+    directory: &SearchDirectory,
     progress: &mut Progress,
     bar: &ProgressBar,
 ) -> Result<(), Failure> {
@@ -189,7 +188,7 @@ fn spend(
         search.file_bugs(progress, hits, before + began.elapsed().as_secs_f64(), &is_overdue);
         progress.seconds = before + began.elapsed().as_secs_f64();
         if saved.0.elapsed() > Duration::from_secs(2) || saved.1 < progress.bugs.len() {
-            folder.save(progress)?;
+            directory.save(progress)?;
             saved = (Instant::now(), progress.bugs.len());
         }
     }

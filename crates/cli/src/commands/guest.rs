@@ -1,8 +1,6 @@
 //! `seaworthy guest`: programs that run inside the simulation.
 
-mod manifests;
-pub(super) mod new;
-mod operator;
+mod new;
 mod test;
 
 use super::Answer;

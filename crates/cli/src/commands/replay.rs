@@ -3,12 +3,13 @@
 use super::Answer;
 use super::programs;
 use super::scenario_input::find_run;
-use super::simulate;
+
 use crate::args::EXIT_CODES;
 use crate::console::Console;
 use crate::failure::Failure;
 use crate::output::{Format, OutputArgs};
 use clap::Args;
+use explore::campaign_report;
 use scenario::{CampaignResult, FindingKind, ReplayError, TraceFilter, replay};
 use sim::TraceLevel;
 use std::fmt::Write as _;
@@ -82,7 +83,7 @@ pub(super) fn run(args: &ReplayArgs, console: &Console) -> Result<Answer, Failur
         let scenario = file.name().to_owned();
         let findings = if has_failed { again.result.findings.clone() } else { Vec::new() };
         let one = CampaignResult { scenario, runs: vec![again.result], findings };
-        let report = simulate::report("replay", &file, args.file.as_deref(), &key.settings, &one)?;
+        let report = campaign_report::report("replay", &file, args.file.as_deref(), &key.settings, &one)?;
         return Ok(Answer::Report(Box::new(report)));
     }
     let mut text = String::new();

@@ -3,6 +3,7 @@
 use crate::failure::Failure;
 use crate::files;
 use clap::Args;
+use explore::bug_report::{KEY_FILE, SCENARIO_FILE};
 use scenario::{Key, ScenarioFile, Settings, library};
 use std::path::Path;
 
@@ -107,15 +108,6 @@ pub(crate) fn manifests(path: &Path) -> Result<String, String> {
     Ok(texts.collect::<Result<Vec<_>, _>>()?.join("\n---\n"))
 }
 
-/// Reads a scenario that stands alone.
-pub(crate) fn parse(name: &str, text: &str) -> Result<ScenarioFile, Failure> {
-    ScenarioFile::parse(name, text, &|path| Err(format!("there is no file {path}")))
-        .map_err(|error| Failure::usage(error.to_string()))
-}
-
-/// The file of a bug's folder that holds its key.
-pub(crate) const KEY_FILE: &str = "replay.key";
-
 /// Finds a run by its key, or by the folder of a bug; `file` names its scenario.
 pub(crate) fn find_run(key: &str, file: Option<&str>) -> Result<(Key, ScenarioFile), Failure> {
     let path = if Path::new(key).is_dir() { Path::new(key).join(KEY_FILE) } else { key.into() };
@@ -123,7 +115,7 @@ pub(crate) fn find_run(key: &str, file: Option<&str>) -> Result<(Key, ScenarioFi
     let text = if is_kept { files::read(&path, BYTES_MAX)? } else { key.to_owned() };
     let key = Key::parse(text.trim())
         .map_err(|error| Failure::usage(error.to_string()).hint("simulate prints the keys of its runs"))?;
-    let beside = path.with_file_name("scenario.yaml").display().to_string();
+    let beside = path.with_file_name(SCENARIO_FILE).display().to_string();
     let file = read(file.unwrap_or(if is_kept { &beside } else { &key.scenario }))?;
     Ok((key, file))
 }

@@ -1,12 +1,7 @@
 //! `seaworthy simulate`: a scenario over many seeds.
 
-mod chapter;
-mod charts;
 mod curves;
 mod twin;
-mod words;
-
-pub(super) use words::changes;
 
 use super::Answer;
 use super::programs;
@@ -16,11 +11,12 @@ use crate::console::Console;
 use crate::failure::Failure;
 use crate::output::{Format, OutputArgs};
 use crate::sources::parse_duration;
-use chapter::{Told, replay};
+
 use clap::Args;
-use report::{Draft, Report, Source};
+use explore::campaign_report::{self, first_failing_run, replay_command};
+
 use rules::property::Outcome;
-use scenario::{Campaign, CampaignResult, Past, RecordOptions, RunResult, ScenarioFile, Settings};
+use scenario::{Campaign, CampaignResult, Past, RunResult};
 use std::fmt::Write as _;
 use std::num::NonZeroUsize;
 use std::ops::Range;
@@ -135,45 +131,11 @@ pub(super) fn run(args: &SimulateArgs, console: &Console) -> Result<Answer, Fail
             Ok(Answer::Rendered { text, code })
         }
         _ => {
-            let report = report("simulate", &file, own, &campaign.settings, &result)?;
+            let report = campaign_report::report("simulate", &file, own, &campaign.settings, &result)?;
             assert_eq!(report.verdict.exit_code, code, "text and report must judge alike");
             Ok(Answer::Report(Box::new(report)))
         }
     }
-}
-
-/// Makes the report of a campaign, with the course of its most telling run: the first that violates, else the first.
-pub(super) fn report(
-    command: &str,
-    file: &ScenarioFile,
-    own: Option<&str>,
-    settings: &Settings,
-    result: &CampaignResult,
-) -> Result<Report, Failure> {
-    let refused = |error: scenario::RunError| Failure::usage(error.to_string());
-    let scenario = file.resolve(settings).map_err(|error| Failure::usage(error.to_string()))?;
-    let mut chapter = Told { scenario: &scenario, settings, file: own, result }.chapter();
-    let telling = result.violated().next().or(result.runs.first()).filter(|run| !run.is_timed_out());
-    if let Some(telling) = telling {
-        let run = scenario::run(file, &telling.key.settings, telling.seed, &RecordOptions::default())
-            .map_err(refused)?;
-        chapter.charts.extend(charts::over_time(&run).into_iter().chain(charts::waits(&run)));
-    }
-    chapter.charts.extend(charts::by_seed(&scenario, result));
-    let source = Source::new("simulation", file.name()).kubernetes_version(format!("v{}", scenario.version));
-    let mut draft = Draft::new(command, source);
-    draft.chapters.push(chapter);
-    draft.next.extend(first_found(result).map(|run| replay(run, own)));
-    Ok(draft.conclude())
-}
-
-/// Gives the run to look at first: one with a violation, or else one in which the first finding was made.
-fn first_found(result: &CampaignResult) -> Option<&RunResult> {
-    result.violated().next().or_else(|| {
-        let first = result.findings.first()?;
-        let is_it = |found: &scenario::Finding| (found.kind, &found.subject) == (first.kind, &first.subject);
-        result.runs.iter().find(|run| run.findings.iter().any(is_it))
-    })
 }
 
 /// Writes what people want to know of a campaign.
@@ -230,15 +192,15 @@ fn describe(title: &str, own: Option<&str>, result: &CampaignResult, wall_s: f64
                 out.extend(violation.evidence.iter().map(|line| format!("    {line}\n")));
             }
         }
-        let _ = writeln!(out, "  replay it: {}", replay(run, own));
+        let _ = writeln!(out, "  replay it: {}", replay_command(run, own));
     }
     for finding in &result.findings {
         let _ = writeln!(out, "\n{}: {}", finding.subject, finding.message);
     }
     if result.violated().next().is_none()
-        && let Some(run) = first_found(result).or(Some(first))
+        && let Some(run) = first_failing_run(result).or(Some(first))
     {
-        let _ = writeln!(out, "\nreplay seed {}: {}", run.seed, replay(run, own));
+        let _ = writeln!(out, "\nreplay seed {}: {}", run.seed, replay_command(run, own));
     }
     out
 }

@@ -1,18 +1,20 @@
-//! The folder of one bug: what a maintainer needs to understand it, see it, and keep it away.
+//! Generates the files of a bug's directory: its explanation, its trace, its run key and a regression test.
 
-use super::folder::{Folder, SCENARIO};
-use crate::commands::scenario_input;
-use crate::failure::Failure;
-use crate::files;
+use crate::search::{Bug, Symptom};
+use crate::story::{Act, Story, describe};
 use controlplane::Received;
-use explore::search::{Bug, Symptom};
-use explore::story::{Act, Story, clock, describe};
 use object::{ObjectExt, Value, value};
-use report::write::{BugPage, LaneRow};
-use scenario::{Happening, RecordOptions, Run, RunRule, Settings};
-use std::path::Path;
+use report::duration::timestamp;
+use report::write::{BugPage, LaneRow, WriteError};
+use scenario::{Happening, RecordOptions, Run, RunError, RunRule, ScenarioError, ScenarioFile, Settings};
 
-pub(super) const STORY: &str = "bug.md";
+/// The scenario, in the directory of a search and in that of each bug.
+pub const SCENARIO_FILE: &str = "scenario.yaml";
+/// The run key of a bug.
+pub const KEY_FILE: &str = "replay.key";
+/// The summary of a bug. It is the last of [`files`], so its presence shows that the directory is complete.
+pub const SUMMARY_FILE: &str = "bug.md";
+
 /// The most rows of the page before the first fault, and in all.
 const ROWS_BEFORE: usize = 100;
 const ROWS_MAX: usize = 1_000;
@@ -46,34 +48,47 @@ fn the_bug_is_gone() {
 }
 "#;
 
-/// Runs a bug's scenario from its file, with and without its faults, and writes what that shows.
-pub(super) fn write(folder: &Folder, path: &Path, bug: &Bug) -> Result<(), Failure> {
-    std::fs::create_dir_all(path)
-        .map_err(|error| Failure::usage(format!("{} could not be made: {error}", path.display())))?;
-    let put = |name: &str, text: &str| files::write_private(&path.join(name), text);
-    let text = folder.text(&bug.scenario, &|module| files::relative(module, path));
-    put(SCENARIO, &text)?;
-    let file = scenario_input::parse(SCENARIO, &text)?;
-    let scenario = file.resolve(&folder.settings).map_err(scenario::RunError::from)?;
+/// The files of a bug could not be generated.
+#[derive(Debug, thiserror::Error)]
+pub enum BugReportError {
+    #[error(transparent)]
+    Scenario(#[from] ScenarioError),
+    #[error(transparent)]
+    Run(#[from] RunError),
+    #[error(transparent)]
+    Html(#[from] WriteError),
+}
+
+/// Runs a bug's scenario with and without its faults, and returns the names and contents of the files that belong beside it.
+///
+/// `text` is the content of the bug's [`SCENARIO_FILE`], and `settings` contains the loaded programs.
+pub fn files(
+    text: &str,
+    settings: &Settings,
+    bug: &Bug,
+) -> Result<Vec<(&'static str, String)>, BugReportError> {
+    let file = ScenarioFile::parse(SCENARIO_FILE, text, &|path| Err(format!("there is no file {path}")))?;
+    let scenario = file.resolve(settings)?;
     let without = scenario.faults.iter().map(|plan| plan.name.clone()).collect();
     let keep = RecordOptions { history: true, ..RecordOptions::default() };
-    let faultless = scenario::run(&file, &Settings { without, ..folder.settings.clone() }, bug.seed, &keep)?;
+    let faultless = scenario::run(&file, &Settings { without, ..settings.clone() }, bug.seed, &keep)?;
     let run = scenario::run(
         &file,
-        &folder.settings,
+        settings,
         bug.seed,
         &RecordOptions { faultless: faultless.tally.clone(), ..keep },
     )?;
-    put(scenario_input::KEY_FILE, &format!("{}\n", run.result.key))?;
+    let mut files = vec![(KEY_FILE, format!("{}\n", run.result.key))];
     let Some(symptom) = Symptom::all(&run, &bug.scenario).into_iter().min_by_key(|it| it.key != bug.symptom)
     else {
-        return put(
-            STORY,
-            &format!(
-                "# {}\nVerdict: unknown. The search saw this, and {SCENARIO} does not show it again.\n",
-                plain(&bug.symptom)
+        files.push((
+            SUMMARY_FILE,
+            format!(
+                "# {}\nVerdict: unknown. The search saw this, and {SCENARIO_FILE} does not show it again.\n",
+                escape_markdown(&bug.symptom)
             ),
-        );
+        ));
+        return Ok(files);
     };
     let story = Story::of(&scenario, &run, &faultless, &symptom);
     let masks = scenario.properties.iter().find_map(|it| {
@@ -100,14 +115,16 @@ pub(super) fn write(folder: &Folder, path: &Path, bug: &Bug) -> Result<(), Failu
         story: story
             .lines
             .iter()
-            .map(
-                |(at, line)| {
-                    if line.starts_with("NEVER") { line.clone() } else { format!("{}: {line}", clock(*at)) }
-                },
-            )
+            .map(|line| {
+                if line.is_missing {
+                    line.text.clone()
+                } else {
+                    format!("{}: {}", timestamp(line.at), line.text)
+                }
+            })
             .collect(),
-        result: if symptom.key.ends_with(" violated") {
-            format!("at {}, {result}", clock(symptom.at))
+        result: if symptom.is_rule_violation {
+            format!("at {}, {result}", timestamp(symptom.at))
         } else {
             result.to_owned()
         },
@@ -115,7 +132,7 @@ pub(super) fn write(folder: &Folder, path: &Path, bug: &Bug) -> Result<(), Failu
             "seaworthy replay .".to_owned(),
             format!(
                 "seaworthy up --run . --at {}",
-                clock(run.result.virtual_time.min(symptom.at + std::time::Duration::from_millis(1)))
+                timestamp(run.result.virtual_time.min(symptom.at + std::time::Duration::from_millis(1)))
             ),
         ],
         lanes: Vec::new(),
@@ -132,34 +149,38 @@ pub(super) fn write(folder: &Folder, path: &Path, bug: &Bug) -> Result<(), Failu
     texts.chain([&mut page.title, &mut page.result]).for_each(|text| *text = redact::text(text));
     let apart = acts.iter().filter(|(_, sign)| !sign.is_empty());
     let apart: String =
-        apart.map(|(act, sign)| format!("{sign}{} {} {}\n", clock(act.at), act.who, act.text)).collect();
+        apart.map(|(act, sign)| format!("{sign}{} {} {}\n", timestamp(act.at), act.who, act.text)).collect();
     let end =
         if page.differences.is_empty() { "no difference".to_owned() } else { page.differences.join("\n") };
-    put(
+    files.push((
         "diff.txt",
-        &redact::text(&format!(
+        redact::text(&format!(
             "At the end:\n{end}\n\nOn the way (+ only with faults, - only without):\n{apart}{log}"
         )),
-    )?;
-    put("trace.jsonl", &redact::json(&trace(&run)))?;
-    put("report.html", &page.html().map_err(|error| Failure::internal(error.to_string()))?)?;
+    ));
+    files.push(("trace.jsonl", redact::json(&trace(&run)).into_owned()));
+    files.push(("report.html", page.html()?));
     let (name, test) =
-        if folder.settings.programs.is_empty() { ("test.rs", RUST_TEST) } else { ("bug_test.go", GO_TEST) };
-    put(name, &test.replace("SEEDS", &format!("{}..{}", bug.seed, bug.seed + 1)))?;
-    let lines: String =
-        page.story.iter().enumerate().map(|(at, line)| format!("{}. {}\n", at + 1, plain(line))).collect();
-    let (title, result, [replay, up]) =
-        (plain(&page.title), plain(&redact::text(result)), [0, 1].map(|at| &page.commands[at]));
-    put(
-        STORY,
-        &format!(
-            "# {title}\n{lines}- Result: {result}\n- Verdict: invalid, which means that the system misbehaved. To see it with the simulator Seaworthy, in this folder: `{replay}`, or `{up}` for kubectl.\n"
-        ),
-    )
+        if settings.programs.is_empty() { ("test.rs", RUST_TEST) } else { ("bug_test.go", GO_TEST) };
+    files.push((name, test.replace("SEEDS", &format!("{}..{}", bug.seed, bug.seed + 1))));
+    let lines: String = page
+        .story
+        .iter()
+        .enumerate()
+        .map(|(at, line)| format!("{}. {}\n", at + 1, escape_markdown(line)))
+        .collect();
+    let (title, result, [replay, up]) = (
+        escape_markdown(&page.title),
+        escape_markdown(&redact::text(result)),
+        [0, 1].map(|at| &page.commands[at]),
+    );
+    files.push((SUMMARY_FILE, format!(
+            "# {title}\n{lines}- Result: {result}\n- Verdict: invalid, which means that the system misbehaved. To see it with the simulator Seaworthy, in this folder: `{replay}`, or `{up}` for kubectl.\n")));
+    Ok(files)
 }
 
 /// Keeps text from being read as markup.
-fn plain(text: &str) -> String {
+fn escape_markdown(text: &str) -> String {
     let escaped = text
         .replace(char::is_control, " ")
         .replace('\\', r"\\")
@@ -170,12 +191,18 @@ fn plain(text: &str) -> String {
 }
 
 fn fill_lanes(page: &mut BugPage, story: &Story, acts: &[(&Act, &str)]) {
-    let first = story.faults.iter().chain(story.lines.last()).map(|(at, _)| *at).min().unwrap_or_default();
+    let first = story
+        .faults
+        .iter()
+        .map(|(at, _)| *at)
+        .chain(story.lines.last().map(|line| line.at))
+        .min()
+        .unwrap_or_default();
     let skipped = acts.partition_point(|(act, _)| act.at < first).saturating_sub(ROWS_BEFORE);
     let parted = acts.partition_point(|(act, _)| Some(act.at) < story.parting);
     let is_shown =
         |at: &usize| [skipped, parted].iter().any(|from| (*from..from + ROWS_MAX / 2).contains(at));
-    let row = |at, lane, class, text| (at, LaneRow { time: clock(at), lane, class, text });
+    let row = |at, lane, class, text| (at, LaneRow { time: timestamp(at), lane, class, text });
     let mut rows = Vec::from_iter(
         story
             .parting
@@ -192,7 +219,7 @@ fn fill_lanes(page: &mut BugPage, story: &Story, acts: &[(&Act, &str)]) {
         let name = if act.process.starts_with("kubelet-") { "kubelets" } else { &act.process };
         page.lanes.extend(page.lanes.iter().all(|lane| lane != name).then(|| name.to_owned()));
         let class = match *sign {
-            _ if !act.is_major && story.lines.iter().all(|(_, line)| !line.contains(&act.text)) => "minor",
+            _ if !act.is_major && story.lines.iter().all(|line| !line.text.contains(&act.text)) => "minor",
             "+ " => "extra",
             "- " => "missing",
             _ => "",

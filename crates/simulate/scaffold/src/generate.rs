@@ -1,109 +1,84 @@
-//! `seaworthy guest new`: a scenario for an operator, from the manifests that it is deployed by.
+//! Assembles the scenario: the operator, the objects that it needs, and samples for it to reconcile.
 
-use super::manifests;
-use super::operator::{DEFINITION, Operator};
-use crate::commands::{Answer, scenario_input};
-use crate::failure::Failure;
-use crate::files;
-use clap::Args;
+use crate::error::ScaffoldError;
+use crate::manifests;
+use crate::operator::{CRD_KIND, Operator};
 use object::{ObjectExt, Value, value, yaml};
 use scenario::ScenarioBuilder;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-/// How deep the example of an object goes.
+/// The maximum nesting depth of a generated sample.
 const DEPTH_MAX: usize = 20;
 
-/// Write a scenario for an operator, from the manifests that deploy it
-///
-/// They are its definitions, roles, webhooks and its Deployment, as kubebuilder has them in config, or as one file for
-/// kubectl apply. The scenario creates an object, has things go wrong, and says what must hold.
-#[derive(Args, Debug)]
-pub(super) struct NewArgs {
-    /// The file or the folder with the manifests, or -; a kustomization in it or in its folder default is built
-    #[arg(value_name = "PATH", default_value = "config")]
-    manifests: PathBuf,
-
-    /// The Deployment that is the operator, if there are several
-    #[arg(long, value_name = "NAME")]
-    deployment: Option<String>,
-
-    /// A file with the objects to create; by default one of PATH/samples, or the least that a definition allows
-    #[arg(long, value_name = "FILE")]
-    sample: Option<PathBuf>,
-
-    /// Keep the values of Secrets; by default they are replaced with "redacted"
-    #[arg(long)]
-    secrets: bool,
-
-    /// The program, as guest build makes it
-    #[arg(long, value_name = "FILE", default_value = "operator.wasm")]
-    program: String,
-
-    /// Where the scenario is written; what it takes from the manifests comes beside it
-    #[arg(long, short, value_name = "FILE", default_value = "scenario.yaml")]
-    out: PathBuf,
+/// Selects the operator and its samples.
+#[derive(Clone, Debug)]
+pub struct Options {
+    /// A file or directory with the manifests that deploy the operator.
+    pub manifests: PathBuf,
+    /// The name of the operator's Deployment, if there are several.
+    pub deployment: Option<String>,
+    /// A file with the objects to create. By default a sample is taken from the manifests, or generated from a CRD.
+    pub sample: Option<PathBuf>,
+    pub keep_secrets: bool,
 }
 
-/// Runs the command.
-pub(super) fn run(args: &NewArgs) -> Result<Answer, Failure> {
-    let beside = args.out.with_extension("objects.yaml");
-    if let Some(taken) = [&args.out, &beside].into_iter().find(|path| path.exists()) {
-        let message = format!("{} is there already", taken.display());
-        return Err(Failure::usage(message).hint("--out names another file"));
-    }
-    let (mut notes, out) = (Vec::new(), args.out.to_string_lossy());
-    let all = read(args, &args.manifests, &mut notes)?;
-    let operator = Operator::find(&all, &args.manifests.to_string_lossy(), args.deployment.as_deref())?;
-    let component = operator.component(&from_scenario(Path::new(&args.program), args), &mut notes);
-    let (mut objects, samples) = contents(args, &operator, &all, &component, &mut notes)?;
-    let name = beside.file_name().unwrap_or_default().to_string_lossy();
-    let mut scenario = with_faults(&operator, component, &samples).objects(vec![value!({"file": &*name})]);
-    // Definitions that nothing patches are read from where they are generated, and so stay up to date.
-    let bases = args.manifests.join("crd/bases");
+/// The contents of a generated scenario file and of the objects file that it includes.
+#[derive(Clone, Debug)]
+pub struct Generated {
+    pub scenario: String,
+    pub objects: String,
+    /// Notes for the user on what was skipped, redacted or guessed.
+    pub notes: Vec<String>,
+}
+
+/// Generates a scenario that creates the samples while the operator is subject to faults.
+///
+/// `program` is the operator's WebAssembly module, and `objects_file` the name under which the scenario includes
+/// [`Generated::objects`]. `relative` converts a path so that it is relative to the scenario file.
+pub fn generate(
+    options: &Options,
+    program: &Path,
+    objects_file: &str,
+    relative: &dyn Fn(&Path) -> String,
+) -> Result<Generated, ScaffoldError> {
+    let mut notes = Vec::new();
+    let all = read(options, &options.manifests, &mut notes)?;
+    let operator = Operator::find(&all, &options.manifests, options.deployment.as_deref())?;
+    let component = operator.component(&relative(program), &mut notes);
+    let (mut objects, samples) = contents(options, &operator, &all, &component, &mut notes)?;
+    let mut scenario =
+        with_faults(&operator, component, &samples).objects(vec![value!({"file": objects_file})]);
+    // Unpatched CRDs are included from where they are generated, so that they stay up to date.
+    let bases = options.manifests.join("crd/bases");
     let generated = manifests::read_folder(&bases, &mut Vec::new())?;
-    if !generated.is_empty() && generated.iter().all(|it| it.kind() == DEFINITION && objects.contains(it)) {
+    if !generated.is_empty() && generated.iter().all(|it| it.kind() == CRD_KIND && objects.contains(it)) {
         objects.retain(|object| !generated.contains(object));
-        scenario = scenario.section("crds", from_scenario(&bases, args).into());
+        scenario = scenario.section("crds", relative(&bases).into());
     }
-    files::write_private(&beside, &yaml::to_string_all(&objects))?;
-    files::write_private(&args.out, &(scenario.to_text() + &example_property(&samples)))?;
-    scenario_input::read(&out).map_err(|failure| {
-        failure
-            .hint(format!("{out} and {} are written, and do not run until that is mended", beside.display()))
-    })?;
-    let notes: String = notes.iter().map(|note| format!("note: {note}\n")).collect();
-    Ok(Answer::Text(format!(
-        "{notes}{out} is written. Build the operator, then run it:\n  seaworthy guest build ./cmd -o {}\n  seaworthy simulate \
-         {out} --seeds 20\n",
-        args.program
-    )))
+    let scenario = scenario.to_text() + &example_property(&samples);
+    Ok(Generated { scenario, objects: yaml::to_string_all(&objects), notes })
 }
 
 /// Reads manifests, and redacts their Secrets unless `--secrets` is given.
-fn read(args: &NewArgs, path: &Path, notes: &mut Vec<String>) -> Result<Vec<Value>, Failure> {
+fn read(options: &Options, path: &Path, notes: &mut Vec<String>) -> Result<Vec<Value>, ScaffoldError> {
     let mut objects = manifests::read(path, notes)?;
     for object in &mut objects {
         let mut redacted = object.clone();
         source::redact::redact(&mut redacted);
         if ["data", "stringData"].iter().any(|field| redacted[*field] != object[*field]) {
             let name = format!("{} {}", object.kind(), object.name());
-            notes.push(if args.secrets {
+            notes.push(if options.keep_secrets {
                 format!("the values of {name} are in the files that were written")
             } else {
                 format!("the values of {name} are redacted; pass --secrets if the operator needs them")
             });
         }
-        if !args.secrets {
+        if !options.keep_secrets {
             *object = redacted;
         }
     }
     Ok(objects)
-}
-
-/// Gives a path that begins here as one that begins beside the scenario.
-fn from_scenario(path: &Path, args: &NewArgs) -> String {
-    files::relative(path, &args.out.with_file_name("."))
 }
 
 /// Puts samples without a namespace into one, and adds the namespaces that they need.
@@ -112,9 +87,9 @@ fn place(samples: &mut [Value], namespace: &str, objects: &mut Vec<Value>) {
     let known = namespaces.map(ObjectExt::name).chain(controlplane::SYSTEM_NAMESPACES.iter().copied());
     let mut known: std::collections::BTreeSet<String> = known.chain([""]).map(str::to_owned).collect();
     for sample in samples {
-        let is_global =
+        let is_cluster_scoped =
             |it: &Value| it["spec"]["names"]["kind"] == sample["kind"] && it["spec"]["scope"] == "Cluster";
-        if sample.namespace().is_empty() && !objects.iter().any(is_global) {
+        if sample.namespace().is_empty() && !objects.iter().any(is_cluster_scoped) {
             sample.set_or_omit(&["metadata", "namespace"], namespace);
         }
         if known.insert(sample.namespace().to_owned()) {
@@ -127,10 +102,10 @@ fn place(samples: &mut [Value], namespace: &str, objects: &mut Vec<Value>) {
 }
 
 /// Gives an object to create, of the kind with the longest definition that has a sample: that is the main one as a rule.
-fn sample(args: &NewArgs, all: &[Value], notes: &mut Vec<String>) -> Result<Value, Failure> {
-    let given = manifests::read_folder(&args.manifests.join("samples"), &mut Vec::new())?;
-    let candidates = all.iter().filter(|object| object.kind() == DEFINITION).filter_map(|definition| {
-        let served = scenario::defined(definition);
+fn sample(options: &Options, all: &[Value], notes: &mut Vec<String>) -> Result<Value, ScaffoldError> {
+    let given = manifests::read_folder(&options.manifests.join("samples"), &mut Vec::new())?;
+    let candidates = all.iter().filter(|object| object.kind() == CRD_KIND).filter_map(|definition| {
+        let served = steps::defined(definition);
         let sample = served.iter().find_map(|resource| {
             given
                 .iter()
@@ -142,8 +117,7 @@ fn sample(args: &NewArgs, all: &[Value], notes: &mut Vec<String>) -> Result<Valu
     let Some((definition, resource, sample)) =
         candidates.max_by_key(|(definition, _, sample)| (sample.is_some(), definition.to_string().len()))
     else {
-        let message = format!("{} holds no definition of a custom resource", args.manifests.display());
-        return Err(Failure::usage(message).hint("--sample names a file with what the operator works on"));
+        return Err(ScaffoldError::NoCrd { path: options.manifests.clone() });
     };
     if let Some(sample) = sample.filter(|sample| sample.get("spec") != Some(&Value::Null)) {
         return Ok(sample.clone());
@@ -218,16 +192,16 @@ fn example_property(samples: &[Value]) -> String {
 
 /// Gives what is there from the beginning, and what the operator is to work on.
 fn contents(
-    args: &NewArgs,
+    options: &Options,
     operator: &Operator<'_>,
     all: &[Value],
     component: &Value,
     notes: &mut Vec<String>,
-) -> Result<(Vec<Value>, Vec<Value>), Failure> {
+) -> Result<(Vec<Value>, Vec<Value>), ScaffoldError> {
     let mut objects = operator.objects(notes);
-    let mut samples = match &args.sample {
-        Some(path) => read(args, path, notes)?,
-        None => vec![sample(args, all, notes)?],
+    let mut samples = match &options.sample {
+        Some(path) => read(options, path, notes)?,
+        None => vec![sample(options, all, notes)?],
     };
     // An operator that is told which namespace to watch sees no other.
     let watched = component["env"]["WATCH_NAMESPACE"].str().split(',').next().unwrap_or_default();
@@ -236,19 +210,15 @@ fn contents(
 }
 
 /// Gives a scenario without steps and faults for an operator that is started by a command, and its samples.
-pub(crate) fn for_search(
-    manifests: PathBuf,
-    sample: Option<PathBuf>,
-    secrets: bool,
+pub fn for_search(
+    options: &Options,
     command: &str,
     notes: &mut Vec<String>,
-) -> Result<(ScenarioBuilder, Vec<Value>), Failure> {
-    let args =
-        NewArgs { manifests, sample, secrets, deployment: None, program: String::new(), out: PathBuf::new() };
-    let all = read(&args, &args.manifests, notes)?;
-    let operator = Operator::find(&all, &args.manifests.to_string_lossy(), None)?;
+) -> Result<(ScenarioBuilder, Vec<Value>), ScaffoldError> {
+    let all = read(options, &options.manifests, notes)?;
+    let operator = Operator::find(&all, &options.manifests, options.deployment.as_deref())?;
     let component = operator.component("", notes).with(&["program"], command);
-    let (objects, samples) = contents(&args, &operator, &all, &component, notes)?;
+    let (objects, samples) = contents(options, &operator, &all, &component, notes)?;
     let scenario = ScenarioBuilder::new(&operator.name, "")
         .objects(objects)
         .nodes(3)

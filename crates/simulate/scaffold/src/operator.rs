@@ -1,17 +1,18 @@
 //! An operator as its manifests deploy it, in the terms of a scenario.
 
-use crate::failure::Failure;
+use crate::error::ScaffoldError;
 use base64ct::{Base64, Encoding};
 use controlplane::Component;
 use object::{ObjectExt, Value, value};
 use std::collections::BTreeMap;
+use std::path::Path;
 
-pub(super) const DEFINITION: &str = "CustomResourceDefinition";
+pub(crate) const CRD_KIND: &str = "CustomResourceDefinition";
 /// The kinds that the cluster needs beside the operator: those in a namespace, and the others.
 const NAMESPACED: [&str; 6] = ["ServiceAccount", "Role", "RoleBinding", "ConfigMap", "Secret", "Service"];
-const GLOBAL: [&str; 8] = [
+const CLUSTER_SCOPED: [&str; 8] = [
     "Namespace",
-    DEFINITION,
+    CRD_KIND,
     "ClusterRole",
     "ClusterRoleBinding",
     "PriorityClass",
@@ -22,14 +23,14 @@ const GLOBAL: [&str; 8] = [
 /// The longest name of a process, less the number of a replica.
 const NAME_BYTES_MAX: usize = 60;
 
-pub(super) struct Operator<'a> {
+pub(crate) struct Operator<'a> {
     manifests: &'a [Value],
     deployment: &'a Value,
     template: &'a Value,
     container: &'a Value,
     namespace: &'a str,
     /// What the scenario calls it.
-    pub(super) name: String,
+    pub(crate) name: String,
 }
 
 /// Gives the container that is meant where none is named; patches have none with an image.
@@ -48,19 +49,22 @@ fn webhook_services(object: &Value) -> impl Iterator<Item = &Value> {
 
 impl<'a> Operator<'a> {
     /// Finds the one Deployment of the manifests at a path, or the one of a name.
-    pub(super) fn find(manifests: &'a [Value], path: &str, wanted: Option<&str>) -> Result<Self, Failure> {
+    pub(crate) fn find(
+        manifests: &'a [Value],
+        path: &Path,
+        wanted: Option<&str>,
+    ) -> Result<Self, ScaffoldError> {
         let workloads = manifests.iter().filter(|it| matches!(it.kind(), "Deployment" | "StatefulSet"));
         let mut found: Vec<_> = workloads.filter_map(|it| Some((it, main_container(it)?))).collect();
         let names: Vec<&str> = found.iter().map(|(it, _)| it.name()).collect();
         if names.is_empty() {
-            return Err(Failure::usage(format!("{path} holds no Deployment with an image"))
-                .hint("name the folder or the file by which the operator is deployed"));
+            return Err(ScaffoldError::NoDeployment { path: path.to_owned() });
         }
         found.retain(|(it, _)| wanted.is_none_or(|name| it.name() == name));
         let Some(&(deployment, container)) = found.first().filter(|_| wanted.is_some() || names.len() == 1)
         else {
-            return Err(Failure::usage(format!("{path} deploys {}", names.join(", ")))
-                .hint("--deployment names the one of these that is the operator"));
+            let names = names.into_iter().map(str::to_owned).collect();
+            return Err(ScaffoldError::AmbiguousDeployment { path: path.to_owned(), names });
         };
         // Kubebuilder calls every operator controller-manager, which in a scenario is Kubernetes's own.
         let own = deployment.name().trim_end_matches("-controller-manager");
@@ -80,7 +84,7 @@ impl<'a> Operator<'a> {
     }
 
     /// Names its processes.
-    pub(super) fn processes(&self) -> Vec<String> {
+    pub(crate) fn processes(&self) -> Vec<String> {
         match self.deployment["spec"]["replicas"].int().min(scenario::REPLICAS_MAX.into()) {
             ..=1 => vec![self.name.clone()],
             replicas => (0..replicas).map(|number| format!("{}-{number}", self.name)).collect(),
@@ -88,7 +92,7 @@ impl<'a> Operator<'a> {
     }
 
     /// Gives what the scenario says of it under `components`.
-    pub(super) fn component(&self, program: &str, notes: &mut Vec<String>) -> Value {
+    pub(crate) fn component(&self, program: &str, notes: &mut Vec<String>) -> Value {
         let mut component = value!({"program": format!("guest:{program}")});
         let words = self.container["command"].items().iter().skip(1).chain(self.container["args"].items());
         component.set_or_omit(&["args"], words.cloned().collect::<Value>());
@@ -114,10 +118,10 @@ impl<'a> Operator<'a> {
     }
 
     /// Gives what the cluster needs beside it. Operators look for their own pod and Deployment, so these are there, too.
-    pub(super) fn objects(&self, notes: &mut Vec<String>) -> Vec<Value> {
+    pub(crate) fn objects(&self, notes: &mut Vec<String>) -> Vec<Value> {
         let mut objects = Vec::new();
         let own = self.service().map(|service| &service["name"]);
-        for kind in GLOBAL.into_iter().chain(NAMESPACED) {
+        for kind in CLUSTER_SCOPED.into_iter().chain(NAMESPACED) {
             for mut object in self.manifests.iter().filter(|object| object.kind() == kind).cloned() {
                 if NAMESPACED.contains(&kind) && object.namespace().is_empty() {
                     object.set(&["metadata", "namespace"], self.namespace);

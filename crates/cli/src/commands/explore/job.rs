@@ -1,10 +1,11 @@
 //! A search on many machines, as an Indexed Job.
 
 use super::ExploreArgs;
-use super::folder::{Folder, SCENARIO};
+use super::directory::SearchDirectory;
 use crate::failure::Failure;
 use crate::files::quoted;
 use clap::Args;
+use explore::bug_report::SCENARIO_FILE;
 use object::{ObjectExt, Value, value, yaml};
 use std::path::{Path, PathBuf};
 
@@ -38,10 +39,14 @@ pub(super) struct JobArgs {
 }
 
 /// Gives the manifests.
-pub(super) fn write(args: &ExploreArgs, folder: &Folder, written: &Value) -> Result<String, Failure> {
+pub(super) fn write(
+    args: &ExploreArgs,
+    directory: &SearchDirectory,
+    written: &Value,
+) -> Result<String, Failure> {
     let in_image =
         |module: &Path| format!("{PROGRAMS}/{}", module.file_name().unwrap_or_default().to_string_lossy());
-    let text = folder.text(written, &in_image);
+    let text = directory.text(written, &in_image);
     if text.len() > BYTES_MAX {
         return Err(Failure::usage(format!(
             "the scenario has {} bytes, and a ConfigMap holds {BYTES_MAX}",
@@ -53,11 +58,11 @@ pub(super) fn write(args: &ExploreArgs, folder: &Folder, written: &Value) -> Res
     let name = format!("explore-{stem}-{:06x}", object::fnv::digest(text.as_bytes()) >> 40);
     let jobs = args.jobs.map_or(1, usize::from);
     let fixed = format!(
-        "explore /scenario/{SCENARIO} --output=/tmp/search --shard=$(JOB_COMPLETION_INDEX) --quiet --jobs={jobs}"
+        "explore /scenario/{SCENARIO_FILE} --output=/tmp/search --shard=$(JOB_COMPLETION_INDEX) --quiet --jobs={jobs}"
     );
     let mut words: Vec<String> = fixed.split(' ').map(str::to_owned).collect();
     for (option, time) in [("budget", args.budget()), ("time-limit", args.limit.time_limit)] {
-        words.extend(time.map(|time| format!("--{option}={}", explore::story::clock(time))));
+        words.extend(time.map(|time| format!("--{option}={}", report::duration::timestamp(time))));
     }
     words.extend(args.runs.map(|runs| format!("--runs={runs}")));
     for (option, values) in
@@ -68,7 +73,7 @@ pub(super) fn write(args: &ExploreArgs, folder: &Folder, written: &Value) -> Res
     for (option, is_on) in [("--blind", args.blind), ("--stop-at-violation", args.stop_at_violation)] {
         words.extend(is_on.then(|| option.to_owned()));
     }
-    let memory_mi = jobs * if folder.settings.programs.is_empty() { 256 } else { 2048 };
+    let memory_mi = jobs * if directory.settings.programs.is_empty() { 256 } else { 2048 };
     let container = value!({
         "name": "explore", "image": &args.job.image, "args": words,
         "env": [{"name": "XDG_CACHE_HOME", "value": PROGRAMS}],
@@ -88,16 +93,18 @@ pub(super) fn write(args: &ExploreArgs, folder: &Folder, written: &Value) -> Res
     let pods = args.job.pods;
     let spec = value!({"completionMode": "Indexed", "completions": pods, "parallelism": pods, "backoffLimitPerIndex": 1, "template": {"spec": pod}});
     let manifests = [
-        value!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": &name}, "data": {SCENARIO: text}}),
+        value!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": &name}, "data": {SCENARIO_FILE: text}}),
         value!({"apiVersion": "batch/v1", "kind": "Job", "metadata": {"name": &name}, "spec": spec}),
     ];
     let mut head = format!(
         "kubectl create -f THIS-FILE\nkubectl wait --for=condition=complete --timeout=-1s job/{name}\nkubectl logs --tail=-1 -l \
          batch.kubernetes.io/job-name={name} > pods.log\nseaworthy explore {} -o {} --merge pods.log\n",
-        quoted(&folder.path.join(SCENARIO)),
-        quoted(&folder.path)
+        quoted(&directory.path.join(SCENARIO_FILE)),
+        quoted(&directory.path)
     );
-    head.extend(folder.modules.iter().map(|(.., path)| format!("The image must hold {}.\n", in_image(path))));
+    head.extend(
+        directory.modules.iter().map(|(.., path)| format!("The image must hold {}.\n", in_image(path))),
+    );
     for release in written["topology"]["components"]
         .entries()
         .filter_map(|(_, what)| what.str().strip_prefix("guest:kubernetes@"))

@@ -41,11 +41,14 @@ fn of_operator(
     command: &str,
     notes: &mut Vec<String>,
 ) -> Result<ScenarioBuilder, Failure> {
-    let config = args.config.clone().unwrap_or_else(|| "config".into());
-    let made =
-        crate::commands::guest::new::for_search(config, args.sample.clone(), args.secrets, command, notes);
-    let (written, samples) =
-        made.map_err(|failure| failure.hint("--config names the operator's manifests"))?;
+    let options = scaffold::Options {
+        manifests: args.config.clone().unwrap_or_else(|| "config".into()),
+        deployment: None,
+        sample: args.sample.clone(),
+        keep_secrets: args.secrets,
+    };
+    let (written, samples) = scaffold::for_search(&options, command, notes)
+        .map_err(|error| Failure::from(error).hint("--config names the operator's manifests"))?;
     Ok(written.section("steps", workload::of_samples(&samples)))
 }
 

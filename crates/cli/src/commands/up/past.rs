@@ -5,8 +5,9 @@ use crate::console::Console;
 use crate::failure::Failure;
 use crate::output::{complain, print};
 use clap::Args;
-use explore::story::{clock, describe};
+use explore::story::describe;
 use object::{GoDuration, ObjectExt, Time, name_fits};
+use report::duration::timestamp;
 use rules::likeness::is_sign_of_life;
 use scenario::{History, RecordOptions, RunResult};
 use schema::{KubernetesVersion, Schema};
@@ -82,7 +83,7 @@ impl Past {
         let run = run.map_err(|error| Failure::usage(error.to_string()))?;
         let (history, mut result) = (run.history.expect("it was kept"), run.result);
         if let Some((at, _)) = history.entries.last().filter(|_| !history.is_whole()) {
-            complain(&format!("note: the run is too long to keep; it is shown up to {}", clock(*at)));
+            complain(&format!("note: the run is too long to keep; it is shown up to {}", timestamp(*at)));
             result.virtual_time = *at;
         }
         let mut past = Self {
@@ -118,8 +119,12 @@ impl Past {
     pub(super) fn status(&self) -> String {
         let ((place, now), result) = (self.here, &self.result);
         let truth = self.history.state(place);
-        let mut text =
-            format!("at {} of {}, revision {}", clock(now), clock(result.virtual_time), truth.revision());
+        let mut text = format!(
+            "at {} of {}, revision {}",
+            timestamp(now),
+            timestamp(result.virtual_time),
+            truth.revision()
+        );
         if let Some(process) = &self.viewer {
             let beliefs = self.history.beliefs(process, place);
             let (watched, wrong) = (
@@ -167,7 +172,7 @@ impl Past {
     fn go_to(&mut self, time: Duration) -> Result<(), String> {
         let end = self.result.virtual_time;
         if time > end {
-            return Err(format!("{} is after the end of the run, at {}", clock(time), clock(end)));
+            return Err(format!("{} is after the end of the run, at {}", timestamp(time), timestamp(end)));
         }
         self.here = (self.history.place(time), time);
         Ok(())
@@ -225,7 +230,7 @@ impl Past {
             self.changes().rev().filter(|(at, ..)| (*at == self.here && from != self.here) || is_stepped(at));
         let told: Vec<String> = told
             .take(LISTED_MAX)
-            .map(|(at, who, event)| format!("  {} {who} {}\n", clock(at.1), describe(event)))
+            .map(|(at, who, event)| format!("  {} {who} {}\n", timestamp(at.1), describe(event)))
             .collect();
         Ok(told.into_iter().rev().collect())
     }

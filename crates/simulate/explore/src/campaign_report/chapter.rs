@@ -1,19 +1,20 @@
 //! A campaign as a chapter of a report: a check for each property and each fault, figures, charts, failing seeds.
 
-use super::words::{changes, demand, minutes, share};
-use report::{Chapter, CheckResult, Evidence, Figure, Finding, Looked, ObjectRef, Table};
+use super::phrases::{describe_property, describe_settings, format_duration, share_of_runs};
+use super::replay_command;
+use report::{Chapter, CheckResult, Code, Evidence, Figure, Finding, Looked, ObjectRef, Table};
 use rules::property::{Outcome, Verdict, Violation};
 use scenario::{CampaignResult, FaultReport, FindingKind, RunResult, Scenario, Settings};
 use std::collections::BTreeSet;
 
 /// This many failing seeds are told with their evidence and command; all are counted.
-const SEEDS_TOLD: usize = 3;
+const SEEDS_DETAILED: usize = 3;
 
 /// This many failing seeds have a row of the table.
 const SEEDS_LISTED: usize = 50;
 
 /// What a chapter is made of.
-pub(super) struct Told<'a> {
+pub(super) struct ChapterBuilder<'a> {
     pub(super) scenario: &'a Scenario,
     pub(super) settings: &'a Settings,
     /// The scenario's file, if it is none that comes with Seaworthy.
@@ -21,7 +22,7 @@ pub(super) struct Told<'a> {
     pub(super) result: &'a CampaignResult,
 }
 
-impl Told<'_> {
+impl ChapterBuilder<'_> {
     /// Makes the chapter; charts are added by whoever has them.
     pub(super) fn chapter(&self) -> Chapter {
         let scenario = self.scenario;
@@ -34,11 +35,11 @@ impl Told<'_> {
         chapter.tables.extend(self.seed_table());
         chapter.checks.extend(scenario.properties.iter().map(|property| self.property(property)));
         chapter.checks.extend(scenario.faults.iter().filter_map(|plan| self.fault(&plan.name)));
-        let is_told = |subject: &str| {
+        let has_check = |subject: &str| {
             scenario.properties.iter().any(|property| property.name == subject)
                 || scenario.faults.iter().any(|plan| plan.name == subject)
         };
-        let others = self.result.findings.iter().filter(|finding| !is_told(&finding.subject));
+        let others = self.result.findings.iter().filter(|finding| !has_check(&finding.subject));
         chapter.findings.extend(others.map(|finding| self.finding(finding)));
         chapter.judge();
         chapter
@@ -49,7 +50,7 @@ impl Told<'_> {
         let hours = self.result.virtual_time().as_secs_f64() / 3600.0;
         let outcome = match violated {
             0 => "no property was violated".to_owned(),
-            count => format!("a property was violated in {}", share(count, runs)),
+            count => format!("a property was violated in {}", share_of_runs(count, runs)),
         };
         let runs = if runs == 1 { "1 run".to_owned() } else { format!("{runs} runs") };
         format!("{runs} over {hours:.1} virtual hours: {outcome}")
@@ -67,7 +68,7 @@ impl Told<'_> {
         if !self.scenario.issue.is_empty() {
             prose.push(format!("Upstream: {}", self.scenario.issue));
         }
-        let changes = changes(self.settings);
+        let changes = describe_settings(self.settings);
         if !changes.is_empty() {
             prose.push(format!("Run with {}.", changes.join(", ")));
         }
@@ -130,7 +131,7 @@ impl Told<'_> {
         let evaluations: u64 = verdicts.iter().map(|verdict| verdict.evaluations).sum();
         let evaluations = usize::try_from(evaluations).unwrap_or(usize::MAX);
         let looked = [Looked::new("runs", verdicts.len()), Looked::new("evaluations", evaluations)];
-        CheckResult::new(&property.name, "property", &demand(property))
+        CheckResult::new(&property.name, "property", &describe_property(property))
             .with_looked_at(looked)
             .with_findings(self.violation(property))
             .with_findings(self.findings_about(&property.name))
@@ -150,24 +151,24 @@ impl Told<'_> {
         let title = format!(
             "{} is violated in {}; first with seed {} after {}: {}, allowed {}",
             property.name,
-            share(failing.len(), self.result.runs.len()),
+            share_of_runs(failing.len(), self.result.runs.len()),
             run.seed,
-            minutes(first.at),
+            format_duration(first.at),
             first.observed,
             first.allowed
         );
         let mut finding =
-            Finding::new("PROPERTY_VIOLATED", report::Outcome::Fail, self.object(&first.object), title)
+            Finding::new(Code::PROPERTY_VIOLATED, report::Outcome::Fail, self.object(&first.object), title)
                 .about(self.subject("property", &property.name).iter().map(String::as_str))
-                .because(format!("the scenario demands of every run, {}", demand(property)));
-        for (run, violation) in failing.iter().take(SEEDS_TOLD) {
+                .because(format!("the scenario demands of every run, {}", describe_property(property)));
+        for (run, violation) in failing.iter().take(SEEDS_DETAILED) {
             let seen = format!(
                 "seed {}, {:.1} s, revision {}: {}; {}",
                 run.seed,
                 violation.at.as_secs_f64(),
                 violation.revision,
                 violation.observed,
-                replay(run, self.file)
+                replay_command(run, self.file)
             );
             let evidence = Evidence::new("", seen).expected(violation.allowed.clone());
             finding = finding.evidence(evidence.on(self.object(&violation.object)));
@@ -175,8 +176,8 @@ impl Told<'_> {
         for known in &first.evidence {
             finding = finding.evidence(Evidence::new("", known.clone()));
         }
-        let trace = format!("{} --trace --kind commit", replay(run, self.file));
-        Some(finding.remedy(replay(run, self.file)).remedy(trace))
+        let trace = format!("{} --trace --kind commit", replay_command(run, self.file));
+        Some(finding.remedy(replay_command(run, self.file)).remedy(trace))
     }
 
     /// Judges a fault over all runs: one that never took effect proves nothing. Nothing if all runs left it out.
@@ -203,20 +204,20 @@ impl Told<'_> {
     /// Gives what a run or the campaign says beside violations.
     fn finding(&self, finding: &scenario::Finding) -> Finding {
         let (code, why) = match finding.kind {
-            FindingKind::BrokenOff => ("RUN_BROKEN_OFF", "what would have come after is not known"),
+            FindingKind::BrokenOff => (Code::RUN_BROKEN_OFF, "what would have come after is not known"),
             FindingKind::NeverReached => {
-                ("PROPERTY_NEVER_REACHED", "what was never put to the test did not hold")
+                (Code::PROPERTY_NEVER_REACHED, "what was never put to the test did not hold")
             }
             FindingKind::NeverFired => {
-                ("FAULT_NEVER_FIRED", "the runs say nothing about what would happen under it")
+                (Code::FAULT_NEVER_FIRED, "the runs say nothing about what would happen under it")
             }
-            FindingKind::ProgramFailed => ("PROGRAM_FAILED", "a controller that ends does not control"),
-            FindingKind::StepFailed => ("STEP_FAILED", "the scenario did not do what it is meant to do"),
+            FindingKind::ProgramFailed => (Code::PROGRAM_FAILED, "a controller that ends does not control"),
+            FindingKind::StepFailed => (Code::STEP_FAILED, "the scenario did not do what it is meant to do"),
             FindingKind::Unexpected => {
-                ("UNEXPECTED_RESULT", "the scenario says what comes out, and it does not")
+                (Code::UNEXPECTED_RESULT, "the scenario says what comes out, and it does not")
             }
             FindingKind::Undecided => {
-                ("PROPERTY_UNDECIDED", "whether it holds is not known: the run was too short")
+                (Code::PROPERTY_UNDECIDED, "whether it holds is not known: the run was too short")
             }
         };
         let scenario = ObjectRef::new("seaworthy.dev/v1alpha1", "Scenario", "", &self.scenario.name);
@@ -224,7 +225,7 @@ impl Told<'_> {
             .about(self.subject("about", &finding.subject).iter().map(String::as_str))
             .because(why);
         match self.result.runs.iter().find(|run| run.findings.iter().any(|own| own.is_like(finding))) {
-            Some(run) => found.remedy(replay(run, self.file)),
+            Some(run) => found.remedy(replay_command(run, self.file)),
             None => found,
         }
     }
@@ -233,7 +234,7 @@ impl Told<'_> {
     fn subject(&self, what: &str, name: &str) -> Vec<String> {
         let mut parts =
             vec!["Scenario".to_owned(), self.scenario.name.clone(), what.to_owned(), name.to_owned()];
-        parts.extend(changes(self.settings));
+        parts.extend(describe_settings(self.settings));
         parts
     }
 
@@ -243,12 +244,6 @@ impl Told<'_> {
         }
         ObjectRef::new("", &subject.kind, &subject.namespace, &subject.name)
     }
-}
-
-/// Gives the command that has a run again.
-pub(super) fn replay(run: &RunResult, file: Option<&str>) -> String {
-    let file = file.map_or(String::new(), |file| format!(" --file {}", redact::shell_word(file)));
-    format!("seaworthy replay '{}'{file}", run.key)
 }
 
 fn violations(run: &RunResult) -> impl Iterator<Item = (&Verdict, &Violation)> {

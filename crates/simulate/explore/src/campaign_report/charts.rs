@@ -56,7 +56,7 @@ pub(super) fn by_seed(scenario: &Scenario, result: &CampaignResult) -> Vec<Chart
 }
 
 /// Draws how long work waited in one run; nothing if it has no costs.
-pub(super) fn waits(run: &Run) -> Option<Chart> {
+pub fn queue_waits(run: &Run) -> Option<Chart> {
     let chart = Chart::new(
         format!("Waits in the queues of seed {}", run.result.seed),
         ChartKind::Line,

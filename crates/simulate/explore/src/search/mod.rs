@@ -12,7 +12,7 @@ mod symptom;
 pub mod workload;
 
 pub use invent::fault_names;
-pub use progress::{Bug, Progress, Score};
+pub use progress::{Bug, MergeError, Progress, Score, StateError};
 pub use symptom::Symptom;
 
 use invent::{Dice, Moments};

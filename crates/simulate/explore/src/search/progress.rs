@@ -9,6 +9,26 @@ use std::collections::{BTreeMap, BTreeSet};
 const FORKS_MAX: usize = 256;
 /// A run with so many faults gets no more.
 const FAULTS_MAX: usize = 4;
+/// The start of a serialized state, by which it is found in a file or in the log of a pod.
+const MARKER: &str = "{\"seaworthySearch\":";
+
+/// A stored search state could not be parsed.
+#[derive(Debug, thiserror::Error)]
+pub enum StateError {
+    #[error("line {line}: a newer seaworthy wrote this search")]
+    NewerFormat { line: usize },
+    #[error("line {line}: the search is cut off or damaged: {source}")]
+    Damaged { line: usize, source: serde_json::Error },
+}
+
+/// Two search states cannot be merged.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum MergeError {
+    #[error("it is a search of another scenario, or of another build of its programs")]
+    DifferentTarget,
+    #[error("its seeds were searched here, too; give each machine a --shard of its own")]
+    OverlappingShards,
+}
 
 /// What a search has done.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -110,6 +130,27 @@ impl Progress {
         Self { seaworthy_search: Self::FORMAT, target, ..Self::default() }
     }
 
+    /// Serializes the state as one line of JSON.
+    pub fn to_line(&self) -> Result<String, serde_json::Error> {
+        serde_json::to_string(self).map(|json| json + "\n")
+    }
+
+    /// Parses every state in a text, such as `search.json` or the logs of several pods. Other lines and prefixes are ignored.
+    pub fn parse_all(text: &str) -> Result<Vec<Self>, StateError> {
+        let mut all = Vec::new();
+        for (text, line) in text.lines().zip(1..) {
+            let Some(start) = text.find(MARKER) else { continue };
+            if !text[start + MARKER.len()..].starts_with(&format!("{},", Self::FORMAT)) {
+                return Err(StateError::NewerFormat { line });
+            }
+            all.push(
+                serde_json::from_str(&text[start..])
+                    .map_err(|source| StateError::Damaged { line, source })?,
+            );
+        }
+        Ok(all)
+    }
+
     /// Gives how many runs were made.
     pub fn runs(&self) -> u64 {
         self.shards.values().sum()
@@ -177,9 +218,9 @@ impl Progress {
     ///
     /// # Errors
     /// When it is of another target, or has a part of its runs in common with this one.
-    pub fn merge(&mut self, other: Self) -> Result<(), String> {
+    pub fn merge(&mut self, other: Self) -> Result<(), MergeError> {
         if other.target != self.target {
-            return Err("it is a search of another scenario, or of another build of its programs".to_owned());
+            return Err(MergeError::DifferentTarget);
         }
         let is_here = |bug: &Bug| self.bugs.iter().any(|own| own.symptom == bug.symptom);
         if other.shards.iter().all(|(shard, runs)| self.shards.get(shard) >= Some(runs))
@@ -188,9 +229,7 @@ impl Progress {
             return Ok(());
         }
         if other.shards.keys().any(|shard| self.shards.contains_key(shard)) {
-            return Err(
-                "its seeds were searched here, too; give each machine a --shard of its own".to_owned()
-            );
+            return Err(MergeError::OverlappingShards);
         }
         self.seconds += other.seconds;
         self.shards.extend(other.shards);
@@ -221,6 +260,17 @@ impl Progress {
 mod tests {
     use super::*;
     use std::time::Duration;
+
+    #[test]
+    fn states_are_found_in_pod_logs() {
+        let state = Progress::new("digest".to_owned());
+        let line = state.to_line().unwrap();
+        assert_eq!(Progress::parse_all(&format!("starting\n[pod/a] {line}")).unwrap(), [state]);
+        let truncated = Progress::parse_all(&format!("starting\n{}", &line[..30]));
+        assert!(matches!(truncated, Err(StateError::Damaged { line: 2, .. })));
+        let newer = Progress::parse_all(&line.replacen(":1,", ":2,", 1));
+        assert!(matches!(newer, Err(StateError::NewerFormat { line: 1 })));
+    }
 
     #[test]
     fn only_runs_that_reach_a_new_state_are_forked_and_the_rarest_first() {

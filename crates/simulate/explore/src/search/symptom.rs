@@ -17,6 +17,8 @@ pub struct Symptom {
     pub text: String,
     /// The property, if it is a violation.
     pub property: Option<String>,
+    /// Whether a rule was violated directly, rather than by a difference from the fault-free run.
+    pub is_rule_violation: bool,
     /// The object, if it is about one.
     pub object: Option<Subject>,
     /// When it shows.
@@ -33,6 +35,7 @@ impl Symptom {
             key,
             text: text.to_owned(),
             property: None,
+            is_rule_violation: false,
             object: None,
             at: end,
             revision: None,
@@ -81,7 +84,14 @@ impl Symptom {
             };
             found.push((
                 rank,
-                Self { property, revision, object: Some(object.clone()), at: violation.at, ..symptom },
+                Self {
+                    property,
+                    revision,
+                    is_rule_violation: difference.is_none(),
+                    object: Some(object.clone()),
+                    at: violation.at,
+                    ..symptom
+                },
             ));
         }
         found.extend(stuck.map(|step| {

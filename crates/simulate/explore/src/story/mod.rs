@@ -8,6 +8,7 @@ pub use acts::{Act, describe};
 use crate::search::Symptom;
 use acts::{acts, differing, mark_extra, name_of, named, value_of};
 use object::{ObjectExt, Value};
+use report::duration::timestamp;
 use scenario::History;
 use scenario::Scenario;
 use scenario::{FaultReport, Run};
@@ -45,10 +46,18 @@ const FAULTS: &[(&str, &str)] = &[
     ("isolate", "{process} is cut off from the network until {until}"),
 ];
 
+/// One key event of a [`Story`].
+pub struct StoryLine {
+    pub at: Duration,
+    pub text: String,
+    /// Whether it describes an operation that only the fault-free run has.
+    pub is_missing: bool,
+}
+
 /// A run beside the one without faults.
 pub struct Story {
     /// What matters, in order: when, and what.
-    pub lines: Vec<(Duration, String)>,
+    pub lines: Vec<StoryLine>,
     /// The faults that struck, in words.
     pub faults: Vec<(Duration, String)>,
     /// What was done in the run.
@@ -59,13 +68,8 @@ pub struct Story {
     pub parting: Option<Duration>,
 }
 
-/// Says how long, or when: `20s`, `5m10.2s`.
-pub fn clock(time: Duration) -> String {
-    object::GoDuration::from_nanos(time.as_millis() as i64 * 1_000_000).to_string()
-}
-
 fn fault_words(fault: &FaultReport) -> String {
-    let (details, lasted) = (&fault.details, clock(fault.until.saturating_sub(fault.at)));
+    let (details, lasted) = (&fault.details, timestamp(fault.until.saturating_sub(fault.at)));
     let Some((_, words)) = FAULTS.iter().find(|(kind, _)| *kind == fault.kind) else {
         return format!(
             "{} {details}{}",
@@ -75,7 +79,7 @@ fn fault_words(fault: &FaultReport) -> String {
     };
     let filled = words.split(['{', '}']).enumerate().map(|(at, part)| match (part, &details[part]) {
         _ if at % 2 == 0 => part.to_owned(),
-        ("until", _) => clock(fault.until),
+        ("until", _) => timestamp(fault.until),
         ("for", _) => lasted.clone(),
         ("resource", it) if it.is_null() || *it == "*" => "all resources".to_owned(),
         ("only", keys) if keys.items().len() > 3 => format!("{} of them wait", keys.items().len()),
@@ -188,12 +192,7 @@ impl Story {
     }
 
     /// Picks the lines, those that matter most first, and gives them in the order of time.
-    fn choose(
-        &self,
-        history: &History,
-        struck: &[&FaultReport],
-        symptom: &Symptom,
-    ) -> Vec<(Duration, String)> {
+    fn choose(&self, history: &History, struck: &[&FaultReport], symptom: &Symptom) -> Vec<StoryLine> {
         let is_wrong =
             |act: &&Act| act.event.as_ref().is_some_and(|event| Some(event.revision) == symptom.revision);
         let mut wrong = self.acts.iter().find(is_wrong);
@@ -232,7 +231,7 @@ impl Story {
             .filter(is_own)
             .rfind(|act| is_about(act) && act.at >= first)
             .filter(|_| wrong.is_none());
-        let mut lines: Vec<(Duration, String)> = Vec::new();
+        let mut lines = Vec::new();
         let mut told = BTreeSet::new();
         let line = |act: &Act, is_culprit: bool| {
             let is_alike = |it: &&Act| {
@@ -256,27 +255,24 @@ impl Story {
             let is_telling = |act: &Act| act.is_major || !act.process.starts_with("kubelet-");
             let cause =
                 self.acts.iter().find(|act| act.at == *at && is_telling(act) && told.insert(act.place));
-            lines.push((
-                *at,
-                cause.map_or(format!("FAULT: {words}"), |act| {
-                    format!("{}. Then FAULT: {words}", line(act, false))
-                }),
-            ));
+            let text = cause.map_or(format!("FAULT: {words}"), |act| {
+                format!("{}. Then FAULT: {words}", line(act, false))
+            });
+            lines.push(StoryLine { at: *at, text, is_missing: false });
         }
         let lacking = self.missing.iter().filter(is_own).filter(|act| act.is_major || is_about(act));
         let lacking = lacking
             .min_by_key(|act| (!is_struck(act), !act.is_major, !is_about(act)))
             .filter(|_| wrong.is_none());
-        let never = lacking.map(|act| {
-            (
-                symptom.at,
-                format!(
-                    "NEVER HAPPENS: {} {} (without faults it does, at {})",
-                    act.who,
-                    act.text,
-                    clock(act.at)
-                ),
-            )
+        let never = lacking.map(|act| StoryLine {
+            at: symptom.at,
+            text: format!(
+                "NEVER HAPPENS: {} {} (without faults it does, at {})",
+                act.who,
+                act.text,
+                timestamp(act.at)
+            ),
+            is_missing: true,
         });
         lines.extend(never);
         let extra = extra.filter(|act| wrong.is_none_or(|wrong| wrong.signature != act.signature));
@@ -341,10 +337,10 @@ impl Story {
             if (lines.len() < LINES_MAX || wrong.is_some_and(|it| it.place == act.place))
                 && told.insert(act.place)
             {
-                lines.push((act.at, line(act, is_culprit)));
+                lines.push(StoryLine { at: act.at, text: line(act, is_culprit), is_missing: false });
             }
         }
-        lines.sort_by_key(|(at, _)| *at);
+        lines.sort_by_key(|line| line.at);
         lines
     }
 }
