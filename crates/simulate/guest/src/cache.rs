@@ -67,7 +67,9 @@ impl Cache {
         let Some((_, folder)) = &self.folders else { return };
         // Without the file, the code is compiled again.
         let write = || host::files::write(&folder.join(name), bytes, host::files::Readers::Default);
-        drop(fs::create_dir_all(folder).and_then(|()| write()));
+        if let Err(error) = fs::create_dir_all(folder).and_then(|()| write()) {
+            tracing::debug!(directory = %folder.display(), %error, "cannot cache compiled code");
+        }
     }
 
     /// Removes what was used longest ago, of any engine, until the rest fits.
@@ -97,8 +99,8 @@ mod tests {
 
     #[test]
     fn what_was_used_longest_ago_goes_first_and_what_is_damaged_is_not_loaded() {
-        let folder = std::env::temp_dir().join(format!("seaworthy-cache-{}", std::process::id()));
-        let cache = Cache::new(&Engine::default(), Some(&folder));
+        let folder = host::files::temporary_directory("test").unwrap();
+        let cache = Cache::new(&Engine::default(), Some(folder.path()));
         for name in ["a", "b", "c"] {
             cache.keep(name, &[0; 10]);
             let file = File::open(cache.find(name).unwrap().0).unwrap();
@@ -107,6 +109,5 @@ mod tests {
         assert!(cache.module("a").is_none());
         cache.trim(15);
         assert_eq!(["a", "b", "c"].map(|name| cache.find(name).is_some()), [true, false, false]);
-        fs::remove_dir_all(folder).unwrap();
     }
 }

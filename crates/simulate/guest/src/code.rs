@@ -6,6 +6,7 @@
 //! instructions, so nobody can tell from a run which of them it had.
 
 use crate::cache::{self, Cache, digest};
+use crate::error::WasmError;
 use crate::parts::{Addresses, Import, Parts};
 use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroUsize;
@@ -107,12 +108,12 @@ impl Code {
     }
 
     /// Gives the module that every instance begins with.
-    pub(crate) fn core(&self) -> Result<Module, String> {
+    pub(crate) fn core(&self) -> Result<Module, WasmError> {
         self.translate(&self.parts.core(), &[])
     }
 
     /// Gives the code that belongs to a place of the table; none if nothing belongs there.
-    pub(crate) fn at(&self, slot: u32) -> Result<Option<Arc<Translation>>, String> {
+    pub(crate) fn at(&self, slot: u32) -> Result<Option<Arc<Translation>>, WasmError> {
         let Some(part) = self.slots.get(&slot).copied() else { return Ok(None) };
         let mut ready = lock(&self.ready[part]);
         if ready.is_none() {
@@ -130,7 +131,7 @@ impl Code {
     }
 
     /// Translates a module quickly, or takes what an earlier time left.
-    fn translate(&self, source: &[u8], callees: &[u32]) -> Result<Module, String> {
+    fn translate(&self, source: &[u8], callees: &[u32]) -> Result<Module, WasmError> {
         let name = digest(source);
         if let Some(module) = self.cache.module(&name) {
             return Ok(module);
@@ -139,7 +140,7 @@ impl Code {
         self.expect(callees);
         // A program that waits for this may have used most of its thread's stack.
         let made = thread::scope(|scope| scope.spawn(|| Module::new(&self.engine, source)).join());
-        let module = made.map_err(|_| "the compiler panicked")?.map_err(|error| format!("{error:#}"))?;
+        let module = made.map_err(|_| WasmError::CompilerPanicked)?.map_err(WasmError::Compile)?;
         if let Ok(code) = module.serialize() {
             self.cache.keep(&name, &code);
         }

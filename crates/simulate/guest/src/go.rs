@@ -172,12 +172,12 @@ pub enum BuildError {
         output: String,
     },
     /// A file could not be written.
-    #[error("{}: {why}", path.display())]
+    #[error("{}: {source}", path.display())]
     File {
         /// The file.
         path: PathBuf,
         /// What went wrong.
-        why: io::Error,
+        source: io::Error,
     },
 }
 
@@ -186,13 +186,14 @@ const GO_TIME_MAX: std::time::Duration = std::time::Duration::from_hours(2);
 
 /// Runs `go` for WASI and gives what it writes.
 pub(crate) fn go(folder: &Path, arguments: &[&str]) -> Result<String, BuildError> {
+    tracing::debug!(?arguments, directory = %folder.display(), "running go");
     let mut command = Command::new("go");
     command.args(arguments).current_dir(folder);
     // Whatever the user's own settings are: there is one target, and no C.
     command.env("GOOS", "wasip1").env("GOARCH", "wasm").env("CGO_ENABLED", "0").env_remove("GOFLAGS");
     let output = host::process::output(&mut command, GO_TIME_MAX).map_err(|error| match error.kind() {
         io::ErrorKind::NotFound => BuildError::NoGo,
-        _ => BuildError::File { path: folder.to_owned(), why: error },
+        _ => BuildError::File { path: folder.to_owned(), source: error },
     })?;
     if output.status.success() {
         return Ok(String::from_utf8_lossy(&output.stdout).into_owned());
@@ -203,7 +204,7 @@ pub(crate) fn go(folder: &Path, arguments: &[&str]) -> Result<String, BuildError
 }
 
 pub(crate) fn write(path: &Path, text: &str) -> Result<(), BuildError> {
-    let wrong = |why| BuildError::File { path: path.to_owned(), why };
+    let wrong = |source| BuildError::File { path: path.to_owned(), source };
     path.parent().map_or(Ok(()), fs::create_dir_all).map_err(wrong)?;
     fs::write(path, text).map_err(wrong)
 }
@@ -234,7 +235,7 @@ impl Program<'_> {
             return Err(BuildError::NoTests(self.package.to_owned()));
         }
         fs::rename(&unfinished, self.output)
-            .map_err(|why| BuildError::File { path: self.output.to_owned(), why })
+            .map_err(|source| BuildError::File { path: self.output.to_owned(), source })
     }
 
     /// Writes the changed files of Go's library; gives what they replace.
@@ -286,7 +287,7 @@ impl Program<'_> {
         let changed = self.scratch.join("go").with_extension(verb);
         write(
             &changed,
-            &fs::read_to_string(own).map_err(|why| BuildError::File { path: own.to_owned(), why })?,
+            &fs::read_to_string(own).map_err(|source| BuildError::File { path: own.to_owned(), source })?,
         )?;
         let (mut overlay, mut mirrored) = (BTreeMap::new(), BTreeSet::new());
         let mirrors = own.with_file_name(MIRRORS_FOLDER);
@@ -298,7 +299,7 @@ impl Program<'_> {
             for (name, text) in changed_files(package, Path::new(folder)) {
                 if is_cached && mirrored.insert(module) {
                     mirror(Path::new(source), &mirrors.join(module), &mut overlay)
-                        .map_err(|why| BuildError::File { path: source.into(), why })?;
+                        .map_err(|error| BuildError::File { path: source.into(), source: error })?;
                     let replace = format!("-replace={module}=./{MIRRORS_FOLDER}/{module}");
                     go(self.folder, &[verb, "edit", &replace, &changed.to_string_lossy()])?;
                 }

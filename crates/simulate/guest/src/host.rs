@@ -214,7 +214,7 @@ fn refuse(ty: &FuncType, results: &mut [Val], error: u16) -> wasmtime::Result<()
 
 /// Loads the part that belongs to an empty place of the table. If there is none, the call that wanted it fails by itself.
 fn load(mut caller: Context<'_>, code: &Code, slot: u32) -> wasmtime::Result<()> {
-    let Some(part) = code.at(slot).map_err(wasmtime::Error::msg)? else { return Ok(()) };
+    let Some(part) = code.at(slot).map_err(wasmtime::Error::new)? else { return Ok(()) };
     let given = part.imports.iter().map(|import| {
         let (ty, value) = match *import {
             Import::Link(number) => return Ok(caller.data().links[number as usize].clone()),

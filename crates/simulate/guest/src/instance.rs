@@ -4,6 +4,7 @@
 //! is lies in its memory and its globals, and both can be copied. This module must never know the kernel.
 
 use crate::container::Container;
+use crate::error::StartError;
 use crate::frames::{Heard, Said};
 use crate::host::{self, Exit, Host, time_of};
 use crate::module::Guest;
@@ -100,11 +101,11 @@ impl Template {
     ///
     /// # Errors
     /// With what the module wants that no guest gets.
-    pub fn new(guest: &Guest, bounds: Bounds) -> Result<Self, String> {
-        let linker = host::linker(guest).map_err(|error| format!("{error:#}"))?;
-        let prepared = linker.instantiate_pre(&guest.core).map_err(|error| format!("{error:#}"))?;
+    pub fn new(guest: &Guest, bounds: Bounds) -> Result<Self, StartError> {
+        let linker = host::linker(guest).map_err(StartError::Instantiate)?;
+        let prepared = linker.instantiate_pre(&guest.core).map_err(StartError::Instantiate)?;
         let mut template = Self { prepared, fresh: Arc::new([]), bounds };
-        let first = template.instantiate().map_err(|error| format!("{error:#}"))?;
+        let first = template.instantiate().map_err(StartError::Instantiate)?;
         template.fresh = first.memory.data(&first.store).into();
         Ok(template)
     }
@@ -113,8 +114,8 @@ impl Template {
     ///
     /// # Errors
     /// With how it ended and the last lines of its log, if it does not get that far.
-    pub fn boot(&self, container: &Container) -> Result<Running, String> {
-        let mut running = self.instantiate().map_err(|error| format!("{error:#}"))?;
+    pub fn boot(&self, container: &Container) -> Result<Running, StartError> {
+        let mut running = self.instantiate().map_err(StartError::Instantiate)?;
         // Go's runtime takes a clock at zero for one that does not run.
         running.store.data_mut().began_ns = 1;
         running.store.data_mut().entropy = 1;
@@ -123,8 +124,7 @@ impl Template {
         let start = running.start.clone();
         let end = running.run(&start).and_then(|_| running.step(1, 0)).err();
         if let Some(end) = end {
-            let log: Vec<&str> = running.log().collect();
-            return Err(format!("{end}\n{}", log.join("\n")));
+            return Err(StartError::Terminated { end, log: running.log().map(str::to_owned).collect() });
         }
         // Its certificate is there now.
         container.mount(&mut running.store.data_mut().files);

@@ -12,44 +12,44 @@ const MODULE: &str = include_str!("../../../../guests/go/go.mod");
 const SUMS: &str = include_str!("../../../../guests/go/go.sum");
 
 /// Gives the main function of a component.
-fn source(component: Component) -> &'static str {
+fn main_source(component: Component) -> &'static str {
     match component {
         Component::ControllerManager => include_str!("../../../../guests/go/kube-controller-manager/main.go"),
         Component::Scheduler => include_str!("../../../../guests/go/kube-scheduler/main.go"),
     }
 }
 
-/// Builds the programs of a release, such as `1.36.3`, into a library. What is there already is built again; `say` is
+/// Builds the programs of a release, such as `1.36.3`, into a library. What is there already is built again; `progress` is
 /// told what is being done.
 ///
 /// # Errors
 /// [`LibraryError`] if there is no such release, or Go is missing or refuses.
-pub fn build(library: &Library, release: &str, say: &dyn Fn(&str)) -> Result<(), LibraryError> {
+pub fn build(library: &Library, release: &str, progress: &dyn Fn(&str)) -> Result<(), LibraryError> {
     let parts: Vec<&str> = release.split('.').collect();
     let is_number = |part: &&str| !part.is_empty() && part.bytes().all(|byte| byte.is_ascii_digit());
     let ["1", _, _] = parts[..] else { return Err(LibraryError::Release(release.to_owned())) };
     if !parts.iter().all(is_number) {
         return Err(LibraryError::Release(release.to_owned()));
     }
-    build_in(library.scratch()?.path(), library, release, say)
+    build_in(library.scratch()?.path(), library, release, progress)
 }
 
 fn build_in(
     scratch: &Path,
     library: &Library,
     release: &str,
-    say: &dyn Fn(&str),
+    progress: &dyn Fn(&str),
 ) -> Result<(), LibraryError> {
     let minor = release.split('.').nth(1).unwrap_or_default();
     let module = scratch.join("module");
     for component in Component::ALL {
-        write(&module.join(component.name()).join("main.go"), source(component))?;
+        write(&module.join(component.name()).join("main.go"), main_source(component))?;
     }
     if release == PINNED {
         write(&module.join("go.mod"), MODULE)?;
         write(&module.join("go.sum"), SUMS)?;
     } else {
-        say("finding its modules");
+        progress("finding its modules");
         write(&module.join("go.mod"), &requirements(&module, release)?)?;
         // This writes down what belongs to them, too.
         go(&module, &["list", "-mod=mod", "-deps", "./..."])?;
@@ -66,9 +66,9 @@ fn build_in(
         }
     }
     let folder = library.release(release);
-    fs::create_dir_all(&folder).map_err(|why| BuildError::File { path: folder.clone(), why })?;
+    fs::create_dir_all(&folder).map_err(|source| BuildError::File { path: folder.clone(), source })?;
     for component in Component::ALL {
-        say(&format!("building {}", component.name()));
+        progress(&format!("building {}", component.name()));
         let program = Program {
             folder: &module,
             package: &format!("./{}", component.name()),
@@ -89,7 +89,7 @@ fn requirements(folder: &Path, release: &str) -> Result<String, BuildError> {
     let found = go(folder, &["mod", "download", "-json", &of_release])?;
     let found: serde_json::Value = serde_json::from_str(&found).unwrap_or_default();
     let path = PathBuf::from(found["GoMod"].as_str().unwrap_or_default());
-    let text = fs::read_to_string(&path).map_err(|why| BuildError::File { path, why })?;
+    let text = fs::read_to_string(&path).map_err(|source| BuildError::File { path, source })?;
     let published = format!("v0{}", &release[1..]);
     let mut module = format!("module seaworthy/guests\n\nrequire k8s.io/kubernetes v{release}\n");
     for line in text.lines().filter(|line| !line.starts_with("module ")) {

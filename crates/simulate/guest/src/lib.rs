@@ -4,6 +4,7 @@ mod cache;
 mod code;
 mod container;
 mod disk;
+mod error;
 mod files;
 mod frames;
 pub mod go;
@@ -17,6 +18,7 @@ mod past;
 mod process;
 
 pub use container::Container;
+pub use error::{StartError, WasmError};
 pub use frames::{Garbled, Heard, Said};
 pub use instance::{Bounds, End, Running, Snapshot, Step, Template};
 pub use library::{Library, LibraryError};

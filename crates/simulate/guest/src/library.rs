@@ -1,6 +1,7 @@
 //! The programs that are there: Kubernetes's own, as `seaworthy guest build` leaves them, and modules of the user's.
 
 use crate::container::Container;
+use crate::error::StartError;
 use crate::go::BuildError;
 use crate::instance::{Bounds, Template};
 use crate::module::{Guest, ModuleError};
@@ -44,12 +45,12 @@ pub enum LibraryError {
     #[error(transparent)]
     Module(#[from] ModuleError),
     /// The program does not get as far as its start.
-    #[error("{}: {why}", path.display())]
+    #[error("{}: {source}", path.display())]
     Load {
         /// The file.
         path: PathBuf,
         /// What happened, and the end of the program's log.
-        why: String,
+        source: StartError,
     },
 }
 
@@ -79,7 +80,7 @@ impl Library {
     /// When it cannot be created.
     pub fn scratch(&self) -> Result<host::files::TempDir, BuildError> {
         let path = self.folder.join("build");
-        host::files::temporary_directory_in(&path, "go").map_err(|why| BuildError::File { path, why })
+        host::files::temporary_directory_in(&path, "go").map_err(|source| BuildError::File { path, source })
     }
 
     /// Lists the releases that are built.
@@ -135,8 +136,9 @@ impl Library {
         container: Container,
         release: Option<KubernetesVersion>,
     ) -> Result<Loaded, LibraryError> {
-        let failed = |why| LibraryError::Load { path: path.to_owned(), why };
+        let failed = |source| LibraryError::Load { path: path.to_owned(), source };
         if !self.templates.contains_key(path) {
+            tracing::debug!(path = %path.display(), "loading a guest module");
             let guest = Guest::load(path, Some(&self.compiled()))?;
             let template = Template::new(&guest, Bounds::default()).map_err(failed)?;
             self.templates.insert(path.to_owned(), Arc::new(template));

@@ -3,6 +3,7 @@
 //! This module must never know what a guest does.
 
 use crate::code::Code;
+use crate::error::WasmError;
 use crate::parts::Parts;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -22,20 +23,20 @@ pub struct Guest {
 #[derive(Debug, thiserror::Error)]
 pub enum ModuleError {
     /// The file cannot be read.
-    #[error("{}: {why}", path.display())]
+    #[error("{}: {source}", path.display())]
     Read {
         /// The file.
         path: PathBuf,
         /// What went wrong.
-        why: std::io::Error,
+        source: std::io::Error,
     },
     /// It is no WebAssembly that runs here.
-    #[error("{}: {why}", path.display())]
+    #[error("{}: {source}", path.display())]
     Invalid {
         /// The file.
         path: PathBuf,
         /// What is wrong with it.
-        why: String,
+        source: WasmError,
     },
 }
 
@@ -46,25 +47,23 @@ impl Guest {
     /// [`ModuleError`] if the file is unreadable, no WebAssembly, or not built for the simulation. A cache that cannot
     /// be written costs time, and is no error.
     pub fn load(path: &Path, cache: Option<&Path>) -> Result<Self, ModuleError> {
-        let bytes = fs::read(path).map_err(|why| ModuleError::Read { path: path.to_owned(), why })?;
-        Self::of_bytes(bytes, cache).map_err(|why| ModuleError::Invalid { path: path.to_owned(), why })
+        let bytes = fs::read(path).map_err(|source| ModuleError::Read { path: path.to_owned(), source })?;
+        Self::of_bytes(bytes, cache).map_err(|source| ModuleError::Invalid { path: path.to_owned(), source })
     }
 
     /// Makes a module ready, as [`Self::load`] does.
     ///
     /// # Errors
     /// With what is wrong with it.
-    pub fn of_bytes(bytes: Vec<u8>, cache: Option<&Path>) -> Result<Self, String> {
+    pub fn of_bytes(bytes: Vec<u8>, cache: Option<&Path>) -> Result<Self, WasmError> {
         if !bytes.starts_with(b"\0asm") {
-            return Err("this is no WebAssembly; build it with `seaworthy guest build`".to_owned());
+            return Err(WasmError::NotWasm);
         }
         let digest = crate::cache::digest(&bytes);
         let code = Code::new(Parts::of(bytes)?, &digest, cache);
         let core = code.core()?;
         if core.get_export("seaworthy_step").is_none() {
-            return Err("the program does not use the package seaworthy, or was not built with \
-                -buildmode=c-shared; `seaworthy guest build` does both"
-                .to_owned());
+            return Err(WasmError::MissingStepExport);
         }
         Ok(Self { core, code, digest })
     }

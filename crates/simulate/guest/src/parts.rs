@@ -7,6 +7,7 @@
 
 mod part;
 
+use crate::error::WasmError;
 pub(crate) use part::{Addresses, Import};
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -25,8 +26,6 @@ pub(crate) const LOAD: (&str, &str) = ("seaworthy", "load");
 pub(crate) const LOAD_INSTRUCTIONS: u64 = 2;
 /// How much code a part has, in bytes, until the next begins.
 const PART_BYTES: usize = 1 << 10;
-
-type Read<T> = Result<T, String>;
 
 /// One function of the module's own.
 struct Own {
@@ -54,8 +53,8 @@ pub(crate) struct Parts {
     sections: BTreeMap<u8, Range<usize>>,
 }
 
-fn wrong(error: impl std::fmt::Display) -> String {
-    format!("this WebAssembly is damaged: {error}")
+fn wrong(error: impl std::error::Error + Send + Sync + 'static) -> WasmError {
+    WasmError::Malformed(Box::new(error))
 }
 
 impl Parts {
@@ -63,7 +62,7 @@ impl Parts {
     ///
     /// # Errors
     /// With what is wrong with it, or what it has that no Go program has.
-    pub(crate) fn of(bytes: Vec<u8>) -> Read<Self> {
+    pub(crate) fn of(bytes: Vec<u8>) -> Result<Self, WasmError> {
         let (mut types, mut hosts, mut exports, mut globals) =
             (Vec::new(), Vec::new(), Vec::new(), Vec::new());
         let (mut of_type, mut bodies, mut slots) = (Vec::new(), Vec::new(), BTreeMap::new());
@@ -80,7 +79,7 @@ impl Parts {
                     for import in section.clone().into_imports() {
                         let import = import.map_err(wrong)?;
                         let TypeRef::Func(ty) = import.ty else {
-                            return Err(format!("it imports {}, which is no function", import.name));
+                            return Err(WasmError::UnsupportedImport { name: import.name.to_owned() });
                         };
                         hosts.push((import.module.to_owned(), import.name.to_owned(), ty));
                     }
@@ -115,11 +114,11 @@ impl Parts {
                         let (ElementKind::Active { offset_expr, .. }, ElementItems::Functions(functions)) =
                             (&element.kind, &element.items)
                         else {
-                            return Err("its table is filled in a way that Go does not use".to_owned());
+                            return Err(WasmError::UnsupportedElementSegment);
                         };
                         let Ok(Operator::I32Const { value }) = offset_expr.get_operators_reader().read()
                         else {
-                            return Err("its table begins where no number says".to_owned());
+                            return Err(WasmError::NonConstantTableOffset);
                         };
                         for (slot, function) in (value as u32..).zip(functions.clone()) {
                             slots.insert(function.map_err(wrong)?, slot);
@@ -127,7 +126,7 @@ impl Parts {
                     }
                 }
                 Payload::CodeSectionEntry(body) => bodies.push(body.range()),
-                Payload::StartSection { .. } => return Err("it starts by itself".to_owned()),
+                Payload::StartSection { .. } => return Err(WasmError::StartFunction),
                 _ => {}
             }
             if let Some((id, range)) = payload.as_section() {
@@ -135,7 +134,7 @@ impl Parts {
             }
         }
         let (&[mut table], &[memory]) = (&tables[..], &memories[..]) else {
-            return Err("it does not have one memory and one table".to_owned());
+            return Err(WasmError::MemoryOrTableCount);
         };
         let count = hosts.len() as u32;
         // Whoever stands in no table is called directly, and needs a place for that here.
@@ -153,7 +152,7 @@ impl Parts {
         if used.any(|ty| ty as usize >= types.len())
             || exported.any(|export| export.2 as usize >= hosts.len() + own.len())
         {
-            return Err(wrong("it names a type or a function that it does not have"));
+            return Err(WasmError::IndexOutOfRange);
         }
         let parts = divide(&own);
         Ok(Self { bytes, types, hosts, own, parts, table, memory, globals, exports, sections })

@@ -4,6 +4,7 @@
 //! have taken: what it said on the way leaves it at its own moment, and what it hears meanwhile waits.
 
 use crate::container::Container;
+use crate::error::StartError;
 use crate::frames::{Heard, Said};
 use crate::instance::{End, Snapshot, Template};
 use crate::past::{Actor, Ended, Past};
@@ -53,7 +54,7 @@ impl Loaded {
         template: Arc<Template>,
         container: Container,
         release: Option<KubernetesVersion>,
-    ) -> Result<Self, String> {
+    ) -> Result<Self, StartError> {
         let booted = Arc::new(template.copy(&mut template.boot(&container)?));
         Ok(Self { template, booted, container, release, past: None })
     }

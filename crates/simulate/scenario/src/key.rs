@@ -31,12 +31,45 @@ pub struct Key {
 
 /// A text is no key.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{text:?} is no replay key: {why}")]
+#[error("{text:?} is no replay key: {source}")]
 pub struct KeyError {
     /// The text.
     pub text: String,
     /// What is wrong with it.
-    pub why: String,
+    pub source: KeySyntaxError,
+}
+
+/// The part of a key that is invalid.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum KeySyntaxError {
+    #[error("it is too long")]
+    TooLong,
+    #[error("a key looks like scenario@seed")]
+    MissingSeed,
+    #[error("the scenario is missing")]
+    MissingScenario,
+    #[error("{text:?} is no seed")]
+    InvalidSeed { text: String },
+    #[error("{text:?} is no hexadecimal number of {digits} digits")]
+    InvalidHexadecimal { text: String, digits: usize },
+    #[error("{text:?} is no number")]
+    InvalidNumber { text: String },
+    #[error("{text:?} is not escaped properly")]
+    InvalidEscape { text: String },
+    #[error("{text:?} says nothing")]
+    IncompleteSetting { text: String },
+    #[error("{name:?} is none of gate, set, component, with, without, choice, mutant, past")]
+    UnknownSetting { name: String },
+    #[error("gate {name} is true or false, not {value:?}")]
+    InvalidGate { name: String, value: String },
+    #[error("{text:?} is no choice: site/entity/occurrence=value")]
+    InvalidChoice { text: String },
+    #[error("{text:?} is no choice")]
+    InvalidChoiceValue { text: String },
+    #[error("{name:?} is none of faultless, fix, load")]
+    UnknownOption { name: String },
+    #[error("there is no mutant {name:?}")]
+    UnknownMutant { name: String },
 }
 
 impl Key {
@@ -57,29 +90,29 @@ impl Key {
     /// # Errors
     /// [`KeyError`] when it is none.
     pub fn parse(text: &str) -> Result<Self, KeyError> {
-        read(text).map_err(|why| KeyError { text: text.chars().take(200).collect(), why })
+        read(text).map_err(|source| KeyError { text: text.chars().take(200).collect(), source })
     }
 }
 
-fn read(text: &str) -> Result<Key, String> {
+fn read(text: &str) -> Result<Key, KeySyntaxError> {
     if text.len() > LENGTH_MAX {
-        return Err("it is too long".to_owned());
+        return Err(KeySyntaxError::TooLong);
     }
     let (rest, trace_hash) = match text.split_once(':') {
         Some((rest, hash)) => (rest, Some(hexadecimal(hash, 16)?)),
         None => (text, None),
     };
-    let (name, rest) = rest.split_once('@').ok_or("a key looks like scenario@seed")?;
+    let (name, rest) = rest.split_once('@').ok_or(KeySyntaxError::MissingSeed)?;
     let (name, digest) = match name.split_once('~') {
         Some((name, digest)) => (name, Some(hexadecimal(digest, 8)? as u32)),
         None => (name, None),
     };
     if name.is_empty() {
-        return Err("the scenario is missing".to_owned());
+        return Err(KeySyntaxError::MissingScenario);
     }
     let mut parts = rest.split('+');
     let seed = parts.next().unwrap_or_default();
-    let seed = seed.parse().map_err(|_| format!("{seed:?} is no seed"))?;
+    let seed = seed.parse().map_err(|_| KeySyntaxError::InvalidSeed { text: seed.to_owned() })?;
     let mut settings = Settings::default();
     for part in parts {
         read_part(part, &mut settings)?;
@@ -87,18 +120,25 @@ fn read(text: &str) -> Result<Key, String> {
     Ok(Key { scenario: unescape(name)?, digest, seed, settings, trace_hash })
 }
 
-fn hexadecimal(text: &str, digits: usize) -> Result<u64, String> {
-    let number = u64::from_str_radix(text, 16).ok().filter(|_| text.len() == digits);
-    number.ok_or_else(|| format!("{text:?} is no hexadecimal number of {digits} digits"))
+fn number<T: std::str::FromStr>(text: &str) -> Result<T, KeySyntaxError> {
+    text.parse().map_err(|_| KeySyntaxError::InvalidNumber { text: text.to_owned() })
 }
 
-fn read_part(part: &str, settings: &mut Settings) -> Result<(), String> {
-    let (word, rest) = part.split_once('.').ok_or_else(|| format!("{part:?} says nothing"))?;
+fn hexadecimal(text: &str, digits: usize) -> Result<u64, KeySyntaxError> {
+    let number = u64::from_str_radix(text, 16).ok().filter(|_| text.len() == digits);
+    number.ok_or_else(|| KeySyntaxError::InvalidHexadecimal { text: text.to_owned(), digits })
+}
+
+fn read_part(part: &str, settings: &mut Settings) -> Result<(), KeySyntaxError> {
+    let (word, rest) =
+        part.split_once('.').ok_or_else(|| KeySyntaxError::IncompleteSetting { text: part.to_owned() })?;
     let (name, value) = rest.split_once('=').unwrap_or((rest, ""));
     let name = unescape(name)?;
     match word {
         "gate" => {
-            let on = value.parse().map_err(|_| format!("gate {name} is true or false, not {value:?}"))?;
+            let on = value
+                .parse()
+                .map_err(|_| KeySyntaxError::InvalidGate { name: name.clone(), value: value.to_owned() })?;
             settings.gates.insert(name, on);
         }
         "set" => {
@@ -109,11 +149,11 @@ fn read_part(part: &str, settings: &mut Settings) -> Result<(), String> {
         }
         "choice" => {
             let (site, entity, occurrence) = split_choice(rest)?;
-            let value = value.parse().map_err(|_| format!("{value:?} is no choice"))?;
+            let value =
+                value.parse().map_err(|_| KeySyntaxError::InvalidChoiceValue { text: value.to_owned() })?;
             settings.overrides.push(Override::new(site, entity, occurrence, value));
         }
         "past" => {
-            let number = |text: &str| text.parse().map_err(|_| format!("{text:?} is no number"));
             let until = Duration::from_millis(number(&name)?);
             settings.past = Some(Past { until, seed: number(value)? });
         }
@@ -123,30 +163,26 @@ fn read_part(part: &str, settings: &mut Settings) -> Result<(), String> {
         "with" => match name.as_str() {
             "faultless" => settings.faultless = true,
             "fix" => settings.fixed = true,
-            "load" => settings.load = Some(value.parse().map_err(|_| format!("{value:?} is no number"))?),
-            _ => return Err(format!("{name:?} is none of faultless, fix, load")),
+            "load" => settings.load = Some(number(value)?),
+            _ => return Err(KeySyntaxError::UnknownOption { name }),
         },
         "mutant" => match name.as_str() {
             "expectations-never-expire" => settings.mutants.expectations_never_expire = true,
             "one-lag-for-all-informers" => settings.mutants.one_lag_for_all_informers = true,
-            _ => return Err(format!("there is no mutant {name:?}")),
+            _ => return Err(KeySyntaxError::UnknownMutant { name }),
         },
-        _ => {
-            return Err(format!(
-                "{word:?} is none of gate, set, component, with, without, choice, mutant, past"
-            ));
-        }
+        _ => return Err(KeySyntaxError::UnknownSetting { name: word.to_owned() }),
     }
     Ok(())
 }
 
 /// Takes `site/entity/occurrence=value` apart.
-fn split_choice(text: &str) -> Result<(String, String, u64), String> {
+fn split_choice(text: &str) -> Result<(String, String, u64), KeySyntaxError> {
     let names = text.split_once('=').map_or(text, |(names, _)| names);
     let [site, entity, occurrence] = names.split('/').collect::<Vec<_>>()[..] else {
-        return Err(format!("{text:?} is no choice: site/entity/occurrence=value"));
+        return Err(KeySyntaxError::InvalidChoice { text: text.to_owned() });
     };
-    let occurrence = occurrence.parse().map_err(|_| format!("{occurrence:?} is no number"))?;
+    let occurrence = number(occurrence)?;
     Ok((unescape(site)?, unescape(entity)?, occurrence))
 }
 
@@ -163,8 +199,8 @@ fn escape(text: &str) -> String {
     escaped
 }
 
-fn unescape(text: &str) -> Result<String, String> {
-    let wrong = || format!("{text:?} is not escaped properly");
+fn unescape(text: &str) -> Result<String, KeySyntaxError> {
+    let wrong = || KeySyntaxError::InvalidEscape { text: text.to_owned() };
     let mut bytes = Vec::with_capacity(text.len());
     let mut rest = text.as_bytes();
     while let Some((first, after)) = rest.split_first() {
@@ -250,7 +286,7 @@ mod tests {
     }
 
     fn refuse(text: &str, why: &str) {
-        assert_eq!(Key::parse(text).map_err(|error| error.why), Err(why.to_owned()));
+        assert_eq!(Key::parse(text).map_err(|error| error.source.to_string()), Err(why.to_owned()));
     }
 
     #[test]

@@ -21,7 +21,7 @@ pub use campaign::{Campaign, CampaignResult, SEEDS_MAX, for_each, for_each_on};
 pub use format::*;
 pub use history::{Beliefs, Happening, History};
 pub use initial_state::{InitialState, LeftOut, LostField};
-pub use key::{Key, KeyError};
+pub use key::{Key, KeyError, KeySyntaxError};
 pub use plan::PlannedFault;
 pub use replay::{ReplayError, TraceFilter, prove, replay, replay_keeping};
 pub use run::{

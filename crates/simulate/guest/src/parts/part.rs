@@ -4,7 +4,8 @@
 //! part can import these numbers instead. It is then the same bytes in each build that has the same functions, and so is its
 //! machine code.
 
-use super::{Own, Parts, Read, by_place, wrong};
+use super::{Own, Parts, by_place, wrong};
+use crate::error::WasmError;
 use std::collections::BTreeMap;
 use std::ops::Range;
 use wasm_encoder::{
@@ -95,9 +96,10 @@ impl Parts {
     ///
     /// # Errors
     /// If the code of a function is damaged.
-    pub(crate) fn module(&self, parts: &[usize], addresses: Addresses) -> Read<PartModule> {
+    pub(crate) fn module(&self, parts: &[usize], addresses: Addresses) -> Result<PartModule, WasmError> {
         let own: Vec<usize> = parts.iter().flat_map(|part| self.parts[*part].clone()).collect();
-        let sites = own.iter().map(|function| self.sites(&self.own[*function])).collect::<Read<Vec<_>>>()?;
+        let sites =
+            own.iter().map(|function| self.sites(&self.own[*function])).collect::<Result<Vec<_>, _>>()?;
         let mut hosts = Index::new();
         hosts.of(self.load());
         for (_, site) in sites.iter().flatten() {
@@ -110,7 +112,7 @@ impl Parts {
     }
 
     /// Finds the instructions of a function that have to be written anew, each with its bytes in the program.
-    fn sites(&self, function: &Own) -> Read<Vec<(Range<usize>, Site)>> {
+    fn sites(&self, function: &Own) -> Result<Vec<(Range<usize>, Site)>, WasmError> {
         let body =
             FunctionBody::new(BinaryReader::new(&self.bytes[function.body.clone()], function.body.start));
         let (mut operators, mut sites) = (body.get_operators_reader().map_err(wrong)?, Vec::new());
@@ -121,7 +123,7 @@ impl Parts {
                 Operator::Call { function_index } => match function_index.checked_sub(self.load()) {
                     None => Site::Host(function_index),
                     Some(own) if (own as usize) < self.own.len() => Site::Call(own as usize),
-                    Some(_) => return Err(wrong("it calls a function that it does not have")),
+                    Some(_) => return Err(WasmError::UnknownCallee),
                 },
                 Operator::CallIndirect { type_index, .. } if (type_index as usize) < self.types.len() => {
                     Site::Indirect(type_index)

@@ -47,7 +47,7 @@ pub(super) fn read(node: &Node<'_>, load: Loader<'_>) -> Read<Components> {
     let (mut components, mut places) = (BTreeMap::new(), BTreeMap::new());
     for (name, what) in node.entries()? {
         if what.value.as_map().is_none() {
-            let (name, text) = check(name, what.text()?).map_err(|why| what.error(why))?;
+            let (name, text) = check(name, what.text()?).map_err(|error| what.error(error.to_string()))?;
             if Component::of(&name).is_none() {
                 places.insert(name.clone(), deployed());
             }
@@ -56,7 +56,7 @@ pub(super) fn read(node: &Node<'_>, load: Loader<'_>) -> Read<Components> {
         }
         let mut fields = what.fields()?;
         let program = fields.require("program")?;
-        let (name, text) = check(name, program.text()?).map_err(|why| program.error(why))?;
+        let (name, text) = check(name, program.text()?).map_err(|error| program.error(error.to_string()))?;
         if Component::of(&name).is_some() {
             return Err(what.error(format!(
                 "{name} is a component of Kubernetes, of which topology says how many there are"
@@ -133,7 +133,7 @@ fn read_place(fields: &mut Fields<'_>, load: Loader<'_>) -> Read<ProgramPlace> {
                 .key_error(&node.pointer, format!("{path:?} does not begin at the root, /")));
         }
         let Some(from) = node.value["file"].as_str() else { return Ok((path.to_owned(), plain(&node)?)) };
-        Ok((path.to_owned(), load(from).map_err(|why| node.error(why))?))
+        Ok((path.to_owned(), load(from).map_err(|error| node.error(error.to_string()))?))
     };
     let files = fields.get("files").map_or(Ok(Vec::new()), |node| node.entries())?;
     let mut texts = |name| fields.or(name, Vec::new(), |node| node.items()?.iter().map(plain).collect());
@@ -156,16 +156,25 @@ fn plain(node: &Node<'_>) -> Read<String> {
     Ok(node.value.as_str().map_or_else(|| node.value.to_string(), str::to_owned))
 }
 
+/// A process cannot be the given component.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum ComponentError {
+    #[error("{name:?} is no name of a process: lower-case letters, digits, '-' and '.', up to 63")]
+    InvalidName { name: String },
+    #[error("there is no model of {name}; it can be guest:path/to/module.wasm")]
+    NoModel { name: String },
+    #[error("{value:?} is none of model, guest:kubernetes@1.36.3 and guest:path/to/module.wasm")]
+    InvalidValue { value: String },
+}
+
 /// Checks that a process can be what is said of it; gives the process its full name.
 ///
 /// # Errors
 /// With what is wrong.
-pub(super) fn check(name: &str, what: &str) -> Result<(String, String), String> {
+pub(super) fn check(name: &str, what: &str) -> Result<(String, String), ComponentError> {
     let is_plain = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-' || c == '.';
     if name.is_empty() || name.len() > 63 || !name.chars().all(is_plain) {
-        return Err(format!(
-            "{name:?} is no name of a process: lower-case letters, digits, '-' and '.', up to 63"
-        ));
+        return Err(ComponentError::InvalidName { name: name.to_owned() });
     }
     // What people call them is enough.
     let full = ["controller-manager", "scheduler"]
@@ -175,13 +184,9 @@ pub(super) fn check(name: &str, what: &str) -> Result<(String, String), String> 
     let is_component = Component::of(&name).is_some();
     match what {
         MODEL if is_component => {}
-        MODEL => return Err(format!("there is no model of {name}; it can be guest:path/to/module.wasm")),
+        MODEL => return Err(ComponentError::NoModel { name }),
         _ if GuestCommand::parse(what).is_some() => {}
-        _ => {
-            return Err(format!(
-                "{what:?} is none of model, guest:kubernetes@1.36.3 and guest:path/to/module.wasm"
-            ));
-        }
+        _ => return Err(ComponentError::InvalidValue { value: what.to_owned() }),
     }
     Ok((name, what.to_owned()))
 }

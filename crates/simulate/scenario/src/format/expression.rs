@@ -6,6 +6,38 @@ use std::fmt;
 
 /// How deeply an expression may be nested.
 const DEPTH_MAX: usize = 32;
+const FUNCTIONS: [&str; 4] = ["ceil", "floor", "max", "min"];
+
+/// An expression cannot be parsed or evaluated.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum ExpressionError {
+    #[error("unexpected {rest:?} in ${{{expression}}}")]
+    TrailingInput { rest: String, expression: String },
+    #[error("the expression is nested too deeply")]
+    TooDeep,
+    #[error("a parenthesis is not closed")]
+    UnclosedParenthesis,
+    #[error("{function}(… is not closed")]
+    UnclosedCall { function: String },
+    #[error("a number, a duration or a parameter is missing before {found:?}")]
+    MissingOperand { found: char },
+    #[error("a number, a duration or a parameter is missing before its end")]
+    UnexpectedEnd,
+    #[error("{text:?} is no number and no duration")]
+    InvalidLiteral { text: String },
+    #[error("{}", document::unknown("parameter", name, &Vec::from_iter(known.iter().map(String::as_str))))]
+    UnknownParameter { name: String, known: Vec<String> },
+    #[error("{}", document::unknown("function", name, &FUNCTIONS))]
+    UnknownFunction { name: String },
+    #[error("{function} takes one number")]
+    InvalidArguments { function: String },
+    #[error("{left} and {right} cannot be compared")]
+    Incomparable { left: &'static str, right: &'static str },
+    #[error("{left} {operator} {right} makes no sense")]
+    InvalidOperands { left: &'static str, operator: char, right: &'static str },
+    #[error("a division by zero, or a number out of range")]
+    NotFinite,
+}
 
 /// The value of a parameter or an expression.
 #[derive(Clone, Debug, PartialEq)]
@@ -98,14 +130,14 @@ pub(crate) fn evaluate(
     text: &str,
     parameters: &BTreeMap<String, Scalar>,
     used: &mut BTreeSet<String>,
-) -> Result<Scalar, String> {
+) -> Result<Scalar, ExpressionError> {
     let mut reader = Reader { rest: text, parameters, used };
     let value = reader.sum(DEPTH_MAX)?;
     reader.skip_space();
     if reader.rest.is_empty() {
         Ok(value)
     } else {
-        Err(format!("unexpected {:?} in ${{{text}}}", reader.rest))
+        Err(ExpressionError::TrailingInput { rest: reader.rest.to_owned(), expression: text.to_owned() })
     }
 }
 
@@ -135,7 +167,7 @@ impl<'a> Reader<'a> {
         taken
     }
 
-    fn sum(&mut self, depth: usize) -> Result<Scalar, String> {
+    fn sum(&mut self, depth: usize) -> Result<Scalar, ExpressionError> {
         let mut left = self.product(depth)?;
         while let Some(sign) = self.take(&['+', '-']) {
             let right = self.product(depth)?;
@@ -144,7 +176,7 @@ impl<'a> Reader<'a> {
         Ok(left)
     }
 
-    fn product(&mut self, depth: usize) -> Result<Scalar, String> {
+    fn product(&mut self, depth: usize) -> Result<Scalar, ExpressionError> {
         let mut left = self.atom(depth)?;
         while let Some(sign) = self.take(&['*', '/']) {
             let right = self.atom(depth)?;
@@ -153,15 +185,15 @@ impl<'a> Reader<'a> {
         Ok(left)
     }
 
-    fn atom(&mut self, depth: usize) -> Result<Scalar, String> {
-        let depth = depth.checked_sub(1).ok_or("the expression is nested too deeply")?;
+    fn atom(&mut self, depth: usize) -> Result<Scalar, ExpressionError> {
+        let depth = depth.checked_sub(1).ok_or(ExpressionError::TooDeep)?;
         if self.take(&['-']).is_some() {
             let value = self.atom(depth)?;
             return apply('-', &zero_like(&value), &value);
         }
         if self.take(&['(']).is_some() {
             let value = self.sum(depth)?;
-            return self.take(&[')']).map(|_| value).ok_or_else(|| "a parenthesis is not closed".to_owned());
+            return self.take(&[')']).map(|_| value).ok_or(ExpressionError::UnclosedParenthesis);
         }
         self.skip_space();
         if self.rest.starts_with(|c: char| c.is_ascii_digit()) {
@@ -169,42 +201,43 @@ impl<'a> Reader<'a> {
         }
         let name = self.take_while(|c| c.is_ascii_alphanumeric() || c == '_');
         if name.is_empty() {
-            let found = self.rest.chars().next().map_or("its end".to_owned(), |c| format!("{c:?}"));
-            return Err(format!("a number, a duration or a parameter is missing before {found}"));
+            let found = self.rest.chars().next().ok_or(ExpressionError::UnexpectedEnd)?;
+            return Err(ExpressionError::MissingOperand { found });
         }
         if self.take(&['(']).is_some() {
             return self.call(name, depth);
         }
-        let known: Vec<&str> = self.parameters.keys().map(String::as_str).collect();
-        let value = self.parameters.get(name);
-        let value = value.ok_or_else(|| document::unknown("parameter", name, &known))?;
+        let value = self.parameters.get(name).ok_or_else(|| ExpressionError::UnknownParameter {
+            name: name.to_owned(),
+            known: self.parameters.keys().cloned().collect(),
+        })?;
         self.used.insert(name.to_owned());
         Ok(value.clone())
     }
 
-    fn literal(&mut self) -> Result<Scalar, String> {
+    fn literal(&mut self) -> Result<Scalar, ExpressionError> {
         let text = self.take_while(|c| c.is_ascii_alphanumeric() || c == '.' || c == 'µ');
         if let Ok(number) = text.parse() {
             return Ok(Scalar::Number(number));
         }
         let duration =
-            GoDuration::parse(text).map_err(|_| format!("{text:?} is no number and no duration"))?;
+            GoDuration::parse(text).map_err(|_| ExpressionError::InvalidLiteral { text: text.to_owned() })?;
         Ok(Scalar::Duration(duration.as_nanos() as f64))
     }
 
-    fn call(&mut self, name: &str, depth: usize) -> Result<Scalar, String> {
+    fn call(&mut self, name: &str, depth: usize) -> Result<Scalar, ExpressionError> {
         let mut arguments = vec![self.sum(depth)?];
         while self.take(&[',']).is_some() {
             arguments.push(self.sum(depth)?);
         }
-        self.take(&[')']).ok_or_else(|| format!("{name}(… is not closed"))?;
+        self.take(&[')']).ok_or_else(|| ExpressionError::UnclosedCall { function: name.to_owned() })?;
         match (name, arguments.as_slice()) {
             ("floor", [Scalar::Number(n)]) => Ok(Scalar::Number(n.floor())),
             ("ceil", [Scalar::Number(n)]) => Ok(Scalar::Number(n.ceil())),
             ("min", [first, rest @ ..]) => extreme(first, rest, |a, b| b < a),
             ("max", [first, rest @ ..]) => extreme(first, rest, |a, b| b > a),
-            ("floor" | "ceil", _) => Err(format!("{name} takes one number")),
-            _ => Err(document::unknown("function", name, &["ceil", "floor", "max", "min"])),
+            ("floor" | "ceil", _) => Err(ExpressionError::InvalidArguments { function: name.to_owned() }),
+            _ => Err(ExpressionError::UnknownFunction { name: name.to_owned() }),
         }
     }
 }
@@ -213,7 +246,11 @@ fn zero_like(value: &Scalar) -> Scalar {
     if matches!(value, Scalar::Duration(_)) { Scalar::Duration(0.0) } else { Scalar::Number(0.0) }
 }
 
-fn extreme(first: &Scalar, rest: &[Scalar], better: impl Fn(f64, f64) -> bool) -> Result<Scalar, String> {
+fn extreme(
+    first: &Scalar,
+    rest: &[Scalar],
+    better: impl Fn(f64, f64) -> bool,
+) -> Result<Scalar, ExpressionError> {
     let mut best = first.clone();
     for other in rest {
         match (&best, other) {
@@ -222,13 +259,13 @@ fn extreme(first: &Scalar, rest: &[Scalar], better: impl Fn(f64, f64) -> bool) -
                     best = other.clone();
                 }
             }
-            _ => return Err(format!("{} and {} cannot be compared", best.kind(), other.kind())),
+            _ => return Err(ExpressionError::Incomparable { left: best.kind(), right: other.kind() }),
         }
     }
     Ok(best)
 }
 
-fn apply(sign: char, left: &Scalar, right: &Scalar) -> Result<Scalar, String> {
+fn apply(sign: char, left: &Scalar, right: &Scalar) -> Result<Scalar, ExpressionError> {
     use Scalar::{Duration, Number};
     let result = match (sign, left, right) {
         ('+', Number(a), Number(b)) => Number(a + b),
@@ -240,10 +277,16 @@ fn apply(sign: char, left: &Scalar, right: &Scalar) -> Result<Scalar, String> {
         ('*', Duration(a), Number(b)) | ('*', Number(a), Duration(b)) => Duration(a * b),
         ('/', Duration(a), Number(b)) => Duration(a / b),
         ('/', Duration(a), Duration(b)) => Number(a / b),
-        _ => return Err(format!("{} {sign} {} makes no sense", left.kind(), right.kind())),
+        _ => {
+            return Err(ExpressionError::InvalidOperands {
+                left: left.kind(),
+                operator: sign,
+                right: right.kind(),
+            });
+        }
     };
     let (Number(n) | Duration(n)) = result else { unreachable!("arithmetic gives numbers") };
-    if n.is_finite() { Ok(result) } else { Err("a division by zero, or a number out of range".to_owned()) }
+    if n.is_finite() { Ok(result) } else { Err(ExpressionError::NotFinite) }
 }
 
 #[cfg(test)]
@@ -256,7 +299,9 @@ mod tests {
             ("lag".to_owned(), Scalar::Duration(12.0 * 60e9)),
             ("who".to_owned(), Scalar::Text("me".to_owned())),
         ]);
-        let result = evaluate(text, &parameters, &mut BTreeSet::new()).map(|value| value.to_string());
+        let result = evaluate(text, &parameters, &mut BTreeSet::new())
+            .map(|value| value.to_string())
+            .map_err(|error| error.to_string());
         assert_eq!(result.as_deref().map_err(String::as_str), expected, "{text}");
     }
 

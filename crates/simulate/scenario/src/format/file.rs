@@ -240,7 +240,8 @@ impl ScenarioFile {
         }
         scenario.topology.mutants = settings.mutants;
         for (name, what) in &settings.components {
-            let (name, what) = components::check(name, what).map_err(|why| self.refuse(why))?;
+            let (name, what) =
+                components::check(name, what).map_err(|error| self.refuse(error.to_string()))?;
             if scenario.steps.iter().any(|step| step.actor == name) {
                 return Err(
                     self.refuse(format!("{name} does the steps of this file; give the program another name"))

@@ -69,7 +69,7 @@ pub(crate) fn read_scenario(
     }
     let objects = crds.into_iter().chain(objects);
     let objects = setup::complete(version, objects.collect())
-        .map_err(|why| given.unwrap_or(root.clone()).error(why))?;
+        .map_err(|error| given.unwrap_or(root.clone()).error(error.to_string()))?;
     let behaviours = fields.or("behaviours", Vec::new(), read_behaviours)?;
     let steps = fields.or("steps", Vec::new(), |node| read_steps(node, &around))?;
     if let Some(step) = steps.iter().find(|step| topology.components.contains_key(&step.actor)) {

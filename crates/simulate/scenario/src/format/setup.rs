@@ -8,6 +8,24 @@ use std::collections::BTreeSet;
 /// When a scenario's own objects were created: the moment at which the clock of a run begins.
 const CREATED: i64 = 1_767_225_600;
 
+/// An API server would not store an object. `object` is its kind and name.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum ObjectError {
+    #[error("there is no kind {kind}")]
+    UnknownKind { kind: String },
+    #[error("an API server makes this kind for each answer and stores none")]
+    NeverStored,
+    /// The message omits the object's name, because it applies to all objects of the kind.
+    #[error(transparent)]
+    NotServed(NotRestored),
+    #[error("{object}: {source}")]
+    Restore { object: String, source: NotRestored },
+    #[error("{object}: {message}")]
+    Rejected { object: String, message: String },
+    #[error("{object}: an unexpected answer")]
+    UnexpectedResponse { object: String },
+}
+
 /// Gives what an operator finds in any cluster at hand and a file leaves out: the namespaces of what lies in them, the roles
 /// that everybody has, and for claims a class by default with the driver that makes its volumes.
 pub(crate) fn surroundings<'a>(objects: &'a [Value], used: impl Iterator<Item = &'a str>) -> Vec<Value> {
@@ -49,7 +67,10 @@ pub(crate) fn surroundings<'a>(objects: &'a [Value], used: impl Iterator<Item = 
 ///
 /// # Errors
 /// What the API server refused.
-pub(crate) fn complete(version: KubernetesVersion, mut objects: Vec<Value>) -> Result<Vec<Value>, String> {
+pub(crate) fn complete(
+    version: KubernetesVersion,
+    mut objects: Vec<Value>,
+) -> Result<Vec<Value>, ObjectError> {
     objects.sort_by_key(|object| object.kind() != DEFINITION);
     let mut maker = Maker::new(version, Time::from_unix_seconds(CREATED));
     // Nothing runs yet that could answer a webhook.
@@ -77,11 +98,11 @@ impl Maker {
     }
 
     /// Gives an object of a view: as it was stored, if it was in a cluster, else as it is created now.
-    pub(crate) fn take(&mut self, object: Value) -> Result<Value, String> {
+    pub(crate) fn take(&mut self, object: Value) -> Result<Value, ObjectError> {
         let (group, version) = schema::split_api_version(object.api_version());
         let resource = self.server.schema().resource_for_kind(group, version, object.kind());
         if resource.is_some_and(|resource| !resource.verbs.contains(Verb::Create)) {
-            return Err("an API server makes this kind for each answer and stores none".to_owned());
+            return Err(ObjectError::NeverStored);
         }
         let is_served = resource.is_some();
         // Versions that are gone cannot be created, but what they held is known in its form of today.
@@ -93,12 +114,11 @@ impl Maker {
     }
 
     /// Gives an object that was in a cluster as it was stored there.
-    fn restore(&self, object: Value) -> Result<Value, String> {
+    fn restore(&self, object: Value) -> Result<Value, ObjectError> {
         let what = format!("{} {}", object.kind(), object.full_name());
         self.server.restored(object, self.driver.now()).map_err(|error| match error {
-            // It is the same for all objects of the kind.
-            NotRestored::NotServed(_) => error.to_string(),
-            _ => format!("{what}: {error}"),
+            NotRestored::NotServed(_) => ObjectError::NotServed(error),
+            _ => ObjectError::Restore { object: what, source: error },
         })
     }
 
@@ -120,7 +140,7 @@ impl Maker {
     }
 
     /// Completes one object, which is created unless its uid says that it was.
-    pub(crate) fn complete(&mut self, object: Value) -> Result<Value, String> {
+    pub(crate) fn complete(&mut self, object: Value) -> Result<Value, ObjectError> {
         if !object.uid().is_empty() {
             return self.restore(object);
         }
@@ -150,16 +170,18 @@ fn ask(
     driver: &MemoryDriver,
     request: fn(&GroupVersionResource, Value) -> Request,
     object: Value,
-) -> Result<Value, String> {
+) -> Result<Value, ObjectError> {
     let resource = resource_of(server, driver, &object);
-    let resource = resource.ok_or_else(|| format!("there is no kind {}", object.kind()))?;
+    let resource = resource.ok_or_else(|| ObjectError::UnknownKind { kind: object.kind().to_owned() })?;
     let what = format!("{} {}", object.kind(), object.full_name());
     let response = driver.handle(server, request(&resource, object));
     match response.body {
         Body::Object(object) if response.code < 400 => Ok(object),
-        Body::Object(status) => Err(format!("{what}: {}", status["message"].str())),
+        Body::Object(status) => {
+            Err(ObjectError::Rejected { object: what, message: status["message"].str().to_owned() })
+        }
         Body::List(_) | Body::Text(_) | Body::Watch(_) | Body::Container(_) => {
-            Err(format!("{what}: an unexpected answer"))
+            Err(ObjectError::UnexpectedResponse { object: what })
         }
     }
 }

@@ -60,6 +60,6 @@ impl Substitution<'_> {
 
     fn evaluate(&mut self, expression: &str, pointer: &str) -> Read<Scalar> {
         let result = evaluate(expression, self.parameters, &mut self.used);
-        result.map_err(|message| self.document.error(pointer, message))
+        result.map_err(|error| self.document.error(pointer, error.to_string()))
     }
 }

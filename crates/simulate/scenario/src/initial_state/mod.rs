@@ -295,9 +295,9 @@ fn take_all<'a>(
                     objects.push(object);
                 }
                 Err(_) if !is_last => waiting.push(given),
-                Err(why) => {
+                Err(error) => {
                     let what = format!("{} ({})", given.kind(), given.api_version());
-                    *left.entry((what, why)).or_default() += 1;
+                    *left.entry((what, error.to_string())).or_default() += 1;
                     rejected.push(given.clone());
                 }
             }
