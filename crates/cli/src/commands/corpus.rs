@@ -115,7 +115,7 @@ fn holds(run: &RunResult) -> bool {
     !run.is_violated() && run.findings.is_empty()
 }
 
-/// Says after how many runs and seconds a strategy finds a failure, on one core.
+/// Returns how many runs and seconds a strategy needs to find a failure on one core, as a table cell.
 fn search(
     file: &ScenarioFile,
     [broken, fixed]: &[Settings; 2],

@@ -1,4 +1,4 @@
-//! `seaworthy explore`: the search for bugs, within a budget of time.
+//! `seaworthy explore`: searches for bugs within a time budget.
 
 mod directory;
 mod job;
@@ -21,9 +21,9 @@ use std::num::NonZeroUsize;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-/// The budget where neither a time nor a number of runs is given.
+/// The budget if neither `--budget` nor `--runs` is given.
 const BUDGET: Duration = Duration::from_secs(60);
-/// How long bugs are still shrunk when the budget is used up, at most.
+/// The maximum time for shrinking after the budget is used up.
 const GRACE: Duration = Duration::from_secs(120);
 
 /// Search for bugs, shrink them, and write a folder for each.
@@ -158,7 +158,7 @@ pub(super) fn run(args: &ExploreArgs, console: &Console) -> Result<Answer, Failu
     Ok(Answer::Report(Box::new(report)))
 }
 
-/// Searches until the budget is used up. What was done is saved as it goes, so that ctrl-c loses little.
+/// Searches until the budget is used up. The state is saved periodically, so that Ctrl-C loses little.
 fn spend(
     args: &ExploreArgs,
     search: &Search,

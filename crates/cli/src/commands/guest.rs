@@ -45,7 +45,6 @@ struct BuildArgs {
     out: Option<PathBuf>,
 }
 
-/// Runs the command.
 pub(super) fn run(args: &GuestArgs, console: &Console) -> Result<Answer, Failure> {
     let mut library = Library::open(&folder()?);
     match &args.what {

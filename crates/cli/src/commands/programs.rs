@@ -1,4 +1,4 @@
-//! Loading the programs that processes of a scenario are.
+//! Loads the real programs that a scenario uses.
 
 use crate::console::Console;
 use crate::failure::Failure;
@@ -14,15 +14,15 @@ use trial::Release;
 #[cfg(feature = "guest")]
 const BUILT_MIN: KubernetesVersion = KubernetesVersion::V1_33;
 
-/// Loads what the scenario and the settings say, and adds it to the settings.
+/// Loads the programs that the scenario and the settings name, and adds them to the settings.
 pub(crate) fn load(file: &ScenarioFile, settings: &mut Settings, console: &Console) -> Result<(), Failure> {
     let scenario = file.resolve(settings).map_err(|error| Failure::usage(error.to_string()))?;
     check(&scenario.topology, &scenario.gates)?;
-    // A path on the command line begins here, one in a file beside the file.
+    // Paths on the command line are relative to the working directory, and paths in a file to that file.
     let beside = Path::new(file.file()).parent().unwrap_or(Path::new("")).to_owned();
     let given: Vec<String> = settings.components.values().cloned().collect();
     let base_of = |what: &String| if given.contains(what) { Path::new("") } else { &*beside };
-    // What can be wrong is told before anything is translated.
+    // Validate everything before compiling, which is slow.
     for (process, what) in &scenario.topology.components {
         let module = GuestCommand::parse(what).map(|command| command.program);
         let missing =
@@ -54,8 +54,8 @@ pub(crate) fn load(file: &ScenarioFile, settings: &mut Settings, console: &Conso
     Ok(())
 }
 
-/// Refuses what real controller managers would not take notice of, if there are no others: the run would show something else
-/// than it says.
+/// If every controller manager is a real one, rejects settings that they would ignore, because the run would
+/// be misleading.
 fn check(topology: &Topology, gates: &BTreeMap<String, bool>) -> Result<(), Failure> {
     let manager = Component::ControllerManager.name();
     let release = |number: usize| {
@@ -63,7 +63,7 @@ fn check(topology: &Topology, gates: &BTreeMap<String, bool>) -> Result<(), Fail
         let program = GuestCommand::parse(what.or_else(|| topology.components.get(manager))?)?.program;
         KubernetesVersion::parse(program.strip_prefix(KUBERNETES)?).ok()
     };
-    // A model among them takes every gate and every setting.
+    // A model accepts every gate and every setting.
     let releases: Option<Vec<KubernetesVersion>> = (0..topology.controller_managers).map(release).collect();
     let Some((releases, newest)) = releases.and_then(|all| Some((all.clone(), all.into_iter().max()?)))
     else {
@@ -100,7 +100,8 @@ pub(crate) enum Controllers {
     Model,
 }
 
-/// Gives the real controller manager of a release, if it is built; of a minor release the newest one.
+/// Returns the real controller manager of a release if it is built. For a minor release, takes the newest
+/// patch.
 #[cfg(feature = "guest")]
 pub(crate) fn built_manager(release: Release) -> Option<trial::RealManager> {
     let mut library = guest::Library::open(&folder().ok()?);
@@ -116,8 +117,8 @@ pub(crate) fn built_manager(release: Release) -> Option<trial::RealManager> {
     Some(trial::RealManager { release, program: std::sync::Arc::new(program) })
 }
 
-/// Gives the real controller manager of a release, and builds it first if it is not there; why that was not possible is a
-/// note of the report.
+/// Returns the real controller manager of a release, and builds it if necessary. On failure, adds the reason
+/// to `notes`.
 #[cfg(feature = "guest")]
 pub(crate) fn manager(
     release: Release,
@@ -157,19 +158,19 @@ pub(crate) fn manager(
     found
 }
 
-/// Gives no real controller manager: this binary runs none.
+/// Returns `None`: this binary was built without guests.
 #[cfg(not(feature = "guest"))]
 pub(crate) fn built_manager(_: Release) -> Option<trial::RealManager> {
     None
 }
 
-/// Gives no real controller manager: this binary runs none.
+/// Returns `None`: this binary was built without guests.
 #[cfg(not(feature = "guest"))]
 pub(crate) fn manager(_: Release, _: &Console, _: &mut Vec<String>) -> Option<trial::RealManager> {
     None
 }
 
-/// Gives the folder in which programs are kept.
+/// Returns the cache directory for programs.
 pub(crate) fn folder() -> Result<PathBuf, Failure> {
     let of_variable =
         |name: &str| std::env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from);

@@ -1,4 +1,4 @@
-//! `seaworthy replay`: one run again, proven to be the same.
+//! `seaworthy replay`: repeats a run and verifies that it is identical.
 
 use super::Answer;
 use super::programs;
@@ -49,7 +49,6 @@ pub(crate) struct ReplayArgs {
     pub output: OutputArgs,
 }
 
-/// Runs the command.
 pub(super) fn run(args: &ReplayArgs, console: &Console) -> Result<Answer, Failure> {
     let format = args.output.format();
     let (mut key, file) = find_run(&args.key, args.file.as_deref())?;
@@ -61,7 +60,7 @@ pub(super) fn run(args: &ReplayArgs, console: &Console) -> Result<Answer, Failur
     let again = replay(&file, &key, level);
     bar.finish_and_clear();
     let again = again.map_err(|error| match error {
-        // The same key must give the same run: if it does not, that is our fault and nobody else's.
+        // The same key must produce the same run, so this is a bug in Seaworthy.
         ReplayError::Diverged(_) => Failure::internal(error.to_string()),
         _ => Failure::usage(error.to_string()),
     })?;

@@ -1,4 +1,4 @@
-//! What `simulate` and `replay` share: finding a scenario, and what is changed about it.
+//! Reads the scenarios and run keys that the command line names, and the flags that override a scenario.
 
 use crate::failure::Failure;
 use crate::files;
@@ -7,7 +7,7 @@ use explore::bug_report::{KEY_FILE, SCENARIO_FILE};
 use scenario::{Key, ScenarioFile, Settings, library};
 use std::path::Path;
 
-/// The largest scenario file that is read.
+/// The maximum size of a scenario file.
 const BYTES_MAX: u64 = 16 << 20;
 
 /// What is changed about a scenario.
@@ -41,7 +41,7 @@ pub(crate) struct Changes {
 }
 
 impl Changes {
-    /// Gives them as settings of a run.
+    /// Converts the flags to the settings of a run.
     pub(crate) fn settings(&self, file: &ScenarioFile) -> Result<Settings, Failure> {
         let mut settings = if self.fixed { library::fix(file) } else { Settings::default() };
         settings.faultless = self.faultless;
@@ -70,7 +70,7 @@ fn pair<'a>(option: &str, text: &'a str, form: &str) -> Result<(&'a str, &'a str
         .ok_or_else(|| Failure::usage(format!("{option} {text}: no value")).hint(format!("write {form}")))
 }
 
-/// Reads a scenario: a file, or one that comes with Seaworthy, by its name.
+/// Reads a scenario from a file, or a built-in one by name.
 pub(crate) fn read(name: &str) -> Result<ScenarioFile, Failure> {
     let path = Path::new(name);
     if !path.exists() {
@@ -85,7 +85,7 @@ pub(crate) fn read(name: &str) -> Result<ScenarioFile, Failure> {
         });
     }
     let text = files::read(path, BYTES_MAX)?;
-    // The scenario of a search holds the objects of a cluster.
+    // The scenario of a search can contain a cluster's objects, including Secrets.
     redact::learn(&object::yaml::parse(&text).unwrap_or_default());
     let folder = path.parent().unwrap_or(Path::new(".")).to_owned();
     let load = |beside: &str| manifests(&folder.join(beside));
@@ -93,7 +93,7 @@ pub(crate) fn read(name: &str) -> Result<ScenarioFile, Failure> {
         .map_err(|error| Failure::usage(error.to_string()).hint("scenarios/README.md describes the format"))
 }
 
-/// Reads a file of objects, or all that lie in a folder, in the order of their names.
+/// Reads a manifest file, or all manifests in a directory in the order of their names.
 pub(crate) fn manifests(path: &Path) -> Result<String, String> {
     let read = |path: &Path| files::read(path, BYTES_MAX).map_err(|failure| failure.message);
     let Ok(entries) = std::fs::read_dir(path) else { return read(path) };
@@ -108,7 +108,7 @@ pub(crate) fn manifests(path: &Path) -> Result<String, String> {
     Ok(texts.collect::<Result<Vec<_>, _>>()?.join("\n---\n"))
 }
 
-/// Finds a run by its key, or by the folder of a bug; `file` names its scenario.
+/// Resolves a run key or the directory of a bug. `file` overrides the scenario.
 pub(crate) fn find_run(key: &str, file: Option<&str>) -> Result<(Key, ScenarioFile), Failure> {
     let path = if Path::new(key).is_dir() { Path::new(key).join(KEY_FILE) } else { key.into() };
     let is_kept = path.ends_with(KEY_FILE);

@@ -72,7 +72,7 @@ pub(crate) struct SimulateArgs {
     pub output: OutputArgs,
 }
 
-/// Reads how many seeds, or which.
+/// Parses a number of seeds or a range.
 pub(super) fn seeds(text: &str) -> Result<Range<u64>, String> {
     let number = |text: &str| text.trim().parse::<u64>().map_err(|_| format!("{text:?} is no number"));
     let range = match text.split_once("..") {
@@ -82,7 +82,6 @@ pub(super) fn seeds(text: &str) -> Result<Range<u64>, String> {
     if range.is_empty() { Err("there is no seed in it".to_owned()) } else { Ok(range) }
 }
 
-/// Runs the command.
 pub(super) fn run(args: &SimulateArgs, console: &Console) -> Result<Answer, Failure> {
     let format = args.output.format();
     let file = read(&args.file)?;
@@ -138,7 +137,7 @@ pub(super) fn run(args: &SimulateArgs, console: &Console) -> Result<Answer, Fail
     }
 }
 
-/// Writes what people want to know of a campaign.
+/// Formats the result of a campaign for the terminal.
 fn describe(title: &str, own: Option<&str>, result: &CampaignResult, wall_s: f64) -> String {
     let mut out = String::new();
     let runs = result.runs.len();

@@ -1,4 +1,4 @@
-//! How long a run may take on this machine.
+//! The wall-clock timeout of a run.
 
 use crate::sources::parse_duration;
 use clap::Args;
@@ -6,10 +6,10 @@ use indicatif::ProgressBar;
 use scenario::{Settings, Watch};
 use std::time::{Duration, Instant};
 
-/// The limit of runs with a program of the user's own. Kubernetes's controllers and their models take long only where the
-/// cluster is large.
+/// The default for runs with a user's program. Kubernetes's controllers and the models are slow only on large
+/// clusters.
 const DEFAULT: Duration = Duration::from_secs(300);
-/// How often it is shown how far a run is.
+/// The interval between updates of the progress bar.
 const SHOWN_EVERY: Duration = Duration::from_millis(250);
 
 #[derive(Args, Debug)]
@@ -21,7 +21,7 @@ pub(crate) struct TimeLimit {
 }
 
 impl TimeLimit {
-    /// Has runs end that take too long, and shows how far they are.
+    /// Installs a monitor that enforces the timeout and updates the progress bar.
     pub(crate) fn watch(&self, settings: &mut Settings, bar: &ProgressBar) {
         let limit = self.time_limit.or(settings.programs.others().next().map(|_| DEFAULT));
         let bar = bar.clone();

@@ -15,7 +15,7 @@ pub const KEY_FILE: &str = "replay.key";
 /// The summary of a bug. It is the last of [`files`], so its presence shows that the directory is complete.
 pub const SUMMARY_FILE: &str = "bug.md";
 
-/// The most rows of the page before the first fault, and in all.
+/// The maximum number of rows in the HTML page: before the first fault, and in total.
 const ROWS_BEFORE: usize = 100;
 const ROWS_MAX: usize = 1_000;
 
@@ -179,7 +179,6 @@ pub fn files(
     Ok(files)
 }
 
-/// Keeps text from being read as markup.
 fn escape_markdown(text: &str) -> String {
     let escaped = text
         .replace(char::is_control, " ")
@@ -237,7 +236,7 @@ fn fill_lanes(page: &mut BugPage, story: &Story, acts: &[(&Act, &str)]) {
     page.rows = rows.into_iter().map(|(_, row)| row).collect();
 }
 
-/// Writes faults, commits and what reached clients, a line of JSON each.
+/// Returns the faults, the commits and what clients received, as JSON Lines.
 fn trace(run: &Run) -> String {
     let mut lines = Vec::new();
     let about = |object: &Value| value!({"kind": object.kind(), "object": object.full_name(), "uid": object.uid(), "revision": object.revision()});

@@ -1,4 +1,12 @@
-//! Searches for faults that break a scenario, shrinks what it finds, and explains each failure.
+//! Searches for faults that break a scenario, and explains the results of searches and campaigns.
+//!
+//! [`search`] generates faults from the history of a fault-free run and shrinks the failures. [`story`] explains one failure.
+//! [`bug_report`], [`search_report`] and [`campaign_report`] build what the command line writes or prints.
+//!
+//! # Invariants
+//!
+//! - Everything that a search tries is a scenario that a user could write. Shrinking edits that scenario.
+//! - The crate reads and writes no files, and does not read the clock.
 
 pub mod bug_report;
 pub mod campaign_report;

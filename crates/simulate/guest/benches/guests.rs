@@ -1,6 +1,7 @@
-//! What a guest costs, measured on the real controller manager: `cargo bench -p seaworthy-guest`.
+//! Measures the cost of a guest, using the real controller manager: `cargo bench -p seaworthy-guest`.
 //!
-//! It needs `seaworthy guest build kubernetes@1.36.3`. Each figure is the median of several; the machine should be quiet.
+//! It needs `seaworthy guest build kubernetes@1.36.3`. Each figure is a median; the machine should be
+//! otherwise idle.
 
 #![expect(clippy::print_stdout, reason = "a bench shows its table")]
 
@@ -15,7 +16,7 @@ const RELEASE: &str = "1.36.3";
 const TIMES: usize = 11;
 const HOUR_S: u64 = 3600;
 
-/// Gives the median time of a call, and what the last one gave.
+/// Returns the median duration of a call, and the last result.
 fn median<T>(mut call: impl FnMut() -> T) -> (Duration, T) {
     let mut timed = || {
         let began = Instant::now();
@@ -32,7 +33,7 @@ fn median<T>(mut call: impl FnMut() -> T) -> (Duration, T) {
     (times[TIMES / 2], last.1)
 }
 
-/// Gives the memory of this process that nobody shares, in bytes.
+/// Returns the private memory of this process, in bytes.
 fn private_bytes() -> u64 {
     let text = std::fs::read_to_string("/proc/self/smaps_rollup").unwrap_or_default();
     let of = |name: &str| -> Option<u64> {
@@ -52,7 +53,7 @@ fn main() {
         return;
     }
     let load = || Guest::load(&file, Some(&library.compiled())).expect("it was built");
-    // The first time may translate it.
+    // The first load may compile the module.
     load();
     let (loading, guest) = median(load);
     let template = Template::new(&guest, Bounds::default()).expect("a guest");

@@ -1,6 +1,7 @@
-//! Machine code on the disk, by the digest of the WebAssembly that it was made from.
+//! An on-disk cache of compiled code, keyed by the digest of its WebAssembly.
 //!
-//! A cache that cannot be read or written costs time, and is no error. This module must never know which program a module is of.
+//! A cache that cannot be read or written only costs time; it is never an error. This module does not know
+//! which program a module belongs to.
 
 use sha2::{Digest, Sha256};
 use std::fs::{self, File};
@@ -9,25 +10,26 @@ use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 use wasmtime::{Engine, Module};
 
-/// How much is kept, in bytes: some twenty builds of a large operator.
+/// The size of the cache: about twenty builds of a large operator.
 pub(crate) const BYTES_MAX: u64 = 4 << 30;
-/// Files from this size on are mapped, in bytes. Each holds a descriptor then, and there are thousands of small ones.
+/// Only files of at least this size are memory-mapped. A mapping holds a file descriptor, and there are
+/// thousands of small files.
 const MAPPED_BYTES_MIN: u64 = 8 << 20;
 
-/// The machine code of one engine.
+/// The cache of one engine configuration.
 pub(crate) struct Cache {
     engine: Engine,
-    /// The folder of all engines, and this one's.
+    /// The root directory of the cache, and this engine's subdirectory.
     folders: Option<(PathBuf, PathBuf)>,
 }
 
-/// Gives SHA-256 in hexadecimal.
+/// Returns SHA-256 in hexadecimal.
 pub(crate) fn digest(bytes: &[u8]) -> String {
     Sha256::digest(bytes).iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
 impl Cache {
-    /// Opens the cache in a folder; without one nothing is kept.
+    /// Opens the cache in a directory. Without one, nothing is stored.
     pub(crate) fn new(engine: &Engine, folder: Option<&Path>) -> Self {
         #[expect(
             deprecated,
@@ -39,7 +41,7 @@ impl Cache {
         Self { engine: engine.clone(), folders: folder.map(|folder| (folder.to_owned(), folder.join(own))) }
     }
 
-    /// Gives the place of a file that is there, and its size, and notes that it was used.
+    /// Returns the path and size of an entry, and marks it as recently used.
     pub(crate) fn find(&self, name: &str) -> Option<(PathBuf, u64)> {
         let path = self.folders.as_ref()?.1.join(name);
         let file = File::open(&path).ok()?;
@@ -47,12 +49,13 @@ impl Cache {
         Some((path, file.metadata().ok()?.len()))
     }
 
-    /// Loads machine code that was kept.
+    /// Loads a cached module.
     #[expect(unsafe_code, reason = "wasmtime trusts machine code that it reads back")]
     pub(crate) fn module(&self, name: &str) -> Option<Module> {
         let (path, bytes) = self.find(name)?;
-        // SAFETY: the file lies in the user's own cache, was written there by `keep` in one step, and is named after the
-        // digest of its source and the version and settings of the compiler. Whoever can change it can change this program.
+        // SAFETY: the file is in the user's own cache, was written atomically by `store`, and is named after
+        // the digest of its source and the compiler's version and settings. Anyone who can modify it can also
+        // modify this program.
         unsafe {
             if bytes < MAPPED_BYTES_MIN {
                 Module::deserialize(&self.engine, fs::read(path).ok()?).ok()
@@ -62,7 +65,7 @@ impl Cache {
         }
     }
 
-    /// Writes a file beside its place and moves it there, so that nobody reads half of it.
+    /// Writes an entry atomically.
     pub(crate) fn keep(&self, name: &str, bytes: &[u8]) {
         let Some((_, folder)) = &self.folders else { return };
         // Without the file, the code is compiled again.
@@ -72,7 +75,7 @@ impl Cache {
         }
     }
 
-    /// Removes what was used longest ago, of any engine, until the rest fits.
+    /// Evicts the least recently used entries of all engines until the rest fits.
     pub(crate) fn trim(&self, bytes_max: u64) {
         let Some((root, _)) = &self.folders else { return };
         let entries = |folder: &Path| fs::read_dir(folder).into_iter().flatten().flatten();

@@ -1,9 +1,10 @@
-//! Machine code: made quickly of each part when it is first called, and well of those that were, behind the runs.
+//! Tiered compilation: each part is compiled quickly on its first call, and optimized later in the
+//! background.
 //!
-//! A first run waits for what it calls and for nothing else; other cores meanwhile translate what that may call next. This quick
-//! code fits every build that has the same functions. Later, parts that were called together are put into groups, over which the
-//! compiler takes its time; processes that start after that run those. The two kinds do the same in the same count of
-//! instructions, so nobody can tell from a run which of them it had.
+//! A first run waits only for the parts that it calls, while other cores compile their likely callees. This
+//! unoptimized code is reusable by every build with the same functions. Later, parts that were called
+//! together are compiled as optimized groups, which processes use if they start after that. Both tiers
+//! consume the same fuel, so a run does not depend on which one it used.
 
 use crate::cache::{self, Cache, digest};
 use crate::error::WasmError;
@@ -17,29 +18,30 @@ use std::thread;
 use std::time::Duration;
 use wasmtime::{Config, Engine, Module, OperatorCost, OptLevel};
 
-/// The most stack that a guest's functions may take, in bytes: Go's own stacks lie in its memory.
+/// The maximum native stack of a guest. Go's own stacks are in its linear memory.
 const STACK_BYTES_MAX: usize = 1 << 20;
-/// How many parts are put together at most, and how often it is looked whether there are some.
+/// The maximum number of parts in a group, and the polling interval of the background threads.
 const GROUP_MAX: usize = 256;
 const LOOK_EVERY: Duration = Duration::from_millis(500);
-/// How many parts wait to be translated ahead of their call. The oldest are dropped: their callers have returned by then.
+/// The length of the prefetch queue. The oldest entries are dropped, because their callers have returned by
+/// then.
 const AHEAD_MAX: usize = 64;
 
-/// The functions of a program.
+/// The compiled functions of a program.
 pub(crate) struct Code {
     engine: Engine,
     cache: Cache,
     parts: Parts,
-    /// The part that each place of the table belongs to.
+    /// The part that each table slot belongs to.
     slots: BTreeMap<u32, usize>,
-    /// The best code of each part. Whoever translates one holds its lock.
+    /// The best available code of each part. The lock is held while the part is compiled.
     ready: Vec<Mutex<Option<Arc<Translation>>>>,
-    /// The parts that were called and lie in no group yet, in the order of their first calls.
+    /// Parts that were called but are in no group yet, in the order of their first calls.
     ungrouped: Mutex<Vec<usize>>,
     ahead: (Mutex<Ahead>, Condvar),
-    /// The file of the cache that lists this program's groups, one in a line.
+    /// The name of the cache entry that lists this program's groups, one per line.
     list: String,
-    /// How many modules were not in the cache when they were needed.
+    /// The number of modules that were not in the cache when they were needed.
     misses: AtomicUsize,
 }
 
@@ -49,7 +51,7 @@ pub(crate) struct Translation {
     pub(crate) imports: Vec<Import>,
 }
 
-/// The parts that may be called soon, the likeliest last, and all that ever were among them.
+/// Parts that may be called soon, the most likely last, and all parts that were ever queued.
 #[derive(Default)]
 struct Ahead {
     waiting: Vec<usize>,
@@ -60,7 +62,7 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Gives the machine on which everything runs alike: no threads, one form of NaN, and counted instructions.
+/// Returns a deterministic engine: no threads, canonical NaNs, and fuel metering.
 fn engine(takes_its_time: bool) -> Engine {
     let mut config = Config::new();
     config
@@ -78,7 +80,7 @@ fn engine(takes_its_time: bool) -> Engine {
 }
 
 impl Code {
-    /// Makes the parts of a program, which has this digest, ready to be called; what is translated is kept in a folder.
+    /// Prepares the parts of the program with this digest. Compiled code is cached in `directory`.
     pub(crate) fn new(parts: Parts, digest: &str, folder: Option<&Path>) -> Arc<Self> {
         let engine = engine(false);
         let code = Arc::new(Self {
@@ -107,12 +109,12 @@ impl Code {
         code
     }
 
-    /// Gives the module that every instance begins with.
+    /// Compiles the core module, which every instance starts with.
     pub(crate) fn core(&self) -> Result<Module, WasmError> {
         self.translate(&self.parts.core(), &[])
     }
 
-    /// Gives the code that belongs to a place of the table; none if nothing belongs there.
+    /// Returns the code for a table slot; `None` if no function belongs there.
     pub(crate) fn at(&self, slot: u32) -> Result<Option<Arc<Translation>>, WasmError> {
         let Some(part) = self.slots.get(&slot).copied() else { return Ok(None) };
         let mut ready = lock(&self.ready[part]);
@@ -125,12 +127,12 @@ impl Code {
         Ok(ready.clone())
     }
 
-    /// Gives how many modules were not in the cache when they were needed.
+    /// Returns how many modules were not in the cache when they were needed.
     pub(crate) fn misses(&self) -> usize {
         self.misses.load(Ordering::Relaxed)
     }
 
-    /// Translates a module quickly, or takes what an earlier time left.
+    /// Compiles a module without optimization, or loads it from the cache.
     fn translate(&self, source: &[u8], callees: &[u32]) -> Result<Module, WasmError> {
         let name = digest(source);
         if let Some(module) = self.cache.module(&name) {
@@ -138,7 +140,7 @@ impl Code {
         }
         self.misses.fetch_add(1, Ordering::Relaxed);
         self.expect(callees);
-        // A program that waits for this may have used most of its thread's stack.
+        // The waiting guest may have used most of this thread's stack.
         let made = thread::scope(|scope| scope.spawn(|| Module::new(&self.engine, source)).join());
         let module = made.map_err(|_| WasmError::CompilerPanicked)?.map_err(WasmError::Compile)?;
         if let Ok(code) = module.serialize() {
@@ -147,7 +149,7 @@ impl Code {
         Ok(module)
     }
 
-    /// Has other cores translate the parts at some places of the table.
+    /// Queues the parts at these table slots for compilation on other cores.
     fn expect(&self, slots: &[u32]) {
         let Ahead { waiting, seen } = &mut *lock(&self.ahead.0);
         waiting.extend(slots.iter().rev().map(|slot| self.slots[slot]).filter(|part| seen.insert(*part)));
@@ -155,7 +157,7 @@ impl Code {
         self.ahead.1.notify_all();
     }
 
-    /// Waits a while for a part that may be called soon, and puts its code into the cache.
+    /// Waits briefly for a queued part, and compiles it into the cache.
     fn translate_ahead(&self) -> Option<()> {
         let waited =
             self.ahead.1.wait_timeout_while(lock(&self.ahead.0), LOOK_EVERY, |it| it.waiting.is_empty());
@@ -167,7 +169,7 @@ impl Code {
         Some(())
     }
 
-    /// Takes the groups that earlier times left; gives the list of those that are still there.
+    /// Loads the cached groups, and returns the list of those that still exist.
     fn load_groups(&self) -> String {
         let list = self.cache.find(&self.list).and_then(|(path, _)| std::fs::read_to_string(path).ok());
         let is_there = |line: &&str| {
@@ -178,7 +180,8 @@ impl Code {
         list.unwrap_or_default().lines().filter(is_there).map(|line| format!("{line}\n")).collect()
     }
 
-    /// Has parts run as one module, which an engine makes or the cache has; what goes wrong leaves them as they are.
+    /// Replaces parts with one module, compiled by `slow` or loaded from the cache. On failure they stay
+    /// unchanged.
     fn group(&self, parts: &[usize], slow: Option<&Engine>) -> Option<()> {
         let source = self.parts.module(parts, Addresses::Inline).ok()?;
         let name = digest(&source.bytes);
@@ -193,7 +196,7 @@ impl Code {
     }
 }
 
-/// Translates again what is called, for as long as the program is loaded, and adds to the list of its groups.
+/// Optimizes the called parts in groups for as long as the program is loaded, and updates its list of groups.
 fn improve(code: &Weak<Code>, mut list: String) {
     if let Some(code) = code.upgrade().filter(|_| list.is_empty()) {
         code.cache.trim(cache::BYTES_MAX);
@@ -202,7 +205,7 @@ fn improve(code: &Weak<Code>, mut list: String) {
     loop {
         thread::sleep(LOOK_EVERY);
         let Some(code) = code.upgrade() else { return };
-        // As long as parts are missing, a run waits for them, and for the processor.
+        // While there are cache misses, a run is waiting for the compiler and needs the CPU.
         if std::mem::replace(&mut misses, code.misses()) != misses {
             continue;
         }

@@ -1,44 +1,45 @@
-//! What a program finds where it runs, from before its packages are initialised.
+//! The environment of a program, which exists before its packages are initialized.
 
 use crate::files::{ACCOUNT, Files};
 use apiserver::User;
 use std::collections::BTreeMap;
 
-/// Where a program puts the certificate that it makes, and the names of its files (`guests/go/seaworthy/files.go`).
+/// Where a program writes the certificate that it generates, and the file names
+/// (`guests/go/seaworthy/files.go`).
 const CERTIFICATES: &str = "/tmp/k8s-webhook-server/serving-certs";
 const CERTIFICATE: [&str; 3] = ["ca.crt", "tls.crt", "tls.key"];
-/// Where controller-runtime looks for the certificate of its metrics. Without one it makes RSA keys at each start, for seconds.
+/// Where controller-runtime looks for its metrics certificate. Without one it spends seconds on RSA keys at
+/// each start.
 const METRICS_CERTIFICATES: &str = "/tmp/k8s-metrics-server/serving-certs";
-/// Where a program in a pod finds its cluster; the port is that of the service.
+/// The in-cluster address of the API server.
 const ENVIRONMENT: [(&str, &str); 2] =
     [("KUBERNETES_SERVICE_HOST", "kubernetes.default.svc"), ("KUBERNETES_SERVICE_PORT", "443")];
 
-/// What a Deployment says of a program.
+/// The runtime configuration of a program, as a Deployment would specify it.
 #[derive(Clone, Debug, Default)]
 pub struct Container {
-    /// What the program is called.
     pub name: String,
-    /// Its arguments, after those that a component of Kubernetes gets anyway.
+    /// Arguments, appended to the flags that a Kubernetes component always gets.
     pub args: Vec<String>,
-    /// Variables of its environment, beside those of every pod.
+    /// Environment variables, in addition to those of every pod.
     pub environment: BTreeMap<String, String>,
-    /// Files by their paths.
+    /// File contents by path.
     pub files: BTreeMap<String, String>,
-    /// Folders that are there, and empty.
+    /// Empty directories.
     pub folders: Vec<String>,
-    /// Folders with a certificate to serve with.
+    /// Directories that get a serving certificate.
     pub certificates: Vec<String>,
-    /// Its service account, by namespace and name; without one it may do anything.
+    /// The namespace and name of its ServiceAccount. Without one it has full access.
     pub account: Option<(String, String)>,
 }
 
 impl Container {
-    /// Describes a program of which nothing is said but its name.
+    /// Returns a container with only a name.
     pub fn named(name: &str) -> Self {
         Self { name: name.to_owned(), ..Self::default() }
     }
 
-    /// Gives the arguments and the environment as WASI hands them over, each text with a zero behind it.
+    /// Returns the arguments and the environment as WASI passes them, as NUL-terminated strings.
     pub(crate) fn texts(&self) -> [Vec<String>; 2] {
         let mut environment = BTreeMap::from(ENVIRONMENT);
         environment.extend(self.environment.iter().map(|(name, value)| (name.as_str(), value.as_str())));
@@ -46,7 +47,7 @@ impl Container {
         [args.collect(), environment.iter().map(|(name, value)| format!("{name}={value}\0")).collect()]
     }
 
-    /// Writes its files, and copies its certificate once that is made.
+    /// Writes the container's files, and copies its certificate once that has been generated.
     pub(crate) fn mount(&self, files: &mut Files) {
         let folders = self.certificates.iter().map(String::as_str).chain([METRICS_CERTIFICATES]);
         for (folder, name) in folders.flat_map(|folder| CERTIFICATE.map(|name| (folder, name))) {
@@ -63,10 +64,10 @@ impl Container {
         }
     }
 
-    /// Gives who it is to the API server.
+    /// Returns the user that it authenticates as.
     pub(crate) fn user(&self, process: &str) -> User {
         let Some((namespace, name)) = &self.account else {
-            // It shows a certificate, as every component does; what it may do is no question here.
+            // It uses a client certificate, like every component, and its permissions are not under test.
             return User::new(&format!("system:{process}"), &["system:masters"]);
         };
         let own = format!("system:serviceaccounts:{namespace}");

@@ -1,5 +1,5 @@
-//! WASI's functions for files, over [`crate::files`]: numbers and texts of a guest's memory on one side, paths and bytes on the
-//! other. Upstream: `wasi_snapshot_preview1.witx`.
+//! WASI's file system calls, which translate between guest memory and [`crate::files`]. Upstream:
+//! `wasi_snapshot_preview1.witx`.
 
 use crate::files::{Files, Opening, ROOT, Refused};
 use crate::host::{Context, Host, buffers, memory, part, put};
@@ -9,7 +9,7 @@ const WASI: &str = "wasi_snapshot_preview1";
 const DIRECTORY: u8 = 3;
 const REGULAR_FILE: u8 = 4;
 
-/// Gives the number that says how something ended, after what it found was written to the guest's memory.
+/// Writes a successful result to guest memory, and returns the errno.
 fn answer<T>(
     caller: &mut Context<'_>,
     done: Result<T, Refused>,
@@ -23,7 +23,7 @@ fn answer<T>(
     tell(memory.data_mut(caller), found).map(|()| 0)
 }
 
-/// Has files do something with a path that stands in the guest's memory.
+/// Performs a file operation on a path in guest memory.
 fn with_path<T>(
     caller: &mut Context<'_>,
     (at, length): (i32, i32),
@@ -35,7 +35,7 @@ fn with_path<T>(
     Ok(act(&mut host.files, &path))
 }
 
-/// Writes what there is to know of a file: what it is, and its size.
+/// Writes a `filestat` with the type and size of a file.
 fn put_stat(bytes: &mut [u8], at: i32, (is_folder, size): (bool, u64)) -> wasmtime::Result<()> {
     let mut stat = [0_u8; 64];
     stat[16] = if is_folder { DIRECTORY } else { REGULAR_FILE };
@@ -44,11 +44,11 @@ fn put_stat(bytes: &mut [u8], at: i32, (is_folder, size): (bool, u64)) -> wasmti
     put(bytes, at, stat)
 }
 
-/// Gives what a guest reads and writes files by.
+/// Adds the file system calls to the linker.
 pub(crate) fn add(linker: &mut Linker<Host>) -> wasmtime::Result<()> {
     linker.func_wrap(WASI, "fd_prestat_get", |mut caller: Context<'_>, fd: i32, at: i32| {
         let root = if fd == ROOT { Ok(()) } else { Err(Refused::BadDescriptor) };
-        // That it is a folder, and how long its name is.
+        // A `prestat`: the tag for a directory, and the length of its name.
         answer(&mut caller, root, |bytes, ()| put(bytes, at, [0, 0, 0, 0, 1, 0, 0, 0]))
     })?;
     linker.func_wrap(WASI, "fd_prestat_dir_name", |mut caller: Context<'_>, _: i32, at: i32, _: i32| {
@@ -140,7 +140,7 @@ fn path_open(
     answer(&mut caller, descriptor, |bytes, descriptor| put(bytes, opened, descriptor.to_le_bytes()))
 }
 
-/// Reads a file into the buffers that a list names.
+/// Reads from a file into a list of buffers.
 pub(crate) fn read_into(
     caller: &mut Context<'_>,
     fd: i32,
@@ -162,7 +162,7 @@ pub(crate) fn read_into(
     answer(caller, Ok(total), |bytes, total| put(bytes, read, (total as u32).to_le_bytes()))
 }
 
-/// Writes to a file what stands in the buffers that a list names.
+/// Writes a list of buffers to a file.
 pub(crate) fn write_from(
     caller: &mut Context<'_>,
     fd: i32,
@@ -184,7 +184,8 @@ pub(crate) fn write_from(
     answer(caller, Ok(total), |bytes, total| put(bytes, written, (total as u32).to_le_bytes()))
 }
 
-/// Lists a folder from an entry on, as far as there is room; the last entry may be cut off, and is asked for again.
+/// Lists a directory from a given entry until the buffer is full. The last entry may be truncated; the guest
+/// then requests it again.
 fn fd_readdir(
     mut caller: Context<'_>,
     fd: i32,

@@ -1,19 +1,20 @@
-//! The files of a guest: what every pod has of its service account, so that a program which looks for its cluster there finds
-//! it (`InClusterConfig` in client-go's `rest/config.go`), what a scenario gives it, and what it writes itself.
+//! The in-memory file system of a guest. It contains the ServiceAccount files that every pod has (see
+//! `InClusterConfig` in client-go's `rest/config.go`), the files from the scenario, and those that the guest
+//! writes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// The descriptor of the folder in which all paths begin.
+/// The file descriptor of the root directory.
 pub(crate) const ROOT: i32 = 3;
-/// The most files that are open at once.
+/// The maximum number of open files.
 const OPEN_MAX: usize = 1024;
-/// The most that all files hold, in bytes.
+/// The maximum total size of all files.
 const BYTES_MAX: usize = 256 << 20;
-/// The folder of what a pod has of its service account.
+/// The mount point of the ServiceAccount.
 pub(crate) const ACCOUNT: &str = "var/run/secrets/kubernetes.io/serviceaccount";
 
-/// Why something cannot be done with a file: the numbers of WASI.
+/// WASI error numbers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u16)]
 pub(crate) enum Refused {
@@ -30,7 +31,6 @@ pub(crate) enum Refused {
 
 type Done<T> = Result<T, Refused>;
 
-/// What a guest wants of a file that it opens.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Opening {
     pub(crate) create: bool,
@@ -47,10 +47,9 @@ struct Open {
     append: bool,
 }
 
-/// What a guest has of files.
 #[derive(Clone, Debug)]
 pub(crate) struct Files {
-    /// By their paths from the root.
+    /// By path, relative to the root.
     files: BTreeMap<Arc<str>, Arc<Vec<u8>>>,
     folders: BTreeSet<Arc<str>>,
     open: BTreeMap<i32, Open>,
@@ -68,7 +67,7 @@ impl Default for Files {
     }
 }
 
-/// Gives a path from the root, without steps that lead nowhere.
+/// Normalizes a path, relative to the root.
 fn plain(path: &str) -> String {
     let mut steps: Vec<&str> = Vec::new();
     for step in path.split('/') {
@@ -82,20 +81,20 @@ fn plain(path: &str) -> String {
 }
 
 impl Files {
-    /// Puts a file where a scenario wants it, with the folders on the way.
+    /// Creates a file and its parent directories.
     pub(crate) fn put(&mut self, path: &str, bytes: Vec<u8>) {
         let path = plain(path);
         self.put_folder(&format!("{path}/.."));
         self.files.insert(path.into(), Arc::new(bytes));
     }
 
-    /// Makes a folder, and those on the way.
+    /// Creates a directory and its parents.
     pub(crate) fn put_folder(&mut self, path: &str) {
         let path = plain(path) + "/";
         self.folders.extend(path.match_indices('/').map(|(at, _)| path[..at].into()));
     }
 
-    /// Gives what stands in a file.
+    /// Returns the contents of a file.
     pub(crate) fn get(&self, path: &str) -> Option<&Arc<Vec<u8>>> {
         self.files.get(&*plain(path))
     }
@@ -104,7 +103,7 @@ impl Files {
         self.folders.contains(path.rsplit_once('/').map_or("", |(parent, _)| parent))
     }
 
-    /// Opens a file or a folder.
+    /// Opens a file or a directory.
     pub(crate) fn open(&mut self, path: &str, how: Opening) -> Done<i32> {
         let path = plain(path);
         let (is_folder, has_parent) = (self.folders.contains(&*path), self.has_parent(&path));
@@ -130,7 +129,7 @@ impl Files {
         self.open.get_mut(&descriptor).ok_or(Refused::BadDescriptor)
     }
 
-    /// Tells whether a path is a folder, and how large it is.
+    /// Returns whether a path is a directory, and its size.
     pub(crate) fn about(&self, path: &str) -> Done<(bool, u64)> {
         let path = plain(path);
         match self.files.get(&*path) {
@@ -140,17 +139,17 @@ impl Files {
         }
     }
 
-    /// Tells the same of what is open.
+    /// Returns the same for an open file.
     pub(crate) fn about_open(&self, descriptor: i32) -> Done<(bool, u64)> {
         if descriptor == ROOT {
             return Ok((true, 0));
         }
         let open = self.open.get(&descriptor).ok_or(Refused::BadDescriptor)?;
-        // What was deleted meanwhile is empty.
+        // A file that was deleted while open is empty.
         Ok(self.about(&open.path).unwrap_or_default())
     }
 
-    /// Reads from where the last read or write ended, or from a place; gives how much it was.
+    /// Reads at the current offset or at a given one, and returns the number of bytes.
     pub(crate) fn read(&mut self, descriptor: i32, from: Option<usize>, into: &mut [u8]) -> Done<usize> {
         let open = self.opened(descriptor)?;
         let (path, at) = (open.path.clone(), from.unwrap_or(open.at));
@@ -164,7 +163,7 @@ impl Files {
         Ok(taken)
     }
 
-    /// Writes where the last read or write ended, or at a place.
+    /// Writes at the current offset or at a given one.
     pub(crate) fn write(&mut self, descriptor: i32, to: Option<usize>, bytes: &[u8]) -> Done<()> {
         let all: usize = self.files.values().map(|bytes| bytes.len()).sum();
         let open = self.opened(descriptor)?.clone();
@@ -179,7 +178,7 @@ impl Files {
         Ok(())
     }
 
-    /// Gives a file another size.
+    /// Truncates or extends a file.
     pub(crate) fn resize(&mut self, descriptor: i32, size: u64) -> Done<()> {
         let path = self.opened(descriptor)?.path.clone();
         let size = usize::try_from(size).ok().filter(|size| *size <= BYTES_MAX).ok_or(Refused::Full)?;
@@ -187,7 +186,7 @@ impl Files {
         Ok(())
     }
 
-    /// Moves the place of the next read or write: from the beginning, from where it is, or from the end.
+    /// Moves the offset, relative to the start, the current offset or the end.
     pub(crate) fn seek(&mut self, descriptor: i32, by: i64, whence: i32) -> Done<u64> {
         let (_, size) = self.about_open(descriptor)?;
         let open = self.opened(descriptor)?;
@@ -202,7 +201,7 @@ impl Files {
         Ok(at)
     }
 
-    /// Lists a folder: names, and whether each is a folder.
+    /// Returns the names in a directory, and whether each is a directory.
     pub(crate) fn list(&self, descriptor: i32) -> Done<Vec<(String, bool)>> {
         let path = match self.open.get(&descriptor) {
             Some(open) => open.path.to_string(),
@@ -218,7 +217,6 @@ impl Files {
         Ok(folders.chain(self.files.keys().filter_map(|path| Some((name(path)?, false)))).collect())
     }
 
-    /// Makes a folder.
     pub(crate) fn make_folder(&mut self, path: &str) -> Done<()> {
         let path = plain(path);
         match self.about(&path) {
@@ -231,7 +229,7 @@ impl Files {
         }
     }
 
-    /// Deletes a file, or an empty folder.
+    /// Deletes a file or an empty directory.
     pub(crate) fn delete(&mut self, path: &str, folder: bool) -> Done<()> {
         let path = plain(path);
         let (is_folder, _) = self.about(&path)?;
@@ -251,7 +249,6 @@ impl Files {
         Ok(())
     }
 
-    /// Gives a file or a folder another path.
     pub(crate) fn rename(&mut self, from: &str, to: &str) -> Done<()> {
         let (from, to) = (plain(from), plain(to));
         self.about(&from)?;
@@ -264,7 +261,7 @@ impl Files {
                 _ => path.clone(),
             }
         };
-        // What stood there before is replaced, whatever its name sorts after.
+        // An existing target is replaced, regardless of how its name sorts.
         self.files.remove(&*to);
         self.files =
             std::mem::take(&mut self.files).into_iter().map(|(path, bytes)| (moved(&path), bytes)).collect();
@@ -272,7 +269,6 @@ impl Files {
         Ok(())
     }
 
-    /// Closes a file.
     pub(crate) fn close(&mut self, descriptor: i32) -> Done<()> {
         self.open.remove(&descriptor).map(drop).ok_or(Refused::BadDescriptor)
     }

@@ -1,104 +1,73 @@
-//! What guests and the simulation say to each other, byte for byte.
+//! The wire format between guests and the simulation.
 //!
-//! Numbers are 32 bits, little-endian; a text stands after its length. The guest's side is `guests/go/seaworthy`.
+//! Integers are 32-bit little-endian, and strings are length-prefixed. The guest's side is
+//! `guests/go/seaworthy`.
 
 use apiserver::HttpRequest;
 use object::Text;
 
-/// The largest message that a guest may send: what a server would refuse anyway.
+/// The maximum size of a message from a guest. A server would reject a larger request anyway.
 const MESSAGE_BYTES_MAX: usize = 64 << 20;
 
-/// What a guest says.
+/// A message from a guest.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Said {
-    /// It asks the API server.
-    Request {
-        /// Names the request.
-        id: u32,
-        /// The request.
-        request: HttpRequest,
-    },
-    /// It does not wait for an answer any more.
-    Cancel {
-        /// The request.
-        id: u32,
-    },
-    /// It answers a question of the simulation.
+    /// An HTTP request.
+    Request { id: u32, request: HttpRequest },
+    /// Cancels a request.
+    Cancel { id: u32 },
+    /// The response to [`HostMessage::Ask`].
     Answer(String),
-    /// One of its own servers answers.
+    /// The response of one of the guest's own servers.
     Served {
-        /// The question.
         id: u32,
-        /// The HTTP status; 0 if there is no answer.
+        /// The HTTP status; 0 if there was no response.
         code: u16,
-        /// The body, or why there is none.
+        /// The body, or the reason why there was no response.
         body: String,
     },
 }
 
-/// What a guest hears.
+/// A message to a guest.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Heard<'a> {
-    /// Everything it could do at this moment is done.
+    /// The guest has nothing left to do at this instant.
     Idle,
-    /// The program begins.
+    /// Starts the program.
     Start {
-        /// How far its random numbers are moved on.
+        /// How many random numbers the guest skips.
         draws: u32,
         /// Its arguments, the program's name first.
         args: &'a [String],
-        /// Its environment.
         environment: &'a [(String, String)],
     },
-    /// The head of an answer.
-    Head {
-        /// The request.
-        id: u32,
-        /// The HTTP status.
-        code: u16,
-        /// The headers.
-        headers: &'a [(&'static str, String)],
-    },
-    /// Some of the body of an answer.
-    Body {
-        /// The request.
-        id: u32,
-        /// The bytes.
-        bytes: &'a [u8],
-    },
-    /// The answer is complete.
-    End {
-        /// The request.
-        id: u32,
-    },
-    /// The connection broke; the request may have been carried out.
-    Lost {
-        /// The request.
-        id: u32,
-    },
-    /// The request went nowhere.
+    /// The status and headers of a response.
+    Head { id: u32, code: u16, headers: &'a [(&'static str, String)] },
+    /// A chunk of a response body.
+    Body { id: u32, bytes: &'a [u8] },
+    /// The response is complete.
+    End { id: u32 },
+    /// The connection was lost. The request may have been executed.
+    Lost { id: u32 },
+    /// The request was not delivered.
     Failed {
-        /// The request.
         id: u32,
-        /// Why, in the words of Go's dialer.
+        /// The error, worded as by Go's dialer.
         why: &'a str,
     },
-    /// The simulation asks what the program has at a path, such as `/metrics`.
+    /// Requests a path of the program, such as `/metrics`.
     Ask(&'a str),
-    /// A webhook's question to one of its own servers.
+    /// A webhook request to one of the guest's own servers.
     Serve {
-        /// Names the question.
         id: u32,
-        /// Where the server listens.
         port: u16,
-        /// The path, with its parameters.
+        /// The path and query.
         target: &'a str,
-        /// What is asked.
         body: &'a str,
     },
 }
 
-/// A guest sent what is no message.
+/// A guest sent a malformed message.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
     "the guest sent a message that is none ({0}); its copy of the package seaworthy may be of another release"
@@ -106,10 +75,7 @@ pub enum Heard<'a> {
 pub struct Garbled(&'static str);
 
 impl Said {
-    /// Reads a message.
-    ///
-    /// # Errors
-    /// [`Garbled`] if it is none.
+    /// Decodes a message.
     pub fn read(bytes: &[u8]) -> Result<Self, Garbled> {
         if bytes.len() > MESSAGE_BYTES_MAX {
             return Err(Garbled("it is too long"));
@@ -126,7 +92,7 @@ impl Said {
                     let name = text(&mut rest)?;
                     headers.push((name.to_ascii_lowercase().into(), text(&mut rest)?));
                 }
-                // The order of headers is that of a Go map, and means nothing.
+                // Headers come in the random order of a Go map.
                 headers.sort();
                 let body = slice(&mut rest)?.to_vec();
                 let request = HttpRequest { method, target, headers, body, certificate_user: None };
@@ -160,7 +126,7 @@ fn text(rest: &mut &[u8]) -> Result<Text, Garbled> {
 }
 
 impl Heard<'_> {
-    /// Appends the frame to what a guest is going to read.
+    /// Encodes the message and appends it to the guest's input.
     pub fn write(&self, out: &mut Vec<u8>) {
         let begin = out.len();
         let kind = match self {

@@ -1,8 +1,8 @@
-//! Building Go programs for the simulation, with the Go that is installed.
+//! Builds Go programs for the simulation with the installed Go toolchain.
 //!
-//! A program's source stays as it is. What differs in the simulation is laid over it while it is built (`go build
-//! -overlay`): the package `seaworthy`, which the program then imports; a few lines of Go's own library; and the few files
-//! of other modules that do not compile for WASI. `guests/go/README.md` gives the reason of each.
+//! The program's source is not modified. All changes are applied with `go build -overlay`: the package
+//! `seaworthy`, which the program then imports; a few lines of the standard library; and the few files of
+//! other modules that do not compile for WASI. `guests/go/README.md` explains each change.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -10,7 +10,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// Names a file of `guests/go` and gives its text.
+/// Expands to the path and the contents of a file in `guests/go`.
 macro_rules! file {
     ($folder:literal, $path:literal) => {
         ($path, include_str!(concat!("../../../../guests/go/", $folder, $path)))
@@ -27,7 +27,7 @@ const PACKAGE: &[(&str, &str)] = &[
     file!("seaworthy/", "transport.go"),
 ];
 
-/// Lines of Go's library that are other ones in the simulation: the file, what stands there, what is to stand there.
+/// Patches to Go's standard library: file, original text, replacement.
 const LIBRARY: &[(&str, &str, &str)] = &[
     // Goroutines that become ready together run in an order that follows the seed, as under Go's race detector.
     ("runtime/proc.go", "const randomizeScheduler = raceenabled", "const randomizeScheduler = true"),
@@ -39,7 +39,7 @@ const LIBRARY: &[(&str, &str, &str)] = &[
         "if t-h < uint32(len(pp.runq)) {\n\t\tdrawn := (h + randn(t-h+1)) % uint32(len(pp.runq))\n\t\t\
          pp.runq[t%uint32(len(pp.runq))] = pp.runq[drawn]\n\t\tpp.runq[drawn].set(gp)\n",
     ),
-    // Whatever client a program makes, its requests go into the simulation, but for those to servers of its own.
+    // Route the requests of every HTTP client into the simulation, except those to the program's own servers.
     (
         "net/http/transport.go",
         "func (t *Transport) roundTrip(req *Request) (_ *Response, err error) {\n",
@@ -48,7 +48,7 @@ const LIBRARY: &[(&str, &str, &str)] = &[
          \tif Simulated != nil && req.URL != nil {\n\
          \t\tif answer, err := Simulated(req); answer != nil || err != nil {\n\t\t\treturn answer, err\n\t\t}\n\t}\n",
     ),
-    // On WASI a program has a network of its own, in which it finds its servers.
+    // On WASI a program has its own fake network, which lists its servers.
     (
         "net/net_fake.go",
         "const defaultBuffer = 65535\n",
@@ -57,17 +57,17 @@ const LIBRARY: &[(&str, &str, &str)] = &[
          \t\tif fd := fd.(*netFD); fd.fakeNetFD != nil && fd.incoming != nil {\n\
          \t\t\tfound = append(found, fd.laddr.String())\n\t\t}\n\t\treturn true\n\t})\n\treturn found\n}\n",
     ),
-    // Replicas tell each other apart by the names of their pods.
+    // Replicas identify themselves by their pod names.
     (
         "syscall/syscall_wasip1.go",
         "return \"wasip1\", nil",
         "if name, ok := Getenv(\"HOSTNAME\"); ok {\n\t\t\treturn name, nil\n\t\t}\n\t\treturn \"wasip1\", nil",
     ),
-    // Whoever waits for signals would look for them for ever, and never rest.
+    // The signal loop would poll forever, so the guest would never become idle.
     ("os/signal/signal_unix.go", "process(syscall.Signal(signal_recv()))", "select {}"),
 ];
 
-/// Files of other modules that do not compile for WASI, and what stands in their place; and files that are added.
+/// Replacements for files of other modules that do not compile for WASI, and added files.
 const GAPS: &[(&str, &str)] = &[
     file!("_overlay/", "github.com/coreos/go-systemd/v22/journal/journal_unix.go"),
     file!("_overlay/", "github.com/moby/term/term_unix.go"),
@@ -85,10 +85,10 @@ const GAPS: &[(&str, &str)] = &[
     file!("_overlay/", "sigs.k8s.io/controller-runtime/pkg/metrics/server/simulated_wasip1.go"),
 ];
 
-/// Lines of other modules that are other ones in the simulation, where a release has them: the file, what stands there, what is
-/// to stand there.
+/// Patches to other modules, applied if their version contains the text: file, original text, replacement.
 const LINES: &[(&str, &str, &str)] = &[
-    // Nobody else changes a program's files, so whoever waits for that waits in peace. Releases differ in where they say no.
+    // Nothing else changes a program's files, so a watcher never fires. Versions differ in where they report
+    // WASI as unsupported.
     (
         "github.com/fsnotify/fsnotify/backend_other.go",
         "func newBackend(ev chan Event, errs chan error) (backend, error) {\n",
@@ -101,11 +101,12 @@ const LINES: &[(&str, &str, &str)] = &[
         "func NewWatcher() (*Watcher, error) {\n\tif events := make(chan Event); events != nil {\n\
          \t\treturn &Watcher{Events: events, Errors: make(chan error)}, nil\n\t}\n",
     ),
-    // Libraries that operators often have, and that do not know WASI: there is no terminal, no user and no table of routes.
+    // Common operator dependencies that do not support WASI, which has no terminal, no user and no routing
+    // table.
     ("github.com/sirupsen/logrus/terminal_check_notappengine.go", "isTerminal(int(v.Fd()))", "v == nil"),
     ("github.com/lib/pq/user_other.go", "//go:build js || android || hurd || zos\n", "//go:build wasip1\n"),
     ("github.com/hashicorp/go-sockaddr/route_info_default.go", "//go:build ", "//go:build wasip1 || "),
-    // A command in a pod is run by one request; the protocols that carry it elsewhere need a connection.
+    // Exec is a single request here, because SPDY and WebSocket need a connection.
     (
         "k8s.io/client-go/tools/remotecommand/spdy.go",
         "func (e *spdyStreamExecutor) StreamWithContext(ctx context.Context, options StreamOptions) error {\n",
@@ -120,76 +121,63 @@ const LINES: &[(&str, &str, &str)] = &[
     ),
 ];
 
-/// The folder that holds the package `seaworthy` in the module of a program, as far as the compiler sees it.
+/// The overlay directory of the package `seaworthy` in the program's module.
 const PACKAGE_FOLDER: &str = "seaworthyguest";
-/// The same for modules that differ from their source. Go writes this path into the program, so it must be the same everywhere.
+/// The overlay directory of patched modules. Go embeds this path in the binary, so it must be the same on
+/// every machine.
 const MIRRORS_FOLDER: &str = "seaworthymodules";
 
-/// What is built.
+/// A build of a Go package as a guest.
 #[derive(Clone, Debug)]
 pub struct Program<'a> {
-    /// The folder in which `go` runs; it lies in the program's module.
+    /// The working directory of `go`, inside the program's module.
     pub folder: &'a Path,
     /// The package, as `go build` takes it.
     pub package: &'a str,
-    /// Whether its tests are built and not the program itself.
+    /// Build the package's tests instead of the package.
     pub tests: bool,
-    /// Flags of the linker.
     pub linker_flags: &'a str,
     /// Where the module is written.
     pub output: &'a Path,
-    /// A folder for files that are only needed meanwhile; what is in it may be lost.
+    /// A directory for temporary files.
     pub scratch: &'a Path,
 }
 
 /// A program could not be built.
 #[derive(Debug, thiserror::Error)]
 pub enum BuildError {
-    /// There is no Go.
+    /// Go is not installed.
     #[error(
         "building Go programs needs Go 1.24 or newer (Kubernetes 1.36: 1.26), and there is no command go"
     )]
     NoGo,
-    /// The installed Go is not known.
+    /// A patch does not apply to this version of Go.
     #[error(
         "{version} cannot build programs for the simulation: its {file} is not the one that was expected"
     )]
     UnknownGo {
-        /// Its version.
         version: String,
-        /// The file of its library that differs.
+        /// The file of the standard library that differs.
         file: &'static str,
     },
-    /// A package has no tests.
     #[error("the package {0} has no tests; name one that has, such as ./internal/controller")]
     NoTests(String),
-    /// Go refused.
+    /// A `go` command failed.
     #[error("go {command} failed:\n{output}")]
-    Go {
-        /// What it was asked.
-        command: String,
-        /// What it said.
-        output: String,
-    },
-    /// A file could not be written.
+    Go { command: String, output: String },
     #[error("{}: {source}", path.display())]
-    File {
-        /// The file.
-        path: PathBuf,
-        /// What went wrong.
-        source: io::Error,
-    },
+    File { path: PathBuf, source: io::Error },
 }
 
 /// Building Kubernetes takes ten minutes on two cores.
 const GO_TIME_MAX: std::time::Duration = std::time::Duration::from_hours(2);
 
-/// Runs `go` for WASI and gives what it writes.
+/// Runs `go` with WASI as the target, and returns its stdout.
 pub(crate) fn go(folder: &Path, arguments: &[&str]) -> Result<String, BuildError> {
     tracing::debug!(?arguments, directory = %folder.display(), "running go");
     let mut command = Command::new("go");
     command.args(arguments).current_dir(folder);
-    // Whatever the user's own settings are: there is one target, and no C.
+    // Override the user's settings: the target is fixed, and cgo is off.
     command.env("GOOS", "wasip1").env("GOARCH", "wasm").env("CGO_ENABLED", "0").env_remove("GOFLAGS");
     let output = host::process::output(&mut command, GO_TIME_MAX).map_err(|error| match error.kind() {
         io::ErrorKind::NotFound => BuildError::NoGo,
@@ -210,10 +198,7 @@ pub(crate) fn write(path: &Path, text: &str) -> Result<(), BuildError> {
 }
 
 impl Program<'_> {
-    /// Builds it.
-    ///
-    /// # Errors
-    /// [`BuildError`]; nothing was written to the output then.
+    /// Runs the build. On failure, the output file is left untouched.
     pub fn build(&self) -> Result<(), BuildError> {
         let about = go(self.folder, &["env", "GOROOT", "GOVERSION"])?;
         let (root, version) = about.trim_end().split_once('\n').unwrap_or((&about, ""));
@@ -225,7 +210,7 @@ impl Program<'_> {
         write(&listed, &replaced.to_string())?;
         let unfinished = self.output.with_extension("wasm.tmp");
         let (listed, out) = (listed.to_string_lossy(), unfinished.to_string_lossy());
-        // Images have the time zones as files.
+        // Container images have time zone files, so embed them.
         let flags =
             ["-trimpath", "-tags=timetzdata", "-buildvcs=false", "-buildmode=c-shared", "-overlay", &listed];
         let verb: &[&str] = if self.tests { &["test", "-c", "-vet=off"] } else { &["build"] };
@@ -238,12 +223,12 @@ impl Program<'_> {
             .map_err(|source| BuildError::File { path: self.output.to_owned(), source })
     }
 
-    /// Writes the changed files of Go's library; gives what they replace.
+    /// Writes the patched files of the standard library, and returns their overlay entries.
     fn library(&self, root: &Path, version: &str) -> Result<BTreeMap<PathBuf, PathBuf>, BuildError> {
         let mut overlay = BTreeMap::new();
         for (file, before, after) in LIBRARY {
             let path = root.join("src").join(file);
-            // Several lines of one file may differ.
+            // A file may have several patches.
             let text = fs::read_to_string(overlay.get(&path).unwrap_or(&path)).unwrap_or_default();
             if !text.contains(before) {
                 return Err(BuildError::UnknownGo { version: version.to_owned(), file });
@@ -255,7 +240,7 @@ impl Program<'_> {
         Ok(overlay)
     }
 
-    /// Writes the package `seaworthy` and what imports it; gives where they seem to lie.
+    /// Writes the package `seaworthy` and a file that imports it, and returns their overlay entries.
     fn package(&self) -> Result<BTreeMap<PathBuf, PathBuf>, BuildError> {
         let form = "{{.Dir}}\n{{.Name}}\n{{.Module.Path}}\n{{.Module.Dir}}";
         let found = go(self.folder, &["list", "-f", form, self.package])?;
@@ -274,8 +259,9 @@ impl Program<'_> {
         Ok(overlay)
     }
 
-    /// Closes the gaps of the modules that the program uses; gives the files that are replaced. Go reads the modules in its cache
-    /// as they are, so of these a mirror is changed, and named in a `go.mod` or `go.work` that lies over the user's own.
+    /// Patches the program's dependencies, and returns the overlay entries. Go does not allow overlays in the
+    /// module cache, so such modules are mirrored and replaced in an overlay of the user's `go.mod` or
+    /// `go.work`.
     fn closed_gaps(&self) -> Result<BTreeMap<PathBuf, PathBuf>, BuildError> {
         let tests: &[&str] = if self.tests { &["-test"] } else { &[] };
         let form = "{{with .Module}}{{$.ImportPath}}\t{{$.Dir}}\t{{.Path}}\t{{.Dir}}{{end}}";
@@ -314,7 +300,7 @@ impl Program<'_> {
     }
 }
 
-/// Gives the files of a package that are other ones in the simulation, by their names.
+/// Returns the patched files of a package by name.
 fn changed_files(package: &str, folder: &Path) -> BTreeMap<&'static str, String> {
     let name =
         |file: &'static str| file.rsplit_once('/').filter(|(of, _)| *of == package).map(|(_, name)| name);
@@ -330,7 +316,7 @@ fn changed_files(package: &str, folder: &Path) -> BTreeMap<&'static str, String>
     files
 }
 
-/// Has the files of a module seem to lie in another folder, too.
+/// Adds overlay entries that make a module's files appear in another directory.
 fn mirror(from: &Path, to: &Path, overlay: &mut BTreeMap<PathBuf, PathBuf>) -> io::Result<()> {
     for entry in fs::read_dir(from)? {
         let entry = entry?;

@@ -1,7 +1,8 @@
-//! What a guest sees of the world: WASI preview 1, answered by the kernel's clock and choices.
+//! The host side of WASI preview 1, backed by the kernel's clock and random choices.
 //!
-//! A guest has a clock, entropy, arguments, two streams for its log, files ([`crate::disk`]), and one descriptor on which it
-//! hears the simulation. There are no sockets and no threads. Upstream: `wasi_snapshot_preview1.witx`.
+//! A guest has clocks, entropy, arguments, stdout and stderr, files ([`crate::disk`]), and one descriptor on
+//! which it receives messages from the simulation. There are no sockets and no threads. Upstream:
+//! `wasi_snapshot_preview1.witx`.
 
 use crate::code::Code;
 use crate::disk;
@@ -16,71 +17,69 @@ use wasmtime::{
     ValType,
 };
 
-/// How many instructions of a guest take a second of virtual time. Go programs that encode JSON and fill maps took 20 thousand
-/// million of them, as WebAssembly, for what their native twins did in a second.
+/// The number of instructions per second of virtual time. Go programs that encode JSON and fill maps needed
+/// 20 billion WebAssembly instructions for the work that their native builds did in one second.
 pub(crate) const INSTRUCTIONS_PER_SECOND: u64 = 20_000_000_000;
-/// The lines of its log that are kept for whoever asks why it ended.
+/// The number of log lines that are kept to explain a termination.
 const LOG_LINES_KEPT: usize = 40;
-/// The longest line of a log, in bytes; what is beyond is left out.
+/// Longer log lines are truncated.
 const LOG_LINE_BYTES_MAX: usize = 4096;
 
 const ERRNO_SUCCESS: u16 = 0;
 const ERRNO_AGAIN: u16 = 6;
 const ERRNO_NOENT: u16 = 44;
 const ERRNO_NOSYS: u16 = 52;
-/// The descriptor on which a guest hears the simulation.
+/// The descriptor on which a guest receives messages.
 const SIMULATION: i32 = 0;
 const REGULAR_FILE: u8 = 4;
 const EVENT_CLOCK: u8 = 0;
 const EVENT_READ: u8 = 1;
-/// The clock that tells the time of day; all others count from the start of the simulation.
+/// The wall clock. All other clocks count from the start of the simulation.
 const CLOCK_REALTIME: i32 = 0;
 
-/// A guest ended itself.
+/// The guest called `proc_exit`.
 #[derive(Debug, thiserror::Error)]
 #[error("exit status {0}")]
 pub(crate) struct Exit(pub(crate) i32);
 
-/// Everything outside of its memory that a guest has.
+/// The state of a guest outside its memory.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Host {
-    /// The monotonic clock when the guest last began to run, in nanoseconds.
+    /// The monotonic time at the start of the current step.
     pub(crate) began_ns: u64,
-    /// What the clock on the wall is ahead of the monotonic one, in nanoseconds.
+    /// The offset of the wall clock from the monotonic clock.
     pub(crate) wall_offset_ns: i64,
-    /// The fuel it had then.
+    /// The fuel at the start of the current step.
     pub(crate) fuel: u64,
-    /// How long its thread slept since then, in nanoseconds.
+    /// How long the guest's thread has slept in the current step.
     pub(crate) slept_ns: u64,
-    /// The state of its source of entropy.
+    /// The state of its random number generator.
     pub(crate) entropy: u64,
-    /// What it has not read yet.
+    /// Input that it has not read yet.
     pub(crate) inbox: VecDeque<u8>,
-    /// Whether it was told that it has nothing left to do.
+    /// Whether it has been sent [`HostMessage::Idle`].
     pub(crate) is_idle: bool,
-    /// When it wants to run again at the latest.
+    /// The time of its next timer.
     pub(crate) deadline_ns: Option<u64>,
-    /// What it said since it last began to run, and when.
+    /// The messages that it sent in the current step, with their times.
     pub(crate) said: Vec<(u64, Said)>,
-    /// Folds all it ever said.
+    /// A digest of all its output.
     pub(crate) digest: u64,
     pub(crate) unfinished_line: Vec<u8>,
-    /// The lines it logged since it last began to run.
+    /// The lines that it logged in the current step.
     pub(crate) lines: Vec<String>,
     /// Its arguments and its environment.
     pub(crate) texts: Arc<[Vec<String>; 2]>,
-    /// The files it has opened.
     pub(crate) files: Files,
-    /// What its parts share, see [`crate::parts`].
+    /// The exports of the core module that parts import; see [`crate::parts`].
     pub(crate) links: Arc<[Extern]>,
-    /// How much memory it may take.
     pub(crate) limits: StoreLimits,
-    /// The newest lines of its log.
+    /// The tail of its log.
     pub(crate) log: VecDeque<String>,
 }
 
 impl Host {
-    /// Gives the next number of its source of entropy (SplitMix64).
+    /// Returns the next random number (SplitMix64).
     fn draw(&mut self) -> u64 {
         self.entropy = self.entropy.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mut z = self.entropy;
@@ -93,7 +92,7 @@ impl Host {
         self.digest = object::fnv::extend(self.digest, bytes);
     }
 
-    /// Takes what the guest writes to its log.
+    /// Appends the guest's output to its log.
     fn write_log(&mut self, bytes: &[u8]) {
         self.fold(bytes);
         for byte in bytes {
@@ -115,14 +114,14 @@ impl Host {
 
 pub(crate) type Context<'a> = Caller<'a, Host>;
 
-/// Gives how long the guest has run since it last began, in nanoseconds.
+/// Returns the virtual time since the start of the current step, in nanoseconds.
 fn elapsed(caller: &Context<'_>) -> u64 {
     let host = caller.data();
     let used = host.fuel - caller.get_fuel().unwrap_or(0);
     host.slept_ns + time_of(used)
 }
 
-/// Gives the virtual time that instructions take, in nanoseconds.
+/// Returns the virtual time that instructions take, in nanoseconds.
 pub(crate) fn time_of(instructions: u64) -> u64 {
     (u128::from(instructions) * 1_000_000_000 / u128::from(INSTRUCTIONS_PER_SECOND)) as u64
 }
@@ -134,7 +133,7 @@ pub(crate) fn memory(caller: &mut Context<'_>) -> wasmtime::Result<Memory> {
     }
 }
 
-/// Gives a part of the guest's memory.
+/// Returns a slice of the guest's memory.
 pub(crate) fn part(bytes: &mut [u8], at: i32, length: i32) -> wasmtime::Result<&mut [u8]> {
     let (at, length) = (at as u32 as usize, length as u32 as usize);
     bytes.get_mut(at..at + length).ok_or_else(|| wasmtime::Error::msg("the guest points outside its memory"))
@@ -150,7 +149,7 @@ fn u32_at(bytes: &[u8], at: usize) -> wasmtime::Result<u32> {
     four.map(u32::from_le_bytes).ok_or_else(|| wasmtime::Error::msg("the guest points outside its memory"))
 }
 
-/// Gives what [`Host`] offers to a module.
+/// Returns a linker with the host functions.
 pub(crate) fn linker(guest: &Guest) -> wasmtime::Result<Linker<Host>> {
     const WASI: &str = "wasi_snapshot_preview1";
     let module = &guest.core;
@@ -158,7 +157,7 @@ pub(crate) fn linker(guest: &Guest) -> wasmtime::Result<Linker<Host>> {
     let code = guest.code.clone();
     linker
         .func_wrap(LOAD.0, LOAD.1, move |caller: Context<'_>, slot: i32| load(caller, &code, slot as u32))?;
-    // What is not answered below is unknown.
+    // Stub every WASI import first. The definitions below shadow the supported ones.
     linker.allow_shadowing(true);
     for import in module.imports().filter(|import| import.module() == WASI) {
         if let Some(ty) = import.ty().func().cloned() {
@@ -175,7 +174,7 @@ pub(crate) fn linker(guest: &Guest) -> wasmtime::Result<Linker<Host>> {
     linker.func_wrap(WASI, "fd_write", fd_write)?;
     linker.func_wrap(WASI, "fd_fdstat_get", fd_fdstat_get)?;
     linker.func_wrap(WASI, "proc_exit", |code: i32| -> wasmtime::Result<()> { Err(Exit(code).into()) })?;
-    // Nobody else waits for the processor, and time passes with every instruction.
+    // There is no other thread to yield to, and time advances with every instruction.
     linker.func_wrap(WASI, "sched_yield", || i32::from(ERRNO_SUCCESS))?;
     linker.func_wrap(WASI, "fd_fdstat_set_flags", |_: i32, _: i32| i32::from(ERRNO_SUCCESS))?;
     for (which, (sizes, list)) in
@@ -212,7 +211,7 @@ fn refuse(ty: &FuncType, results: &mut [Val], error: u16) -> wasmtime::Result<()
     Ok(())
 }
 
-/// Loads the part that belongs to an empty place of the table. If there is none, the call that wanted it fails by itself.
+/// Loads the part for an empty table slot. If there is none, the call that needed it traps.
 fn load(mut caller: Context<'_>, code: &Code, slot: u32) -> wasmtime::Result<()> {
     let Some(part) = code.at(slot).map_err(wasmtime::Error::new)? else { return Ok(()) };
     let given = part.imports.iter().map(|import| {
@@ -224,7 +223,7 @@ fn load(mut caller: Context<'_>, code: &Code, slot: u32) -> wasmtime::Result<()>
         Global::new(&mut caller, GlobalType::new(ty, Mutability::Const), value).map(Extern::Global)
     });
     let given = given.collect::<wasmtime::Result<Vec<Extern>>>()?;
-    // Whether a part was there already makes no difference to the time, and filling the table counts as instructions, too.
+    // Loading must not affect virtual time, but filling the table consumes fuel, so restore it.
     let fuel = caller.get_fuel()?;
     Instance::new(&mut caller, &part.module, &given)?;
     caller.set_fuel(fuel + LOAD_INSTRUCTIONS)
@@ -261,7 +260,7 @@ fn random_get(mut caller: Context<'_>, at: i32, length: i32) -> wasmtime::Result
     Ok(i32::from(ERRNO_SUCCESS))
 }
 
-/// Gives the buffers that a list of (address, length) names.
+/// Returns the buffers that a list of (address, length) names.
 pub(crate) fn buffers(bytes: &[u8], list: i32, count: i32) -> wasmtime::Result<Vec<(i32, i32)>> {
     let list = list as u32 as usize;
     let read = |n: usize| Ok((u32_at(bytes, list + n * 8)? as i32, u32_at(bytes, list + n * 8 + 4)? as i32));
@@ -305,7 +304,8 @@ fn fd_write(mut caller: Context<'_>, fd: i32, list: i32, count: i32, written: i3
     Ok(i32::from(ERRNO_SUCCESS))
 }
 
-/// Says what a descriptor is: a stream, which never blocks if it is the simulation's, a folder or a file.
+/// Reports the type of a descriptor: a stream, a directory or a file. The simulation's stream is
+/// non-blocking.
 fn fd_fdstat_get(mut caller: Context<'_>, fd: i32, at: i32) -> wasmtime::Result<i32> {
     const CHARACTER_DEVICE: u8 = 2;
     const DIRECTORY: u8 = 3;
@@ -327,8 +327,8 @@ fn fd_fdstat_get(mut caller: Context<'_>, fd: i32, at: i32) -> wasmtime::Result<
     Ok(i32::from(ERRNO_SUCCESS))
 }
 
-/// Waits for what a list of subscriptions names. Go asks for this when no goroutine can run, so here the guest learns
-/// that it is idle, and the simulation when it wants to go on.
+/// Waits for a list of subscriptions. Go calls this when no goroutine is runnable, so this is where the guest
+/// learns that it is idle and the simulation learns its next deadline.
 fn poll_oneoff(
     mut caller: Context<'_>,
     subscriptions: i32,
@@ -359,7 +359,7 @@ fn poll_oneoff(
     }
     let (name, kind) = match (reader, alarm) {
         (Some(reader), _) if !host.inbox.is_empty() => (reader, EVENT_READ),
-        // Who does not want to wait only looks whether something has happened.
+        // A zero timeout only polls.
         (_, Some((0, alarm))) => (alarm, EVENT_CLOCK),
         (Some(reader), alarm) => {
             let mut idle = Vec::new();
@@ -369,7 +369,7 @@ fn poll_oneoff(
             host.deadline_ns = alarm.map(|(timeout, _)| host.began_ns + now.saturating_add(timeout));
             (reader, EVENT_READ)
         }
-        // Before it hears the simulation its one thread may sleep.
+        // Until the guest listens to the simulation, its single thread may sleep.
         (None, Some((timeout, alarm))) => {
             host.slept_ns += timeout;
             (alarm, EVENT_CLOCK)

@@ -1,7 +1,8 @@
-//! One running guest: its memory, its globals, and what it has of the world.
+//! A running guest: its memory, its globals and its host state.
 //!
-//! A guest runs until nothing is left to do at this moment, and then rests: no function of it is on the stack, so all it
-//! is lies in its memory and its globals, and both can be copied. This module must never know the kernel.
+//! A guest runs until it has nothing left to do at the current instant, and is then idle. None of its
+//! functions is on the stack at that point, so copying its memory and globals copies the guest. This module
+//! does not depend on the kernel.
 
 use crate::container::Container;
 use crate::error::StartError;
@@ -14,17 +15,16 @@ use wasmtime::{
     Extern, Global, InstancePre, Memory, Mutability, Store, StoreLimitsBuilder, Trap, TypedFunc, Val,
 };
 
-/// The size in which memory is compared and copied, in bytes.
+/// The granularity at which memory is compared and copied.
 const PAGE_BYTES: usize = 4096;
-/// A page of WebAssembly, in bytes: memory grows by these.
+/// The size of a WebAssembly page, the unit of memory growth.
 const WASM_PAGE_BYTES: usize = 65_536;
 
-/// What a guest may use.
+/// The resource limits of a guest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Bounds {
-    /// The most memory, in bytes.
     pub memory_bytes_max: usize,
-    /// The most instructions until it rests; more is taken for a program that hangs.
+    /// The maximum number of instructions in one step. A guest that needs more counts as hung.
     pub instructions_max: u64,
 }
 
@@ -34,34 +34,33 @@ impl Default for Bounds {
     }
 }
 
-/// How a guest ended.
+/// Why a guest terminated.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum End {
-    /// It ended itself.
     #[error("the program ended with exit status {0}")]
     Exited(i32),
-    /// It ran too long without a rest.
+    /// It exceeded the instruction limit of a step.
     #[error("the program ran {0} instructions without coming to rest: it hangs")]
     Hung(u64),
-    /// It did what no program may do.
+    /// It trapped.
     #[error("the program crashed: {0}")]
     Crashed(String),
 }
 
-/// What a guest did from one rest to the next.
+/// What a guest did between two idle states.
 #[derive(Clone, Debug, Default)]
 pub struct Step {
-    /// What it said, with the time since the step began, in nanoseconds.
+    /// The messages that it sent, with the nanoseconds since the start of the step.
     pub said: Vec<(u64, Said)>,
     /// The lines it logged.
     pub lines: Vec<String>,
-    /// The time that its instructions took, in nanoseconds.
+    /// The virtual time that its instructions took.
     pub busy_ns: u64,
-    /// When it wants to go on if nothing happens before, by the monotonic clock in nanoseconds.
+    /// The monotonic time of its next timer.
     pub deadline_ns: Option<u64>,
 }
 
-/// All that a guest at rest is.
+/// The complete state of an idle guest.
 #[derive(Clone)]
 pub struct Snapshot {
     bytes: usize,
@@ -72,13 +71,13 @@ pub struct Snapshot {
 }
 
 impl Snapshot {
-    /// Gives how much memory the copy takes beyond the module's own, in bytes.
+    /// Returns the memory that the snapshot uses in addition to the module's.
     pub fn size_bytes(&self) -> usize {
         self.pages.len() * PAGE_BYTES
     }
 }
 
-/// What all instances of one module begin with.
+/// The initial state that all instances of a module share.
 pub struct Template {
     prepared: InstancePre<Host>,
     /// The memory of a new instance.
@@ -86,7 +85,6 @@ pub struct Template {
     bounds: Bounds,
 }
 
-/// A guest that runs.
 pub struct Running {
     store: Store<Host>,
     memory: Memory,
@@ -97,10 +95,7 @@ pub struct Running {
 }
 
 impl Template {
-    /// Prepares a module.
-    ///
-    /// # Errors
-    /// With what the module wants that no guest gets.
+    /// Links a module. Fails if it has an import that the host does not provide.
     pub fn new(guest: &Guest, bounds: Bounds) -> Result<Self, StartError> {
         let linker = host::linker(guest).map_err(StartError::Instantiate)?;
         let prepared = linker.instantiate_pre(&guest.core).map_err(StartError::Instantiate)?;
@@ -110,13 +105,10 @@ impl Template {
         Ok(template)
     }
 
-    /// Loads the program: its packages are initialised, and it waits for its start.
-    ///
-    /// # Errors
-    /// With how it ended and the last lines of its log, if it does not get that far.
+    /// Initializes the program's packages. It then waits for [`HostMessage::Start`].
     pub fn boot(&self, container: &Container) -> Result<Running, StartError> {
         let mut running = self.instantiate().map_err(StartError::Instantiate)?;
-        // Go's runtime takes a clock at zero for one that does not run.
+        // Go's runtime treats a clock at zero as broken.
         running.store.data_mut().began_ns = 1;
         running.store.data_mut().entropy = 1;
         running.store.data_mut().texts = Arc::new(container.texts());
@@ -126,7 +118,7 @@ impl Template {
         if let Some(end) = end {
             return Err(StartError::Terminated { end, log: running.log().map(str::to_owned).collect() });
         }
-        // Its certificate is there now.
+        // The program has generated its certificate by now.
         container.mount(&mut running.store.data_mut().files);
         Ok(running)
     }
@@ -152,10 +144,10 @@ impl Template {
         Ok(Running { store, memory, globals, start, step, bounds: self.bounds })
     }
 
-    /// Makes a guest that goes on where another one rested when it was copied.
+    /// Creates a guest from a snapshot.
     ///
     /// # Panics
-    /// If the copy is of another module.
+    /// If the snapshot is of another module.
     pub fn resume(&self, from: &Snapshot) -> Running {
         let mut running = self.instantiate().expect("the same was done before");
         let present = running.memory.data_size(&running.store);
@@ -174,7 +166,7 @@ impl Template {
         running
     }
 
-    /// Copies a guest at rest.
+    /// Takes a snapshot of an idle guest.
     pub fn copy(&self, running: &mut Running) -> Snapshot {
         let memory = running.memory.data(&running.store);
         let blank = [0_u8; PAGE_BYTES];
@@ -192,28 +184,25 @@ impl Template {
 }
 
 impl Running {
-    /// Gives the guest something to hear at its next step.
+    /// Queues a message for the guest's next step.
     pub fn tell(&mut self, frame: &Heard<'_>) {
         let mut bytes = Vec::new();
         frame.write(&mut bytes);
         self.tell_bytes(&bytes);
     }
 
-    /// Gives the guest frames that are written already.
+    /// Queues messages that are already encoded.
     pub(crate) fn tell_bytes(&mut self, frames: &[u8]) {
         self.store.data_mut().inbox.extend(frames);
     }
 
-    /// Begins its source of entropy anew.
+    /// Reseeds its random number generator.
     pub fn seed(&mut self, seed: u64) {
         self.store.data_mut().entropy = seed;
     }
 
-    /// Lets the guest run until it rests; the clocks are the monotonic one and what the one on the wall is ahead of it,
-    /// in nanoseconds.
-    ///
-    /// # Errors
-    /// [`End`] if it does not come to rest. It is not to be used any more then.
+    /// Runs the guest until it is idle, given the monotonic time and the offset of the wall clock from it. If
+    /// the guest terminates instead, it must not be used again.
     pub fn step(&mut self, now_ns: u64, wall_offset_ns: i64) -> Result<Step, End> {
         let host = self.store.data_mut();
         (host.began_ns, host.wall_offset_ns, host.slept_ns) = (now_ns, wall_offset_ns, 0);
@@ -230,7 +219,7 @@ impl Running {
         })
     }
 
-    /// Calls a function of the guest; gives the time it took, in nanoseconds.
+    /// Calls a function of the guest, and returns the virtual time that it took, in nanoseconds.
     fn run(&mut self, function: &TypedFunc<(), ()>) -> Result<u64, End> {
         let fuel = self.bounds.instructions_max;
         self.store.set_fuel(fuel).expect("instructions are counted");
@@ -247,7 +236,8 @@ impl Running {
         }
     }
 
-    /// Asks what the program has at a path, such as `/metrics`; nothing if it has nothing there, or came to an end.
+    /// Requests a path such as `/metrics` from the program; `None` if it does not serve that path or has
+    /// terminated.
     pub fn ask(&mut self, path: &str) -> Option<String> {
         self.tell(&Heard::Ask(path));
         let host = self.store.data();
@@ -259,22 +249,21 @@ impl Running {
         })
     }
 
-    /// Takes the lines that it logged since it last rested; none are left if it did rest.
+    /// Takes the log lines of a step that ended in termination.
     pub fn take_lines(&mut self) -> Vec<String> {
         std::mem::take(&mut self.store.data_mut().lines)
     }
 
-    /// Gives the newest lines of its log.
+    /// Returns the tail of its log.
     pub fn log(&self) -> impl Iterator<Item = &str> {
         self.store.data().log.iter().map(String::as_str)
     }
 
-    /// Gives a number that folds all it ever said: equal runs have equal ones.
+    /// Returns a digest of all its output, which is equal in identical runs.
     pub fn digest(&self) -> u64 {
         self.store.data().digest
     }
 
-    /// Gives the size of its memory, in bytes.
     pub fn memory_bytes(&self) -> usize {
         self.memory.data_size(&self.store)
     }

@@ -6,12 +6,12 @@ use controlplane::Component;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// The release that the module in `guests/go` is written for. For any other its own requirements are taken.
+/// The release that the module in `guests/go` is pinned to. Other releases use their own requirements.
 const PINNED: &str = "1.36.3";
 const MODULE: &str = include_str!("../../../../guests/go/go.mod");
 const SUMS: &str = include_str!("../../../../guests/go/go.sum");
 
-/// Gives the main function of a component.
+/// Returns the `main.go` of a component.
 fn main_source(component: Component) -> &'static str {
     match component {
         Component::ControllerManager => include_str!("../../../../guests/go/kube-controller-manager/main.go"),
@@ -19,11 +19,8 @@ fn main_source(component: Component) -> &'static str {
     }
 }
 
-/// Builds the programs of a release, such as `1.36.3`, into a library. What is there already is built again; `progress` is
-/// told what is being done.
-///
-/// # Errors
-/// [`LibraryError`] if there is no such release, or Go is missing or refuses.
+/// Builds the programs of a release, such as `1.36.3`, into a library, replacing existing ones. `progress` is
+/// called with a description of each stage.
 pub fn build(library: &Library, release: &str, progress: &dyn Fn(&str)) -> Result<(), LibraryError> {
     let parts: Vec<&str> = release.split('.').collect();
     let is_number = |part: &&str| !part.is_empty() && part.bytes().all(|byte| byte.is_ascii_digit());
@@ -51,7 +48,7 @@ fn build_in(
     } else {
         progress("finding its modules");
         write(&module.join("go.mod"), &requirements(&module, release)?)?;
-        // This writes down what belongs to them, too.
+        // This also records the indirect requirements and checksums.
         go(&module, &["list", "-mod=mod", "-deps", "./..."])?;
     }
     let mut flags = "-s -w".to_owned();
@@ -82,8 +79,8 @@ fn build_in(
     Ok(())
 }
 
-/// Gives a module that requires a release and everything that it requires itself. What lies in upstream's own repository
-/// (`staging`) is published with the same number, as 0.36.3 for 1.36.3.
+/// Returns a `go.mod` that requires a release and all its requirements. Upstream's `staging` modules are
+/// published with the same minor and patch version, such as 0.36.3 for 1.36.3.
 fn requirements(folder: &Path, release: &str) -> Result<String, BuildError> {
     let of_release = format!("k8s.io/kubernetes@v{release}");
     let found = go(folder, &["mod", "download", "-json", &of_release])?;

@@ -1,4 +1,5 @@
-//! The programs that are there: Kubernetes's own, as `seaworthy guest build` leaves them, and modules of the user's.
+//! Finds and loads programs: the Kubernetes components that `seaworthy guest build` has cached, and users'
+//! modules.
 
 use crate::container::Container;
 use crate::error::StartError;
@@ -13,45 +14,36 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-/// Programs by what scenarios call them; each is loaded once.
+/// Programs by the names that scenarios use. Each module is loaded once.
 pub struct Library {
     folder: PathBuf,
     templates: BTreeMap<PathBuf, Arc<Template>>,
 }
 
-/// There is no such program.
+/// A program could not be found, built or loaded.
 #[derive(Debug, thiserror::Error)]
 pub enum LibraryError {
-    /// A release of Kubernetes is not built.
     #[error("Kubernetes {release} is not built for the simulation{}", others(built))]
     NotBuilt {
-        /// The release that was asked for.
         release: String,
-        /// Those that are there.
+        /// The releases that are built.
         built: Vec<String>,
     },
-    /// What is asked for is no release.
+    /// The string is not a Kubernetes release.
     #[error("{0:?} is no release of Kubernetes, such as 1.36.3")]
     Release(String),
-    /// A process is no component of Kubernetes.
+    /// The process is not a Kubernetes component.
     #[error(
         "{0} is no component of Kubernetes that can be a program: kube-controller-manager, kube-scheduler"
     )]
     Component(String),
-    /// It could not be built.
     #[error(transparent)]
     Build(#[from] BuildError),
-    /// The file cannot be used.
     #[error(transparent)]
     Module(#[from] ModuleError),
-    /// The program does not get as far as its start.
+    /// The program failed before it started.
     #[error("{}: {source}", path.display())]
-    Load {
-        /// The file.
-        path: PathBuf,
-        /// What happened, and the end of the program's log.
-        source: StartError,
-    },
+    Load { path: PathBuf, source: StartError },
 }
 
 fn others(built: &[String]) -> String {
@@ -59,25 +51,22 @@ fn others(built: &[String]) -> String {
 }
 
 impl Library {
-    /// Opens the library in a folder, which need not exist: beside programs it holds machine code made from them.
+    /// Opens the library in a directory, which need not exist. It holds programs and their compiled code.
     pub fn open(folder: &Path) -> Self {
         Self { folder: folder.to_owned(), templates: BTreeMap::new() }
     }
 
-    /// Gives the folder of a release's programs.
+    /// Returns the directory of a release's programs.
     pub fn release(&self, release: &str) -> PathBuf {
         self.folder.join(format!("kubernetes-{release}"))
     }
 
-    /// Gives the folder of machine code that is kept.
+    /// Returns the directory of the compiled-code cache.
     pub fn compiled(&self) -> PathBuf {
         self.folder.join("compiled")
     }
 
-    /// Creates a private directory for one build.
-    ///
-    /// # Errors
-    /// When it cannot be created.
+    /// Creates a private temporary directory for one build.
     pub fn scratch(&self) -> Result<host::files::TempDir, BuildError> {
         let path = self.folder.join("build");
         host::files::temporary_directory_in(&path, "go").map_err(|source| BuildError::File { path, source })
@@ -95,15 +84,13 @@ impl Library {
         built
     }
 
-    /// Gives the file of a component.
+    /// Returns the file of a component.
     pub fn program_file(&self, release: &str, component: Component) -> PathBuf {
         self.release(release).join(format!("{}.wasm", component.name()))
     }
 
-    /// Loads the program of a container, which is named like its process: `kubernetes@1.36.3`, or a module, relative to a folder.
-    ///
-    /// # Errors
-    /// [`LibraryError`] if it is not there or does not run.
+    /// Loads the program for a container that is named after its process. `what` is a release such as
+    /// `kubernetes@1.36.3`, or the path of a module relative to `base`.
     pub fn program(
         &mut self,
         mut container: Container,

@@ -1,6 +1,4 @@
-//! Modules: files of WebAssembly, and what of them runs.
-//!
-//! This module must never know what a guest does.
+//! Loads and validates WebAssembly modules. This module does not know what a guest does.
 
 use crate::code::Code;
 use crate::error::WasmError;
@@ -13,7 +11,7 @@ use wasmtime::Module;
 /// A program that can be started any number of times.
 #[derive(Clone)]
 pub struct Guest {
-    /// What every instance begins with.
+    /// The core module, which every instance starts with.
     pub(crate) core: Module,
     pub(crate) code: Arc<Code>,
     digest: String,
@@ -22,39 +20,21 @@ pub struct Guest {
 /// A file cannot be used as a guest.
 #[derive(Debug, thiserror::Error)]
 pub enum ModuleError {
-    /// The file cannot be read.
     #[error("{}: {source}", path.display())]
-    Read {
-        /// The file.
-        path: PathBuf,
-        /// What went wrong.
-        source: std::io::Error,
-    },
-    /// It is no WebAssembly that runs here.
+    Read { path: PathBuf, source: std::io::Error },
     #[error("{}: {source}", path.display())]
-    Invalid {
-        /// The file.
-        path: PathBuf,
-        /// What is wrong with it.
-        source: WasmError,
-    },
+    Invalid { path: PathBuf, source: WasmError },
 }
 
 impl Guest {
-    /// Reads a module and makes it ready, or takes what an earlier time left in `cache`.
-    ///
-    /// # Errors
-    /// [`ModuleError`] if the file is unreadable, no WebAssembly, or not built for the simulation. A cache that cannot
-    /// be written costs time, and is no error.
+    /// Reads and prepares a module, using compiled code from `cache` where possible. An unwritable cache is
+    /// not an error.
     pub fn load(path: &Path, cache: Option<&Path>) -> Result<Self, ModuleError> {
         let bytes = fs::read(path).map_err(|source| ModuleError::Read { path: path.to_owned(), source })?;
         Self::of_bytes(bytes, cache).map_err(|source| ModuleError::Invalid { path: path.to_owned(), source })
     }
 
-    /// Makes a module ready, as [`Self::load`] does.
-    ///
-    /// # Errors
-    /// With what is wrong with it.
+    /// Like [`Self::load`], for a module in memory.
     pub fn of_bytes(bytes: Vec<u8>, cache: Option<&Path>) -> Result<Self, WasmError> {
         if !bytes.starts_with(b"\0asm") {
             return Err(WasmError::NotWasm);
@@ -68,12 +48,12 @@ impl Guest {
         Ok(Self { core, code, digest })
     }
 
-    /// Gives the digest of the module's file, SHA-256 in hexadecimal.
+    /// Returns the digest of the module's file, SHA-256 in hexadecimal.
     pub fn digest(&self) -> &str {
         &self.digest
     }
 
-    /// Gives how many of its parts had to be translated while a run waited.
+    /// Returns how many modules had to be compiled while a run waited.
     pub fn translated(&self) -> usize {
         self.code.misses()
     }

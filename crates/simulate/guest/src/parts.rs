@@ -1,9 +1,9 @@
-//! A module taken apart, so that only what is called is ever translated.
+//! Splits a module so that only the functions that are called get compiled.
 //!
-//! An operator with a cloud's libraries has two hundred thousand functions, of which a run calls a few thousand. Its *core*
-//! holds what it works on: memory, data, globals, and the table of functions, which is empty at first. Each *part* holds some
-//! neighbouring functions. A call that leaves a part goes over the table, and finds its place empty the first time: then the part
-//! that belongs there is loaded. This module must never know what runs the parts.
+//! An operator with a cloud SDK has two hundred thousand functions, of which a run calls a few thousand. The
+//! *core* module holds the memory, data, globals and the function table, which starts empty. Each *part*
+//! holds a few adjacent functions. A call to another part goes through the table; if its slot is empty, that
+//! part is loaded first. This module does not know how parts are executed.
 
 mod part;
 
@@ -18,38 +18,38 @@ use wasm_encoder::{
 };
 use wasmparser::{ElementItems, ElementKind, ExternalKind, Operator, Parser, Payload, TypeRef};
 
-/// What the core exports for the parts, and they import, begins with this; a number follows.
+/// The name prefix of the core's exports that parts import. A number follows.
 pub(crate) const LINK: &str = "seaworthy_link_";
-/// The function that parts call before a place of the table that is empty: module and name.
+/// The module and name of the host function that fills an empty table slot.
 pub(crate) const LOAD: (&str, &str) = ("seaworthy", "load");
-/// What a call costs more if it finds its place empty, in instructions: those that lead to [`LOAD`].
+/// The additional instructions of a call to an empty slot: those that lead to [`LOAD`].
 pub(crate) const LOAD_INSTRUCTIONS: u64 = 2;
-/// How much code a part has, in bytes, until the next begins.
+/// The amount of code after which a new part begins.
 const PART_BYTES: usize = 1 << 10;
 
-/// One function of the module's own.
+/// A function that the module defines.
 struct Own {
     ty: u32,
     body: Range<usize>,
-    /// Its place in the table.
+    /// Its index in the table.
     slot: u32,
 }
 
-/// What a module consists of.
+/// A parsed module.
 pub(crate) struct Parts {
     bytes: Vec<u8>,
     types: Vec<FuncType>,
-    /// The functions it wants from outside: module, name, type.
+    /// The imported functions: module, name, type.
     hosts: Vec<(String, String, u32)>,
     own: Vec<Own>,
-    /// The functions of each part, as a range of its own ones.
+    /// The functions of each part, as a range of `own`.
     parts: Vec<Range<usize>>,
     table: TableType,
     memory: MemoryType,
     globals: Vec<GlobalType>,
-    /// What it exports, functions by their number among its own.
+    /// The exports: name, kind, index.
     exports: Vec<(String, ExternalKind, u32)>,
-    /// The sections that the core takes over as they are.
+    /// The sections that are copied to the core unchanged.
     sections: BTreeMap<u8, Range<usize>>,
 }
 
@@ -58,10 +58,7 @@ fn wrong(error: impl std::error::Error + Send + Sync + 'static) -> WasmError {
 }
 
 impl Parts {
-    /// Takes a module apart.
-    ///
-    /// # Errors
-    /// With what is wrong with it, or what it has that no Go program has.
+    /// Parses and splits a module. Fails if it is malformed or uses a feature that Go programs do not.
     pub(crate) fn of(bytes: Vec<u8>) -> Result<Self, WasmError> {
         let (mut types, mut hosts, mut exports, mut globals) =
             (Vec::new(), Vec::new(), Vec::new(), Vec::new());
@@ -137,7 +134,7 @@ impl Parts {
             return Err(WasmError::MemoryOrTableCount);
         };
         let count = hosts.len() as u32;
-        // Whoever stands in no table is called directly, and needs a place for that here.
+        // A function that is only called directly has no slot yet, and needs one now.
         let mut own = Vec::with_capacity(bodies.len());
         for (number, (ty, body)) in of_type.into_iter().zip(bodies).enumerate() {
             let slot = slots.get(&(count + number as u32)).copied().unwrap_or_else(|| {
@@ -158,25 +155,25 @@ impl Parts {
         Ok(Self { bytes, types, hosts, own, parts, table, memory, globals, exports, sections })
     }
 
-    /// Gives how many parts there are beside the core.
+    /// Returns the number of parts, excluding the core.
     pub(crate) fn count(&self) -> usize {
         self.parts.len()
     }
 
-    /// Gives the part that a place of the table belongs to.
+    /// Returns the part for each table slot.
     pub(crate) fn slots(&self) -> BTreeMap<u32, usize> {
         let each = self.parts.iter().enumerate();
         each.flat_map(|(part, functions)| self.own[functions.clone()].iter().map(move |own| (own.slot, part)))
             .collect()
     }
 
-    /// Gives the number of the function [`LOAD`] in the core.
+    /// Returns the index of the function [`LOAD`] in the core.
     fn load(&self) -> u32 {
         self.hosts.len() as u32
     }
 
-    /// Writes the core's types: those of the module, the one of [`LOAD`], and for each of the module
-    /// that of a call by place, which has the place as well.
+    /// Encodes the core's types: the module's, that of [`LOAD`], and for each of the module's a variant with
+    /// the slot as an extra parameter.
     fn types(&self) -> TypeSection {
         let mut section = TypeSection::new();
         self.types.iter().for_each(|ty| section.ty().func_type(ty));
@@ -188,19 +185,19 @@ impl Parts {
         section
     }
 
-    /// Gives the type of a function that calls one of a type by its place.
+    /// Returns the type of the trampoline for a function type.
     fn type_by_place(&self, ty: u32) -> u32 {
         self.types.len() as u32 + 1 + ty
     }
 
-    /// Gives what parts may import from the core, in its order.
+    /// Returns the core's exports that parts can import, in order.
     fn links(&self) -> impl Iterator<Item = (ExportKind, u32)> {
         let hosts = (0..=self.load()).map(|n| (ExportKind::Func, n));
         let globals = (0..self.globals.len() as u32).map(|n| (ExportKind::Global, n));
         hosts.chain([(ExportKind::Table, 0), (ExportKind::Memory, 0)]).chain(globals)
     }
 
-    /// Writes the module that holds everything but functions.
+    /// Encodes the core module, which holds everything except the functions.
     pub(crate) fn core(&self) -> Vec<u8> {
         let mut imports = ImportSection::new();
         for (module, name, ty) in &self.hosts {
@@ -253,8 +250,8 @@ impl Parts {
     }
 }
 
-/// Writes a function that calls what stands at a place of the table, which it is given after `given` others, and calls `load` first
-/// if the place is empty.
+/// Encodes a trampoline. It takes a table slot after `given` other parameters, calls `load` if the slot is
+/// empty, and then calls the function in it.
 fn by_place(ty: u32, given: usize, load: u32) -> Function {
     let place = given as u32;
     let mut function = Function::new([]);
@@ -268,8 +265,8 @@ fn by_place(ty: u32, given: usize, load: u32) -> Function {
     function
 }
 
-/// Puts small neighbours together until they are enough for a part. A large function stands alone, so a change to the program
-/// moves no border beyond the next one.
+/// Groups adjacent small functions into parts. A large function is a part by itself, so a change to the
+/// program moves no boundary beyond the next large function.
 fn divide(own: &[Own]) -> Vec<Range<usize>> {
     let (mut parts, mut begin, mut bytes) = (Vec::new(), 0, 0);
     for (number, function) in own.iter().enumerate() {

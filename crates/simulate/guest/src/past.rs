@@ -1,41 +1,41 @@
-//! The past that runs share: one runs it, the others play what it did.
+//! Records and replays guests during a prefix that several runs share.
 //!
-//! Runs with one seed up to a moment are one run until then. Models are cheap enough to do it all again; a guest is not. So
-//! the first run keeps what each of its guests did, step by step, and a copy of it at the moment; in all others a guest says
-//! the same again without running, and goes on from the copy.
+//! Runs that use the same seed up to some time are identical until then. Models are cheap enough to run
+//! again, but guests are not. So the first run records each step of its guests and a snapshot at the end of
+//! the prefix. In the other runs, a guest replays those steps without executing, and continues from the
+//! snapshot.
 
 use crate::instance::{End, Running, Snapshot, Step, Template};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-/// A program came to its end.
+/// A termination with the guest's log.
 #[derive(Clone, Debug)]
 pub(crate) struct Ended {
     pub(crate) end: End,
-    /// What it logged since it last rested.
+    /// The log lines of the last step.
     pub(crate) lines: Vec<String>,
-    /// The newest lines of its log.
+    /// The tail of the log.
     pub(crate) log: Vec<String>,
 }
 
-/// What a guest did once.
 struct Done {
-    /// A digest of what it was told, which must be the same again.
+    /// A digest of the input, which must match on replay.
     told: u64,
     outcome: Result<Step, Ended>,
-    /// What it had said by then, in one number.
+    /// The digest of the guest's output so far.
     digest: u64,
 }
 
-/// All that one incarnation of a process did, and what it was at the moment.
+/// The steps of one incarnation of a process, and its state at the end of the prefix.
 struct Tape {
     steps: Vec<Done>,
     then: Snapshot,
 }
 
-/// What the guests of a run did up to a moment.
+/// The recordings of all guests during a shared prefix.
 pub(crate) struct Past {
-    /// The last moment of it, by the guests' monotonic clock in nanoseconds.
+    /// The last instant of the prefix, on the guests' monotonic clock.
     until_ns: u64,
     tapes: Mutex<BTreeMap<(String, u32), Arc<Tape>>>,
 }
@@ -45,7 +45,7 @@ impl Past {
         Self { until_ns, tapes: Mutex::default() }
     }
 
-    /// Tells whether a moment belongs to it.
+    /// Returns whether an instant is within the prefix.
     pub(crate) fn includes(&self, now_ns: u64) -> bool {
         now_ns <= self.until_ns
     }
@@ -55,7 +55,7 @@ impl Past {
     }
 }
 
-/// A guest as its process sees it: it runs, or its past is played.
+/// A guest that either executes or replays a recording.
 pub(crate) struct Actor {
     template: Arc<Template>,
     state: State,
@@ -70,7 +70,7 @@ enum State {
 }
 
 impl Actor {
-    /// Starts an incarnation of a process from a copy; `seed` begins its entropy.
+    /// Starts an incarnation of a process from a snapshot, with `seed` for its entropy.
     pub(crate) fn start(
         template: &Arc<Template>,
         from: &Snapshot,
@@ -95,7 +95,7 @@ impl Actor {
         Self { template: template.clone(), state, digest: 0 }
     }
 
-    /// Tells the guest something and lets it run until it rests, as [`Running::step`].
+    /// Delivers messages and runs the guest until it is idle, like [`RunningGuest::step`].
     pub(crate) fn step(&mut self, frames: &[u8], now_ns: u64, wall_offset_ns: i64) -> Result<Step, Ended> {
         match &mut self.state {
             State::Recorded { past, .. } if !past.includes(now_ns) => self.keep(),
@@ -132,7 +132,7 @@ impl Actor {
         }
     }
 
-    /// Asks what the program has at a path; only after the past.
+    /// Requests a path from the program. This ends recording or replay.
     pub(crate) fn ask(&mut self, path: &str) -> Option<String> {
         match &mut self.state {
             State::Recorded { .. } => self.keep(),
@@ -145,12 +145,12 @@ impl Actor {
         }
     }
 
-    /// Gives a number that folds all it ever said: equal runs have equal ones.
+    /// Returns a digest of all its output, which is equal in identical runs.
     pub(crate) fn digest(&self) -> u64 {
         self.digest
     }
 
-    /// Ends the recording of what is past now.
+    /// Stores the recording and continues without one.
     fn keep(&mut self) {
         match std::mem::replace(&mut self.state, State::Over) {
             State::Recorded { mut running, steps, past, name } => {
@@ -164,7 +164,7 @@ impl Actor {
 }
 
 impl Drop for Actor {
-    /// A process that was killed, or has rested since, has a past as well.
+    /// A process that was killed, or has been idle since the prefix ended, also needs its recording stored.
     fn drop(&mut self) {
         self.keep();
     }
@@ -179,7 +179,7 @@ fn run(running: &mut Running, frames: &[u8], now_ns: u64, wall_offset_ns: i64) -
     })
 }
 
-/// Folds what a guest is told and when.
+/// Returns a digest of a step's input and clocks.
 fn digest(frames: &[u8], now_ns: u64, wall_offset_ns: i64) -> u64 {
     let clocks = [now_ns.to_le_bytes(), wall_offset_ns.to_le_bytes()];
     object::fnv::digest(frames.iter().chain(clocks.iter().flatten()))

@@ -1,7 +1,8 @@
-//! A guest as a process of the simulation.
+//! Runs a guest as a process of the simulation.
 //!
-//! The kernel decides when it runs. A guest runs in no time until it rests, and then as long as its instructions would
-//! have taken: what it said on the way leaves it at its own moment, and what it hears meanwhile waits.
+//! The kernel decides when it runs. A step executes instantly, and the process then sleeps for as long as its
+//! instructions would have taken. Each outgoing message is sent at its own time, and incoming messages are
+//! queued meanwhile.
 
 use crate::container::Container;
 use crate::error::StartError;
@@ -21,35 +22,32 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// How far a program's random numbers are moved on at most before it starts.
+/// The maximum number of random numbers that a program skips before it starts.
 const DRAWS_MAX: u64 = 1 << 16;
 
-/// How many lines of a log are remembered for whoever asks what keeps a run from its end.
+/// The number of log lines that are kept to explain why a run does not finish.
 const LINES_KEPT: usize = 5;
 
-/// What a component of Kubernetes says when it leads no more.
+/// What a Kubernetes component logs when it loses leadership.
 const LOST_LEASE: &str = "leaderelection lost";
 
 /// What controller-runtime logs when a reconciler panics (`logPanic` of `k8s.io/apimachinery/pkg/util/runtime`).
 const RECOVERED: &str = "Observed a panic";
 
-/// A program that is loaded, from which any number of processes start.
+/// A loaded program, from which any number of processes can start.
 #[derive(Clone)]
 pub struct Loaded {
     template: Arc<Template>,
     booted: Arc<Snapshot>,
     container: Container,
-    /// The release of Kubernetes that it is a component of; none for a program of the user's own.
+    /// The Kubernetes release of a component; `None` for a user's program.
     release: Option<KubernetesVersion>,
     past: Option<Arc<Past>>,
 }
 
 impl Loaded {
-    /// Loads a program and lets its packages initialise themselves. A component of a release of Kubernetes is told what
-    /// to do by upstream's flags.
-    ///
-    /// # Errors
-    /// With what keeps it from running, and the end of its log.
+    /// Loads a program and initializes its packages. If `release` is given, it is configured with that
+    /// release's flags.
     pub fn new(
         template: Arc<Template>,
         container: Container,
@@ -73,7 +71,7 @@ impl Program for Loaded {
         let process = ctx.process_name();
         let seed = ctx.choose("guest-entropy", &process, u64::MAX);
         let name = (&*process, ctx.incarnation());
-        // Whoever starts later has a past of its own.
+        // A process that starts after the shared prefix is not recorded.
         let past = self.past.as_ref().filter(|past| past.includes(nanoseconds(ctx.now())));
         let actor = Actor::start(&self.template, &self.booted, seed, past, name);
         let draws = ctx.choose("guest-draws", &process, DRAWS_MAX) as u32;
@@ -81,7 +79,7 @@ impl Program for Loaded {
         Heard::Start { draws, args: &self.arguments(&place.orders), environment: &[] }
             .write(&mut mailbox.frames.borrow_mut());
         let actor = Rc::new(RefCell::new(actor));
-        // One that has crashed is gone, and its counters with it.
+        // The metrics of a crashed process are lost with it.
         let asked = Rc::downgrade(&actor);
         let ask = move || asked.upgrade().and_then(|actor| actor.borrow_mut().ask("/metrics"));
         place.world.metrics_of_programs.borrow_mut().push(Box::new(ask));
@@ -91,11 +89,12 @@ impl Program for Loaded {
             }
             let Ended { end, mut log, lines } = run(&ctx, &actor, &place, &mailbox).await;
             ctx.trace("guest-end", &process, || end.to_string());
-            // A component that lost its lease ends by design, and is started again (`leaderElectAndRun` upstream).
+            // A component that lost its Lease exits by design, and is restarted (`leaderElectAndRun`
+            // upstream).
             let lost_lease =
                 place.orders.elect && log.iter().rev().take(3).any(|line| line.contains(LOST_LEASE));
             let panic = lines.iter().position(|line| is_panic(line));
-            // The reason of a panic stands before its stack, which may be longer than what is kept of a log.
+            // A panic message precedes its stack trace, which may be longer than the tail of the log.
             if let Some(at) = panic.filter(|at| lines.len() - at > log.len()) {
                 log = lines[at..at + log.len()].to_vec();
             }
@@ -114,12 +113,12 @@ impl Program for Loaded {
     }
 }
 
-/// Tells whether Go's runtime says that a program came to grief.
+/// Returns whether a line is a fatal error of Go's runtime.
 fn is_panic(line: &str) -> bool {
     ["panic: ", "fatal error: ", "runtime: "].iter().any(|begin| line.starts_with(begin))
 }
 
-/// Takes the questions of webhooks to the program.
+/// Forwards webhook requests to the program.
 async fn take_questions(ctx: Ctx, mailbox: Rc<Mailbox>) {
     let listener = ctx.listen(SERVING);
     for id in 0.. {
@@ -134,14 +133,14 @@ async fn take_questions(ctx: Ctx, mailbox: Rc<Mailbox>) {
     }
 }
 
-/// What waits for a guest until it runs again.
+/// The input that is queued for a guest's next step.
 struct Mailbox {
-    /// Who it is to the API server.
+    /// The user that it authenticates as.
     user: User,
-    /// Who waits for an answer of the program.
+    /// The connections that wait for a webhook response.
     asked: RefCell<BTreeMap<u32, Connection>>,
     frames: RefCell<Vec<u8>>,
-    /// How many events of which watch it gets with them.
+    /// The number of queued events of each watch.
     events: RefCell<BTreeMap<u64, u64>>,
     came: Notify,
 }
@@ -158,7 +157,7 @@ impl Mailbox {
     }
 }
 
-/// Runs a guest until it ends.
+/// Runs a guest until it terminates.
 async fn run(ctx: &Ctx, guest: &RefCell<Actor>, place: &Place, mailbox: &Rc<Mailbox>) -> Ended {
     let process = ctx.process_name();
     loop {
@@ -192,14 +191,14 @@ async fn run(ctx: &Ctx, guest: &RefCell<Actor>, place: &Place, mailbox: &Rc<Mail
             None => mailbox.came.notified().await,
             Some(at_ns) => {
                 let left = Duration::from_nanos(at_ns.saturating_sub(nanoseconds(ctx.now())));
-                // That the time has passed is all that happened then.
+                // A timeout only means that the guest's timer is due.
                 let _ = ctx.timeout(left, mailbox.came.notified()).await;
             }
         }
     }
 }
 
-/// Shows what a guest logs in the trace, and remembers the end of it.
+/// Adds a guest's log lines to the trace, and keeps the last few.
 fn log(ctx: &Ctx, place: &Place, lines: &[String]) {
     if lines.is_empty() {
         return;
@@ -213,7 +212,7 @@ fn log(ctx: &Ctx, place: &Place, lines: &[String]) {
     }
     let mut logged = place.world.logged.borrow_mut();
     let kept = logged.entry((*ctx.process_name()).into()).or_default();
-    // A frame of a stack is two lines, the second of them indented.
+    // A stack frame is two lines, of which the second is indented.
     let is_frame = |at: usize| lines[at..].iter().take(2).any(|line| line.starts_with('\t'));
     kept.extend((0..lines.len()).filter(|at| !is_frame(*at)).map(|at| lines[at].clone()));
     kept.drain(..kept.len().saturating_sub(LINES_KEPT));
@@ -222,7 +221,7 @@ fn log(ctx: &Ctx, place: &Place, lines: &[String]) {
     }
 }
 
-/// Gives the guest's monotonic clock, which must not stand at zero.
+/// Returns the guest's monotonic clock, which must not be zero.
 fn nanoseconds(now: Instant) -> u64 {
     u64::try_from(now.elapsed().as_nanos()).unwrap_or(u64::MAX - 1) + 1
 }
@@ -230,11 +229,11 @@ fn nanoseconds(now: Instant) -> u64 {
 fn carry_out(ctx: &Ctx, said: Said, place: &Place, mailbox: &Rc<Mailbox>) {
     match said {
         Said::Cancel { id } => place.client.cancel(u64::from(id)),
-        // Whoever asked has it already.
+        // The caller of `ask` has already received it.
         Said::Answer(_) => {}
         Said::Served { id, code, body } => {
             let asked = mailbox.asked.borrow_mut().remove(&id);
-            // Whoever asked may have given up.
+            // The caller may have given up.
             let _ = asked.map(|connection| connection.send(Replied(code, body), "webhook"));
         }
         Said::Request { id, request } if !is_for_api(&request) => {
@@ -261,7 +260,7 @@ fn carry_out(ctx: &Ctx, said: Said, place: &Place, mailbox: &Rc<Mailbox>) {
                 controlplane::Heard::Event(event) => {
                     let mut bytes = form.write(&event, Time::from_nanos(ctx.wall()));
                     if matches!(form, EventForm::Channels) {
-                        // Each part stands behind its length, since frames run together.
+                        // Chunks are length-prefixed, because frames are concatenated.
                         bytes = [&(bytes.len() as u32).to_le_bytes(), &*bytes].concat();
                     }
                     *mailbox.events.borrow_mut().entry(u64::from(id)).or_default() += 1;
@@ -275,7 +274,7 @@ fn carry_out(ctx: &Ctx, said: Said, place: &Place, mailbox: &Rc<Mailbox>) {
     }
 }
 
-/// Says what a request is about, without the names of objects: `PUT /apis/apps/v1/deployments/status`.
+/// Describes a request without object names: `PUT /apis/apps/v1/deployments/status`.
 fn described(request: &HttpRequest) -> Text {
     let (path, query) = request.target.split_once('?').unwrap_or((&request.target, ""));
     let mut steps: Vec<&str> = path.split('/').filter(|step| !step.is_empty()).collect();
@@ -290,13 +289,13 @@ fn described(request: &HttpRequest) -> Text {
     format!("{verb} /{}", steps.join("/")).into()
 }
 
-/// Tells whether a request goes to the API server: one whose host is the cluster's own, or a name that only it can mean.
+/// Returns whether a request is for the API server: its host is the `kubernetes` Service or has no dot.
 fn is_for_api(request: &HttpRequest) -> bool {
     let host = request.header("host").unwrap_or_default();
     !host.contains('.') || host.starts_with("kubernetes.default")
 }
 
-/// Asks a pod over HTTP.
+/// Sends an HTTP request to a pod.
 async fn browse(ctx: Ctx, world: Rc<World>, id: u32, request: HttpRequest, mailbox: Rc<Mailbox>) {
     let host = request.header("host").unwrap_or_default();
     let (host, port) = host.rsplit_once(':').unwrap_or((host, "80"));

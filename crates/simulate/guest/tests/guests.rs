@@ -1,4 +1,4 @@
-//! Programs in the simulation. They are built with the Go that is installed; without one these tests say `skipped`.
+//! Programs in the simulation. They are built with the installed Go; without it, these tests are skipped.
 
 #![expect(clippy::print_stdout, reason = "a test says that it was skipped, and why")]
 
@@ -14,15 +14,15 @@ use std::path::Path;
 use std::rc::Rc;
 use std::sync::{Arc, LazyLock};
 
-/// Few enough that a program that hangs is found at once.
+/// Low enough to detect a hang quickly.
 const BOUNDS: Bounds = Bounds { memory_bytes_max: 256 << 20, instructions_max: 2_000_000_000 };
-/// The seed of a cluster, and when it may go on by another.
+/// The seed of a cluster, and the time at which it can fork to another seed.
 const SEED: u64 = 1;
 const FORK: Instant = Instant::from_secs(30);
-/// 2027-01-15T08:00:00Z, as ahead of the monotonic clock.
+/// 2027-01-15T08:00:00Z, as an offset from the monotonic clock.
 const WALL_NS: i64 = 1_800_000_000_000_000_000;
 
-/// The program of `tests/program`; none without Go.
+/// The program in `tests/program`; `None` without Go.
 static PROGRAM: LazyLock<Option<Guest>> = LazyLock::new(|| {
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("guests");
     std::fs::create_dir_all(&folder).expect("a writable folder");
@@ -59,7 +59,7 @@ fn start(template: &Template, what: &str, seed: u64) -> Running {
     running
 }
 
-/// Lets a program run, from one thing that it waits for to the next, until it ends or waits for nothing.
+/// Runs a program from timer to timer until it terminates or has no timer left.
 fn play(running: &mut Running, mut now_ns: u64) -> (Option<End>, Vec<String>, u64) {
     let mut lines = Vec::new();
     loop {
@@ -120,12 +120,12 @@ fn a_program_that_hangs_or_panics_says_so_with_its_log() {
     let (end, log, _) = play(&mut start(&template, "panic", 1), 1);
     assert!(matches!(end, Some(End::Exited(2) | End::Crashed(_))), "{end:?}");
     assert!(log.iter().any(|line| line.contains("assignment to entry in nil map")), "{log:?}");
-    // Whoever waits for ever may still hear something.
+    // A program that blocks forever could still receive a message.
     assert_eq!(play(&mut start(&template, "deadlock", 1), 1).0, None);
 }
 
-/// Runs a program as a process of a cluster for a minute, the second half of it in a branch; gives the lines it logged and
-/// the hash of the run.
+/// Runs a program in a cluster for a minute, with a fork after half of it. Returns its log and the trace
+/// hash.
 fn in_cluster(
     program: &Arc<dyn controlplane::Program>,
     fault: Option<Fault>,
@@ -180,7 +180,7 @@ fn runs_that_share_their_past_go_on_as_if_each_had_run_it() {
     assert!((20..=30).contains(&same), "they part at half time, after {same} lines");
 }
 
-/// Code that was made quickly, part by part, and code that was made well of many parts do the same in the same time.
+/// Unoptimized parts and optimized groups produce the same output in the same virtual time.
 #[test]
 fn nobody_can_tell_how_a_program_was_translated() {
     let Some(_) = &*PROGRAM else { return };
@@ -235,7 +235,7 @@ fn a_changed_program_finds_the_code_of_its_unchanged_functions() {
     assert!(second > 0 && second * 5 < first, "{second} parts were translated after {first}");
 }
 
-/// Runs a program as a process for so many virtual seconds; gives what is left of the cluster.
+/// Runs a program as a process for some virtual seconds, and returns the cluster and the log.
 fn hosted(command: &str, hosting: Hosting, seconds: u64) -> Option<(Cluster, Vec<String>)> {
     let guest = PROGRAM.as_ref()?;
     let container = Container {
@@ -258,7 +258,7 @@ fn hosted(command: &str, hosting: Hosting, seconds: u64) -> Option<(Cluster, Vec
     Some((cluster, logged))
 }
 
-/// A webhook's question reaches the program's own server, takes as long as that takes, and comes back.
+/// A webhook request reaches the program's server, and the response takes as long as the handler.
 #[test]
 fn a_program_serves_webhooks_with_the_files_that_it_was_given() {
     let Some((mut cluster, logged)) = hosted("serve", Hosting::default(), 1) else { return };
@@ -281,7 +281,7 @@ fn a_program_serves_webhooks_with_the_files_that_it_was_given() {
     assert_eq!(heard.take(), Some((200, "hello to you".to_owned(), 1)));
 }
 
-/// A program that ends is started again, at once and then ever later, and what came to grief is remembered.
+/// A program that exits is restarted with backoff, and each crash is recorded.
 #[test]
 fn a_program_that_ends_is_started_again_as_in_a_deployment() {
     let hosting =

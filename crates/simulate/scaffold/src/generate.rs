@@ -81,7 +81,7 @@ fn read(options: &Options, path: &Path, notes: &mut Vec<String>) -> Result<Vec<V
     Ok(objects)
 }
 
-/// Puts samples without a namespace into one, and adds the namespaces that they need.
+/// Defaults the namespace of the samples, and adds the namespaces that they need.
 fn place(samples: &mut [Value], namespace: &str, objects: &mut Vec<Value>) {
     let namespaces = objects.iter().chain(&*samples).filter(|object| object.kind() == "Namespace");
     let known = namespaces.map(ObjectExt::name).chain(controlplane::SYSTEM_NAMESPACES.iter().copied());
@@ -101,7 +101,7 @@ fn place(samples: &mut [Value], namespace: &str, objects: &mut Vec<Value>) {
     }
 }
 
-/// Gives an object to create, of the kind with the longest definition that has a sample: that is the main one as a rule.
+/// Returns an object to create. Prefers the largest CRD that has a sample, which is usually the main one.
 fn sample(options: &Options, all: &[Value], notes: &mut Vec<String>) -> Result<Value, ScaffoldError> {
     let given = manifests::read_folder(&options.manifests.join("samples"), &mut Vec::new())?;
     let candidates = all.iter().filter(|object| object.kind() == CRD_KIND).filter_map(|definition| {
@@ -135,7 +135,7 @@ fn sample(options: &Options, all: &[Value], notes: &mut Vec<String>) -> Result<V
     )
 }
 
-/// Makes a value that a schema allows: its default, or the least that it wants.
+/// Returns a value that a schema accepts: its default, or a minimal one.
 fn example(schema: &Value, depth: usize) -> Value {
     let given =
         [&schema["default"], &schema["enum"][0], &schema["minimum"]].into_iter().find(|it| !it.is_null());
@@ -190,7 +190,7 @@ fn example_property(samples: &[Value]) -> String {
     )
 }
 
-/// Gives what is there from the beginning, and what the operator is to work on.
+/// Returns the initial objects, and the samples for the operator to reconcile.
 fn contents(
     options: &Options,
     operator: &Operator<'_>,
@@ -203,13 +203,14 @@ fn contents(
         Some(path) => read(options, path, notes)?,
         None => vec![sample(options, all, notes)?],
     };
-    // An operator that is told which namespace to watch sees no other.
+    // An operator with `WATCH_NAMESPACE` sees no other namespace.
     let watched = component["env"]["WATCH_NAMESPACE"].str().split(',').next().unwrap_or_default();
     place(&mut samples, watched, &mut objects);
     Ok((objects, samples))
 }
 
-/// Gives a scenario without steps and faults for an operator that is started by a command, and its samples.
+/// Returns a scenario without steps or faults, and the operator's samples. `command` starts the operator, as
+/// in `guest:operator.wasm`.
 pub fn for_search(
     options: &Options,
     command: &str,

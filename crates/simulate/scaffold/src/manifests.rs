@@ -1,4 +1,4 @@
-//! The manifests of an operator: as kustomize makes them where it is meant to, else as they lie.
+//! Reads an operator's manifests, through kustomize if there is a kustomization.
 
 use crate::error::{KustomizeError, ScaffoldError};
 use object::{ObjectExt, Value, yaml};
@@ -7,11 +7,11 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
-/// The most files and folders that are looked at.
+/// The maximum number of directory entries that are visited.
 pub(crate) const FILES_MAX: usize = 10_000;
 const KUSTOMIZATIONS: [&str; 3] = ["kustomization.yaml", "kustomization.yml", "Kustomization"];
 
-/// Gives the objects that a file or a folder deploys; notes what was passed over.
+/// Returns the objects that a file or directory deploys, and adds a note for each skipped file.
 pub(crate) fn read(path: &Path, notes: &mut Vec<String>) -> Result<Vec<Value>, ScaffoldError> {
     if !path.is_dir() {
         return read_file(path);
@@ -35,8 +35,8 @@ fn read_file(path: &Path) -> Result<Vec<Value>, ScaffoldError> {
     }
 }
 
-/// Reads the files below a folder, if it is there, one by one: patches lie among them, named like what they patch. Of two
-/// objects with one name the longer is taken.
+/// Reads each manifest below a directory, if it exists. Patches have the name of the object that they patch,
+/// so of two objects with one name the larger wins.
 pub(crate) fn read_folder(folder: &Path, notes: &mut Vec<String>) -> Result<Vec<Value>, ScaffoldError> {
     let (mut waiting, mut found) = (vec![folder.to_owned()], BTreeMap::<_, Value>::new());
     for _ in 0..FILES_MAX {

@@ -1,4 +1,4 @@
-//! An operator as its manifests deploy it, in the terms of a scenario.
+//! Translates an operator's Deployment into a scenario component and the objects that it needs.
 
 use crate::error::ScaffoldError;
 use base64ct::{Base64, Encoding};
@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 pub(crate) const CRD_KIND: &str = "CustomResourceDefinition";
-/// The kinds that the cluster needs beside the operator: those in a namespace, and the others.
+/// The kinds that are copied into the scenario, namespaced and cluster-scoped.
 const NAMESPACED: [&str; 6] = ["ServiceAccount", "Role", "RoleBinding", "ConfigMap", "Secret", "Service"];
 const CLUSTER_SCOPED: [&str; 8] = [
     "Namespace",
@@ -20,7 +20,7 @@ const CLUSTER_SCOPED: [&str; 8] = [
     "MutatingWebhookConfiguration",
     "ValidatingWebhookConfiguration",
 ];
-/// The longest name of a process, less the number of a replica.
+/// The maximum length of a process name, leaving room for a replica suffix.
 const NAME_BYTES_MAX: usize = 60;
 
 pub(crate) struct Operator<'a> {
@@ -29,11 +29,11 @@ pub(crate) struct Operator<'a> {
     template: &'a Value,
     container: &'a Value,
     namespace: &'a str,
-    /// What the scenario calls it.
+    /// The component name in the scenario.
     pub(crate) name: String,
 }
 
-/// Gives the container that is meant where none is named; patches have none with an image.
+/// Returns the default container. Containers without an image belong to patches and are ignored.
 fn main_container(deployment: &Value) -> Option<&Value> {
     let template = &deployment["spec"]["template"];
     let default = template.annotation("kubectl.kubernetes.io/default-container").unwrap_or("manager");
@@ -41,14 +41,14 @@ fn main_container(deployment: &Value) -> Option<&Value> {
     containers.min_by_key(|it| (it["name"] != *default, it["name"] == "kube-rbac-proxy"))
 }
 
-/// Gives the Services that the webhooks of a configuration or a definition name; null for one with a URL.
+/// Returns the Service references of a webhook configuration or a CRD; null for a webhook with a URL.
 fn webhook_services(object: &Value) -> impl Iterator<Item = &Value> {
     let hooks = object["webhooks"].items().iter().chain(object["spec"]["conversion"].get("webhook"));
     hooks.map(|hook| &hook["clientConfig"]["service"])
 }
 
 impl<'a> Operator<'a> {
-    /// Finds the one Deployment of the manifests at a path, or the one of a name.
+    /// Finds the Deployment named `wanted`, or else the only one. `path` is for error messages.
     pub(crate) fn find(
         manifests: &'a [Value],
         path: &Path,
@@ -66,7 +66,8 @@ impl<'a> Operator<'a> {
             let names = names.into_iter().map(str::to_owned).collect();
             return Err(ScaffoldError::AmbiguousDeployment { path: path.to_owned(), names });
         };
-        // Kubebuilder calls every operator controller-manager, which in a scenario is Kubernetes's own.
+        // Kubebuilder names every operator controller-manager, which in a scenario means the Kubernetes
+        // component.
         let own = deployment.name().trim_end_matches("-controller-manager");
         let is_taken = own == "user"
             || own == "etcd"
@@ -83,7 +84,7 @@ impl<'a> Operator<'a> {
         })
     }
 
-    /// Names its processes.
+    /// Returns the process name of each replica.
     pub(crate) fn processes(&self) -> Vec<String> {
         match self.deployment["spec"]["replicas"].int().min(scenario::REPLICAS_MAX.into()) {
             ..=1 => vec![self.name.clone()],
@@ -91,7 +92,7 @@ impl<'a> Operator<'a> {
         }
     }
 
-    /// Gives what the scenario says of it under `components`.
+    /// Returns its entry under `components`.
     pub(crate) fn component(&self, program: &str, notes: &mut Vec<String>) -> Value {
         let mut component = value!({"program": format!("guest:{program}")});
         let words = self.container["command"].items().iter().skip(1).chain(self.container["args"].items());
@@ -117,7 +118,8 @@ impl<'a> Operator<'a> {
         component
     }
 
-    /// Gives what the cluster needs beside it. Operators look for their own pod and Deployment, so these are there, too.
+    /// Returns the objects that the operator needs. These include its own Pod and Deployment, which operators
+    /// often look up.
     pub(crate) fn objects(&self, notes: &mut Vec<String>) -> Vec<Value> {
         let mut objects = Vec::new();
         let own = self.service().map(|service| &service["name"]);
@@ -154,7 +156,7 @@ impl<'a> Operator<'a> {
         self.manifests.iter().find(|object| object.kind() == kind && object["metadata"]["name"] == *name)
     }
 
-    /// Gives the Service by which webhooks reach it, as they name it.
+    /// Returns the reference by which webhooks reach its Service.
     fn service(&self) -> Option<&'a Value> {
         let selects = |service: &Value| {
             service["spec"]["selector"]
@@ -167,7 +169,7 @@ impl<'a> Operator<'a> {
             .find(|it| self.named("Service", &it["name"]).is_some_and(selects))
     }
 
-    /// Gives the texts of a ConfigMap or a Secret of the manifests.
+    /// Returns the decoded data of a ConfigMap or Secret in the manifests.
     fn data(&self, kind: &str, name: &Value) -> BTreeMap<String, String> {
         let object = self.named(kind, name).unwrap_or(&Value::Null);
         let (encoded, plain) = if kind == "Secret" { ("data", "stringData") } else { ("binaryData", "data") };
@@ -203,7 +205,7 @@ impl<'a> Operator<'a> {
         environment
     }
 
-    /// Gives a field of its pod, as the downward API does.
+    /// Resolves a downward API field path.
     fn field(&self, path: &str) -> Option<&str> {
         match path {
             "metadata.namespace" => Some(self.namespace),
@@ -217,7 +219,8 @@ impl<'a> Operator<'a> {
         }
     }
 
-    /// Adds the files of a volume. A Secret without values is taken for a certificate that somebody issues later.
+    /// Adds the files of a volume. A Secret without values is assumed to be a certificate that is issued
+    /// later.
     fn mount(&self, mount: &Value, component: &mut Value, notes: &mut Vec<String>) {
         let path = mount["mountPath"].str().trim_end_matches('/');
         let volume =

@@ -1,8 +1,7 @@
-//! Many seeds: a scenario run over a range of them on all cores, and what that says as a whole.
+//! Campaigns: one scenario run over a range of seeds on several threads.
 //!
-//! This module is an edge, the only one of this crate: a run is one thread and knows nothing of others, and whoever runs
-//! many of them uses as many threads as the caller says. Nothing of the threads shows in what comes out: results stand
-//! in the order of the seeds, whichever ends first.
+//! This is the only module of the crate that uses threads; each run is single-threaded. Results are sorted by
+//! seed, so they do not depend on thread scheduling.
 
 use crate::format::{ScenarioFile, Settings};
 use crate::run::{Finding, FindingKind, RecordOptions, RunError, RunResult, run};
@@ -17,51 +16,44 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::time::Duration;
 
-/// The most seeds of one campaign.
+/// The maximum number of seeds in a campaign.
 pub const SEEDS_MAX: u64 = 100_000_000;
 
-/// What is run.
+/// A scenario with the seeds to run it with.
 #[derive(Clone, Debug)]
 pub struct Campaign<'a> {
-    /// The scenario.
     pub file: &'a ScenarioFile,
-    /// What is changed about it.
     pub settings: Settings,
-    /// The seeds.
     pub seeds: Range<u64>,
-    /// How many runs at once.
+    /// The number of parallel runs.
     pub jobs: NonZeroUsize,
-    /// Whether to end at the first violation; seeds before it are still run.
+    /// Stop at the first violation. Lower seeds are still run.
     pub stop_at_violation: bool,
 }
 
-/// What a campaign gives.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct CampaignResult {
-    /// The scenario.
+    /// The name of the scenario.
     pub scenario: String,
-    /// The results in the order of their seeds.
+    /// Sorted by seed.
     pub runs: Vec<RunResult>,
-    /// What was never tested in any of the runs, and what else is not as it should be.
+    /// Problems other than violations, such as a property that no run exercised.
     pub findings: Vec<Finding>,
 }
 
 impl Campaign<'_> {
-    /// Runs everything; `progress` is told of each run as it ends, in any order.
-    ///
-    /// # Errors
-    /// [`RunError`] when the runs cannot be made.
+    /// Runs all seeds. `progress` is called as each run finishes, in any order.
     pub fn run(&self, progress: &(dyn Fn(&RunResult) + Sync)) -> Result<CampaignResult, RunError> {
         let mut settings = self.settings.clone();
         if let Some(past) = settings.past {
-            // What programs did until then, one run finds out for all.
+            // The first run records what real controllers do in the shared prefix, and the others replay it.
             settings.programs = settings.programs.remembering(Instant::START + past.until);
         }
         let mut runs = self.each(|seed| {
             let result = run(self.file, &settings, seed, &RecordOptions::default())?.result;
             progress(&result);
-            // The next seeds would take as long.
+            // After a timeout, the remaining seeds would probably time out too.
             let is_last = result.is_timed_out() || (self.stop_at_violation && result.is_violated());
             Ok((result, is_last))
         })?;
@@ -74,10 +66,8 @@ impl Campaign<'_> {
         Ok(CampaignResult { scenario: self.file.name().to_owned(), runs, findings })
     }
 
-    /// Runs each seed twice, as the settings say and with models alone, and compares; `progress` is told of each pair.
-    ///
-    /// # Errors
-    /// [`RunError`] when the runs cannot be made.
+    /// Runs each seed twice, with the given settings and with models only, and compares the runs. `progress`
+    /// is called for each pair.
     pub fn twins(&self, progress: &(dyn Fn(&Twins) + Sync)) -> Result<Vec<Twins>, RunError> {
         self.each(|seed| {
             let pair = twins(self.file, &self.settings, seed)?;
@@ -86,12 +76,12 @@ impl Campaign<'_> {
         })
     }
 
-    /// Does something for each seed, until it says that no more are needed; gives what came out, in the order of seeds.
+    /// Calls `work` for each seed until it asks to stop, and returns the results in seed order.
     fn each<T: Send>(
         &self,
         work: impl Fn(u64) -> Result<(T, bool), RunError> + Sync,
     ) -> Result<Vec<T>, RunError> {
-        // What is wrong with the scenario or the settings is told before anything is started.
+        // Report an invalid scenario or invalid settings before starting any thread.
         self.file.resolve(&self.settings)?;
         let queue = Queue::new(self.seeds.clone());
         let take_turns = || {
@@ -117,13 +107,12 @@ impl Campaign<'_> {
     }
 }
 
-/// Does something for each of several things on all cores, each with runs of its own, and gives what came of them in their
-/// order.
+/// Maps `work` over `items` on all cores, preserving their order.
 pub fn for_each<I: Sync, T: Send>(items: &[I], work: impl Fn(&I) -> T + Sync) -> Vec<T> {
     for_each_on(None, items, work)
 }
 
-/// Does the same on so many threads.
+/// Like [`for_each`], with a given number of threads.
 pub fn for_each_on<I: Sync, T: Send>(
     jobs: Option<NonZeroUsize>,
     items: &[I],
@@ -150,7 +139,7 @@ pub fn for_each_on<I: Sync, T: Send>(
     done.into_inner().unwrap_or_else(std::sync::PoisonError::into_inner).into_values().collect()
 }
 
-/// The seeds that are left, and the results so far.
+/// The remaining seeds and the results so far.
 struct Queue<T> {
     next: AtomicU64,
     end: u64,
@@ -169,7 +158,7 @@ impl<T> Queue<T> {
         }
     }
 
-    /// Gives the next seed. Seeds are given out in their order, so that all before one that was run are run, too.
+    /// Returns the next seed. Seeds are handed out in order, so every seed below one that ran also runs.
     fn take(&self) -> Option<u64> {
         if self.stopped.load(Ordering::Relaxed) {
             return None;
@@ -189,17 +178,17 @@ impl<T> Queue<T> {
 }
 
 impl CampaignResult {
-    /// Gives the runs in which a property was violated.
+    /// Returns the runs in which a property was violated.
     pub fn violated(&self) -> impl Iterator<Item = &RunResult> {
         self.runs.iter().filter(|run| run.is_violated())
     }
 
-    /// Gives the sum of virtual time.
+    /// Returns the total virtual time of all runs.
     pub fn virtual_time(&self) -> Duration {
         self.runs.iter().map(|run| run.virtual_time).sum()
     }
 
-    /// Gives the least and the most of a figure over all runs.
+    /// Returns the minimum and maximum of a figure over all runs.
     pub fn range(&self, figure: &str) -> Option<(f64, f64)> {
         let values = self.runs.iter().filter_map(|run| run.figure(figure));
         values.fold(None, |range, value| match range {
@@ -209,8 +198,8 @@ impl CampaignResult {
     }
 }
 
-/// Gives what a campaign has to say beside violations. What one run did not reach another may have reached: only what none
-/// did is a finding. Everything else is told once, with the number of runs.
+/// Merges the findings of all runs. A property or fault counts as unexercised only if no run exercised it.
+/// Every other finding is reported once, with the number of affected runs.
 fn summarise(runs: &[RunResult]) -> Vec<Finding> {
     let mut findings = Vec::new();
     findings.extend(untested_properties(runs));
@@ -221,7 +210,7 @@ fn summarise(runs: &[RunResult]) -> Vec<Finding> {
         for finding in own.filter(|f| !matches!(f.kind, FindingKind::NeverReached | FindingKind::NeverFired))
         {
             let mut key = finding.clone();
-            // Those with a log differ by their times and counts, and one log is enough.
+            // Findings with a log differ only in times and counts, so one log is enough.
             if let (FindingKind::BrokenOff | FindingKind::ProgramFailed, Some((head, _))) =
                 (finding.kind, finding.message.split_once('\n'))
             {

@@ -1,4 +1,4 @@
-//! The history of a run: every state of etcd, and what each process had seen of it.
+//! The history of a run: every state of etcd, and what each process had received.
 
 use apiserver::{Verb, WatchEventKind, WatchFilter};
 use controlplane::{Commit, Receipt, Received, World};
@@ -9,17 +9,16 @@ use std::rc::Rc;
 use std::time::Duration;
 use store::{Indexes, ObjectKey, Snapshot};
 
-/// The most entries that are kept; what comes later is not.
+/// The maximum number of entries. Later ones are dropped.
 const ENTRIES_MAX: usize = 500_000;
 
-/// One entry of a history.
 #[derive(Clone, Debug)]
 pub enum Happening {
     /// A write.
     Commit(Commit),
-    /// Something reaches a client: a watch, its events, or the refusal of a write.
+    /// A client received something: the start of a watch, a watch event, or the rejection of a write.
     Receipt(Receipt),
-    /// Etcd was put back to a state.
+    /// Etcd was restored to this state.
     Restore(Snapshot),
 }
 
@@ -32,17 +31,17 @@ impl Happening {
     }
 }
 
-/// What happened in a run. A place in it is the number of entries that lie before.
+/// Everything that happened in a run. A position in it is the number of preceding entries.
 #[derive(Clone, Debug)]
 pub struct History {
-    /// The time of day at which the run began.
+    /// The wall-clock time at which the run started.
     pub epoch: Time,
     start: Snapshot,
-    /// What happened, and when.
+    /// The entries with their virtual times.
     pub entries: Vec<(Duration, Happening)>,
 }
 
-/// What a process has been told of one resource.
+/// What a process has received for one resource.
 #[derive(Clone, Debug, Default)]
 struct Watched {
     filters: Vec<WatchFilter>,
@@ -50,7 +49,7 @@ struct Watched {
     objects: BTreeMap<ObjectKey, Value>,
 }
 
-/// What the watches of a process have told it, by resource.
+/// The contents of a process's informer caches, by resource.
 #[derive(Clone, Debug, Default)]
 pub struct Beliefs(BTreeMap<Text, Watched>);
 
@@ -86,17 +85,17 @@ impl History {
         Self { entries: std::mem::take(&mut self.entries), ..self.clone() }
     }
 
-    /// Tells whether it reaches to the end of the run.
+    /// Returns whether the history covers the whole run.
     pub fn is_whole(&self) -> bool {
         self.entries.len() < ENTRIES_MAX
     }
 
-    /// Gives the place after all that has happened up to a time.
+    /// Returns the position after all entries up to a time.
     pub fn place(&self, time: Duration) -> usize {
         self.entries.partition_point(|(at, _)| *at <= time)
     }
 
-    /// Gives the commits, each with the place before it.
+    /// Returns the commits with their positions.
     pub fn commits(&self) -> impl DoubleEndedIterator<Item = (usize, &Commit)> {
         self.entries.iter().enumerate().filter_map(|(place, (_, happening))| match happening {
             Happening::Commit(commit) => Some((place, commit)),
@@ -104,7 +103,7 @@ impl History {
         })
     }
 
-    /// Gives what has reached clients, each with the place before it.
+    /// Returns what clients received, with the positions.
     pub fn receipts(&self) -> impl Iterator<Item = (usize, &Receipt)> {
         self.entries.iter().enumerate().filter_map(|(place, (_, happening))| match happening {
             Happening::Receipt(receipt) => Some((place, receipt)),
@@ -112,18 +111,18 @@ impl History {
         })
     }
 
-    /// Gives what etcd holds at a place.
+    /// Returns the state of etcd at a position.
     pub fn state(&self, place: usize) -> &Snapshot {
         self.state_of(place, u64::MAX)
     }
 
-    /// Gives the state of a revision, as it is known at a place.
+    /// Returns the state at a revision, as known at a position.
     fn state_of(&self, place: usize, revision: u64) -> &Snapshot {
         let mut states = self.entries[..place].iter().rev().filter_map(|(_, happening)| happening.state());
         states.find(|state| state.revision() <= revision).unwrap_or(&self.start)
     }
 
-    /// Gives what a process has been told up to a place.
+    /// Returns the caches of a process at a position.
     pub fn beliefs(&self, process: &str, end: usize) -> Beliefs {
         let mut beliefs = Beliefs::default();
         let own =
@@ -134,7 +133,7 @@ impl History {
                 Received::Watch { filter, after } => {
                     let is_new = !watched.filters.contains(filter);
                     watched.filters.extend(is_new.then(|| (**filter).clone()));
-                    // A watch that does not go on where the last one ended follows a list, or begins with one.
+                    // A watch that does not resume the previous one follows a list, or starts with one.
                     if is_new || *after != Some(watched.revision) {
                         watched.objects.retain(|_, it| {
                             !(filter.matches(it) && object::name_fits(filter.namespace(), it.namespace()))
@@ -161,12 +160,13 @@ impl History {
 }
 
 impl Beliefs {
-    /// Gives the resources that the process watches.
+    /// Returns the resources that the process watches.
     pub fn resources(&self) -> impl Iterator<Item = &str> {
         self.0.keys().map(|resource| &**resource)
     }
 
-    /// Gives them as a state, with the namespaces and definitions of the true one unless the process watches those.
+    /// Returns the caches as a snapshot. Namespaces and CRDs come from `truth` unless the process watches
+    /// them.
     pub fn state(&self, truth: &Snapshot) -> Snapshot {
         let needed = ["namespaces", "customresourcedefinitions.apiextensions.k8s.io"];
         let needed = needed.into_iter().filter(|resource| !self.0.contains_key(*resource));
@@ -186,7 +186,7 @@ impl Beliefs {
         state
     }
 
-    /// Gives the objects of which the process is wrong: as it sees each, and as it is; null where there is none.
+    /// Returns the stale objects as pairs of cached and actual state. Null means that the object is absent.
     pub fn errors(&self, truth: &Snapshot) -> Vec<[Value; 2]> {
         let mut errors = Vec::new();
         for watched in self.0.values() {

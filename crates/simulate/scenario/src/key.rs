@@ -1,8 +1,8 @@
-//! The key of a run: one word that gives the same run again.
+//! Run keys: a single shell word that identifies a run and reproduces it.
 //!
 //! ```text
 //! k8s-129795~1f0c2ab9@17+gate.StaleControllerConsistencyReplicaSet=true+set.lag=22m:9f86d081884c7d65
-//! scenario   digest   seed …what was changed about it…                            hash of the trace
+//! scenario   digest   seed settings                                                 trace hash
 //! ```
 
 use crate::format::{Past, ScenarioFile, Settings};
@@ -11,31 +11,27 @@ use sim::Override;
 use std::fmt;
 use std::time::Duration;
 
-/// The longest key that is read.
+/// The maximum length of a key, in bytes.
 const LENGTH_MAX: usize = 1 << 20;
 
-/// Names a run: scenario, seed, what was changed, and the hash that must come out.
+/// Identifies a run by scenario, seed and settings, with the expected trace hash.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Key {
     /// The scenario's name.
     pub scenario: String,
-    /// The digest of the scenario's text, so that a changed scenario is noticed.
+    /// The digest of the scenario's text, which detects a changed scenario.
     pub digest: Option<u32>,
-    /// The seed.
     pub seed: u64,
-    /// What was changed about the scenario.
     pub settings: Settings,
-    /// The hash of the trace.
     pub trace_hash: Option<u64>,
 }
 
-/// A text is no key.
+/// A string is not a valid key.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{text:?} is no replay key: {source}")]
 pub struct KeyError {
-    /// The text.
+    /// The first 200 characters of the input.
     pub text: String,
-    /// What is wrong with it.
     pub source: KeySyntaxError,
 }
 
@@ -73,22 +69,18 @@ pub enum KeySyntaxError {
 }
 
 impl Key {
-    /// Makes the key of a run whose hash is not known yet.
+    /// Returns the key of a run whose trace hash is not known yet.
     pub fn new(file: &ScenarioFile, seed: u64, settings: &Settings) -> Self {
         let digest = Some((file.digest() >> 32) as u32);
         Self { scenario: file.name().to_owned(), digest, seed, settings: settings.clone(), trace_hash: None }
     }
 
-    /// Tells whether the scenario is the one that the key was made with.
+    /// Returns whether the key was created for this scenario.
     pub fn is_of(&self, file: &ScenarioFile) -> bool {
         self.scenario == file.name()
             && self.digest.is_none_or(|digest| digest == (file.digest() >> 32) as u32)
     }
 
-    /// Reads a key.
-    ///
-    /// # Errors
-    /// [`KeyError`] when it is none.
     pub fn parse(text: &str) -> Result<Self, KeyError> {
         read(text).map_err(|source| KeyError { text: text.chars().take(200).collect(), source })
     }
@@ -176,7 +168,7 @@ fn read_part(part: &str, settings: &mut Settings) -> Result<(), KeySyntaxError> 
     Ok(())
 }
 
-/// Takes `site/entity/occurrence=value` apart.
+/// Splits `site/entity/occurrence=value`.
 fn split_choice(text: &str) -> Result<(String, String, u64), KeySyntaxError> {
     let names = text.split_once('=').map_or(text, |(names, _)| names);
     let [site, entity, occurrence] = names.split('/').collect::<Vec<_>>()[..] else {
@@ -186,7 +178,7 @@ fn split_choice(text: &str) -> Result<(String, String, u64), KeySyntaxError> {
     Ok((unescape(site)?, unescape(entity)?, occurrence))
 }
 
-/// Writes what could be taken for a part of the key's own syntax, or needs quotes in a shell, as `%` and two digits.
+/// Percent-encodes characters that are part of the key syntax or need quoting in a shell.
 fn escape(text: &str) -> String {
     let mut escaped = String::new();
     for byte in text.bytes() {

@@ -1,10 +1,23 @@
-//! Scenario files and what is done with them: runs, campaigns over many seeds, replay.
+//! Scenario files and their execution: single runs, campaigns over many seeds, and replay.
 //!
-//! A [`ScenarioFile`] says what a cluster is made of, what is done to it, what goes wrong, and what must hold. With a
-//! seed it becomes a [`run()`]: a function of the two and of the [`Settings`], on any machine the same. A
-//! [`Campaign`] runs many seeds on all cores; a [`Key`] names one run in a word, and [`replay()`] proves it.
+//! A [`ScenarioFile`] describes a cluster, the steps and faults applied to it, and the properties that must
+//! hold. [`run()`] executes it with one seed, and a [`Campaign`] with many. A [`Key`] identifies a run,
+//! [`replay()`] repeats it, and [`prove`] checks that it is deterministic. [`library`] contains the built-in
+//! scenarios.
 //!
-//! This crate must never know how results are shown, and, [`campaign`](Campaign) aside, nothing of threads.
+//! An [`InitialState`] is an existing cluster on which [`run_on`] executes a scenario. Code builds scenarios
+//! with [`ScenarioBuilder`], so that users' objects are never parsed as scenario text. A [`History`] records
+//! every state of a run and what each process received.
+//!
+//! # Invariants
+//!
+//! - A run is a function of the scenario, the seed and the [`Settings`]. Its key is enough to reproduce it.
+//! - A property that was never exercised and a fault that affected nothing are findings: for example a
+//!   partition that dropped no message, a pause that delayed no task, or a clock change that no process read.
+//! - Every run terminates. If a component keeps rewriting an object whose spec does not change, the run is
+//!   aborted and names the component.
+//! - Results are sorted by seed. Only the `campaign` module uses threads.
+//! - The crate reads no files: scenarios are passed in as text.
 
 mod campaign;
 mod format;

@@ -1,4 +1,4 @@
-//! The scenarios that come with Seaworthy, by the name of their upstream issue.
+//! The built-in scenarios. Those of the corpus are named after their upstream issue.
 
 use crate::format::{ScenarioFile, Settings};
 use crate::key::Key;
@@ -9,7 +9,7 @@ macro_rules! files {
     };
 }
 
-/// The files. Those of the corpus fail as they are written, and have their fix here, as a key says it.
+/// The files. Corpus scenarios fail as written; their fix is listed here in the syntax of run keys.
 const FILES: &[(&str, &str, &str)] = files![
     "k8s-107457" "set.bump=1000000",
     "etcd-restored-endpoints" "",
@@ -82,27 +82,28 @@ fn name_of(path: &str) -> &str {
     path.trim_start_matches("corpus/")
 }
 
-/// Gives the names of all scenarios.
+/// Returns the names of all scenarios.
 pub fn names() -> impl Iterator<Item = &'static str> {
     FILES.iter().map(|(path, ..)| name_of(path))
 }
 
-/// Gives the names of the historical failures that have a fix.
+/// Returns the names of the historical failures that have a fix.
 pub fn corpus() -> impl Iterator<Item = &'static str> {
     FILES.iter().filter(|(_, fix, _)| !fix.is_empty()).map(|(path, ..)| name_of(path))
 }
 
-/// Gives the settings that mend a scenario: those of the corpus for its name, or models without its bugs.
+/// Returns the settings that fix a scenario: the corpus entry for its name, or else the models without its
+/// bugs.
 pub fn fix(file: &ScenarioFile) -> Settings {
     let known = FILES.iter().find(|(path, fix, _)| name_of(path) == file.name() && !fix.is_empty());
     let fix = known.map_or("with.fix", |(_, fix, _)| fix);
     Key::parse(&format!("fix@0+{fix}")).expect("a test reads them all").settings
 }
 
-/// Gives a scenario by its name.
+/// Returns a built-in scenario by name.
 ///
 /// # Panics
-/// When the file is wrong, which a test rules out.
+/// If the file is invalid, which a test rules out.
 pub fn scenario(name: &str) -> Option<ScenarioFile> {
     let (path, _, text) = FILES.iter().find(|(path, ..)| name_of(path) == name)?;
     let no_files = |path: &str| Err(format!("{path}: scenarios of the library name no files"));

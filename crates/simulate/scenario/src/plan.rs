@@ -1,5 +1,5 @@
-//! From fault plans to faults: what is open is drawn by keyed choices, so that leaving one fault out, or fixing one of
-//! its values, leaves all others as they were.
+//! Turns fault plans into concrete faults. Random values come from keyed choices, so skipping one fault or
+//! pinning one of its values leaves all others unchanged.
 
 use crate::format::{Draw, FaultKind, FaultPlan, Plan, Triggers, fault};
 use object::Value;
@@ -9,29 +9,27 @@ use std::time::Duration;
 /// One fault of a run.
 #[derive(Clone, Debug, PartialEq)]
 pub struct PlannedFault {
-    /// The name; of a drawn one, the name of its plan and its number.
+    /// For a random fault, the name of its plan and its number.
     pub name: String,
     /// The name of its plan.
     pub plan: String,
-    /// When it begins.
     pub at: Duration,
-    /// When it ends; what happens once ends when it begins.
+    /// Equal to `at` for an instantaneous fault.
     pub until: Duration,
-    /// What goes wrong.
     pub kind: FaultKind,
-    /// How long one lasts that waits for its step or its event; until that comes, both times above are when all faults stop.
+    /// The duration of a fault that still waits for its step or event. Until then, `at` and `until` are both
+    /// the time at which all faults stop.
     pub waits: Option<Duration>,
-    /// The events with which it begins and ends.
     pub triggers: Triggers,
-    /// What a file says of its kind, with all values decided.
+    /// The fault's parameters in the syntax of scenario files, with all random values decided.
     pub details: Value,
 }
 
-/// Chooses a number below its last argument, for a site in the code and an entity.
+/// Chooses a number below its last argument, keyed by call site and entity.
 pub(crate) type Choose<'a> = &'a dyn Fn(&'static str, &str, u64) -> u64;
 
-/// Gives the faults of a run, in the order of their plans; those that begin when faults stop, or are to be left out, are
-/// not among them. A plan's name leaves out all of its faults.
+/// Returns the faults of a run in the order of their plans, except those that are skipped or would start
+/// after faults stop. Skipping a plan skips all its faults.
 pub(crate) fn draw(
     plans: &[FaultPlan],
     without: &BTreeSet<String>,
@@ -71,7 +69,7 @@ fn draw_faults(plan: &FaultPlan, draw: &Draw, choose: Choose<'_>) -> Vec<Planned
     let (least, most) = draw.count;
     let count = least + choose("fault-count", &plan.name, most - least + 1);
     let faults = (0..count).map(|number| {
-        // The number keys the choices, so that another count leaves those before it alone.
+        // Choices are keyed by this number, so a different count does not change earlier faults.
         let name = format!("{}/{number}", plan.name);
         let at = between("fault-at", &name, draw.between, choose);
         let lasting = between("fault-for", &name, draw.lasting, choose);

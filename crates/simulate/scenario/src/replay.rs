@@ -1,58 +1,41 @@
-//! Running a run again: to prove that it is the same, and to look at it.
+//! Repeats a run, to verify that it is deterministic and to inspect its trace.
 
 use crate::format::{ScenarioFile, Settings};
 use crate::key::Key;
 use crate::run::{RecordOptions, Run, RunError, run};
 use sim::{Divergence, Entry, Trace, TraceLevel};
 
-/// The most entries of a trace that are kept.
+/// The maximum number of trace entries that are recorded.
 const ENTRIES_MAX: usize = 5_000_000;
 
-/// A replay did not give what its key promises.
+/// A replay did not reproduce its key.
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum ReplayError {
-    /// The run cannot be made.
     #[error(transparent)]
     Run(#[from] RunError),
-    /// The scenario is not the one that the key was made with.
+    /// The scenario changed after the key was created.
     #[error(
         "{file} has changed since the key was made, so the run cannot be the same; leave out ~{digest:08x} to run it all the same"
     )]
-    Changed {
-        /// The file.
-        file: String,
-        /// The digest of the key.
-        digest: u32,
-    },
-    /// Another hash came out.
+    Changed { file: String, digest: u32 },
+    /// The trace hash differs from the one in the key.
     #[error(
         "a model has changed since this key was made: the trace hash was {expected:016x} and is {got:016x} today; leave out :{expected:016x} to see the run as it goes now"
     )]
-    Hash {
-        /// The hash of the key.
-        expected: u64,
-        /// The hash that came out.
-        got: u64,
-    },
-    /// Two runs of the same key differ: a defect of Seaworthy.
+    Hash { expected: u64, got: u64 },
+    /// Two runs of the same key differ, which is a bug in Seaworthy.
     #[error("the run is not deterministic: {0}")]
     Diverged(Box<Divergence>),
 }
 
-/// Runs a key again, and proves that it is the same: by the hash that the key holds or, if it holds none, by running it
+/// Runs a key again and verifies the result: against the key's trace hash or, if it has none, by running it
 /// twice.
-///
-/// # Errors
-/// [`ReplayError`] when it is not the same.
 pub fn replay(file: &ScenarioFile, key: &Key, level: TraceLevel) -> Result<Run, ReplayError> {
     let trace_entries_max = if level == TraceLevel::Off { 0 } else { ENTRIES_MAX };
     replay_keeping(file, key, &RecordOptions { trace: level, trace_entries_max, ..RecordOptions::default() })
 }
 
-/// Does the same, and keeps more than the trace.
-///
-/// # Errors
-/// As [`replay`].
+/// Like [`replay`], but can record more than the trace.
 pub fn replay_keeping(file: &ScenarioFile, key: &Key, keep: &RecordOptions) -> Result<Run, ReplayError> {
     if let (false, Some(digest)) = (key.is_of(file), key.digest) {
         return Err(ReplayError::Changed { file: file.file().to_owned(), digest });
@@ -64,17 +47,16 @@ pub fn replay_keeping(file: &ScenarioFile, key: &Key, keep: &RecordOptions) -> R
         Some(expected) if expected != got => return Err(ReplayError::Hash { expected, got }),
         Some(_) => {}
         None => {
-            // It has come to its end once, so no clock need cut one of the two short.
+            // The run has completed once, so no timeout is needed, and one could cut only one of the two runs
+            // short.
             prove(file, &Settings { watch: crate::Watch::default(), ..key.settings.clone() }, key.seed)?;
         }
     }
     Ok(again)
 }
 
-/// Runs a seed twice and compares; where the runs part is told with both sides.
-///
-/// # Errors
-/// [`ReplayError::Diverged`] when they are not the same.
+/// Runs a seed twice and returns the trace hash. If the runs differ, [`ReplayError::Diverged`] shows both
+/// sides of the first difference.
 pub fn prove(file: &ScenarioFile, settings: &Settings, seed: u64) -> Result<u64, ReplayError> {
     let untraced = |_| run(file, settings, seed, &RecordOptions::default()).map(|run| run.result);
     let (first, second) = (untraced(0)?, untraced(1)?);
@@ -99,19 +81,19 @@ pub fn prove(file: &ScenarioFile, settings: &Settings, seed: u64) -> Result<u64,
     Err(ReplayError::Diverged(Box::new(divergence)))
 }
 
-/// Which entries of a trace to look at.
+/// Selects entries of a trace.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct TraceFilter {
-    /// Only of processes whose names begin like this.
+    /// A prefix of the process name.
     pub process: Option<String>,
-    /// Only entries that name this object, or any text like it.
+    /// An object name, or any other text that the entry must contain.
     pub object: Option<String>,
-    /// Only of this kind, such as `commit` or `send`.
+    /// The kind of entry, such as `commit` or `send`.
     pub kind: Option<String>,
 }
 
 impl TraceFilter {
-    /// Tells whether an entry is to be shown.
+    /// Returns whether an entry matches.
     pub fn shows(&self, entry: &Entry) -> bool {
         let process = self.process.as_ref().is_none_or(|process| entry.process.starts_with(process.as_str()));
         let kind = self.kind.as_ref().is_none_or(|kind| kind == entry.kind);

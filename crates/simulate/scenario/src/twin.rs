@@ -1,4 +1,4 @@
-//! Twins: one scenario, seed and plan of faults, run by models and by programs, and how the two differ.
+//! Runs the same scenario, seed and faults with models and with real programs, and compares the results.
 
 use crate::format::{MODEL, ScenarioFile, Settings};
 use crate::run::{RecordOptions, RunError, RunResult, run};
@@ -7,54 +7,43 @@ use rules::likeness;
 use serde::Serialize;
 use std::collections::BTreeMap;
 
-/// What became of one seed.
+/// The two runs of one seed.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Twins {
-    /// The seed.
     pub seed: u64,
-    /// How the final states differ, a line each; nothing if they are alike.
+    /// The differences between the final states, one per line.
     pub differences: Vec<String>,
-    /// The properties that came out differently.
+    /// The properties whose verdicts differ.
     pub verdicts: Vec<String>,
-    /// Who wrote what how often.
     pub writes: Vec<WritesOfBoth>,
-    /// The run by models.
     #[serde(skip)]
     pub model: RunResult,
-    /// The run by programs.
     #[serde(skip)]
     pub guest: RunResult,
 }
 
-/// How often a process wrote a resource, in either run.
+/// How often a process wrote a resource in each run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct WritesOfBoth {
-    /// The process.
     pub process: String,
-    /// The resource.
     pub resource: String,
-    /// By the model.
     pub model: u64,
-    /// By the program.
     pub guest: u64,
 }
 
 impl Twins {
-    /// Tells whether both came to the same end.
+    /// Returns whether both runs had the same outcome.
     pub fn are_alike(&self) -> bool {
         self.differences.is_empty() && self.verdicts.is_empty()
     }
 }
 
-/// Runs a seed twice: as the settings say, and with models of all components of Kubernetes.
-///
-/// # Errors
-/// As [`run()`].
+/// Runs a seed twice: with the given settings, and with models of all Kubernetes components.
 pub(crate) fn twins(file: &ScenarioFile, settings: &Settings, seed: u64) -> Result<Twins, RunError> {
     let mut plain = settings.clone();
-    // By their full names, since the short ones mean the same.
+    // Use the full names, because the short ones are aliases.
     plain.components = file.resolve(settings)?.topology.components;
     for (name, what) in plain.components.iter_mut().filter(|(name, _)| Component::of(name).is_some()) {
         MODEL.clone_into(what);
@@ -72,7 +61,8 @@ pub(crate) fn twins(file: &ScenarioFile, settings: &Settings, seed: u64) -> Resu
     Ok(Twins { seed, differences, verdicts, writes, model, guest })
 }
 
-/// Puts the writes of both side by side. A model says which of its controllers wrote; a program is one writer.
+/// Pairs the write counts of both runs. A model reports each controller separately, while a program is a
+/// single writer.
 fn writes(model: &RunResult, guest: &RunResult) -> Vec<WritesOfBoth> {
     let mut both: BTreeMap<(String, String), [u64; 2]> = BTreeMap::new();
     for (side, result) in [model, guest].into_iter().enumerate() {

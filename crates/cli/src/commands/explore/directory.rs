@@ -1,4 +1,4 @@
-//! The folder of a search: what is searched, how far it has come, and a folder for each bug.
+//! The directory of a search: its scenario, its state, and a subdirectory for each bug.
 
 use crate::failure::Failure;
 use crate::files::{self, quoted};
@@ -16,19 +16,19 @@ const STATE_FILE: &str = "search.json";
 const LOCK: &str = ".lock";
 const BYTES_MAX: u64 = 256 << 20;
 
-/// A folder that this process alone writes to.
+/// A search directory, locked by this process.
 pub(super) struct SearchDirectory {
     pub(super) path: PathBuf,
-    /// The programs, loaded.
+    /// The loaded programs and the monitor.
     pub(super) settings: Settings,
     components: Value,
-    /// The processes that are modules: the name of each, the path as it is written, and where that is.
+    /// For each WebAssembly module: its process, its path as written, and its resolved path.
     pub(super) modules: Vec<(String, String, PathBuf)>,
     _lock: File,
 }
 
 impl SearchDirectory {
-    /// Opens the folder of a search, or makes it; gives how far the search has come.
+    /// Opens or creates the directory, and returns it with the stored state.
     pub(super) fn open(
         path: &Path,
         file: &ScenarioFile,
@@ -92,7 +92,7 @@ impl SearchDirectory {
         Ok((directory, progress))
     }
 
-    /// Writes a scenario of this search for some place, from which modules have other paths.
+    /// Formats a scenario of this search, with the paths of modules mapped by `path_of`.
     pub(super) fn text(&self, written: &Value, path_of: &dyn Fn(&Path) -> String) -> String {
         let mut components = self.components.clone();
         for (process, module, path) in &self.modules {
@@ -113,7 +113,7 @@ impl SearchDirectory {
         scenario_text(&written)
     }
 
-    /// Writes the progress, whole or not at all, and the folders of bugs that have none.
+    /// Writes the state atomically, and the directories of new bugs.
     pub(super) fn save(&self, progress: &Progress) -> Result<(), Failure> {
         files::write_private(&self.path.join(STATE_FILE), &line(progress)?)?;
         let bugs = progress
@@ -143,7 +143,7 @@ pub(super) fn line(progress: &Progress) -> Result<String, Failure> {
     progress.to_line().map_err(|error| Failure::internal(error.to_string()))
 }
 
-/// Reads the progress in a folder, or that of each pod in a file of logs: at least one.
+/// Reads the state in a directory, or the states in a file of pod logs. Returns at least one.
 fn read(path: &Path) -> Result<Vec<Progress>, Failure> {
     let path = if path.is_dir() { path.join(STATE_FILE) } else { path.to_owned() };
     let all = Progress::parse_all(&files::read(&path, BYTES_MAX)?).map_err(|error| {
@@ -160,7 +160,7 @@ fn read(path: &Path) -> Result<Vec<Progress>, Failure> {
     Ok(all)
 }
 
-/// Takes in what other machines have done.
+/// Merges the results of other shards.
 pub(super) fn merge(progress: &mut Progress, paths: &[PathBuf]) -> Result<(), Failure> {
     for path in paths {
         for other in read(path)? {

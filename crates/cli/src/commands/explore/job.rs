@@ -1,4 +1,4 @@
-//! A search on many machines, as an Indexed Job.
+//! Distributes a search over many pods, as an Indexed Job.
 
 use super::ExploreArgs;
 use super::directory::SearchDirectory;
@@ -9,9 +9,9 @@ use explore::bug_report::SCENARIO_FILE;
 use object::{ObjectExt, Value, value, yaml};
 use std::path::{Path, PathBuf};
 
-/// What a ConfigMap holds at most.
+/// The maximum size of a ConfigMap.
 const BYTES_MAX: usize = 1 << 20;
-/// Where the image has a user's programs, and the cache with those of Kubernetes.
+/// The directory in the image with the user's programs and the cached Kubernetes programs.
 const PROGRAMS: &str = "/programs";
 
 #[derive(Args, Debug)]
@@ -38,7 +38,7 @@ pub(super) struct JobArgs {
     pub(super) merge: Vec<PathBuf>,
 }
 
-/// Gives the manifests.
+/// Returns the manifests of the Job and its ConfigMap.
 pub(super) fn write(
     args: &ExploreArgs,
     directory: &SearchDirectory,

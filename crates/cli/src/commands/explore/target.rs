@@ -1,4 +1,4 @@
-//! What is searched, as a scenario: a file, an operator or a cluster.
+//! Turns the target of a search into a scenario. It can be a file, an operator or a cluster.
 
 use super::ExploreArgs;
 use crate::commands::programs::simulated_as;
@@ -9,7 +9,7 @@ use explore::search::workload;
 use report::{Draft, Source};
 use scenario::{GuestCommand, ScenarioBuilder, ScenarioFile};
 
-/// Gives the scenario, and whether its steps are made up.
+/// Returns the scenario, and whether its steps were generated.
 pub(super) fn read(
     args: &ExploreArgs,
     draft: &mut Draft,

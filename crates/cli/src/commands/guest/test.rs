@@ -43,13 +43,12 @@ pub(super) struct TestArgs {
     limit: TimeLimit,
 }
 
-/// The process that the tests are; faults name it.
+/// The process name of the tests, which faults refer to.
 const TEST_PROCESS: &str = "go-test";
-/// Where kubebuilder puts definitions and webhooks, and where tests have envtest look for them.
+/// Where kubebuilder puts CRDs and webhook configurations, and where envtest is told to find them.
 const DEFINITIONS: &str = "config/crd/bases";
 const WEBHOOKS: &str = "config/webhook";
 
-/// Runs the command.
 pub(super) fn run(args: &TestArgs, library: &mut Library, console: &Console) -> Result<Answer, Failure> {
     let here = std::env::current_dir().map_err(|error| Failure::usage(format!("this folder: {error}")))?;
     let root = here.ancestors().find(|folder| folder.join("go.mod").is_file()).unwrap_or(&here);
@@ -57,7 +56,7 @@ pub(super) fn run(args: &TestArgs, library: &mut Library, console: &Console) -> 
         Some(name) => read(name)?,
         None => default_scenario(root)?,
     };
-    // What is wrong with the scenario is told before anything is built.
+    // Report an invalid scenario before building anything.
     let mut settings = Settings::default();
     settings.programs.set(TEST_PROCESS, Some(Arc::new(Placeholder)));
     settings.programs.host(TEST_PROCESS, Hosting { must_end: true, ..Hosting::default() });
@@ -98,7 +97,7 @@ fn build(args: &TestArgs, here: &Path, root: &Path, library: &mut Library) -> Re
         ["-test.v", "-test.timeout=10m", &format!("-test.run={}", args.run)].map(str::to_owned).into();
     container.environment =
         ["USE_EXISTING_CLUSTER", "GINKGO_NO_COLOR"].map(|name| (name.to_owned(), "true".to_owned())).into();
-    // The tests run in the root, so however many folders they go up, they find these.
+    // The tests run in the root directory, so relative paths with any number of `..` find these files.
     for folder in [DEFINITIONS, WEBHOOKS] {
         container
             .files
@@ -114,7 +113,7 @@ fn build(args: &TestArgs, here: &Path, root: &Path, library: &mut Library) -> Re
     })
 }
 
-/// Says what went wrong in a run. One that did not come to its end has not passed.
+/// Returns the failures of a run. An aborted run counts as failed.
 fn failures(run: &RunResult) -> Vec<String> {
     let kinds = [FindingKind::BrokenOff, FindingKind::ProgramFailed, FindingKind::StepFailed];
     let findings = run.findings.iter().filter(|it| kinds.contains(&it.kind)).map(|it| it.message.clone());

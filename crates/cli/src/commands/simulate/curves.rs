@@ -1,4 +1,4 @@
-//! A scenario over the values of its load or of a parameter: each figure as a curve.
+//! `seaworthy simulate --load` and `--over`: one campaign for each value.
 
 use super::SimulateArgs;
 use crate::commands::{Answer, programs};
@@ -10,10 +10,10 @@ use object::GoDuration;
 use report::{Draft, Source};
 use scenario::{Campaign, RecordOptions, Settings};
 
-/// The most values of one curve.
+/// The maximum number of values.
 const POINTS_MAX: usize = 50;
 
-/// Gives what varies, and each of its values: as it is written, as a number, and as settings.
+/// Returns the name of the axis and its points.
 fn points(args: &SimulateArgs, base: &Settings) -> Result<(String, Vec<Point>), Failure> {
     let Some(over) = &args.over else {
         let point = |load: &u32| Point {

@@ -8,7 +8,7 @@ use scenario::{Campaign, MODEL, ScenarioFile, Twins};
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
-/// Runs each seed twice and tells how the two differ.
+/// Runs each seed twice and reports the differences.
 pub(super) fn run(campaign: &Campaign<'_>, format: Format, bar: &ProgressBar) -> Result<Answer, Failure> {
     let (file, settings) = (campaign.file, &campaign.settings);
     let scenario = file.resolve(settings).map_err(|error| Failure::usage(error.to_string()))?;

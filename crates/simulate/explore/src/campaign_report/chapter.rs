@@ -1,4 +1,4 @@
-//! A campaign as a chapter of a report: a check for each property and each fault, figures, charts, failing seeds.
+//! The chapter of a campaign: a check for each property and fault, its figures, and the failing seeds.
 
 use super::phrases::{describe_property, describe_settings, format_duration, share_of_runs};
 use super::replay_command;
@@ -7,23 +7,22 @@ use rules::property::{Outcome, Verdict, Violation};
 use scenario::{CampaignResult, FaultReport, FindingKind, RunResult, Scenario, Settings};
 use std::collections::BTreeSet;
 
-/// This many failing seeds are told with their evidence and command; all are counted.
+/// The number of failing seeds that are shown with evidence and a replay command.
 const SEEDS_DETAILED: usize = 3;
 
-/// This many failing seeds have a row of the table.
+/// The number of failing seeds that get a table row.
 const SEEDS_LISTED: usize = 50;
 
-/// What a chapter is made of.
 pub(super) struct ChapterBuilder<'a> {
     pub(super) scenario: &'a Scenario,
     pub(super) settings: &'a Settings,
-    /// The scenario's file, if it is none that comes with Seaworthy.
+    /// The scenario's file; `None` for a built-in scenario.
     pub(super) file: Option<&'a str>,
     pub(super) result: &'a CampaignResult,
 }
 
 impl ChapterBuilder<'_> {
-    /// Makes the chapter; charts are added by whoever has them.
+    /// Returns the chapter without charts.
     pub(super) fn chapter(&self) -> Chapter {
         let scenario = self.scenario;
         let title = if scenario.title.is_empty() { &scenario.name } else { &scenario.title };
@@ -75,7 +74,7 @@ impl ChapterBuilder<'_> {
         prose
     }
 
-    /// The figures that are the same in all runs; those that vary stand in the table.
+    /// Returns the figures that are the same in all runs. The others appear only in the table.
     fn figures(&self) -> Vec<Figure> {
         let ranges =
             self.scenario.figures.iter().filter_map(|spec| Some((spec, self.result.range(&spec.name)?)));
@@ -124,7 +123,7 @@ impl ChapterBuilder<'_> {
         (!table.rows.is_empty()).then_some(table)
     }
 
-    /// Judges a property over all runs: what is violated in many of them is one finding.
+    /// Evaluates a property over all runs. Violations in many runs become one finding.
     fn property(&self, property: &scenario::PropertySpec) -> CheckResult {
         let verdicts: Vec<&Verdict> =
             self.result.runs.iter().filter_map(|run| run.verdict(&property.name)).collect();
@@ -180,7 +179,7 @@ impl ChapterBuilder<'_> {
         Some(finding.remedy(replay_command(run, self.file)).remedy(trace))
     }
 
-    /// Judges a fault over all runs: one that never took effect proves nothing. Nothing if all runs left it out.
+    /// Checks that a fault took effect in some run; `None` if every run skipped it.
     fn fault(&self, plan: &str) -> Option<CheckResult> {
         let faults: Vec<&FaultReport> =
             self.result.runs.iter().flat_map(|run| &run.faults).filter(|fault| fault.plan == plan).collect();
@@ -201,7 +200,7 @@ impl ChapterBuilder<'_> {
         about.map(|finding| self.finding(finding))
     }
 
-    /// Gives what a run or the campaign says beside violations.
+    /// Converts a finding of a run or of the campaign.
     fn finding(&self, finding: &scenario::Finding) -> Finding {
         let (code, why) = match finding.kind {
             FindingKind::BrokenOff => (Code::RUN_BROKEN_OFF, "what would have come after is not known"),
@@ -230,7 +229,8 @@ impl ChapterBuilder<'_> {
         }
     }
 
-    /// What a finding is about as it survives between campaigns: never a seed, a count or a time.
+    /// Returns the identity of a finding, which is stable across campaigns: it never includes a seed, a count
+    /// or a time.
     fn subject(&self, what: &str, name: &str) -> Vec<String> {
         let mut parts =
             vec!["Scenario".to_owned(), self.scenario.name.clone(), what.to_owned(), name.to_owned()];
@@ -254,7 +254,7 @@ fn join(words: Vec<&str>) -> String {
     words.join(" ")
 }
 
-/// Writes a number of a table: whole, or with at most two decimals.
+/// Formats a number with at most two decimals.
 fn short(value: f64) -> String {
     let text = format!("{value:.2}");
     text.trim_end_matches('0').trim_end_matches('.').to_owned()

@@ -1,19 +1,19 @@
-//! Charts of a campaign: one run over its virtual time, and figures that differ from seed to seed.
+//! Charts of a campaign: one run over virtual time, and the figures that vary by seed.
 
 use report::{Chart, ChartKind};
 use scenario::{CampaignResult, Run, Scenario};
 use std::collections::BTreeSet;
 
-/// Beyond so many runs a figure is drawn as a line: bars would be thinner than a pixel.
+/// With more runs, bars would be too thin, so a line is drawn.
 const BARS_MAX: usize = 60;
 
-/// This many figures are drawn over the seeds.
+/// The maximum number of figures that are plotted by seed.
 const BY_SEED_MAX: usize = 4;
 
-/// This many beginnings and ends of faults are marked; more would hide the curves.
+/// The maximum number of marks for fault starts and ends. More would hide the curves.
 const MARKS_MAX: usize = 6;
 
-/// Draws how the live pods of one run went up and down, with the faults that caused it. Nothing if it counts none.
+/// Plots the live pods of one run and marks its faults; `None` if no figure counts pods.
 pub(super) fn over_time(run: &Run) -> Option<Chart> {
     let end = run.result.virtual_time.as_secs_f64() / 60.0;
     let title = format!("Seed {} over virtual time", run.result.seed);
@@ -23,7 +23,7 @@ pub(super) fn over_time(run: &Run) -> Option<Chart> {
         let mut points: Vec<(f64, f64)> =
             course.points.iter().map(|(at, value)| (at.as_secs_f64() / 60.0, *value)).collect();
         points.extend(points.last().map(|(_, value)| (end, *value)));
-        // Two figures of the same pods, such as their most and their last number, have one course.
+        // Two figures of the same pods, such as their peak and their final count, have the same series.
         if drawn.insert(format!("{points:?}")) {
             chart = chart.series(&course.figure, points);
         }
@@ -33,7 +33,7 @@ pub(super) fn over_time(run: &Run) -> Option<Chart> {
     }
     for fault in run.result.faults.iter().take(MARKS_MAX / 2) {
         let minute = |time: std::time::Duration| time.as_secs_f64() / 60.0;
-        // One that was drawn says by its name only from which plan.
+        // The name of a random fault identifies only its plan, so add its kind.
         let kind = if fault.name == fault.plan { String::new() } else { format!(" ({})", fault.kind) };
         chart = chart.mark(minute(fault.at), format!("{}{kind} begins", fault.name));
         if fault.until > fault.at && fault.until <= run.result.virtual_time {
@@ -43,7 +43,7 @@ pub(super) fn over_time(run: &Run) -> Option<Chart> {
     Some(chart)
 }
 
-/// Draws the figures that are not the same in all runs.
+/// Plots the figures that differ between runs.
 pub(super) fn by_seed(scenario: &Scenario, result: &CampaignResult) -> Vec<Chart> {
     let differs = |name: &str| result.range(name).is_some_and(|(least, most)| least < most);
     let figures = scenario.figures.iter().map(|spec| spec.name.as_str()).filter(|name| differs(name));
@@ -55,7 +55,7 @@ pub(super) fn by_seed(scenario: &Scenario, result: &CampaignResult) -> Vec<Chart
     figures.take(BY_SEED_MAX).map(chart).collect()
 }
 
-/// Draws how long work waited in one run; nothing if it has no costs.
+/// Plots the queue wait times of one run; `None` if it has no processing costs.
 pub fn queue_waits(run: &Run) -> Option<Chart> {
     let chart = Chart::new(
         format!("Waits in the queues of seed {}", run.result.seed),

@@ -1,10 +1,10 @@
-//! Words for what a simulation is told with.
+//! Text fragments for campaign reports.
 
 use rules::property::Kind;
 use scenario::{PropertySpec, Settings};
 use std::time::Duration;
 
-/// Says what a property demands, and when.
+/// Describes what a property requires, and when.
 pub(super) fn describe_property(property: &PropertySpec) -> String {
     let of_run = scenario::RUN_RULES
         .iter()
@@ -20,7 +20,7 @@ pub(super) fn describe_property(property: &PropertySpec) -> String {
     format!("{when}: {summary}")
 }
 
-/// Says what was changed about the scenario, a word each.
+/// Describes each setting that overrides the scenario.
 pub fn describe_settings(settings: &Settings) -> Vec<String> {
     let gates = settings.gates.iter().map(|(name, on)| format!("gate {name}={on}"));
     let parameters = settings.parameters.iter().map(|(name, value)| format!("{name}={value}"));
@@ -33,7 +33,7 @@ pub fn describe_settings(settings: &Settings) -> Vec<String> {
     gates.chain(parameters).chain(components).chain(without).chain(past).chain(fixed).chain(load).collect()
 }
 
-/// Says how long: `4.2 s`, `12 min 5 s`.
+/// Formats a duration, with tenths of a second below one minute: `4.2 s`, `12 min 5 s`.
 pub(super) fn format_duration(time: Duration) -> String {
     if time.as_secs() < 60 && time.subsec_millis() > 0 {
         format!("{:.1} s", time.as_secs_f64())
@@ -42,7 +42,7 @@ pub(super) fn format_duration(time: Duration) -> String {
     }
 }
 
-/// Says how many of how many runs: `all 20 runs`, `3 of 20 runs`.
+/// Formats a share of the runs: `all 20 runs`, `3 of 20 runs`.
 pub(super) fn share_of_runs(count: usize, runs: usize) -> String {
     match (count, runs) {
         (1, 1) => "the one run".to_owned(),

@@ -11,13 +11,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use store::{Event, EventKind};
 
-/// The ages of a cache that are told apart, in milliseconds.
+/// The buckets of cache staleness, in milliseconds.
 const AGES: [(u128, &str); 4] =
     [(300_000, "over 5 min"), (10_000, "over 10 s"), (1_000, "over 1 s"), (15, "behind")];
-/// Among so many changes after a watch's revision, one is looked for that concerns it.
+/// How many changes after a watch's revision are searched for one that matches the watch.
 const LOOK_AHEAD: usize = 32;
 
-/// Says what a change is to its object, in words that many changes share.
+/// Classifies a change, coarsely enough that many changes share a class.
 pub(super) fn phase(event: &Event) -> String {
     let (object, before) = (&event.object, event.previous.as_ref().unwrap_or(&event.object));
     let what = match event.kind {
@@ -31,7 +31,7 @@ pub(super) fn phase(event: &Event) -> String {
     format!("{} {what}", object.kind())
 }
 
-/// Gives the states that some processes reached, each with the first time.
+/// Returns the states that the processes reached, each with the time of its first occurrence.
 pub(super) fn cells(run: &Run, processes: &[String]) -> BTreeMap<String, Duration> {
     let mut cells = BTreeMap::new();
     let mut changes: BTreeMap<String, Vec<(Duration, &Event)>> = BTreeMap::new();
@@ -69,7 +69,7 @@ pub(super) fn cells(run: &Run, processes: &[String]) -> BTreeMap<String, Duratio
                         let age_ms = at.saturating_sub(unseen.min().unwrap_or(*at)).as_millis();
                         let age =
                             AGES.iter().find(|(least, _)| age_ms > *least).map_or("fresh", |(_, word)| word);
-                        // What a process does right after a fault belongs to the fault.
+                        // Attribute what a process does right after a fault to that fault.
                         let faults = run.result.faults.iter().filter(|it| {
                             it.fired > 0 && it.at < *at && *at <= it.until + Duration::from_secs(2)
                         });

@@ -1,4 +1,4 @@
-//! Inventing faults at the events of a run. Each is something that a real cluster may do to a client.
+//! Generates faults at the events of a run. Each is something that can happen to a client in a real cluster.
 
 use super::coverage::phase;
 use controlplane::{Received, SPARE_SERVER, Trigger};
@@ -11,12 +11,12 @@ use std::ops::Range;
 use std::time::Duration;
 use store::{Event, EventKind};
 
-/// How long faults last, in seconds; the longest ends when all faults stop.
+/// Fault durations in seconds. The longest lasts until all faults stop.
 const LENGTHS: [u64; 6] = [1, 5, 20, 20, 90, 3_600];
-/// How long a fault lasts that is meant for the one write with which it begins.
+/// The duration of a fault that targets only the write that triggers it.
 const ONE_WRITE: &str = "10ms";
 
-/// The chance of one attempt.
+/// The random number generator of one attempt.
 pub(super) struct Dice(u64);
 
 impl Dice {
@@ -48,13 +48,14 @@ struct Moment {
 /// The changes of a run.
 pub(super) struct Moments {
     all: Vec<Moment>,
-    /// Those at which a fault may begin, by what they are: a thousand pods get no more faults than one Job.
+    /// The changes that can trigger a fault, grouped by class, so that a thousand pods get no more faults
+    /// than one Job.
     classes: BTreeMap<String, Vec<usize>>,
     processes: Vec<String>,
     window: Range<Duration>,
 }
 
-/// What a fault is made of.
+/// The inputs for generating a fault.
 struct Place<'a> {
     moments: &'a Moments,
     at: usize,
@@ -64,7 +65,7 @@ struct Place<'a> {
     dice: &'a mut Dice,
 }
 
-/// Gives a fault; what it leaves out of `name`, `when` and `for` is filled in. Several are a list.
+/// Generates a fault, or a list of faults. Missing `name`, `when` and `for` fields are filled in later.
 type Template = fn(&mut Place<'_>) -> Option<Value>;
 
 const TEMPLATES: &[(&str, Template)] = &[
@@ -99,12 +100,12 @@ const TEMPLATES: &[(&str, Template)] = &[
     ("changeField", change_field),
 ];
 
-/// Gives the kinds of faults that a search can invent.
+/// Returns the kinds of faults that a search can generate.
 pub fn fault_names() -> impl Iterator<Item = &'static str> {
     TEMPLATES.iter().map(|(name, _)| *name).chain(["reorder"]).collect::<BTreeSet<_>>().into_iter()
 }
 
-/// An API server stands still just before or just after a change; when it is behind, the client starts anew at that server.
+/// An API server stalls just before or after a change. Once it lags, the client restarts and connects to it.
 fn restart_in_the_past(it: &mut Place<'_>) -> Option<Value> {
     let (process, Moments { all, window, .. }) = (it.watcher()?, it.moments);
     let (event, stall) = (&all[it.at].event, it.at.checked_sub(usize::from(it.dice.below(3) == 0))?);
@@ -126,7 +127,7 @@ fn restart_in_the_past(it: &mut Place<'_>) -> Option<Value> {
     ]))
 }
 
-/// One value of the spec, the labels or the owners is off by a little (Barletta and others, "Mutiny!", DSN 2024).
+/// Slightly alters one value in the spec, labels or owner references (Barletta et al., "Mutiny!", DSN 2024).
 fn change_field(it: &mut Place<'_>) -> Option<Value> {
     let event = Some(&it.moments.all[it.at].event)
         .filter(|event| event.kind != EventKind::Deleted && event.object.kind() != "Lease")?;
@@ -143,7 +144,7 @@ fn change_field(it: &mut Place<'_>) -> Option<Value> {
             Value::Map(map) => field.child(it.dice.pick(map.iter())?.0.as_str()),
             Value::List(list) => field.child(&it.dice.pick(0..list.len())?.to_string()),
             Value::Bool(is) => break Value::from(!is),
-            // Quantities, times and encoded data would no longer be read at all.
+            // Altered quantities, timestamps and encoded data would no longer parse.
             Value::Str(text)
                 if object.kind() == "Secret" || text.starts_with(|c: char| c.is_ascii_digit()) =>
             {
@@ -168,12 +169,12 @@ impl Place<'_> {
         self.dice.pick(&self.moments.all[self.at].watchers).cloned()
     }
 
-    /// Gives a delay that is shorter than clients and servers wait.
+    /// Returns a delay below the timeouts of clients and servers.
     fn delay(&self) -> Value {
         span(self.length.min(Duration::from_secs(20)))
     }
 
-    /// Gives a fault for the write of this moment, which has to begin with a change before it.
+    /// Returns a fault that targets the write of this change, so an earlier change must trigger it.
     fn before_write(&mut self, kind: &str, details: Value) -> Option<Value> {
         let (all, write) = (&self.moments.all, &self.moments.all[self.at]);
         let before = self.at.checked_sub(1)?;
@@ -181,7 +182,7 @@ impl Place<'_> {
         let Event { kind: what, object, previous, .. } = &write.event;
         let is_deletion = (*what == EventKind::Deleted || object.is_deleting())
             && !previous.iter().any(ObjectExt::is_deleting);
-        // A commit does not say whether it was an update or a patch.
+        // A commit does not record whether it was an update or a patch.
         let verb = match what {
             _ if is_deletion => "delete",
             EventKind::Created if object["metadata"]["managedFields"][0]["operation"] == "Apply" => "patch",
@@ -209,7 +210,7 @@ impl Moments {
         }
         let mut moments =
             Self { all: Vec::new(), classes: BTreeMap::new(), processes: processes.to_vec(), window };
-        // What faults and load write has its user agent in parentheses.
+        // Writes by faults and load have a user agent in parentheses.
         for (_, commit) in history.commits().filter(|(_, it)| !it.user_agent.starts_with('(')) {
             for event in commit.events.iter().filter(|event| event.object.kind() != "Event") {
                 let (at, writer) = (commit.at.elapsed(), commit.process().into_owned());
@@ -232,7 +233,7 @@ impl Moments {
         moments
     }
 
-    /// Describes a change so that it is found again in a run that goes a little differently.
+    /// Returns a trigger that still matches the change in a slightly different run.
     fn trigger(&self, at: usize) -> Value {
         let Moment { event, writer, .. } = &self.all[at];
         let (object, stem) = (&event.object, event.object["metadata"]["generateName"].str());
@@ -253,14 +254,15 @@ impl Moments {
             .as_ref()
             .filter(|_| event.kind == EventKind::Updated)
             .and_then(|_| crate::story::changed_fields(event).into_iter().next());
-        // Which kubelet it is, is chance, and API servers write under another name than that of their process.
+        // The kubelet that writes varies by seed, and the user agent of an API server differs from its
+        // process name.
         trigger.by = if self.processes.contains(writer) { writer.clone() } else { String::new() };
         trigger.nth =
             self.all[..=at].iter().filter(|it| trigger.matches(&it.event, &it.writer)).count() as u64;
         write_trigger(&trigger)
     }
 
-    /// Invents one fault of some kinds, or two that belong together; says what it aims at.
+    /// Generates one fault of the given kinds, or two related ones. Also returns what it targets.
     pub(super) fn invent(
         &self,
         kinds: &[String],
@@ -270,7 +272,7 @@ impl Moments {
         let (kind, template) =
             dice.pick(TEMPLATES.iter().filter(|(kind, _)| kinds.iter().any(|it| it == kind)))?;
         let (class, members) = dice.pick(&self.classes)?;
-        // The first of its class is where a controller has seen nothing of it yet.
+        // Favour the first change of a class, when the controller has not seen one like it yet.
         let at = if dice.below(3) == 0 { members[0] } else { *dice.pick(members)? };
         let left = self.window.end.saturating_sub(self.all[at].at).as_secs() + 1;
         let length = Duration::from_secs(dice.pick(LENGTHS)?.min(left));
@@ -292,7 +294,7 @@ impl Moments {
         Some((format!("{kind} at {class}"), faults))
     }
 
-    /// Has a strategy order the messages of a process under test, from some change on.
+    /// Returns a fault that reorders the messages of a process under test by a strategy, from some change on.
     pub(super) fn order(&self, strategy: &str, name: &str, dice: &mut Dice) -> Option<Value> {
         let at = *dice.pick(self.classes.values())?.first()?;
         let Moment { writer, watchers, .. } = &self.all[at];

@@ -1,7 +1,7 @@
-//! The search for bugs: it watches a scenario run without faults, invents faults at its events, and shrinks what fails.
+//! The search for bugs: observes a fault-free run, generates faults at its events, and shrinks the failures.
 //!
-//! Runs go in batches. What a batch tries follows from the batches before it, not from which thread was faster. This module
-//! must never know what time it is: the caller says when to stop.
+//! Runs are made in batches. Each batch depends only on earlier batches, never on thread timing. This module
+//! does not read the clock; the caller decides when to stop.
 
 mod coverage;
 mod invent;
@@ -28,51 +28,51 @@ use std::num::NonZeroUsize;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// The runs of a batch; they have one seed of the simulation, and so one run without faults.
+/// The number of runs in a batch. They share a simulation seed, and therefore one fault-free run.
 const BATCH: u64 = 16;
-/// The seeds of one shard.
+/// The number of seeds in a shard.
 const SHARD: u64 = 1_000_000_000;
-/// The most bugs that are shrunk and kept; further ones only count as invalid runs.
+/// The maximum number of bugs that are shrunk and stored. Further failures only count as invalid runs.
 pub const BUGS_MAX: usize = 100;
 
 /// The strategies, see `docs/EXPLORE.md`.
 pub const STRATEGIES: [&str; 4] = ["random", "priority", "partial-order", "fork"];
 
-/// How a search goes.
 #[derive(Clone, Debug, Default)]
 pub struct Options {
-    /// The strategies that take turns; none for all.
+    /// The strategies to alternate between; empty for all.
     pub strategies: Vec<String>,
-    /// The kinds of faults that are invented; none for all but `changeField`.
+    /// The kinds of faults to generate; empty for all but `changeField`.
     pub faults: Vec<String>,
-    /// The processes that get them; none for the user's programs, or else controller managers and schedulers.
+    /// The processes to target; empty for the user's programs or, without any, the controller managers and
+    /// schedulers.
     pub processes: Vec<String>,
-    /// Whether the scenario's own faults are left out.
+    /// Skip the scenario's own faults.
     pub is_blind: bool,
-    /// Whether only the scenario's own properties judge, and the end of a program.
+    /// Count only violations of the scenario's own properties, and program failures.
     pub only_properties: bool,
-    /// Whether the steps were made up, so that those are dropped that fail without any fault.
+    /// The steps were generated, so drop those that fail even without faults.
     pub has_made_up_steps: bool,
-    /// Which range of seeds.
+    /// Selects the range of seeds.
     pub shard: u32,
-    /// How many runs at once; none for a run on each core.
+    /// The number of parallel runs; `None` for one per core.
     pub jobs: Option<NonZeroUsize>,
 }
 
-/// A search that is ready.
+/// A prepared search.
 pub struct Search {
     file: ScenarioFile,
-    /// Only programs, and who watches: all else is in `written`.
+    /// Only the programs and the monitor. All other settings are applied to `written`.
     settings: Settings,
     options: Options,
-    /// The scenario as it is searched: it stands alone, with its own faults.
+    /// The self-contained scenario that is searched, including its own faults.
     pub written: Value,
     faults_stop: Duration,
-    /// What was changed about it that people should know.
+    /// Notes for the user on how the scenario was changed.
     pub notes: Vec<String>,
 }
 
-/// What is known of a run without faults.
+/// The results of a fault-free run.
 struct Baseline {
     tally: Option<Arc<Tally>>,
     symptoms: Vec<Symptom>,
@@ -82,28 +82,26 @@ struct Baseline {
 /// One run of a batch.
 #[derive(Clone, Debug)]
 pub struct Attempt {
-    /// Who planned it.
+    /// The strategy that planned it.
     pub strategy: String,
     /// The seed of the simulation.
     pub seed: u64,
-    /// Its faults, as a file writes them.
+    /// In the syntax of scenario files.
     pub faults: Vec<Value>,
-    /// The kinds of faults and of events that it tries.
+    /// The combinations of fault kind and event class that it tries.
     aims: Vec<String>,
 }
 
-/// A run that is invalid.
+/// A run that showed a symptom.
 #[derive(Clone, Debug)]
 pub struct Hit {
-    /// The run, with the faults that struck.
+    /// The attempt, with only the faults that took effect.
     pub attempt: Attempt,
-    /// How many runs the search had made with it.
+    /// The number of runs up to and including this one.
     pub runs: u64,
-    /// What is wrong.
     pub symptom: Symptom,
 }
 
-/// What came of an attempt.
 struct Tried {
     symptom: Option<Symptom>,
     doubt: Option<&'static str>,
@@ -139,20 +137,15 @@ impl Search {
         Ok((run, baseline))
     }
 
-    /// Tells whether a run that another search found is right here.
-    ///
-    /// # Errors
-    /// [`RunError`] when it cannot be made.
+    /// Returns whether this search's scenario passes an attempt that failed in another search.
     pub fn withstands(&self, hit: &Hit) -> Result<bool, RunError> {
         let (run, symptoms) =
             self.run(with_faults(&self.written, &hit.attempt.faults), hit.attempt.seed, None)?;
         Ok(run.result.broken_off.is_none() && symptoms.iter().all(|it| it.key != hit.symptom.key))
     }
 
-    /// Makes the next runs, at most so many, and none once `is_over` says so. Gives those that are invalid.
-    ///
-    /// # Errors
-    /// [`RunError`] when a run cannot be made.
+    /// Makes the next batch of runs, up to the given number, and returns those that failed. No run starts
+    /// once `is_over` returns true.
     pub fn batch(
         &self,
         progress: &mut Progress,
@@ -199,7 +192,7 @@ impl Search {
         Ok(hits)
     }
 
-    /// Gives the judge of the runs that go on from a start, and the events at which they may get faults.
+    /// Returns the baseline for runs that continue from `start`, and the events at which they can get faults.
     fn start(&self, start: &Fork) -> Result<(Baseline, Moments), RunError> {
         let (mut run, baseline) = self.baseline(&self.written, start.seed)?;
         if !start.faults.is_empty() {
@@ -238,7 +231,7 @@ impl Search {
         };
         let is_first = number.is_multiple_of(SHARD);
         if !own.is_empty() && (is_first || dice.below(4) == 0) {
-            // The name keys what is drawn.
+            // Random choices are keyed by the name.
             let is_open = |fault: &Value| {
                 !fault["draw"].is_null() && own.iter().all(|it| it["when"]["after"] != fault["name"])
             };
@@ -263,7 +256,7 @@ impl Search {
         let least = u64::from(attempt.faults.len() == start.faults.len());
         let more = if is_allowed("changeField") { 0 } else { u64::from(dice.below(3) > least) };
         for count in 0..least + more {
-            // Of a few, the one is taken that has least often brought nothing new.
+            // Of a few candidates, take the one that has least often failed to add coverage.
             let name = format!("fault-{number}-{count}");
             let drawn = (0..64).filter_map(|_| moments.invent(&self.options.faults, &name, dice)).take(4);
             if let Some((aim, faults)) =
@@ -292,7 +285,8 @@ impl Search {
         })
     }
 
-    /// Counts invalid runs under the bugs that are known, and shrinks the others to new ones until `is_over` says so.
+    /// Attributes failed runs to known bugs, and shrinks the others into new bugs until `is_over` returns
+    /// true.
     pub fn file_bugs(
         &self,
         progress: &mut Progress,
@@ -309,7 +303,7 @@ impl Search {
                 {
                     continue;
                 }
-                // It may turn out to be the bug of an earlier one.
+                // It may turn out to be the same bug as an earlier failure.
                 if new.iter().any(|it| it.symptom.key == hit.symptom.key) {
                     later.push(hit)
                 } else {

@@ -1,4 +1,5 @@
-//! Making a scenario fit for a search: room for faults, steps that outlast them, and a judge.
+//! Prepares a scenario for a search: adds time for faults, makes steps outlast them, and adds the comparison
+//! with the fault-free run.
 
 use super::{Options, STRATEGIES, Search, fault_names, shrink};
 use controlplane::Component;
@@ -13,18 +14,16 @@ use scenario::{Scenario, ScenarioError, ScenarioFile, Settings};
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-/// How long faults may last after the last step, and how long a run gets after them: controllers wait five minutes for what they
-/// expect.
+/// How long faults may last after the last step, and how long the run continues after them. Controller
+/// expectations expire after five minutes.
 const ROOM: Duration = Duration::from_secs(6 * 60);
 
-/// The same for programs of users, which cost time even while they only renew their leases.
+/// The same for users' programs, which are slow to simulate even while they only renew their Leases.
 const ROOM_OF_PROGRAMS: Duration = Duration::from_secs(90);
 
 impl Search {
-    /// Gets a scenario ready, which takes a few runs without faults. One that is ready stays as it is.
-    ///
-    /// # Errors
-    /// [`RunError`] when it cannot be run, or the options name a process that it does not have.
+    /// Prepares a scenario, which takes a few fault-free runs. An already prepared scenario stays unchanged.
+    /// Fails if it cannot run, or if the options name an unknown process.
     pub fn new(file: &ScenarioFile, settings: &Settings, mut options: Options) -> Result<Self, RunError> {
         scenario::check(file, settings)?;
         if options.strategies.is_empty() {
@@ -84,7 +83,7 @@ impl Search {
         self.file.saying(self.written.clone()).resolve(&self.settings)
     }
 
-    /// Runs the scenario without faults; of steps that were made up, those go that fail.
+    /// Runs the scenario without faults, and drops generated steps that fail.
     fn pilot(&mut self) -> Result<Run, RunError> {
         loop {
             let mut written = self.written.clone();
@@ -134,13 +133,14 @@ impl Search {
         Ok(())
     }
 
-    /// Gives masks for what differs between seeds without any fault, such as passwords.
+    /// Returns masks for what differs between seeds even without faults, such as passwords.
     fn learn_masks(&mut self) -> Result<Value, RunError> {
         let tallies = for_each_on(self.options.jobs, &[1, 2, 3, 4], |seed| {
             self.baseline(&self.written, *seed).map(|(_, it)| it.tally)
         });
         let tallies: Vec<_> = tallies.into_iter().filter_map(Result::transpose).collect::<Result<_, _>>()?;
-        // A cluster that people use never stands still, so only what exists is compared, unless fields are what is asked.
+        // A cluster in use is never quiescent, so compare only which objects exist, unless the search changes
+        // fields.
         let is_restless =
             !self.written["startTime"].is_null() && self.options.faults.iter().all(|it| it != "changeField");
         let mut given = Vec::from_iter(is_restless.then(|| Mask::field("", "*")));
@@ -155,7 +155,7 @@ impl Search {
                 masks.len()
             ));
         }
-        // A controller that is late may skip what the user has taken back meanwhile.
+        // A lagging controller may skip a change that the user has since reverted.
         given.push(Mask { hides: Hides::Fewer, ..Mask::default() });
         Ok(given.iter().chain(&masks).map(write_mask).collect())
     }

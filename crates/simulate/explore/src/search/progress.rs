@@ -1,13 +1,13 @@
-//! What a search has done so far: enough to go on from, and to merge with other shards.
+//! The persistent state of a search, which is enough to resume it and to merge shards.
 
 use super::{Attempt, Tried};
 use object::Value;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The most states that are kept to fork from.
+/// The maximum number of fork points.
 const FORKS_MAX: usize = 256;
-/// A run with so many faults gets no more.
+/// A run with this many faults is not forked again.
 const FAULTS_MAX: usize = 4;
 /// The start of a serialized state, by which it is found in a file or in the log of a pod.
 const MARKER: &str = "{\"seaworthySearch\":";
@@ -30,7 +30,7 @@ pub enum MergeError {
     OverlappingShards,
 }
 
-/// What a search has done.
+/// The state of a search, as stored in `search.json`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Progress {
@@ -38,31 +38,30 @@ pub struct Progress {
     pub seaworthy_search: u32,
     /// A digest of the scenario and its programs.
     pub target: String,
-    /// How long it has run, on all machines together.
+    /// The total search time on all machines.
     pub seconds: f64,
-    /// How many runs were made in each range of seeds.
+    /// The number of runs in each shard.
     pub shards: BTreeMap<u32, u64>,
-    /// How the runs of each strategy ended.
+    /// The verdicts of each strategy's runs.
     pub strategies: BTreeMap<String, Score>,
-    /// How many runs are unknown for each reason.
+    /// The number of inconclusive runs, by reason.
     pub doubts: BTreeMap<String, u64>,
     /// How many runs reached each state.
     pub coverage: BTreeMap<String, u64>,
     /// How often a kind of fault at a kind of event reached no new state.
     pub(super) barren: BTreeMap<String, u64>,
     forks: Vec<Fork>,
-    /// What was found.
     pub bugs: Vec<Bug>,
 }
 
 /// How many runs had each verdict.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Score {
-    /// All faults struck, and nothing is wrong.
+    /// All faults took effect, and there was no symptom.
     pub valid: u64,
-    /// Something is wrong.
+    /// There was a symptom.
     pub invalid: u64,
-    /// A fault never struck, or the run cannot be judged.
+    /// A fault had no effect, or the run was inconclusive.
     pub unknown: u64,
 }
 
@@ -76,7 +75,7 @@ pub(super) struct Fork {
     pub(super) at_ms: u64,
 }
 
-/// A failure, shrunk.
+/// A shrunk failure.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Bug {
@@ -84,23 +83,22 @@ pub struct Bug {
     pub symptom: String,
     /// The strategy that found it.
     pub strategy: String,
-    /// After how many runs.
+    /// The number of runs before it was found.
     pub runs: u64,
-    /// After how many seconds.
+    /// The search time before it was found.
     pub seconds: f64,
-    /// How many runs had it.
+    /// The number of runs that showed it.
     pub hits: u64,
     /// How many objects differ from the run without faults.
     pub damage: usize,
-    /// Whether shrinking came to its end.
+    /// Whether shrinking finished.
     pub is_minimal: bool,
-    /// The seed.
     pub seed: u64,
-    /// The scenario.
+    /// The shrunk scenario.
     pub scenario: Value,
 }
 
-/// Gives the classes of faults. Failures with one symptom and the same classes count as one bug.
+/// Returns the classes of faults. Failures with one symptom and the same classes count as one bug.
 fn classes(faults: &[Value]) -> BTreeSet<String> {
     let late = [
         "pauseWatch",
@@ -125,7 +123,7 @@ impl Progress {
     /// The version of the format that this release writes.
     pub const FORMAT: u32 = 1;
 
-    /// Begins the search of a target.
+    /// Returns the state of a new search.
     pub fn new(target: String) -> Self {
         Self { seaworthy_search: Self::FORMAT, target, ..Self::default() }
     }
@@ -151,12 +149,12 @@ impl Progress {
         Ok(all)
     }
 
-    /// Gives how many runs were made.
+    /// Returns the total number of runs.
     pub fn runs(&self) -> u64 {
         self.shards.values().sum()
     }
 
-    /// Takes in a run; gives how many its shard has made.
+    /// Records a run, and returns the number of runs in its shard.
     pub(super) fn count(&mut self, shard: u32, attempt: &Attempt, tried: &Tried) -> u64 {
         let score = self.strategies.entry(attempt.strategy.clone()).or_default();
         *match (&tried.symptom, tried.doubt) {
@@ -194,13 +192,13 @@ impl Progress {
         *self.shards.entry(shard).and_modify(|runs| *runs += 1).or_insert(1)
     }
 
-    /// Takes the run whose state the fewest others have reached, of those with the fewest faults.
+    /// Removes and returns the fork point with the rarest state. Fewer faults break a tie.
     pub(super) fn take_fork(&mut self) -> Option<Fork> {
         let rarity = |at: &usize| (self.coverage.get(&self.forks[*at].state), self.forks[*at].faults.len());
         (0..self.forks.len()).min_by_key(rarity).map(|at| self.forks.remove(at))
     }
 
-    /// Counts failures under the bug that explains them, and tells whether there is one.
+    /// Attributes failures to a known bug, and returns whether one matched.
     pub(super) fn count_known(&mut self, symptom: &str, faults: &[Value], hits: u64) -> bool {
         let explains = |bug: &&mut Bug| {
             bug.symptom == symptom && classes(bug.scenario["faults"].items()).is_subset(&classes(faults))
@@ -214,10 +212,7 @@ impl Progress {
         }
     }
 
-    /// Takes in what other shards did. What is here already counts once.
-    ///
-    /// # Errors
-    /// When it is of another target, or has a part of its runs in common with this one.
+    /// Merges the results of other shards. Merging the same results twice has no effect.
     pub fn merge(&mut self, other: Self) -> Result<(), MergeError> {
         if other.target != self.target {
             return Err(MergeError::DifferentTarget);

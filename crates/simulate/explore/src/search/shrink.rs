@@ -1,6 +1,7 @@
-//! Shrinking: the smallest scenario that has the same symptom, and does not have it without its faults.
+//! Shrinks a failure to the smallest scenario that shows the same symptom with its faults and not without
+//! them.
 //!
-//! Choices are keyed, so that taking one thing out leaves the others as they were.
+//! Random choices are keyed, so removing one element leaves the others unchanged.
 
 use super::{Baseline, Bug, Hit, Search};
 use object::{FieldPath, GoDuration, ObjectExt, Value, value};
@@ -9,14 +10,14 @@ use scenario::{FaultReport, Run};
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-/// The most scenarios that are tried for one bug.
+/// The maximum number of candidates for one bug.
 const TRIES_MAX: usize = 400;
-/// The fields that say how many there are of something.
+/// The fields that contain counts.
 const COUNTS: [&str; 6] = ["replicas", "parallelism", "completions", "nodes", "nth", "perSecond"];
-/// The fields of faults that say how long something takes.
+/// The fields of faults that contain durations.
 const SPANS: [&str; 3] = ["for", "delay", "lag"];
 
-/// Gives the faults of a run that struck, with all decided that was drawn.
+/// Returns the faults that took effect in a run, with all random values decided.
 pub(super) fn decided(faults: &[Value], run: &Run) -> Vec<Value> {
     let is_needed =
         |it: &&FaultReport| it.fired > 0 || faults.iter().any(|fault| fault["when"]["after"] == *it.plan);
@@ -38,7 +39,8 @@ pub(super) fn decided(faults: &[Value], run: &Run) -> Vec<Value> {
     run.result.faults.iter().filter(is_needed).filter_map(decide).collect()
 }
 
-/// Gives each step with the waits that follow it. Without its wait a step would race with the next, which is another test.
+/// Groups each step with the waits that follow it. Without them it would race with the next step, which is a
+/// different test.
 pub(super) fn units(steps: &Value) -> Vec<Vec<Value>> {
     let waits = |step: &Value| ["waitFor", "sleep", "check"].into_iter().any(|wait| !step[wait].is_null());
     steps.items().chunk_by(|_, next| waits(next)).map(<[Value]>::to_vec).collect()
@@ -49,7 +51,7 @@ struct Shrinker<'a> {
     hit: &'a Hit,
     is_over: &'a dyn Fn() -> bool,
     best: Value,
-    /// The run of the best scenario, and what that is without faults.
+    /// The run of the best scenario so far, and its baseline.
     run: Option<Run>,
     baseline: Option<(Value, Baseline)>,
     tried: BTreeSet<u64>,
@@ -72,7 +74,7 @@ pub(super) fn shrink(search: &Search, hit: &Hit, is_over: &dyn Fn() -> bool) -> 
         .map(|it| (&it.mask.kind, &it.mask.namespace, &it.mask.name))
         .collect::<BTreeSet<_>>()
         .len();
-    // How far a changed field reaches is what is asked, so nothing is taken away.
+    // The point of a changed field is to see how far its effects spread, so nothing is removed.
     let mut before = if hit.attempt.faults.iter().any(|it| !it["changeField"].is_null()) {
         it.best.clone()
     } else {
@@ -103,7 +105,7 @@ impl Shrinker<'_> {
         let each = |list: &Value| list.items().iter().map(|item| vec![item.clone()]).collect::<Vec<_>>();
         self.fewer(each(&self.best["faults"]), &|best, faults| with_faults(best, &faults));
         self.fewer(units(&self.best["steps"]), &|best, steps| best.clone().with(&["steps"], steps));
-        // Without what a program is installed with, even a mended one would fail.
+        // Without the objects that it is installed with, even a fixed program would fail.
         let has_programs = self.search.settings.programs.others().next().is_some();
         let is_installed = |it: &Value| {
             has_programs && !it["spec"]["template"].as_map().is_some_and(|_| it["spec"]["replicas"] != 0)
@@ -141,7 +143,7 @@ impl Shrinker<'_> {
             && self.test(candidate)
     }
 
-    /// Takes a scenario as the best if it has the symptom.
+    /// Accepts a candidate as the best scenario if it shows the symptom.
     fn test(&mut self, candidate: Value) -> bool {
         let (seed, plain) = (self.hit.attempt.seed, with_faults(&candidate, &[]));
         let known = self.baseline.as_ref().filter(|(of, _)| *of == plain);
@@ -159,7 +161,7 @@ impl Shrinker<'_> {
         }
         let baseline = fresh.as_ref().or(known).map(|(_, baseline)| baseline);
         let Ok((run, symptoms)) = self.search.run(candidate.clone(), seed, baseline) else { return false };
-        // Without faults no other run says what is right, so not even the words may change.
+        // Without faults there is no baseline to compare with, so the text of the symptom must match too.
         let is_same = |it: &super::Symptom| {
             it.key == self.hit.symptom.key && (baseline.is_some() || it.text == self.hit.symptom.text)
         };
@@ -190,7 +192,7 @@ impl Shrinker<'_> {
         }
     }
 
-    /// Lowers a count, or a span in whole seconds, by bisection to within a tenth.
+    /// Reduces a count, or a duration in whole seconds, by bisection to within ten percent.
     fn smaller(&mut self, path: &FieldPath) {
         let value = path.get(&self.best);
         let seconds = GoDuration::parse(value.str()).ok().map(|it| it.to_std().as_secs());
@@ -204,7 +206,7 @@ impl Shrinker<'_> {
         }
     }
 
-    /// Leaves the one property that shows the bug, and names faults by their kind.
+    /// Keeps only the property that shows the bug, and names faults after their kind.
     fn tidy(&mut self) {
         let mut tidy = self.best.clone();
         let is_it = |it: &&Value| {
@@ -232,7 +234,7 @@ impl Shrinker<'_> {
     }
 }
 
-/// Gives each object with all that it owns: those would be garbage without it.
+/// Groups each object with its dependents, which would be garbage-collected without it.
 fn families(objects: Vec<Value>) -> Vec<Vec<Value>> {
     let by_uid: std::collections::BTreeMap<&str, usize> =
         objects.iter().map(ObjectExt::uid).zip(0..).collect();
@@ -246,7 +248,7 @@ fn families(objects: Vec<Value>) -> Vec<Vec<Value>> {
     families
 }
 
-/// Gives the counts and spans below a place. Objects that were in a cluster stay as they are.
+/// Returns the paths of counts and durations below a path. Objects from a real cluster are left unchanged.
 fn numbers(path: &FieldPath, value: &Value) -> Vec<FieldPath> {
     let key = path.0.last().map_or("", String::as_str);
     match value {

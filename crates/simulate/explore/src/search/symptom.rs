@@ -1,17 +1,17 @@
-//! What makes a run invalid, and what leaves it unknown.
+//! Decides whether a run failed or was inconclusive.
 
 use object::Value;
 use rules::property::{KindName, Outcome, Subject};
 use scenario::{FindingKind, Run};
 use std::time::Duration;
 
-/// What the keys of steps begin with.
+/// The prefix of the symptom keys of steps.
 pub(super) const STEP: &str = "step ";
 
-/// Something that is wrong in a run.
+/// A failure that was observed in a run.
 #[derive(Clone, Debug)]
 pub struct Symptom {
-    /// What it is, in words that stay the same while the run is shrunk.
+    /// An identifier that stays the same while the run is shrunk.
     pub key: String,
     /// One sentence.
     pub text: String,
@@ -21,14 +21,14 @@ pub struct Symptom {
     pub is_rule_violation: bool,
     /// The object, if it is about one.
     pub object: Option<Subject>,
-    /// When it shows.
+    /// When it appeared.
     pub at: Duration,
-    /// The commit that is wrong, if one is.
+    /// The offending commit, if any.
     pub revision: Option<u64>,
 }
 
 impl Symptom {
-    /// Gives all of a run of a scenario that stands alone, the most telling first.
+    /// Returns the symptoms of a run of a self-contained scenario, the most informative first.
     pub fn all(run: &Run, written: &Value) -> Vec<Self> {
         let (result, end) = (&run.result, run.result.virtual_time);
         let plain = |key: String, text: &str| Self {
@@ -46,7 +46,7 @@ impl Symptom {
         let broken_off = result.broken_off.as_ref().filter(|_| !result.is_timed_out());
         found.extend(broken_off.map(|why| (0, plain("the run gets nowhere".to_owned(), why))));
         let stuck = stuck_step(run, written).filter(|_| result.broken_off.is_none());
-        // After a step that failed, the user has done something else than without faults.
+        // After a failed step, the user's actions differ from those in the fault-free run.
         let is_comparable =
             run.steps.iter().all(|step| step.failure.is_none()) && (stuck.is_some() || are_steps_done(run));
         for verdict in result.verdicts.iter().filter(|verdict| verdict.outcome == Outcome::Violated) {
@@ -111,7 +111,8 @@ impl Symptom {
     }
 }
 
-/// Gives a wait that has lasted for at least half of the time after the faults. One that began later may only be late.
+/// Returns a wait step that lasted at least half of the time after the faults. One that started later may
+/// only be slow.
 fn stuck_step<'a>(run: &Run, written: &'a Value) -> Option<&'a Value> {
     let at = run.steps.iter().position(|step| step.at.is_none() || step.failure.is_some())?;
     let step = &written["steps"][at];
@@ -125,7 +126,7 @@ pub(super) fn are_steps_done(run: &Run) -> bool {
     run.result.findings_of(FindingKind::StepFailed).next().is_none()
 }
 
-/// Says why a run without symptoms proves nothing, if it does not.
+/// Returns why a run without symptoms is inconclusive, if it is.
 pub(super) fn doubt(run: &Run) -> Option<&'static str> {
     let has = |kind| run.result.findings_of(kind).next().is_some();
     let doubts = [

@@ -1,17 +1,17 @@
-//! Steps for targets that come without any: an operator, or a cluster.
+//! Generates steps for targets that have none: an operator or a cluster.
 
 use object::{FieldPath, ObjectExt, Value, value};
 use scenario::InitialState;
 use scenario::ScenarioBuilder;
 use std::collections::BTreeSet;
 
-/// The name of the step without which an operator has nothing to do.
+/// The name of the step that creates the operator's samples.
 pub(super) const CREATE: &str = "create";
 /// How long a change is given to take effect.
 const SETTLE: &str = "30s";
-/// The most fields of a sample that are changed.
+/// The maximum number of changed fields of a sample.
 const FIELDS_MAX: usize = 4;
-/// The most workloads of each kind that are changed.
+/// The maximum number of changed workloads of each kind.
 const WORKLOADS_MAX: usize = 3;
 
 fn target(object: &Value) -> Value {
@@ -27,8 +27,8 @@ fn set(object: &Value, field: &FieldPath, to: &Value) -> [Value; 2] {
     [value!({"name": name, "patch": patch}), value!({"sleep": SETTLE})]
 }
 
-/// Gives the life of an operator's last sample: it is created, its numbers and switches change and change back, and it is deleted
-/// and created again.
+/// Returns the life cycle of an operator's last sample: create it, change and revert its numbers and
+/// booleans, delete it, and create it again.
 pub fn of_samples(samples: &[Value]) -> Value {
     let mut steps =
         vec![value!({"name": CREATE, "at": "20s", "create": samples.to_vec()}), value!({"sleep": SETTLE})];
@@ -52,7 +52,7 @@ pub fn of_samples(samples: &[Value]) -> Value {
     steps.into()
 }
 
-/// Gives a scenario of a cluster in which the largest workloads are rolled out, and scaled up and down.
+/// Returns a scenario that rolls out the largest workloads of a cluster and scales them up and down.
 pub fn of_cluster(ground: &InitialState) -> ScenarioBuilder {
     let mut steps = Vec::new();
     for kind in ["Deployment", "StatefulSet", "DaemonSet"] {
@@ -64,7 +64,7 @@ pub fn of_cluster(ground: &InitialState) -> ScenarioBuilder {
         for workload in workloads.into_iter().take(WORKLOADS_MAX) {
             let restart =
                 FieldPath::parse(r"spec.template.metadata.annotations.kubectl\.kubernetes\.io/restartedAt");
-            // A StatefulSet keeps the claims of a pod that a late controller never makes.
+            // A StatefulSet keeps the PVCs of a pod, which a lagging controller never creates.
             let replicas = workload["spec"]["replicas"]
                 .as_i64()
                 .filter(|_| kind == "Deployment")
@@ -81,7 +81,7 @@ pub fn of_cluster(ground: &InitialState) -> ScenarioBuilder {
             steps.extend(own.map(|step| step.with(&["as"], &user)));
         }
     }
-    // A scenario knows a custom kind by its definition.
+    // A scenario needs the CRD of each custom kind.
     let schema = schema::Schema::for_version(ground.version());
     let customs: Vec<_> = ground
         .objects()

@@ -1,4 +1,4 @@
-//! What processes did in a run, in words, and which of it another run lacks.
+//! Describes the operations of a run, and finds those that another run lacks.
 
 use controlplane::{LOAD_AGENT, Received};
 use object::{FieldPath, ObjectExt, Value};
@@ -9,32 +9,30 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use store::{Event, EventKind};
 
-/// A write, or the refusal of a request.
+/// A write, or a rejected request.
 #[derive(Clone, Debug)]
 pub struct Act {
-    /// The place in the history before it.
+    /// Its position in the history.
     pub place: usize,
-    /// When.
     pub at: Duration,
-    /// The process.
     pub process: String,
-    /// Who, as people say it: a controller where that is known.
+    /// The display name of the actor: the controller, if it is known.
     pub who: String,
-    /// What, as in `creates Pod web-0`.
+    /// The description, as in `creates Pod web-0`.
     pub text: String,
-    /// The change; nothing for a refusal.
+    /// The change; `None` for a rejected request.
     pub event: Option<Event>,
-    /// What it has in common with the same act in another run.
+    /// Identifies the same operation in another run.
     pub(super) signature: String,
-    /// Whether it is more than a status or a refusal.
+    /// Whether it is more than a status update or a rejection.
     pub is_major: bool,
-    /// Whether a user does it.
+    /// Whether a step of the scenario performed it.
     pub(super) is_step: bool,
     /// Whether the other run lacks it.
     pub is_extra: bool,
 }
 
-/// Gives the fields that an update changes, the most telling first.
+/// Returns the fields that an update changes, the most informative first.
 pub(crate) fn changed_fields(event: &Event) -> Vec<FieldPath> {
     differing(event.previous.as_ref().unwrap_or(&Value::Null), &event.object)
 }
@@ -61,7 +59,7 @@ pub(super) fn differing(before: &Value, after: &Value) -> Vec<FieldPath> {
     fields
 }
 
-/// Writes the value of a field; of conditions, their types and states.
+/// Formats the value of a field. For conditions, shows their types and statuses.
 pub(super) fn value_of(field: &FieldPath, object: &Value) -> String {
     let value = field.get(object);
     if !value[0]["kind"].is_null() {
@@ -79,7 +77,7 @@ pub(super) fn value_of(field: &FieldPath, object: &Value) -> String {
         .join(" ")
 }
 
-/// Names a field; a condition by its type.
+/// Formats the name of a field. A condition is named by its type.
 pub(super) fn name_of(field: &FieldPath, object: &Value) -> String {
     match &field.0[..] {
         [_, list, _, key] if list == "conditions" => {
@@ -89,12 +87,12 @@ pub(super) fn name_of(field: &FieldPath, object: &Value) -> String {
     }
 }
 
-/// Names an object; the namespace `default` goes without saying.
+/// Formats the name of an object, without the namespace `default`.
 pub(super) fn named(object: &Value) -> String {
     format!("{} {}", object.kind(), object.full_name().trim_start_matches("default/"))
 }
 
-/// Says what a change does, as in `creates Pod web-0`.
+/// Describes a change, as in `creates Pod web-0`.
 pub fn describe(event: &Event) -> String {
     let (verb, fields) = verb(event);
     let object = &event.object;
@@ -117,12 +115,11 @@ fn verb(event: &Event) -> (&'static str, Vec<FieldPath>) {
     }
 }
 
-/// Gives the acts of a run.
 pub(super) fn acts(history: &History, users: &BTreeSet<&str>) -> Vec<Act> {
     let (mut acts, mut names) = (Vec::new(), Invented::of(history.state(0)));
     let mut lives: BTreeMap<String, usize> =
         history.state(0).iter().map(|(_, object)| (named(object), 1)).collect();
-    // Which of the objects of its name each one is, by uid.
+    // Numbers the successive objects with one name, by UID.
     let mut numbers: BTreeMap<&str, (String, usize)> =
         history.state(0).iter().map(|(_, it)| (it.uid(), (named(it), 1))).collect();
     for (place, (at, happening)) in history.entries.iter().enumerate() {
@@ -211,8 +208,8 @@ pub(super) fn acts(history: &History, users: &BTreeSet<&str>) -> Vec<Act> {
     acts
 }
 
-/// Marks the acts that one run has more often than another. Of several alike, those are marked that are too many by the time of
-/// the user's next step.
+/// Marks the operations that one run has more often than the other. Among identical ones, marks those that
+/// are surplus by the time of the user's next step.
 pub(super) fn mark_extra(own: &mut [Act], other: &[Act]) {
     let index = |acts: &[Act]| {
         let (mut by_signature, mut steps) = (BTreeMap::<String, Vec<(usize, usize)>>::new(), 0);

@@ -1,4 +1,4 @@
-//! A failure as people tell it: who did what, and who acted on which old state.
+//! Explains a failure as a short timeline: which process did what, and which one acted on stale state.
 
 mod acts;
 
@@ -15,14 +15,15 @@ use scenario::{FaultReport, Run};
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-/// The most lines between title and result, unless there are more faults.
+/// The maximum number of lines between title and result, unless there are more faults.
 const LINES_MAX: usize = 7;
-/// How long before a write is stored its writer may have decided on it.
+/// How long before a commit its writer may have decided on the write.
 const DECIDED_WITHIN: Duration = Duration::from_millis(50);
-/// How long an event takes to a client that nothing hinders.
+/// The normal delivery time of a watch event.
 const IN_FLIGHT: Duration = Duration::from_millis(2);
 
-/// What faults do, with the fields of their kind in braces. `{for}` is how long they lasted, `{until}` their end.
+/// The description of each kind of fault, with its fields in braces. `{for}` is its duration and `{until}`
+/// its end.
 const FAULTS: &[(&str, &str)] = &[
     ("pauseWatch", "{client}'s watch of {resource} stands still until {until}, then catches up"),
     ("delayWatch", "changes of {resource} made until {until} reach {client} {delay} late"),
@@ -54,17 +55,17 @@ pub struct StoryLine {
     pub is_missing: bool,
 }
 
-/// A run beside the one without faults.
+/// A failed run, compared with the fault-free run.
 pub struct Story {
-    /// What matters, in order: when, and what.
+    /// The key events in chronological order.
     pub lines: Vec<StoryLine>,
-    /// The faults that struck, in words.
+    /// Descriptions of the faults that took effect.
     pub faults: Vec<(Duration, String)>,
-    /// What was done in the run.
+    /// All operations of the run.
     pub acts: Vec<Act>,
-    /// What only the run without faults did.
+    /// The operations that only the fault-free run has.
     pub missing: Vec<Act>,
-    /// The first moment at which one run does what the other does not.
+    /// When the two runs first diverge.
     pub parting: Option<Duration>,
 }
 
@@ -108,13 +109,14 @@ fn fault_words(fault: &FaultReport) -> String {
     filled.chain(more).collect::<String>().trim().replace("  ", " ")
 }
 
-/// Tells whether a fault is about the resource of an object.
+/// Returns whether a fault is about the resource of an object.
 fn is_of(fault: &FaultReport, object: &Value) -> bool {
     let (kind, plural) = (object.kind().to_lowercase(), fault.details["resource"].str().split('.').next());
     plural.and_then(|it| it.strip_prefix(kind.trim_end_matches('y'))).is_some_and(|end| end.len() <= 3)
 }
 
-/// Says what a process was wrong about when it acted, or shortly before, when it may have decided to.
+/// Describes the stale state that a process had when it acted, or shortly before, when it may have decided to
+/// act.
 fn old_state(history: &History, act: &Act, faults: &[&FaultReport]) -> Option<String> {
     let object = &act.event.as_ref()?.object;
     let lately = history.place(act.at.saturating_sub(DECIDED_WITHIN * u32::from(act.is_major)))..act.place;
@@ -131,7 +133,7 @@ fn old_state(history: &History, act: &Act, faults: &[&FaultReport]) -> Option<St
             || object.owners().any(|of| of.name == it.name() || it.owners().any(|own| own.name == of.name))
     };
     let candidates = places.filter_map(|place| {
-        // What is on its way in every run is no old state.
+        // Events that are in flight in any run do not count as stale state.
         let settled = history.state(history.place(history.entries[place].0.saturating_sub(IN_FLIGHT)));
         let beliefs = history.beliefs(&act.process, place);
         let (mut errors, old) = (beliefs.errors(history.state(place)), beliefs.errors(settled));
@@ -173,7 +175,7 @@ fn old_state(history: &History, act: &Act, faults: &[&FaultReport]) -> Option<St
 }
 
 impl Story {
-    /// Tells how a run came to a symptom. Both runs have kept their history.
+    /// Explains how a run reached a symptom. Both runs must have recorded their history.
     pub fn of(scenario: &Scenario, run: &Run, faultless: &Run, symptom: &Symptom) -> Self {
         let users: BTreeSet<&str> = scenario.steps.iter().map(|step| &*step.actor).collect();
         let [history, plain] = [run, faultless].map(|run| run.history.as_ref().expect("it was kept"));
@@ -191,12 +193,12 @@ impl Story {
         story
     }
 
-    /// Picks the lines, those that matter most first, and gives them in the order of time.
+    /// Selects lines by importance, and returns them in chronological order.
     fn choose(&self, history: &History, struck: &[&FaultReport], symptom: &Symptom) -> Vec<StoryLine> {
         let is_wrong =
             |act: &&Act| act.event.as_ref().is_some_and(|event| Some(event.revision) == symptom.revision);
         let mut wrong = self.acts.iter().find(is_wrong);
-        // Where the user asked for a deletion, what is wrong is that somebody let it happen.
+        // If the user requested the deletion, the fault lies with the process that allowed it to complete.
         if let Some(asked) = wrong.filter(|act| act.is_step).and_then(|act| act.event.as_ref()) {
             let is_done = |act: &&Act| {
                 act.event
@@ -251,7 +253,7 @@ impl Story {
             format!("{} {}{more}{}", act.who, act.text, old.unwrap_or_default())
         };
         for (at, words) in &self.faults {
-            // A kubelet's status is only a moment in time.
+            // A kubelet's status update only marks a point in time.
             let is_telling = |act: &Act| act.is_major || !act.process.starts_with("kubelet-");
             let cause =
                 self.acts.iter().find(|act| act.at == *at && is_telling(act) && told.insert(act.place));
@@ -285,7 +287,7 @@ impl Story {
         let refused =
             refused.or(acts.iter().find(|act| act.is_extra && act.text.starts_with("is answered 5")));
         let culprits = [wrong, extra, refused, last].into_iter().flatten().map(|act| (act, true));
-        // Of a step that is repeated, the first two are enough.
+        // The first two executions of a repeated step are enough.
         let steps: Vec<&Act> = acts.iter().filter(|act| act.is_step).collect();
         let is_repeat =
             |at: usize| steps[..at].iter().filter(|it| it.signature == steps[at].signature).nth(1).is_some();
@@ -293,7 +295,8 @@ impl Story {
             (0..steps.len()).filter(|at| !is_repeat(*at)).map(|at| steps[at]).collect();
         steps.sort_by_key(|act| act.at.abs_diff(first).min(act.at.abs_diff(symptom.at)));
         let steps = steps.into_iter();
-        // What is left of the lines goes to what the struck process did, and was to see, around the first fault.
+        // Use the remaining lines for what the affected process did, and should have seen, around the first
+        // fault.
         let is_hidden = |act: &Act| {
             act.at >= first && act.event.iter().any(|event| struck.iter().any(|it| is_of(it, &event.object)))
         };

@@ -1,8 +1,8 @@
-//! Parts as modules of their own.
+//! Encodes parts as separate modules.
 //!
-//! Go's linker writes addresses of data and of functions into nearly every function, and one changed line moves most of them. A
-//! part can import these numbers instead. It is then the same bytes in each build that has the same functions, and so is its
-//! machine code.
+//! Go's linker embeds addresses of data and functions in nearly every function, and changing one line moves
+//! most of them. A part can import these constants instead. Its bytes, and so its compiled code, are then the
+//! same in every build with the same functions.
 
 use super::{Own, Parts, by_place, wrong};
 use crate::error::WasmError;
@@ -15,25 +15,25 @@ use wasm_encoder::{
 };
 use wasmparser::{BinaryReader, FunctionBody, Operator};
 
-/// What a call by place costs more than one of a neighbour, in instructions, beside one for each parameter: see `by_place`.
+/// The additional instructions of a call through a trampoline, plus one for each parameter; see `trampoline`.
 const CALL_INSTRUCTIONS: usize = 8;
-/// An instruction that does nothing, and is counted here.
+/// `nop`, which the engine is configured to charge fuel for.
 const NOP: u8 = 0x01;
 /// Go puts no data and no function below this (`wasmMinDataAddr` and `funcValueOffset` of `cmd/link`).
 const ADDRESS_MIN: u64 = 4096;
-/// The most numbers that a module imports; any more stay in its code.
+/// The maximum number of imported constants. Any further ones stay inline.
 const NUMBERS_MAX: usize = 50_000;
 
-/// Where a module has the numbers that may be addresses. Either way one costs one instruction.
+/// Where a module keeps the constants that may be addresses. Each use costs one instruction either way.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Addresses {
     /// In its code, which is faster.
     Inline,
-    /// Among its imports, so that its machine code fits other builds, too.
+    /// In its imports, so that its compiled code is reusable by other builds.
     Imported,
 }
 
-/// What a module is given when it is instantiated.
+/// An import of a part's module.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Import {
     /// An export of the core, by its number.
@@ -42,11 +42,11 @@ pub(crate) enum Import {
     I64(i64),
 }
 
-/// Some parts as a module.
+/// One or more parts, encoded as a module.
 pub(crate) struct PartModule {
     pub(crate) bytes: Vec<u8>,
     pub(crate) imports: Vec<Import>,
-    /// The places of the functions outside of it that it calls by name.
+    /// The table slots of the functions in other parts that it calls directly.
     pub(crate) callees: Vec<u32>,
 }
 
@@ -54,14 +54,14 @@ pub(crate) struct PartModule {
 enum Site {
     /// A call of the host.
     Host(u32),
-    /// A call of one of the program's own functions.
+    /// A direct call of a function that the program defines.
     Call(usize),
-    /// A call by the table, with its type.
+    /// An indirect call, with its type.
     Indirect(u32),
     Number(Import),
 }
 
-/// Numbers things in the order in which they are first met.
+/// Assigns indexes in the order of first use.
 struct Index<T>(Vec<T>, BTreeMap<T, u32>);
 
 impl<T: Ord + Copy> Index<T> {
@@ -77,14 +77,15 @@ impl<T: Ord + Copy> Index<T> {
     }
 }
 
-/// Writes one module. Its functions are: the one that loads, those of the host, its own, and those that call by place.
+/// Encodes one module. Its functions are, in order: the loader, the host functions, its own functions, and
+/// the trampolines.
 struct Writer<'a> {
     parts: &'a Parts,
     addresses: Addresses,
     /// Its own functions, in ascending order.
     own: Vec<usize>,
     hosts: Index<u32>,
-    /// The types that are called by place.
+    /// The function types that need a trampoline.
     callers: Index<u32>,
     numbers: Index<Import>,
     types: Vec<FuncType>,
@@ -92,10 +93,7 @@ struct Writer<'a> {
 }
 
 impl Parts {
-    /// Writes a module of some parts, by their numbers in ascending order.
-    ///
-    /// # Errors
-    /// If the code of a function is damaged.
+    /// Encodes the parts with these indexes, which must be in ascending order.
     pub(crate) fn module(&self, parts: &[usize], addresses: Addresses) -> Result<PartModule, WasmError> {
         let own: Vec<usize> = parts.iter().flat_map(|part| self.parts[*part].clone()).collect();
         let sites =
@@ -111,7 +109,7 @@ impl Parts {
         Ok(Writer { parts: self, addresses, own, hosts, callers, numbers, types, callees }.write(&sites))
     }
 
-    /// Finds the instructions of a function that have to be written anew, each with its bytes in the program.
+    /// Finds the instructions of a function that must be rewritten, with their byte ranges.
     fn sites(&self, function: &Own) -> Result<Vec<(Range<usize>, Site)>, WasmError> {
         let body =
             FunctionBody::new(BinaryReader::new(&self.bytes[function.body.clone()], function.body.start));
@@ -168,7 +166,8 @@ impl Writer<'_> {
         PartModule { bytes: module.finish(), imports, callees: self.callees.0 }
     }
 
-    /// Writes the imports, and says what each is to be. The sizes of table and memory differ by build, and are left open.
+    /// Encodes the imports, and returns the value for each. Table and memory sizes vary by build, so they are
+    /// left unconstrained.
     fn imports(&mut self) -> (ImportSection, Vec<Import>) {
         let (parts, load) = (self.parts, FuncType::new([ValType::I32], []));
         let mut imports: Vec<(EntityType, Import)> = Vec::new();
@@ -191,7 +190,7 @@ impl Writer<'_> {
         (section, imports.into_iter().map(|(_, import)| import).collect())
     }
 
-    /// Gives the code of a function with its sites written anew.
+    /// Returns the code of a function with its sites rewritten.
     fn body(&mut self, function: &Own, sites: &[(Range<usize>, Site)]) -> Vec<u8> {
         let (mut code, mut copied) = (Vec::with_capacity(function.body.len()), function.body.start);
         for (bytes, site) in sites {
@@ -209,7 +208,7 @@ impl Writer<'_> {
         code
     }
 
-    /// Writes what comes before a call, and gives the call.
+    /// Encodes the instructions that precede a call, and returns the call.
     fn call(&mut self, callee: usize, code: &mut Vec<u8>) -> Instruction<'static> {
         let Own { ty, slot, .. } = self.parts.own[callee];
         let Ok(neighbour) = self.own.binary_search(&callee) else {
@@ -217,7 +216,8 @@ impl Writer<'_> {
             self.number(Import::I32(slot as i32)).encode(code);
             return self.call_by_place(ty);
         };
-        // What a call by place costs more, so that time does not depend on who lies where.
+        // Pad to the cost of a call through a trampoline, so that virtual time does not depend on the
+        // grouping.
         code.resize(code.len() + CALL_INSTRUCTIONS + self.parts.types[ty as usize].params().len(), NOP);
         Instruction::Call((self.hosts.0.len() + neighbour) as u32)
     }

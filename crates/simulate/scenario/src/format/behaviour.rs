@@ -1,4 +1,4 @@
-//! What the programs in containers do, as files say it.
+//! Parses `behaviours`, which describes how simulated containers behave.
 
 use super::model::BehaviourRule;
 use controlplane::Page;
@@ -7,7 +7,7 @@ use document::{Fields, Node, Read};
 use object::Quantity;
 use std::time::Duration;
 
-/// Reads the list of behaviours; the last that matches a container holds.
+/// Parses the list of behaviours. The last one that matches a container wins.
 pub(crate) fn read_behaviours(node: &Node<'_>) -> Read<Vec<BehaviourRule>> {
     node.items()?.iter().map(read_behaviour).collect()
 }
@@ -39,7 +39,7 @@ fn read_behaviour(node: &Node<'_>) -> Read<BehaviourRule> {
     Ok(BehaviourRule { at, target, behaviour })
 }
 
-/// Reads what a command answers that is run in the container.
+/// Parses the response to an exec in the container.
 fn read_reply(node: &Node<'_>) -> Read<Reply> {
     let mut fields = node.fields()?;
     let reply = Reply {
@@ -51,7 +51,7 @@ fn read_reply(node: &Node<'_>) -> Read<Reply> {
     Ok(reply)
 }
 
-/// Reads what a path answers over HTTP.
+/// Parses the HTTP response for a path.
 fn read_page(node: &Node<'_>) -> Read<Page> {
     let mut fields = node.fields()?;
     let page = Page {
@@ -80,7 +80,7 @@ fn read_target(node: &Node<'_>) -> Read<Target> {
     Ok(target)
 }
 
-/// Reads how a program ends, if it does.
+/// Parses how the container exits, if it does.
 fn read_course(fields: &mut Fields<'_>) -> Read<Option<Course>> {
     let exits = fields.maybe("exits", |node| {
         let mut fields = node.fields()?;
@@ -98,7 +98,7 @@ fn read_course(fields: &mut Fields<'_>) -> Read<Option<Course>> {
     }
 }
 
-/// Reads how much is used: `{start: 64Mi, growthPerSecond: 1Mi, max: 2Gi}`, or one amount.
+/// Parses resource usage: `{start: 64Mi, growthPerSecond: 1Mi, max: 2Gi}`, or a single quantity.
 fn read_use(node: &Node<'_>) -> Read<Use> {
     if node.value.as_map().is_none() {
         return Ok(Use::steady(read_bytes(node)?));
@@ -111,7 +111,7 @@ fn read_use(node: &Node<'_>) -> Read<Use> {
     Ok(Use { start_bytes, growth_bytes_per_s, bytes_max })
 }
 
-/// Reads an amount of processor time in thousandths of a core.
+/// Parses a CPU quantity as millicores.
 fn read_cores(node: &Node<'_>) -> Read<i64> {
     Ok(read_amount(node)?.milli_value())
 }
@@ -125,7 +125,7 @@ fn read_amount(node: &Node<'_>) -> Read<Quantity> {
     if amount.is_negative() { Err(node.error("an amount is not less than nothing")) } else { Ok(amount) }
 }
 
-/// Reads a span of time: `{min: 1s, max: 5s}`, or one duration.
+/// Parses a range of durations: `{min: 1s, max: 5s}`, or a single duration.
 fn read_span(node: &Node<'_>) -> Read<Span> {
     if node.value.as_map().is_none() {
         let only = node.duration()?;

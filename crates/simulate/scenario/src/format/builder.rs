@@ -1,4 +1,4 @@
-//! Scenarios that programs build. Their contents are data: nothing is substituted in them.
+//! Builds scenarios in code. Their contents are treated as data: `${…}` is not substituted.
 
 use super::rewrite::{scenario_text, span};
 use super::{API_VERSION, ScenarioError, ScenarioFile};
@@ -16,7 +16,7 @@ pub struct ScenarioBuilder {
 }
 
 impl ScenarioBuilder {
-    /// Begins a scenario in which nothing happens.
+    /// Starts an empty scenario.
     pub fn new(name: &str, title: &str) -> Self {
         let mut sections =
             value!({"apiVersion": API_VERSION, "kind": "Scenario", "metadata": {"name": name}});
@@ -24,12 +24,11 @@ impl ScenarioBuilder {
         Self { sections, steps: Vec::new() }
     }
 
-    /// Sets the Kubernetes version.
     pub fn version(self, version: KubernetesVersion) -> Self {
         self.set(&["kubernetesVersion"], version.to_string().into())
     }
 
-    /// Makes the scenario one of a copied cluster: its objects, its clock, and stand-ins.
+    /// Bases the scenario on a copied cluster, with its objects, its clock and stand-ins.
     pub fn copy_of(self, objects: Vec<Value>, now: Time, without_controllers: &[&str]) -> Self {
         self.objects(objects)
             .set(&["startTime"], now.into())
@@ -46,7 +45,7 @@ impl ScenarioBuilder {
         self.set(&["topology", "nodes"], count.into())
     }
 
-    /// Adds a program, in the form that scenario files have.
+    /// Adds a program, in the syntax of scenario files.
     pub fn component(self, name: &str, component: Value) -> Self {
         self.set(&["topology", "components", name], component)
     }
@@ -61,7 +60,7 @@ impl ScenarioBuilder {
         self.set(&["crds"], crds.into())
     }
 
-    /// Sets a section in the form that scenario files have.
+    /// Sets a section, in the syntax of scenario files.
     pub fn section(self, name: &str, section: Value) -> Self {
         self.set(&[name], section)
     }
@@ -71,7 +70,6 @@ impl ScenarioBuilder {
         self.set(&["deadlines", "liveness"], span(within))
     }
 
-    /// Sets how long the run lasts.
     pub fn run_length(self, length: Duration) -> Self {
         self.set(&["deadlines", "runLength"], span(length))
     }
@@ -93,7 +91,7 @@ impl ScenarioBuilder {
         self
     }
 
-    /// Adds the fault that a node's machine is down for a while.
+    /// Adds a fault that takes a node's machine down for a while.
     pub fn machine_down(mut self, node: &str, at: Duration, lasting: Duration) -> Self {
         let crash = value!({"process": format!("kubelet-{node}"), "machine": true});
         self.sections
@@ -101,12 +99,11 @@ impl ScenarioBuilder {
         self
     }
 
-    /// Sets steps and faults in the form that upgrade plans have them.
+    /// Sets steps and faults, in the syntax of upgrade plans.
     pub fn plan(self, steps: &Value, faults: &Value) -> Self {
         self.set(&["steps"], steps.clone()).set(&["faults"], faults.clone())
     }
 
-    /// Returns whether the scenario has a step.
     pub fn has_steps(&self) -> bool {
         !self.steps.is_empty() || !self.sections["steps"].is_empty()
     }
@@ -120,10 +117,7 @@ impl ScenarioBuilder {
         scenario_text(&self.sections)
     }
 
-    /// Validates the scenario.
-    ///
-    /// # Errors
-    /// [`ScenarioError`] if a file with these contents would be rejected.
+    /// Validates the scenario by the same rules as a file.
     pub fn build(self) -> Result<ScenarioFile, ScenarioError> {
         ScenarioFile::built(self.sections, self.steps)
     }

@@ -1,4 +1,4 @@
-//! What processes are: models, or programs.
+//! Parses `topology.components`, which selects a model or a real program for each process.
 
 use super::model::ProgramPlace;
 use controlplane::Component;
@@ -7,24 +7,24 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 use steps::Loader;
 
-/// What is said of a process that runs as a model.
+/// The component value that selects the built-in model.
 pub const MODEL: &str = "model";
-/// What begins the name of a program.
+/// The prefix of a component value that selects a real program.
 const GUEST: &str = "guest:";
 
-/// A program with what it is started with, as a shell reads it: `NAMESPACE=shop guest:operator.wasm --leader-elect=false`.
+/// A program with its environment and arguments, in shell syntax: `NAMESPACE=shop guest:operator.wasm
+/// --leader-elect=false`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct GuestCommand<'a> {
-    /// Variables of its environment.
     pub environment: Vec<(&'a str, &'a str)>,
     /// `kubernetes@1.36.3`, or the path of a module.
     pub program: &'a str,
-    /// Its arguments.
     pub args: Vec<&'a str>,
 }
 
 impl<'a> GuestCommand<'a> {
-    /// Reads what is said of a process; none if it is no program. Words end at spaces, and nothing quotes one.
+    /// Parses a component value; `None` if it names no program. Words are split at whitespace, and there is
+    /// no quoting.
     pub fn parse(what: &'a str) -> Option<Self> {
         let mut words = what.split_whitespace().peekable();
         let mut environment = Vec::new();
@@ -36,13 +36,13 @@ impl<'a> GuestCommand<'a> {
     }
 }
 
-/// The most processes that one program is.
+/// The maximum number of replicas of a program.
 pub const REPLICAS_MAX: u32 = 20;
 
-/// What processes are, and what those find that are programs of users' own.
+/// The component value of each process, and the configuration of the user's own programs.
 type Components = (BTreeMap<String, String>, BTreeMap<String, ProgramPlace>);
 
-/// Reads what processes are, by name: a text, or a map that says more of a program.
+/// Parses the components by name. Each is a string, or a map that also configures the program.
 pub(super) fn read(node: &Node<'_>, load: Loader<'_>) -> Read<Components> {
     let (mut components, mut places) = (BTreeMap::new(), BTreeMap::new());
     for (name, what) in node.entries()? {
@@ -74,8 +74,8 @@ pub(super) fn read(node: &Node<'_>, load: Loader<'_>) -> Read<Components> {
     Ok((components, places))
 }
 
-/// Puts the values of variables where the environment and the arguments say `$(NAME)`, as the kubelet does. `HOSTNAME` is the
-/// name of the process.
+/// Expands `$(NAME)` in the environment and the arguments, as the kubelet does. `HOSTNAME` is the process
+/// name.
 fn expanded(place: &ProgramPlace, process: &str) -> ProgramPlace {
     let mut known = BTreeMap::from([("HOSTNAME".to_owned(), process.to_owned())]);
     known.extend(
@@ -91,7 +91,7 @@ fn expanded(place: &ProgramPlace, process: &str) -> ProgramPlace {
     }
 }
 
-/// `$$` is one dollar, and what names no variable stays.
+/// `$$` is a literal dollar sign. References to unknown variables are left unchanged.
 fn expand(mut text: &str, known: &BTreeMap<String, String>) -> String {
     let mut out = String::new();
     while let Some((before, after)) = text.split_once('$') {
@@ -104,7 +104,7 @@ fn expand(mut text: &str, known: &BTreeMap<String, String>) -> String {
     out + text
 }
 
-/// Gives what a program finds of which nothing is said but its name.
+/// Returns the default configuration of a program.
 pub(super) fn deployed() -> ProgramPlace {
     let hosting = controlplane::Hosting { is_restarted: true, ..controlplane::Hosting::default() };
     ProgramPlace { hosting, ..ProgramPlace::default() }
@@ -148,7 +148,7 @@ fn read_place(fields: &mut Fields<'_>, load: Loader<'_>) -> Read<ProgramPlace> {
     })
 }
 
-/// Gives a value as text, as an environment and a file hold it.
+/// Converts a scalar to the string that an environment variable or a file contains.
 fn plain(node: &Node<'_>) -> Read<String> {
     if node.value.is_null() || node.value.as_map().is_some() || node.value.as_list().is_some() {
         return Err(node.error("one text belongs here; an empty one is \"\""));
@@ -167,16 +167,13 @@ pub(super) enum ComponentError {
     InvalidValue { value: String },
 }
 
-/// Checks that a process can be what is said of it; gives the process its full name.
-///
-/// # Errors
-/// With what is wrong.
+/// Validates a process name and its component value, and expands a short name to the full one.
 pub(super) fn check(name: &str, what: &str) -> Result<(String, String), ComponentError> {
     let is_plain = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-' || c == '.';
     if name.is_empty() || name.len() > 63 || !name.chars().all(is_plain) {
         return Err(ComponentError::InvalidName { name: name.to_owned() });
     }
-    // What people call them is enough.
+    // The prefix `kube-` is optional.
     let full = ["controller-manager", "scheduler"]
         .into_iter()
         .any(|short| name.strip_prefix(short).is_some_and(|rest| rest.is_empty() || rest.starts_with('-')));

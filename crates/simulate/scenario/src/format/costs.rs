@@ -1,11 +1,11 @@
-//! Costs and load, as files write them.
+//! Parses processing costs and load.
 
 use controlplane::{Costs, Traffic};
 use document::{Fields, Node, Read};
 use schema::Verb;
 use std::time::Duration;
 
-/// The most requests a second of one load.
+/// The maximum request rate of one load.
 const PER_SECOND_MAX: u32 = 20_000;
 
 fn short(node: &Node<'_>) -> Read<Duration> {

@@ -1,10 +1,10 @@
-//! The arithmetic that may stand in `${…}`: numbers, durations, parameters, `+ - * /`, `floor`, `ceil`, `min`, `max`.
+//! Expressions in `${…}`: numbers, durations, parameters, `+ - * /`, `floor`, `ceil`, `min` and `max`.
 
 use object::{GoDuration, Value};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-/// How deeply an expression may be nested.
+/// The maximum nesting depth of an expression.
 const DEPTH_MAX: usize = 32;
 const FUNCTIONS: [&str; 4] = ["ceil", "floor", "max", "min"];
 
@@ -42,18 +42,15 @@ pub(crate) enum ExpressionError {
 /// The value of a parameter or an expression.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Scalar {
-    /// A number.
     Number(f64),
     /// A duration in nanoseconds.
     Duration(f64),
-    /// A truth value.
     Bool(bool),
-    /// A text.
     Text(String),
 }
 
 impl Scalar {
-    /// Takes a value as it stands in a file: a text that reads as a duration is one.
+    /// Converts a value from a file. A string that parses as a duration becomes one.
     pub fn of(value: &Value) -> Option<Self> {
         match value {
             Value::Bool(on) => Some(Self::Bool(*on)),
@@ -70,7 +67,7 @@ impl Scalar {
         }
     }
 
-    /// Reads a text given for a parameter, as the kind of value that its default is.
+    /// Parses a parameter override as the same type as this default value.
     pub fn parse_like(&self, text: &str) -> Option<Self> {
         match self {
             Self::Number(_) => text.parse().ok().filter(|n: &f64| n.is_finite()).map(Self::Number),
@@ -80,7 +77,7 @@ impl Scalar {
         }
     }
 
-    /// Names the kind of value.
+    /// Returns the name of the type, for error messages.
     pub fn kind(&self) -> &'static str {
         match self {
             Self::Number(_) => "a number",
@@ -90,7 +87,7 @@ impl Scalar {
         }
     }
 
-    /// Gives what stands in a file for this.
+    /// Returns the value as a file represents it.
     pub fn to_value(&self) -> Value {
         match self {
             Self::Number(n) if n.fract() == 0.0 && n.abs() < 9e15 => Value::from(*n as i64),
@@ -112,7 +109,7 @@ impl fmt::Display for Scalar {
     }
 }
 
-/// Writes a duration in its largest units and leaves out those that are zero: `12m`, `1h30m`, `250ms`.
+/// Formats a duration without trailing zero units: `12m`, `1h30m`, `250ms`.
 fn short(nanos: f64) -> String {
     let text = GoDuration::from_nanos(nanos as i64).to_string();
     if text == "0s" {
@@ -122,10 +119,7 @@ fn short(nanos: f64) -> String {
     text.strip_suffix("h0m").map_or(text.clone(), |rest| format!("{rest}h"))
 }
 
-/// Evaluates an expression; the parameters it names are added to `used`.
-///
-/// # Errors
-/// What is wrong with it.
+/// Evaluates an expression and adds the parameters that it references to `used`.
 pub(crate) fn evaluate(
     text: &str,
     parameters: &BTreeMap<String, Scalar>,
@@ -152,7 +146,7 @@ impl<'a> Reader<'a> {
         self.rest = self.rest.trim_start();
     }
 
-    /// Takes one of these characters, if it comes next.
+    /// Consumes the next character if it is one of `any`.
     fn take(&mut self, any: &[char]) -> Option<char> {
         self.skip_space();
         let next = self.rest.chars().next().filter(|c| any.contains(c))?;

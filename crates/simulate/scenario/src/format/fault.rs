@@ -1,4 +1,4 @@
-//! Faults as files name them: what goes wrong, when, and for how long; fixed, or drawn from ranges and weights.
+//! Parses `faults`. A fault is either fixed or drawn at random from ranges and weights.
 
 use super::fault_kind::{FaultKind, read_kind};
 use super::trigger::{Triggers, read_triggers};
@@ -9,23 +9,22 @@ use std::time::Duration;
 /// One entry of the list of faults.
 #[derive(Clone, Debug)]
 pub struct FaultPlan {
-    /// The name, by which a run can leave it out.
+    /// The name, which `--without` refers to.
     pub name: String,
-    /// What it says.
     pub plan: Plan,
-    /// The events with which it begins and ends.
+    /// The events that start and end the fault.
     pub triggers: Triggers,
-    /// The entry as the file has it.
+    /// The entry as written in the file.
     pub(crate) written: Value,
 }
 
 impl FaultPlan {
-    /// Tells whether it begins with a step.
+    /// Returns whether a step starts the fault.
     pub(crate) fn waits(&self) -> bool {
         matches!(self.plan, Plan::Fixed { at: None, .. }) && self.triggers.when.is_none()
     }
 
-    /// Gives what may go wrong: of what is drawn, an example for each value that is listed.
+    /// Returns the possible faults. For a random fault, there is one example for each listed value.
     pub(crate) fn kinds(&self) -> Vec<FaultKind> {
         match &self.plan {
             Plan::Fixed { kind, .. } => vec![kind.clone()],
@@ -35,7 +34,7 @@ impl FaultPlan {
 }
 
 impl Draw {
-    /// Reads each alternative with the first of all open values, the second, and so on.
+    /// Parses each alternative with the first of all its listed values, then with the second, and so on.
     fn examples(&self) -> impl Iterator<Item = Read<FaultKind>> {
         self.of.iter().flat_map(move |alternative| {
             let picks = 0..alternatives(&alternative.template).max(2);
@@ -46,57 +45,52 @@ impl Draw {
     }
 }
 
-/// Whether a fault is fixed or drawn.
+/// Whether a fault is fixed or random.
 #[derive(Clone, Debug)]
 pub enum Plan {
-    /// It happens as written.
+    /// Happens exactly as written.
     Fixed {
-        /// When it begins; nothing means with an event, or with the step that names it.
+        /// The start time; `None` if an event or a step starts it.
         at: Option<Duration>,
-        /// How long it lasts; nothing means until all faults stop.
+        /// The duration; `None` to last until all faults stop.
         lasting: Option<Duration>,
-        /// What goes wrong.
         kind: FaultKind,
     },
-    /// How many, which, when and how long is drawn.
+    /// The number, kinds, start times and durations are random.
     Drawn(Draw),
 }
 
-/// Faults to draw.
+/// The distribution of random faults.
 #[derive(Clone, Debug)]
 pub struct Draw {
-    /// The least and the most there are.
+    /// The minimum and maximum number of faults.
     pub count: (u64, u64),
-    /// When one begins, at the earliest and at the latest.
+    /// The earliest and latest start time.
     pub between: (Duration, Duration),
-    /// How short and how long one lasts.
+    /// The minimum and maximum duration.
     pub lasting: (Duration, Duration),
-    /// What there is to draw from.
     pub of: Vec<Alternative>,
     pub(crate) document: Document,
 }
 
-/// One kind of fault to draw, with ranges and lists where it is open.
+/// One kind of fault that can be drawn.
 #[derive(Clone, Debug)]
 pub struct Alternative {
-    /// How often it is drawn, beside the others' weights.
+    /// The weight, relative to the other alternatives.
     pub weight: u64,
-    /// What a file says of it: in it, a map of `min` and `max` stands for a range, a list for a choice.
+    /// The fault as written. A map with `min` and `max` is a range, and a list is a choice.
     pub template: Value,
     pub(crate) pointer: String,
 }
 
-/// The most faults that one entry may draw.
+/// The maximum number of faults that one entry may draw.
 const DRAWN_MAX: u32 = 1000;
-/// Written for when a fault begins that waits for its step.
+/// The start time of a fault that a step starts.
 const WITH_STEP: &str = "step";
-/// One in a million, as probabilities are kept.
+/// Probabilities are stored in parts per million.
 pub(super) const MILLION: f64 = 1e6;
 
-/// Checks faults that a file of another kind holds.
-///
-/// # Errors
-/// When a scenario could not have them.
+/// Validates faults in another kind of file by the rules of scenarios.
 pub fn check_faults(node: &Node<'_>) -> Read<()> {
     match read_faults(node)?.iter().find(|fault| fault.waits()) {
         Some(fault) => {
@@ -106,7 +100,6 @@ pub fn check_faults(node: &Node<'_>) -> Read<()> {
     }
 }
 
-/// Reads the list of faults.
 pub(crate) fn read_faults(node: &Node<'_>) -> Read<Vec<FaultPlan>> {
     let mut plans: Vec<FaultPlan> = Vec::new();
     for (at, item) in node.items()?.into_iter().enumerate() {
@@ -172,12 +165,12 @@ fn read_draw(node: &Node<'_>) -> Read<Draw> {
         return Err(node.error("nothing to draw from: every weight is 0"));
     }
     let draw = Draw { count, between, lasting, of, document: node.document.clone() };
-    // Every value that may be drawn is read once, so that no draw can fail.
+    // Parse every possible value once, so that no draw can fail later.
     draw.examples().try_for_each(|example| example.map(|_| ()))?;
     Ok(draw)
 }
 
-/// Gives the length of the longest list in a tree.
+/// Returns the length of the longest list in a tree.
 fn alternatives(template: &Value) -> u64 {
     match template {
         Value::List(list) => list.iter().map(alternatives).max().unwrap_or(0).max(list.len() as u64),
@@ -186,7 +179,7 @@ fn alternatives(template: &Value) -> u64 {
     }
 }
 
-/// Reads a fault whose open values `choose` decides: it is given a path and a number of possibilities.
+/// Parses a random fault. `choose` decides each open value, given its path and the number of possibilities.
 pub(crate) fn read_drawn(
     draw: &Draw,
     alternative: &Alternative,
@@ -201,7 +194,7 @@ pub(crate) fn read_drawn(
     Ok((kind, decided))
 }
 
-/// Puts a value where a template leaves several.
+/// Replaces the ranges and choices in a template with single values.
 fn decide(template: &Value, path: &str, choose: &mut dyn FnMut(&str, u64) -> u64) -> Value {
     match template {
         Value::List(list) if !list.is_empty() => {
@@ -222,7 +215,7 @@ fn decide(template: &Value, path: &str, choose: &mut dyn FnMut(&str, u64) -> u64
     }
 }
 
-/// Draws between two bounds: whole numbers, probabilities in steps of a millionth, durations in milliseconds.
+/// Draws a value from a range: an integer, a probability in millionths, or a duration in milliseconds.
 fn within(min: &Value, max: &Value, path: &str, choose: &mut dyn FnMut(&str, u64) -> u64) -> Option<Value> {
     if let (Some(min), Some(max)) = (min.as_i64(), max.as_i64()) {
         let span = max.checked_sub(min).filter(|span| *span >= 0)?.unsigned_abs() + 1;
@@ -248,7 +241,7 @@ pub(super) fn read_range<'a, T: PartialOrd + Copy>(
     read_range_of(node, ["min", "max"], read)
 }
 
-/// Reads a range; a single value stands for one from itself to itself.
+/// Parses a range. A single value is both the minimum and the maximum.
 fn read_range_of<'a, T: PartialOrd + Copy>(
     node: &Node<'a>,
     [low, high]: [&'static str; 2],

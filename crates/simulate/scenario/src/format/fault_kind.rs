@@ -1,4 +1,4 @@
-//! The kinds of faults, and how files write them.
+//! The kinds of faults and their syntax.
 
 use super::costs::read_traffic;
 use super::fault::{MILLION, read_range};
@@ -8,99 +8,72 @@ use document::{Fields, Node, Read};
 use object::{FieldPath, Value};
 use std::time::Duration;
 
-/// What goes wrong.
 #[derive(Clone, Debug, PartialEq)]
 pub enum FaultKind {
     /// A fault at the API.
     Api(Fault),
-    /// Something is held back from a client.
+    /// Events or requests of a client are held back.
     Hold(Target, Hold),
     /// A field of a stored object changes, once.
     ChangeField {
-        /// The object: the first that matches.
+        /// The first object that matches is changed.
         object: super::Owner,
-        /// The field.
         field: FieldPath,
         /// Its new value; null removes it.
         to: Value,
     },
-    /// More requests come.
+    /// Additional requests are sent.
     Load(Traffic),
-    /// Etcd answers nothing.
+    /// Etcd stops responding.
     StallEtcd,
-    /// Every write takes etcd longer, as on a slow disk.
+    /// Every etcd write takes longer, as on a slow disk.
     SlowEtcd {
-        /// How much longer, at least and at most.
+        /// The minimum and maximum added latency.
         write: (Duration, Duration),
     },
-    /// A process can no longer renew the lease by which it leads, so that it ends and another may lead.
-    LoseLeadership {
-        /// The process.
-        process: String,
-    },
+    /// A leader can no longer renew its Lease, so it exits and another process may take over.
+    LoseLeadership { process: String },
     /// Etcd is restored from a backup, and restarts.
     RestoreEtcd {
-        /// The backup.
         backup: Backup,
-        /// How far the revision is raised beyond what it was then, so that clients notice; 0 for not at all.
+        /// How far the revision is bumped so that clients notice the restore; 0 for no bump.
         bump: u64,
         /// How long etcd is down.
         down: Duration,
     },
-    /// A process dies and is started again at the end of the fault.
+    /// A process crashes and is restarted when the fault ends.
     Crash {
-        /// The process.
         process: String,
-        /// Whether its machine dies with it, so that peers are not told.
+        /// Whether its machine goes down too, so that peers see no connection reset.
         machine: bool,
-        /// The API server at which it starts again.
+        /// The API server that it connects to after the restart.
         apiserver: Option<String>,
     },
-    /// A process stands still.
-    Pause {
-        /// The process.
-        process: String,
-    },
-    /// Nothing gets from one process to another; the other direction stays.
-    Partition {
-        /// Where it comes from.
-        from: String,
-        /// Where it does not arrive.
-        to: String,
-    },
-    /// Nothing gets from or to a process.
-    Isolate {
-        /// The process.
-        process: String,
-    },
+    /// A process is suspended.
+    Pause { process: String },
+    /// A one-way network partition between two processes.
+    Partition { from: String, to: String },
+    /// A process can neither send nor receive.
+    Isolate { process: String },
     /// A link from one process to another is slow or loses packets.
     SlowLink {
-        /// Where it comes from.
         from: String,
-        /// Where it goes.
         to: String,
-        /// The least and the most time a message takes.
+        /// The minimum and maximum latency of a message.
         latency: (Duration, Duration),
         /// Lost packets, per million.
         loss_ppm: u32,
     },
     /// All connections between two processes are reset, once.
-    BreakConnections {
-        /// One process.
-        one: String,
-        /// The other.
-        other: String,
-    },
+    BreakConnections { one: String, other: String },
     /// A wall clock is set forward or back, once.
     JumpClock {
-        /// The process.
         process: String,
-        /// By how many nanoseconds; back if negative.
+        /// Negative to set the clock back.
         by_ns: i64,
     },
     /// A wall clock runs too fast or too slow.
     DriftClock {
-        /// The process.
         process: String,
         /// Parts per million; slow if negative.
         ppm: i64,
@@ -110,14 +83,14 @@ pub enum FaultKind {
 /// How old a backup of etcd is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Backup {
-    /// It lacks the last so many revisions.
+    /// It lacks this many of the latest revisions.
     Lacks(u64),
-    /// It was made so long after the beginning.
+    /// It was taken at this time of the run.
     TakenAt(Duration),
 }
 
 impl FaultKind {
-    /// Tells whether it happens once, so that it has no end.
+    /// Returns whether the fault is instantaneous and has no duration.
     pub fn is_momentary(&self) -> bool {
         let closes = matches!(self, Self::Api(Fault::CloseWatch { .. }));
         closes
@@ -130,20 +103,20 @@ impl FaultKind {
             )
     }
 
-    /// Tells whether what nodes do every few seconds could meet it: then no node rests.
+    /// Returns whether the fault could affect node heartbeats. If so, no node may skip them.
     pub fn meets_nodes(&self) -> bool {
         match self {
             Self::Api(_) | Self::Hold(..) => {
                 matches!(self.resource(), Some("*" | "nodes" | "leases.coordination.k8s.io"))
             }
-            // A kubelet that dies ends its own rest.
+            // A crashed kubelet leaves the idle state by itself.
             Self::Crash { process, .. } => process == etcd::NAME || process.starts_with("kube-apiserver"),
             Self::LoseLeadership { .. } => false,
             _ => true,
         }
     }
 
-    /// Gives the resource that it names.
+    /// Returns the resource that the fault targets.
     pub(crate) fn resource(&self) -> Option<&str> {
         match self {
             Self::Api(fault) => Some(&fault.target().resource),
@@ -153,7 +126,7 @@ impl FaultKind {
         }
     }
 
-    /// Gives the name that files use.
+    /// Returns the name that scenario files use.
     pub fn name(&self) -> &'static str {
         match self {
             Self::Api(Fault::PauseWatch { .. }) => "pauseWatch",
@@ -186,7 +159,7 @@ impl FaultKind {
         }
     }
 
-    /// Gives the processes that it names.
+    /// Returns the processes that the fault names.
     pub(crate) fn processes(&self) -> Vec<&str> {
         match self {
             Self::Api(fault) => {
@@ -215,7 +188,7 @@ impl FaultKind {
 
 type ReadKind = fn(&mut Fields<'_>) -> Read<FaultKind>;
 
-/// The kinds of faults by the field that holds their details.
+/// The parser of each kind of fault, by field name.
 const KINDS: &[(&str, ReadKind)] = &[
     ("pauseWatch", |fields| {
         let relist = [("frozen", Relist::Frozen), ("fresh", Relist::Fresh)];
@@ -309,7 +282,7 @@ const KINDS: &[(&str, ReadKind)] = &[
     ("load", |fields| read_traffic(fields).map(FaultKind::Load)),
 ];
 
-/// Reads what goes wrong: exactly one of the kinds.
+/// Parses the kind of a fault. Exactly one must be given.
 pub(super) fn read_kind(fields: &mut Fields<'_>) -> Read<FaultKind> {
     let mut found: Option<FaultKind> = None;
     for (name, read) in KINDS {

@@ -1,10 +1,9 @@
-//! What is measured, as files say it.
+//! Parses `figures`, the measurements of a run.
 
 use super::model::{FigureKind, FigureSpec, Owner, PropertySpec};
 use controlplane::Queue;
 use document::{Fields, Node, Read};
 
-/// Reads what is measured.
 pub(super) fn read_figures(node: &Node<'_>, properties: &[PropertySpec]) -> Read<Vec<FigureSpec>> {
     let mut specs: Vec<FigureSpec> = Vec::new();
     for item in node.items()? {
@@ -20,7 +19,7 @@ pub(super) fn read_figures(node: &Node<'_>, properties: &[PropertySpec]) -> Read
     Ok(specs)
 }
 
-/// What figures can measure: the name of each, how it goes on, and what it is.
+/// The kinds of figures: name, argument syntax and description.
 pub const FIGURES: [(&str, &str, &str); 9] = [
     ("maxLivePods", ": OWNER", "how many live pods the owner and its workloads have at the peak"),
     ("livePods", ": OWNER", "how many they have in the end"),
@@ -50,16 +49,17 @@ pub const FIGURES: [(&str, &str, &str); 9] = [
     ),
 ];
 
-/// What is measured of overload.
+/// A measurement of overload.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LoadFigure {
-    /// The most that waited in a queue.
+    /// The maximum length of a queue.
     Length(Queue),
     /// The longest wait in any queue, in seconds.
     Wait,
-    /// Seconds from the end of the faults until no queue was overloaded; nothing if one still was at the end.
+    /// Seconds from the end of the faults until no queue was overloaded; no value if one still was at the
+    /// end.
     Recovery,
-    /// The requests that load sent, for each that it wanted to make.
+    /// Requests sent by the load, including retries, per intended request.
     Amplification,
 }
 

@@ -1,4 +1,4 @@
-//! A scenario file: its text, its parameters, and the scenarios it stands for.
+//! A parsed scenario file, its parameters, and the settings that override it.
 
 use super::expression::Scalar;
 use super::model::Scenario;
@@ -14,7 +14,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use steps::Step;
 
-/// The most settings that a matrix may stand for.
+/// The maximum number of combinations in a matrix.
 const MATRIX_MAX: usize = 1000;
 /// Sections in which `${…}` is not replaced.
 const FIXED: [&str; 5] = ["apiVersion", "kind", "metadata", "parameters", "matrix"];
@@ -22,30 +22,28 @@ const FIXED: [&str; 5] = ["apiVersion", "kind", "metadata", "parameters", "matri
 /// A parameter of a scenario file.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Parameter {
-    /// The value when nobody gives one.
     pub default: Scalar,
-    /// What it means.
+    /// The description.
     pub meaning: String,
 }
 
-/// The past that runs share: up to a time they are the run of one seed.
+/// A prefix that several runs share: up to `until`, each is identical to the run of `seed`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Past {
-    /// How long, in whole milliseconds.
+    /// In whole milliseconds.
     pub until: Duration,
-    /// The seed.
     pub seed: u64,
 }
 
-/// Is told how far one run is and how long it lasts; gives a reason if the run is to be broken off.
+/// Called with the virtual time and the length of a run. Returns a reason to abort the run, if there is one.
 pub type Timekeeper = Box<dyn FnMut(Duration, Duration) -> Option<String>>;
 
-/// Whoever watches runs from outside, with a clock of their own.
+/// Observes runs from outside, for example to enforce a wall-clock timeout.
 #[derive(Clone, Default)]
 pub struct Watch(Option<Arc<dyn Fn(u64) -> Timekeeper + Send + Sync>>);
 
 impl Watch {
-    /// Has runs watched: `begin` is called with the seed of each when it begins.
+    /// Creates a monitor. `begin` is called with the seed at the start of each run.
     pub fn new(begin: impl Fn(u64) -> Timekeeper + Send + Sync + 'static) -> Self {
         Self(Some(Arc::new(begin)))
     }
@@ -61,43 +59,43 @@ impl std::fmt::Debug for Watch {
     }
 }
 
-/// Who watches changes nothing about a run.
+/// The monitor does not affect a run, so comparisons ignore it.
 impl PartialEq for Watch {
     fn eq(&self, _: &Self) -> bool {
         true
     }
 }
 
-/// What a run changes about a scenario.
+/// Overrides that are applied to a scenario.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Settings {
-    /// Parameters and their values, as texts.
+    /// Parameter values, not yet parsed.
     pub parameters: BTreeMap<String, String>,
     /// Feature gates.
     pub gates: BTreeMap<String, bool>,
-    /// What processes and components are, by name: `model`, `guest:kubernetes@1.36.3`, `guest:operator.wasm`.
+    /// The implementation of processes and components, by name: `model`, `guest:kubernetes@1.36.3`,
+    /// `guest:operator.wasm`.
     pub components: BTreeMap<String, String>,
-    /// The programs that `components`, here and in the scenario, stand for.
+    /// The loaded programs for `components`, both here and in the scenario.
     pub programs: controlplane::Programs,
-    /// Faults that are left out, by name.
+    /// The names of faults to skip.
     pub without: BTreeSet<String>,
-    /// Choices that are not drawn.
+    /// Random choices that are forced to a value.
     pub overrides: Vec<sim::Override>,
-    /// Deliberate errors of the models.
+    /// Deliberate defects in the models, for mutation tests.
     pub mutants: controlplane::Mutants,
-    /// What the run has in common with others; nothing if it has a past of its own.
+    /// The prefix that the run shares with others, if any.
     pub past: Option<Past>,
-    /// Whether the run without faults judges, whatever the scenario's properties.
+    /// Compare the run with the fault-free run, even if no property asks for it.
     pub faultless: bool,
-    /// Whether the models are without the scenario's bugs.
+    /// Disable the bugs that the scenario enables in the models.
     pub fixed: bool,
-    /// So many requests a second are added, and work takes time.
+    /// Additional requests per second. This also enables processing costs.
     pub load: Option<u32>,
-    /// Who watches the run.
     pub watch: Watch,
 }
 
-/// A scenario file that was read and found right.
+/// A parsed and validated scenario file.
 #[derive(Clone, Debug)]
 pub struct ScenarioFile {
     document: Document,
@@ -107,19 +105,17 @@ pub struct ScenarioFile {
     digest: u64,
     parameters: BTreeMap<String, Parameter>,
     matrix: Vec<Settings>,
-    /// The texts of the files it names, so that it can be read again without them.
+    /// The contents of included files, so that it can be resolved again without I/O.
     included: BTreeMap<String, String>,
-    /// Whether `${…}` in it was replaced before, and is text now.
+    /// Whether `${…}` was already substituted, so that any remaining occurrence is literal.
     is_flat: bool,
-    /// The steps that a program added as typed values.
+    /// Steps that were added in code.
     steps: Vec<Step>,
 }
 
 impl ScenarioFile {
-    /// Reads a file; `file` is what messages call it, `load` gives the text of the files it names.
-    ///
-    /// # Errors
-    /// [`ScenarioError`] when anything about it is wrong.
+    /// Parses and validates a scenario. `file` is its name in error messages, and `load` reads included
+    /// files.
     pub fn parse(file: &str, text: &str, load: Loader<'_>) -> Result<Self, ScenarioError> {
         let (document, value) = Document::parse(file, text)?;
         let (name, title) = read_front(&document, &value)?;
@@ -162,55 +158,47 @@ impl ScenarioFile {
         Ok(file)
     }
 
-    /// Gives the name.
     pub fn name(&self) -> &str {
         &self.name
     }
 
-    /// Gives the title.
     pub fn title(&self) -> &str {
         &self.title
     }
 
-    /// Gives what messages call the file.
+    /// Returns the file name that error messages use.
     pub fn file(&self) -> &str {
         &self.document.file
     }
 
-    /// Gives a number that changes with the text.
+    /// Returns a digest of the text.
     pub fn digest(&self) -> u64 {
         self.digest
     }
 
-    /// Gives the parameters.
     pub fn parameters(&self) -> &BTreeMap<String, Parameter> {
         &self.parameters
     }
 
-    /// Gives the settings that the file's own matrix stands for: all combinations of the values it lists.
+    /// Returns one set of settings for each combination of values in the file's `matrix`.
     pub fn matrix(&self) -> &[Settings] {
         &self.matrix
     }
 
-    /// Gives the scenario under some settings.
-    ///
-    /// # Errors
-    /// [`ScenarioError`] when a setting does not exist, or the scenario makes no sense with it.
+    /// Applies settings to the scenario. Fails if a setting is unknown or makes the scenario invalid.
     pub fn resolve(&self, settings: &Settings) -> Result<Scenario, ScenarioError> {
         self.resolve_written(settings).map(|(scenario, _)| scenario)
     }
 
-    /// Gives the scenario under some settings as it is written when it stands alone: without parameters and other files.
-    ///
-    /// # Errors
-    /// As [`Self::resolve`].
+    /// Applies settings and returns a self-contained scenario, without parameters or included files.
     pub fn flatten(&self, settings: &Settings) -> Result<Value, ScenarioError> {
         let (scenario, mut written) = self.resolve_written(settings)?;
         rewrite::stop_faults_at(&mut written, scenario.deadlines.faults_stop, &scenario);
         Ok(rewrite::flatten(written, &scenario, settings, &self.included))
     }
 
-    /// Gives a file like this one that says what a scenario that stands alone says. It is read when it is resolved.
+    /// Returns a copy of this file with a self-contained scenario as its contents. They are validated when it
+    /// is resolved.
     #[must_use]
     pub fn saying(&self, value: Value) -> Self {
         let (parameters, matrix, included, steps) = Default::default();
@@ -291,7 +279,7 @@ impl ScenarioFile {
         ScenarioError { file: self.document.file.clone(), position: None, message }
     }
 
-    /// Gives the values of all parameters.
+    /// Returns the values of all parameters.
     fn values(&self, settings: &Settings) -> Read<BTreeMap<String, Scalar>> {
         let mut values: BTreeMap<String, Scalar> = self
             .parameters
@@ -364,7 +352,7 @@ impl ScenarioFile {
     }
 }
 
-/// Gives each of `all` once for each of the listed values.
+/// Returns the cross product of `all` and the listed values.
 fn multiply(
     values: &Node<'_>,
     all: Vec<Settings>,
@@ -385,7 +373,7 @@ fn multiply(
     Ok(product)
 }
 
-/// Reads what must be there whatever else is wrong: that it is a scenario, and its name and title.
+/// Checks the API version, and returns the name and the title.
 fn read_front(document: &Document, value: &Value) -> Read<(String, String)> {
     let root = document.root(value);
     let mut fields = root.fields()?;

@@ -1,7 +1,7 @@
-//! Scenario files: what a cluster is made of, what is done to it, what goes wrong, and what must hold.
+//! The scenario file format: topology, objects, steps, faults and properties.
 //!
-//! A file is read strictly: an unknown field is an error that names its place and the field that was probably meant.
-//! `${…}` in a text stands for a parameter or a sum of parameters, so that one file describes many runs.
+//! Parsing is strict: an unknown field is an error, with its position and a suggestion. `${…}` in a string is
+//! an expression over parameters, so that one file can describe many runs.
 
 mod behaviour;
 mod builder;

@@ -1,4 +1,4 @@
-//! What a scenario says, read and checked.
+//! The validated contents of a scenario.
 
 use super::expression::Scalar;
 use super::fault::FaultPlan;
@@ -10,153 +10,135 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 use steps::Step;
 
-/// A scenario with the values of its parameters put in: everything a run needs but the seed.
+/// A scenario with its parameters substituted: everything that a run needs except the seed.
 #[derive(Clone, Debug)]
 pub struct Scenario {
-    /// The name, by which replay keys call it.
+    /// The name that run keys use.
     pub name: String,
-    /// One line for people.
     pub title: String,
     /// The upstream issue that it reproduces, if any.
     pub issue: String,
-    /// What happens, and what is to be learnt from it.
     pub description: String,
-    /// The values of the parameters.
     pub parameters: BTreeMap<String, Scalar>,
     /// The Kubernetes version of all components.
     pub version: KubernetesVersion,
     /// Feature gates that differ from the version's defaults.
     pub gates: BTreeMap<String, bool>,
-    /// The time of day at which it begins, where its objects come from a cluster.
+    /// The wall-clock time at the start, if the objects come from a real cluster.
     pub start_time: Option<object::Time>,
-    /// Which processes there are.
     pub topology: Topology,
-    /// Objects that are there from the beginning.
+    /// Objects that exist from the start.
     pub objects: Vec<Value>,
-    /// What the programs in containers do.
+    /// How simulated containers behave.
     pub behaviours: Vec<BehaviourRule>,
-    /// What users do.
     pub steps: Vec<Step>,
-    /// What goes wrong.
     pub faults: Vec<FaultPlan>,
-    /// What must hold.
     pub properties: Vec<PropertySpec>,
-    /// How long everything takes.
     pub deadlines: Deadlines,
-    /// What is measured.
     pub figures: Vec<FigureSpec>,
-    /// What is known to come out.
+    /// The expected results.
     pub expectations: Vec<Expectation>,
 }
 
-/// Which processes a cluster has.
+/// The processes of a cluster.
 #[derive(Clone, Debug)]
 pub struct Topology {
-    /// API servers.
     pub apiservers: usize,
-    /// Controller managers.
     pub controller_managers: usize,
-    /// Whether a lone controller manager takes part in an election all the same.
+    /// Whether a single controller manager still uses leader election.
     pub leader_elect: bool,
-    /// What processes and components are that are no models, by name: `guest:kubernetes@1.36.3`, `guest:operator.wasm`.
+    /// The processes and components that are real programs, by name: `guest:kubernetes@1.36.3`,
+    /// `guest:operator.wasm`.
     pub components: BTreeMap<String, String>,
-    /// What programs of users' own find where they run, by the process.
+    /// The configuration of the user's own programs, by process name.
     pub places: BTreeMap<String, ProgramPlace>,
-    /// The controllers that run; nothing means all.
+    /// The controllers that run; `None` for all.
     pub controllers: Option<Vec<String>>,
     /// The controllers that do not run.
     pub without_controllers: Vec<String>,
-    /// Whether nodes that nothing disturbs send no heartbeats.
+    /// Whether nodes that no fault affects skip their heartbeats.
     pub nodes_rest: bool,
     /// Whether stand-ins are learned from the objects, which come from a cluster.
     pub stand_ins: bool,
-    /// The bugs that the models have.
+    /// The bugs that are enabled in the models.
     pub bugs: Vec<String>,
-    /// What work costs; nothing if it takes no time.
+    /// Processing costs; `None` if work takes no time.
     pub costs: Option<controlplane::Costs>,
-    /// The requests that come all the time.
+    /// Constant background load.
     pub load: Option<controlplane::Traffic>,
-    /// Schedulers.
     pub schedulers: usize,
     /// Nodes that kubelets register.
     pub nodes: Vec<NodeConfig>,
     /// Whether each Node gets a kubelet.
     pub kubelets: bool,
-    /// Whether claims get volumes made for them.
+    /// Whether PVCs are provisioned dynamically.
     pub provisioner: bool,
-    /// Whether volumes that have to be attached are.
+    /// Whether a CSI attacher runs.
     pub attacher: bool,
-    /// Whether a volume is taken from an unready node that still uses it after six minutes.
+    /// Whether a volume that a NotReady node still uses is force-detached after six minutes.
     pub force_detach: bool,
-    /// The least and the most time a write of etcd takes.
+    /// The minimum and maximum latency of an etcd write.
     pub etcd_write: (Duration, Duration),
     /// How events of the same instant are ordered.
     pub strategy: sim::Strategy,
-    /// After how long a sync is tried again that a stale cache prevented; nothing for upstream's back-off.
+    /// The retry delay for a sync that was skipped because of a stale cache; `None` for upstream's backoff.
     pub stale_retry: Option<Duration>,
-    /// Deliberate errors of the models.
+    /// Deliberate defects in the models, for mutation tests.
     pub mutants: controlplane::Mutants,
 }
 
-/// What a program of a user's own finds where it runs, as its Deployment says it.
+/// The runtime configuration of a user's program, as its Deployment would specify it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ProgramPlace {
-    /// How it is kept running.
+    /// When it starts and whether it is restarted.
     pub hosting: controlplane::Hosting,
-    /// Its arguments, after those that stand behind the program.
+    /// Arguments, appended to those in the component value.
     pub args: Vec<String>,
-    /// Folders that are there, and empty.
+    /// Empty directories.
     pub folders: Vec<String>,
-    /// Variables of its environment, beside those that stand before the program.
+    /// Environment variables, in addition to those in the component value.
     pub environment: BTreeMap<String, String>,
-    /// Files by their paths, with what stands in them.
+    /// File contents by path.
     pub files: BTreeMap<String, String>,
-    /// Folders in which it finds a certificate to serve with, beside that of controller-runtime.
+    /// Directories that get a serving certificate, in addition to controller-runtime's default.
     pub certificates: Vec<String>,
-    /// Its service account, by namespace and name, whose roles say what it may do; without one it may do anything.
+    /// The namespace and name of its ServiceAccount, to which RBAC applies. Without one it has full access.
     pub account: Option<(String, String)>,
 }
 
-/// What the programs in some containers do from a time on.
+/// The behaviour of matching containers from a given time on.
 #[derive(Clone, Debug, PartialEq)]
 pub struct BehaviourRule {
-    /// From when on.
     pub at: Duration,
-    /// Which containers.
     pub target: controlplane::behaviour::Target,
-    /// What they do.
     pub behaviour: controlplane::behaviour::Behaviour,
 }
 
-/// How long everything takes, from the beginning of the run.
+/// Times from the start of the run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Deadlines {
-    /// When every fault ends and the time of what must come eventually begins.
+    /// When all faults end and the timeout of `eventually` properties starts.
     pub faults_stop: Duration,
-    /// When the run ends.
     pub run_length: Duration,
 }
 
-/// What must hold.
+/// A property as the scenario declares it.
 #[derive(Clone, Debug)]
 pub struct PropertySpec {
-    /// The name.
     pub name: String,
-    /// The rule.
     pub rule: String,
-    /// Its parameters.
     pub parameters: Value,
     /// When it must hold.
     pub kind: rules::property::Kind,
-    /// The rule, if it is about the run as a whole.
+    /// Set if the rule applies to the whole run rather than to each state.
     pub of_run: Option<super::RunRule>,
 }
 
 impl PropertySpec {
-    /// Makes the property, unless it is about the run as a whole.
+    /// Creates the property; `None` if its rule applies to the whole run.
     ///
     /// # Panics
-    /// When the rule or its parameters are wrong, which reading the file has checked.
+    /// If the rule or its parameters are invalid, which parsing has ruled out.
     pub fn make(&self) -> Option<Property> {
         if self.of_run.is_some() {
             return None;
@@ -166,63 +148,57 @@ impl PropertySpec {
     }
 }
 
-/// Something to measure.
+/// A measurement as the scenario declares it.
 #[derive(Clone, Debug, PartialEq)]
 pub struct FigureSpec {
-    /// The name.
     pub name: String,
-    /// What it is.
     pub of: FigureKind,
 }
 
 /// What a figure measures.
 #[derive(Clone, Debug, PartialEq)]
 pub enum FigureKind {
-    /// The most live pods at one time of the owners that match.
+    /// The peak number of live pods of the matching owners.
     MaxLivePods(Owner),
-    /// The live pods at the end of the owners that match.
+    /// The final number of live pods of the matching owners.
     LivePods(Owner),
     /// Committed writes.
     Writes {
         /// Only of this resource; empty for all.
         resource: String,
-        /// Only by user agents that begin like this.
+        /// Only by user agents with this prefix.
         writer: String,
-        /// Only of this kind; nothing for all.
+        /// Only of this kind; `None` for all.
         kind: Option<store::EventKind>,
     },
-    /// Writes of controllers to the pods and the objects of the owners that match, per change and replica.
+    /// Controller writes to the matching owners and their pods, per change and replica.
     Amplification(Owner),
-    /// Seconds from the end of the faults until a property held for good.
+    /// Seconds from the end of the faults until a property held permanently.
     TimeToRecover(String),
-    /// The sum of the counters whose names end like this.
+    /// The sum of the counters whose names have this suffix.
     Counter(String),
-    /// What an expression comes to in the end, of the first object that matches.
+    /// The final value of an expression on the first matching object.
     Value(Owner, String),
-    /// The longest time in seconds from a change of an owner's `spec` until its status says that the controller saw it.
+    /// The longest time, in seconds, from a change of an owner's `spec` until its status shows that the
+    /// controller observed it.
     ReactionTime(Owner),
-    /// Something about overload.
     Load(super::LoadFigure),
 }
 
-/// Which controllers' pods count; empty texts match all.
+/// Selects objects. An empty field matches everything.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Owner {
-    /// The kind.
     pub kind: String,
-    /// The namespace.
     pub namespace: String,
-    /// The name.
     pub name: String,
 }
 
-/// What is known to come out under certain settings.
+/// The expected results for certain feature gates.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Expectation {
-    /// The gates that must be set so.
+    /// The expectation applies only if the gates have these values.
     pub gates: BTreeMap<String, bool>,
-    /// Bounds of figures, both included.
+    /// Inclusive bounds of figures.
     pub figures: BTreeMap<String, (f64, f64)>,
-    /// How properties come out.
     pub properties: BTreeMap<String, Outcome>,
 }

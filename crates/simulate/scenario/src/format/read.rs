@@ -1,4 +1,4 @@
-//! Reading the sections of a scenario whose parameters have their values.
+//! Parses the sections of a scenario after its parameters have been substituted.
 
 use super::FaultKind;
 use super::behaviour::read_behaviours;
@@ -17,12 +17,11 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 use steps::{Action, Step, Surroundings, read_objects, read_steps};
 
-/// How long what must come eventually may take unless a scenario says otherwise.
+/// The default timeout of `eventually` properties.
 const LIVENESS: Duration = Duration::from_secs(600);
-/// The longest run.
+/// The maximum length of a run.
 const RUN_MAX: Duration = Duration::from_secs(30 * 24 * 3600);
 
-/// Reads the whole file.
 pub(crate) fn read_scenario(
     document: &Document,
     value: &Value,
@@ -33,7 +32,7 @@ pub(crate) fn read_scenario(
     let mut fields = root.fields()?;
     read_header(&mut fields)?;
     let (name, title, issue, description) = read_metadata(&fields.require("metadata")?)?;
-    // Read before, and left out of what is unknown.
+    // These were parsed earlier. Mark them as known fields.
     fields.get("parameters");
     fields.get("matrix");
     let version = fields.or("kubernetesVersion", KubernetesVersion::LATEST, |node| {
@@ -122,7 +121,7 @@ pub(crate) fn read_scenario(
     })
 }
 
-/// Reads the definitions of custom resources: files and folders of them.
+/// Loads CRDs from files and directories.
 fn read_definitions(node: &Node<'_>, load: Loader<'_>) -> Read<Vec<Value>> {
     let paths = if node.value.as_list().is_some() { node.items()? } else { vec![node.clone()] };
     let mut definitions = Vec::new();
@@ -192,7 +191,7 @@ fn read_gates(node: &Node<'_>, version: KubernetesVersion) -> Read<BTreeMap<Stri
     Ok(gates)
 }
 
-/// Reads when the faults stop and how long what must come eventually may take; the run's length follows later.
+/// Parses when faults stop and the timeout of `eventually` properties. The run length is set later.
 fn read_deadlines(fields: &mut Fields<'_>, faults: &[FaultPlan]) -> Read<(Deadlines, Duration)> {
     let Some(node) = fields.get("deadlines") else {
         let faults_stop = last_end(fields.node().document, faults)?;
@@ -209,7 +208,7 @@ fn read_deadlines(fields: &mut Fields<'_>, faults: &[FaultPlan]) -> Read<(Deadli
     Ok((Deadlines { faults_stop, run_length }, liveness))
 }
 
-/// Gives when the last fault ends by itself.
+/// Returns when the last fault ends by itself.
 fn last_end(document: &Document, faults: &[FaultPlan]) -> Read<Duration> {
     let mut last = Duration::ZERO;
     for (index, fault) in faults.iter().enumerate() {
@@ -237,7 +236,7 @@ fn last_end(document: &Document, faults: &[FaultPlan]) -> Read<Duration> {
     Ok(last)
 }
 
-/// Refuses faults that begin when all faults have stopped, and those of resources that do not exist.
+/// Rejects faults that start after all faults have stopped, or that target an unknown resource.
 fn check_faults(document: &Document, faults: &[FaultPlan], around: &Surroundings<'_>) -> Read<()> {
     let faults_stop = around.faults_stop;
     for (index, fault) in faults.iter().enumerate() {
@@ -263,7 +262,8 @@ fn check_faults(document: &Document, faults: &[FaultPlan], around: &Surroundings
     Ok(())
 }
 
-/// Says what is wrong with the resource that a fault at the API names; one of a group of its own may be a custom one.
+/// Returns an error message if an API fault targets an unknown resource. One in a non-built-in group may be a
+/// custom resource.
 fn unknown_resource(kind: &FaultKind, around: &Surroundings<'_>) -> Option<String> {
     let Surroundings { schema, customs, .. } = *around;
     let name = kind.resource()?;
@@ -287,7 +287,7 @@ fn unknown_resource(kind: &FaultKind, around: &Surroundings<'_>) -> Option<Strin
     }
 }
 
-/// Gives the run a length if it has none, and checks that everything happens within it.
+/// Defaults the run length, and checks that everything happens within it.
 fn finish_deadlines(
     mut deadlines: Deadlines,
     properties: &[PropertySpec],

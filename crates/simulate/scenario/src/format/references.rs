@@ -1,11 +1,12 @@
-//! Names in a scenario that must stand for something. A run would tell of them late, and in other words.
+//! Checks references within a scenario, so that a wrong name is reported before the run and with a clear
+//! message.
 
 use super::{FigureKind, FigureSpec, PropertySpec, RunRule, Topology};
 use document::{Node, Read};
 use object::{ObjectExt, Value};
 use steps::{Action, Step, Surroundings};
 
-/// Refuses expressions, events and masks about a kind that there is not.
+/// Rejects expressions, events and masks that name an unknown kind.
 pub(super) fn check_kinds(root: &Node<'_>, around: &Surroundings<'_>) -> Read<()> {
     let kinds: Vec<&str> =
         around.schema.resources().iter().chain(around.customs).map(|it| &*it.kind).collect();
@@ -38,7 +39,7 @@ pub(super) fn check_kinds(root: &Node<'_>, around: &Surroundings<'_>) -> Read<()
     Ok(())
 }
 
-/// Refuses properties and figures that would have nothing to measure.
+/// Rejects properties and figures that would have nothing to measure.
 pub(super) fn check_measures(
     root: &Node<'_>,
     topology: &Topology,
@@ -66,7 +67,7 @@ pub(super) fn check_measures(
     }
 }
 
-/// Refuses programs whose service account nobody makes: a Deployment would get no pod.
+/// Rejects programs whose ServiceAccount is never created, because their Deployment would get no pod.
 pub(super) fn check_accounts(
     root: &Node<'_>,
     topology: &Topology,

@@ -1,4 +1,4 @@
-//! Changes to a scenario as it is written: what settings add to it, and how it comes to stand alone.
+//! Edits the document of a scenario: applies settings, replaces faults, and makes it self-contained.
 
 use super::figure::LOAD_FIGURES;
 use super::run_rule::LEAVES_OVERLOAD;
@@ -7,15 +7,16 @@ use object::{GoDuration, Value, value, yaml};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// How long the load lasts that settings add.
+/// The duration of the load that settings add.
 const LOAD_LASTS: Duration = Duration::from_secs(30);
 
-/// Writes a duration.
+/// Returns a duration in the syntax of scenario files.
 pub fn span(time: Duration) -> Value {
     GoDuration::from_nanos(time.as_nanos() as i64).into()
 }
 
-/// Adds a property unless one has that rule; gives its place. It is judged when the run ends.
+/// Adds a property with this rule unless one exists, and returns its index. It is evaluated when the run
+/// ends.
 pub(crate) fn add_rule(written: &mut Value, rule: &str, scenario: &Scenario) -> usize {
     let properties = written["properties"].items();
     let (known, count) = (properties.iter().position(|it| it["rule"] == rule), properties.len());
@@ -32,7 +33,7 @@ pub(crate) fn add_rule(written: &mut Value, rule: &str, scenario: &Scenario) -> 
     })
 }
 
-/// Has faults stop at a later time, and leaves as much time after it as there was.
+/// Postpones the end of the faults, and keeps the time that remains after it.
 pub fn stop_faults_at(written: &mut Value, stop: Duration, scenario: &Scenario) {
     written.set(&["deadlines", "faultsStop"], span(stop));
     if !written["deadlines"]["runLength"].is_null() {
@@ -41,7 +42,7 @@ pub fn stop_faults_at(written: &mut Value, stop: Duration, scenario: &Scenario) 
     }
 }
 
-/// Adds the judge and the load that settings ask for.
+/// Adds the comparison with the fault-free run and the load, if the settings ask for them.
 pub(super) fn extend(written: &mut Value, scenario: &Scenario, settings: &Settings) {
     if settings.faultless {
         add_rule(written, rules::faultless::RULE, scenario);
@@ -54,7 +55,7 @@ pub(super) fn extend(written: &mut Value, scenario: &Scenario, settings: &Settin
         written.set(&["topology", "costs"], Value::map());
     }
     if per_second > 0 {
-        // Ten more tries are what client-go makes when a server asks it to come again.
+        // client-go retries ten times when a server responds with Retry-After.
         let load = value!({"perSecond": per_second, "retries": 10});
         written.push(
             &["faults"],
@@ -66,11 +67,11 @@ pub(super) fn extend(written: &mut Value, scenario: &Scenario, settings: &Settin
     {
         written.push(&["figures"], value!({"name": *name, "load": *name}));
     }
-    // What the file expects holds without load.
+    // The file's expectations only apply without load.
     written.remove(&["expect"]);
 }
 
-/// Puts settings and included files into a scenario whose parameters have their values.
+/// Inlines settings and included files into a scenario whose parameters have been substituted.
 pub(super) fn flatten(
     mut written: Value,
     scenario: &Scenario,
@@ -99,7 +100,7 @@ pub(super) fn flatten(
     }
     inline_at(&mut written, &["objects"]);
     inline_at(&mut written, &["crds"]);
-    // Names that follow from a place in a list would change when the list does.
+    // Default names depend on the list index, so they would change with the list.
     let steps = written["steps"].items().iter().zip(&scenario.steps).map(|(step, read)| {
         let mut step = step.clone().with(&["name"], &read.name);
         for path in [&["create"][..], &["apply"], &["admits"], &["refuses", "object"]] {
@@ -134,7 +135,7 @@ pub(super) fn flatten(
     )
 }
 
-/// Gives a scenario with other faults, and without the steps and faults that wait for one that is gone.
+/// Returns the scenario with other faults, and without the steps and faults that depend on a removed one.
 pub fn with_faults(written: &Value, faults: &[Value]) -> Value {
     let is_there =
         |kept: &[Value], name: &Value| name.is_null() || kept.iter().any(|fault| fault["name"] == *name);
@@ -144,7 +145,7 @@ pub fn with_faults(written: &Value, faults: &[Value]) -> Value {
     }
     let steps = written["steps"].items().iter().map(|step| {
         let mut step = step.clone();
-        // The steps after it keep their time.
+        // Later steps keep their timing.
         if !is_there(&kept, &step["fault"]) && step.remove(&["fault"]).is_some() {
             step.set(&["sleep"], "1ms");
         }
@@ -156,7 +157,7 @@ pub fn with_faults(written: &Value, faults: &[Value]) -> Value {
     changed
 }
 
-/// Writes a scenario without parameters as a file, its sections in the order in which people read them.
+/// Formats a scenario without parameters as a file, with its sections in the conventional order.
 pub fn scenario_text(written: &Value) -> String {
     let order = [
         "apiVersion",

@@ -1,33 +1,33 @@
-//! Rules that judge a run as a whole, where the others judge its states.
+//! Rules that apply to a whole run rather than to each of its states.
 
 use super::trigger::read_field;
 use document::{Fields, Node, Read};
 use object::Value;
 use rules::faultless::{self, Hides, Mask};
 
-/// The rule that wants queues to be short again.
+/// The rule that requires queues to recover from overload.
 pub(crate) const LEAVES_OVERLOAD: &str = "leaves-overload";
 const FIGURE_AT_MOST: &str = "figure-at-most";
 
-/// The rules: the name of each, and what it says.
+/// The name and summary of each rule.
 pub const RUN_RULES: [(&str, &str); 3] = [
     (faultless::RULE, "the run ends as the same seed does without faults, and creates and deletes as much"),
     (LEAVES_OVERLOAD, "no queue holds more than a second of work any more, and no server is at its limit"),
     (FIGURE_AT_MOST, "the `figure` comes to no more than `max`"),
 ];
 
-/// Such a rule with its parameters.
+/// A whole-run rule with its parameters.
 #[derive(Clone, Debug, PartialEq)]
 pub enum RunRule {
-    /// The run is like the one without faults, but for what is masked.
+    /// The run matches the fault-free run, except for masked differences.
     Faultless(Vec<Mask>),
-    /// The queues are short again.
+    /// The queues recover from overload.
     LeavesOverload,
     /// A figure stays within a bound.
     FigureAtMost(String, f64),
 }
 
-/// Reads the parameters of such a rule; nothing if it is another.
+/// Parses the parameters of a whole-run rule; `None` for any other rule.
 pub(super) fn read_run_rule(rule: &str, property: &mut Fields<'_>) -> Read<Option<RunRule>> {
     if RUN_RULES.iter().all(|(name, _)| *name != rule) {
         return Ok(None);

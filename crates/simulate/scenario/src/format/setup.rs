@@ -1,11 +1,11 @@
-//! Objects that are there from the beginning: completed as the API server would have done when they were created.
+//! Completes the initial objects of a scenario with what the API server would have added on creation.
 
 use apiserver::{AdmissionPlugin, Body, Driver, MemoryDriver, NotRestored, Request, Server, ServerOptions};
 use object::{GroupVersionResource, ObjectExt, Time, Value, value};
 use schema::{KubernetesVersion, Verb};
 use std::collections::BTreeSet;
 
-/// When a scenario's own objects were created: the moment at which the clock of a run begins.
+/// The creation time of a scenario's own objects, which is also the wall-clock time at which a run starts.
 const CREATED: i64 = 1_767_225_600;
 
 /// An API server would not store an object. `object` is its kind and name.
@@ -26,8 +26,8 @@ pub(crate) enum ObjectError {
     UnexpectedResponse { object: String },
 }
 
-/// Gives what an operator finds in any cluster at hand and a file leaves out: the namespaces of what lies in them, the roles
-/// that everybody has, and for claims a class by default with the driver that makes its volumes.
+/// Returns the objects that every cluster has and a file may omit: the namespaces in use, the default roles,
+/// and a default StorageClass with its CSI driver.
 pub(crate) fn surroundings<'a>(objects: &'a [Value], used: impl Iterator<Item = &'a str>) -> Vec<Value> {
     const DRIVER: &str = "disk.csi.example";
     let is_given = |kind: &str, name: &str| {
@@ -62,18 +62,15 @@ pub(crate) fn surroundings<'a>(objects: &'a [Value], used: impl Iterator<Item = 
     added
 }
 
-/// Creates objects on an API server in memory and gives what it made of them; an object with a uid was created before.
-/// Definitions of custom resources are established, whatever stands before them.
-///
-/// # Errors
-/// What the API server refused.
+/// Creates objects on an in-memory API server and returns them as stored. An object with a UID counts as
+/// already created. CRDs are established first, wherever they are in the list.
 pub(crate) fn complete(
     version: KubernetesVersion,
     mut objects: Vec<Value>,
 ) -> Result<Vec<Value>, ObjectError> {
     objects.sort_by_key(|object| object.kind() != DEFINITION);
     let mut maker = Maker::new(version, Time::from_unix_seconds(CREATED));
-    // Nothing runs yet that could answer a webhook.
+    // Nothing is running yet that could serve a webhook.
     let without_plugins =
         [AdmissionPlugin::MutatingAdmissionWebhook, AdmissionPlugin::ValidatingAdmissionWebhook].into();
     maker.server =
@@ -84,7 +81,7 @@ pub(crate) fn complete(
 
 const DEFINITION: &str = "CustomResourceDefinition";
 
-/// An API server in memory that completes objects.
+/// An in-memory API server that defaults and validates objects.
 pub(crate) struct Maker {
     server: Server,
     driver: MemoryDriver,
@@ -97,7 +94,7 @@ impl Maker {
         Self { server, driver: MemoryDriver::new(now), namespaces: BTreeSet::new() }
     }
 
-    /// Gives an object of a view: as it was stored, if it was in a cluster, else as it is created now.
+    /// Imports an object from a view: restores it if it was stored in a cluster, and creates it otherwise.
     pub(crate) fn take(&mut self, object: Value) -> Result<Value, ObjectError> {
         let (group, version) = schema::split_api_version(object.api_version());
         let resource = self.server.schema().resource_for_kind(group, version, object.kind());
@@ -105,7 +102,7 @@ impl Maker {
             return Err(ObjectError::NeverStored);
         }
         let is_served = resource.is_some();
-        // Versions that are gone cannot be created, but what they held is known in its form of today.
+        // Removed API versions cannot be created, but their objects can be converted to the current version.
         if is_served && !apiserver::was_stored(&object) {
             self.complete(object)
         } else {
@@ -113,7 +110,7 @@ impl Maker {
         }
     }
 
-    /// Gives an object that was in a cluster as it was stored there.
+    /// Returns an object from a cluster as it was stored there.
     fn restore(&self, object: Value) -> Result<Value, ObjectError> {
         let what = format!("{} {}", object.kind(), object.full_name());
         self.server.restored(object, self.driver.now()).map_err(|error| match error {
@@ -122,12 +119,12 @@ impl Maker {
         })
     }
 
-    /// Gives the fields of an object that this release would drop.
+    /// Returns the fields of an object that this release would drop.
     pub(crate) fn unknown_fields(&self, object: &Value) -> Vec<String> {
         self.server.unknown_fields(object)
     }
 
-    /// Gives a definition as the server has it once it is served, and any other object as it is.
+    /// Returns a CRD with the status that it has once it is established, and any other object unchanged.
     fn established(&self, object: Value) -> Value {
         if object.kind() != DEFINITION {
             return object;
@@ -139,7 +136,7 @@ impl Maker {
         kept
     }
 
-    /// Completes one object, which is created unless its uid says that it was.
+    /// Creates an object, or restores it if it has a UID.
     pub(crate) fn complete(&mut self, object: Value) -> Result<Value, ObjectError> {
         if !object.uid().is_empty() {
             return self.restore(object);
@@ -148,11 +145,11 @@ impl Maker {
         if !namespace.is_empty() && self.namespaces.insert(namespace.clone()) {
             let namespace =
                 value!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": namespace}});
-            // One that was made before exists already.
+            // The namespace may exist already.
             let _ = ask(&self.server, &self.driver, Request::create, namespace);
         }
         let status = object["status"].clone();
-        // A namespace may have been made for what lies in it and stands before it.
+        // The namespace may have been created implicitly for an earlier object.
         let is_made = object.kind() == "Namespace" && !self.namespaces.insert(object.name().to_owned());
         let request = if is_made { Request::update } else { Request::create };
         let mut created = ask(&self.server, &self.driver, request, object)?;
@@ -164,7 +161,7 @@ impl Maker {
     }
 }
 
-/// Asks to store an object, and gives it as it is stored.
+/// Sends a create or update request, and returns the stored object.
 fn ask(
     server: &Server,
     driver: &MemoryDriver,
@@ -186,7 +183,7 @@ fn ask(
     }
 }
 
-/// Finds the resource of an object, a custom one by its definition.
+/// Returns the resource of an object, using its CRD if it is a custom resource.
 fn resource_of(server: &Server, driver: &MemoryDriver, object: &Value) -> Option<GroupVersionResource> {
     let (group, version) = schema::split_api_version(object.api_version());
     if let Some(resource) = server.schema().resource_for_kind(group, version, object.kind()) {

@@ -1,11 +1,12 @@
-//! Putting the values of parameters where a file says `${…}`.
+//! Substitutes parameters for `${…}`.
 
 use super::expression::{Scalar, evaluate};
 use document::{Document, Read};
 use object::{Key, Map, Value};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Replaces every `${…}` in the texts of a tree; a text that is nothing else becomes a value of its own kind.
+/// Replaces every `${…}` in the strings of a tree. A string that is a single expression takes the type of its
+/// value.
 pub(crate) struct Substitution<'a> {
     pub(crate) document: &'a Document,
     pub(crate) parameters: &'a BTreeMap<String, Scalar>,
@@ -40,7 +41,7 @@ impl Substitution<'_> {
         }
         let (mut out, mut rest) = (String::new(), text);
         while let Some((before, after)) = rest.split_once("${") {
-            // A dollar before it says that it is meant as it stands.
+            // `$${` is a literal `${`.
             if let Some(literal) = before.strip_suffix('$') {
                 out.push_str(literal);
                 out.push_str("${");

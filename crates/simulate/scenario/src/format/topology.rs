@@ -1,4 +1,4 @@
-//! Which processes a scenario's cluster has, as files write it.
+//! Parses `topology`, the processes of the cluster.
 
 use super::costs::{read_costs, read_traffic};
 use super::{Loader, Topology, components};
@@ -7,15 +7,14 @@ use document::{Node, Read};
 use schema::KubernetesVersion;
 use std::collections::BTreeMap;
 
-/// The most processes of one kind.
+/// The maximum number of processes of one kind.
 const PROCESSES_MAX: u32 = 100;
-/// The most nodes.
 const NODES_MAX: u32 = 10_000;
-/// `priority` when no numbers are given: a few tasks starved in a run of some hundred thousand events.
+/// The defaults of the `priority` strategy: a few starved tasks in a run of some hundred thousand events.
 const PRIORITY: sim::Strategy = sim::Strategy::Priority { change_points: 10, horizon_events: 200_000 };
-/// The most times that a priority may drop.
+/// The maximum number of priority changes.
 const CHANGE_POINTS_MAX: i64 = 10_000;
-/// The longest run that change points may be drawn in, in events.
+/// The maximum number of events among which change points are drawn.
 const HORIZON_MAX: i64 = 1_000_000_000;
 
 pub(super) fn default_topology() -> Topology {
@@ -46,7 +45,6 @@ pub(super) fn default_topology() -> Topology {
     }
 }
 
-/// Reads which processes there are.
 pub(super) fn read_topology(node: &Node<'_>, version: KubernetesVersion, load: Loader<'_>) -> Read<Topology> {
     let mut fields = node.fields()?;
     let default = default_topology();
@@ -77,7 +75,7 @@ pub(super) fn read_topology(node: &Node<'_>, version: KubernetesVersion, load: L
         nodes: fields.or("nodes", Vec::new(), |node| read_nodes(node, version))?,
         kubelets: fields.or("kubelets", default.kubelets, Node::bool)?,
         provisioner,
-        // Where nobody makes volumes, nobody attaches them, unless the file says so.
+        // By default, the attacher runs only if the provisioner does.
         attacher: fields.or("attacher", provisioner, Node::bool)?,
         force_detach: fields.or("forceDetach", default.force_detach, Node::bool)?,
         etcd_write,
@@ -100,7 +98,7 @@ pub(super) fn read_topology(node: &Node<'_>, version: KubernetesVersion, load: L
     Ok(topology)
 }
 
-/// Reads how events of the same instant are ordered: a word, or `priority` with its numbers.
+/// Parses how simultaneous events are ordered: a strategy name, or `priority` with its parameters.
 fn read_strategy(node: &Node<'_>) -> Read<sim::Strategy> {
     let words = [("random", sim::Strategy::Random), ("fifo", sim::Strategy::Fifo), ("priority", PRIORITY)];
     if node.value.as_map().is_none() {
@@ -122,7 +120,7 @@ fn read_strategy(node: &Node<'_>) -> Read<sim::Strategy> {
     Ok(sim::Strategy::Priority { change_points, horizon_events })
 }
 
-/// Reads the nodes that kubelets register: a number of them, or a number with a capacity and labels.
+/// Parses the nodes that kubelets register: a count, optionally with capacity and labels.
 fn read_nodes(node: &Node<'_>, version: KubernetesVersion) -> Read<Vec<NodeConfig>> {
     let kubelet = format!("v{version}.0");
     let named = |number: usize| NodeConfig::new(&format!("node-{number}"), &kubelet);

@@ -1,4 +1,4 @@
-//! The events with which faults begin and end, as files write them.
+//! Parses the events that start and end faults.
 
 use super::fault::FaultPlan;
 use controlplane::Trigger;
@@ -8,29 +8,29 @@ use store::EventKind;
 
 const EVENTS: [(&str, EventKind); 3] =
     [("created", EventKind::Created), ("updated", EventKind::Updated), ("deleted", EventKind::Deleted)];
-/// The most keys of a field's path.
+/// The maximum length of a field path.
 const DEPTH_MAX: usize = 100;
 
-/// The events of one fault.
+/// The events that start and end one fault.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Triggers {
-    /// The event with which it begins.
+    /// The event that starts the fault.
     pub when: Option<Trigger>,
-    /// The fault from whose beginning on such events count.
+    /// Events count only after this other fault has started.
     pub after: Option<String>,
-    /// The event with which it ends.
+    /// The event that ends the fault.
     pub until: Option<Trigger>,
 }
 
 impl Triggers {
-    /// Gives the processes that they name.
+    /// Returns the processes that the triggers name.
     pub(crate) fn processes(&self) -> impl Iterator<Item = &str> {
         let named = self.when.iter().chain(&self.until).flat_map(|trigger| [&*trigger.by, &*trigger.seen_by]);
         named.filter(|name| !name.is_empty())
     }
 }
 
-/// Reads the events of a fault that stands after others.
+/// Parses the triggers of a fault. They may refer to `earlier` faults.
 pub(super) fn read_triggers(fields: &mut Fields<'_>, earlier: &[FaultPlan]) -> Read<Triggers> {
     let (mut triggers, written) = (Triggers::default(), fields.node().value);
     if let Some(when) = fields.get("when") {
@@ -52,7 +52,7 @@ pub(super) fn read_triggers(fields: &mut Fields<'_>, earlier: &[FaultPlan]) -> R
 
 fn read_trigger(mut fields: Fields<'_>) -> Read<Trigger> {
     let node = fields.node().clone();
-    // Null is a value here: the field is not there.
+    // Null is meaningful here: it matches an absent field.
     let [from, to] =
         ["from", "to"].map(|name| fields.get(name).map(|it| it.value).or(node.value.get(name)).cloned());
     let trigger = Trigger {
@@ -90,7 +90,7 @@ pub(super) fn read_field(node: &Node<'_>) -> Read<FieldPath> {
     Ok(field)
 }
 
-/// Writes the event of a commit.
+/// Returns a commit trigger in the syntax of scenario files.
 pub fn write_trigger(trigger: &Trigger) -> Value {
     let event = EVENTS.iter().find(|(_, kind)| Some(*kind) == trigger.event).map(|(word, _)| *word);
     let all = value!({

@@ -6,7 +6,7 @@ use std::net::{IpAddr, Ipv4Addr};
 /// The first replacement; the range 198.18.0.0/15 is reserved for tests (RFC 2544).
 const FIRST: Ipv4Addr = Ipv4Addr::new(198, 18, 0, 1);
 
-/// Gives pods, nodes and Services valid addresses where theirs are not valid.
+/// Replaces invalid addresses of pods, nodes and Services with valid ones.
 pub(super) fn replace_redacted(objects: &mut [Value]) {
     let mut count = 0;
     let mut next = || {

@@ -9,7 +9,7 @@ use view::View;
 pub(crate) const DRIVER: &str = "assumed.seaworthy.dev";
 const DEFAULT_CLASS: &str = "storageclass.kubernetes.io/is-default-class";
 
-/// Collects what objects refer to and the input neither contains nor rules out.
+/// Collects referenced objects that the input neither contains nor rules out.
 struct Assumed<'a> {
     input: &'a View,
     /// The kinds, namespaces and names of the objects that exist or were assumed.
@@ -17,7 +17,8 @@ struct Assumed<'a> {
     objects: Vec<Value>,
 }
 
-/// Returns what `users` refer to, where it is not among `objects` and the input does not list its kind.
+/// Returns the objects that `users` refer to, if they are not among `objects` and the input does not list
+/// their kind.
 pub(super) fn references(input: &View, objects: &[Value], users: &[Value]) -> Vec<Value> {
     const KINDS: [&str; 7] = [
         "Deployment",

@@ -1,4 +1,4 @@
-//! A cluster that is there, as the ground a scenario is played on.
+//! An existing cluster as the initial state of a run.
 
 mod addresses;
 mod assumed;
@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use view::View;
 
-/// The objects of a cluster, its moment and its version.
+/// The objects, clock and versions of a cluster.
 #[derive(Clone, Debug)]
 pub struct InitialState {
     objects: Vec<Value>,
@@ -27,7 +27,7 @@ pub struct InitialState {
     origin: Arc<Origin>,
 }
 
-/// What is learned from the input once, and holds for every later state of the copy.
+/// Facts that are derived from the input once and apply to every later state of the copy.
 #[derive(Clone, Debug)]
 struct Origin {
     input: View,
@@ -39,21 +39,18 @@ struct Origin {
     without_controllers: Vec<&'static str>,
 }
 
-/// Objects that could not be taken along.
+/// Objects that could not be imported.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct LeftOut {
-    /// What they are, as in `BGPPeer (crd.projectcalico.org/v1)`.
+    /// Their kind, as in `BGPPeer (crd.projectcalico.org/v1)`.
     pub what: String,
-    /// Why they were left out.
     pub why: String,
-    /// How many.
     pub count: usize,
 }
 
-/// A field that an API server does not know: it drops it with the next change of the object.
+/// A field that an API server does not know, and drops on the next update of the object.
 #[derive(Clone, Debug, PartialEq)]
 pub struct LostField {
-    /// The kind whose field it is.
     pub kind: String,
     /// The field, as in `spec.template.spec.resources`.
     pub field: String,
@@ -62,10 +59,11 @@ pub struct LostField {
 }
 
 impl InitialState {
-    /// Copies what a view holds, and returns what no API server of this version would store.
+    /// Imports a view. Also returns the objects that an API server of this version would reject.
     ///
-    /// Objects that were in a cluster are taken as they were stored there; other manifests are created now. What they need and
-    /// the view does not list is assumed to exist, and what does not run in the simulator gets a stand-in.
+    /// Objects from a cluster are restored as they were stored, and other manifests are created. Dependencies
+    /// that the view does not list are assumed to exist, and whatever does not run in the simulator gets a
+    /// stand-in.
     pub fn of(view: &View, version: KubernetesVersion) -> (Self, Vec<LeftOut>) {
         let mut maker = Maker::new(version, view.now());
         let given: Vec<Value> = view.snapshot().iter().map(|(_, object)| object.clone()).collect();
@@ -93,7 +91,7 @@ impl InitialState {
         )
     }
 
-    /// Returns the copy with what new objects may rely on: the built-in roles, and whatever they refer to that the input does
+    /// Adds what new objects may rely on: the built-in roles, and any referenced objects that the input does
     /// not rule out.
     #[must_use]
     pub fn prepared_for(mut self, new: &[Value]) -> Self {
@@ -137,7 +135,8 @@ impl InitialState {
         self
     }
 
-    /// Gives the cluster as a run on it left it: what its API servers have stored needs no second look.
+    /// Returns the cluster at the end of a run. Its objects were stored by API servers, so they are not
+    /// validated again.
     #[must_use]
     pub fn after(&self, run: &Run) -> Self {
         let now = self.now + run.result.virtual_time;
@@ -150,7 +149,7 @@ impl InitialState {
         }
     }
 
-    /// Gives the cluster with the API of another release, and what that would not store.
+    /// Converts the cluster to another release. Also returns the objects that this release would reject.
     pub fn at(&self, version: KubernetesVersion) -> (Self, Vec<LeftOut>) {
         let (objects, _, left) = take_all(&mut Maker::new(version, self.now), self.objects.iter());
         let (apiservers, origin) = (vec![version], self.origin.clone());
@@ -167,7 +166,8 @@ impl InitialState {
         config.storage.installed.push(assumed::DRIVER.to_owned());
     }
 
-    /// Gives the fields that an API server of another release would drop. What a status lacks is written again.
+    /// Returns the fields that an API server of another release would drop. Status fields are ignored,
+    /// because controllers write them again.
     pub fn fields_lost_at(&self, version: KubernetesVersion) -> Vec<LostField> {
         let maker = Maker::new(version, self.now);
         let mut lost: BTreeMap<(&str, String), Vec<Value>> = BTreeMap::new();
@@ -181,8 +181,8 @@ impl InitialState {
         lost.map(|((kind, field), objects)| LostField { kind: kind.to_owned(), field, objects }).collect()
     }
 
-    /// Gives the cluster as it stands amid an upgrade, or a rollback: with API servers of several releases, of which its
-    /// own is the newest, and other components of another one.
+    /// Returns the cluster in the middle of an upgrade or rollback: with API servers of several releases, of
+    /// which its own is the newest, and other components of another release.
     #[must_use]
     pub fn amid(mut self, apiservers: &[KubernetesVersion], components: KubernetesVersion) -> Self {
         self.apiservers = apiservers.to_vec();
@@ -190,7 +190,7 @@ impl InitialState {
         self
     }
 
-    /// Gives the cluster with some of its objects.
+    /// Returns the cluster with only the matching objects.
     #[must_use]
     pub fn only(&self, is_kept: impl Fn(&Value) -> bool) -> Self {
         let mut some = self.clone();
@@ -198,7 +198,7 @@ impl InitialState {
         some
     }
 
-    /// Gives the cluster with kubelets of a release on some nodes.
+    /// Sets the kubelet version of some nodes.
     #[must_use]
     pub fn with_kubelets(mut self, version: KubernetesVersion, nodes: &[&str]) -> Self {
         let release = Schema::for_version(version).patch_version();
@@ -209,7 +209,7 @@ impl InitialState {
         self
     }
 
-    /// Gives how many nodes were made, because none was given.
+    /// Returns how many nodes were generated because the input had none.
     pub fn made_nodes(&self) -> usize {
         self.origin.assumed.iter().filter(|(kind, ..)| kind == "Node").count()
     }
@@ -224,17 +224,16 @@ impl InitialState {
         self.origin.assumed.iter().map(|(kind, _, name)| (kind.as_str(), name.as_str()))
     }
 
-    /// Returns the stand-ins.
     pub fn stand_ins(&self) -> &Arc<StandIns> {
         &self.origin.stand_ins
     }
 
-    /// Gives the controllers that must not run, because they would treat an object that was not read as deleted.
+    /// Returns the controllers that must not run, because they would treat an object that was not read as deleted.
     pub fn without_controllers(&self) -> &[&'static str] {
         &self.origin.without_controllers
     }
 
-    /// Returns the copy as checks see it. What the input does not cover is unknown here, too.
+    /// Returns the copy as a view for checks, with the same coverage as the input.
     pub fn view(&self) -> View {
         let Origin { input, inert, .. } = &*self.origin;
         let mut view = View::from_objects(self.objects.iter().chain(inert).cloned(), self.now);
@@ -245,27 +244,25 @@ impl InitialState {
         view.with_kubernetes_version(&self.version.to_string())
     }
 
-    /// Gives the objects.
     pub fn objects(&self) -> &[Value] {
         &self.objects
     }
 
-    /// Gives the moment at which its clock stands.
     pub fn now(&self) -> Time {
         self.now
     }
 
-    /// Gives the releases of its API servers.
+    /// Returns the releases of its API servers.
     pub fn apiservers(&self) -> &[KubernetesVersion] {
         &self.apiservers
     }
 
-    /// Gives the release of its other components.
+    /// Returns the release of its other components.
     pub fn components(&self) -> KubernetesVersion {
         self.components
     }
 
-    /// Gives the Kubernetes version: that of its newest API server.
+    /// Returns the version of the newest API server.
     pub fn version(&self) -> KubernetesVersion {
         self.version
     }
@@ -284,7 +281,7 @@ fn take_all<'a>(
     let (mut objects, mut rejected) = (Vec::new(), Vec::new());
     let mut nameless = BTreeSet::new();
     let mut waiting: Vec<&Value> = given.collect();
-    // What needs an object that comes after it, such as a priority class, is refused at first.
+    // An object that depends on a later one, such as a PriorityClass, is rejected in the first pass.
     for is_last in [false, true] {
         for given in std::mem::take(&mut waiting) {
             match maker.take(given.clone()) {
@@ -307,11 +304,12 @@ fn take_all<'a>(
     (objects, rejected, left.into_iter().map(|((what, why), count)| LeftOut { what, why, count }).collect())
 }
 
-/// Finds the controllers that delete what belongs to something that is gone, where it may only not have been given.
+/// Returns the controllers that would delete objects whose owner or referent may merely be missing from the
+/// input.
 fn blind(view: &View, objects: &[Value]) -> Vec<&'static str> {
     let known: BTreeSet<&str> = objects.iter().map(ObjectExt::uid).collect();
     let mut blind = Vec::new();
-    // Custom resources are not taken along, and a file may hold some objects of a kind and not others.
+    // Custom resources are not imported, and a file may contain only some objects of a kind.
     if objects.iter().any(|object| object.owners().any(|owner| !known.contains(owner.uid))) {
         blind.push("garbage-collector-controller");
     }
@@ -321,7 +319,8 @@ fn blind(view: &View, objects: &[Value]) -> Vec<&'static str> {
     blind
 }
 
-/// Gives an object that was copied by hand its own uid. Two owners with one uid would update each other's objects forever.
+/// Assigns a new UID to an object that was copied by hand. Two owners with one UID would update each other's
+/// objects forever.
 fn separate_uids(objects: &mut [Value]) {
     let references = objects.iter().flat_map(|object| object.owners());
     let named: BTreeSet<(&str, &str)> = references.map(|owner| (owner.uid, owner.name)).collect();
@@ -335,7 +334,7 @@ fn separate_uids(objects: &mut [Value]) {
     }
 }
 
-/// Has references find owners that came without their uid, by the name.
+/// Resolves references by name to owners that had no UID in the input.
 fn link(objects: &mut [Value], nameless: &BTreeSet<String>) {
     if nameless.is_empty() {
         return;
@@ -385,7 +384,7 @@ mod tests {
     fn namespaces_are_taken_wherever_they_stand_and_made_where_none_is_given() {
         let object = |kind: &str, namespace: &str, name: &str| value!({"apiVersion": "v1", "kind": kind, "metadata": {"namespace": namespace, "name": name}});
         let given = value!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "shop", "labels": {"team": "web"}}});
-        // Resources come in the order of their names, so the ConfigMap stands before its namespace.
+        // Resources are sorted by name, so the ConfigMap comes before its namespace.
         let objects = [object("ConfigMap", "shop", "a"), object("ConfigMap", "bank", "b"), given];
         let view = View::from_objects(objects, Time::from_unix_seconds(0));
         let (ground, left) = InitialState::of(&view, KubernetesVersion::V1_36);

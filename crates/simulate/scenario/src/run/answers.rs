@@ -1,4 +1,4 @@
-//! How long each Service had no pod that was ready: who asks it then gets no answer.
+//! Tracks how long each Service had no ready pod.
 
 use controlplane::Commit;
 use object::{ObjectExt, Selector, Text, Value};
@@ -7,32 +7,30 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use store::{Event, EventKind, Snapshot};
 
-/// A Service that had ready pods, and then had none for a while.
+/// A Service that had ready pods and then had none for a while.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Silence {
-    /// The Service's namespace.
     pub namespace: String,
-    /// Its name.
     pub service: String,
-    /// How long the longest such time lasted; one that had not ended counts to the end of the run.
+    /// The longest outage. An ongoing outage counts until the end of the run.
     pub lasted: Duration,
 }
 
-/// Follows the pods behind all Services.
+/// Tracks the ready pods of all Services.
 #[derive(Default)]
 pub struct Answers(BTreeMap<Text, Vec<Service>>);
 
 struct Service {
     name: Text,
     selector: Selector,
-    /// The uids of its ready pods.
+    /// The UIDs of its ready pods.
     ready: BTreeSet<Text>,
     silent_since: Option<Duration>,
     longest: Duration,
 }
 
 impl Answers {
-    /// Begins with the state that the run starts from.
+    /// Starts from the initial state of a run.
     pub fn begin(state: &Snapshot) -> Self {
         let mut services: BTreeMap<Text, Vec<Service>> = BTreeMap::new();
         for service in state.list("services", None).filter(|service| !service["spec"]["selector"].is_empty())
@@ -52,7 +50,6 @@ impl Answers {
         answers
     }
 
-    /// Takes in a commit.
     pub(crate) fn observe(&mut self, commit: &Commit) {
         for event in &commit.events {
             let Event { kind, object, previous, .. } = event;
@@ -65,7 +62,7 @@ impl Answers {
         }
     }
 
-    /// Takes in whether a pod is ready.
+    /// Records whether a pod is ready.
     pub fn note(&mut self, pod: &Value, is_answering: bool, at: Duration) {
         let services = self.0.get_mut(pod.namespace()).map_or(&mut [][..], Vec::as_mut_slice);
         for service in services {
@@ -78,7 +75,7 @@ impl Answers {
         }
     }
 
-    /// Gives the Services that were silent, when the run has ended.
+    /// Returns the outages at the end of the run.
     pub fn finish(self, end: Duration) -> Vec<Silence> {
         let all = self.0.into_iter().flat_map(|(namespace, services)| {
             services.into_iter().map(move |service| (namespace.to_string(), service))

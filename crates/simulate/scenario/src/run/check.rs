@@ -1,4 +1,4 @@
-//! What can be wrong with a run, and shows only once its cluster is set up.
+//! Validation that needs the simulated cluster to be set up.
 
 use super::{RecordOptions, RunError, Stage};
 use crate::format::{FaultKind, MODEL, Scenario, ScenarioFile, Settings, unknown};
@@ -6,10 +6,7 @@ use sim::Control;
 use std::rc::Rc;
 use std::sync::Arc;
 
-/// Finds out whether a run can be made, before its programs are loaded: that may take a while.
-///
-/// # Errors
-/// As [`run()`](crate::run()).
+/// Checks that a run can start, before its programs are loaded, which can be slow.
 pub fn check(file: &ScenarioFile, settings: &Settings) -> Result<(), RunError> {
     let scenario = file.resolve(settings)?;
     let mut settings = settings.clone();
@@ -23,7 +20,7 @@ pub fn check(file: &ScenarioFile, settings: &Settings) -> Result<(), RunError> {
     check_names(file, &scenario, &settings, faults, stage.cluster.sim.control())
 }
 
-/// Checks that what faults and settings name exists.
+/// Checks that the names in faults and settings exist.
 pub(super) fn check_names<'a>(
     file: &ScenarioFile,
     scenario: &Scenario,
@@ -50,7 +47,7 @@ pub(super) fn check_names<'a>(
     }
 }
 
-/// Checks that the processes exist that events name.
+/// Checks that the processes named in triggers exist.
 pub(super) fn check_triggers(
     file: &ScenarioFile,
     scenario: &Scenario,

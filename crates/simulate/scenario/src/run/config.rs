@@ -1,4 +1,4 @@
-//! The cluster that a scenario describes.
+//! Builds the cluster configuration of a scenario.
 
 use super::RecordOptions;
 use crate::format::{BehaviourRule, Scenario, Settings};
@@ -48,7 +48,7 @@ pub(super) fn cluster_config(
         config.without_controllers.push(controlplane::controllers::REPLICATION.to_owned());
     }
     config.programs = settings.programs.clone();
-    // Operators apply on the server's side, which goes by who manages which fields.
+    // Operators use server-side apply, which needs managed fields.
     config.api.tracks_managed_fields = config.programs.others().next().is_some();
     config
 }
@@ -64,10 +64,10 @@ pub(super) fn stand_ins(scenario: &Scenario, config: &mut ClusterConfig) -> Opti
     })
 }
 
-/// Has a run begin at the moment of a cluster that is there.
+/// Starts a run at the wall-clock time of an existing cluster.
 pub(super) fn start_at(sim: &mut sim::Config, now: Time) {
     sim.epoch_unix_ns = now.as_nanos();
-    // Uids follow from the seed: a cluster that came of a run must not go on with the same ones.
+    // UIDs derive from the seed, so a cluster that resulted from a run must not reuse that seed.
     sim.seed = sim.seed.wrapping_add((now.as_nanos() as u64) << 8);
 }
 
@@ -77,7 +77,7 @@ pub(super) fn start_load(scenario: &Scenario, control: &Control) {
     }
 }
 
-/// Tells whether objects of a kind are there from the beginning, or are created by a step.
+/// Returns whether objects of a kind exist initially or are created by a step.
 fn has_kind(scenario: &Scenario, kind: &str) -> bool {
     let created = scenario.steps.iter().flat_map(|step| match &step.action {
         Action::Create(objects) | Action::Apply(objects) => objects.as_slice(),
@@ -95,7 +95,7 @@ fn has_kind(scenario: &Scenario, kind: &str) -> bool {
         .any(|object| object.kind() == kind)
 }
 
-/// Says what the programs in containers do, from the beginning or from a later time on.
+/// Applies container behaviours, immediately or at their scheduled time.
 pub(super) fn set_behaviours(cluster: &Cluster, rules: &[BehaviourRule]) {
     for rule in rules {
         let (world, target, behaviour) = (cluster.world.clone(), rule.target.clone(), rule.behaviour.clone());

@@ -1,4 +1,4 @@
-//! Measuring a run, commit by commit.
+//! Computes the figures of a run, commit by commit.
 
 use crate::format::{FigureKind, FigureSpec, Owner};
 use crate::run::result::{Figure, FindingKind, RunResult};
@@ -13,30 +13,29 @@ use view::View;
 /// The user agents that count as controllers when amplification is measured.
 const CONTROLLERS: &str = "kube-controller-manager";
 
-/// The most points of a figure's course; beyond, the higher of each two neighbours is kept.
+/// The maximum number of points in a time series. Beyond it, the higher of each two neighbours is kept.
 const COURSE_POINTS_MAX: usize = 4096;
 
-/// How a figure went up and down in a run: each value holds until the next point.
+/// The values of a figure over time. Each value holds until the next point.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Course {
-    /// The figure.
     pub figure: String,
     /// Virtual times since the run began, ascending, with the value from then on.
     pub points: Vec<(Duration, f64)>,
 }
 
-/// What one figure has come to.
+/// The running state of one figure.
 #[derive(Clone, Debug, Default)]
 struct Gauge {
     now: f64,
     peak: f64,
-    /// The values of `now` so far, of figures that go up and down.
+    /// The history of `now`, for figures that rise and fall.
     course: Vec<(Duration, f64)>,
-    /// Of amplification: the sum of sizes over changes.
+    /// For amplification: the total size of all changes.
     size: f64,
-    /// Of live pods: those that count, by uid.
+    /// For live pods: the UIDs of the pods that count.
     live: BTreeSet<Text>,
-    /// Of reaction time: since when the spec of which owner waits to be seen, by uid.
+    /// For reaction time: since when each owner's spec has been unobserved, by UID.
     unseen: BTreeMap<Text, Duration>,
 }
 
@@ -47,8 +46,8 @@ pub(crate) struct Figures {
 }
 
 impl Figures {
-    /// Begins with the state that the run starts from. What a scenario brings itself is a change that controllers
-    /// answer; what was there before it is none.
+    /// Starts from the initial state. A scenario's own objects count as a change that controllers react to;
+    /// the objects of an existing cluster do not.
     pub(crate) fn begin(specs: &[FigureSpec], state: &Snapshot, is_scenarios: bool) -> Self {
         let mut figures = Self { specs: specs.to_vec(), gauges: vec![Gauge::default(); specs.len()] };
         figures.begin_anew(Duration::ZERO, state);
@@ -64,7 +63,7 @@ impl Figures {
         figures
     }
 
-    /// Counts what is there anew, after a change that no commit tells of.
+    /// Recounts after a change that produced no commit.
     pub(crate) fn begin_anew(&mut self, at: Duration, state: &Snapshot) {
         for (spec, gauge) in self.specs.iter().zip(&mut self.gauges) {
             if let FigureKind::MaxLivePods(owner) | FigureKind::LivePods(owner) = &spec.of {
@@ -77,7 +76,7 @@ impl Figures {
         }
     }
 
-    /// Gives the course of each figure that goes up and down.
+    /// Returns the time series of each figure that rises and falls.
     pub(crate) fn courses(&self) -> Vec<Course> {
         let gauges = self.specs.iter().zip(&self.gauges).filter(|(_, gauge)| !gauge.course.is_empty());
         let course = |(spec, gauge): (&FigureSpec, &Gauge)| Course {
@@ -87,7 +86,6 @@ impl Figures {
         gauges.map(course).collect()
     }
 
-    /// Takes in a commit.
     pub(crate) fn observe(&mut self, commit: &Commit) {
         for event in &commit.events {
             for (spec, gauge) in self.specs.iter().zip(&mut self.gauges) {
@@ -101,7 +99,7 @@ impl Figures {
         }
     }
 
-    /// Gives what came out.
+    /// Returns the final values.
     pub(crate) fn finish(
         &self,
         world: &World,
@@ -128,7 +126,7 @@ impl Figures {
                 });
                 object.and_then(|object| Formula::new(text).ok()?.number(object, view).ok())
             }
-            // What was never seen took longer than anybody can say.
+            // The reaction time to a change that was never observed is unknown.
             FigureKind::ReactionTime(_) => gauge.unseen.is_empty().then_some(gauge.peak),
         };
         let figures = self.specs.iter().zip(&self.gauges);
@@ -137,11 +135,11 @@ impl Figures {
 }
 
 impl Gauge {
-    /// Remembers the present value, if it is another than the last.
+    /// Records the current value if it changed.
     fn note(&mut self, at: Duration) {
         match self.course.last_mut() {
             Some((_, last)) if *last == self.now => return,
-            // What several objects of one commit, or of one moment, add up to is one step.
+            // Changes in one commit or at one instant form a single point.
             Some((last_at, last)) if *last_at == at => *last = self.now,
             _ => self.course.push((at, self.now)),
         }
@@ -216,7 +214,7 @@ fn size(workload: &Value) -> f64 {
     workload["spec"]["replicas"].as_i64().unwrap_or(1) as f64
 }
 
-/// Gives how many pods a change is about: those that scaling adds or takes away, all of them if the template changes.
+/// Returns how many pods a change affects: those added or removed by scaling, or all if the template changed.
 fn change(before: Option<&Value>, after: &Value) -> f64 {
     let Some(before) = before else { return size(after) };
     if before["spec"]["template"] == after["spec"]["template"] && size(before) != size(after) {
@@ -226,7 +224,7 @@ fn change(before: Option<&Value>, after: &Value) -> f64 {
     }
 }
 
-/// Tells whether a pod is live and managed by an owner that matches, or by a workload that it manages.
+/// Returns whether a pod is live and controlled by a matching owner, directly or through another workload.
 fn counts(owner: &Owner, pod: &Value, state: &Snapshot) -> bool {
     is_live(pod, false)
         && (is_owned(owner, pod) || manager(pod, state).is_some_and(|of| is_managed(owner, of, state)))
@@ -236,7 +234,7 @@ fn is_managed(owner: &Owner, workload: &Value, state: &Snapshot) -> bool {
     is_owned(owner, workload) || manager(workload, state).is_some_and(|of| is_owned(owner, of))
 }
 
-/// Gives the workload that manages an object.
+/// Returns the workload that controls an object.
 fn manager<'a>(object: &Value, state: &'a Snapshot) -> Option<&'a Value> {
     let of = object.controller_of()?;
     let resource = match of.kind {
@@ -269,7 +267,7 @@ fn is_owner(owner: &Owner, object: &Value) -> bool {
         && fits(&owner.name, object.name())
 }
 
-/// Compares what came out with what a scenario says, and gives the differences.
+/// Returns the differences between the results and the scenario's expectations.
 pub(crate) fn compare(
     expectations: &[crate::format::Expectation],
     gates: &controlplane::Gates,

@@ -1,4 +1,4 @@
-//! What is not as it should be in a run, beside violations.
+//! Problems of a run other than violations.
 
 use super::workload::Progress;
 use super::{Finding, FindingKind, RunResult, figures};
@@ -6,7 +6,7 @@ use crate::format::Scenario;
 use controlplane::Gates;
 use rules::property::Outcome;
 
-/// Tells of a program that ended as none should, with the end of its log.
+/// Reports a program that failed, with the tail of its log.
 pub(super) fn failure(failure: &controlplane::Failure) -> Finding {
     let controlplane::Failure { process, at, why, log, .. } = failure;
     let log: String = log.iter().map(|line| format!("\n  | {line}")).collect();
@@ -14,7 +14,6 @@ pub(super) fn failure(failure: &controlplane::Failure) -> Finding {
     Finding { kind: FindingKind::ProgramFailed, subject: process.clone(), message }
 }
 
-/// Gives everything that is not as it should be, beside violations.
 pub(super) fn findings(scenario: &Scenario, result: &RunResult, log: &[Progress]) -> Vec<Finding> {
     let mut findings = Vec::new();
     let mut add = |kind: FindingKind, subject: &str, message: String| {

@@ -1,4 +1,4 @@
-//! Putting the faults of a run in force, and ending them.
+//! Starts and ends the faults of a run.
 
 use super::FaultReport;
 use crate::format::{Backup, FaultKind, Owner};
@@ -13,21 +13,22 @@ use std::rc::Rc;
 use std::time::Duration;
 use store::Snapshot;
 
-/// Called when etcd was restored, which no commit tells of.
+/// Called after etcd is restored, which produces no commit.
 pub(crate) type OnRestore = Rc<dyn Fn(&Control)>;
 
 struct State {
     fault: PlannedFault,
     is_active: bool,
-    /// The fault at the API.
+    /// Set for an API fault.
     id: Option<FaultId>,
     holding: Option<Rc<Holding>>,
     sent: Option<Rc<controlplane::Sending>>,
-    /// What [`Injector::affected`] counted when a fault below the API began, if it counts anything of its kind.
+    /// The value of [`Injector::affected`] when a fault below the API started.
     before: u64,
-    /// Whether it has begun.
+    /// Whether the fault has started.
     is_struck: bool,
-    /// How often a fault below the API mattered: what it struck at once, and, once it is over, what it affected.
+    /// The effects of a fault below the API: the immediate ones and, after it has ended, everything it
+    /// affected.
     fired: u64,
 }
 
@@ -37,12 +38,12 @@ pub(crate) struct Injector {
     world: Rc<World>,
     states: Rc<RefCell<Vec<State>>>,
     on_restore: OnRestore,
-    /// The backups of etcd, by when they were made.
+    /// The etcd backups, by the time they were taken.
     backups: Rc<RefCell<BTreeMap<Duration, Snapshot>>>,
 }
 
 impl Injector {
-    /// Puts every fault on the clock. Nothing happens until the kernel runs.
+    /// Schedules every fault. Nothing happens until the kernel runs.
     pub(crate) fn schedule(
         control: &Control,
         world: &Rc<World>,
@@ -80,14 +81,14 @@ impl Injector {
         injector
     }
 
-    /// Has the faults wait for their events that count them from the beginning of a plan's fault, or of the run.
+    /// Arms the triggers that count events from the start of a plan's fault, or from the start of the run.
     fn arm_after(&self, plan: Option<&str>, control: &Control) {
         for fault in self.states.borrow().iter().map(|state| &state.fault) {
             if let Some(when) =
                 fault.triggers.when.as_ref().filter(|_| fault.triggers.after.as_deref() == plan)
             {
                 let (here, name) = (self.clone(), fault.name.clone());
-                // An event that comes too late begins nothing, and the fault is reported as one that never mattered.
+                // An event that comes too late starts nothing, and the fault is reported as never fired.
                 self.arm(when, fault.until, control, move |control| drop(here.begin_waiting(&name, control)));
             }
         }
@@ -117,15 +118,12 @@ impl Injector {
         }
     }
 
-    /// Has a fault begin that waits for its step.
-    ///
-    /// # Errors
-    /// When it has begun before, or all faults have stopped.
+    /// Starts a fault that waits for a step or an event.
     pub(crate) fn begin_waiting(&self, name: &str, control: &Control) -> Result<(), String> {
         let now = control.now().elapsed();
         let index = {
             let mut states = self.states.borrow_mut();
-            // One that was left out has nothing to begin.
+            // A skipped fault has nothing to start.
             let Some(index) = states.iter().position(|state| state.fault.name == name) else { return Ok(()) };
             let fault = &mut states[index].fault;
             let Some(lasting) = fault.waits.take() else {
@@ -142,13 +140,13 @@ impl Injector {
         Ok(())
     }
 
-    /// Gives each fault with how often it mattered.
+    /// Returns each fault with the number of its effects.
     pub(crate) fn fired(&self, control: &Control) -> Vec<FaultReport> {
         let faults = self.world.faults.borrow();
         let states = self.states.borrow();
         let fired = |state: &State| match state.id {
             Some(id) => faults.fired(id),
-            // A clock that was set wrong matters to whoever reads it, up to the end.
+            // A clock jump affects every read of the clock until the end of the run.
             None if matches!(state.fault.kind, FaultKind::JumpClock { .. }) && state.is_struck => {
                 self.affected(&state.fault.kind, control) - state.before
             }
@@ -177,8 +175,8 @@ impl Injector {
         states.iter().map(report).collect()
     }
 
-    /// Counts what faults of a kind, on its place, have affected since the run began: messages that were kept back or
-    /// went slowly, tasks that could not run, readings of a clock, calls that etcd held up.
+    /// Counts what faults of this kind and target have affected since the run started: dropped or delayed
+    /// messages, delayed tasks, clock reads, or stalled etcd calls.
     fn affected(&self, kind: &FaultKind, control: &Control) -> u64 {
         let process = |name: &str| find(control, name);
         match kind {
@@ -244,7 +242,7 @@ impl Injector {
         state.is_active = !kind.is_momentary();
     }
 
-    /// Does a fault below the API; gives how often it mattered at once.
+    /// Applies a fault below the API, and returns the number of its immediate effects.
     fn strike(&self, index: usize, kind: &FaultKind, control: &Control) -> u64 {
         let process = |name: &str| find(control, name);
         match kind {
@@ -264,7 +262,7 @@ impl Injector {
                 let Some(change) = change(&self.world.snapshot(), object, field, to) else { return 0 };
                 let (process, states) = (self.process_of(index), Rc::downgrade(&self.states));
                 etcd::write(control, &process, change);
-                // It has mattered only if no other write came first.
+                // The fault takes effect only if no other write comes first.
                 self.world.observe(Box::new(move |commit| {
                     if let Some(states) = states.upgrade().filter(|_| *commit.user_agent == *process) {
                         states.borrow_mut()[index].fired += 1;
@@ -307,12 +305,12 @@ impl Injector {
         0
     }
 
-    /// Names the process of a fault that needs one.
+    /// Returns the process of a fault that targets one.
     fn process_of(&self, index: usize) -> String {
         format!("(fault {})", self.states.borrow()[index].fault.name)
     }
 
-    /// Puts etcd back to an older state while it is down; false if that state is no longer kept.
+    /// Restores etcd to an older state while it is down. Returns false if that state is no longer available.
     fn restore(&self, control: &Control, backup: Backup, bump: u64, down: Duration) -> bool {
         let restored = {
             let mut disk = self.world.disk.borrow_mut();
@@ -342,7 +340,7 @@ impl Injector {
         let (fault, id) = {
             let mut states = self.states.borrow_mut();
             let state = &mut states[index];
-            // Its event may have ended it before its time.
+            // Its trigger may have ended it early.
             if !std::mem::take(&mut state.is_active) {
                 return;
             }
@@ -358,7 +356,7 @@ impl Injector {
         if let Some(id) = id {
             self.world.faults.borrow_mut().remove(id);
             if let FaultKind::LoseLeadership { process } = &fault.kind {
-                // Who lost its lease has ended; its supervisor starts it again.
+                // A process that lost its Lease has exited, and its supervisor restarts it.
                 let process = find(control, process);
                 if !control.is_running(process) {
                     control.restart(process, Duration::ZERO);
@@ -366,7 +364,7 @@ impl Injector {
             }
             return;
         }
-        // Another fault of the same kind on the same place may go on.
+        // Another fault with the same kind and target may still be active.
         let goes_on = |state: &State| state.is_active && is_same_place(&state.fault.kind, &fault.kind);
         if !self.states.borrow().iter().any(goes_on) {
             self.undo(&fault.kind, control);
@@ -403,7 +401,7 @@ impl Injector {
         }
     }
 
-    /// Gives how slow etcd still is by the faults that go on: the last of them holds.
+    /// Returns the etcd latency of the remaining active faults. The last one wins.
     fn slowness_left(&self) -> Option<(Duration, Duration)> {
         let states = self.states.borrow();
         states.iter().rev().filter(|state| state.is_active).find_map(|state| match &state.fault.kind {
@@ -412,7 +410,7 @@ impl Injector {
         })
     }
 
-    /// Cuts again what other faults still hold cut, after a heal that may have mended it.
+    /// Reapplies the partitions of other active faults, which healing this one may have removed.
     fn cut_again(&self, control: &Control) {
         for state in self.states.borrow().iter().filter(|state| state.is_active) {
             match &state.fault.kind {
@@ -426,7 +424,8 @@ impl Injector {
     }
 }
 
-/// Gives the write that changes a field; nothing if there is no such object, or the field has that value.
+/// Returns the write that changes a field; `None` if the object is missing or the field already has that
+/// value.
 fn change(state: &Snapshot, of: &Owner, field: &FieldPath, to: &Value) -> Option<store::Transaction> {
     let is_it = |it: &Value| {
         it.kind() == of.kind && name_fits(&of.namespace, it.namespace()) && name_fits(&of.name, it.name())
@@ -436,11 +435,11 @@ fn change(state: &Snapshot, of: &Owner, field: &FieldPath, to: &Value) -> Option
     Some(store::Transaction::put(resource, changed).when(store::Precondition::revision(object.revision())))
 }
 
-/// Gives the fault at the API that a kind stands for.
+/// Returns the API fault that implements a kind.
 fn at_the_api(kind: &FaultKind) -> Option<Fault> {
     match kind {
         FaultKind::Api(fault) => Some(fault.clone()),
-        // Who leads writes its lease every two seconds; who may not gives up after ten.
+        // A leader renews its Lease every two seconds and gives up after ten.
         FaultKind::LoseLeadership { process } => Some(Fault::Refuse {
             target: Target::new(process, &LEASES.group_resource().to_string()),
             verb: "update".into(),

@@ -1,5 +1,4 @@
-//! A scenario for somebody else to drive: its cluster, what is done to it and what goes wrong. When time passes, and
-//! what is made of it, is not decided here.
+//! Sets up a scenario for a caller that advances time and evaluates the result itself.
 
 use super::inject::Injector;
 use super::workload::Faults;
@@ -10,13 +9,11 @@ use controlplane::{Cluster, ClusterConfig, StandIns};
 use std::rc::Rc;
 use std::sync::Arc;
 
-/// Makes the cluster of a scenario file, with its steps and faults on the clock; nothing runs until the kernel does.
+/// Creates the cluster of a scenario and schedules its steps and faults. Nothing runs until the kernel does.
 ///
-/// `change` has the last word on how the cluster is made, and may return stand-ins for objects that it adds. Faults at the API may name clients that do not exist yet: they
-/// may come from outside, see [`controlplane::Gateway`].
-///
-/// # Errors
-/// As [`crate::run()`].
+/// `change` can override the cluster configuration, and may return stand-ins for objects that it adds. API
+/// faults may name clients that do not exist yet, because they can connect from outside; see
+/// [`controlplane::Gateway`].
 pub fn set_up(
     file: &ScenarioFile,
     settings: &Settings,

@@ -1,4 +1,4 @@
-//! One run: a scenario and a seed become a cluster, what is done to it, and what is said of it.
+//! A single run: builds the cluster for a scenario and a seed, executes it, and evaluates the result.
 
 mod answers;
 mod check;
@@ -45,23 +45,22 @@ use watchdog::Watchdog;
 pub use workload::User;
 use workload::{Faults, Log, Progress, Script};
 
-/// How often it is looked whether a run may end before its time.
+/// The interval between checks whether a run can end early.
 const STRIDE: Duration = Duration::from_secs(10);
 
-/// How much of a run is kept for looking at.
+/// What a run records for later inspection.
 #[derive(Clone, Debug)]
 pub struct RecordOptions {
-    /// Which entries of the trace.
     pub trace: TraceLevel,
-    /// How many entries, the newest.
+    /// The number of most recent trace entries to keep.
     pub trace_entries_max: usize,
-    /// Whether the silences of Services are.
+    /// Record Service outages.
     pub silences: bool,
-    /// How long the run goes on after its last step, where it need not last as long as the scenario says.
+    /// End the run this long after its last step, if that is before its scheduled end.
     pub after_steps: Option<Duration>,
-    /// Whether its history is, and its tally.
+    /// Record the history and the tally.
     pub history: bool,
-    /// The tally of the run without faults, if that was made before.
+    /// The tally of the fault-free run, if it is already known.
     pub faultless: Option<Arc<Tally>>,
 }
 
@@ -78,91 +77,64 @@ impl Default for RecordOptions {
     }
 }
 
-/// A run that came to its end.
+/// A finished run.
 pub struct Run {
-    /// What it gives.
     pub result: RunResult,
-    /// What happened, as far as it was kept.
+    /// The recorded part of the trace.
     pub trace: sim::Trace,
-    /// The choices that were made, as far as the kernel records them.
+    /// The random choices that the kernel recorded.
     pub choices: Vec<sim::Choice>,
-    /// How the figures that count live pods went up and down.
+    /// The time series of the figures that count live pods.
     pub courses: Vec<Course>,
-    /// What there is in the end.
+    /// The final state of etcd.
     pub state: store::Snapshot,
-    /// How the steps ended, in the order of the scenario.
+    /// In the order of the scenario.
     pub steps: Vec<StepEnd>,
-    /// Which Services had nobody to answer for a while, if that was to be kept.
+    /// Service outages, if they were recorded.
     pub silences: Vec<Silence>,
-    /// How long work waited in each kind of queue.
+    /// The wait times in each kind of queue.
     pub waits: Vec<Course>,
-    /// Every commit and what clients saw, if that was to be kept.
+    /// Every commit and what clients received, if that was recorded.
     pub history: Option<History>,
-    /// What it created, deleted and left, if its history was kept or a property needs it.
+    /// What the run created, deleted and left behind, if the history was recorded or a property needs it.
     pub tally: Option<Arc<Tally>>,
-    /// How it differs from the run without faults, if a property asks.
+    /// The differences from the fault-free run, if a property compares them.
     pub differences: Vec<Difference>,
 }
 
-/// How a step ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StepEnd {
-    /// The step.
     pub name: String,
-    /// When it was over, since the run began; nothing if it was not.
+    /// When the step finished, since the start of the run; `None` if it did not.
     pub at: Option<Duration>,
-    /// What went wrong.
     pub failure: Option<String>,
 }
 
-/// A run cannot be made.
+/// A run could not be started.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RunError {
-    /// The scenario is wrong.
     #[error(transparent)]
     Scenario(#[from] ScenarioError),
-    /// The cluster cannot be made.
+    /// The cluster could not be created.
     #[error("{file}: {why}")]
-    Cluster {
-        /// The scenario's file.
-        file: String,
-        /// What is wrong.
-        why: ClusterError,
-    },
-    /// A process is to be a program that was not given.
+    Cluster { file: String, why: ClusterError },
+    /// A process needs a program that was not loaded.
     #[error("{file}: {process} is to be {what}, which was not loaded")]
     Program {
-        /// The scenario's file.
         file: String,
-        /// The process, or the component.
         process: String,
-        /// What the scenario says it is.
+        /// Its component value in the scenario.
         what: String,
     },
     /// A fault names a process that does not exist.
     #[error("{file}: fault {fault:?}: {message}")]
-    Process {
-        /// The scenario's file.
-        file: String,
-        /// The fault.
-        fault: String,
-        /// What is wrong.
-        message: String,
-    },
-    /// A fault that is to be left out does not exist.
+    Process { file: String, fault: String, message: String },
+    /// A fault to skip does not exist.
     #[error("{file}: {message}")]
-    Without {
-        /// The scenario's file.
-        file: String,
-        /// What is wrong.
-        message: String,
-    },
+    Without { file: String, message: String },
 }
 
-/// Runs a scenario file once.
-///
-/// # Errors
-/// [`RunError`] when the run cannot be made; whatever goes wrong within it is part of its result.
+/// Runs a scenario once. Failures during the run are part of the result, not errors.
 pub fn run(
     file: &ScenarioFile,
     settings: &Settings,
@@ -172,11 +144,8 @@ pub fn run(
     play(file, file.resolve(settings)?, None, settings, seed, keep)
 }
 
-/// Runs a scenario file once on a cluster that is there: its objects stand before those of the scenario, its clock and
-/// its Kubernetes version hold. The key of such a run names the scenario only, and does not give it again.
-///
-/// # Errors
-/// As [`run()`].
+/// Runs a scenario once on an existing cluster, with that cluster's clock and Kubernetes version. Its objects
+/// come before the scenario's. The key of such a run names only the scenario, so it cannot reproduce the run.
 pub fn run_on(
     ground: &InitialState,
     file: &ScenarioFile,
@@ -211,12 +180,12 @@ fn play(
     Ok(stage.finish(Key::new(file, seed, settings), broken_off, faultless.as_deref()))
 }
 
-/// Tells whether the run without faults is a judge.
+/// Returns whether the run is compared with the fault-free run.
 fn is_compared(scenario: &Scenario) -> bool {
     scenario.properties.iter().any(|property| matches!(property.of_run, Some(RunRule::Faultless(_))))
 }
 
-/// A run with everything in place.
+/// A run that is set up and ready to execute.
 struct Stage<'a> {
     scenario: &'a Scenario,
     cluster: Cluster,
@@ -229,11 +198,11 @@ struct Stage<'a> {
     commits: Rc<Cell<u64>>,
     injector: Injector,
     log: Log,
-    /// What keeps the run from getting anywhere.
+    /// The write loop that aborted the run, if any.
     hot_loop: Rc<RefCell<Option<HotLoop>>>,
     seed: u64,
     watchdog: Watchdog,
-    /// When the run goes on by a seed of its own, if it shares its past, and that seed.
+    /// For a run with a shared prefix: when it switches to its own seed, and that seed.
     fork: Option<(Duration, u64)>,
     after_steps: Option<Duration>,
 }
@@ -344,7 +313,7 @@ impl<'a> Stage<'a> {
         })
     }
 
-    /// Runs to the end; gives what broke it off.
+    /// Runs to the end. Returns the reason if the run was aborted.
     fn play(&mut self) -> Option<String> {
         let Deadlines { faults_stop, run_length } = self.scenario.deadlines;
         if let Some(broken_off) = self.advance(faults_stop) {
@@ -371,13 +340,13 @@ impl<'a> Stage<'a> {
         }
     }
 
-    /// Tells whether all steps have been over for a while.
+    /// Returns whether all steps finished at least `rest` ago.
     fn has_rested(&self, rest: Duration) -> bool {
         let now = self.cluster.sim.now().elapsed();
         self.log.borrow().iter().all(|step| step.over_at.is_some_and(|at| at + rest <= now))
     }
 
-    /// Runs up to a time; gives what broke the run off.
+    /// Runs until a time. Returns the reason if the run was aborted.
     fn advance(&mut self, until: Duration) -> Option<String> {
         if let Some((at, seed)) = self.fork.take_if(|(at, _)| *at <= until) {
             if let Some(broken_off) = self.advance(at) {
@@ -506,7 +475,7 @@ impl<'a> Stage<'a> {
     }
 }
 
-/// Makes a process of each actor, which does its steps.
+/// Starts one process for each actor, which performs that actor's steps.
 fn start_users(cluster: &mut Cluster, steps: &[Step], faults: &Faults) -> Log {
     let log: Log = Rc::new(RefCell::new(vec![Progress::default(); steps.len()]));
     let mut actors: BTreeMap<&str, Vec<(usize, Step)>> = BTreeMap::new();
@@ -521,7 +490,7 @@ fn start_users(cluster: &mut Cluster, steps: &[Step], faults: &Faults) -> Log {
     log
 }
 
-/// Lets properties and figures follow every commit.
+/// Feeds every commit to the properties and figures.
 fn observe(
     cluster: &Cluster,
     monitor: &Rc<RefCell<Monitor>>,
@@ -547,7 +516,8 @@ fn observe(
     }));
 }
 
-/// Ends the run once a component answers its own writes for ever. What the steps of a scenario write is meant.
+/// Aborts the run when a component keeps reacting to its own writes. Writes by the scenario's steps are
+/// exempt.
 fn watch_for_loops(cluster: &Cluster, steps: &[Step]) -> Rc<RefCell<Option<HotLoop>>> {
     let actors: BTreeSet<String> =
         steps.iter().map(|step| step.actor.clone()).chain([controlplane::LOAD_AGENT.to_owned()]).collect();

@@ -1,49 +1,45 @@
-//! What a run gives.
+//! The result of a run.
 
 use crate::key::Key;
 use rules::property::{Outcome, Verdict};
 use serde::{Serialize, Serializer};
 use std::time::Duration;
 
-/// What a run gives: nothing in it depends on the machine or the time of day.
+/// The result of a run. It does not depend on the machine or the wall clock.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct RunResult {
-    /// The seed.
     pub seed: u64,
-    /// The key that gives the same run again.
+    /// The key that reproduces the run.
     pub key: Key,
-    /// The hash over everything that happened.
     #[serde(rename = "trace_hash", serialize_with = "hex")]
     pub trace_hash: u64,
-    /// How the run ended, if not at its time: a panic, a livelock, a limit.
+    /// Why the run was aborted: a panic, a livelock or a limit.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub broken_off: Option<String>,
-    /// Virtual time.
     #[serde(rename = "virtualSeconds", serialize_with = "seconds")]
     pub virtual_time: Duration,
-    /// Events of the kernel.
+    /// The number of kernel events.
     pub events: u64,
-    /// Commits to etcd.
+    /// The number of commits to etcd.
     pub commits: u64,
-    /// What is said of each property.
+    /// One verdict for each property.
     pub verdicts: Vec<Verdict>,
-    /// What was measured, in the order of the scenario.
+    /// In the order of the scenario.
     pub figures: Vec<Figure>,
-    /// What went wrong on purpose.
+    /// The injected faults.
     pub faults: Vec<FaultReport>,
     /// Writes by user agent and resource.
     pub writes: Vec<Writes>,
-    /// What was not as it should be, beside violations.
+    /// Problems other than violations.
     pub findings: Vec<Finding>,
 }
 
-/// Something measured.
+/// A measurement.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct Figure {
-    /// The name.
     pub name: String,
-    /// The value; nothing when there was nothing to measure.
+    /// `None` if there was nothing to measure.
     pub value: Option<f64>,
 }
 
@@ -51,24 +47,20 @@ pub struct Figure {
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct FaultReport {
-    /// The name.
     pub name: String,
-    /// The plan it came from.
+    /// The name of its plan.
     pub plan: String,
-    /// The kind.
     pub kind: &'static str,
-    /// When it began.
     #[serde(rename = "atSeconds", serialize_with = "seconds")]
     pub at: Duration,
-    /// When it ended.
     #[serde(rename = "untilSeconds", serialize_with = "seconds")]
     pub until: Duration,
-    /// How often it mattered.
+    /// The number of its effects.
     pub fired: u64,
-    /// Whether the step or the event with which it begins never came.
+    /// Whether the step or event that starts it never occurred.
     #[serde(skip)]
     pub is_waiting: bool,
-    /// What a file says of its kind, with all values decided; of an order, with the messages that waited.
+    /// Its parameters with all random values decided. For a reordering, this includes the delayed messages.
     #[serde(skip)]
     pub details: object::Value,
 }
@@ -77,74 +69,68 @@ pub struct FaultReport {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Writes {
-    /// The user agent.
     pub user_agent: String,
-    /// The resource.
     pub resource: String,
-    /// How many.
     pub count: u64,
 }
 
-/// Something that is not as it should be: the run proves less than it seems to, or something else than was expected.
+/// A problem other than a violation: the run proves less than it appears to, or its result was unexpected.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 pub struct Finding {
-    /// What kind of thing.
     pub kind: FindingKind,
-    /// What it is about: a property, a fault, a step, a figure.
+    /// The name of a property, fault, step or figure.
     pub subject: String,
     /// One sentence.
     pub message: String,
 }
 
-/// Kinds of findings.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub enum FindingKind {
-    /// The run did not come to its end.
+    /// The run was aborted.
     BrokenOff,
-    /// A property was never put to the test.
+    /// A property was never exercised.
     NeverReached,
-    /// A fault never mattered.
+    /// A fault had no effect.
     NeverFired,
-    /// A step failed or was not finished.
+    /// A step failed or did not finish.
     StepFailed,
-    /// Something came out differently from what the scenario says.
+    /// A result differs from the scenario's expectation.
     Unexpected,
     /// The run ended before a property was decided.
     Undecided,
-    /// A program ended as none should.
+    /// A program crashed or exited unexpectedly.
     ProgramFailed,
 }
 
 impl Finding {
-    /// Tells whether both say the same of the same, perhaps in other words.
+    /// Returns whether both findings have the same kind and subject.
     pub fn is_like(&self, other: &Self) -> bool {
         self.kind == other.kind && self.subject == other.subject
     }
 }
 
 impl RunResult {
-    /// Tells whether a property was violated.
+    /// Returns whether a property was violated.
     pub fn is_violated(&self) -> bool {
         self.verdicts.iter().any(|verdict| verdict.outcome == Outcome::Violated)
     }
 
-    /// Tells whether it took too long on this machine. No seed says when that was, so its key has no hash.
+    /// Returns whether the run exceeded the wall-clock timeout. That is not reproducible, so its key has no
+    /// hash.
     pub fn is_timed_out(&self) -> bool {
         self.key.trace_hash.is_none()
     }
 
-    /// Gives the verdict on a property.
     pub fn verdict(&self, property: &str) -> Option<&Verdict> {
         self.verdicts.iter().find(|verdict| verdict.property == property)
     }
 
-    /// Gives the value of a figure.
     pub fn figure(&self, name: &str) -> Option<f64> {
         self.figures.iter().find(|figure| figure.name == name)?.value
     }
 
-    /// Gives the findings of a kind.
+    /// Returns the findings of a kind.
     pub fn findings_of(&self, kind: FindingKind) -> impl Iterator<Item = &Finding> {
         self.findings.iter().filter(move |finding| finding.kind == kind)
     }

@@ -1,17 +1,17 @@
-//! A look at a run now and then: whether whoever watches lets it go on, and whether it gets anywhere.
+//! Periodically checks whether a run has timed out or has stopped making progress.
 
 use crate::format::{Timekeeper, Watch};
 use controlplane::World;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// How often a run is looked at, in its own time.
+/// The interval between checks, in virtual time.
 pub(crate) const EVERY: Duration = Duration::from_secs(1);
-/// So many writes of a program in a row may change nothing, and so many a second: beyond, it never comes to rest.
+/// A program is in a hot loop if its consecutive no-op writes exceed both this count and the rate below.
 const IDLE_WRITES_MAX: u64 = 1_000;
 const IDLE_WRITES_PER_SECOND: u64 = 10;
 
-/// What was last seen of a program that changed something.
+/// A program's counters at its last effective write.
 #[derive(Clone, Copy)]
 struct Mark {
     at: Duration,
@@ -19,10 +19,9 @@ struct Mark {
     written: u64,
 }
 
-/// Looks at one run.
 pub(crate) struct Watchdog {
     timekeeper: Option<Timekeeper>,
-    /// Whether whoever watches broke the run off: when that was, no seed says.
+    /// Whether the monitor aborted the run, which the seed does not determine.
     pub(crate) is_given_up: bool,
     marks: BTreeMap<String, Mark>,
 }
@@ -32,7 +31,7 @@ impl Watchdog {
         Self { timekeeper: watch.begin(seed), is_given_up: false, marks: BTreeMap::new() }
     }
 
-    /// Gives the reason why a run is not to go on, if there is one.
+    /// Returns a reason to abort the run, if there is one.
     pub(crate) fn look(&mut self, world: &World, at: Duration, length: Duration) -> Option<String> {
         let why = self.idle(world, at);
         let why = why.or_else(|| {
@@ -43,7 +42,7 @@ impl Watchdog {
         Some(why + &world.describe_programs())
     }
 
-    /// Finds a program that writes again and again and changes nothing by it.
+    /// Detects a program that keeps sending writes that change nothing.
     fn idle(&mut self, world: &World, at: Duration) -> Option<String> {
         let mut asked: BTreeMap<String, u64> = BTreeMap::new();
         for ((process, request), count) in world.asked.borrow().iter() {

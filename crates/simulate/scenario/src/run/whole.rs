@@ -1,4 +1,4 @@
-//! What is said of a run as a whole: how it compares with the one without faults, and how it bore its load.
+//! Evaluates whole-run rules: the comparison with the fault-free run, and recovery from overload.
 
 use super::{Course, Figure};
 use crate::format::{Deadlines, LoadFigure, PropertySpec, RunRule};
@@ -7,7 +7,7 @@ use object::Value;
 use rules::property::{Kind, Outcome, Subject, Verdict, Violation};
 use std::time::Duration;
 
-/// Queues must have been short for so long before a deadline: one that is overloaded may be short for a moment.
+/// Queues must stay short this long before a deadline, because an overloaded queue can be short for a moment.
 const CALM: Duration = Duration::from_secs(10);
 
 fn queue_name(queue: Queue) -> &'static str {
@@ -19,12 +19,12 @@ fn queue_name(queue: Queue) -> &'static str {
     }
 }
 
-/// Gives the queue that was overloaded last, and until when.
+/// Returns the queue that was overloaded last, and until when.
 fn last_overload(world: &World) -> Option<(Duration, Queue)> {
     world.work.meters.borrow().iter().map(|(queue, meter)| (meter.overloaded_until, *queue)).max()
 }
 
-/// Gives how long after the faults the queues were short again; nothing if not within some time.
+/// Returns how long after the faults the queues recovered; `None` if they did not within `within`.
 fn recovery(world: &World, faults_stop: Duration, within: Duration) -> Option<Duration> {
     let took = last_overload(world)?.0.saturating_sub(faults_stop);
     (took + CALM.min(within / 2) < within).then_some(took)
@@ -45,14 +45,14 @@ pub(super) fn measure(figure: LoadFigure, world: &World, deadlines: Deadlines) -
     Some((value * 1000.0).round() / 1000.0)
 }
 
-/// Gives the longest wait of each second, for each kind of queue.
+/// Returns the longest wait of each second, for each kind of queue.
 pub(super) fn waits(world: &World) -> Vec<Course> {
     let meters = world.work.meters.borrow();
     let courses = meters.iter().map(|(queue, meter)| {
         let mut points = Vec::new();
         for (second, wait) in &meter.waits {
             points.push((Duration::from_secs(*second), wait.as_secs_f64()));
-            // Where nothing more enters, the queue runs empty.
+            // A queue that receives no more work drains.
             let empty = second + 1 + wait.as_secs();
             points.extend(
                 meter
@@ -89,7 +89,7 @@ pub(super) fn leaves_overload(property: &PropertySpec, world: &World, faults_sto
     Verdict { recovered_after, ..Verdict::of_run(&property.name, judged) }
 }
 
-/// Judges a bound of a figure; nothing for other rules.
+/// Evaluates the bound on a figure; `None` for other rules.
 pub(super) fn bound(
     property: &PropertySpec,
     world: &World,

@@ -1,4 +1,4 @@
-//! Users: they do the steps of a scenario, each process its own one after the other, through the API.
+//! Simulated users. Each is a process that performs its steps in order through the API.
 
 use super::inject::Injector;
 use apiserver::{ApiError, Request, Verb};
@@ -12,35 +12,33 @@ use std::time::Duration;
 use steps::{Repeat, Step, act};
 use view::View;
 
-/// How far a step has come.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Progress {
-    /// How often it was done.
+    /// The number of successful executions.
     pub(crate) done: u64,
-    /// When it was over.
+    /// When the step finished.
     pub(crate) over_at: Option<Duration>,
     /// The first failure.
     pub(crate) failure: Option<String>,
 }
 
-/// How far each step has come, by its place in the scenario.
+/// The progress of each step, by its index in the scenario.
 pub(crate) type Log = Rc<RefCell<Vec<Progress>>>;
 
-/// What one process does.
+/// The steps of one actor.
 #[derive(Clone)]
 pub(crate) struct Script {
-    /// The steps with their places in the scenario.
+    /// The steps with their indexes in the scenario.
     pub(crate) steps: Rc<[(usize, Step)]>,
     pub(crate) log: Log,
     pub(crate) world: Rc<World>,
     pub(crate) faults: Faults,
 }
 
-/// The faults that steps may have begin; they are there once the run begins.
+/// The faults that steps can start. Set when the run starts.
 pub(crate) type Faults = Rc<OnceCell<(Injector, Control)>>;
 
 impl Script {
-    /// Does all steps.
     pub(crate) async fn run(self, ctx: Ctx, client: Rc<Client>) {
         let mut repeating = Vec::new();
         for (index, step) in self.steps.iter() {
@@ -61,7 +59,7 @@ impl Script {
             }
         }
         for task in repeating {
-            // A task that was dropped has nothing to tell.
+            // A dropped task has no result to report.
             let _ = task.await;
         }
     }
@@ -103,7 +101,7 @@ pub struct User {
 }
 
 impl User {
-    /// Gives the user that a process is, with a client in its hands.
+    /// Creates a user that acts as the process of `ctx`.
     pub fn new(ctx: Ctx, client: Rc<Client>, world: Rc<World>) -> Self {
         Self { ctx, client, world, faults: Faults::default() }
     }
@@ -112,7 +110,7 @@ impl User {
 impl steps::Client for User {
     async fn request(&self, request: Request) -> Result<Value, ApiError> {
         match (request.verb, &*request.subresource, request.body) {
-            // What becomes of a create is followed when its answer is lost.
+            // `create` checks whether the object exists if the response is lost.
             (Verb::Create, "", Some(object)) if request.options.field_validation.is_empty() => {
                 let (group, version) = (&request.group, &request.version);
                 let resource = GroupVersionResource::new(group, version, &request.resource);

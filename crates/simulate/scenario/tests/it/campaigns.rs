@@ -1,4 +1,4 @@
-//! Many seeds: the same results whatever the number of threads, and what is told of all of them.
+//! Campaigns: results do not depend on the number of threads, and findings are merged across runs.
 
 use crate::{CALM, scenario};
 use scenario::{Campaign, CampaignResult, FindingKind, ScenarioFile, Settings};

@@ -1,4 +1,4 @@
-//! The codes of checks as properties: each is found while its fault lasts, and no more when it is healed.
+//! Finding codes as properties: each is reported while its fault lasts, and no longer after it is repaired.
 
 use super::run;
 use rules::property::Outcome;

@@ -1,4 +1,4 @@
-//! Kinds that definitions bring, everywhere in a scenario.
+//! Custom resources in every section of a scenario.
 
 use crate::{run, scenario};
 use controlplane::{Place, Program, Question, Replied, SERVING};
@@ -7,7 +7,7 @@ use scenario::{FindingKind, ScenarioFile};
 use std::pin::Pin;
 use std::sync::Arc;
 
-/// A definition, and an object of its kind that stands before it.
+/// A CRD, preceded by an object of its kind.
 const SHIPS: &str = r"
 topology: {controllers: [garbage-collector-controller], schedulers: 0, kubelets: false, provisioner: false}
 objects:
@@ -143,7 +143,7 @@ properties: [{rule: holds, parameters: {kind: Namespace, expression: owned.size(
     assert!(run(body, 1).result.is_violated());
 }
 
-/// A program that allows whatever it is asked.
+/// A webhook server that allows every request.
 struct Yes;
 
 impl Program for Yes {

@@ -1,4 +1,4 @@
-//! Faults that begin with an event, and those that hold single things back.
+//! Faults that an event triggers, and faults that hold back individual messages.
 
 use super::{CALM, scenario};
 use object::ObjectExt;

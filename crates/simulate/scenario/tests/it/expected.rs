@@ -1,8 +1,8 @@
-//! Scenarios that say themselves all there is to say of them.
+//! Scenarios whose own expectations describe them completely.
 
 use scenario::{RecordOptions, Settings, library, run};
 
-/// Runs a scenario with each setting of its matrix, and fails if anything comes out that it does not say.
+/// Runs a scenario with each combination in its matrix, and fails on any unexpected result.
 fn check(name: &str) {
     let file = library::scenario(name).expect("the library has it");
     let settings = if file.matrix().is_empty() { vec![Settings::default()] } else { file.matrix().to_vec() };

@@ -1,4 +1,4 @@
-//! The run without faults as the judge.
+//! The comparison with the fault-free run.
 
 use super::{CALM, run};
 use rules::property::Outcome;

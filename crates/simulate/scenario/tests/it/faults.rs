@@ -4,7 +4,7 @@ use crate::{CALM, run, scenario};
 use scenario::{FindingKind, RecordOptions, Settings};
 use std::collections::BTreeSet;
 
-/// Runs the calm cluster with a fault from the third second to the thirteenth, and gives how often it mattered.
+/// Runs the calm cluster with a fault from 3 s to 13 s, and returns the number of its effects.
 #[track_caller]
 fn fired(fault: &str) -> u64 {
     let lasting = if fault.starts_with("momentary ") { "" } else { "for: 10s, " };
@@ -152,7 +152,7 @@ fn creates_of_unknown_outcome_are_tolerated_and_no_others() {
     assert!(surplus > 0, "lost answers make surplus pods, and the property allows for just these");
 }
 
-/// Runs the calm cluster with a fault that cannot matter, and gives what is said of it.
+/// Runs the calm cluster with a fault that cannot have an effect, and returns the finding.
 #[track_caller]
 fn idle(fault: &str) -> String {
     let run = run(&format!("{CALM}faults: [{{name: idle, at: 3s, for: 5s, {fault}}}]\n"), 1);

@@ -1,4 +1,4 @@
-//! kubernetes#120328: who may write to a volume that was taken by force, and what keeps it from being taken.
+//! kubernetes#120328: which pods can write to a force-detached volume, and what prevents the detach.
 
 use rules::property::Outcome;
 use scenario::{RecordOptions, library, run};

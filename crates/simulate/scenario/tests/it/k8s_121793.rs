@@ -1,4 +1,4 @@
-//! kubernetes#121793: nodes that are well and called silent, and what keeps them from it.
+//! kubernetes#121793: healthy nodes are marked NotReady, and what prevents it.
 
 use rules::property::Outcome;
 use scenario::{RecordOptions, library, run};

@@ -1,4 +1,5 @@
-//! kubernetes#129795: how many pods come of it, what stops it, and that the test would notice if the model were wrong.
+//! kubernetes#129795: how many surplus pods are created, what prevents it, and that the test detects a wrong
+//! model.
 
 use rules::property::Outcome;
 use scenario::{FindingKind, RecordOptions, RunResult, ScenarioFile, Settings, run};

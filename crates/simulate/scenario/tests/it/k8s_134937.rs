@@ -1,4 +1,4 @@
-//! kubernetes#134937: how many pods a node comes to have, and what stops it.
+//! kubernetes#134937: how many pods end up on a node, and what prevents it.
 
 use rules::property::Outcome;
 use scenario::{FindingKind, RunResult, Settings, library, run};

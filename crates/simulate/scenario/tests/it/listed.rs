@@ -1,4 +1,4 @@
-//! What scenario files may say, as people read it.
+//! The generated reference of rules for scenario files.
 
 use rules::property::LIBRARY;
 use std::fmt::Write as _;

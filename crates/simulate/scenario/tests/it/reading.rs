@@ -1,4 +1,4 @@
-//! Reading scenario files strictly: every mistake is told with its place.
+//! Strict parsing of scenario files: every mistake is reported with its position.
 
 use scenario::ScenarioFile;
 

@@ -1,4 +1,4 @@
-//! Errors that the models had.
+//! Regression tests for past defects of the models.
 
 use object::ObjectExt;
 use scenario::{RecordOptions, ScenarioFile, Settings};

@@ -1,4 +1,4 @@
-//! One run: what it gives, that it is the same each time, and what is told of it beside violations.
+//! Single runs: their results, their determinism, and their findings.
 
 use crate::{CALM, run, scenario};
 use rules::property::Outcome;

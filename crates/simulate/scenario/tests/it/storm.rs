@@ -1,4 +1,4 @@
-//! A control plane in trouble of every kind that loses no data comes to rest, whatever the seed.
+//! With every seed, the control plane converges after any combination of faults that loses no data.
 
 use scenario::{FindingKind, RecordOptions, Settings, library, run};
 use std::collections::BTreeSet;
