@@ -7,7 +7,7 @@ use crate::failure::Failure;
 use crate::output::print;
 use clap::Args;
 use explore::campaign_report::describe_settings;
-use explore::search::{Options, Progress, STRATEGIES, Search};
+use explore::search::{STRATEGIES, Search, SearchOptions, SearchState};
 use scenario::{FindingKind, RecordOptions, RunResult, ScenarioFile, Settings, for_each, library};
 use std::ops::Range;
 use std::time::{Duration, Instant};
@@ -124,9 +124,10 @@ fn search(
     budget: Duration,
 ) -> Result<String, Failure> {
     let (strategies, jobs) = (vec![strategy.to_owned()], Some(std::num::NonZeroUsize::MIN));
-    let options = Options { strategies, jobs, is_blind: true, only_properties: true, ..Options::default() };
+    let options =
+        SearchOptions { strategies, jobs, is_blind: true, only_properties: true, ..SearchOptions::default() };
     let (broken, fixed) = (Search::new(file, broken, options.clone())?, Search::new(file, fixed, options)?);
-    let (began, mut progress) = (Instant::now(), Progress::default());
+    let (began, mut progress) = (Instant::now(), SearchState::default());
     // The first batch is only the run without faults.
     let mut most = 0;
     let is_over = || began.elapsed() > budget;

@@ -14,7 +14,7 @@ use crate::sources::{SourceArgs, parse_duration};
 use clap::Args;
 use clap::builder::PossibleValuesParser;
 use directory::SearchDirectory;
-use explore::search::{Options, Progress, STRATEGIES, Search, fault_names};
+use explore::search::{STRATEGIES, Search, SearchOptions, SearchState, fault_names};
 use indicatif::ProgressBar;
 use report::{Draft, Source};
 use std::num::NonZeroUsize;
@@ -124,7 +124,7 @@ pub(super) fn run(args: &ExploreArgs, console: &Console) -> Result<Answer, Failu
     let mut settings = args.changes.settings(&file)?;
     programs::load(&file, &mut settings, console)?;
     args.limit.watch(&mut settings, &ProgressBar::hidden());
-    let options = Options {
+    let options = SearchOptions {
         strategies: args.strategy.clone(),
         faults: args.faults.clone(),
         processes: args.process.clone(),
@@ -163,7 +163,7 @@ fn spend(
     args: &ExploreArgs,
     search: &Search,
     directory: &SearchDirectory,
-    progress: &mut Progress,
+    progress: &mut SearchState,
     bar: &ProgressBar,
 ) -> Result<(), Failure> {
     let (began, before, known) = (Instant::now(), progress.seconds, progress.bugs.len());

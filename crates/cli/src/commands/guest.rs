@@ -4,7 +4,7 @@ mod new;
 mod test;
 
 use super::Answer;
-use super::programs::folder;
+use super::programs::cache_directory;
 use crate::args::EXIT_CODES;
 use crate::console::Console;
 use crate::failure::Failure;
@@ -19,11 +19,11 @@ use std::path::{Path, PathBuf};
 #[command(after_help = EXIT_CODES)]
 pub(crate) struct GuestArgs {
     #[command(subcommand)]
-    what: What,
+    what: GuestSubcommand,
 }
 
 #[derive(Debug, Subcommand)]
-enum What {
+enum GuestSubcommand {
     Build(BuildArgs),
     Test(test::TestArgs),
     New(new::NewArgs),
@@ -46,9 +46,9 @@ struct BuildArgs {
 }
 
 pub(super) fn run(args: &GuestArgs, console: &Console) -> Result<Answer, Failure> {
-    let mut library = Library::open(&folder()?);
+    let mut library = Library::open(&cache_directory()?);
     match &args.what {
-        What::List => {
+        GuestSubcommand::List => {
             let releases = library.releases();
             if releases.is_empty() {
                 let hint = "seaworthy guest build kubernetes@1.36.3";
@@ -56,9 +56,9 @@ pub(super) fn run(args: &GuestArgs, console: &Console) -> Result<Answer, Failure
             }
             Ok(Answer::Text(releases.iter().map(|it| format!("{KUBERNETES}{it}\n")).collect()))
         }
-        What::Test(args) => test::run(args, &mut library, console),
-        What::New(args) => new::run(args),
-        What::Build(args) => match args.package.strip_prefix(KUBERNETES) {
+        GuestSubcommand::Test(args) => test::run(args, &mut library, console),
+        GuestSubcommand::New(args) => new::run(args),
+        GuestSubcommand::Build(args) => match args.package.strip_prefix(KUBERNETES) {
             Some(release) => {
                 if args.out.is_some() {
                     return Err(Failure::usage(
@@ -91,9 +91,9 @@ fn build(args: &BuildArgs, library: &Library, console: &Console) -> Result<Answe
             here.join(Path::new(&name).with_extension("wasm"))
         }
     };
-    let scratch = library.scratch().map_err(|error| told(&error))?;
+    let scratch = library.scratch().map_err(|error| build_failure(&error))?;
     let program = Program {
-        folder: &here,
+        directory: &here,
         package: &args.package,
         tests: false,
         linker_flags: "-s -w",
@@ -103,14 +103,14 @@ fn build(args: &BuildArgs, library: &Library, console: &Console) -> Result<Answe
     let bar = console.progress(&format!("building {}", args.package));
     let built = program.build();
     bar.finish_and_clear();
-    built.map_err(|error| told(&error))?;
+    built.map_err(|error| build_failure(&error))?;
     let shown = out.strip_prefix(&here).unwrap_or(&out).display();
     Ok(Answer::Text(format!(
         "{shown} is built: seaworthy simulate SCENARIO --component NAME=guest:{shown}\n"
     )))
 }
 
-fn told(error: &BuildError) -> Failure {
+fn build_failure(error: &BuildError) -> Failure {
     let failure = Failure::usage(error.to_string());
     match error {
         BuildError::NoGo => {

@@ -4,7 +4,7 @@ use crate::console::Console;
 use crate::failure::Failure;
 use clap::ValueEnum;
 use controlplane::{Component, KUBERNETES, is_known_gate};
-use scenario::{GuestCommand, MODEL, ProgramPlace, ScenarioFile, Settings, Topology};
+use scenario::{GuestCommand, MODEL, ProgramConfig, ScenarioFile, Settings, Topology};
 use schema::KubernetesVersion;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -104,7 +104,7 @@ pub(crate) enum Controllers {
 /// patch.
 #[cfg(feature = "guest")]
 pub(crate) fn built_manager(release: Release) -> Option<trial::RealManager> {
-    let mut library = guest::Library::open(&folder().ok()?);
+    let mut library = guest::Library::open(&cache_directory().ok()?);
     let is_meant = |built: &Release| {
         built.minor == release.minor && (release.patch.is_none() || built.patch == release.patch)
     };
@@ -125,7 +125,7 @@ pub(crate) fn manager(
     console: &Console,
     notes: &mut Vec<String>,
 ) -> Option<trial::RealManager> {
-    let library = guest::Library::open(&folder().ok()?);
+    let library = guest::Library::open(&cache_directory().ok()?);
     let bar = console.progress(&format!("Kubernetes {release}"));
     bar.set_message("loading its controllers");
     if let Some(found) = built_manager(release) {
@@ -141,10 +141,10 @@ pub(crate) fn manager(
     }
     let newest = schema::Schema::for_version(release.minor).patch_version().trim_start_matches('v');
     let wanted = if release.patch.is_some() { release.to_string() } else { newest.to_owned() };
-    let say = |what: &str| bar.set_message(format!("building its controllers, once: {what}"));
-    say("some ten minutes");
-    let built = guest::kubernetes::build(&library, &wanted, &say);
-    say("translating them");
+    let progress = |what: &str| bar.set_message(format!("building its controllers, once: {what}"));
+    progress("some ten minutes");
+    let built = guest::kubernetes::build(&library, &wanted, &progress);
+    progress("translating them");
     let found = match built {
         Ok(()) => built_manager(release),
         Err(error) => {
@@ -171,7 +171,7 @@ pub(crate) fn manager(_: Release, _: &Console, _: &mut Vec<String>) -> Option<tr
 }
 
 /// Returns the cache directory for programs.
-pub(crate) fn folder() -> Result<PathBuf, Failure> {
+pub(crate) fn cache_directory() -> Result<PathBuf, Failure> {
     let of_variable =
         |name: &str| std::env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from);
     let cache = of_variable("XDG_CACHE_HOME").or_else(|| Some(of_variable("HOME")?.join(".cache")));
@@ -190,17 +190,18 @@ impl Programs {
         &mut self,
         process: &str,
         command: &GuestCommand<'_>,
-        place: &ProgramPlace,
+        place: &ProgramConfig,
         base: &Path,
         console: &Console,
     ) -> Result<std::sync::Arc<dyn controlplane::Program>, Failure> {
         let what = command.program;
         let library = match &mut self.0 {
             Some(library) => library,
-            none => none.insert(guest::Library::open(&folder()?)),
+            none => none.insert(guest::Library::open(&cache_directory()?)),
         };
         let bar = console.progress(&format!("loading {what}"));
-        let ProgramPlace { args, mut environment, files, certificates, folders, account, .. } = place.clone();
+        let ProgramConfig { args, mut environment, files, certificates, directories, account, .. } =
+            place.clone();
         environment
             .extend(command.environment.iter().map(|(name, value)| (name.to_string(), value.to_string())));
         let args = command.args.iter().map(ToString::to_string).chain(args).collect();
@@ -210,7 +211,7 @@ impl Programs {
             environment,
             files,
             certificates,
-            folders,
+            directories,
             account,
         };
         let loaded = library.program(container, what, base).map_err(|error| {
@@ -237,7 +238,7 @@ impl Programs {
         &mut self,
         process: &str,
         command: &GuestCommand<'_>,
-        _place: &ProgramPlace,
+        _place: &ProgramConfig,
         _base: &Path,
         _console: &Console,
     ) -> Result<std::sync::Arc<dyn controlplane::Program>, Failure> {

@@ -87,8 +87,8 @@ pub(crate) fn read(name: &str) -> Result<ScenarioFile, Failure> {
     let text = files::read(path, BYTES_MAX)?;
     // The scenario of a search can contain a cluster's objects, including Secrets.
     redact::learn(&object::yaml::parse(&text).unwrap_or_default());
-    let folder = path.parent().unwrap_or(Path::new(".")).to_owned();
-    let load = |beside: &str| manifests(&folder.join(beside));
+    let directory = path.parent().unwrap_or(Path::new(".")).to_owned();
+    let load = |beside: &str| manifests(&directory.join(beside));
     ScenarioFile::parse(name, &text, &load)
         .map_err(|error| Failure::usage(error.to_string()).hint("scenarios/README.md describes the format"))
 }

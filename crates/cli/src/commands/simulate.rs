@@ -16,7 +16,7 @@ use clap::Args;
 use explore::campaign_report::{self, first_failing_run, replay_command};
 
 use rules::property::Outcome;
-use scenario::{Campaign, CampaignResult, Past, RunResult};
+use scenario::{Campaign, CampaignResult, RunResult, SharedPrefix};
 use std::fmt::Write as _;
 use std::num::NonZeroUsize;
 use std::ops::Range;
@@ -88,7 +88,7 @@ pub(super) fn run(args: &SimulateArgs, console: &Console) -> Result<Answer, Fail
     let mut settings = args.changes.settings(&file)?;
     settings.past = args.fork_at.map(|at| {
         let until = Duration::from_millis(u64::try_from(at.as_millis()).unwrap_or(u64::MAX));
-        Past { until, seed: args.seeds.start }
+        SharedPrefix { until, seed: args.seeds.start }
     });
     programs::load(&file, &mut settings, console)?;
     let jobs = match args.jobs {

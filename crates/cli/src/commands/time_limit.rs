@@ -3,7 +3,7 @@
 use crate::sources::parse_duration;
 use clap::Args;
 use indicatif::ProgressBar;
-use scenario::{Settings, Watch};
+use scenario::{RunMonitor, Settings};
 use std::time::{Duration, Instant};
 
 /// The default for runs with a user's program. Kubernetes's controllers and the models are slow only on large
@@ -25,7 +25,7 @@ impl TimeLimit {
     pub(crate) fn watch(&self, settings: &mut Settings, bar: &ProgressBar) {
         let limit = self.time_limit.or(settings.programs.others().next().map(|_| DEFAULT));
         let bar = bar.clone();
-        settings.watch = Watch::new(move |seed| {
+        settings.watch = RunMonitor::new(move |seed| {
             let (began, bar, mut shown) = (Instant::now(), bar.clone(), Duration::ZERO);
             Box::new(move |at, length| {
                 let taken = began.elapsed();

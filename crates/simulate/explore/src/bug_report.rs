@@ -1,12 +1,12 @@
 //! Generates the files of a bug's directory: its explanation, its trace, its run key and a regression test.
 
 use crate::search::{Bug, Symptom};
-use crate::story::{Act, Story, describe};
+use crate::story::{Operation, Story, describe};
 use controlplane::Received;
 use object::{ObjectExt, Value, value};
 use report::duration::timestamp;
 use report::write::{BugPage, LaneRow, WriteError};
-use scenario::{Happening, RecordOptions, Run, RunError, RunRule, ScenarioError, ScenarioFile, Settings};
+use scenario::{HistoryEntry, RecordOptions, Run, RunError, RunRule, ScenarioError, ScenarioFile, Settings};
 
 /// The scenario, in the directory of a search and in that of each bug.
 pub const SCENARIO_FILE: &str = "scenario.yaml";
@@ -70,13 +70,13 @@ pub fn files(
     let file = ScenarioFile::parse(SCENARIO_FILE, text, &|path| Err(format!("there is no file {path}")))?;
     let scenario = file.resolve(settings)?;
     let without = scenario.faults.iter().map(|plan| plan.name.clone()).collect();
-    let keep = RecordOptions { history: true, ..RecordOptions::default() };
-    let faultless = scenario::run(&file, &Settings { without, ..settings.clone() }, bug.seed, &keep)?;
+    let record = RecordOptions { history: true, ..RecordOptions::default() };
+    let faultless = scenario::run(&file, &Settings { without, ..settings.clone() }, bug.seed, &record)?;
     let run = scenario::run(
         &file,
         settings,
         bug.seed,
-        &RecordOptions { faultless: faultless.tally.clone(), ..keep },
+        &RecordOptions { faultless: faultless.tally.clone(), ..record },
     )?;
     let mut files = vec![(KEY_FILE, format!("{}\n", run.result.key))];
     let Some(symptom) = Symptom::all(&run, &bug.scenario).into_iter().min_by_key(|it| it.key != bug.symptom)
@@ -139,7 +139,7 @@ pub fn files(
         rows: Vec::new(),
         differences: differences.map(|it| it.to_string()).collect(),
     };
-    let mut acts: Vec<(&Act, &str)> =
+    let mut acts: Vec<(&Operation, &str)> =
         story.acts.iter().map(|act| (act, if act.is_extra { "+ " } else { "" })).collect();
     acts.extend(story.missing.iter().map(|act| (act, "- ")));
     acts.sort_by_key(|(act, _)| act.at);
@@ -189,7 +189,7 @@ fn escape_markdown(text: &str) -> String {
     escaped.replace('`', r"\`").replace("](", r"]\(").replace('*', r"\*").replace(r"-\*:", "-*:")
 }
 
-fn fill_lanes(page: &mut BugPage, story: &Story, acts: &[(&Act, &str)]) {
+fn fill_lanes(page: &mut BugPage, story: &Story, acts: &[(&Operation, &str)]) {
     let first = story
         .faults
         .iter()
@@ -245,13 +245,13 @@ fn trace(run: &Run) -> String {
             lines.push((*at, line.with(&["type"], what).with(&["who"], who)))
         };
         match happening {
-            Happening::Restore(state) => add("restore", "etcd", value!({"revision": state.revision()})),
-            Happening::Commit(commit) => {
+            HistoryEntry::Restore(state) => add("restore", "etcd", value!({"revision": state.revision()})),
+            HistoryEntry::Commit(commit) => {
                 for event in &commit.events {
                     add("commit", &commit.user_agent, about(&event.object).with(&["text"], describe(event)));
                 }
             }
-            Happening::Receipt(it) => match &it.what {
+            HistoryEntry::Receipt(it) => match &it.what {
                 Received::Watch { after, .. } => {
                     add("watch", &it.client, value!({"resource": &it.resource, "revision": *after}))
                 }

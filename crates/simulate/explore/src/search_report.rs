@@ -1,7 +1,7 @@
 //! Builds the report of a search.
 
 use crate::bug_report::{SCENARIO_FILE, SUMMARY_FILE};
-use crate::search::{BUGS_MAX, Progress};
+use crate::search::{BUGS_MAX, SearchState};
 use object::ObjectExt;
 use report::{Chapter, CheckResult, Code, Draft, Finding, Looked, ObjectRef, Outcome, Report, Table, plural};
 use std::path::{Path, PathBuf};
@@ -14,7 +14,7 @@ pub fn bug_directory(directory: &Path, at: usize, symptom: &str) -> PathBuf {
 }
 
 /// Completes the report of a search that is stored in `directory`.
-pub fn report(directory: &Path, mut draft: Draft, progress: &Progress) -> Report {
+pub fn report(directory: &Path, mut draft: Draft, progress: &SearchState) -> Report {
     let mut strategies = Table::new("Runs by verdict", ["strategy", "valid", "invalid", "unknown"]);
     for (name, score) in &progress.strategies {
         strategies.row([

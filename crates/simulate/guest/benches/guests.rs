@@ -6,7 +6,7 @@
 #![expect(clippy::print_stdout, reason = "a bench shows its table")]
 
 use controlplane::{Cluster, ClusterConfig, Component, Programs};
-use guest::{Bounds, Container, Guest, Heard, Library, Template};
+use guest::{Container, Guest, HostMessage, Library, Limits, Template};
 use schema::KubernetesVersion;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -56,13 +56,13 @@ fn main() {
     // The first load may compile the module.
     load();
     let (loading, guest) = median(load);
-    let template = Template::new(&guest, Bounds::default()).expect("a guest");
+    let template = Template::new(&guest, Limits::default()).expect("a guest");
     let (booting, mut booted) =
         median(|| template.boot(&Container::named("bench")).expect("it gets as far as its start"));
     let (copying, copy) = median(|| template.copy(&mut booted));
     let (resuming, mut running) = median(|| template.resume(&copy));
     let args = ["kube-controller-manager", "--master=http://api", "--secure-port=0", "--leader-elect=false"];
-    running.tell(&Heard::Start { draws: 1, args: &args.map(str::to_owned), environment: &[] });
+    running.tell(&HostMessage::Start { draws: 1, args: &args.map(str::to_owned), environment: &[] });
     let mut now_ns = 1_000_000_000;
     running.step(now_ns, 0).expect("it starts");
     let (stepping, ()) = median(|| {

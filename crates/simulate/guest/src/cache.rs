@@ -20,7 +20,7 @@ const MAPPED_BYTES_MIN: u64 = 8 << 20;
 pub(crate) struct Cache {
     engine: Engine,
     /// The root directory of the cache, and this engine's subdirectory.
-    folders: Option<(PathBuf, PathBuf)>,
+    directories: Option<(PathBuf, PathBuf)>,
 }
 
 /// Returns SHA-256 in hexadecimal.
@@ -30,7 +30,7 @@ pub(crate) fn digest(bytes: &[u8]) -> String {
 
 impl Cache {
     /// Opens the cache in a directory. Without one, nothing is stored.
-    pub(crate) fn new(engine: &Engine, folder: Option<&Path>) -> Self {
+    pub(crate) fn new(engine: &Engine, directory: Option<&Path>) -> Self {
         #[expect(
             deprecated,
             reason = "the one hasher of the standard library that does not change between runs"
@@ -38,12 +38,15 @@ impl Cache {
         let mut hasher = std::hash::SipHasher::new();
         engine.precompile_compatibility_hash().hash(&mut hasher);
         let own = format!("{:016x}", hasher.finish());
-        Self { engine: engine.clone(), folders: folder.map(|folder| (folder.to_owned(), folder.join(own))) }
+        Self {
+            engine: engine.clone(),
+            directories: directory.map(|directory| (directory.to_owned(), directory.join(own))),
+        }
     }
 
     /// Returns the path and size of an entry, and marks it as recently used.
     pub(crate) fn find(&self, name: &str) -> Option<(PathBuf, u64)> {
-        let path = self.folders.as_ref()?.1.join(name);
+        let path = self.directories.as_ref()?.1.join(name);
         let file = File::open(&path).ok()?;
         let _ = file.set_modified(SystemTime::now());
         Some((path, file.metadata().ok()?.len()))
@@ -66,21 +69,21 @@ impl Cache {
     }
 
     /// Writes an entry atomically.
-    pub(crate) fn keep(&self, name: &str, bytes: &[u8]) {
-        let Some((_, folder)) = &self.folders else { return };
+    pub(crate) fn store(&self, name: &str, bytes: &[u8]) {
+        let Some((_, directory)) = &self.directories else { return };
         // Without the file, the code is compiled again.
-        let write = || host::files::write(&folder.join(name), bytes, host::files::Readers::Default);
-        if let Err(error) = fs::create_dir_all(folder).and_then(|()| write()) {
-            tracing::debug!(directory = %folder.display(), %error, "cannot cache compiled code");
+        let write = || host::files::write(&directory.join(name), bytes, host::files::Readers::Default);
+        if let Err(error) = fs::create_dir_all(directory).and_then(|()| write()) {
+            tracing::debug!(directory = %directory.display(), %error, "cannot cache compiled code");
         }
     }
 
     /// Evicts the least recently used entries of all engines until the rest fits.
     pub(crate) fn trim(&self, bytes_max: u64) {
-        let Some((root, _)) = &self.folders else { return };
-        let entries = |folder: &Path| fs::read_dir(folder).into_iter().flatten().flatten();
-        let folders = entries(root).filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir()));
-        let files = folders.flat_map(|folder| entries(&folder.path())).filter_map(|file| {
+        let Some((root, _)) = &self.directories else { return };
+        let entries = |directory: &Path| fs::read_dir(directory).into_iter().flatten().flatten();
+        let directories = entries(root).filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir()));
+        let files = directories.flat_map(|directory| entries(&directory.path())).filter_map(|file| {
             let about = file.metadata().ok()?;
             Some((about.modified().ok()?, about.len(), file.path()))
         });
@@ -102,10 +105,10 @@ mod tests {
 
     #[test]
     fn what_was_used_longest_ago_goes_first_and_what_is_damaged_is_not_loaded() {
-        let folder = host::files::temporary_directory("test").unwrap();
-        let cache = Cache::new(&Engine::default(), Some(folder.path()));
+        let directory = host::files::temporary_directory("test").unwrap();
+        let cache = Cache::new(&Engine::default(), Some(directory.path()));
         for name in ["a", "b", "c"] {
-            cache.keep(name, &[0; 10]);
+            cache.store(name, &[0; 10]);
             let file = File::open(cache.find(name).unwrap().0).unwrap();
             file.set_modified(SystemTime::UNIX_EPOCH).unwrap();
         }

@@ -35,10 +35,10 @@ pub(crate) struct Code {
     /// The part that each table slot belongs to.
     slots: BTreeMap<u32, usize>,
     /// The best available code of each part. The lock is held while the part is compiled.
-    ready: Vec<Mutex<Option<Arc<Translation>>>>,
+    ready: Vec<Mutex<Option<Arc<CompiledModule>>>>,
     /// Parts that were called but are in no group yet, in the order of their first calls.
     ungrouped: Mutex<Vec<usize>>,
-    ahead: (Mutex<Ahead>, Condvar),
+    ahead: (Mutex<PrefetchQueue>, Condvar),
     /// The name of the cache entry that lists this program's groups, one per line.
     list: String,
     /// The number of modules that were not in the cache when they were needed.
@@ -46,14 +46,14 @@ pub(crate) struct Code {
 }
 
 /// The machine code of a part or a group.
-pub(crate) struct Translation {
+pub(crate) struct CompiledModule {
     pub(crate) module: Module,
     pub(crate) imports: Vec<Import>,
 }
 
 /// Parts that may be called soon, the most likely last, and all parts that were ever queued.
 #[derive(Default)]
-struct Ahead {
+struct PrefetchQueue {
     waiting: Vec<usize>,
     seen: BTreeSet<usize>,
 }
@@ -63,14 +63,14 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 }
 
 /// Returns a deterministic engine: no threads, canonical NaNs, and fuel metering.
-fn engine(takes_its_time: bool) -> Engine {
+fn engine(optimize: bool) -> Engine {
     let mut config = Config::new();
     config
         .consume_fuel(true)
         .operator_cost(OperatorCost { Nop: 1, ..OperatorCost::default() })
         .cranelift_nan_canonicalization(true)
-        .cranelift_opt_level(if takes_its_time { OptLevel::Speed } else { OptLevel::None })
-        .parallel_compilation(takes_its_time)
+        .cranelift_opt_level(if optimize { OptLevel::Speed } else { OptLevel::None })
+        .parallel_compilation(optimize)
         .generate_address_map(false)
         .native_unwind_info(cfg!(windows))
         .max_wasm_stack(STACK_BYTES_MAX)
@@ -81,10 +81,10 @@ fn engine(takes_its_time: bool) -> Engine {
 
 impl Code {
     /// Prepares the parts of the program with this digest. Compiled code is cached in `directory`.
-    pub(crate) fn new(parts: Parts, digest: &str, folder: Option<&Path>) -> Arc<Self> {
+    pub(crate) fn new(parts: Parts, digest: &str, directory: Option<&Path>) -> Arc<Self> {
         let engine = engine(false);
         let code = Arc::new(Self {
-            cache: Cache::new(&engine, folder),
+            cache: Cache::new(&engine, directory),
             slots: parts.slots(),
             ready: std::iter::repeat_with(Mutex::default).take(parts.count()).collect(),
             ungrouped: Mutex::default(),
@@ -94,13 +94,13 @@ impl Code {
             engine,
             parts,
         });
-        if folder.is_some() {
+        if directory.is_some() {
             let (groups, weak) = (code.load_groups(), Arc::downgrade(&code));
             for _ in 1..thread::available_parallelism().map_or(1, NonZeroUsize::get) {
                 let weak = weak.clone();
                 thread::spawn(move || {
                     while let Some(code) = weak.upgrade() {
-                        code.translate_ahead();
+                        code.compile_ahead();
                     }
                 });
             }
@@ -111,17 +111,17 @@ impl Code {
 
     /// Compiles the core module, which every instance starts with.
     pub(crate) fn core(&self) -> Result<Module, WasmError> {
-        self.translate(&self.parts.core(), &[])
+        self.compile(&self.parts.core(), &[])
     }
 
     /// Returns the code for a table slot; `None` if no function belongs there.
-    pub(crate) fn at(&self, slot: u32) -> Result<Option<Arc<Translation>>, WasmError> {
+    pub(crate) fn at(&self, slot: u32) -> Result<Option<Arc<CompiledModule>>, WasmError> {
         let Some(part) = self.slots.get(&slot).copied() else { return Ok(None) };
         let mut ready = lock(&self.ready[part]);
         if ready.is_none() {
             let source = self.parts.module(&[part], Addresses::Imported)?;
-            let module = self.translate(&source.bytes, &source.callees)?;
-            *ready = Some(Arc::new(Translation { module, imports: source.imports }));
+            let module = self.compile(&source.bytes, &source.callees)?;
+            *ready = Some(Arc::new(CompiledModule { module, imports: source.imports }));
             lock(&self.ungrouped).push(part);
         }
         Ok(ready.clone())
@@ -133,39 +133,39 @@ impl Code {
     }
 
     /// Compiles a module without optimization, or loads it from the cache.
-    fn translate(&self, source: &[u8], callees: &[u32]) -> Result<Module, WasmError> {
+    fn compile(&self, source: &[u8], callees: &[u32]) -> Result<Module, WasmError> {
         let name = digest(source);
         if let Some(module) = self.cache.module(&name) {
             return Ok(module);
         }
         self.misses.fetch_add(1, Ordering::Relaxed);
-        self.expect(callees);
+        self.prefetch(callees);
         // The waiting guest may have used most of this thread's stack.
         let made = thread::scope(|scope| scope.spawn(|| Module::new(&self.engine, source)).join());
         let module = made.map_err(|_| WasmError::CompilerPanicked)?.map_err(WasmError::Compile)?;
         if let Ok(code) = module.serialize() {
-            self.cache.keep(&name, &code);
+            self.cache.store(&name, &code);
         }
         Ok(module)
     }
 
     /// Queues the parts at these table slots for compilation on other cores.
-    fn expect(&self, slots: &[u32]) {
-        let Ahead { waiting, seen } = &mut *lock(&self.ahead.0);
+    fn prefetch(&self, slots: &[u32]) {
+        let PrefetchQueue { waiting, seen } = &mut *lock(&self.ahead.0);
         waiting.extend(slots.iter().rev().map(|slot| self.slots[slot]).filter(|part| seen.insert(*part)));
         waiting.drain(..waiting.len().saturating_sub(AHEAD_MAX));
         self.ahead.1.notify_all();
     }
 
     /// Waits briefly for a queued part, and compiles it into the cache.
-    fn translate_ahead(&self) -> Option<()> {
+    fn compile_ahead(&self) -> Option<()> {
         let waited =
             self.ahead.1.wait_timeout_while(lock(&self.ahead.0), LOOK_EVERY, |it| it.waiting.is_empty());
         let part = waited.ok()?.0.waiting.pop()?;
         let _translating = self.ready[part].try_lock().ok().filter(|ready| ready.is_none())?;
         let source = self.parts.module(&[part], Addresses::Imported).ok()?.bytes;
         let name = Some(digest(&source)).filter(|name| self.cache.find(name).is_none())?;
-        self.cache.keep(&name, &self.engine.precompile_module(&source).ok()?);
+        self.cache.store(&name, &self.engine.precompile_module(&source).ok()?);
         Some(())
     }
 
@@ -186,9 +186,9 @@ impl Code {
         let source = self.parts.module(parts, Addresses::Inline).ok()?;
         let name = digest(&source.bytes);
         if let Some(slow) = slow {
-            self.cache.keep(&name, &slow.precompile_module(&source.bytes).ok()?);
+            self.cache.store(&name, &slow.precompile_module(&source.bytes).ok()?);
         }
-        let group = Arc::new(Translation { module: self.cache.module(&name)?, imports: source.imports });
+        let group = Arc::new(CompiledModule { module: self.cache.module(&name)?, imports: source.imports });
         for part in parts {
             *lock(&self.ready[*part]) = Some(group.clone());
         }
@@ -216,7 +216,7 @@ fn improve(code: &Weak<Code>, mut list: String) {
         parts.sort_unstable();
         if count > 0 && code.group(&parts, Some(&slow)).is_some() {
             list += &(parts.iter().map(ToString::to_string).collect::<Vec<_>>().join(" ") + "\n");
-            code.cache.keep(&code.list, list.as_bytes());
+            code.cache.store(&code.list, list.as_bytes());
         }
     }
 }

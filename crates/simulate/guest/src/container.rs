@@ -26,7 +26,7 @@ pub struct Container {
     /// File contents by path.
     pub files: BTreeMap<String, String>,
     /// Empty directories.
-    pub folders: Vec<String>,
+    pub directories: Vec<String>,
     /// Directories that get a serving certificate.
     pub certificates: Vec<String>,
     /// The namespace and name of its ServiceAccount. Without one it has full access.
@@ -49,16 +49,16 @@ impl Container {
 
     /// Writes the container's files, and copies its certificate once that has been generated.
     pub(crate) fn mount(&self, files: &mut Files) {
-        let folders = self.certificates.iter().map(String::as_str).chain([METRICS_CERTIFICATES]);
-        for (folder, name) in folders.flat_map(|folder| CERTIFICATE.map(|name| (folder, name))) {
+        let directories = self.certificates.iter().map(String::as_str).chain([METRICS_CERTIFICATES]);
+        for (directory, name) in directories.flat_map(|directory| CERTIFICATE.map(|name| (directory, name))) {
             if let Some(made) = files.get(&format!("{CERTIFICATES}/{name}")).map(|bytes| bytes.to_vec()) {
-                files.put(&format!("{folder}/{name}"), made);
+                files.put(&format!("{directory}/{name}"), made);
             }
         }
         if let Some((namespace, _)) = &self.account {
             files.put(&format!("{ACCOUNT}/namespace"), namespace.clone().into_bytes());
         }
-        self.folders.iter().for_each(|folder| files.put_folder(folder));
+        self.directories.iter().for_each(|directory| files.put_directory(directory));
         for (path, text) in &self.files {
             files.put(path, text.clone().into_bytes());
         }

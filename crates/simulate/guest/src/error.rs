@@ -1,6 +1,6 @@
 //! Errors of loading and starting a WebAssembly module.
 
-use crate::instance::End;
+use crate::instance::Termination;
 
 /// A module is not valid WebAssembly, or was not built for the simulation.
 #[derive(Debug, thiserror::Error)]
@@ -42,5 +42,5 @@ pub enum StartError {
     Instantiate(wasmtime::Error),
     /// The program terminated while its packages were initialized. `log` is the tail of its log.
     #[error("{end}\n{}", log.join("\n"))]
-    Terminated { end: End, log: Vec<String> },
+    Terminated { end: Termination, log: Vec<String> },
 }

@@ -11,7 +11,7 @@ const MESSAGE_BYTES_MAX: usize = 64 << 20;
 
 /// A message from a guest.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Said {
+pub enum GuestMessage {
     /// An HTTP request.
     Request { id: u32, request: HttpRequest },
     /// Cancels a request.
@@ -30,7 +30,7 @@ pub enum Said {
 
 /// A message to a guest.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Heard<'a> {
+pub enum HostMessage<'a> {
     /// The guest has nothing left to do at this instant.
     Idle,
     /// Starts the program.
@@ -72,16 +72,16 @@ pub enum Heard<'a> {
 #[error(
     "the guest sent a message that is none ({0}); its copy of the package seaworthy may be of another release"
 )]
-pub struct Garbled(&'static str);
+pub struct MalformedMessage(&'static str);
 
-impl Said {
+impl GuestMessage {
     /// Decodes a message.
-    pub fn read(bytes: &[u8]) -> Result<Self, Garbled> {
+    pub fn read(bytes: &[u8]) -> Result<Self, MalformedMessage> {
         if bytes.len() > MESSAGE_BYTES_MAX {
-            return Err(Garbled("it is too long"));
+            return Err(MalformedMessage("it is too long"));
         }
         let mut rest = bytes;
-        let kind = *rest.split_off_first().ok_or(Garbled("it is empty"))?;
+        let kind = *rest.split_off_first().ok_or(MalformedMessage("it is empty"))?;
         let id = number(&mut rest)?;
         match kind {
             1 => {
@@ -104,28 +104,28 @@ impl Said {
                 let code = number(&mut rest)? as u16;
                 Ok(Self::Served { id, code, body: text(&mut rest)?.to_string() })
             }
-            _ => Err(Garbled("its kind is unknown")),
+            _ => Err(MalformedMessage("its kind is unknown")),
         }
     }
 }
 
-fn number(rest: &mut &[u8]) -> Result<u32, Garbled> {
-    let (head, tail) = rest.split_first_chunk::<4>().ok_or(Garbled("it ends too early"))?;
+fn number(rest: &mut &[u8]) -> Result<u32, MalformedMessage> {
+    let (head, tail) = rest.split_first_chunk::<4>().ok_or(MalformedMessage("it ends too early"))?;
     *rest = tail;
     Ok(u32::from_le_bytes(*head))
 }
 
-fn slice<'a>(rest: &mut &'a [u8]) -> Result<&'a [u8], Garbled> {
+fn slice<'a>(rest: &mut &'a [u8]) -> Result<&'a [u8], MalformedMessage> {
     let length = number(rest)? as usize;
-    rest.split_off(..length).ok_or(Garbled("it ends too early"))
+    rest.split_off(..length).ok_or(MalformedMessage("it ends too early"))
 }
 
-fn text(rest: &mut &[u8]) -> Result<Text, Garbled> {
+fn text(rest: &mut &[u8]) -> Result<Text, MalformedMessage> {
     let bytes = slice(rest)?;
-    std::str::from_utf8(bytes).map(Into::into).map_err(|_| Garbled("a text is not UTF-8"))
+    std::str::from_utf8(bytes).map(Into::into).map_err(|_| MalformedMessage("a text is not UTF-8"))
 }
 
-impl Heard<'_> {
+impl HostMessage<'_> {
     /// Encodes the message and appends it to the guest's input.
     pub fn write(&self, out: &mut Vec<u8>) {
         let begin = out.len();
@@ -141,7 +141,7 @@ impl Heard<'_> {
             Self::Failed { .. } => 8,
         };
         out.extend([0, 0, 0, 0, kind]);
-        let mut put = Put(out);
+        let mut put = Encoder(out);
         match self {
             Self::Idle => {}
             Self::Start { draws, args, environment } => {
@@ -185,9 +185,9 @@ impl Heard<'_> {
     }
 }
 
-struct Put<'a>(&'a mut Vec<u8>);
+struct Encoder<'a>(&'a mut Vec<u8>);
 
-impl Put<'_> {
+impl Encoder<'_> {
     fn number(&mut self, number: u32) {
         self.0.extend(number.to_le_bytes());
     }
@@ -206,24 +206,26 @@ mod tests {
     fn a_message_that_is_cut_anywhere_is_refused() {
         let mut whole = vec![1, 7, 0, 0, 0];
         for part in ["GET", "/api"] {
-            Put(&mut whole).text(part);
+            Encoder(&mut whole).text(part);
         }
-        Put(&mut whole).number(1);
+        Encoder(&mut whole).number(1);
         for part in ["Accept", "application/json", "body"] {
-            Put(&mut whole).text(part);
+            Encoder(&mut whole).text(part);
         }
-        let Ok(Said::Request { id: 7, request }) = Said::read(&whole) else { panic!("it is a request") };
+        let Ok(GuestMessage::Request { id: 7, request }) = GuestMessage::read(&whole) else {
+            panic!("it is a request")
+        };
         assert_eq!((&*request.method, request.header("accept")), ("GET", Some("application/json")));
         for length in 0..whole.len() {
-            assert!(Said::read(&whole[..length]).is_err(), "{length} bytes");
+            assert!(GuestMessage::read(&whole[..length]).is_err(), "{length} bytes");
         }
     }
 
     #[test]
     fn a_frame_says_its_length() {
         let mut out = Vec::new();
-        Heard::Idle.write(&mut out);
-        Heard::Body { id: 3, bytes: b"ab" }.write(&mut out);
+        HostMessage::Idle.write(&mut out);
+        HostMessage::Body { id: 3, bytes: b"ab" }.write(&mut out);
         assert_eq!(out, [0, 0, 0, 0, 0, 6, 0, 0, 0, 3, 3, 0, 0, 0, b'a', b'b']);
     }
 }

@@ -12,8 +12,8 @@ use std::process::Command;
 
 /// Expands to the path and the contents of a file in `guests/go`.
 macro_rules! file {
-    ($folder:literal, $path:literal) => {
-        ($path, include_str!(concat!("../../../../guests/go/", $folder, $path)))
+    ($directory:literal, $path:literal) => {
+        ($path, include_str!(concat!("../../../../guests/go/", $directory, $path)))
     };
 }
 
@@ -28,7 +28,7 @@ const PACKAGE: &[(&str, &str)] = &[
 ];
 
 /// Patches to Go's standard library: file, original text, replacement.
-const LIBRARY: &[(&str, &str, &str)] = &[
+const STDLIB_PATCHES: &[(&str, &str, &str)] = &[
     // Goroutines that become ready together run in an order that follows the seed, as under Go's race detector.
     ("runtime/proc.go", "const randomizeScheduler = raceenabled", "const randomizeScheduler = true"),
     // The same for those that become ready one after the other. The constant alone does nothing for them where there is
@@ -68,7 +68,7 @@ const LIBRARY: &[(&str, &str, &str)] = &[
 ];
 
 /// Replacements for files of other modules that do not compile for WASI, and added files.
-const GAPS: &[(&str, &str)] = &[
+const REPLACED_FILES: &[(&str, &str)] = &[
     file!("_overlay/", "github.com/coreos/go-systemd/v22/journal/journal_unix.go"),
     file!("_overlay/", "github.com/moby/term/term_unix.go"),
     file!("_overlay/", "github.com/moby/term/termios_nonbsd.go"),
@@ -86,7 +86,7 @@ const GAPS: &[(&str, &str)] = &[
 ];
 
 /// Patches to other modules, applied if their version contains the text: file, original text, replacement.
-const LINES: &[(&str, &str, &str)] = &[
+const MODULE_PATCHES: &[(&str, &str, &str)] = &[
     // Nothing else changes a program's files, so a watcher never fires. Versions differ in where they report
     // WASI as unsupported.
     (
@@ -122,16 +122,16 @@ const LINES: &[(&str, &str, &str)] = &[
 ];
 
 /// The overlay directory of the package `seaworthy` in the program's module.
-const PACKAGE_FOLDER: &str = "seaworthyguest";
+const PACKAGE_DIRECTORY: &str = "seaworthyguest";
 /// The overlay directory of patched modules. Go embeds this path in the binary, so it must be the same on
 /// every machine.
-const MIRRORS_FOLDER: &str = "seaworthymodules";
+const MIRRORS_DIRECTORY: &str = "seaworthymodules";
 
 /// A build of a Go package as a guest.
 #[derive(Clone, Debug)]
 pub struct Program<'a> {
     /// The working directory of `go`, inside the program's module.
-    pub folder: &'a Path,
+    pub directory: &'a Path,
     /// The package, as `go build` takes it.
     pub package: &'a str,
     /// Build the package's tests instead of the package.
@@ -173,15 +173,15 @@ pub enum BuildError {
 const GO_TIME_MAX: std::time::Duration = std::time::Duration::from_hours(2);
 
 /// Runs `go` with WASI as the target, and returns its stdout.
-pub(crate) fn go(folder: &Path, arguments: &[&str]) -> Result<String, BuildError> {
-    tracing::debug!(?arguments, directory = %folder.display(), "running go");
+pub(crate) fn go(directory: &Path, arguments: &[&str]) -> Result<String, BuildError> {
+    tracing::debug!(?arguments, directory = %directory.display(), "running go");
     let mut command = Command::new("go");
-    command.args(arguments).current_dir(folder);
+    command.args(arguments).current_dir(directory);
     // Override the user's settings: the target is fixed, and cgo is off.
     command.env("GOOS", "wasip1").env("GOARCH", "wasm").env("CGO_ENABLED", "0").env_remove("GOFLAGS");
     let output = host::process::output(&mut command, GO_TIME_MAX).map_err(|error| match error.kind() {
         io::ErrorKind::NotFound => BuildError::NoGo,
-        _ => BuildError::File { path: folder.to_owned(), source: error },
+        _ => BuildError::File { path: directory.to_owned(), source: error },
     })?;
     if output.status.success() {
         return Ok(String::from_utf8_lossy(&output.stdout).into_owned());
@@ -192,19 +192,19 @@ pub(crate) fn go(folder: &Path, arguments: &[&str]) -> Result<String, BuildError
 }
 
 pub(crate) fn write(path: &Path, text: &str) -> Result<(), BuildError> {
-    let wrong = |source| BuildError::File { path: path.to_owned(), source };
-    path.parent().map_or(Ok(()), fs::create_dir_all).map_err(wrong)?;
-    fs::write(path, text).map_err(wrong)
+    let failed = |source| BuildError::File { path: path.to_owned(), source };
+    path.parent().map_or(Ok(()), fs::create_dir_all).map_err(failed)?;
+    fs::write(path, text).map_err(failed)
 }
 
 impl Program<'_> {
     /// Runs the build. On failure, the output file is left untouched.
     pub fn build(&self) -> Result<(), BuildError> {
-        let about = go(self.folder, &["env", "GOROOT", "GOVERSION"])?;
+        let about = go(self.directory, &["env", "GOROOT", "GOVERSION"])?;
         let (root, version) = about.trim_end().split_once('\n').unwrap_or((&about, ""));
         let mut overlay = self.library(Path::new(root), version)?;
         overlay.extend(self.package()?);
-        overlay.extend(self.closed_gaps()?);
+        overlay.extend(self.patched_dependencies()?);
         let replaced = serde_json::json!({ "Replace": overlay });
         let listed = self.scratch.join("overlay.json");
         write(&listed, &replaced.to_string())?;
@@ -215,7 +215,7 @@ impl Program<'_> {
             ["-trimpath", "-tags=timetzdata", "-buildvcs=false", "-buildmode=c-shared", "-overlay", &listed];
         let verb: &[&str] = if self.tests { &["test", "-c", "-vet=off"] } else { &["build"] };
         let last = ["-ldflags", self.linker_flags, "-o", &out, self.package];
-        go(self.folder, &[verb, &flags, &last].concat())?;
+        go(self.directory, &[verb, &flags, &last].concat())?;
         if self.tests && !unfinished.exists() {
             return Err(BuildError::NoTests(self.package.to_owned()));
         }
@@ -226,7 +226,7 @@ impl Program<'_> {
     /// Writes the patched files of the standard library, and returns their overlay entries.
     fn library(&self, root: &Path, version: &str) -> Result<BTreeMap<PathBuf, PathBuf>, BuildError> {
         let mut overlay = BTreeMap::new();
-        for (file, before, after) in LIBRARY {
+        for (file, before, after) in STDLIB_PATCHES {
             let path = root.join("src").join(file);
             // A file may have several patches.
             let text = fs::read_to_string(overlay.get(&path).unwrap_or(&path)).unwrap_or_default();
@@ -243,30 +243,31 @@ impl Program<'_> {
     /// Writes the package `seaworthy` and a file that imports it, and returns their overlay entries.
     fn package(&self) -> Result<BTreeMap<PathBuf, PathBuf>, BuildError> {
         let form = "{{.Dir}}\n{{.Name}}\n{{.Module.Path}}\n{{.Module.Dir}}";
-        let found = go(self.folder, &["list", "-f", form, self.package])?;
+        let found = go(self.directory, &["list", "-f", form, self.package])?;
         let mut lines = found.lines().map(ToOwned::to_owned);
         let mut next = || lines.next().unwrap_or_default();
-        let (folder, name, module, module_folder) = (next(), next(), next(), next());
+        let (directory, name, module, module_directory) = (next(), next(), next(), next());
         let mut overlay = BTreeMap::new();
         for (file, text) in PACKAGE {
-            let path = self.scratch.join(PACKAGE_FOLDER).join(file);
+            let path = self.scratch.join(PACKAGE_DIRECTORY).join(file);
             write(&path, text)?;
-            overlay.insert(Path::new(&module_folder).join(PACKAGE_FOLDER).join(file), path);
+            overlay.insert(Path::new(&module_directory).join(PACKAGE_DIRECTORY).join(file), path);
         }
         let import = self.scratch.join("import.go");
-        write(&import, &format!("package {name}\n\nimport _ \"{module}/{PACKAGE_FOLDER}\"\n"))?;
-        overlay.insert(Path::new(&folder).join("seaworthy_guest.go"), import);
+        write(&import, &format!("package {name}\n\nimport _ \"{module}/{PACKAGE_DIRECTORY}\"\n"))?;
+        overlay.insert(Path::new(&directory).join("seaworthy_guest.go"), import);
         Ok(overlay)
     }
 
     /// Patches the program's dependencies, and returns the overlay entries. Go does not allow overlays in the
     /// module cache, so such modules are mirrored and replaced in an overlay of the user's `go.mod` or
     /// `go.work`.
-    fn closed_gaps(&self) -> Result<BTreeMap<PathBuf, PathBuf>, BuildError> {
+    fn patched_dependencies(&self) -> Result<BTreeMap<PathBuf, PathBuf>, BuildError> {
         let tests: &[&str] = if self.tests { &["-test"] } else { &[] };
         let form = "{{with .Module}}{{$.ImportPath}}\t{{$.Dir}}\t{{.Path}}\t{{.Dir}}{{end}}";
-        let used = go(self.folder, &[&["list", "-deps", "-e", "-f", form], tests, &[self.package]].concat())?;
-        let about = go(self.folder, &["env", "GOMODCACHE", "GOMOD", "GOWORK"])?;
+        let used =
+            go(self.directory, &[&["list", "-deps", "-e", "-f", form], tests, &[self.package]].concat())?;
+        let about = go(self.directory, &["env", "GOMODCACHE", "GOMOD", "GOWORK"])?;
         let [cache, module_file, work_file] =
             [0, 1, 2].map(|n| Path::new(about.lines().nth(n).unwrap_or_default()));
         let (verb, own) = if work_file.is_file() { ("work", work_file) } else { ("mod", module_file) };
@@ -276,23 +277,25 @@ impl Program<'_> {
             &fs::read_to_string(own).map_err(|source| BuildError::File { path: own.to_owned(), source })?,
         )?;
         let (mut overlay, mut mirrored) = (BTreeMap::new(), BTreeSet::new());
-        let mirrors = own.with_file_name(MIRRORS_FOLDER);
+        let mirrors = own.with_file_name(MIRRORS_DIRECTORY);
         for line in used.lines() {
-            let [package, folder, module, source] = line.split('\t').collect::<Vec<_>>()[..] else {
+            let [package, directory, module, source] = line.split('\t').collect::<Vec<_>>()[..] else {
                 continue;
             };
-            let is_cached = Path::new(folder).starts_with(cache);
-            for (name, text) in changed_files(package, Path::new(folder)) {
+            let is_cached = Path::new(directory).starts_with(cache);
+            for (name, text) in changed_files(package, Path::new(directory)) {
                 if is_cached && mirrored.insert(module) {
                     mirror(Path::new(source), &mirrors.join(module), &mut overlay)
                         .map_err(|error| BuildError::File { path: source.into(), source: error })?;
-                    let replace = format!("-replace={module}=./{MIRRORS_FOLDER}/{module}");
-                    go(self.folder, &[verb, "edit", &replace, &changed.to_string_lossy()])?;
+                    let replace = format!("-replace={module}=./{MIRRORS_DIRECTORY}/{module}");
+                    go(self.directory, &[verb, "edit", &replace, &changed.to_string_lossy()])?;
                 }
                 let place = self.scratch.join("modules").join(package).join(name);
                 write(&place, &text)?;
-                overlay
-                    .insert(if is_cached { mirrors.join(package) } else { folder.into() }.join(name), place);
+                overlay.insert(
+                    if is_cached { mirrors.join(package) } else { directory.into() }.join(name),
+                    place,
+                );
             }
         }
         overlay.insert(own.to_owned(), changed);
@@ -301,14 +304,14 @@ impl Program<'_> {
 }
 
 /// Returns the patched files of a package by name.
-fn changed_files(package: &str, folder: &Path) -> BTreeMap<&'static str, String> {
+fn changed_files(package: &str, directory: &Path) -> BTreeMap<&'static str, String> {
     let name =
         |file: &'static str| file.rsplit_once('/').filter(|(of, _)| *of == package).map(|(_, name)| name);
     let mut files: BTreeMap<_, _> =
-        GAPS.iter().filter_map(|(file, text)| Some((name(file)?, (*text).to_owned()))).collect();
-    for (file, before, after) in LINES {
+        REPLACED_FILES.iter().filter_map(|(file, text)| Some((name(file)?, (*text).to_owned()))).collect();
+    for (file, before, after) in MODULE_PATCHES {
         let Some(name) = name(file) else { continue };
-        let text = files.get(name).cloned().or_else(|| fs::read_to_string(folder.join(name)).ok());
+        let text = files.get(name).cloned().or_else(|| fs::read_to_string(directory.join(name)).ok());
         files.extend(
             text.filter(|text| text.contains(before)).map(|text| (name, text.replace(before, after))),
         );

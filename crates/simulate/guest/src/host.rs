@@ -1,15 +1,15 @@
 //! The host side of WASI preview 1, backed by the kernel's clock and random choices.
 //!
-//! A guest has clocks, entropy, arguments, stdout and stderr, files ([`crate::disk`]), and one descriptor on
+//! A guest has clocks, entropy, arguments, stdout and stderr, files ([`crate::wasi_files`]), and one descriptor on
 //! which it receives messages from the simulation. There are no sockets and no threads. Upstream:
 //! `wasi_snapshot_preview1.witx`.
 
 use crate::code::Code;
-use crate::disk;
 use crate::files::Files;
-use crate::frames::{Heard, Said};
+use crate::frames::{GuestMessage, HostMessage};
 use crate::module::Guest;
 use crate::parts::{Import, LOAD, LOAD_INSTRUCTIONS};
+use crate::wasi_files;
 use std::collections::VecDeque;
 use std::sync::Arc;
 use wasmtime::{
@@ -62,7 +62,7 @@ pub(crate) struct Host {
     /// The time of its next timer.
     pub(crate) deadline_ns: Option<u64>,
     /// The messages that it sent in the current step, with their times.
-    pub(crate) said: Vec<(u64, Said)>,
+    pub(crate) said: Vec<(u64, GuestMessage)>,
     /// A digest of all its output.
     pub(crate) digest: u64,
     pub(crate) unfinished_line: Vec<u8>,
@@ -199,7 +199,7 @@ pub(crate) fn linker(guest: &Guest) -> wasmtime::Result<Linker<Host>> {
             wasmtime::Result::Ok(i32::from(ERRNO_SUCCESS))
         })?;
     }
-    disk::add(&mut linker)?;
+    wasi_files::add(&mut linker)?;
     Ok(linker)
 }
 
@@ -235,7 +235,7 @@ fn send(mut caller: Context<'_>, at: i32, length: i32) -> wasmtime::Result<()> {
     let (bytes, host) = memory.data_and_store_mut(&mut caller);
     let message = part(bytes, at, length)?;
     host.fold(message);
-    host.said.push((now, Said::read(message).map_err(wasmtime::Error::new)?));
+    host.said.push((now, GuestMessage::read(message).map_err(wasmtime::Error::new)?));
     Ok(())
 }
 
@@ -269,7 +269,7 @@ pub(crate) fn buffers(bytes: &[u8], list: i32, count: i32) -> wasmtime::Result<V
 
 fn fd_read(mut caller: Context<'_>, fd: i32, list: i32, count: i32, read: i32) -> wasmtime::Result<i32> {
     if fd != SIMULATION {
-        return disk::read_into(&mut caller, fd, None, (list, count), read);
+        return wasi_files::read_into(&mut caller, fd, None, (list, count), read);
     }
     let memory = memory(&mut caller)?;
     let (bytes, host) = memory.data_and_store_mut(&mut caller);
@@ -291,7 +291,7 @@ fn fd_read(mut caller: Context<'_>, fd: i32, list: i32, count: i32, read: i32) -
 
 fn fd_write(mut caller: Context<'_>, fd: i32, list: i32, count: i32, written: i32) -> wasmtime::Result<i32> {
     if !matches!(fd, 1 | 2) {
-        return disk::write_from(&mut caller, fd, None, (list, count), written);
+        return wasi_files::write_from(&mut caller, fd, None, (list, count), written);
     }
     let memory = memory(&mut caller)?;
     let (bytes, host) = memory.data_and_store_mut(&mut caller);
@@ -363,7 +363,7 @@ fn poll_oneoff(
         (_, Some((0, alarm))) => (alarm, EVENT_CLOCK),
         (Some(reader), alarm) => {
             let mut idle = Vec::new();
-            Heard::Idle.write(&mut idle);
+            HostMessage::Idle.write(&mut idle);
             host.inbox.extend(idle);
             host.is_idle = true;
             host.deadline_ns = alarm.map(|(timeout, _)| host.began_ns + now.saturating_add(timeout));

@@ -6,7 +6,7 @@
 
 use crate::container::Container;
 use crate::error::StartError;
-use crate::frames::{Heard, Said};
+use crate::frames::{GuestMessage, HostMessage};
 use crate::host::{self, Exit, Host, time_of};
 use crate::module::Guest;
 use crate::parts::LINK;
@@ -22,13 +22,13 @@ const WASM_PAGE_BYTES: usize = 65_536;
 
 /// The resource limits of a guest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Bounds {
+pub struct Limits {
     pub memory_bytes_max: usize,
     /// The maximum number of instructions in one step. A guest that needs more counts as hung.
     pub instructions_max: u64,
 }
 
-impl Default for Bounds {
+impl Default for Limits {
     fn default() -> Self {
         Self { memory_bytes_max: 1 << 30, instructions_max: 100_000_000_000 }
     }
@@ -36,7 +36,7 @@ impl Default for Bounds {
 
 /// Why a guest terminated.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum End {
+pub enum Termination {
     #[error("the program ended with exit status {0}")]
     Exited(i32),
     /// It exceeded the instruction limit of a step.
@@ -51,7 +51,7 @@ pub enum End {
 #[derive(Clone, Debug, Default)]
 pub struct Step {
     /// The messages that it sent, with the nanoseconds since the start of the step.
-    pub said: Vec<(u64, Said)>,
+    pub said: Vec<(u64, GuestMessage)>,
     /// The lines it logged.
     pub lines: Vec<String>,
     /// The virtual time that its instructions took.
@@ -82,21 +82,21 @@ pub struct Template {
     prepared: InstancePre<Host>,
     /// The memory of a new instance.
     fresh: Arc<[u8]>,
-    bounds: Bounds,
+    bounds: Limits,
 }
 
-pub struct Running {
+pub struct RunningGuest {
     store: Store<Host>,
     memory: Memory,
     globals: Vec<Global>,
     start: TypedFunc<(), ()>,
     step: TypedFunc<(), ()>,
-    bounds: Bounds,
+    bounds: Limits,
 }
 
 impl Template {
     /// Links a module. Fails if it has an import that the host does not provide.
-    pub fn new(guest: &Guest, bounds: Bounds) -> Result<Self, StartError> {
+    pub fn new(guest: &Guest, bounds: Limits) -> Result<Self, StartError> {
         let linker = host::linker(guest).map_err(StartError::Instantiate)?;
         let prepared = linker.instantiate_pre(&guest.core).map_err(StartError::Instantiate)?;
         let mut template = Self { prepared, fresh: Arc::new([]), bounds };
@@ -106,7 +106,7 @@ impl Template {
     }
 
     /// Initializes the program's packages. It then waits for [`HostMessage::Start`].
-    pub fn boot(&self, container: &Container) -> Result<Running, StartError> {
+    pub fn boot(&self, container: &Container) -> Result<RunningGuest, StartError> {
         let mut running = self.instantiate().map_err(StartError::Instantiate)?;
         // Go's runtime treats a clock at zero as broken.
         running.store.data_mut().began_ns = 1;
@@ -123,7 +123,7 @@ impl Template {
         Ok(running)
     }
 
-    fn instantiate(&self) -> wasmtime::Result<Running> {
+    fn instantiate(&self) -> wasmtime::Result<RunningGuest> {
         // Each part that is called is an instance.
         let limits =
             StoreLimitsBuilder::new().instances(usize::MAX).memory_size(self.bounds.memory_bytes_max).build();
@@ -141,14 +141,14 @@ impl Template {
         store.data_mut().links = links;
         let start = instance.get_typed_func(&mut store, "_initialize")?;
         let step = instance.get_typed_func(&mut store, "seaworthy_step")?;
-        Ok(Running { store, memory, globals, start, step, bounds: self.bounds })
+        Ok(RunningGuest { store, memory, globals, start, step, bounds: self.bounds })
     }
 
     /// Creates a guest from a snapshot.
     ///
     /// # Panics
     /// If the snapshot is of another module.
-    pub fn resume(&self, from: &Snapshot) -> Running {
+    pub fn resume(&self, from: &Snapshot) -> RunningGuest {
         let mut running = self.instantiate().expect("the same was done before");
         let present = running.memory.data_size(&running.store);
         let more = from.bytes.checked_sub(present).expect("memory never shrinks") / WASM_PAGE_BYTES;
@@ -167,7 +167,7 @@ impl Template {
     }
 
     /// Takes a snapshot of an idle guest.
-    pub fn copy(&self, running: &mut Running) -> Snapshot {
+    pub fn copy(&self, running: &mut RunningGuest) -> Snapshot {
         let memory = running.memory.data(&running.store);
         let blank = [0_u8; PAGE_BYTES];
         let pages = memory.chunks_exact(PAGE_BYTES).enumerate().filter_map(|(page, bytes)| {
@@ -183,9 +183,9 @@ impl Template {
     }
 }
 
-impl Running {
+impl RunningGuest {
     /// Queues a message for the guest's next step.
-    pub fn tell(&mut self, frame: &Heard<'_>) {
+    pub fn tell(&mut self, frame: &HostMessage<'_>) {
         let mut bytes = Vec::new();
         frame.write(&mut bytes);
         self.tell_bytes(&bytes);
@@ -203,7 +203,7 @@ impl Running {
 
     /// Runs the guest until it is idle, given the monotonic time and the offset of the wall clock from it. If
     /// the guest terminates instead, it must not be used again.
-    pub fn step(&mut self, now_ns: u64, wall_offset_ns: i64) -> Result<Step, End> {
+    pub fn step(&mut self, now_ns: u64, wall_offset_ns: i64) -> Result<Step, Termination> {
         let host = self.store.data_mut();
         (host.began_ns, host.wall_offset_ns, host.slept_ns) = (now_ns, wall_offset_ns, 0);
         (host.is_idle, host.deadline_ns) = (false, None);
@@ -220,7 +220,7 @@ impl Running {
     }
 
     /// Calls a function of the guest, and returns the virtual time that it took, in nanoseconds.
-    fn run(&mut self, function: &TypedFunc<(), ()>) -> Result<u64, End> {
+    fn run(&mut self, function: &TypedFunc<(), ()>) -> Result<u64, Termination> {
         let fuel = self.bounds.instructions_max;
         self.store.set_fuel(fuel).expect("instructions are counted");
         self.store.data_mut().fuel = fuel;
@@ -229,9 +229,9 @@ impl Running {
         match outcome {
             Ok(()) => Ok(self.store.data().slept_ns + time_of(used)),
             Err(error) => Err(match (error.downcast_ref::<Exit>(), error.downcast_ref::<Trap>()) {
-                (Some(exit), _) => End::Exited(exit.0),
-                (_, Some(Trap::OutOfFuel)) => End::Hung(fuel),
-                _ => End::Crashed(format!("{error:#}")),
+                (Some(exit), _) => Termination::Exited(exit.0),
+                (_, Some(Trap::OutOfFuel)) => Termination::Hung(fuel),
+                _ => Termination::Crashed(format!("{error:#}")),
             }),
         }
     }
@@ -239,12 +239,12 @@ impl Running {
     /// Requests a path such as `/metrics` from the program; `None` if it does not serve that path or has
     /// terminated.
     pub fn ask(&mut self, path: &str) -> Option<String> {
-        self.tell(&Heard::Ask(path));
+        self.tell(&HostMessage::Ask(path));
         let host = self.store.data();
         let (now_ns, wall_offset_ns) = (host.began_ns, host.wall_offset_ns);
         let step = self.step(now_ns, wall_offset_ns).ok()?;
         step.said.into_iter().find_map(|(_, said)| match said {
-            Said::Answer(text) => Some(text),
+            GuestMessage::Answer(text) => Some(text),
             _ => None,
         })
     }

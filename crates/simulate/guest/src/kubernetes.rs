@@ -62,12 +62,12 @@ fn build_in(
             flags += &format!(" -X {package}.{name}={value}");
         }
     }
-    let folder = library.release(release);
-    fs::create_dir_all(&folder).map_err(|source| BuildError::File { path: folder.clone(), source })?;
+    let directory = library.release(release);
+    fs::create_dir_all(&directory).map_err(|source| BuildError::File { path: directory.clone(), source })?;
     for component in Component::ALL {
         progress(&format!("building {}", component.name()));
         let program = Program {
-            folder: &module,
+            directory: &module,
             package: &format!("./{}", component.name()),
             tests: false,
             linker_flags: &flags,
@@ -81,9 +81,9 @@ fn build_in(
 
 /// Returns a `go.mod` that requires a release and all its requirements. Upstream's `staging` modules are
 /// published with the same minor and patch version, such as 0.36.3 for 1.36.3.
-fn requirements(folder: &Path, release: &str) -> Result<String, BuildError> {
+fn requirements(directory: &Path, release: &str) -> Result<String, BuildError> {
     let of_release = format!("k8s.io/kubernetes@v{release}");
-    let found = go(folder, &["mod", "download", "-json", &of_release])?;
+    let found = go(directory, &["mod", "download", "-json", &of_release])?;
     let found: serde_json::Value = serde_json::from_str(&found).unwrap_or_default();
     let path = PathBuf::from(found["GoMod"].as_str().unwrap_or_default());
     let text = fs::read_to_string(&path).map_err(|source| BuildError::File { path, source })?;

@@ -30,7 +30,6 @@
 mod cache;
 mod code;
 mod container;
-mod disk;
 mod error;
 mod files;
 mod frames;
@@ -41,13 +40,14 @@ pub mod kubernetes;
 mod library;
 mod module;
 mod parts;
-mod past;
 mod process;
+mod recording;
+mod wasi_files;
 
 pub use container::Container;
 pub use error::{StartError, WasmError};
-pub use frames::{Garbled, Heard, Said};
-pub use instance::{Bounds, End, Running, Snapshot, Step, Template};
+pub use frames::{GuestMessage, HostMessage, MalformedMessage};
+pub use instance::{Limits, RunningGuest, Snapshot, Step, Template, Termination};
 pub use library::{Library, LibraryError};
 pub use module::{Guest, ModuleError};
-pub use process::Loaded;
+pub use process::LoadedProgram;

@@ -4,9 +4,9 @@
 use crate::container::Container;
 use crate::error::StartError;
 use crate::go::BuildError;
-use crate::instance::{Bounds, Template};
+use crate::instance::{Limits, Template};
 use crate::module::{Guest, ModuleError};
-use crate::process::Loaded;
+use crate::process::LoadedProgram;
 use controlplane::{Component, KUBERNETES};
 use schema::KubernetesVersion;
 use std::collections::BTreeMap;
@@ -16,7 +16,7 @@ use std::sync::Arc;
 
 /// Programs by the names that scenarios use. Each module is loaded once.
 pub struct Library {
-    folder: PathBuf,
+    directory: PathBuf,
     templates: BTreeMap<PathBuf, Arc<Template>>,
 }
 
@@ -52,29 +52,29 @@ fn others(built: &[String]) -> String {
 
 impl Library {
     /// Opens the library in a directory, which need not exist. It holds programs and their compiled code.
-    pub fn open(folder: &Path) -> Self {
-        Self { folder: folder.to_owned(), templates: BTreeMap::new() }
+    pub fn open(directory: &Path) -> Self {
+        Self { directory: directory.to_owned(), templates: BTreeMap::new() }
     }
 
     /// Returns the directory of a release's programs.
     pub fn release(&self, release: &str) -> PathBuf {
-        self.folder.join(format!("kubernetes-{release}"))
+        self.directory.join(format!("kubernetes-{release}"))
     }
 
     /// Returns the directory of the compiled-code cache.
     pub fn compiled(&self) -> PathBuf {
-        self.folder.join("compiled")
+        self.directory.join("compiled")
     }
 
     /// Creates a private temporary directory for one build.
     pub fn scratch(&self) -> Result<host::files::TempDir, BuildError> {
-        let path = self.folder.join("build");
+        let path = self.directory.join("build");
         host::files::temporary_directory_in(&path, "go").map_err(|source| BuildError::File { path, source })
     }
 
     /// Lists the releases that are built.
     pub fn releases(&self) -> Vec<String> {
-        let entries = fs::read_dir(&self.folder).into_iter().flatten().flatten();
+        let entries = fs::read_dir(&self.directory).into_iter().flatten().flatten();
         let names = entries.filter_map(|entry| entry.file_name().into_string().ok());
         let releases = names.filter_map(|name| name.strip_prefix("kubernetes-").map(ToOwned::to_owned));
         let mut built: Vec<String> = releases
@@ -96,7 +96,7 @@ impl Library {
         mut container: Container,
         what: &str,
         base: &Path,
-    ) -> Result<Loaded, LibraryError> {
+    ) -> Result<LoadedProgram, LibraryError> {
         let component = Component::of(&container.name);
         match component {
             Some(component) => container.name = component.name().to_owned(),
@@ -122,14 +122,14 @@ impl Library {
         path: &Path,
         container: Container,
         release: Option<KubernetesVersion>,
-    ) -> Result<Loaded, LibraryError> {
+    ) -> Result<LoadedProgram, LibraryError> {
         let failed = |source| LibraryError::Load { path: path.to_owned(), source };
         if !self.templates.contains_key(path) {
             tracing::debug!(path = %path.display(), "loading a guest module");
             let guest = Guest::load(path, Some(&self.compiled()))?;
-            let template = Template::new(&guest, Bounds::default()).map_err(failed)?;
+            let template = Template::new(&guest, Limits::default()).map_err(failed)?;
             self.templates.insert(path.to_owned(), Arc::new(template));
         }
-        Loaded::new(self.templates[path].clone(), container, release).map_err(failed)
+        LoadedProgram::new(self.templates[path].clone(), container, release).map_err(failed)
     }
 }

@@ -28,7 +28,7 @@ pub(crate) const LOAD_INSTRUCTIONS: u64 = 2;
 const PART_BYTES: usize = 1 << 10;
 
 /// A function that the module defines.
-struct Own {
+struct DefinedFunction {
     ty: u32,
     body: Range<usize>,
     /// Its index in the table.
@@ -41,7 +41,7 @@ pub(crate) struct Parts {
     types: Vec<FuncType>,
     /// The imported functions: module, name, type.
     hosts: Vec<(String, String, u32)>,
-    own: Vec<Own>,
+    own: Vec<DefinedFunction>,
     /// The functions of each part, as a range of `own`.
     parts: Vec<Range<usize>>,
     table: TableType,
@@ -53,7 +53,7 @@ pub(crate) struct Parts {
     sections: BTreeMap<u8, Range<usize>>,
 }
 
-fn wrong(error: impl std::error::Error + Send + Sync + 'static) -> WasmError {
+fn malformed(error: impl std::error::Error + Send + Sync + 'static) -> WasmError {
     WasmError::Malformed(Box::new(error))
 }
 
@@ -65,16 +65,16 @@ impl Parts {
         let (mut of_type, mut bodies, mut slots) = (Vec::new(), Vec::new(), BTreeMap::new());
         let (mut tables, mut memories, mut sections) = (Vec::new(), Vec::new(), BTreeMap::new());
         for payload in Parser::new(0).parse_all(&bytes) {
-            let payload = payload.map_err(wrong)?;
+            let payload = payload.map_err(malformed)?;
             match &payload {
                 Payload::TypeSection(section) => {
                     for ty in section.clone().into_iter_err_on_gc_types() {
-                        types.push(FuncType::try_from(ty.map_err(wrong)?).map_err(wrong)?);
+                        types.push(FuncType::try_from(ty.map_err(malformed)?).map_err(malformed)?);
                     }
                 }
                 Payload::ImportSection(section) => {
                     for import in section.clone().into_imports() {
-                        let import = import.map_err(wrong)?;
+                        let import = import.map_err(malformed)?;
                         let TypeRef::Func(ty) = import.ty else {
                             return Err(WasmError::UnsupportedImport { name: import.name.to_owned() });
                         };
@@ -82,32 +82,32 @@ impl Parts {
                     }
                 }
                 Payload::FunctionSection(section) => {
-                    of_type = section.clone().into_iter().collect::<Result<_, _>>().map_err(wrong)?;
+                    of_type = section.clone().into_iter().collect::<Result<_, _>>().map_err(malformed)?;
                 }
                 Payload::TableSection(section) => {
                     for table in section.clone() {
-                        tables.push(TableType::try_from(table.map_err(wrong)?.ty).map_err(wrong)?);
+                        tables.push(TableType::try_from(table.map_err(malformed)?.ty).map_err(malformed)?);
                     }
                 }
                 Payload::MemorySection(section) => {
                     for memory in section.clone() {
-                        memories.push(MemoryType::from(memory.map_err(wrong)?));
+                        memories.push(MemoryType::from(memory.map_err(malformed)?));
                     }
                 }
                 Payload::GlobalSection(section) => {
                     for global in section.clone() {
-                        globals.push(GlobalType::try_from(global.map_err(wrong)?.ty).map_err(wrong)?);
+                        globals.push(GlobalType::try_from(global.map_err(malformed)?.ty).map_err(malformed)?);
                     }
                 }
                 Payload::ExportSection(section) => {
                     for export in section.clone() {
-                        let export = export.map_err(wrong)?;
+                        let export = export.map_err(malformed)?;
                         exports.push((export.name.to_owned(), export.kind, export.index));
                     }
                 }
                 Payload::ElementSection(section) => {
                     for element in section.clone() {
-                        let element = element.map_err(wrong)?;
+                        let element = element.map_err(malformed)?;
                         let (ElementKind::Active { offset_expr, .. }, ElementItems::Functions(functions)) =
                             (&element.kind, &element.items)
                         else {
@@ -118,7 +118,7 @@ impl Parts {
                             return Err(WasmError::NonConstantTableOffset);
                         };
                         for (slot, function) in (value as u32..).zip(functions.clone()) {
-                            slots.insert(function.map_err(wrong)?, slot);
+                            slots.insert(function.map_err(malformed)?, slot);
                         }
                     }
                 }
@@ -141,7 +141,7 @@ impl Parts {
                 table.minimum += 1;
                 table.minimum as u32 - 1
             });
-            own.push(Own { ty, body, slot });
+            own.push(DefinedFunction { ty, body, slot });
         }
         table.maximum = table.maximum.map(|maximum| maximum.max(table.minimum));
         let mut used = own.iter().map(|own| own.ty).chain(hosts.iter().map(|host| host.2));
@@ -186,7 +186,7 @@ impl Parts {
     }
 
     /// Returns the type of the trampoline for a function type.
-    fn type_by_place(&self, ty: u32) -> u32 {
+    fn trampoline_type(&self, ty: u32) -> u32 {
         self.types.len() as u32 + 1 + ty
     }
 
@@ -209,17 +209,17 @@ impl Parts {
         for (name, kind, index) in &self.exports {
             match kind {
                 ExternalKind::Func if *index >= self.load() => {
-                    let Own { ty, slot, .. } = self.own[(*index - self.load()) as usize];
+                    let DefinedFunction { ty, slot, .. } = self.own[(*index - self.load()) as usize];
                     let caller = self.load() + 1 + functions.len();
                     exports.export(name, ExportKind::Func, caller + 1);
-                    functions.function(self.type_by_place(ty)).function(ty);
+                    functions.function(self.trampoline_type(ty)).function(ty);
                     let mut function = Function::new([]);
                     let mut calls = function.instructions();
                     (0..self.types[ty as usize].params().len() as u32).for_each(|local| {
                         calls.local_get(local);
                     });
                     calls.i32_const(slot as i32).call(caller).end();
-                    code.function(&by_place(ty, self.types[ty as usize].params().len(), self.load()))
+                    code.function(&trampoline(ty, self.types[ty as usize].params().len(), self.load()))
                         .function(&function);
                 }
                 ExternalKind::Memory => {
@@ -252,7 +252,7 @@ impl Parts {
 
 /// Encodes a trampoline. It takes a table slot after `given` other parameters, calls `load` if the slot is
 /// empty, and then calls the function in it.
-fn by_place(ty: u32, given: usize, load: u32) -> Function {
+fn trampoline(ty: u32, given: usize, load: u32) -> Function {
     let place = given as u32;
     let mut function = Function::new([]);
     let mut code = function.instructions();
@@ -267,7 +267,7 @@ fn by_place(ty: u32, given: usize, load: u32) -> Function {
 
 /// Groups adjacent small functions into parts. A large function is a part by itself, so a change to the
 /// program moves no boundary beyond the next large function.
-fn divide(own: &[Own]) -> Vec<Range<usize>> {
+fn divide(own: &[DefinedFunction]) -> Vec<Range<usize>> {
     let (mut parts, mut begin, mut bytes) = (Vec::new(), 0, 0);
     for (number, function) in own.iter().enumerate() {
         bytes += function.body.len();

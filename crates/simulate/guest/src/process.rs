@@ -6,9 +6,9 @@
 
 use crate::container::Container;
 use crate::error::StartError;
-use crate::frames::{Heard, Said};
-use crate::instance::{End, Snapshot, Template};
-use crate::past::{Actor, Ended, Past};
+use crate::frames::{GuestMessage, HostMessage};
+use crate::instance::{Snapshot, Template, Termination};
+use crate::recording::{GuestExecutor, PrefixRecordings, TerminationWithLog};
 use apiserver::{EventForm, HttpRequest, HttpResponse, User};
 use controlplane::{Failure, Orders, Place, Program, Question, Replied, SERVING, World};
 use object::{Text, Time};
@@ -36,16 +36,16 @@ const RECOVERED: &str = "Observed a panic";
 
 /// A loaded program, from which any number of processes can start.
 #[derive(Clone)]
-pub struct Loaded {
+pub struct LoadedProgram {
     template: Arc<Template>,
     booted: Arc<Snapshot>,
     container: Container,
     /// The Kubernetes release of a component; `None` for a user's program.
     release: Option<KubernetesVersion>,
-    past: Option<Arc<Past>>,
+    past: Option<Arc<PrefixRecordings>>,
 }
 
-impl Loaded {
+impl LoadedProgram {
     /// Loads a program and initializes its packages. If `release` is given, it is configured with that
     /// release's flags.
     pub fn new(
@@ -66,17 +66,17 @@ impl Loaded {
     }
 }
 
-impl Program for Loaded {
+impl Program for LoadedProgram {
     fn run(&self, ctx: Ctx, place: Place) -> Pin<Box<dyn Future<Output = ()>>> {
         let process = ctx.process_name();
         let seed = ctx.choose("guest-entropy", &process, u64::MAX);
         let name = (&*process, ctx.incarnation());
         // A process that starts after the shared prefix is not recorded.
         let past = self.past.as_ref().filter(|past| past.includes(nanoseconds(ctx.now())));
-        let actor = Actor::start(&self.template, &self.booted, seed, past, name);
+        let actor = GuestExecutor::start(&self.template, &self.booted, seed, past, name);
         let draws = ctx.choose("guest-draws", &process, DRAWS_MAX) as u32;
         let mailbox = Rc::new(Mailbox::of(self.container.user(&process)));
-        Heard::Start { draws, args: &self.arguments(&place.orders), environment: &[] }
+        HostMessage::Start { draws, args: &self.arguments(&place.orders), environment: &[] }
             .write(&mut mailbox.frames.borrow_mut());
         let actor = Rc::new(RefCell::new(actor));
         // The metrics of a crashed process are lost with it.
@@ -87,7 +87,7 @@ impl Program for Loaded {
             if place.orders.component.is_none() {
                 ctx.spawn("serving", take_questions(ctx.clone(), mailbox.clone()));
             }
-            let Ended { end, mut log, lines } = run(&ctx, &actor, &place, &mailbox).await;
+            let TerminationWithLog { end, mut log, lines } = run(&ctx, &actor, &place, &mailbox).await;
             ctx.trace("guest-end", &process, || end.to_string());
             // A component that lost its Lease exits by design, and is restarted (`leaderElectAndRun`
             // upstream).
@@ -98,8 +98,8 @@ impl Program for Loaded {
             if let Some(at) = panic.filter(|at| lines.len() - at > log.len()) {
                 log = lines[at..at + log.len()].to_vec();
             }
-            let is_crash = !matches!(end, End::Exited(_)) || panic.is_some();
-            let failure = (end != End::Exited(0) && !lost_lease).then(|| {
+            let is_crash = !matches!(end, Termination::Exited(_)) || panic.is_some();
+            let failure = (end != Termination::Exited(0) && !lost_lease).then(|| {
                 let (process, why) = (process.to_string(), end.to_string());
                 Failure { process, at: ctx.now(), why, log, is_crash }
             });
@@ -109,7 +109,10 @@ impl Program for Loaded {
     }
 
     fn remembering(&self, until: Instant) -> Option<Arc<dyn Program>> {
-        Some(Arc::new(Self { past: Some(Arc::new(Past::new(nanoseconds(until)))), ..self.clone() }))
+        Some(Arc::new(Self {
+            past: Some(Arc::new(PrefixRecordings::new(nanoseconds(until)))),
+            ..self.clone()
+        }))
     }
 }
 
@@ -128,7 +131,7 @@ async fn take_questions(ctx: Ctx, mailbox: Rc<Mailbox>) {
             let Ok(question) = connection.recv().await else { return };
             let Question { port, target, body } = question.take();
             mailbox.asked.borrow_mut().insert(id, connection);
-            mailbox.put(&Heard::Serve { id, port, target: &target, body: &body });
+            mailbox.put(&HostMessage::Serve { id, port, target: &target, body: &body });
         });
     }
 }
@@ -151,14 +154,19 @@ impl Mailbox {
         Self { user, asked, frames, events, came }
     }
 
-    fn put(&self, frame: &Heard<'_>) {
+    fn put(&self, frame: &HostMessage<'_>) {
         frame.write(&mut self.frames.borrow_mut());
         self.came.notify_one();
     }
 }
 
 /// Runs a guest until it terminates.
-async fn run(ctx: &Ctx, guest: &RefCell<Actor>, place: &Place, mailbox: &Rc<Mailbox>) -> Ended {
+async fn run(
+    ctx: &Ctx,
+    guest: &RefCell<GuestExecutor>,
+    place: &Place,
+    mailbox: &Rc<Mailbox>,
+) -> TerminationWithLog {
     let process = ctx.process_name();
     loop {
         let frames = mailbox.frames.take();
@@ -226,21 +234,21 @@ fn nanoseconds(now: Instant) -> u64 {
     u64::try_from(now.elapsed().as_nanos()).unwrap_or(u64::MAX - 1) + 1
 }
 
-fn carry_out(ctx: &Ctx, said: Said, place: &Place, mailbox: &Rc<Mailbox>) {
+fn carry_out(ctx: &Ctx, said: GuestMessage, place: &Place, mailbox: &Rc<Mailbox>) {
     match said {
-        Said::Cancel { id } => place.client.cancel(u64::from(id)),
+        GuestMessage::Cancel { id } => place.client.cancel(u64::from(id)),
         // The caller of `ask` has already received it.
-        Said::Answer(_) => {}
-        Said::Served { id, code, body } => {
+        GuestMessage::Answer(_) => {}
+        GuestMessage::Served { id, code, body } => {
             let asked = mailbox.asked.borrow_mut().remove(&id);
             // The caller may have given up.
             let _ = asked.map(|connection| connection.send(Replied(code, body), "webhook"));
         }
-        Said::Request { id, request } if !is_for_api(&request) => {
+        GuestMessage::Request { id, request } if !is_for_api(&request) => {
             let (ctx, world, mailbox) = (ctx.clone(), place.world.clone(), mailbox.clone());
             ctx.clone().spawn("http", browse(ctx, world, id, request, mailbox));
         }
-        Said::Request { id, mut request } => {
+        GuestMessage::Request { id, mut request } => {
             let asked = (Text::from(&*ctx.process_name()), described(&request));
             *place.world.asked.borrow_mut().entry(asked).or_default() += 1;
             request.certificate_user = Some(mailbox.user.clone());
@@ -249,12 +257,12 @@ fn carry_out(ctx: &Ctx, said: Said, place: &Place, mailbox: &Rc<Mailbox>) {
             let listener = move |heard: controlplane::Heard| match heard {
                 controlplane::Heard::Answer(response) => {
                     let HttpResponse { code, headers, body } = *response;
-                    mailbox.put(&Heard::Head { id, code, headers: &headers });
+                    mailbox.put(&HostMessage::Head { id, code, headers: &headers });
                     if let Some(wanted) = body.events() {
                         form = wanted.clone();
                     } else {
-                        mailbox.put(&Heard::Body { id, bytes: &body.into_bytes() });
-                        mailbox.put(&Heard::End { id });
+                        mailbox.put(&HostMessage::Body { id, bytes: &body.into_bytes() });
+                        mailbox.put(&HostMessage::End { id });
                     }
                 }
                 controlplane::Heard::Event(event) => {
@@ -264,10 +272,10 @@ fn carry_out(ctx: &Ctx, said: Said, place: &Place, mailbox: &Rc<Mailbox>) {
                         bytes = [&(bytes.len() as u32).to_le_bytes(), &*bytes].concat();
                     }
                     *mailbox.events.borrow_mut().entry(u64::from(id)).or_default() += 1;
-                    mailbox.put(&Heard::Body { id, bytes: &bytes });
+                    mailbox.put(&HostMessage::Body { id, bytes: &bytes });
                 }
-                controlplane::Heard::End => mailbox.put(&Heard::End { id }),
-                controlplane::Heard::Lost => mailbox.put(&Heard::Lost { id }),
+                controlplane::Heard::End => mailbox.put(&HostMessage::End { id }),
+                controlplane::Heard::Lost => mailbox.put(&HostMessage::Lost { id }),
             };
             place.client.ask(u64::from(id), request, Box::new(listener));
         }
@@ -304,10 +312,10 @@ async fn browse(ctx: Ctx, world: Rc<World>, id: u32, request: HttpRequest, mailb
         Ok((code, body)) => {
             let headers =
                 [("content-type", "text/plain".to_owned()), ("content-length", body.len().to_string())];
-            mailbox.put(&Heard::Head { id, code, headers: &headers });
-            mailbox.put(&Heard::Body { id, bytes: body.as_bytes() });
-            mailbox.put(&Heard::End { id });
+            mailbox.put(&HostMessage::Head { id, code, headers: &headers });
+            mailbox.put(&HostMessage::Body { id, bytes: body.as_bytes() });
+            mailbox.put(&HostMessage::End { id });
         }
-        Err(why) => mailbox.put(&Heard::Failed { id, why: &why }),
+        Err(why) => mailbox.put(&HostMessage::Failed { id, why: &why }),
     }
 }

@@ -6,7 +6,7 @@ use controlplane::{
     Cluster, ClusterConfig, Fault, Hosting, Program as _, Programs, Question, Replied, SERVING, Target,
 };
 use guest::go::{BuildError, Program};
-use guest::{Bounds, Container, End, Guest, Heard, Loaded, Running, Template};
+use guest::{Container, Guest, HostMessage, Limits, LoadedProgram, RunningGuest, Template, Termination};
 use schema::KubernetesVersion;
 use sim::{Instant, TraceLevel};
 use std::cell::RefCell;
@@ -15,7 +15,7 @@ use std::rc::Rc;
 use std::sync::{Arc, LazyLock};
 
 /// Low enough to detect a hang quickly.
-const BOUNDS: Bounds = Bounds { memory_bytes_max: 256 << 20, instructions_max: 2_000_000_000 };
+const LIMITS: Limits = Limits { memory_bytes_max: 256 << 20, instructions_max: 2_000_000_000 };
 /// The seed of a cluster, and the time at which it can fork to another seed.
 const SEED: u64 = 1;
 const FORK: Instant = Instant::from_secs(30);
@@ -24,19 +24,19 @@ const WALL_NS: i64 = 1_800_000_000_000_000_000;
 
 /// The program in `tests/program`; `None` without Go.
 static PROGRAM: LazyLock<Option<Guest>> = LazyLock::new(|| {
-    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("guests");
-    std::fs::create_dir_all(&folder).expect("a writable folder");
-    let output = folder.join("program.wasm");
+    let directory = Path::new(env!("CARGO_TARGET_TMPDIR")).join("guests");
+    std::fs::create_dir_all(&directory).expect("a writable folder");
+    let output = directory.join("program.wasm");
     let program = Program {
-        folder: &Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/program"),
+        directory: &Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/program"),
         package: ".",
         tests: false,
         linker_flags: "-s -w",
         output: &output,
-        scratch: &folder.join("scratch"),
+        scratch: &directory.join("scratch"),
     };
     match program.build() {
-        Ok(()) => Some(Guest::load(&output, Some(&folder)).expect("it was just built")),
+        Ok(()) => Some(Guest::load(&output, Some(&directory)).expect("it was just built")),
         Err(BuildError::NoGo) => {
             println!("skipped: there is no Go");
             None
@@ -45,22 +45,22 @@ static PROGRAM: LazyLock<Option<Guest>> = LazyLock::new(|| {
     }
 });
 
-fn load(guest: &Guest, container: Container) -> Loaded {
-    let template = Template::new(guest, BOUNDS).expect("a guest");
-    Loaded::new(Arc::new(template), container, None).expect("it loads")
+fn load(guest: &Guest, container: Container) -> LoadedProgram {
+    let template = Template::new(guest, LIMITS).expect("a guest");
+    LoadedProgram::new(Arc::new(template), container, None).expect("it loads")
 }
 
-fn start(template: &Template, what: &str, seed: u64) -> Running {
+fn start(template: &Template, what: &str, seed: u64) -> RunningGuest {
     let booted =
         template.copy(&mut template.boot(&Container::named(what)).expect("it gets as far as its start"));
     let mut running = template.resume(&booted);
     running.seed(seed);
-    running.tell(&Heard::Start { draws: seed as u32 * 7, args: &[what.to_owned()], environment: &[] });
+    running.tell(&HostMessage::Start { draws: seed as u32 * 7, args: &[what.to_owned()], environment: &[] });
     running
 }
 
 /// Runs a program from timer to timer until it terminates or has no timer left.
-fn play(running: &mut Running, mut now_ns: u64) -> (Option<End>, Vec<String>, u64) {
+fn play(running: &mut RunningGuest, mut now_ns: u64) -> (Option<Termination>, Vec<String>, u64) {
     let mut lines = Vec::new();
     loop {
         match running.step(now_ns, WALL_NS) {
@@ -80,10 +80,10 @@ fn play(running: &mut Running, mut now_ns: u64) -> (Option<End>, Vec<String>, u6
 #[test]
 fn a_seed_gives_the_same_run_and_another_seed_another() {
     let Some(program) = &*PROGRAM else { return };
-    let template = Template::new(program, BOUNDS).expect("a guest");
+    let template = Template::new(program, LIMITS).expect("a guest");
     let run = |seed| play(&mut start(&template, "order", seed), 1);
     let (end, lines, now_ns) = run(1);
-    assert_eq!(end, Some(End::Exited(0)), "{lines:?}");
+    assert_eq!(end, Some(Termination::Exited(0)), "{lines:?}");
     assert_eq!(
         now_ns / 1_000_000_000,
         3 * 3600,
@@ -99,14 +99,14 @@ fn a_seed_gives_the_same_run_and_another_seed_another() {
 #[test]
 fn a_copy_at_rest_goes_on_as_the_original_does() {
     let Some(program) = &*PROGRAM else { return };
-    let template = Template::new(program, BOUNDS).expect("a guest");
+    let template = Template::new(program, LIMITS).expect("a guest");
     let mut original = start(&template, "order", 3);
     let first = original.step(1, WALL_NS).expect("it sleeps");
     let copy = template.copy(&mut original);
     let at_ns = first.deadline_ns.expect("it sleeps an hour");
     let (rest, again) = (play(&mut original, at_ns), play(&mut template.resume(&copy), at_ns));
     assert_eq!(rest, again);
-    assert_eq!(rest.0, Some(End::Exited(0)));
+    assert_eq!(rest.0, Some(Termination::Exited(0)));
     let late = play(&mut template.resume(&copy), at_ns + 1_000_000_000);
     assert_ne!(late.1, rest.1, "a copy that wakes later sees another time");
 }
@@ -114,11 +114,11 @@ fn a_copy_at_rest_goes_on_as_the_original_does() {
 #[test]
 fn a_program_that_hangs_or_panics_says_so_with_its_log() {
     let Some(program) = &*PROGRAM else { return };
-    let template = Template::new(program, BOUNDS).expect("a guest");
+    let template = Template::new(program, LIMITS).expect("a guest");
     let (end, _, _) = play(&mut start(&template, "hang", 1), 1);
-    assert_eq!(end, Some(End::Hung(BOUNDS.instructions_max)));
+    assert_eq!(end, Some(Termination::Hung(LIMITS.instructions_max)));
     let (end, log, _) = play(&mut start(&template, "panic", 1), 1);
-    assert!(matches!(end, Some(End::Exited(2) | End::Crashed(_))), "{end:?}");
+    assert!(matches!(end, Some(Termination::Exited(2) | Termination::Crashed(_))), "{end:?}");
     assert!(log.iter().any(|line| line.contains("assignment to entry in nil map")), "{log:?}");
     // A program that blocks forever could still receive a message.
     assert_eq!(play(&mut start(&template, "deadlock", 1), 1).0, None);
@@ -184,12 +184,12 @@ fn runs_that_share_their_past_go_on_as_if_each_had_run_it() {
 #[test]
 fn nobody_can_tell_how_a_program_was_translated() {
     let Some(_) = &*PROGRAM else { return };
-    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("guests");
-    let kept = folder.join("tiers");
+    let directory = Path::new(env!("CARGO_TARGET_TMPDIR")).join("guests");
+    let kept = directory.join("tiers");
     let _ = std::fs::remove_dir_all(&kept);
     let times = || {
-        let guest = Guest::load(&folder.join("program.wasm"), Some(&kept)).expect("it was built");
-        let template = Template::new(&guest, BOUNDS).expect("a guest");
+        let guest = Guest::load(&directory.join("program.wasm"), Some(&kept)).expect("it was built");
+        let template = Template::new(&guest, LIMITS).expect("a guest");
         let mut running = start(&template, "order", SEED);
         let steps: Vec<u64> = (1..5)
             .map(|hour| running.step(hour * 3_600_000_000_000, WALL_NS).map_or(0, |step| step.busy_ns))
@@ -212,19 +212,19 @@ fn nobody_can_tell_how_a_program_was_translated() {
 #[test]
 fn a_changed_program_finds_the_code_of_its_unchanged_functions() {
     let Some(_) = &*PROGRAM else { return };
-    let folder = &Path::new(env!("CARGO_TARGET_TMPDIR")).join("rebuilt");
-    let _ = std::fs::remove_dir_all(folder);
-    std::fs::create_dir_all(folder).expect("a writable folder");
-    std::fs::write(folder.join("go.mod"), include_str!("program/go.mod")).expect("written");
-    let (output, scratch) = (&folder.join("program.wasm"), &folder.join("scratch"));
+    let directory = &Path::new(env!("CARGO_TARGET_TMPDIR")).join("rebuilt");
+    let _ = std::fs::remove_dir_all(directory);
+    std::fs::create_dir_all(directory).expect("a writable folder");
+    std::fs::write(directory.join("go.mod"), include_str!("program/go.mod")).expect("written");
+    let (output, scratch) = (&directory.join("program.wasm"), &directory.join("scratch"));
     let run = |source: &str| {
-        std::fs::write(folder.join("main.go"), source).expect("written");
-        Program { folder, package: ".", tests: false, linker_flags: "-s -w", output, scratch }
+        std::fs::write(directory.join("main.go"), source).expect("written");
+        Program { directory, package: ".", tests: false, linker_flags: "-s -w", output, scratch }
             .build()
             .expect("built");
-        let guest = Guest::load(output, Some(&folder.join("cache"))).expect("it was built");
+        let guest = Guest::load(output, Some(&directory.join("cache"))).expect("it was built");
         let (_, lines, _) =
-            play(&mut start(&Template::new(&guest, BOUNDS).expect("a guest"), "order", SEED), 1);
+            play(&mut start(&Template::new(&guest, LIMITS).expect("a guest"), "order", SEED), 1);
         (guest.translated(), lines.last().cloned().unwrap_or_default())
     };
     let source = include_str!("program/main.go");

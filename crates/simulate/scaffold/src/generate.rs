@@ -51,7 +51,7 @@ pub fn generate(
         with_faults(&operator, component, &samples).objects(vec![value!({"file": objects_file})]);
     // Unpatched CRDs are included from where they are generated, so that they stay up to date.
     let bases = options.manifests.join("crd/bases");
-    let generated = manifests::read_folder(&bases, &mut Vec::new())?;
+    let generated = manifests::read_directory(&bases, &mut Vec::new())?;
     if !generated.is_empty() && generated.iter().all(|it| it.kind() == CRD_KIND && objects.contains(it)) {
         objects.retain(|object| !generated.contains(object));
         scenario = scenario.section("crds", relative(&bases).into());
@@ -103,7 +103,7 @@ fn place(samples: &mut [Value], namespace: &str, objects: &mut Vec<Value>) {
 
 /// Returns an object to create. Prefers the largest CRD that has a sample, which is usually the main one.
 fn sample(options: &Options, all: &[Value], notes: &mut Vec<String>) -> Result<Value, ScaffoldError> {
-    let given = manifests::read_folder(&options.manifests.join("samples"), &mut Vec::new())?;
+    let given = manifests::read_directory(&options.manifests.join("samples"), &mut Vec::new())?;
     let candidates = all.iter().filter(|object| object.kind() == CRD_KIND).filter_map(|definition| {
         let served = steps::defined(definition);
         let sample = served.iter().find_map(|resource| {

@@ -19,10 +19,11 @@ pub(crate) fn read(path: &Path, notes: &mut Vec<String>) -> Result<Vec<Value>, S
     if path.join("Chart.yaml").is_file() {
         return Err(ScaffoldError::HelmChart { path: path.to_owned() });
     }
-    let is_kustomized = |folder: &PathBuf| KUSTOMIZATIONS.iter().any(|name| folder.join(name).is_file());
+    let is_kustomized =
+        |directory: &PathBuf| KUSTOMIZATIONS.iter().any(|name| directory.join(name).is_file());
     match [path.to_owned(), path.join("default")].into_iter().find(is_kustomized) {
-        Some(folder) => kustomize(&folder),
-        None => read_folder(path, notes),
+        Some(directory) => kustomize(&directory),
+        None => read_directory(path, notes),
     }
 }
 
@@ -37,8 +38,8 @@ fn read_file(path: &Path) -> Result<Vec<Value>, ScaffoldError> {
 
 /// Reads each manifest below a directory, if it exists. Patches have the name of the object that they patch,
 /// so of two objects with one name the larger wins.
-pub(crate) fn read_folder(folder: &Path, notes: &mut Vec<String>) -> Result<Vec<Value>, ScaffoldError> {
-    let (mut waiting, mut found) = (vec![folder.to_owned()], BTreeMap::<_, Value>::new());
+pub(crate) fn read_directory(directory: &Path, notes: &mut Vec<String>) -> Result<Vec<Value>, ScaffoldError> {
+    let (mut waiting, mut found) = (vec![directory.to_owned()], BTreeMap::<_, Value>::new());
     for _ in 0..FILES_MAX {
         let Some(path) = waiting.pop() else { return Ok(found.into_values().collect()) };
         waiting.extend(std::fs::read_dir(&path).into_iter().flatten().flatten().map(|entry| entry.path()));
@@ -57,17 +58,19 @@ pub(crate) fn read_folder(folder: &Path, notes: &mut Vec<String>) -> Result<Vec<
             }
         }
     }
-    Err(ScaffoldError::TooManyFiles { path: folder.to_owned() })
+    Err(ScaffoldError::TooManyFiles { path: directory.to_owned() })
 }
 
-fn kustomize(folder: &Path) -> Result<Vec<Value>, ScaffoldError> {
-    let failed = |source| ScaffoldError::Kustomize { path: folder.to_owned(), source };
+fn kustomize(directory: &Path) -> Result<Vec<Value>, ScaffoldError> {
+    let failed = |source| ScaffoldError::Kustomize { path: directory.to_owned(), source };
     let output =
         [("kustomize", "build"), ("kubectl", "kustomize")].into_iter().find_map(|(program, verb)| {
-            tracing::debug!(program, path = %folder.display(), "building a kustomization");
+            tracing::debug!(program, path = %directory.display(), "building a kustomization");
             let mut command = Command::new(program);
-            let ran =
-                host::process::output(command.args([verb, "."]).current_dir(folder), Duration::from_mins(10));
+            let ran = host::process::output(
+                command.args([verb, "."]).current_dir(directory),
+                Duration::from_mins(10),
+            );
             Some(ran)
                 .filter(|ran| !ran.as_ref().is_err_and(|error| error.kind() == std::io::ErrorKind::NotFound))
         });

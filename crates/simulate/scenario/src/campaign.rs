@@ -5,7 +5,7 @@
 
 use crate::format::{ScenarioFile, Settings};
 use crate::run::{Finding, FindingKind, RecordOptions, RunError, RunResult, run};
-use crate::twin::{Twins, twins};
+use crate::twin::{TwinRuns, twins};
 use rules::property::Outcome;
 use serde::Serialize;
 use sim::Instant;
@@ -68,7 +68,7 @@ impl Campaign<'_> {
 
     /// Runs each seed twice, with the given settings and with models only, and compares the runs. `progress`
     /// is called for each pair.
-    pub fn twins(&self, progress: &(dyn Fn(&Twins) + Sync)) -> Result<Vec<Twins>, RunError> {
+    pub fn twins(&self, progress: &(dyn Fn(&TwinRuns) + Sync)) -> Result<Vec<TwinRuns>, RunError> {
         self.each(|seed| {
             let pair = twins(self.file, &self.settings, seed)?;
             progress(&pair);

@@ -13,7 +13,7 @@ use store::{Indexes, ObjectKey, Snapshot};
 const ENTRIES_MAX: usize = 500_000;
 
 #[derive(Clone, Debug)]
-pub enum Happening {
+pub enum HistoryEntry {
     /// A write.
     Commit(Commit),
     /// A client received something: the start of a watch, a watch event, or the rejection of a write.
@@ -22,7 +22,7 @@ pub enum Happening {
     Restore(Snapshot),
 }
 
-impl Happening {
+impl HistoryEntry {
     fn state(&self) -> Option<&Snapshot> {
         match self {
             Self::Commit(Commit { after: state, .. }) | Self::Restore(state) => Some(state),
@@ -38,12 +38,12 @@ pub struct History {
     pub epoch: Time,
     start: Snapshot,
     /// The entries with their virtual times.
-    pub entries: Vec<(Duration, Happening)>,
+    pub entries: Vec<(Duration, HistoryEntry)>,
 }
 
 /// What a process has received for one resource.
 #[derive(Clone, Debug, Default)]
-struct Watched {
+struct WatchState {
     filters: Vec<WatchFilter>,
     revision: u64,
     objects: BTreeMap<ObjectKey, Value>,
@@ -51,7 +51,7 @@ struct Watched {
 
 /// The contents of a process's informer caches, by resource.
 #[derive(Clone, Debug, Default)]
-pub struct Beliefs(BTreeMap<Text, Watched>);
+pub struct InformerCaches(BTreeMap<Text, WatchState>);
 
 fn key(object: &Value) -> ObjectKey {
     ObjectKey::new(object.namespace(), object.name())
@@ -62,20 +62,20 @@ impl History {
         let history = Rc::new(RefCell::new(Self { epoch, start: world.snapshot(), entries: Vec::new() }));
         let (commits, receipts) = (history.clone(), history.clone());
         world.observe(Box::new(move |commit| {
-            commits.borrow_mut().push(commit.at.elapsed(), Happening::Commit(commit.clone()))
+            commits.borrow_mut().push(commit.at.elapsed(), HistoryEntry::Commit(commit.clone()))
         }));
         world.observe_receipts(Box::new(move |at, receipt| {
             if !matches!(
                 receipt.what,
                 Received::Answer { code: ..400, .. } | Received::Answer { verb: Verb::Get, code: 404, .. }
             ) {
-                receipts.borrow_mut().push(at.elapsed(), Happening::Receipt(receipt.clone()));
+                receipts.borrow_mut().push(at.elapsed(), HistoryEntry::Receipt(receipt.clone()));
             }
         }));
         history
     }
 
-    pub(crate) fn push(&mut self, at: Duration, happening: Happening) {
+    pub(crate) fn push(&mut self, at: Duration, happening: HistoryEntry) {
         if self.is_whole() {
             self.entries.push((at, happening));
         }
@@ -98,7 +98,7 @@ impl History {
     /// Returns the commits with their positions.
     pub fn commits(&self) -> impl DoubleEndedIterator<Item = (usize, &Commit)> {
         self.entries.iter().enumerate().filter_map(|(place, (_, happening))| match happening {
-            Happening::Commit(commit) => Some((place, commit)),
+            HistoryEntry::Commit(commit) => Some((place, commit)),
             _ => None,
         })
     }
@@ -106,7 +106,7 @@ impl History {
     /// Returns what clients received, with the positions.
     pub fn receipts(&self) -> impl Iterator<Item = (usize, &Receipt)> {
         self.entries.iter().enumerate().filter_map(|(place, (_, happening))| match happening {
-            Happening::Receipt(receipt) => Some((place, receipt)),
+            HistoryEntry::Receipt(receipt) => Some((place, receipt)),
             _ => None,
         })
     }
@@ -123,8 +123,8 @@ impl History {
     }
 
     /// Returns the caches of a process at a position.
-    pub fn beliefs(&self, process: &str, end: usize) -> Beliefs {
-        let mut beliefs = Beliefs::default();
+    pub fn beliefs(&self, process: &str, end: usize) -> InformerCaches {
+        let mut beliefs = InformerCaches::default();
         let own =
             self.receipts().take_while(|(place, _)| *place < end).filter(|(_, it)| *it.client == *process);
         for (place, receipt) in own.filter(|(_, it)| !matches!(it.what, Received::Answer { .. })) {
@@ -159,7 +159,7 @@ impl History {
     }
 }
 
-impl Beliefs {
+impl InformerCaches {
     /// Returns the resources that the process watches.
     pub fn resources(&self) -> impl Iterator<Item = &str> {
         self.0.keys().map(|resource| &**resource)

@@ -5,7 +5,7 @@
 //! scenario   digest   seed settings                                                 trace hash
 //! ```
 
-use crate::format::{Past, ScenarioFile, Settings};
+use crate::format::{ScenarioFile, Settings, SharedPrefix};
 use serde::{Serialize, Serializer};
 use sim::Override;
 use std::fmt;
@@ -147,7 +147,7 @@ fn read_part(part: &str, settings: &mut Settings) -> Result<(), KeySyntaxError> 
         }
         "past" => {
             let until = Duration::from_millis(number(&name)?);
-            settings.past = Some(Past { until, seed: number(value)? });
+            settings.past = Some(SharedPrefix { until, seed: number(value)? });
         }
         "component" => {
             settings.components.insert(name, unescape(value)?);
@@ -256,7 +256,7 @@ impl fmt::Display for Key {
         if mutants.one_lag_for_all_informers {
             out.write_str("+mutant.one-lag-for-all-informers")?;
         }
-        if let Some(Past { until, seed }) = past {
+        if let Some(SharedPrefix { until, seed }) = past {
             write!(out, "+past.{}={seed}", until.as_millis())?;
         }
         self.trace_hash.map_or(Ok(()), |hash| write!(out, ":{hash:016x}"))

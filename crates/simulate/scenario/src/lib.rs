@@ -32,14 +32,20 @@ mod twin;
 
 pub use campaign::{Campaign, CampaignResult, SEEDS_MAX, for_each, for_each_on};
 pub use format::*;
-pub use history::{Beliefs, Happening, History};
-pub use initial_state::{InitialState, LeftOut, LostField};
+pub use history::{History, HistoryEntry, InformerCaches};
+pub use initial_state::{InitialState, LostField, SkippedObjects};
 pub use key::{Key, KeyError, KeySyntaxError};
 pub use plan::PlannedFault;
-pub use replay::{ReplayError, TraceFilter, prove, replay, replay_keeping};
+pub use replay::{ReplayError, TraceFilter, prove, replay, replay_with};
 pub use run::{
-    Answers, Course, FaultReport, Figure, Finding, FindingKind, RecordOptions, Run, RunError, RunResult,
-    Silence, StepEnd, User, Writes, check, run, run_on, set_up,
+    FaultReport, Figure, Finding, FindingKind, OutageTracker, RecordOptions, Run, RunError, RunResult,
+    ServiceOutage, SimulatedUser, StepResult, TimeSeries, Writes, check, run, run_on, set_up,
 };
 pub use steps::defined;
-pub use twin::{Twins, WritesOfBoth};
+pub use twin::{TwinRuns, WriteCounts};
+
+// TRANSITION
+pub use {
+    HistoryEntry as Happening, OutageTracker as Answers, ServiceOutage as Silence, SimulatedUser as User,
+    SkippedObjects as LeftOut, StepResult as StepEnd, TimeSeries as Course, replay_with as replay_keeping,
+};

@@ -32,15 +32,15 @@ pub enum ReplayError {
 /// twice.
 pub fn replay(file: &ScenarioFile, key: &Key, level: TraceLevel) -> Result<Run, ReplayError> {
     let trace_entries_max = if level == TraceLevel::Off { 0 } else { ENTRIES_MAX };
-    replay_keeping(file, key, &RecordOptions { trace: level, trace_entries_max, ..RecordOptions::default() })
+    replay_with(file, key, &RecordOptions { trace: level, trace_entries_max, ..RecordOptions::default() })
 }
 
 /// Like [`replay`], but can record more than the trace.
-pub fn replay_keeping(file: &ScenarioFile, key: &Key, keep: &RecordOptions) -> Result<Run, ReplayError> {
+pub fn replay_with(file: &ScenarioFile, key: &Key, record: &RecordOptions) -> Result<Run, ReplayError> {
     if let (false, Some(digest)) = (key.is_of(file), key.digest) {
         return Err(ReplayError::Changed { file: file.file().to_owned(), digest });
     }
-    let again = run(file, &key.settings, key.seed, keep)?;
+    let again = run(file, &key.settings, key.seed, record)?;
     let got = again.result.trace_hash;
     match key.trace_hash {
         _ if again.result.is_timed_out() => {}
@@ -49,7 +49,7 @@ pub fn replay_keeping(file: &ScenarioFile, key: &Key, keep: &RecordOptions) -> R
         None => {
             // The run has completed once, so no timeout is needed, and one could cut only one of the two runs
             // short.
-            prove(file, &Settings { watch: crate::Watch::default(), ..key.settings.clone() }, key.seed)?;
+            prove(file, &Settings { watch: crate::RunMonitor::default(), ..key.settings.clone() }, key.seed)?;
         }
     }
     Ok(again)
@@ -63,12 +63,12 @@ pub fn prove(file: &ScenarioFile, settings: &Settings, seed: u64) -> Result<u64,
     if first == second {
         return Ok(first.trace_hash);
     }
-    let keep = RecordOptions {
+    let record = RecordOptions {
         trace: TraceLevel::Steps,
         trace_entries_max: ENTRIES_MAX,
         ..RecordOptions::default()
     };
-    let traced = |_| run(file, settings, seed, &keep).map(|run| run.trace);
+    let traced = |_| run(file, settings, seed, &record).map(|run| run.trace);
     let (left, right) = (traced(0)?, traced(1)?);
     let unseen = Divergence {
         seq_after: 0,

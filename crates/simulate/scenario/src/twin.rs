@@ -10,13 +10,13 @@ use std::collections::BTreeMap;
 /// The two runs of one seed.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Twins {
+pub struct TwinRuns {
     pub seed: u64,
     /// The differences between the final states, one per line.
     pub differences: Vec<String>,
     /// The properties whose verdicts differ.
     pub verdicts: Vec<String>,
-    pub writes: Vec<WritesOfBoth>,
+    pub writes: Vec<WriteCounts>,
     #[serde(skip)]
     pub model: RunResult,
     #[serde(skip)]
@@ -26,14 +26,14 @@ pub struct Twins {
 /// How often a process wrote a resource in each run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub struct WritesOfBoth {
+pub struct WriteCounts {
     pub process: String,
     pub resource: String,
     pub model: u64,
     pub guest: u64,
 }
 
-impl Twins {
+impl TwinRuns {
     /// Returns whether both runs had the same outcome.
     pub fn are_alike(&self) -> bool {
         self.differences.is_empty() && self.verdicts.is_empty()
@@ -41,7 +41,7 @@ impl Twins {
 }
 
 /// Runs a seed twice: with the given settings, and with models of all Kubernetes components.
-pub(crate) fn twins(file: &ScenarioFile, settings: &Settings, seed: u64) -> Result<Twins, RunError> {
+pub(crate) fn twins(file: &ScenarioFile, settings: &Settings, seed: u64) -> Result<TwinRuns, RunError> {
     let mut plain = settings.clone();
     // Use the full names, because the short ones are aliases.
     plain.components = file.resolve(settings)?.topology.components;
@@ -58,12 +58,12 @@ pub(crate) fn twins(file: &ScenarioFile, settings: &Settings, seed: u64) -> Resu
         .map(|(a, b)| format!("{}: model {:?}, guest {:?}", a.property, a.outcome, b.outcome))
         .collect();
     let writes = writes(&model, &guest);
-    Ok(Twins { seed, differences, verdicts, writes, model, guest })
+    Ok(TwinRuns { seed, differences, verdicts, writes, model, guest })
 }
 
 /// Pairs the write counts of both runs. A model reports each controller separately, while a program is a
 /// single writer.
-fn writes(model: &RunResult, guest: &RunResult) -> Vec<WritesOfBoth> {
+fn writes(model: &RunResult, guest: &RunResult) -> Vec<WriteCounts> {
     let mut both: BTreeMap<(String, String), [u64; 2]> = BTreeMap::new();
     for (side, result) in [model, guest].into_iter().enumerate() {
         for writes in &result.writes {
@@ -72,6 +72,6 @@ fn writes(model: &RunResult, guest: &RunResult) -> Vec<WritesOfBoth> {
         }
     }
     let list = both.into_iter();
-    list.map(|((process, resource), [model, guest])| WritesOfBoth { process, resource, model, guest })
+    list.map(|((process, resource), [model, guest])| WriteCounts { process, resource, model, guest })
         .collect()
 }

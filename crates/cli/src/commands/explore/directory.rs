@@ -4,7 +4,7 @@ use crate::failure::Failure;
 use crate::files::{self, quoted};
 use controlplane::KUBERNETES;
 use explore::bug_report::{self, BugReportError, SCENARIO_FILE, SUMMARY_FILE};
-use explore::search::{Bug, Progress, StateError};
+use explore::search::{Bug, SearchState, StateError};
 use explore::search_report::bug_directory;
 use object::Value;
 
@@ -34,7 +34,7 @@ impl SearchDirectory {
         file: &ScenarioFile,
         given: &Settings,
         written: &Value,
-    ) -> Result<(Self, Progress), Failure> {
+    ) -> Result<(Self, SearchState), Failure> {
         let refuse = |why: &str| {
             Failure::usage(format!("{}: {why}", path.display())).hint("name another folder by --output")
         };
@@ -72,7 +72,7 @@ impl SearchDirectory {
         let target = digest(
             directory.text(written, &|module| digest(&std::fs::read(module).unwrap_or_default())).as_bytes(),
         );
-        let progress = if is_ours { read(path)?.swap_remove(0) } else { Progress::new(target.clone()) };
+        let progress = if is_ours { read(path)?.swap_remove(0) } else { SearchState::new(target.clone()) };
         if progress.target != target {
             let again = format!(
                 "to go on with that one: seaworthy explore {} -o {}",
@@ -114,7 +114,7 @@ impl SearchDirectory {
     }
 
     /// Writes the state atomically, and the directories of new bugs.
-    pub(super) fn save(&self, progress: &Progress) -> Result<(), Failure> {
+    pub(super) fn save(&self, progress: &SearchState) -> Result<(), Failure> {
         files::write_private(&self.path.join(STATE_FILE), &line(progress)?)?;
         let bugs = progress
             .bugs
@@ -139,14 +139,14 @@ impl SearchDirectory {
 }
 
 /// Returns the state of a search as one line of JSON.
-pub(super) fn line(progress: &Progress) -> Result<String, Failure> {
+pub(super) fn line(progress: &SearchState) -> Result<String, Failure> {
     progress.to_line().map_err(|error| Failure::internal(error.to_string()))
 }
 
 /// Reads the state in a directory, or the states in a file of pod logs. Returns at least one.
-fn read(path: &Path) -> Result<Vec<Progress>, Failure> {
+fn read(path: &Path) -> Result<Vec<SearchState>, Failure> {
     let path = if path.is_dir() { path.join(STATE_FILE) } else { path.to_owned() };
-    let all = Progress::parse_all(&files::read(&path, BYTES_MAX)?).map_err(|error| {
+    let all = SearchState::parse_all(&files::read(&path, BYTES_MAX)?).map_err(|error| {
         let failure = Failure::usage(format!("{}, {error}", path.display()));
         match error {
             StateError::Damaged { .. } => failure.hint("fetch it again, or begin anew in another folder"),
@@ -161,7 +161,7 @@ fn read(path: &Path) -> Result<Vec<Progress>, Failure> {
 }
 
 /// Merges the results of other shards.
-pub(super) fn merge(progress: &mut Progress, paths: &[PathBuf]) -> Result<(), Failure> {
+pub(super) fn merge(progress: &mut SearchState, paths: &[PathBuf]) -> Result<(), Failure> {
     for path in paths {
         for other in read(path)? {
             progress.merge(other).map_err(|why| Failure::usage(format!("{}: {why}", path.display())))?;

@@ -62,8 +62,9 @@ fn of_cluster(args: &ExploreArgs, draft: &mut Draft, console: &Console) -> Resul
     let reads =
         ["nodes", "pods", "deployments.apps", "replicasets.apps", "statefulsets.apps", "daemonsets.apps"];
     *draft = crate::sources::draft("explore", &loaded, &args.source, &reads);
-    let ground = trial::ground(&loaded.view, 1).map_err(|error| Failure::usage(error.to_string()))?;
-    let written = workload::of_cluster(&ground);
+    let initial_state =
+        trial::ground(&loaded.view, 1).map_err(|error| Failure::usage(error.to_string()))?;
+    let written = workload::of_cluster(&initial_state);
     if !written.has_steps() {
         let message =
             "no Deployment, StatefulSet or DaemonSet wants any pod, so there is nothing to search".to_owned();
@@ -71,7 +72,7 @@ fn of_cluster(args: &ExploreArgs, draft: &mut Draft, console: &Console) -> Resul
         return Err(Failure { kind: report::ProblemKind::CouldNotLook, message, hints });
     }
     draft.notes.extend(rules::cluster_version(&loaded.view).and_then(simulated_as));
-    draft.notes.extend(crate::commands::programs::stand_ins_note(ground.stand_ins()));
+    draft.notes.extend(crate::commands::programs::stand_ins_note(initial_state.stand_ins()));
     draft.notes.push(
         "the cluster's own operators do not run in this search, and the folder holds a copy of its objects"
             .to_owned(),

@@ -9,7 +9,7 @@ use crate::failure::Failure;
 use clap::Args;
 use controlplane::{Hosting, Placeholder};
 use guest::go::Program;
-use guest::{Container, Library, Loaded};
+use guest::{Container, Library, LoadedProgram};
 use scenario::{Campaign, FindingKind, RunResult, ScenarioBuilder, ScenarioFile, Settings};
 use std::num::NonZeroUsize;
 use std::ops::Range;
@@ -51,7 +51,7 @@ const WEBHOOKS: &str = "config/webhook";
 
 pub(super) fn run(args: &TestArgs, library: &mut Library, console: &Console) -> Result<Answer, Failure> {
     let here = std::env::current_dir().map_err(|error| Failure::usage(format!("this folder: {error}")))?;
-    let root = here.ancestors().find(|folder| folder.join("go.mod").is_file()).unwrap_or(&here);
+    let root = here.ancestors().find(|directory| directory.join("go.mod").is_file()).unwrap_or(&here);
     let file = match &args.scenario {
         Some(name) => read(name)?,
         None => default_scenario(root)?,
@@ -91,24 +91,30 @@ fn default_scenario(root: &Path) -> Result<ScenarioFile, Failure> {
     scenario.build().map_err(|error| Failure::usage(error.to_string()))
 }
 
-fn build(args: &TestArgs, here: &Path, root: &Path, library: &mut Library) -> Result<Loaded, Failure> {
+fn build(args: &TestArgs, here: &Path, root: &Path, library: &mut Library) -> Result<LoadedProgram, Failure> {
     let mut container = Container::named(TEST_PROCESS);
     container.args =
         ["-test.v", "-test.timeout=10m", &format!("-test.run={}", args.run)].map(str::to_owned).into();
     container.environment =
         ["USE_EXISTING_CLUSTER", "GINKGO_NO_COLOR"].map(|name| (name.to_owned(), "true".to_owned())).into();
     // The tests run in the root directory, so relative paths with any number of `..` find these files.
-    for folder in [DEFINITIONS, WEBHOOKS] {
-        container
-            .files
-            .extend(manifests(&root.join(folder)).map(|text| (format!("/{folder}/manifests.yaml"), text)));
+    for directory in [DEFINITIONS, WEBHOOKS] {
+        container.files.extend(
+            manifests(&root.join(directory)).map(|text| (format!("/{directory}/manifests.yaml"), text)),
+        );
     }
-    let directory = library.scratch().map_err(|error| super::told(&error))?;
+    let directory = library.scratch().map_err(|error| super::build_failure(&error))?;
     let scratch = directory.path();
     let output = &scratch.join("tests.wasm");
-    let program =
-        Program { folder: here, package: &args.package, tests: true, linker_flags: "-s -w", output, scratch };
-    program.build().map_err(|error| super::told(&error)).and_then(|()| {
+    let program = Program {
+        directory: here,
+        package: &args.package,
+        tests: true,
+        linker_flags: "-s -w",
+        output,
+        scratch,
+    };
+    program.build().map_err(|error| super::build_failure(&error)).and_then(|()| {
         library.program(container, "tests.wasm", scratch).map_err(|error| Failure::usage(error.to_string()))
     })
 }

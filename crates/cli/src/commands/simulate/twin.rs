@@ -4,7 +4,7 @@ use crate::commands::Answer;
 use crate::failure::Failure;
 use crate::output::Format;
 use indicatif::ProgressBar;
-use scenario::{Campaign, MODEL, ScenarioFile, Twins};
+use scenario::{Campaign, MODEL, ScenarioFile, TwinRuns};
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
@@ -32,7 +32,7 @@ pub(super) fn run(campaign: &Campaign<'_>, format: Format, bar: &ProgressBar) ->
     Ok(Answer::Rendered { text, code })
 }
 
-fn describe(file: &ScenarioFile, all: &[Twins]) -> String {
+fn describe(file: &ScenarioFile, all: &[TwinRuns]) -> String {
     let alike = all.iter().filter(|pair| pair.are_alike()).count();
     let mut out =
         format!("{}: models and programs end alike with {alike} of {} seeds\n", file.name(), all.len());

@@ -5,7 +5,7 @@ use apiserver::{WatchEventKind, WatchFilter};
 use controlplane::Received;
 use object::ObjectExt;
 use rules::likeness::is_sign_of_life;
-use scenario::Happening;
+use scenario::HistoryEntry;
 use scenario::Run;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -39,8 +39,8 @@ pub(super) fn cells(run: &Run, processes: &[String]) -> BTreeMap<String, Duratio
         processes.iter().map(|it| (&**it, BTreeMap::new())).collect();
     for (at, happening) in run.history.iter().flat_map(|history| &history.entries) {
         match happening {
-            Happening::Restore(_) => changes.clear(),
-            Happening::Receipt(receipt) => match (watches.get_mut(&*receipt.client), &receipt.what) {
+            HistoryEntry::Restore(_) => changes.clear(),
+            HistoryEntry::Receipt(receipt) => match (watches.get_mut(&*receipt.client), &receipt.what) {
                 (Some(own), Received::Watch { filter, after }) => {
                     own.insert(&receipt.resource, (filter, after.unwrap_or(u64::MAX)));
                 }
@@ -50,7 +50,7 @@ pub(super) fn cells(run: &Run, processes: &[String]) -> BTreeMap<String, Duratio
                 }
                 _ => {}
             },
-            Happening::Commit(commit) => {
+            HistoryEntry::Commit(commit) => {
                 for event in &commit.events {
                     if let Some(own) =
                         watches.get(&*commit.process()).filter(|_| !is_sign_of_life(&event.object))

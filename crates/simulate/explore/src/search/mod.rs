@@ -4,25 +4,25 @@
 //! does not read the clock; the caller decides when to stop.
 
 mod coverage;
-mod invent;
+mod generate;
 mod prepare;
-mod progress;
 mod shrink;
+mod state;
 mod symptom;
 pub mod workload;
 
-pub use invent::fault_names;
-pub use progress::{Bug, MergeError, Progress, Score, StateError};
+pub use generate::fault_names;
+pub use state::{Bug, MergeError, SearchState, StateError, VerdictCounts};
 pub use symptom::Symptom;
 
-use invent::{Dice, Moments};
+use generate::{Rng, TriggerPoints};
 use object::Value;
-use progress::Fork;
 use rules::faultless::Tally;
 use scenario::for_each_on;
 use scenario::rewrite::with_faults;
 use scenario::{RecordOptions, Run, RunError, run};
 use scenario::{ScenarioFile, Settings};
+use state::Fork;
 use std::collections::BTreeMap;
 use std::num::NonZeroUsize;
 use std::sync::Arc;
@@ -39,7 +39,7 @@ pub const BUGS_MAX: usize = 100;
 pub const STRATEGIES: [&str; 4] = ["random", "priority", "partial-order", "fork"];
 
 #[derive(Clone, Debug, Default)]
-pub struct Options {
+pub struct SearchOptions {
     /// The strategies to alternate between; empty for all.
     pub strategies: Vec<String>,
     /// The kinds of faults to generate; empty for all but `changeField`.
@@ -64,7 +64,7 @@ pub struct Search {
     file: ScenarioFile,
     /// Only the programs and the monitor. All other settings are applied to `written`.
     settings: Settings,
-    options: Options,
+    options: SearchOptions,
     /// The self-contained scenario that is searched, including its own faults.
     pub written: Value,
     faults_stop: Duration,
@@ -94,7 +94,7 @@ pub struct Attempt {
 
 /// A run that showed a symptom.
 #[derive(Clone, Debug)]
-pub struct Hit {
+pub struct FailedRun {
     /// The attempt, with only the faults that took effect.
     pub attempt: Attempt,
     /// The number of runs up to and including this one.
@@ -102,7 +102,7 @@ pub struct Hit {
     pub symptom: Symptom,
 }
 
-struct Tried {
+struct AttemptResult {
     symptom: Option<Symptom>,
     doubt: Option<&'static str>,
     struck: Vec<Value>,
@@ -116,12 +116,12 @@ impl Search {
         seed: u64,
         baseline: Option<&Baseline>,
     ) -> Result<(Run, Vec<Symptom>), RunError> {
-        let keep = RecordOptions {
+        let record = RecordOptions {
             history: true,
             faultless: baseline.and_then(|it| it.tally.clone()),
             ..RecordOptions::default()
         };
-        let run = run(&self.file.saying(written.clone()), &self.settings, seed, &keep)?;
+        let run = run(&self.file.with_contents(written.clone()), &self.settings, seed, &record)?;
         let mut symptoms = Symptom::all(&run, &written);
         symptoms.retain(|it| !(self.options.only_properties && it.key.starts_with(symptom::STEP)));
         symptoms.retain(|it| {
@@ -138,7 +138,7 @@ impl Search {
     }
 
     /// Returns whether this search's scenario passes an attempt that failed in another search.
-    pub fn withstands(&self, hit: &Hit) -> Result<bool, RunError> {
+    pub fn withstands(&self, hit: &FailedRun) -> Result<bool, RunError> {
         let (run, symptoms) =
             self.run(with_faults(&self.written, &hit.attempt.faults), hit.attempt.seed, None)?;
         Ok(run.result.broken_off.is_none() && symptoms.iter().all(|it| it.key != hit.symptom.key))
@@ -148,10 +148,10 @@ impl Search {
     /// once `is_over` returns true.
     pub fn batch(
         &self,
-        progress: &mut Progress,
+        progress: &mut SearchState,
         most: u64,
         is_over: &(dyn Fn() -> bool + Sync),
-    ) -> Result<Vec<Hit>, RunError> {
+    ) -> Result<Vec<FailedRun>, RunError> {
         let done = progress.shards.get(&self.options.shard).copied().unwrap_or_default();
         let first = u64::from(self.options.shard) * SHARD + done;
         let strategy =
@@ -177,9 +177,12 @@ impl Search {
             faults: Vec::new(),
             aims: Vec::new(),
         };
-        let faultless =
-            |symptom: &Symptom| Hit { attempt: faultless.clone(), runs: done, symptom: symptom.clone() };
-        let mut hits: Vec<Hit> = grounds[0].0.symptoms.first().map(faultless).into_iter().collect();
+        let faultless = |symptom: &Symptom| FailedRun {
+            attempt: faultless.clone(),
+            runs: done,
+            symptom: symptom.clone(),
+        };
+        let mut hits: Vec<FailedRun> = grounds[0].0.symptoms.first().map(faultless).into_iter().collect();
         let tried = for_each_on(self.options.jobs, &planned, |(attempt, baseline)| {
             (!is_over()).then(|| self.attempt(attempt, baseline))
         });
@@ -187,13 +190,13 @@ impl Search {
             let tried = tried?;
             let runs = progress.count(self.options.shard, &attempt, &tried);
             attempt.faults = tried.struck;
-            hits.extend(tried.symptom.map(|symptom| Hit { attempt, runs, symptom }));
+            hits.extend(tried.symptom.map(|symptom| FailedRun { attempt, runs, symptom }));
         }
         Ok(hits)
     }
 
     /// Returns the baseline for runs that continue from `start`, and the events at which they can get faults.
-    fn start(&self, start: &Fork) -> Result<(Baseline, Moments), RunError> {
+    fn start(&self, start: &Fork) -> Result<(Baseline, TriggerPoints), RunError> {
         let (mut run, baseline) = self.baseline(&self.written, start.seed)?;
         if !start.faults.is_empty() {
             (run, _) = self.run(with_faults(&self.written, &start.faults), start.seed, Some(&baseline))?;
@@ -201,7 +204,7 @@ impl Search {
         let history = run.history.expect("it was kept");
         Ok((
             baseline,
-            Moments::of(
+            TriggerPoints::of(
                 &history,
                 &self.options.processes,
                 Duration::from_millis(start.at_ms)..self.faults_stop,
@@ -214,10 +217,10 @@ impl Search {
         strategy: &str,
         number: u64,
         start: &Fork,
-        moments: &Moments,
-        progress: &mut Progress,
+        moments: &TriggerPoints,
+        progress: &mut SearchState,
     ) -> Attempt {
-        let dice = &mut Dice::new(number);
+        let rng = &mut Rng::new(number);
         let mut attempt = Attempt {
             strategy: strategy.to_owned(),
             seed: start.seed,
@@ -230,7 +233,7 @@ impl Search {
             self.written["faults"].items()
         };
         let is_first = number.is_multiple_of(SHARD);
-        if !own.is_empty() && (is_first || dice.below(4) == 0) {
+        if !own.is_empty() && (is_first || rng.below(4) == 0) {
             // Random choices are keyed by the name.
             let is_open = |fault: &Value| {
                 !fault["draw"].is_null() && own.iter().all(|it| it["when"]["after"] != fault["name"])
@@ -247,18 +250,18 @@ impl Search {
         let is_allowed = |name: &str| self.options.faults.iter().any(|it| it == name);
         let is_ordered = match strategy {
             "fork" => self.options.faults.len() == 1 && attempt.faults.is_empty(),
-            "random" => self.options.faults.len() == 1 || dice.below(8) == 0,
+            "random" => self.options.faults.len() == 1 || rng.below(8) == 0,
             _ => true,
         };
         let order = (is_ordered && is_allowed("reorder"))
-            .then(|| moments.order(strategy, &format!("order-{number}"), dice));
+            .then(|| moments.order(strategy, &format!("order-{number}"), rng));
         attempt.faults.extend(order.flatten());
         let least = u64::from(attempt.faults.len() == start.faults.len());
-        let more = if is_allowed("changeField") { 0 } else { u64::from(dice.below(3) > least) };
+        let more = if is_allowed("changeField") { 0 } else { u64::from(rng.below(3) > least) };
         for count in 0..least + more {
             // Of a few candidates, take the one that has least often failed to add coverage.
             let name = format!("fault-{number}-{count}");
-            let drawn = (0..64).filter_map(|_| moments.invent(&self.options.faults, &name, dice)).take(4);
+            let drawn = (0..64).filter_map(|_| moments.invent(&self.options.faults, &name, rng)).take(4);
             if let Some((aim, faults)) =
                 drawn.min_by_key(|(aim, _)| progress.barren.get(aim).copied().unwrap_or_default())
             {
@@ -270,10 +273,10 @@ impl Search {
         attempt
     }
 
-    fn attempt(&self, attempt: &Attempt, baseline: &Baseline) -> Result<Tried, RunError> {
+    fn attempt(&self, attempt: &Attempt, baseline: &Baseline) -> Result<AttemptResult, RunError> {
         let (run, symptoms) =
             self.run(with_faults(&self.written, &attempt.faults), attempt.seed, Some(baseline))?;
-        Ok(Tried {
+        Ok(AttemptResult {
             symptom: symptoms.into_iter().next(),
             doubt: baseline
                 .symptoms
@@ -289,14 +292,14 @@ impl Search {
     /// true.
     pub fn file_bugs(
         &self,
-        progress: &mut Progress,
-        mut hits: Vec<Hit>,
+        progress: &mut SearchState,
+        mut hits: Vec<FailedRun>,
         seconds: f64,
         is_over: &(dyn Fn() -> bool + Sync),
     ) {
         hits.sort_by_key(|hit| hit.attempt.faults.len());
         while !hits.is_empty() {
-            let (mut new, mut later): (Vec<Hit>, _) = (Vec::new(), Vec::new());
+            let (mut new, mut later): (Vec<FailedRun>, _) = (Vec::new(), Vec::new());
             for hit in hits {
                 if progress.count_known(&hit.symptom.key, &hit.attempt.faults, 1)
                     || progress.bugs.len() + new.len() >= BUGS_MAX

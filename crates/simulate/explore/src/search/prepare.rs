@@ -1,7 +1,7 @@
 //! Prepares a scenario for a search: adds time for faults, makes steps outlast them, and adds the comparison
 //! with the fault-free run.
 
-use super::{Options, STRATEGIES, Search, fault_names, shrink};
+use super::{STRATEGIES, Search, SearchOptions, fault_names, shrink};
 use controlplane::Component;
 use document::unknown;
 use object::{Value, value};
@@ -24,7 +24,11 @@ const ROOM_OF_PROGRAMS: Duration = Duration::from_secs(90);
 impl Search {
     /// Prepares a scenario, which takes a few fault-free runs. An already prepared scenario stays unchanged.
     /// Fails if it cannot run, or if the options name an unknown process.
-    pub fn new(file: &ScenarioFile, settings: &Settings, mut options: Options) -> Result<Self, RunError> {
+    pub fn new(
+        file: &ScenarioFile,
+        settings: &Settings,
+        mut options: SearchOptions,
+    ) -> Result<Self, RunError> {
         scenario::check(file, settings)?;
         if options.strategies.is_empty() {
             options.strategies = STRATEGIES.map(str::to_owned).into();
@@ -80,7 +84,7 @@ impl Search {
     }
 
     fn scenario(&self) -> Result<Scenario, ScenarioError> {
-        self.file.saying(self.written.clone()).resolve(&self.settings)
+        self.file.with_contents(self.written.clone()).resolve(&self.settings)
     }
 
     /// Runs the scenario without faults, and drops generated steps that fail.

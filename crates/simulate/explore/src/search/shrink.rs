@@ -3,7 +3,7 @@
 //!
 //! Random choices are keyed, so removing one element leaves the others unchanged.
 
-use super::{Baseline, Bug, Hit, Search};
+use super::{Baseline, Bug, FailedRun, Search};
 use object::{FieldPath, GoDuration, ObjectExt, Value, value};
 use scenario::rewrite::{span, with_faults};
 use scenario::{FaultReport, Run};
@@ -48,7 +48,7 @@ pub(super) fn units(steps: &Value) -> Vec<Vec<Value>> {
 
 struct Shrinker<'a> {
     search: &'a Search,
-    hit: &'a Hit,
+    hit: &'a FailedRun,
     is_over: &'a dyn Fn() -> bool,
     best: Value,
     /// The run of the best scenario so far, and its baseline.
@@ -57,7 +57,7 @@ struct Shrinker<'a> {
     tried: BTreeSet<u64>,
 }
 
-pub(super) fn shrink(search: &Search, hit: &Hit, is_over: &dyn Fn() -> bool) -> Bug {
+pub(super) fn shrink(search: &Search, hit: &FailedRun, is_over: &dyn Fn() -> bool) -> Bug {
     let best = with_faults(&search.written, &hit.attempt.faults);
     let mut it = Shrinker {
         search,

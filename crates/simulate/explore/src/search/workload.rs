@@ -53,13 +53,13 @@ pub fn of_samples(samples: &[Value]) -> Value {
 }
 
 /// Returns a scenario that rolls out the largest workloads of a cluster and scales them up and down.
-pub fn of_cluster(ground: &InitialState) -> ScenarioBuilder {
+pub fn of_cluster(initial_state: &InitialState) -> ScenarioBuilder {
     let mut steps = Vec::new();
     for kind in ["Deployment", "StatefulSet", "DaemonSet"] {
         let size =
             |it: &Value| it["spec"]["replicas"].as_i64().unwrap_or(it["status"]["numberReady"].int().max(1));
         let mut workloads: Vec<&Value> =
-            ground.objects().iter().filter(|it| it.kind() == kind && size(it) > 0).collect();
+            initial_state.objects().iter().filter(|it| it.kind() == kind && size(it) > 0).collect();
         workloads.sort_by_key(|it| -size(it));
         for workload in workloads.into_iter().take(WORKLOADS_MAX) {
             let restart =
@@ -75,15 +75,15 @@ pub fn of_cluster(ground: &InitialState) -> ScenarioBuilder {
             let own = [value!({"sleep": SETTLE})].into_iter().chain(own).chain(set(
                 workload,
                 &restart,
-                &ground.now().into(),
+                &initial_state.now().into(),
             ));
             let user = format!("user-of-{}-{}", workload.namespace(), workload.name());
             steps.extend(own.map(|step| step.with(&["as"], &user)));
         }
     }
     // A scenario needs the CRD of each custom kind.
-    let schema = schema::Schema::for_version(ground.version());
-    let customs: Vec<_> = ground
+    let schema = schema::Schema::for_version(initial_state.version());
+    let customs: Vec<_> = initial_state
         .objects()
         .iter()
         .filter(|it| it.kind() == "CustomResourceDefinition")
@@ -93,8 +93,8 @@ pub fn of_cluster(ground: &InitialState) -> ScenarioBuilder {
         schema.resources().iter().chain(&customs).map(|it| (it.api_version(), &*it.kind)).collect();
     let is_known =
         |it: &&Value| it.kind() != "Event" && known.contains(&(it.api_version().to_owned(), it.kind()));
-    let mut without = ground.without_controllers().to_vec();
-    if ground.objects().iter().any(|it| it.kind() != "Event" && !is_known(&it)) {
+    let mut without = initial_state.without_controllers().to_vec();
+    if initial_state.objects().iter().any(|it| it.kind() != "Event" && !is_known(&it)) {
         without.push("garbage-collector-controller");
     }
     let rules = [
@@ -103,11 +103,11 @@ pub fn of_cluster(ground: &InitialState) -> ScenarioBuilder {
         "one-pod-per-statefulset-identity",
         "one-node-per-volume",
     ];
-    let objects = ground.objects().iter().filter(is_known).cloned().collect();
+    let objects = initial_state.objects().iter().filter(is_known).cloned().collect();
     let scenario =
         ScenarioBuilder::new("cluster", "The largest workloads of a cluster are scaled and rolled out")
-            .version(ground.version())
-            .copy_of(objects, ground.now(), &without)
+            .version(initial_state.version())
+            .copy_of(objects, initial_state.now(), &without)
             .section("steps", steps.into());
     rules.into_iter().fold(scenario, ScenarioBuilder::property)
 }

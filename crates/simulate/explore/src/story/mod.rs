@@ -1,13 +1,13 @@
 //! Explains a failure as a short timeline: which process did what, and which one acted on stale state.
 
-mod acts;
+mod operations;
 
-pub(crate) use acts::changed_fields;
-pub use acts::{Act, describe};
+pub(crate) use operations::changed_fields;
+pub use operations::{Operation, describe};
 
 use crate::search::Symptom;
-use acts::{acts, differing, mark_extra, name_of, named, value_of};
 use object::{ObjectExt, Value};
+use operations::{acts, differing, mark_extra, name_of, named, value_of};
 use report::duration::timestamp;
 use scenario::History;
 use scenario::Scenario;
@@ -62,9 +62,9 @@ pub struct Story {
     /// Descriptions of the faults that took effect.
     pub faults: Vec<(Duration, String)>,
     /// All operations of the run.
-    pub acts: Vec<Act>,
+    pub acts: Vec<Operation>,
     /// The operations that only the fault-free run has.
-    pub missing: Vec<Act>,
+    pub missing: Vec<Operation>,
     /// When the two runs first diverge.
     pub parting: Option<Duration>,
 }
@@ -117,7 +117,7 @@ fn is_of(fault: &FaultReport, object: &Value) -> bool {
 
 /// Describes the stale state that a process had when it acted, or shortly before, when it may have decided to
 /// act.
-fn old_state(history: &History, act: &Act, faults: &[&FaultReport]) -> Option<String> {
+fn old_state(history: &History, act: &Operation, faults: &[&FaultReport]) -> Option<String> {
     let object = &act.event.as_ref()?.object;
     let lately = history.place(act.at.saturating_sub(DECIDED_WITHIN * u32::from(act.is_major)))..act.place;
     let told: Vec<usize> = history
@@ -195,12 +195,13 @@ impl Story {
 
     /// Selects lines by importance, and returns them in chronological order.
     fn choose(&self, history: &History, struck: &[&FaultReport], symptom: &Symptom) -> Vec<StoryLine> {
-        let is_wrong =
-            |act: &&Act| act.event.as_ref().is_some_and(|event| Some(event.revision) == symptom.revision);
+        let is_wrong = |act: &&Operation| {
+            act.event.as_ref().is_some_and(|event| Some(event.revision) == symptom.revision)
+        };
         let mut wrong = self.acts.iter().find(is_wrong);
         // If the user requested the deletion, the fault lies with the process that allowed it to complete.
         if let Some(asked) = wrong.filter(|act| act.is_step).and_then(|act| act.event.as_ref()) {
-            let is_done = |act: &&Act| {
+            let is_done = |act: &&Operation| {
                 act.event
                     .iter()
                     .any(|it| it.kind == store::EventKind::Deleted && it.object.uid() == asked.object.uid())
@@ -209,19 +210,19 @@ impl Story {
         }
         let acts =
             &self.acts[..self.acts.partition_point(|act| act.at <= wrong.map_or(symptom.at, |it| it.at))];
-        let is_about = |act: &Act| {
+        let is_about = |act: &Operation| {
             let both = act.event.as_ref().zip(symptom.object.as_ref());
             both.is_some_and(|(event, it)| {
                 *it.kind == *event.object.kind() && object::name_fits(&it.name, event.name())
             })
         };
-        let is_struck = |act: &Act| {
+        let is_struck = |act: &Operation| {
             struck
                 .iter()
                 .any(|it| it.details["client"] == *act.process || it.details["process"] == *act.process)
         };
         let first = struck.iter().map(|fault| fault.at).min().unwrap_or_default();
-        let is_own = |act: &&Act| !act.is_step && !act.process.starts_with('(');
+        let is_own = |act: &&Operation| !act.is_step && !act.process.starts_with('(');
 
         let extra = acts
             .iter()
@@ -235,8 +236,8 @@ impl Story {
             .filter(|_| wrong.is_none());
         let mut lines = Vec::new();
         let mut told = BTreeSet::new();
-        let line = |act: &Act, is_culprit: bool| {
-            let is_alike = |it: &&Act| {
+        let line = |act: &Operation, is_culprit: bool| {
+            let is_alike = |it: &&Operation| {
                 it.signature == act.signature && it.is_extra == act.is_extra && it.place > act.place
             };
             let is_repeated = act.event.is_none() || act.signature.contains('*');
@@ -254,7 +255,7 @@ impl Story {
         };
         for (at, words) in &self.faults {
             // A kubelet's status update only marks a point in time.
-            let is_telling = |act: &Act| act.is_major || !act.process.starts_with("kubelet-");
+            let is_telling = |act: &Operation| act.is_major || !act.process.starts_with("kubelet-");
             let cause =
                 self.acts.iter().find(|act| act.at == *at && is_telling(act) && told.insert(act.place));
             let text = cause.map_or(format!("FAULT: {words}"), |act| {
@@ -288,19 +289,19 @@ impl Story {
             refused.or(acts.iter().find(|act| act.is_extra && act.text.starts_with("is answered 5")));
         let culprits = [wrong, extra, refused, last].into_iter().flatten().map(|act| (act, true));
         // The first two executions of a repeated step are enough.
-        let steps: Vec<&Act> = acts.iter().filter(|act| act.is_step).collect();
+        let steps: Vec<&Operation> = acts.iter().filter(|act| act.is_step).collect();
         let is_repeat =
             |at: usize| steps[..at].iter().filter(|it| it.signature == steps[at].signature).nth(1).is_some();
-        let mut steps: Vec<&Act> =
+        let mut steps: Vec<&Operation> =
             (0..steps.len()).filter(|at| !is_repeat(*at)).map(|at| steps[at]).collect();
         steps.sort_by_key(|act| act.at.abs_diff(first).min(act.at.abs_diff(symptom.at)));
         let steps = steps.into_iter();
         // Use the remaining lines for what the affected process did, and should have seen, around the first
         // fault.
-        let is_hidden = |act: &Act| {
+        let is_hidden = |act: &Operation| {
             act.at >= first && act.event.iter().any(|event| struck.iter().any(|it| is_of(it, &event.object)))
         };
-        let mut around: Vec<&Act> = acts
+        let mut around: Vec<&Operation> = acts
             .iter()
             .filter(is_own)
             .filter(|act| act.is_major && (is_struck(act) || is_hidden(act)))
@@ -311,7 +312,7 @@ impl Story {
         around.truncate(if wrong.is_some() { 0 } else { 3 });
         let key =
             wrong.or(extra).and_then(|act| act.event.as_ref()).map(|event| (&event.resource, &event.key));
-        let is_same = |act: &Act| {
+        let is_same = |act: &Operation| {
             act.event.as_ref().is_some_and(|it| {
                 Some((&it.resource, &it.key)) == key && it.kind == store::EventKind::Created
             })

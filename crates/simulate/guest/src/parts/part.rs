@@ -4,7 +4,7 @@
 //! most of them. A part can import these constants instead. Its bytes, and so its compiled code, are then the
 //! same in every build with the same functions.
 
-use super::{Own, Parts, by_place, wrong};
+use super::{DefinedFunction, Parts, malformed, trampoline};
 use crate::error::WasmError;
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -110,14 +110,14 @@ impl Parts {
     }
 
     /// Finds the instructions of a function that must be rewritten, with their byte ranges.
-    fn sites(&self, function: &Own) -> Result<Vec<(Range<usize>, Site)>, WasmError> {
+    fn sites(&self, function: &DefinedFunction) -> Result<Vec<(Range<usize>, Site)>, WasmError> {
         let body =
             FunctionBody::new(BinaryReader::new(&self.bytes[function.body.clone()], function.body.start));
-        let (mut operators, mut sites) = (body.get_operators_reader().map_err(wrong)?, Vec::new());
+        let (mut operators, mut sites) = (body.get_operators_reader().map_err(malformed)?, Vec::new());
         let is_large = |number: i64| number.unsigned_abs() >= ADDRESS_MIN;
         while !operators.eof() {
             let at = operators.original_position();
-            let site = match operators.read().map_err(wrong)? {
+            let site = match operators.read().map_err(malformed)? {
                 Operator::Call { function_index } => match function_index.checked_sub(self.load()) {
                     None => Site::Host(function_index),
                     Some(own) if (own as usize) < self.own.len() => Site::Call(own as usize),
@@ -141,7 +141,7 @@ impl Writer<'_> {
         let parts = self.parts;
         let (mut functions, mut code, mut elements) =
             (FunctionSection::new(), CodeSection::new(), ElementSection::new());
-        let own: Vec<&Own> = self.own.iter().map(|function| &parts.own[*function]).collect();
+        let own: Vec<&DefinedFunction> = self.own.iter().map(|function| &parts.own[*function]).collect();
         for (function, sites) in own.iter().zip(sites) {
             functions.function(self.ty(&parts.types[function.ty as usize]));
             code.raw(&self.body(function, sites));
@@ -150,7 +150,7 @@ impl Writer<'_> {
             let ty = &parts.types[ty as usize];
             let given = ty.params().iter().copied().chain([ValType::I32]);
             functions.function(self.ty(&FuncType::new(given, ty.results().iter().copied())));
-            code.function(&by_place(self.ty(ty), ty.params().len(), 0));
+            code.function(&trampoline(self.ty(ty), ty.params().len(), 0));
         }
         let mut numbers = self.hosts.0.len() as u32..;
         for run in own.chunk_by(|one, next| one.slot + 1 == next.slot) {
@@ -191,7 +191,7 @@ impl Writer<'_> {
     }
 
     /// Returns the code of a function with its sites rewritten.
-    fn body(&mut self, function: &Own, sites: &[(Range<usize>, Site)]) -> Vec<u8> {
+    fn body(&mut self, function: &DefinedFunction, sites: &[(Range<usize>, Site)]) -> Vec<u8> {
         let (mut code, mut copied) = (Vec::with_capacity(function.body.len()), function.body.start);
         for (bytes, site) in sites {
             code.extend_from_slice(&self.parts.bytes[copied..bytes.start]);
@@ -199,7 +199,7 @@ impl Writer<'_> {
             let instruction = match site {
                 Site::Number(number) => self.number(*number),
                 Site::Host(host) => Instruction::Call(self.hosts.of(*host)),
-                Site::Indirect(ty) => self.call_by_place(*ty),
+                Site::Indirect(ty) => self.call_trampoline(*ty),
                 Site::Call(callee) => self.call(*callee, &mut code),
             };
             instruction.encode(&mut code);
@@ -210,11 +210,11 @@ impl Writer<'_> {
 
     /// Encodes the instructions that precede a call, and returns the call.
     fn call(&mut self, callee: usize, code: &mut Vec<u8>) -> Instruction<'static> {
-        let Own { ty, slot, .. } = self.parts.own[callee];
+        let DefinedFunction { ty, slot, .. } = self.parts.own[callee];
         let Ok(neighbour) = self.own.binary_search(&callee) else {
             self.callees.of(slot);
             self.number(Import::I32(slot as i32)).encode(code);
-            return self.call_by_place(ty);
+            return self.call_trampoline(ty);
         };
         // Pad to the cost of a call through a trampoline, so that virtual time does not depend on the
         // grouping.
@@ -222,7 +222,7 @@ impl Writer<'_> {
         Instruction::Call((self.hosts.0.len() + neighbour) as u32)
     }
 
-    fn call_by_place(&mut self, ty: u32) -> Instruction<'static> {
+    fn call_trampoline(&mut self, ty: u32) -> Instruction<'static> {
         Instruction::Call((self.hosts.0.len() + self.own.len()) as u32 + self.callers.of(ty))
     }
 

@@ -1,6 +1,6 @@
 //! Parses `topology.components`, which selects a model or a real program for each process.
 
-use super::model::ProgramPlace;
+use super::model::ProgramConfig;
 use controlplane::Component;
 use document::{Fields, Node, Read};
 use std::collections::BTreeMap;
@@ -40,7 +40,7 @@ impl<'a> GuestCommand<'a> {
 pub const REPLICAS_MAX: u32 = 20;
 
 /// The component value of each process, and the configuration of the user's own programs.
-type Components = (BTreeMap<String, String>, BTreeMap<String, ProgramPlace>);
+type Components = (BTreeMap<String, String>, BTreeMap<String, ProgramConfig>);
 
 /// Parses the components by name. Each is a string, or a map that also configures the program.
 pub(super) fn read(node: &Node<'_>, load: Loader<'_>) -> Read<Components> {
@@ -63,12 +63,12 @@ pub(super) fn read(node: &Node<'_>, load: Loader<'_>) -> Read<Components> {
             )));
         }
         let replicas = fields.or("replicas", 1, |node| node.int(1, REPLICAS_MAX.into()))?;
-        let place = read_place(&mut fields, load)?;
+        let config = read_program_config(&mut fields, load)?;
         fields.finish()?;
         for number in 0..replicas {
             let name = if replicas == 1 { name.clone() } else { format!("{name}-{number}") };
             components.insert(name.clone(), text.clone());
-            places.insert(name.clone(), expanded(&place, &name));
+            places.insert(name.clone(), expanded(&config, &name));
         }
     }
     Ok((components, places))
@@ -76,18 +76,18 @@ pub(super) fn read(node: &Node<'_>, load: Loader<'_>) -> Read<Components> {
 
 /// Expands `$(NAME)` in the environment and the arguments, as the kubelet does. `HOSTNAME` is the process
 /// name.
-fn expanded(place: &ProgramPlace, process: &str) -> ProgramPlace {
+fn expanded(config: &ProgramConfig, process: &str) -> ProgramConfig {
     let mut known = BTreeMap::from([("HOSTNAME".to_owned(), process.to_owned())]);
     known.extend(
-        place.environment.iter().map(|(name, text)| (name.clone(), text.replace("$(HOSTNAME)", process))),
+        config.environment.iter().map(|(name, text)| (name.clone(), text.replace("$(HOSTNAME)", process))),
     );
     let environment: BTreeMap<_, _> =
-        place.environment.iter().map(|(name, text)| (name.clone(), expand(text, &known))).collect();
+        config.environment.iter().map(|(name, text)| (name.clone(), expand(text, &known))).collect();
     known.extend(environment.clone());
-    ProgramPlace {
-        args: place.args.iter().map(|text| expand(text, &known)).collect(),
+    ProgramConfig {
+        args: config.args.iter().map(|text| expand(text, &known)).collect(),
         environment,
-        ..place.clone()
+        ..config.clone()
     }
 }
 
@@ -105,12 +105,12 @@ fn expand(mut text: &str, known: &BTreeMap<String, String>) -> String {
 }
 
 /// Returns the default configuration of a program.
-pub(super) fn deployed() -> ProgramPlace {
+pub(super) fn deployed() -> ProgramConfig {
     let hosting = controlplane::Hosting { is_restarted: true, ..controlplane::Hosting::default() };
-    ProgramPlace { hosting, ..ProgramPlace::default() }
+    ProgramConfig { hosting, ..ProgramConfig::default() }
 }
 
-fn read_place(fields: &mut Fields<'_>, load: Loader<'_>) -> Read<ProgramPlace> {
+fn read_program_config(fields: &mut Fields<'_>, load: Loader<'_>) -> Read<ProgramConfig> {
     let start_at = fields.or("startAt", Duration::ZERO, Node::duration)?;
     let named = |node: &Node<'_>| {
         let pair = node.text()?.split_once('/');
@@ -137,12 +137,12 @@ fn read_place(fields: &mut Fields<'_>, load: Loader<'_>) -> Read<ProgramPlace> {
     };
     let files = fields.get("files").map_or(Ok(Vec::new()), |node| node.entries())?;
     let mut texts = |name| fields.or(name, Vec::new(), |node| node.items()?.iter().map(plain).collect());
-    Ok(ProgramPlace {
+    Ok(ProgramConfig {
         hosting: controlplane::Hosting { start_at, service, ..deployed().hosting },
         environment: environment.into_iter().map(text).collect::<Read<_>>()?,
         files: files.into_iter().map(file).collect::<Read<_>>()?,
         args: texts("args")?,
-        folders: texts("folders")?,
+        directories: texts("folders")?,
         certificates: texts("certificates")?,
         account,
     })

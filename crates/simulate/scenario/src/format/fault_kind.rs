@@ -17,7 +17,7 @@ pub enum FaultKind {
     /// A field of a stored object changes, once.
     ChangeField {
         /// The first object that matches is changed.
-        object: super::Owner,
+        object: super::ObjectSelector,
         field: FieldPath,
         /// Its new value; null removes it.
         to: Value,
@@ -365,7 +365,7 @@ fn change_field(fields: &mut Fields<'_>) -> Read<FaultKind> {
     if is_identity {
         return Err(node.error(format!("{field} says where the object is stored; choose another field")));
     }
-    let object = super::Owner {
+    let object = super::ObjectSelector {
         kind: process(fields, "kind")?,
         namespace: fields.text("namespace")?,
         name: process(fields, "name")?,

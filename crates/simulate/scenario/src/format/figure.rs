@@ -1,6 +1,6 @@
 //! Parses `figures`, the measurements of a run.
 
-use super::model::{FigureKind, FigureSpec, Owner, PropertySpec};
+use super::model::{FigureKind, FigureSpec, ObjectSelector, PropertySpec};
 use controlplane::Queue;
 use document::{Fields, Node, Read};
 
@@ -98,7 +98,7 @@ fn read_figure(fields: &mut Fields<'_>, properties: &[PropertySpec]) -> Read<Fig
         let text = expression.text()?.to_owned();
         rules::property::Formula::new(&text).map_err(|why| expression.error(why))?;
         let kind = fields.require("kind")?.text()?.to_owned();
-        let owner = Owner { kind, namespace: fields.text("namespace")?, name: fields.text("name")? };
+        let owner = ObjectSelector { kind, namespace: fields.text("namespace")?, name: fields.text("name")? };
         fields.finish()?;
         return Ok(FigureKind::Value(owner, text));
     }
@@ -133,9 +133,9 @@ fn read_figure(fields: &mut Fields<'_>, properties: &[PropertySpec]) -> Read<Fig
     Ok(figure)
 }
 
-fn read_owner(node: &Node<'_>) -> Read<Owner> {
+fn read_owner(node: &Node<'_>) -> Read<ObjectSelector> {
     let mut fields = node.fields()?;
-    let owner = Owner {
+    let owner = ObjectSelector {
         kind: fields.text("kind")?,
         namespace: fields.text("namespace")?,
         name: fields.text("name")?,

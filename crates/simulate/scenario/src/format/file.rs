@@ -29,38 +29,38 @@ pub struct Parameter {
 
 /// A prefix that several runs share: up to `until`, each is identical to the run of `seed`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Past {
+pub struct SharedPrefix {
     /// In whole milliseconds.
     pub until: Duration,
     pub seed: u64,
 }
 
 /// Called with the virtual time and the length of a run. Returns a reason to abort the run, if there is one.
-pub type Timekeeper = Box<dyn FnMut(Duration, Duration) -> Option<String>>;
+pub type TimeoutCheck = Box<dyn FnMut(Duration, Duration) -> Option<String>>;
 
 /// Observes runs from outside, for example to enforce a wall-clock timeout.
 #[derive(Clone, Default)]
-pub struct Watch(Option<Arc<dyn Fn(u64) -> Timekeeper + Send + Sync>>);
+pub struct RunMonitor(Option<Arc<dyn Fn(u64) -> TimeoutCheck + Send + Sync>>);
 
-impl Watch {
+impl RunMonitor {
     /// Creates a monitor. `begin` is called with the seed at the start of each run.
-    pub fn new(begin: impl Fn(u64) -> Timekeeper + Send + Sync + 'static) -> Self {
+    pub fn new(begin: impl Fn(u64) -> TimeoutCheck + Send + Sync + 'static) -> Self {
         Self(Some(Arc::new(begin)))
     }
 
-    pub(crate) fn begin(&self, seed: u64) -> Option<Timekeeper> {
+    pub(crate) fn begin(&self, seed: u64) -> Option<TimeoutCheck> {
         self.0.as_ref().map(|begin| begin(seed))
     }
 }
 
-impl std::fmt::Debug for Watch {
+impl std::fmt::Debug for RunMonitor {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "Watch({})", self.0.is_some())
     }
 }
 
 /// The monitor does not affect a run, so comparisons ignore it.
-impl PartialEq for Watch {
+impl PartialEq for RunMonitor {
     fn eq(&self, _: &Self) -> bool {
         true
     }
@@ -85,14 +85,14 @@ pub struct Settings {
     /// Deliberate defects in the models, for mutation tests.
     pub mutants: controlplane::Mutants,
     /// The prefix that the run shares with others, if any.
-    pub past: Option<Past>,
+    pub past: Option<SharedPrefix>,
     /// Compare the run with the fault-free run, even if no property asks for it.
     pub faultless: bool,
     /// Disable the bugs that the scenario enables in the models.
     pub fixed: bool,
     /// Additional requests per second. This also enables processing costs.
     pub load: Option<u32>,
-    pub watch: Watch,
+    pub watch: RunMonitor,
 }
 
 /// A parsed and validated scenario file.
@@ -118,7 +118,7 @@ impl ScenarioFile {
     /// files.
     pub fn parse(file: &str, text: &str, load: Loader<'_>) -> Result<Self, ScenarioError> {
         let (document, value) = Document::parse(file, text)?;
-        let (name, title) = read_front(&document, &value)?;
+        let (name, title) = read_header(&document, &value)?;
         let parameters = read_parameters(&document, &value)?;
         let mut read = Self {
             matrix: Vec::new(),
@@ -139,7 +139,7 @@ impl ScenarioFile {
             Ok(text)
         };
         let (_, _, used) = read.read(&Settings::default(), &remember)?;
-        read.refuse_unused(&used)?;
+        read.reject_unused(&used)?;
         read.included = included.into_inner();
         read.matrix = read.read_matrix()?;
         Ok(read)
@@ -148,7 +148,7 @@ impl ScenarioFile {
     /// Returns the file of a [`super::ScenarioBuilder`].
     pub(super) fn built(value: Value, steps: Vec<Step>) -> Result<Self, ScenarioError> {
         let document = Document::without_text(value["metadata"]["name"].str());
-        let (name, title) = read_front(&document, &value)?;
+        let (name, title) = read_header(&document, &value)?;
         // A search stores this text, and its run keys must also be valid for the stored file.
         let digest = object::fnv::digest(rewrite::scenario_text(&value).as_bytes());
         let (parameters, matrix, included) = Default::default();
@@ -200,7 +200,7 @@ impl ScenarioFile {
     /// Returns a copy of this file with a self-contained scenario as its contents. They are validated when it
     /// is resolved.
     #[must_use]
-    pub fn saying(&self, value: Value) -> Self {
+    pub fn with_contents(&self, value: Value) -> Self {
         let (parameters, matrix, included, steps) = Default::default();
         let (document, name, title) = (self.document.clone(), self.name.clone(), self.title.clone());
         Self { document, value, name, title, digest: 0, parameters, matrix, included, is_flat: true, steps }
@@ -218,26 +218,29 @@ impl ScenarioFile {
         scenario.steps.extend(self.steps.iter().cloned());
         if settings.fixed && std::mem::take(&mut scenario.topology.bugs).is_empty() {
             return Err(
-                self.refuse("no fix is known: it is not of the corpus, and has no topology.bugs".to_owned())
+                self.invalid("no fix is known: it is not of the corpus, and has no topology.bugs".to_owned())
             );
         }
         let mut known = controlplane::Gates::of(scenario.version);
         for (name, on) in &settings.gates {
-            known.set(name, *on).map_err(|error| self.refuse(unknown("feature gate", name, &error.known)))?;
+            known
+                .set(name, *on)
+                .map_err(|error| self.invalid(unknown("feature gate", name, &error.known)))?;
             scenario.gates.insert(name.clone(), *on);
         }
         scenario.topology.mutants = settings.mutants;
         for (name, what) in &settings.components {
             let (name, what) =
-                components::check(name, what).map_err(|error| self.refuse(error.to_string()))?;
+                components::check(name, what).map_err(|error| self.invalid(error.to_string()))?;
             if scenario.steps.iter().any(|step| step.actor == name) {
-                return Err(
-                    self.refuse(format!("{name} does the steps of this file; give the program another name"))
-                );
+                return Err(self
+                    .invalid(format!("{name} does the steps of this file; give the program another name")));
             }
             let replica = format!("{name}-0");
             if scenario.topology.places.contains_key(&replica) {
-                return Err(self.refuse(format!("{name} has replicas; name each of them, such as {replica}")));
+                return Err(
+                    self.invalid(format!("{name} has replicas; name each of them, such as {replica}"))
+                );
             }
             if Component::of(&name).is_none() {
                 scenario.topology.places.entry(name.clone()).or_insert_with(components::deployed);
@@ -247,7 +250,7 @@ impl ScenarioFile {
         let end = scenario.deadlines.run_length;
         if let Some(past) = settings.past.filter(|past| past.until >= end) {
             let [until, end] = [past.until, end].map(|time| time.as_secs_f64());
-            return Err(self.refuse(format!("a run of {end} s cannot be forked at {until} s")));
+            return Err(self.invalid(format!("a run of {end} s cannot be forked at {until} s")));
         }
         let programs = || {
             scenario
@@ -260,7 +263,7 @@ impl ScenarioFile {
         let mut bugs =
             controlplane::BUGS.iter().filter(|bug| scenario.topology.bugs.iter().any(|name| name == bug.0));
         if let Some((bug, process, _)) = bugs.find(|bug| programs().any(|name| name.starts_with(bug.1))) {
-            return Err(self.refuse(format!(
+            return Err(self.invalid(format!(
                 "bug {bug} is a switch of the model of {process}, which is a program here; add --fixed"
             )));
         }
@@ -268,14 +271,14 @@ impl ScenarioFile {
             && programs().next().is_some()
             && scenario.properties.iter().any(|it| it.rule == rules::faultless::RULE)
         {
-            return Err(self.refuse(
+            return Err(self.invalid(
                 "programs cannot share their past with a run without faults; leave out --fork-at".to_owned(),
             ));
         }
         Ok((scenario, written))
     }
 
-    fn refuse(&self, message: String) -> ScenarioError {
+    fn invalid(&self, message: String) -> ScenarioError {
         ScenarioError { file: self.document.file.clone(), position: None, message }
     }
 
@@ -289,11 +292,11 @@ impl ScenarioFile {
         for (name, text) in &settings.parameters {
             let known: Vec<&str> = self.parameters.keys().map(String::as_str).collect();
             let Some(value) = values.get_mut(name) else {
-                return Err(self.refuse(unknown("parameter", name, &known)));
+                return Err(self.invalid(unknown("parameter", name, &known)));
             };
             let given = value.parse_like(text);
             *value = given
-                .ok_or_else(|| self.refuse(format!("parameter {name} is {}, not {text:?}", value.kind())))?;
+                .ok_or_else(|| self.invalid(format!("parameter {name} is {}, not {text:?}", value.kind())))?;
         }
         Ok(values)
     }
@@ -314,7 +317,7 @@ impl ScenarioFile {
         Ok((scenario, value, used))
     }
 
-    fn refuse_unused(&self, used: &BTreeSet<String>) -> Read<()> {
+    fn reject_unused(&self, used: &BTreeSet<String>) -> Read<()> {
         match self.parameters.keys().find(|name| !used.contains(*name)) {
             Some(name) => {
                 let pointer = format!("/parameters/{name}");
@@ -374,7 +377,7 @@ fn multiply(
 }
 
 /// Checks the API version, and returns the name and the title.
-fn read_front(document: &Document, value: &Value) -> Read<(String, String)> {
+fn read_header(document: &Document, value: &Value) -> Read<(String, String)> {
     let root = document.root(value);
     let mut fields = root.fields()?;
     let version = fields.require("apiVersion")?;

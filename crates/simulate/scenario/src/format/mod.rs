@@ -31,14 +31,14 @@ pub use expression::Scalar;
 pub use fault::{Alternative, Draw, FaultPlan, Plan, check_faults};
 pub use fault_kind::{Backup, FaultKind};
 pub use figure::{FIGURES, LoadFigure};
-pub use file::{Parameter, Past, ScenarioFile, Settings, Timekeeper, Watch};
+pub use file::{Parameter, RunMonitor, ScenarioFile, Settings, SharedPrefix, TimeoutCheck};
 pub use model::{
-    BehaviourRule, Deadlines, Expectation, FigureKind, FigureSpec, Owner, ProgramPlace, PropertySpec,
-    Scenario, Topology,
+    BehaviourRule, Deadlines, Expectation, FigureKind, FigureSpec, ObjectSelector, ProgramConfig,
+    PropertySpec, Scenario, Topology,
 };
 pub use rewrite::scenario_text;
 pub use run_rule::{RUN_RULES, RunRule, write_mask};
-pub(crate) use setup::Maker;
+pub(crate) use setup::ObjectImporter;
 pub use trigger::{Triggers, write_trigger};
 
 /// The version of the format.

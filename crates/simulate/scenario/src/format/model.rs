@@ -51,7 +51,7 @@ pub struct Topology {
     /// `guest:operator.wasm`.
     pub components: BTreeMap<String, String>,
     /// The configuration of the user's own programs, by process name.
-    pub places: BTreeMap<String, ProgramPlace>,
+    pub places: BTreeMap<String, ProgramConfig>,
     /// The controllers that run; `None` for all.
     pub controllers: Option<Vec<String>>,
     /// The controllers that do not run.
@@ -89,13 +89,13 @@ pub struct Topology {
 
 /// The runtime configuration of a user's program, as its Deployment would specify it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct ProgramPlace {
+pub struct ProgramConfig {
     /// When it starts and whether it is restarted.
     pub hosting: controlplane::Hosting,
     /// Arguments, appended to those in the component value.
     pub args: Vec<String>,
     /// Empty directories.
-    pub folders: Vec<String>,
+    pub directories: Vec<String>,
     /// Environment variables, in addition to those in the component value.
     pub environment: BTreeMap<String, String>,
     /// File contents by path.
@@ -159,9 +159,9 @@ pub struct FigureSpec {
 #[derive(Clone, Debug, PartialEq)]
 pub enum FigureKind {
     /// The peak number of live pods of the matching owners.
-    MaxLivePods(Owner),
+    MaxLivePods(ObjectSelector),
     /// The final number of live pods of the matching owners.
-    LivePods(Owner),
+    LivePods(ObjectSelector),
     /// Committed writes.
     Writes {
         /// Only of this resource; empty for all.
@@ -172,22 +172,22 @@ pub enum FigureKind {
         kind: Option<store::EventKind>,
     },
     /// Controller writes to the matching owners and their pods, per change and replica.
-    Amplification(Owner),
+    Amplification(ObjectSelector),
     /// Seconds from the end of the faults until a property held permanently.
     TimeToRecover(String),
     /// The sum of the counters whose names have this suffix.
     Counter(String),
     /// The final value of an expression on the first matching object.
-    Value(Owner, String),
+    Value(ObjectSelector, String),
     /// The longest time, in seconds, from a change of an owner's `spec` until its status shows that the
     /// controller observed it.
-    ReactionTime(Owner),
+    ReactionTime(ObjectSelector),
     Load(super::LoadFigure),
 }
 
 /// Selects objects. An empty field matches everything.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Owner {
+pub struct ObjectSelector {
     pub kind: String,
     pub namespace: String,
     pub name: String,

@@ -63,7 +63,7 @@ pub(crate) fn read_scenario(
     let has_kinds = objects.iter().any(|object| object.kind() == "CustomResourceDefinition");
     if !crds.is_empty() || topology.places.values().any(|place| has_kinds || place.account.is_some()) {
         let accounts = topology.places.values().filter_map(|place| place.account.as_ref());
-        let added = setup::surroundings(&objects, accounts.map(|(namespace, _)| namespace.as_str()));
+        let added = setup::default_objects(&objects, accounts.map(|(namespace, _)| namespace.as_str()));
         objects.splice(0..0, added);
     }
     let objects = crds.into_iter().chain(objects);

@@ -28,7 +28,7 @@ pub(crate) enum ObjectError {
 
 /// Returns the objects that every cluster has and a file may omit: the namespaces in use, the default roles,
 /// and a default StorageClass with its CSI driver.
-pub(crate) fn surroundings<'a>(objects: &'a [Value], used: impl Iterator<Item = &'a str>) -> Vec<Value> {
+pub(crate) fn default_objects<'a>(objects: &'a [Value], used: impl Iterator<Item = &'a str>) -> Vec<Value> {
     const DRIVER: &str = "disk.csi.example";
     let is_given = |kind: &str, name: &str| {
         objects.iter().any(|object| object.kind() == kind && (name.is_empty() || object.name() == name))
@@ -69,26 +69,26 @@ pub(crate) fn complete(
     mut objects: Vec<Value>,
 ) -> Result<Vec<Value>, ObjectError> {
     objects.sort_by_key(|object| object.kind() != DEFINITION);
-    let mut maker = Maker::new(version, Time::from_unix_seconds(CREATED));
+    let mut importer = ObjectImporter::new(version, Time::from_unix_seconds(CREATED));
     // Nothing is running yet that could serve a webhook.
     let without_plugins =
         [AdmissionPlugin::MutatingAdmissionWebhook, AdmissionPlugin::ValidatingAdmissionWebhook].into();
-    maker.server =
-        maker.server.with_options(ServerOptions { without_plugins, ..ServerOptions::for_models() });
-    let made = objects.into_iter().map(|object| maker.complete(object)).collect::<Result<Vec<_>, _>>()?;
-    Ok(made.into_iter().map(|object| maker.established(object)).collect())
+    importer.server =
+        importer.server.with_options(ServerOptions { without_plugins, ..ServerOptions::for_models() });
+    let made = objects.into_iter().map(|object| importer.complete(object)).collect::<Result<Vec<_>, _>>()?;
+    Ok(made.into_iter().map(|object| importer.established(object)).collect())
 }
 
 const DEFINITION: &str = "CustomResourceDefinition";
 
 /// An in-memory API server that defaults and validates objects.
-pub(crate) struct Maker {
+pub(crate) struct ObjectImporter {
     server: Server,
     driver: MemoryDriver,
     namespaces: BTreeSet<String>,
 }
 
-impl Maker {
+impl ObjectImporter {
     pub(crate) fn new(version: KubernetesVersion, now: Time) -> Self {
         let server = Server::new(version).with_options(ServerOptions::for_models());
         Self { server, driver: MemoryDriver::new(now), namespaces: BTreeSet::new() }
@@ -146,13 +146,13 @@ impl Maker {
             let namespace =
                 value!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": namespace}});
             // The namespace may exist already.
-            let _ = ask(&self.server, &self.driver, Request::create, namespace);
+            let _ = store_object(&self.server, &self.driver, Request::create, namespace);
         }
         let status = object["status"].clone();
         // The namespace may have been created implicitly for an earlier object.
         let is_made = object.kind() == "Namespace" && !self.namespaces.insert(object.name().to_owned());
         let request = if is_made { Request::update } else { Request::create };
-        let mut created = ask(&self.server, &self.driver, request, object)?;
+        let mut created = store_object(&self.server, &self.driver, request, object)?;
         created.remove(&["metadata", "resourceVersion"]);
         if !status.is_null() {
             created.set(&["status"], status);
@@ -162,7 +162,7 @@ impl Maker {
 }
 
 /// Sends a create or update request, and returns the stored object.
-fn ask(
+fn store_object(
     server: &Server,
     driver: &MemoryDriver,
     request: fn(&GroupVersionResource, Value) -> Request,

@@ -5,7 +5,7 @@ mod assumed;
 
 pub(crate) use assumed::DRIVER as ASSUMED_DRIVER;
 
-use crate::format::Maker;
+use crate::format::ObjectImporter;
 use crate::run::Run;
 use controlplane::{ClusterConfig, StandIns};
 use object::{ObjectExt, Text, Time, Value};
@@ -41,7 +41,7 @@ struct Origin {
 
 /// Objects that could not be imported.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct LeftOut {
+pub struct SkippedObjects {
     /// Their kind, as in `BGPPeer (crd.projectcalico.org/v1)`.
     pub what: String,
     pub why: String,
@@ -64,13 +64,13 @@ impl InitialState {
     /// Objects from a cluster are restored as they were stored, and other manifests are created. Dependencies
     /// that the view does not list are assumed to exist, and whatever does not run in the simulator gets a
     /// stand-in.
-    pub fn of(view: &View, version: KubernetesVersion) -> (Self, Vec<LeftOut>) {
-        let mut maker = Maker::new(version, view.now());
+    pub fn of(view: &View, version: KubernetesVersion) -> (Self, Vec<SkippedObjects>) {
+        let mut importer = ObjectImporter::new(version, view.now());
         let given: Vec<Value> = view.snapshot().iter().map(|(_, object)| object.clone()).collect();
         let mut assumed = assumed::references(view, &given, &given);
-        let (mut objects, inert, left) = take_all(&mut maker, assumed.iter().chain(&given));
+        let (mut objects, inert, left) = take_all(&mut importer, assumed.iter().chain(&given));
         let surroundings = [assumed::namespaces(&objects), assumed::nodes(&objects, version)].concat();
-        objects.extend(take_all(&mut maker, surroundings.iter()).0);
+        objects.extend(take_all(&mut importer, surroundings.iter()).0);
         assumed.extend(surroundings);
         separate_uids(&mut objects);
         addresses::replace_redacted(&mut objects);
@@ -121,7 +121,7 @@ impl InitialState {
         }
         let mut assumed = assumed::references(&self.origin.input, &all, new);
         assumed.extend(apiserver::initial_objects(self.now).into_iter().filter(is_role));
-        self.objects.extend(take_all(&mut Maker::new(self.version, self.now), assumed.iter()).0);
+        self.objects.extend(take_all(&mut ObjectImporter::new(self.version, self.now), assumed.iter()).0);
         Arc::make_mut(&mut self.origin).assumed.extend(assumed.iter().map(identity));
         self
     }
@@ -130,7 +130,7 @@ impl InitialState {
     #[must_use]
     pub fn with_surge_nodes(mut self, waves: &[&[String]]) -> Self {
         let nodes = assumed::surge_nodes(&self.objects, waves);
-        self.objects.extend(take_all(&mut Maker::new(self.version, self.now), nodes.iter()).0);
+        self.objects.extend(take_all(&mut ObjectImporter::new(self.version, self.now), nodes.iter()).0);
         Arc::make_mut(&mut self.origin).assumed.extend(nodes.iter().map(identity));
         self
     }
@@ -150,8 +150,8 @@ impl InitialState {
     }
 
     /// Converts the cluster to another release. Also returns the objects that this release would reject.
-    pub fn at(&self, version: KubernetesVersion) -> (Self, Vec<LeftOut>) {
-        let (objects, _, left) = take_all(&mut Maker::new(version, self.now), self.objects.iter());
+    pub fn at(&self, version: KubernetesVersion) -> (Self, Vec<SkippedObjects>) {
+        let (objects, _, left) = take_all(&mut ObjectImporter::new(version, self.now), self.objects.iter());
         let (apiservers, origin) = (vec![version], self.origin.clone());
         (Self { objects, now: self.now, version, apiservers, components: version, origin }, left)
     }
@@ -169,10 +169,10 @@ impl InitialState {
     /// Returns the fields that an API server of another release would drop. Status fields are ignored,
     /// because controllers write them again.
     pub fn fields_lost_at(&self, version: KubernetesVersion) -> Vec<LostField> {
-        let maker = Maker::new(version, self.now);
+        let importer = ObjectImporter::new(version, self.now);
         let mut lost: BTreeMap<(&str, String), Vec<Value>> = BTreeMap::new();
         for object in &self.objects {
-            let fields = maker.unknown_fields(object).into_iter();
+            let fields = importer.unknown_fields(object).into_iter();
             for field in fields.filter(|field| !field.starts_with("status")) {
                 lost.entry((object.kind(), field)).or_default().push(object.clone());
             }
@@ -274,9 +274,9 @@ fn identity(object: &Value) -> (String, String, String) {
 
 /// Returns objects as an API server stores them, the objects that it would not store, and why not.
 fn take_all<'a>(
-    maker: &mut Maker,
+    importer: &mut ObjectImporter,
     given: impl Iterator<Item = &'a Value>,
-) -> (Vec<Value>, Vec<Value>, Vec<LeftOut>) {
+) -> (Vec<Value>, Vec<Value>, Vec<SkippedObjects>) {
     let mut left: BTreeMap<(String, String), usize> = BTreeMap::new();
     let (mut objects, mut rejected) = (Vec::new(), Vec::new());
     let mut nameless = BTreeSet::new();
@@ -284,7 +284,7 @@ fn take_all<'a>(
     // An object that depends on a later one, such as a PriorityClass, is rejected in the first pass.
     for is_last in [false, true] {
         for given in std::mem::take(&mut waiting) {
-            match maker.take(given.clone()) {
+            match importer.take(given.clone()) {
                 Ok(object) => {
                     if given.uid().is_empty() {
                         nameless.insert(object.uid().to_owned());
@@ -301,7 +301,11 @@ fn take_all<'a>(
         }
     }
     link(&mut objects, &nameless);
-    (objects, rejected, left.into_iter().map(|((what, why), count)| LeftOut { what, why, count }).collect())
+    (
+        objects,
+        rejected,
+        left.into_iter().map(|((what, why), count)| SkippedObjects { what, why, count }).collect(),
+    )
 }
 
 /// Returns the controllers that would delete objects whose owner or referent may merely be missing from the
@@ -387,9 +391,9 @@ mod tests {
         // Resources are sorted by name, so the ConfigMap comes before its namespace.
         let objects = [object("ConfigMap", "shop", "a"), object("ConfigMap", "bank", "b"), given];
         let view = View::from_objects(objects, Time::from_unix_seconds(0));
-        let (ground, left) = InitialState::of(&view, KubernetesVersion::V1_36);
+        let (initial_state, left) = InitialState::of(&view, KubernetesVersion::V1_36);
         assert!(left.is_empty(), "{left:?}");
-        let namespaces = ground.objects().iter().filter(|object| object.kind() == "Namespace");
+        let namespaces = initial_state.objects().iter().filter(|object| object.kind() == "Namespace");
         let told: Vec<_> = namespaces.map(|object| (object.name(), object.label("team"))).collect();
         assert_eq!(told, [("shop", Some("web")), ("bank", None)]);
     }

@@ -1,6 +1,6 @@
 //! Validation that needs the simulated cluster to be set up.
 
-use super::{RecordOptions, RunError, Stage};
+use super::{PreparedRun, RecordOptions, RunError};
 use crate::format::{FaultKind, MODEL, Scenario, ScenarioFile, Settings, unknown};
 use sim::Control;
 use std::rc::Rc;
@@ -13,7 +13,7 @@ pub fn check(file: &ScenarioFile, settings: &Settings) -> Result<(), RunError> {
     for process in scenario.topology.components.iter().filter(|(_, what)| *what != MODEL) {
         settings.programs.set(process.0, Some(Arc::new(controlplane::Placeholder)));
     }
-    let stage = Stage::set(file, &scenario, None, &settings, 1, &RecordOptions::default())?;
+    let stage = PreparedRun::set(file, &scenario, None, &settings, 1, &RecordOptions::default())?;
     // Other seeds draw other faults.
     let faults =
         scenario.faults.iter().flat_map(|plan| plan.kinds().into_iter().map(|kind| (&plan.name, kind)));

@@ -12,14 +12,14 @@ pub(super) fn cluster_config(
     scenario: &Scenario,
     settings: &Settings,
     seed: u64,
-    keep: &RecordOptions,
+    record: &RecordOptions,
 ) -> ClusterConfig {
     let topology = &scenario.topology;
     let mut sim = sim::Config::with_seed(settings.past.map_or(seed, |past| past.seed));
     sim.overrides = settings.overrides.clone();
     sim.strategy = topology.strategy;
-    sim.keep_trace = keep.trace;
-    sim.limits.trace_entries_max = keep.trace_entries_max;
+    sim.keep_trace = record.trace;
+    sim.limits.trace_entries_max = record.trace_entries_max;
     if let Some(start) = scenario.start_time {
         start_at(&mut sim, start);
     }

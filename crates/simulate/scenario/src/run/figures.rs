@@ -1,6 +1,6 @@
 //! Computes the figures of a run, commit by commit.
 
-use crate::format::{FigureKind, FigureSpec, Owner};
+use crate::format::{FigureKind, FigureSpec, ObjectSelector};
 use crate::run::result::{Figure, FindingKind, RunResult};
 use controlplane::{Commit, World};
 use object::{ObjectExt, Text, Value};
@@ -18,7 +18,7 @@ const COURSE_POINTS_MAX: usize = 4096;
 
 /// The values of a figure over time. Each value holds until the next point.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Course {
+pub struct TimeSeries {
     pub figure: String,
     /// Virtual times since the run began, ascending, with the value from then on.
     pub points: Vec<(Duration, f64)>,
@@ -77,9 +77,9 @@ impl Figures {
     }
 
     /// Returns the time series of each figure that rises and falls.
-    pub(crate) fn courses(&self) -> Vec<Course> {
+    pub(crate) fn courses(&self) -> Vec<TimeSeries> {
         let gauges = self.specs.iter().zip(&self.gauges).filter(|(_, gauge)| !gauge.course.is_empty());
-        let course = |(spec, gauge): (&FigureSpec, &Gauge)| Course {
+        let course = |(spec, gauge): (&FigureSpec, &Gauge)| TimeSeries {
             figure: spec.name.clone(),
             points: gauge.course.clone(),
         };
@@ -115,7 +115,7 @@ impl Figures {
                 let verdict = verdicts.iter().find(|verdict| verdict.property == *property);
                 verdict.and_then(|verdict| verdict.recovered_after).map(|time| time.as_secs_f64())
             }
-            FigureKind::Load(figure) => super::whole::measure(*figure, world, deadlines),
+            FigureKind::Load(figure) => super::run_rules::measure(*figure, world, deadlines),
             FigureKind::Counter(suffix) => Some(world.sum_of_counters(suffix)),
             FigureKind::Value(of, text) => {
                 let fits = |wanted: &str, is: &str| wanted.is_empty() || wanted == is;
@@ -188,7 +188,7 @@ impl Gauge {
         }
     }
 
-    fn amplify(&mut self, owner: &Owner, event: &Event, writer: &str) {
+    fn amplify(&mut self, owner: &ObjectSelector, event: &Event, writer: &str) {
         let is_own = is_owner(owner, &event.object);
         let is_change = match &event.previous {
             None => event.kind == EventKind::Created,
@@ -225,12 +225,12 @@ fn change(before: Option<&Value>, after: &Value) -> f64 {
 }
 
 /// Returns whether a pod is live and controlled by a matching owner, directly or through another workload.
-fn counts(owner: &Owner, pod: &Value, state: &Snapshot) -> bool {
+fn counts(owner: &ObjectSelector, pod: &Value, state: &Snapshot) -> bool {
     is_live(pod, false)
         && (is_owned(owner, pod) || manager(pod, state).is_some_and(|of| is_managed(owner, of, state)))
 }
 
-fn is_managed(owner: &Owner, workload: &Value, state: &Snapshot) -> bool {
+fn is_managed(owner: &ObjectSelector, workload: &Value, state: &Snapshot) -> bool {
     is_owned(owner, workload) || manager(workload, state).is_some_and(|of| is_owned(owner, of))
 }
 
@@ -249,7 +249,7 @@ fn manager<'a>(object: &Value, state: &'a Snapshot) -> Option<&'a Value> {
     state.get(resource, object.namespace(), of.name)
 }
 
-fn is_owned(owner: &Owner, pod: &Value) -> bool {
+fn is_owned(owner: &ObjectSelector, pod: &Value) -> bool {
     let is_any = owner.kind.is_empty() && owner.name.is_empty();
     let fits = |wanted: &str, is: &str| wanted.is_empty() || wanted == is;
     fits(&owner.namespace, pod.namespace())
@@ -257,7 +257,7 @@ fn is_owned(owner: &Owner, pod: &Value) -> bool {
             || pod.controller_of().is_some_and(|of| fits(&owner.kind, of.kind) && fits(&owner.name, of.name)))
 }
 
-fn is_owner(owner: &Owner, object: &Value) -> bool {
+fn is_owner(owner: &ObjectSelector, object: &Value) -> bool {
     let fits = |wanted: &str, is: &str| wanted.is_empty() || wanted == is;
     let is_workload =
         matches!(object.kind(), "ReplicaSet" | "StatefulSet" | "Deployment" | "DaemonSet" | "Job");

@@ -1,6 +1,6 @@
 //! Problems of a run other than violations.
 
-use super::workload::Progress;
+use super::workload::StepProgress;
 use super::{Finding, FindingKind, RunResult, figures};
 use crate::format::Scenario;
 use controlplane::Gates;
@@ -14,7 +14,7 @@ pub(super) fn failure(failure: &controlplane::Failure) -> Finding {
     Finding { kind: FindingKind::ProgramFailed, subject: process.clone(), message }
 }
 
-pub(super) fn findings(scenario: &Scenario, result: &RunResult, log: &[Progress]) -> Vec<Finding> {
+pub(super) fn findings(scenario: &Scenario, result: &RunResult, log: &[StepProgress]) -> Vec<Finding> {
     let mut findings = Vec::new();
     let mut add = |kind: FindingKind, subject: &str, message: String| {
         findings.push(Finding { kind, subject: subject.to_owned(), message });

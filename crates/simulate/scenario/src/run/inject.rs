@@ -1,7 +1,7 @@
 //! Starts and ends the faults of a run.
 
 use super::FaultReport;
-use crate::format::{Backup, FaultKind, Owner};
+use crate::format::{Backup, FaultKind, ObjectSelector};
 use crate::plan::PlannedFault;
 use controlplane::kinds::LEASES;
 use controlplane::{Fault, FaultId, Holding, Target, Trigger, World, etcd};
@@ -16,7 +16,7 @@ use store::Snapshot;
 /// Called after etcd is restored, which produces no commit.
 pub(crate) type OnRestore = Rc<dyn Fn(&Control)>;
 
-struct State {
+struct FaultState {
     fault: PlannedFault,
     is_active: bool,
     /// Set for an API fault.
@@ -36,7 +36,7 @@ struct State {
 #[derive(Clone)]
 pub(crate) struct Injector {
     world: Rc<World>,
-    states: Rc<RefCell<Vec<State>>>,
+    states: Rc<RefCell<Vec<FaultState>>>,
     on_restore: OnRestore,
     /// The etcd backups, by the time they were taken.
     backups: Rc<RefCell<BTreeMap<Duration, Snapshot>>>,
@@ -60,7 +60,7 @@ impl Injector {
             let take = move |_: &Control| drop(backups.borrow_mut().insert(at, world.snapshot()));
             control.at(Instant::START + at, take);
         }
-        let states = faults.into_iter().map(|fault| State {
+        let states = faults.into_iter().map(|fault| FaultState {
             fault,
             is_active: false,
             id: None,
@@ -144,7 +144,7 @@ impl Injector {
     pub(crate) fn fired(&self, control: &Control) -> Vec<FaultReport> {
         let faults = self.world.faults.borrow();
         let states = self.states.borrow();
-        let fired = |state: &State| match state.id {
+        let fired = |state: &FaultState| match state.id {
             Some(id) => faults.fired(id),
             // A clock jump affects every read of the clock until the end of the run.
             None if matches!(state.fault.kind, FaultKind::JumpClock { .. }) && state.is_struck => {
@@ -156,7 +156,7 @@ impl Injector {
                     + state.sent.as_ref().map_or(0, |it| it.wanted.get())
             }
         };
-        let report = |state: &State| {
+        let report = |state: &FaultState| {
             let PlannedFault { name, plan, at, until, kind, waits, mut details, .. } = state.fault.clone();
             if let Some(holding) = &state.holding {
                 details.set_or_omit(&["only"], holding.waited());
@@ -365,7 +365,7 @@ impl Injector {
             return;
         }
         // Another fault with the same kind and target may still be active.
-        let goes_on = |state: &State| state.is_active && is_same_place(&state.fault.kind, &fault.kind);
+        let goes_on = |state: &FaultState| state.is_active && is_same_place(&state.fault.kind, &fault.kind);
         if !self.states.borrow().iter().any(goes_on) {
             self.undo(&fault.kind, control);
         }
@@ -426,7 +426,12 @@ impl Injector {
 
 /// Returns the write that changes a field; `None` if the object is missing or the field already has that
 /// value.
-fn change(state: &Snapshot, of: &Owner, field: &FieldPath, to: &Value) -> Option<store::Transaction> {
+fn change(
+    state: &Snapshot,
+    of: &ObjectSelector,
+    field: &FieldPath,
+    to: &Value,
+) -> Option<store::Transaction> {
     let is_it = |it: &Value| {
         it.kind() == of.kind && name_fits(&of.namespace, it.namespace()) && name_fits(&of.name, it.name())
     };

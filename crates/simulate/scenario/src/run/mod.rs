@@ -1,20 +1,20 @@
 //! A single run: builds the cluster for a scenario and a seed, executes it, and evaluates the result.
 
-mod answers;
 mod check;
 mod config;
+mod external;
 mod figures;
 mod findings;
 mod inject;
-mod live;
+mod outages;
 mod result;
+mod run_rules;
 mod watchdog;
-mod whole;
 mod workload;
 
-pub use answers::Silence;
-pub use figures::Course;
-pub use live::set_up;
+pub use external::set_up;
+pub use figures::TimeSeries;
+pub use outages::ServiceOutage;
 pub use result::{FaultReport, Figure, Finding, FindingKind, RunResult, Writes};
 
 use crate::format::{Deadlines, PropertySpec, RunRule, Scenario, ScenarioError, ScenarioFile, Settings};
@@ -22,7 +22,6 @@ use crate::history::History;
 use crate::initial_state::InitialState;
 use crate::key::Key;
 use crate::plan;
-pub use answers::Answers;
 pub use check::check;
 use check::check_names;
 use config::{cluster_config, set_behaviours, start_at, start_load};
@@ -31,6 +30,7 @@ use figures::Figures;
 use findings::{failure, findings};
 use inject::Injector;
 use object::Time;
+pub use outages::OutageTracker;
 use rules::faultless::{Difference, Tally};
 use rules::property::{Commit, Fact, Monitor, Verdict};
 use sim::{Control, Instant, TraceLevel};
@@ -42,8 +42,8 @@ use std::time::Duration;
 use steps::Step;
 use view::View;
 use watchdog::Watchdog;
-pub use workload::User;
-use workload::{Faults, Log, Progress, Script};
+pub use workload::SimulatedUser;
+use workload::{ActorScript, Faults, StepLog, StepProgress};
 
 /// The interval between checks whether a run can end early.
 const STRIDE: Duration = Duration::from_secs(10);
@@ -85,15 +85,15 @@ pub struct Run {
     /// The random choices that the kernel recorded.
     pub choices: Vec<sim::Choice>,
     /// The time series of the figures that count live pods.
-    pub courses: Vec<Course>,
+    pub courses: Vec<TimeSeries>,
     /// The final state of etcd.
     pub state: store::Snapshot,
     /// In the order of the scenario.
-    pub steps: Vec<StepEnd>,
+    pub steps: Vec<StepResult>,
     /// Service outages, if they were recorded.
-    pub silences: Vec<Silence>,
+    pub silences: Vec<ServiceOutage>,
     /// The wait times in each kind of queue.
-    pub waits: Vec<Course>,
+    pub waits: Vec<TimeSeries>,
     /// Every commit and what clients received, if that was recorded.
     pub history: Option<History>,
     /// What the run created, deleted and left behind, if the history was recorded or a property needs it.
@@ -103,7 +103,7 @@ pub struct Run {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct StepEnd {
+pub struct StepResult {
     pub name: String,
     /// When the step finished, since the start of the run; `None` if it did not.
     pub at: Option<Duration>,
@@ -139,42 +139,48 @@ pub fn run(
     file: &ScenarioFile,
     settings: &Settings,
     seed: u64,
-    keep: &RecordOptions,
+    record: &RecordOptions,
 ) -> Result<Run, RunError> {
-    play(file, file.resolve(settings)?, None, settings, seed, keep)
+    play(file, file.resolve(settings)?, None, settings, seed, record)
 }
 
 /// Runs a scenario once on an existing cluster, with that cluster's clock and Kubernetes version. Its objects
 /// come before the scenario's. The key of such a run names only the scenario, so it cannot reproduce the run.
 pub fn run_on(
-    ground: &InitialState,
+    initial_state: &InitialState,
     file: &ScenarioFile,
     settings: &Settings,
     seed: u64,
-    keep: &RecordOptions,
+    record: &RecordOptions,
 ) -> Result<Run, RunError> {
     let mut scenario = file.resolve(settings)?;
-    scenario.version = ground.components();
-    scenario.objects = ground.objects().iter().cloned().chain(scenario.objects).collect();
-    play(file, scenario, Some(ground), settings, seed, keep)
+    scenario.version = initial_state.components();
+    scenario.objects = initial_state.objects().iter().cloned().chain(scenario.objects).collect();
+    play(file, scenario, Some(initial_state), settings, seed, record)
 }
 
 fn play(
     file: &ScenarioFile,
     scenario: Scenario,
-    ground: Option<&InitialState>,
+    initial_state: Option<&InitialState>,
     settings: &Settings,
     seed: u64,
-    keep: &RecordOptions,
+    record: &RecordOptions,
 ) -> Result<Run, RunError> {
-    let mut stage = Stage::set(file, &scenario, ground, settings, seed, keep)?;
+    let mut stage = PreparedRun::set(file, &scenario, initial_state, settings, seed, record)?;
     let broken_off = stage.play();
-    let mut faultless = keep.faultless.clone();
+    let mut faultless = record.faultless.clone();
     if faultless.is_none() && is_compared(&scenario) && broken_off.is_none() && stage.has_struck() {
         let without = scenario.faults.iter().map(|plan| plan.name.clone()).collect();
-        let keep = RecordOptions { after_steps: keep.after_steps, ..RecordOptions::default() };
-        let twin =
-            play(file, scenario.clone(), ground, &Settings { without, ..settings.clone() }, seed, &keep)?;
+        let record = RecordOptions { after_steps: record.after_steps, ..RecordOptions::default() };
+        let twin = play(
+            file,
+            scenario.clone(),
+            initial_state,
+            &Settings { without, ..settings.clone() },
+            seed,
+            &record,
+        )?;
         faultless = twin.tally.filter(|_| twin.result.broken_off.is_none());
     }
     Ok(stage.finish(Key::new(file, seed, settings), broken_off, faultless.as_deref()))
@@ -186,18 +192,18 @@ fn is_compared(scenario: &Scenario) -> bool {
 }
 
 /// A run that is set up and ready to execute.
-struct Stage<'a> {
+struct PreparedRun<'a> {
     scenario: &'a Scenario,
     cluster: Cluster,
     epoch: Time,
     monitor: Rc<RefCell<Monitor>>,
     figures: Rc<RefCell<Figures>>,
-    answers: Option<Rc<RefCell<Answers>>>,
+    answers: Option<Rc<RefCell<OutageTracker>>>,
     tally: Option<Rc<RefCell<Tally>>>,
     history: Option<Rc<RefCell<History>>>,
     commits: Rc<Cell<u64>>,
     injector: Injector,
-    log: Log,
+    log: StepLog,
     /// The write loop that aborted the run, if any.
     hot_loop: Rc<RefCell<Option<HotLoop>>>,
     seed: u64,
@@ -207,29 +213,29 @@ struct Stage<'a> {
     after_steps: Option<Duration>,
 }
 
-impl<'a> Stage<'a> {
+impl<'a> PreparedRun<'a> {
     fn set(
         file: &ScenarioFile,
         scenario: &'a Scenario,
-        ground: Option<&InitialState>,
+        initial_state: Option<&InitialState>,
         settings: &Settings,
         seed: u64,
-        keep: &RecordOptions,
+        record: &RecordOptions,
     ) -> Result<Self, RunError> {
-        let mut config = cluster_config(scenario, settings, seed, keep);
+        let mut config = cluster_config(scenario, settings, seed, record);
         for (process, what) in &scenario.topology.components {
             if what != crate::format::MODEL && !settings.programs.names(process) {
                 let (file, process, what) = (file.file().to_owned(), process.clone(), what.clone());
                 return Err(RunError::Program { file, process, what });
             }
         }
-        if let Some(ground) = ground {
-            start_at(&mut config.sim, ground.now());
-            ground.configure(&mut config);
+        if let Some(initial_state) = initial_state {
+            start_at(&mut config.sim, initial_state.now());
+            initial_state.configure(&mut config);
         }
         let epoch = Time::from_nanos(config.sim.epoch_unix_ns);
-        let stand_ins = ground
-            .map(|ground| ground.stand_ins().clone())
+        let stand_ins = initial_state
+            .map(|initial_state| initial_state.stand_ins().clone())
             .or_else(|| config::stand_ins(scenario, &mut config));
         let in_file = |why| RunError::Cluster { file: file.file().to_owned(), why };
         let mut cluster = Cluster::new(config).map_err(in_file)?;
@@ -245,18 +251,18 @@ impl<'a> Stage<'a> {
         let monitor =
             Rc::new(RefCell::new(Monitor::new(scenario.properties.iter().filter_map(PropertySpec::make))));
         monitor.borrow_mut().begin(&View::new(state.clone(), epoch));
-        let measured = Figures::begin(&scenario.figures, &state, ground.is_none());
+        let measured = Figures::begin(&scenario.figures, &state, initial_state.is_none());
         let figures = Rc::new(RefCell::new(measured));
         let commits = Rc::new(Cell::new(0));
         observe(&cluster, &monitor, &figures, &commits);
-        let answers = keep.silences.then(|| {
-            let answers = Rc::new(RefCell::new(Answers::begin(&state)));
+        let answers = record.silences.then(|| {
+            let answers = Rc::new(RefCell::new(OutageTracker::begin(&state)));
             let observer = answers.clone();
             cluster.world.observe(Box::new(move |commit| observer.borrow_mut().observe(commit)));
             answers
         });
-        let history = keep.history.then(|| History::follow(&cluster.world, epoch));
-        let tally = (keep.history || is_compared(scenario)).then(|| {
+        let history = record.history.then(|| History::follow(&cluster.world, epoch));
+        let tally = (record.history || is_compared(scenario)).then(|| {
             let tally = Rc::new(RefCell::new(Tally::begin(&state)));
             let observer = tally.clone();
             cluster.world.observe(Box::new(move |commit| {
@@ -284,10 +290,10 @@ impl<'a> Stage<'a> {
             judge.borrow_mut().begin_anew(at, &View::new(state.clone(), epoch + at));
             measure.borrow_mut().begin_anew(at, &state);
             if let Some(history) = &kept {
-                history.borrow_mut().push(at, crate::Happening::Restore(state.clone()));
+                history.borrow_mut().push(at, crate::HistoryEntry::Restore(state.clone()));
             }
             if let Some(answers) = &heard {
-                *answers.borrow_mut() = Answers::begin(&state);
+                *answers.borrow_mut() = OutageTracker::begin(&state);
             }
         });
         let injector = Injector::schedule(&control, &cluster.world, faults, on_restore);
@@ -309,7 +315,7 @@ impl<'a> Stage<'a> {
             seed,
             watchdog: Watchdog::new(&settings.watch, seed),
             fork,
-            after_steps: keep.after_steps,
+            after_steps: record.after_steps,
         })
     }
 
@@ -357,7 +363,7 @@ impl<'a> Stage<'a> {
         let length = self.scenario.deadlines.run_length;
         let mut at = self.cluster.sim.now().elapsed();
         while at + watchdog::EVERY < until {
-            if let Some(why) = self.watchdog.look(&self.cluster.world, at, length) {
+            if let Some(why) = self.watchdog.check(&self.cluster.world, at, length) {
                 return Some(why);
             }
             at += watchdog::EVERY;
@@ -395,15 +401,15 @@ impl<'a> Stage<'a> {
         for property in properties {
             verdicts.push(match (&property.of_run, tally.as_ref().zip(faultless)) {
                 (None, _) => continue,
-                _ if broken_off.is_some() => whole::undecided(property),
+                _ if broken_off.is_some() => run_rules::undecided(property),
                 (Some(RunRule::FigureAtMost(..)), _) => continue,
                 (Some(RunRule::LeavesOverload), _) => {
-                    whole::leaves_overload(property, world, deadlines.faults_stop)
+                    run_rules::leaves_overload(property, world, deadlines.faults_stop)
                 }
                 (Some(RunRule::Faultless(_)), _) if !self.has_struck() => {
                     Verdict::of_run(&property.name, None)
                 }
-                (Some(RunRule::Faultless(_)), None) => whole::undecided(property),
+                (Some(RunRule::Faultless(_)), None) => run_rules::undecided(property),
                 (Some(RunRule::Faultless(masks)), Some((tally, faultless))) => {
                     differences = tally.differences(faultless, masks);
                     tally.verdict(&property.name, &differences)
@@ -417,12 +423,12 @@ impl<'a> Stage<'a> {
             crate::Deadlines { run_length: at, ..*deadlines },
         );
         let bounds = properties.iter().filter(|_| broken_off.is_none());
-        verdicts.extend(bounds.filter_map(|property| whole::bound(property, world, at, &figures)));
+        verdicts.extend(bounds.filter_map(|property| run_rules::bound(property, world, at, &figures)));
         verdicts
             .sort_by_key(|verdict| properties.iter().position(|property| property.name == verdict.property));
         let courses = self.figures.borrow().courses();
         let control = self.cluster.sim.control();
-        key.trace_hash = (!self.watchdog.is_given_up).then(|| control.trace_hash());
+        key.trace_hash = (!self.watchdog.is_timed_out).then(|| control.trace_hash());
         let mut result = RunResult {
             seed: key.seed,
             key,
@@ -451,14 +457,15 @@ impl<'a> Stage<'a> {
         }));
         let state = self.cluster.world.snapshot();
         let log = self.log.borrow();
-        let steps = self.scenario.steps.iter().zip(log.iter()).map(|(step, progress)| StepEnd {
+        let steps = self.scenario.steps.iter().zip(log.iter()).map(|(step, progress)| StepResult {
             name: step.name.clone(),
             at: progress.over_at,
             failure: progress.failure.clone(),
         });
         let steps = steps.collect();
         let silences = self.answers.map_or(Vec::new(), |answers| answers.take().finish(at));
-        let (waits, history) = (whole::waits(world), self.history.map(|history| history.borrow_mut().take()));
+        let (waits, history) =
+            (run_rules::waits(world), self.history.map(|history| history.borrow_mut().take()));
         Run {
             result,
             trace: control.trace(),
@@ -476,15 +483,15 @@ impl<'a> Stage<'a> {
 }
 
 /// Starts one process for each actor, which performs that actor's steps.
-fn start_users(cluster: &mut Cluster, steps: &[Step], faults: &Faults) -> Log {
-    let log: Log = Rc::new(RefCell::new(vec![Progress::default(); steps.len()]));
+fn start_users(cluster: &mut Cluster, steps: &[Step], faults: &Faults) -> StepLog {
+    let log: StepLog = Rc::new(RefCell::new(vec![StepProgress::default(); steps.len()]));
     let mut actors: BTreeMap<&str, Vec<(usize, Step)>> = BTreeMap::new();
     for (index, step) in steps.iter().enumerate() {
         actors.entry(&step.actor).or_default().push((index, step.clone()));
     }
     for (actor, steps) in actors {
         let (world, faults) = (cluster.world.clone(), faults.clone());
-        let script = Script { steps: steps.into(), log: log.clone(), world, faults };
+        let script = ActorScript { steps: steps.into(), log: log.clone(), world, faults };
         cluster.user(actor, move |ctx, client| script.clone().run(ctx, client));
     }
     log

@@ -1,6 +1,6 @@
 //! Periodically checks whether a run has timed out or has stopped making progress.
 
-use crate::format::{Timekeeper, Watch};
+use crate::format::{RunMonitor, TimeoutCheck};
 use controlplane::World;
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -13,30 +13,30 @@ const IDLE_WRITES_PER_SECOND: u64 = 10;
 
 /// A program's counters at its last effective write.
 #[derive(Clone, Copy)]
-struct Mark {
+struct LastWrite {
     at: Duration,
     asked: u64,
     written: u64,
 }
 
 pub(crate) struct Watchdog {
-    timekeeper: Option<Timekeeper>,
+    timeout_check: Option<TimeoutCheck>,
     /// Whether the monitor aborted the run, which the seed does not determine.
-    pub(crate) is_given_up: bool,
-    marks: BTreeMap<String, Mark>,
+    pub(crate) is_timed_out: bool,
+    last_writes: BTreeMap<String, LastWrite>,
 }
 
 impl Watchdog {
-    pub(crate) fn new(watch: &Watch, seed: u64) -> Self {
-        Self { timekeeper: watch.begin(seed), is_given_up: false, marks: BTreeMap::new() }
+    pub(crate) fn new(watch: &RunMonitor, seed: u64) -> Self {
+        Self { timeout_check: watch.begin(seed), is_timed_out: false, last_writes: BTreeMap::new() }
     }
 
     /// Returns a reason to abort the run, if there is one.
-    pub(crate) fn look(&mut self, world: &World, at: Duration, length: Duration) -> Option<String> {
+    pub(crate) fn check(&mut self, world: &World, at: Duration, length: Duration) -> Option<String> {
         let why = self.idle(world, at);
         let why = why.or_else(|| {
-            let why = self.timekeeper.as_mut()?(at, length)?;
-            self.is_given_up = true;
+            let why = self.timeout_check.as_mut()?(at, length)?;
+            self.is_timed_out = true;
             Some(format!("{why}, {:.1} s into it", at.as_secs_f64()))
         })?;
         Some(why + &world.describe_programs())
@@ -52,11 +52,12 @@ impl Watchdog {
         }
         for (process, asked) in asked {
             let written = world.writes_of(&process);
-            let mark = self.marks.entry(process.clone()).or_insert(Mark { at, asked, written });
-            if mark.written != written {
-                *mark = Mark { at, asked, written };
+            let last_write =
+                self.last_writes.entry(process.clone()).or_insert(LastWrite { at, asked, written });
+            if last_write.written != written {
+                *last_write = LastWrite { at, asked, written };
             }
-            let (idle, seconds) = (asked - mark.asked, at.saturating_sub(mark.at).as_secs());
+            let (idle, seconds) = (asked - last_write.asked, at.saturating_sub(last_write.at).as_secs());
             if idle > IDLE_WRITES_MAX && idle > IDLE_WRITES_PER_SECOND * seconds {
                 return Some(format!(
                     "{process} sent {idle} writes in {seconds} s that changed nothing, and never comes to rest"

@@ -13,7 +13,7 @@ use steps::{Repeat, Step, act};
 use view::View;
 
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Progress {
+pub(crate) struct StepProgress {
     /// The number of successful executions.
     pub(crate) done: u64,
     /// When the step finished.
@@ -23,14 +23,14 @@ pub(crate) struct Progress {
 }
 
 /// The progress of each step, by its index in the scenario.
-pub(crate) type Log = Rc<RefCell<Vec<Progress>>>;
+pub(crate) type StepLog = Rc<RefCell<Vec<StepProgress>>>;
 
 /// The steps of one actor.
 #[derive(Clone)]
-pub(crate) struct Script {
+pub(crate) struct ActorScript {
     /// The steps with their indexes in the scenario.
     pub(crate) steps: Rc<[(usize, Step)]>,
-    pub(crate) log: Log,
+    pub(crate) log: StepLog,
     pub(crate) world: Rc<World>,
     pub(crate) faults: Faults,
 }
@@ -38,7 +38,7 @@ pub(crate) struct Script {
 /// The faults that steps can start. Set when the run starts.
 pub(crate) type Faults = Rc<OnceCell<(Injector, Control)>>;
 
-impl Script {
+impl ActorScript {
     pub(crate) async fn run(self, ctx: Ctx, client: Rc<Client>) {
         let mut repeating = Vec::new();
         for (index, step) in self.steps.iter() {
@@ -46,7 +46,7 @@ impl Script {
                 ctx.sleep_until(Instant::START + at).await;
             }
             let (world, faults) = (self.world.clone(), self.faults.clone());
-            let user = User { faults, ..User::new(ctx.clone(), client.clone(), world) };
+            let user = SimulatedUser { faults, ..SimulatedUser::new(ctx.clone(), client.clone(), world) };
             match step.repeat {
                 Some(repeat) => {
                     let repetition = self.clone().repeat(user, step.clone(), repeat, *index);
@@ -64,7 +64,7 @@ impl Script {
         }
     }
 
-    async fn repeat(self, user: User, step: Step, repeat: Repeat, index: usize) {
+    async fn repeat(self, user: SimulatedUser, step: Step, repeat: Repeat, index: usize) {
         let end = Instant::START + repeat.until;
         let mut next = user.ctx.now();
         for count in 0.. {
@@ -93,21 +93,21 @@ impl Script {
 }
 
 /// A user of a simulated cluster.
-pub struct User {
+pub struct SimulatedUser {
     ctx: Ctx,
     client: Rc<Client>,
     world: Rc<World>,
     faults: Faults,
 }
 
-impl User {
+impl SimulatedUser {
     /// Creates a user that acts as the process of `ctx`.
     pub fn new(ctx: Ctx, client: Rc<Client>, world: Rc<World>) -> Self {
         Self { ctx, client, world, faults: Faults::default() }
     }
 }
 
-impl steps::Client for User {
+impl steps::Client for SimulatedUser {
     async fn request(&self, request: Request) -> Result<Value, ApiError> {
         match (request.verb, &*request.subresource, request.body) {
             // `create` checks whether the object exists if the response is lost.

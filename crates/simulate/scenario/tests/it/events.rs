@@ -19,8 +19,8 @@ fn body(faults: &str) -> String {
 }
 
 fn play(faults: &str) -> (Run, History) {
-    let keep = RecordOptions { history: true, ..RecordOptions::default() };
-    let mut run = scenario::run(&scenario(&body(faults)), &Settings::default(), 1, &keep).unwrap();
+    let record = RecordOptions { history: true, ..RecordOptions::default() };
+    let mut run = scenario::run(&scenario(&body(faults)), &Settings::default(), 1, &record).unwrap();
     let history = run.history.take().unwrap();
     (run, history)
 }

@@ -50,8 +50,8 @@ fn one_seed_is_one_run_and_another_seed_another() {
 fn looking_at_a_run_does_not_change_it() {
     let file = scenario(&calm());
     let with = |trace| {
-        let keep = RecordOptions { trace, trace_entries_max: 1_000_000, ..RecordOptions::default() };
-        scenario::run(&file, &Settings::default(), 1, &keep).unwrap()
+        let record = RecordOptions { trace, trace_entries_max: 1_000_000, ..RecordOptions::default() };
+        scenario::run(&file, &Settings::default(), 1, &record).unwrap()
     };
     let (off, events, steps) = (with(TraceLevel::Off), with(TraceLevel::Events), with(TraceLevel::Steps));
     assert_eq!(off.result, events.result);

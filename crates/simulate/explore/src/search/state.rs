@@ -1,6 +1,6 @@
 //! The persistent state of a search, which is enough to resume it and to merge shards.
 
-use super::{Attempt, Tried};
+use super::{Attempt, AttemptResult};
 use object::Value;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -33,7 +33,7 @@ pub enum MergeError {
 /// The state of a search, as stored in `search.json`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Progress {
+pub struct SearchState {
     /// The version of this format.
     pub seaworthy_search: u32,
     /// A digest of the scenario and its programs.
@@ -43,7 +43,7 @@ pub struct Progress {
     /// The number of runs in each shard.
     pub shards: BTreeMap<u32, u64>,
     /// The verdicts of each strategy's runs.
-    pub strategies: BTreeMap<String, Score>,
+    pub strategies: BTreeMap<String, VerdictCounts>,
     /// The number of inconclusive runs, by reason.
     pub doubts: BTreeMap<String, u64>,
     /// How many runs reached each state.
@@ -56,7 +56,7 @@ pub struct Progress {
 
 /// How many runs had each verdict.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Score {
+pub struct VerdictCounts {
     /// All faults took effect, and there was no symptom.
     pub valid: u64,
     /// There was a symptom.
@@ -119,7 +119,7 @@ fn classes(faults: &[Value]) -> BTreeSet<String> {
     faults.iter().map(class).collect()
 }
 
-impl Progress {
+impl SearchState {
     /// The version of the format that this release writes.
     pub const FORMAT: u32 = 1;
 
@@ -155,7 +155,7 @@ impl Progress {
     }
 
     /// Records a run, and returns the number of runs in its shard.
-    pub(super) fn count(&mut self, shard: u32, attempt: &Attempt, tried: &Tried) -> u64 {
+    pub(super) fn count(&mut self, shard: u32, attempt: &Attempt, tried: &AttemptResult) -> u64 {
         let score = self.strategies.entry(attempt.strategy.clone()).or_default();
         *match (&tried.symptom, tried.doubt) {
             (Some(_), _) => &mut score.invalid,
@@ -229,9 +229,9 @@ impl Progress {
         self.seconds += other.seconds;
         self.shards.extend(other.shards);
         self.forks.extend(other.forks.into_iter().take(FORKS_MAX.saturating_sub(self.forks.len())));
-        for (name, Score { valid, invalid, unknown }) in other.strategies {
+        for (name, VerdictCounts { valid, invalid, unknown }) in other.strategies {
             let own = self.strategies.entry(name).or_default();
-            *own = Score {
+            *own = VerdictCounts {
                 valid: own.valid + valid,
                 invalid: own.invalid + invalid,
                 unknown: own.unknown + unknown,
@@ -258,22 +258,26 @@ mod tests {
 
     #[test]
     fn states_are_found_in_pod_logs() {
-        let state = Progress::new("digest".to_owned());
+        let state = SearchState::new("digest".to_owned());
         let line = state.to_line().unwrap();
-        assert_eq!(Progress::parse_all(&format!("starting\n[pod/a] {line}")).unwrap(), [state]);
-        let truncated = Progress::parse_all(&format!("starting\n{}", &line[..30]));
+        assert_eq!(SearchState::parse_all(&format!("starting\n[pod/a] {line}")).unwrap(), [state]);
+        let truncated = SearchState::parse_all(&format!("starting\n{}", &line[..30]));
         assert!(matches!(truncated, Err(StateError::Damaged { line: 2, .. })));
-        let newer = Progress::parse_all(&line.replacen(":1,", ":2,", 1));
+        let newer = SearchState::parse_all(&line.replacen(":1,", ":2,", 1));
         assert!(matches!(newer, Err(StateError::NewerFormat { line: 1 })));
     }
 
     #[test]
     fn only_runs_that_reach_a_new_state_are_forked_and_the_rarest_first() {
-        let mut progress = Progress::default();
+        let mut progress = SearchState::default();
         for (seed, state) in [(1, "common"), (2, "rare"), (3, "common")] {
             let attempt = Attempt { strategy: String::new(), seed, faults: Vec::new(), aims: Vec::new() };
             let cells = BTreeMap::from([(state.to_owned(), Duration::from_secs(seed))]);
-            progress.count(0, &attempt, &Tried { symptom: None, doubt: None, struck: Vec::new(), cells });
+            progress.count(
+                0,
+                &attempt,
+                &AttemptResult { symptom: None, doubt: None, struck: Vec::new(), cells },
+            );
         }
         let forks = std::iter::from_fn(|| progress.take_fork()).map(|fork| (fork.seed, fork.at_ms));
         assert_eq!(forks.collect::<Vec<_>>(), [(2, 2_000), (1, 1_000)]);

@@ -4,14 +4,14 @@ use controlplane::{LOAD_AGENT, Received};
 use object::{FieldPath, ObjectExt, Value};
 use rules::faultless::shown;
 use rules::likeness::{Invented, is_sign_of_life};
-use scenario::{Happening, History};
+use scenario::{History, HistoryEntry};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use store::{Event, EventKind};
 
 /// A write, or a rejected request.
 #[derive(Clone, Debug)]
-pub struct Act {
+pub struct Operation {
     /// Its position in the history.
     pub place: usize,
     pub at: Duration,
@@ -115,7 +115,7 @@ fn verb(event: &Event) -> (&'static str, Vec<FieldPath>) {
     }
 }
 
-pub(super) fn acts(history: &History, users: &BTreeSet<&str>) -> Vec<Act> {
+pub(super) fn acts(history: &History, users: &BTreeSet<&str>) -> Vec<Operation> {
     let (mut acts, mut names) = (Vec::new(), Invented::of(history.state(0)));
     let mut lives: BTreeMap<String, usize> =
         history.state(0).iter().map(|(_, object)| (named(object), 1)).collect();
@@ -125,7 +125,7 @@ pub(super) fn acts(history: &History, users: &BTreeSet<&str>) -> Vec<Act> {
     for (place, (at, happening)) in history.entries.iter().enumerate() {
         let act = |process: &str, text: String| {
             let (who, signature, is_step) = (process.to_owned(), text.clone(), users.contains(process));
-            Act {
+            Operation {
                 place,
                 at: *at,
                 process: who.clone(),
@@ -139,7 +139,7 @@ pub(super) fn acts(history: &History, users: &BTreeSet<&str>) -> Vec<Act> {
             }
         };
         match happening {
-            Happening::Commit(commit) if &*commit.user_agent != LOAD_AGENT => {
+            HistoryEntry::Commit(commit) if &*commit.user_agent != LOAD_AGENT => {
                 for event in commit.events.iter().filter(|event| !is_sign_of_life(&event.object)) {
                     let (object, (verb, fields)) = (&event.object, verb(event));
                     let mut act = act(&commit.process(), describe(event));
@@ -184,10 +184,10 @@ pub(super) fn acts(history: &History, users: &BTreeSet<&str>) -> Vec<Act> {
                         object.namespace(),
                         names.stable(object.name())
                     );
-                    acts.push(Act { event: Some(event.clone()), ..act });
+                    acts.push(Operation { event: Some(event.clone()), ..act });
                 }
             }
-            Happening::Receipt(receipt)
+            HistoryEntry::Receipt(receipt)
                 if !receipt.client.starts_with('(') && !users.contains(&*receipt.client) =>
             {
                 if let Received::Answer { verb, name, code } = &receipt.what
@@ -210,8 +210,8 @@ pub(super) fn acts(history: &History, users: &BTreeSet<&str>) -> Vec<Act> {
 
 /// Marks the operations that one run has more often than the other. Among identical ones, marks those that
 /// are surplus by the time of the user's next step.
-pub(super) fn mark_extra(own: &mut [Act], other: &[Act]) {
-    let index = |acts: &[Act]| {
+pub(super) fn mark_extra(own: &mut [Operation], other: &[Operation]) {
+    let index = |acts: &[Operation]| {
         let (mut by_signature, mut steps) = (BTreeMap::<String, Vec<(usize, usize)>>::new(), 0);
         for (at, act) in acts.iter().enumerate() {
             steps += usize::from(act.is_step);

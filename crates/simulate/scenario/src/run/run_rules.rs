@@ -1,6 +1,6 @@
 //! Evaluates whole-run rules: the comparison with the fault-free run, and recovery from overload.
 
-use super::{Course, Figure};
+use super::{Figure, TimeSeries};
 use crate::format::{Deadlines, LoadFigure, PropertySpec, RunRule};
 use controlplane::{OVERLOADED, Queue, World};
 use object::Value;
@@ -46,7 +46,7 @@ pub(super) fn measure(figure: LoadFigure, world: &World, deadlines: Deadlines) -
 }
 
 /// Returns the longest wait of each second, for each kind of queue.
-pub(super) fn waits(world: &World) -> Vec<Course> {
+pub(super) fn waits(world: &World) -> Vec<TimeSeries> {
     let meters = world.work.meters.borrow();
     let courses = meters.iter().map(|(queue, meter)| {
         let mut points = Vec::new();
@@ -63,7 +63,7 @@ pub(super) fn waits(world: &World) -> Vec<Course> {
                     .then_some((Duration::from_secs(empty), 0.0)),
             );
         }
-        Course { figure: queue_name(*queue).to_owned(), points }
+        TimeSeries { figure: queue_name(*queue).to_owned(), points }
     });
     courses.collect()
 }

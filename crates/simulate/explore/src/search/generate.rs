@@ -17,9 +17,9 @@ const LENGTHS: [u64; 6] = [1, 5, 20, 20, 90, 3_600];
 const ONE_WRITE: &str = "10ms";
 
 /// The random number generator of one attempt.
-pub(super) struct Dice(u64);
+pub(super) struct Rng(u64);
 
-impl Dice {
+impl Rng {
     pub(super) fn new(number: u64) -> Self {
         Self(number << 20)
     }
@@ -37,7 +37,7 @@ impl Dice {
     }
 }
 
-struct Moment {
+struct TriggerPoint {
     at: Duration,
     event: Event,
     writer: String,
@@ -46,8 +46,8 @@ struct Moment {
 }
 
 /// The changes of a run.
-pub(super) struct Moments {
-    all: Vec<Moment>,
+pub(super) struct TriggerPoints {
+    all: Vec<TriggerPoint>,
     /// The changes that can trigger a fault, grouped by class, so that a thousand pods get no more faults
     /// than one Job.
     classes: BTreeMap<String, Vec<usize>>,
@@ -56,19 +56,19 @@ pub(super) struct Moments {
 }
 
 /// The inputs for generating a fault.
-struct Place<'a> {
-    moments: &'a Moments,
+struct FaultContext<'a> {
+    moments: &'a TriggerPoints,
     at: usize,
     name: &'a str,
     resource: String,
     length: Duration,
-    dice: &'a mut Dice,
+    rng: &'a mut Rng,
 }
 
 /// Generates a fault, or a list of faults. Missing `name`, `when` and `for` fields are filled in later.
-type Template = fn(&mut Place<'_>) -> Option<Value>;
+type FaultGenerator = fn(&mut FaultContext<'_>) -> Option<Value>;
 
-const TEMPLATES: &[(&str, Template)] = &[
+const TEMPLATES: &[(&str, FaultGenerator)] = &[
     ("crash", |it| Some(value!({"for": "1s", "crash": {"process": it.writer()?}}))),
     ("crash", |it| Some(value!({"crash": {"process": it.watcher()?}}))),
     ("pause", |it| Some(value!({"pause": {"process": it.writer()?}}))),
@@ -86,7 +86,7 @@ const TEMPLATES: &[(&str, Template)] = &[
         it.before_write("delayRequest", value!({"delay": delay}))
     }),
     ("refuse", |it| {
-        let code = it.dice.pick([500, 504])?;
+        let code = it.rng.pick([500, 504])?;
         it.before_write("refuse", value!({"code": code}))
     }),
     ("pauseWatch", |it| {
@@ -106,9 +106,9 @@ pub fn fault_names() -> impl Iterator<Item = &'static str> {
 }
 
 /// An API server stalls just before or after a change. Once it lags, the client restarts and connects to it.
-fn restart_in_the_past(it: &mut Place<'_>) -> Option<Value> {
-    let (process, Moments { all, window, .. }) = (it.watcher()?, it.moments);
-    let (event, stall) = (&all[it.at].event, it.at.checked_sub(usize::from(it.dice.below(3) == 0))?);
+fn restart_in_the_past(it: &mut FaultContext<'_>) -> Option<Value> {
+    let (process, TriggerPoints { all, window, .. }) = (it.watcher()?, it.moments);
+    let (event, stall) = (&all[it.at].event, it.at.checked_sub(usize::from(it.rng.below(3) == 0))?);
     let behind = (stall + 1..all.len())
         .find(|at| all[*at].event.key == event.key && all[*at].event.resource == event.resource)?;
     let is_fit = |at: &usize| {
@@ -116,7 +116,7 @@ fn restart_in_the_past(it: &mut Place<'_>) -> Option<Value> {
             && window.contains(&all[*at].at)
             && all[*at].event.object.kind() != "Lease"
     };
-    let restart = it.dice.pick((behind..all.len()).filter(is_fit))?;
+    let restart = it.rng.pick((behind..all.len()).filter(is_fit))?;
     let lasts = span(Duration::from_secs(all[restart].at.saturating_sub(all[stall].at).as_secs() + 40));
     Some(value!([
         {"when": it.moments.trigger(stall), "for": lasts, "stallCache": {"apiserver": SPARE_SERVER, "resource": &it.resource}},
@@ -128,11 +128,11 @@ fn restart_in_the_past(it: &mut Place<'_>) -> Option<Value> {
 }
 
 /// Slightly alters one value in the spec, labels or owner references (Barletta et al., "Mutiny!", DSN 2024).
-fn change_field(it: &mut Place<'_>) -> Option<Value> {
+fn change_field(it: &mut FaultContext<'_>) -> Option<Value> {
     let event = Some(&it.moments.all[it.at].event)
         .filter(|event| event.kind != EventKind::Deleted && event.object.kind() != "Lease")?;
     let object = &event.object;
-    let mut field = FieldPath::parse(it.dice.pick([
+    let mut field = FieldPath::parse(it.rng.pick([
         "spec",
         "spec",
         "data",
@@ -141,8 +141,8 @@ fn change_field(it: &mut Place<'_>) -> Option<Value> {
     ])?);
     let to = loop {
         field = match field.get(object) {
-            Value::Map(map) => field.child(it.dice.pick(map.iter())?.0.as_str()),
-            Value::List(list) => field.child(&it.dice.pick(0..list.len())?.to_string()),
+            Value::Map(map) => field.child(it.rng.pick(map.iter())?.0.as_str()),
+            Value::List(list) => field.child(&it.rng.pick(0..list.len())?.to_string()),
             Value::Bool(is) => break Value::from(!is),
             // Altered quantities, timestamps and encoded data would no longer parse.
             Value::Str(text)
@@ -151,14 +151,14 @@ fn change_field(it: &mut Place<'_>) -> Option<Value> {
                 return None;
             }
             Value::Str(text) => break Value::from(format!("{text}x")),
-            number => break Value::from(number.as_i64()? ^ it.dice.pick([1, 16])?),
+            number => break Value::from(number.as_i64()? ^ it.rng.pick([1, 16])?),
         };
     };
     let change = value!({"kind": object.kind(), "namespace": object.namespace(), "name": object.name(), "field": field.to_string(), "to": to});
     Some(value!({"changeField": change}))
 }
 
-impl Place<'_> {
+impl FaultContext<'_> {
     fn writer(&self) -> Option<&str> {
         Some(&self.moments.all[self.at].writer)
             .filter(|writer| self.moments.processes.contains(writer))
@@ -166,7 +166,7 @@ impl Place<'_> {
     }
 
     fn watcher(&mut self) -> Option<Text> {
-        self.dice.pick(&self.moments.all[self.at].watchers).cloned()
+        self.rng.pick(&self.moments.all[self.at].watchers).cloned()
     }
 
     /// Returns a delay below the timeouts of clients and servers.
@@ -187,7 +187,7 @@ impl Place<'_> {
             _ if is_deletion => "delete",
             EventKind::Created if object["metadata"]["managedFields"][0]["operation"] == "Apply" => "patch",
             EventKind::Created => "create",
-            _ => self.dice.pick(["", "", "update", "patch"])?,
+            _ => self.rng.pick(["", "", "update", "patch"])?,
         };
         details.set_or_omit(&["verb"], verb);
         let lasts = self.length.min(Duration::from_secs(20))
@@ -196,7 +196,7 @@ impl Place<'_> {
     }
 }
 
-impl Moments {
+impl TriggerPoints {
     pub(super) fn of(history: &History, processes: &[String], window: Range<Duration>) -> Self {
         let mut seen: BTreeMap<u64, BTreeSet<Text>> = BTreeMap::new();
         for (_, receipt) in
@@ -227,7 +227,7 @@ impl Moments {
                         .or_default()
                         .push(moments.all.len());
                 }
-                moments.all.push(Moment { at, event: event.clone(), writer, watchers });
+                moments.all.push(TriggerPoint { at, event: event.clone(), writer, watchers });
             }
         }
         moments
@@ -235,7 +235,7 @@ impl Moments {
 
     /// Returns a trigger that still matches the change in a slightly different run.
     fn trigger(&self, at: usize) -> Value {
-        let Moment { event, writer, .. } = &self.all[at];
+        let TriggerPoint { event, writer, .. } = &self.all[at];
         let (object, stem) = (&event.object, event.object["metadata"]["generateName"].str());
         let name = match object.kind() {
             "PersistentVolume" | "VolumeAttachment" => String::new(),
@@ -263,26 +263,21 @@ impl Moments {
     }
 
     /// Generates one fault of the given kinds, or two related ones. Also returns what it targets.
-    pub(super) fn invent(
-        &self,
-        kinds: &[String],
-        name: &str,
-        dice: &mut Dice,
-    ) -> Option<(String, Vec<Value>)> {
+    pub(super) fn invent(&self, kinds: &[String], name: &str, rng: &mut Rng) -> Option<(String, Vec<Value>)> {
         let (kind, template) =
-            dice.pick(TEMPLATES.iter().filter(|(kind, _)| kinds.iter().any(|it| it == kind)))?;
-        let (class, members) = dice.pick(&self.classes)?;
+            rng.pick(TEMPLATES.iter().filter(|(kind, _)| kinds.iter().any(|it| it == kind)))?;
+        let (class, members) = rng.pick(&self.classes)?;
         // Favour the first change of a class, when the controller has not seen one like it yet.
-        let at = if dice.below(3) == 0 { members[0] } else { *dice.pick(members)? };
+        let at = if rng.below(3) == 0 { members[0] } else { *rng.pick(members)? };
         let left = self.window.end.saturating_sub(self.all[at].at).as_secs() + 1;
-        let length = Duration::from_secs(dice.pick(LENGTHS)?.min(left));
-        let made = template(&mut Place {
+        let length = Duration::from_secs(rng.pick(LENGTHS)?.min(left));
+        let made = template(&mut FaultContext {
             moments: self,
             at,
             name,
             resource: self.all[at].event.resource.to_string(),
             length,
-            dice,
+            rng,
         })?;
         let mut faults = if made.as_list().is_some() { made.items().to_vec() } else { vec![made] };
         let lasts = Value::from((*kind != "changeField").then(|| span(length)));
@@ -295,13 +290,13 @@ impl Moments {
     }
 
     /// Returns a fault that reorders the messages of a process under test by a strategy, from some change on.
-    pub(super) fn order(&self, strategy: &str, name: &str, dice: &mut Dice) -> Option<Value> {
-        let at = *dice.pick(self.classes.values())?.first()?;
-        let Moment { writer, watchers, .. } = &self.all[at];
-        let client = dice.pick(watchers).map_or(writer.as_str(), |watcher| watcher);
+    pub(super) fn order(&self, strategy: &str, name: &str, rng: &mut Rng) -> Option<Value> {
+        let at = *rng.pick(self.classes.values())?.first()?;
+        let TriggerPoint { writer, watchers, .. } = &self.all[at];
+        let client = rng.pick(watchers).map_or(writer.as_str(), |watcher| watcher);
         let strategy = if strategy == "fork" { "random" } else { strategy };
-        let mut order = value!({"client": client, "strategy": strategy, "within": dice.pick(["2s", "2s", "5s"])?, "seed": dice.below(1 << 20)});
-        order.set_or_omit(&["changePoints"], (strategy == "priority").then(|| dice.below(4)));
+        let mut order = value!({"client": client, "strategy": strategy, "within": rng.pick(["2s", "2s", "5s"])?, "seed": rng.below(1 << 20)});
+        order.set_or_omit(&["changePoints"], (strategy == "priority").then(|| rng.below(4)));
         Some(value!({"name": name, "when": self.trigger(at), "reorder": order}))
     }
 }

@@ -1,7 +1,7 @@
 //! WASI's file system calls, which translate between guest memory and [`crate::files`]. Upstream:
 //! `wasi_snapshot_preview1.witx`.
 
-use crate::files::{Files, Opening, ROOT, Refused};
+use crate::files::{Errno, Files, OpenFlags, ROOT};
 use crate::host::{Context, Host, buffers, memory, part, put};
 use wasmtime::Linker;
 
@@ -12,7 +12,7 @@ const REGULAR_FILE: u8 = 4;
 /// Writes a successful result to guest memory, and returns the errno.
 fn answer<T>(
     caller: &mut Context<'_>,
-    done: Result<T, Refused>,
+    done: Result<T, Errno>,
     tell: impl FnOnce(&mut [u8], T) -> wasmtime::Result<()>,
 ) -> wasmtime::Result<i32> {
     let found = match done {
@@ -36,9 +36,9 @@ fn with_path<T>(
 }
 
 /// Writes a `filestat` with the type and size of a file.
-fn put_stat(bytes: &mut [u8], at: i32, (is_folder, size): (bool, u64)) -> wasmtime::Result<()> {
+fn put_stat(bytes: &mut [u8], at: i32, (is_directory, size): (bool, u64)) -> wasmtime::Result<()> {
     let mut stat = [0_u8; 64];
-    stat[16] = if is_folder { DIRECTORY } else { REGULAR_FILE };
+    stat[16] = if is_directory { DIRECTORY } else { REGULAR_FILE };
     stat[24] = 1;
     stat[32..40].copy_from_slice(&size.to_le_bytes());
     put(bytes, at, stat)
@@ -47,7 +47,7 @@ fn put_stat(bytes: &mut [u8], at: i32, (is_folder, size): (bool, u64)) -> wasmti
 /// Adds the file system calls to the linker.
 pub(crate) fn add(linker: &mut Linker<Host>) -> wasmtime::Result<()> {
     linker.func_wrap(WASI, "fd_prestat_get", |mut caller: Context<'_>, fd: i32, at: i32| {
-        let root = if fd == ROOT { Ok(()) } else { Err(Refused::BadDescriptor) };
+        let root = if fd == ROOT { Ok(()) } else { Err(Errno::BadDescriptor) };
         // A `prestat`: the tag for a directory, and the length of its name.
         answer(&mut caller, root, |bytes, ()| put(bytes, at, [0, 0, 0, 0, 1, 0, 0, 0]))
     })?;
@@ -100,7 +100,7 @@ pub(crate) fn add(linker: &mut Linker<Host>) -> wasmtime::Result<()> {
     linker.func_wrap(WASI, "fd_sync", |_: i32| 0_i32)?;
     linker.func_wrap(WASI, "fd_readdir", fd_readdir)?;
     for (name, act) in [
-        ("path_create_directory", (|files, path| files.make_folder(path)) as fn(&mut Files, &str) -> _),
+        ("path_create_directory", (|files, path| files.make_directory(path)) as fn(&mut Files, &str) -> _),
         ("path_unlink_file", |files, path| files.delete(path, false)),
         ("path_remove_directory", |files, path| files.delete(path, true)),
     ] {
@@ -124,7 +124,7 @@ pub(crate) fn add(linker: &mut Linker<Host>) -> wasmtime::Result<()> {
 #[expect(clippy::too_many_arguments, reason = "WASI fixes the signature")]
 fn path_open(
     mut caller: Context<'_>,
-    _folder: i32,
+    _directory: i32,
     _lookup: i32,
     path: i32,
     length: i32,
@@ -135,7 +135,7 @@ fn path_open(
     opened: i32,
 ) -> wasmtime::Result<i32> {
     let is = |bit: i32| wanted & bit != 0;
-    let how = Opening { create: is(1), folder: is(2), new: is(4), empty: is(8), append: flags & 1 != 0 };
+    let how = OpenFlags { create: is(1), directory: is(2), new: is(4), empty: is(8), append: flags & 1 != 0 };
     let descriptor = with_path(&mut caller, (path, length), |files, path| files.open(path, how))?;
     answer(&mut caller, descriptor, |bytes, descriptor| put(bytes, opened, descriptor.to_le_bytes()))
 }
@@ -197,11 +197,11 @@ fn fd_readdir(
     let entries = caller.data().files.list(fd);
     answer(&mut caller, entries, |bytes, entries| {
         let mut listed = Vec::new();
-        for (number, (name, is_folder)) in entries.into_iter().enumerate().skip(cookie as usize) {
+        for (number, (name, is_directory)) in entries.into_iter().enumerate().skip(cookie as usize) {
             listed.extend((number as u64 + 1).to_le_bytes());
             listed.extend((number as u64 + 1).to_le_bytes());
             listed.extend((name.len() as u32).to_le_bytes());
-            listed.extend([if is_folder { DIRECTORY } else { REGULAR_FILE }, 0, 0, 0]);
+            listed.extend([if is_directory { DIRECTORY } else { REGULAR_FILE }, 0, 0, 0]);
             listed.extend(name.as_bytes());
         }
         listed.truncate(length as u32 as usize);

@@ -9,7 +9,7 @@ use store::{Event, EventKind, Snapshot};
 
 /// A Service that had ready pods and then had none for a while.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Silence {
+pub struct ServiceOutage {
     pub namespace: String,
     pub service: String,
     /// The longest outage. An ongoing outage counts until the end of the run.
@@ -18,7 +18,7 @@ pub struct Silence {
 
 /// Tracks the ready pods of all Services.
 #[derive(Default)]
-pub struct Answers(BTreeMap<Text, Vec<Service>>);
+pub struct OutageTracker(BTreeMap<Text, Vec<Service>>);
 
 struct Service {
     name: Text,
@@ -29,7 +29,7 @@ struct Service {
     longest: Duration,
 }
 
-impl Answers {
+impl OutageTracker {
     /// Starts from the initial state of a run.
     pub fn begin(state: &Snapshot) -> Self {
         let mut services: BTreeMap<Text, Vec<Service>> = BTreeMap::new();
@@ -76,14 +76,14 @@ impl Answers {
     }
 
     /// Returns the outages at the end of the run.
-    pub fn finish(self, end: Duration) -> Vec<Silence> {
+    pub fn finish(self, end: Duration) -> Vec<ServiceOutage> {
         let all = self.0.into_iter().flat_map(|(namespace, services)| {
             services.into_iter().map(move |service| (namespace.to_string(), service))
         });
         all.filter_map(|(namespace, mut service)| {
             service.end_silence(end);
             let (service, lasted) = (service.name.to_string(), service.longest);
-            (!lasted.is_zero()).then_some(Silence { namespace, service, lasted })
+            (!lasted.is_zero()).then_some(ServiceOutage { namespace, service, lasted })
         })
         .collect()
     }
