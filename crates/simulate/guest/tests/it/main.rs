@@ -1,7 +1,5 @@
 //! Programs in the simulation. They are built with the installed Go; without it, these tests are skipped.
 
-#![expect(clippy::print_stdout, reason = "a test says that it was skipped, and why")]
-
 use controlplane::{
     Cluster, ClusterConfig, Fault, Hosting, Program as _, Programs, Question, Replied, SERVING, Target,
 };
@@ -35,10 +33,19 @@ static PROGRAM: LazyLock<Option<Guest>> = LazyLock::new(|| {
         output: &output,
         scratch: &directory.join("scratch"),
     };
-    match program.build() {
+    // Each test may run in its own process, so the first one builds the program for all. The test binary embeds the program's
+    // source and the overlay, so a module that is newer than the binary is up to date.
+    let lock = std::fs::File::create(directory.join("build.lock")).expect("a writable directory");
+    lock.lock().expect("the file system supports locks");
+    let modified = |path: &Path| path.metadata().and_then(|metadata| metadata.modified()).ok();
+    let is_current =
+        modified(&output) > modified(&std::env::current_exe().expect("the test binary has a path"));
+    let built = if is_current { Ok(()) } else { program.build() };
+    drop(lock);
+    match built {
         Ok(()) => Some(Guest::load(&output, Some(&directory)).expect("it was just built")),
         Err(BuildError::NoGo) => {
-            println!("skipped: there is no Go");
+            testkit::skip("go is not installed");
             None
         }
         Err(error) => panic!("{error}"),
@@ -200,9 +207,7 @@ fn nobody_can_tell_how_a_program_was_translated() {
                 files.flat_map(|entry| std::fs::read_dir(entry.path()).into_iter().flatten().flatten());
             files.any(|file| file.path().extension().is_some_and(|end| end == "groups"))
         };
-        while !is_grouped() {
-            std::thread::sleep(std::time::Duration::from_millis(50));
-        }
+        testkit::poll(is_grouped, |is_grouped| *is_grouped);
         (steps, running.digest())
     };
     let quickly = times();
@@ -215,7 +220,7 @@ fn a_changed_program_finds_the_code_of_its_unchanged_functions() {
     let directory = &Path::new(env!("CARGO_TARGET_TMPDIR")).join("rebuilt");
     let _ = std::fs::remove_dir_all(directory);
     std::fs::create_dir_all(directory).expect("a writable folder");
-    std::fs::write(directory.join("go.mod"), include_str!("program/go.mod")).expect("written");
+    std::fs::write(directory.join("go.mod"), include_str!("../program/go.mod")).expect("written");
     let (output, scratch) = (&directory.join("program.wasm"), &directory.join("scratch"));
     let run = |source: &str| {
         std::fs::write(directory.join("main.go"), source).expect("written");
@@ -227,7 +232,7 @@ fn a_changed_program_finds_the_code_of_its_unchanged_functions() {
             play(&mut start(&Template::new(&guest, LIMITS).expect("a guest"), "order", SEED), 1);
         (guest.translated(), lines.last().cloned().unwrap_or_default())
     };
-    let source = include_str!("program/main.go");
+    let source = include_str!("../program/main.go");
     let (first, _) = run(source);
     // A new text and new functions of the library move the addresses of most others.
     let (second, line) = run(&source.replace("\"hour\"", "strings.ToTitle(\"another hour\")"));
