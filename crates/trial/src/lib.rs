@@ -3,7 +3,7 @@
 //! - [`validate`]: what is wrong with it now.
 //! - [`withstand`]: what a failure that nobody tests for does to it, played on its own objects in the simulator.
 //! - [`arrive`]: what would become there of objects that are about to come.
-//! - [`rehearse`]: what the next releases of Kubernetes would do to it.
+//! - [`rehearse_next`]: what the next releases of Kubernetes would do to it.
 //!
 //! With no cluster at hand, [`shakedown`] makes one: a shop that runs in the simulator while faults make it sick the
 //! way real clusters get sick. Because everything that went wrong was planned, [`validate_shakedown`] can say whether
@@ -24,22 +24,17 @@ mod arrivals;
 mod losses;
 mod manifests;
 mod next;
-mod rehearse;
 mod shakedown;
 mod shop;
-mod simulation;
 mod validate;
 mod withstand;
 
 pub use arrivals::arrive;
 pub use manifests::validate_manifests;
 pub use next::{merge_repeats, rehearse_next, rehearse_shakedown};
-pub use rehearse::{
-    Direction, LossyEviction, Part, Plan, PlanError, PlanStep, PlanTest, Release, Say, Staging, Upgraded,
-    rehearse, upgrade,
-};
 pub use shakedown::{Asked, Shakedown, ShakedownError, shakedown};
 pub use shop::{Defect, Expected, Lookalike};
-pub use simulation::{SimulationError, ground, idle};
 pub use validate::{validate, validate_shakedown};
-pub use withstand::{Managers, RealManager, Whose, withstand};
+pub use withstand::{Whose, withstand};
+
+pub use scenario::simulation::{RealManager, Release, ground, idle}; // TRANSITION

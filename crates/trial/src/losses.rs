@@ -1,9 +1,9 @@
 //! What does not recover when a node, a zone or a webhook's pods are lost. Each loss is simulated on a copy of its own, and
 //! compared with a control run.
 
-use crate::simulation::{self, SimulationError};
 use object::{GroupVersionResource, ObjectExt, Selector, Value};
 use report::{Chapter, Evidence, Finding, ObjectRef, Outcome, Table};
+use scenario::simulation::{self, SimulationError};
 use scenario::{InitialState, RecordOptions, ScenarioBuilder, Settings};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

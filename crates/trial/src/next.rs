@@ -1,12 +1,11 @@
 //! Chapters 3 and 4: the next release of Kubernetes, rehearsed on the cluster, and the way back.
 
-use crate::rehearse::{NODE_DRAIN, Plan, PlanError, Say, rehearse, skipped_drain};
 use crate::shakedown::Shakedown;
-use crate::simulation::{self, STAND_INS, concerned};
-use crate::withstand::Managers;
 use object::{Selector, Value};
+use rehearse::{NODE_DRAIN, Plan, PlanError, Say, rehearse, skipped_drain};
 use report::{Chapter, Finding, ObjectRef, Standing, Table, plural};
 use rules::Parameters;
+use scenario::simulation::{self, Managers, STAND_INS, concerned};
 use schema::{ClusterVersion, KubernetesVersion};
 use std::collections::BTreeSet;
 use view::View;

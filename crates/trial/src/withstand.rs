@@ -4,19 +4,17 @@
 //! gate off, as every release before 1.36 has it, once with it on. Of a user's cluster more is taken away: `losses`.
 
 use crate::losses;
-use crate::rehearse::Release;
-use crate::simulation::{self, SimulationError};
 use controlplane::{Component, Programs};
 use object::{ObjectExt, Value};
 use report::{
     Chapter, Chart, ChartKind, Evidence, Figure, Finding, Goal, ObjectRef, Outcome, Standing, Table,
 };
 use rules::property::Outcome as Held;
+use scenario::simulation::{self, Managers, RealManager, SimulationError};
 use scenario::{
     Course, FindingKind, InitialState, LeftOut, RecordOptions, RunResult, ScenarioFile, Settings, run_on,
 };
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 use view::View;
 
 const ID: &str = "withstand";
@@ -55,17 +53,6 @@ struct Played {
     result: RunResult,
     courses: Vec<Course>,
 }
-
-/// A controller manager that is Kubernetes's own and no model.
-pub struct RealManager {
-    /// Its release, such as `1.36.3`.
-    pub release: String,
-    /// The program.
-    pub program: Arc<dyn controlplane::Program>,
-}
-
-/// Gives the real controller manager of a release, if there is one.
-pub type Managers<'a> = &'a dyn Fn(Release) -> Option<RealManager>;
 
 /// Plays the failure on a cluster's objects, with the real controller manager where there is one.
 pub fn withstand(view: &View, whose: Whose, seed: u64, managers: Managers<'_>) -> Chapter {

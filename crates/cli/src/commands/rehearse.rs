@@ -11,13 +11,13 @@ use crate::output::{OutputArgs, complain};
 use crate::sources::{SourceArgs, draft};
 use clap::Args;
 use redact::shell_word as word;
+use rehearse::{Direction, LossyEviction, Plan};
 use report::{Chapter, ProblemKind};
 use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::io::IsTerminal;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
-use trial::{Direction, LossyEviction, Plan};
 use view::View;
 
 /// The most seeds of one call.
@@ -159,18 +159,18 @@ pub(super) fn run(args: &RehearseArgs, console: &Console) -> Result<Answer, Fail
     };
     let bar = console.progress("rehearse");
     let say = |what: &str| bar.set_message(what.to_owned());
-    let chapters = trial::rehearse(&loaded.view, &plan, args.seeds.clone(), &managers, &say);
+    let chapters = rehearse::rehearse(&loaded.view, &plan, args.seeds.clone(), &managers, &say);
     bar.finish_and_clear();
     draft.chapters = chapters.map_err(refuse)?;
     draft.notes.extend(notes.take());
     Ok(Answer::Report(Box::new(draft.conclude())))
 }
 
-fn refuse(error: trial::PlanError) -> Failure {
+fn refuse(error: rehearse::PlanError) -> Failure {
     let failure = Failure::usage(error.to_string());
     match error {
-        trial::PlanError::UnknownVersion => failure.hint("name it with --from, or include the Nodes in the input"),
-        trial::PlanError::Unsupported(runs) if runs.minor < schema::KubernetesVersion::LATEST.minor().into() => {
+        rehearse::PlanError::UnknownVersion => failure.hint("name it with --from, or include the Nodes in the input"),
+        rehearse::PlanError::Unsupported(runs) if runs.minor < schema::KubernetesVersion::LATEST.minor().into() => {
             failure.hint("seaworthy check --only upgrade-readiness finds removed APIs and kubelet skew for this version")
         }
         _ => failure,
@@ -203,7 +203,7 @@ fn live(
     // It may take hours: without a terminal a log shows how far it is.
     let is_logged = bar.is_hidden() && !console.quiet;
     let say = |what: &str| if is_logged { complain(what) } else { bar.set_message(what.to_owned()) };
-    let upgraded = rehearse::upgrade(&access, reads, plan, direction, &say);
+    let upgraded = live_cluster::upgrade(&access, reads, plan, direction, &say);
     bar.finish_and_clear();
     let upgraded = upgraded.map_err(|why| Failure {
         kind: ProblemKind::CouldNotLook,

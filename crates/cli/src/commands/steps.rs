@@ -9,13 +9,14 @@ use crate::files;
 use crate::output::{OutputArgs, complain};
 use crate::sources::{SourceArgs, parse_duration};
 use clap::Args;
+use live_cluster::Done;
 use probe::Request;
-use rehearse::{Done, StepsFile};
 use report::{Chapter, CheckResult, Draft, Finding, ObjectRef, Outcome, ProblemKind, Source, plural};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
+use steps::StepsFile;
 
 /// The largest file.
 const FILE_BYTES_MAX: u64 = 16 << 20;
@@ -79,7 +80,7 @@ pub(super) fn run(args: &StepsArgs, console: &Console) -> Result<Answer, Failure
         let place = args.writes_to.as_deref().and_then(|address| address.strip_prefix("secret:"));
         let mut place = place.unwrap_or_default().split('/');
         let secret = place.next().zip(place.next());
-        return Ok(Answer::Text(rehearse::roles("seaworthy-steps", &steps, secret)));
+        return Ok(Answer::Text(steps::roles("seaworthy-steps", &steps, secret)));
     }
     let looked: BTreeSet<&str> = rules::ALL.iter().flat_map(|check| check.reads.iter().copied()).collect();
     let looked: Vec<&str> = looked.into_iter().collect();
@@ -99,7 +100,8 @@ pub(super) fn run(args: &StepsArgs, console: &Console) -> Result<Answer, Failure
     let (done, written) = std::thread::scope(|scope| {
         let writing =
             database.as_ref().map(|target| scope.spawn(|| probe::write(target, args.pause_max, &is_over)));
-        let done = rehearse::carry_out(&args.source.access(), &looked, &file, args.created.as_deref(), &say);
+        let done =
+            live_cluster::carry_out(&args.source.access(), &looked, &file, args.created.as_deref(), &say);
         is_over.store(true, Ordering::Relaxed);
         (done, writing.map(|writing| writing.join()))
     });

@@ -28,6 +28,7 @@ pub mod library;
 mod plan;
 mod replay;
 mod run;
+pub mod simulation;
 mod twin;
 
 pub use campaign::{Campaign, CampaignResult, SEEDS_MAX, for_each, for_each_on};

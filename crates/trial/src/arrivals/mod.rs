@@ -5,10 +5,10 @@ mod excuses;
 mod requests;
 
 use crate::losses::count;
-use crate::simulation::{self, SimulationError, concerned, some_of, version_of};
 use object::{GroupVersionResource, ObjectExt, Value, value};
 use report::{Chapter, Finding, ObjectRef, Outcome, Table, plural};
 use requests::{CRD, Fate, Kinds};
+use scenario::simulation::{self, SimulationError, concerned, some_of, version_of};
 use scenario::{InitialState, RecordOptions, ScenarioBuilder, Settings};
 use schema::Schema;
 use std::collections::{BTreeMap, BTreeSet};

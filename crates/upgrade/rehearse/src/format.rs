@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 /// Says how long something took: `40 s`, `12 min`.
-pub(super) fn minutes(duration: Duration) -> String {
+pub(crate) fn minutes(duration: Duration) -> String {
     match duration.as_secs() {
         seconds @ 0..=119 => format!("{seconds} s"),
         seconds => format!("{} min", seconds.div_ceil(60)),
@@ -11,7 +11,7 @@ pub(super) fn minutes(duration: Duration) -> String {
 }
 
 /// Says how many workloads something happened to.
-pub(super) fn workloads(count: usize, what: &str) -> String {
+pub(crate) fn workloads(count: usize, what: &str) -> String {
     match count {
         0 => format!("no workload {what}"),
         1 => format!("1 workload {what}"),
@@ -20,6 +20,6 @@ pub(super) fn workloads(count: usize, what: &str) -> String {
 }
 
 /// Counts objects.
-pub(super) fn objects(count: usize) -> String {
+pub(crate) fn objects(count: usize) -> String {
     if count == 1 { "1 object".to_owned() } else { format!("{count} objects") }
 }

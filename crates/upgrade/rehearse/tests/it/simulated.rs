@@ -1,10 +1,11 @@
 //! Upgrades, rehearsed: what the next release would restart, and which nodes cannot be emptied.
 
 use object::{Time, Value, value, yaml};
+use rehearse::{Part, Plan, PlanError, Release, rehearse};
 use report::{Chapter, Finding, Outcome};
+use scenario::simulation::RealManager;
 use std::pin::Pin;
 use std::sync::Arc;
-use trial::{Part, Plan, PlanError, RealManager, Release, rehearse};
 use view::View;
 
 /// Two nodes, and a StatefulSet of two pods as a controller manager of 1.33 left it: what is not set stands as null in its

@@ -1,13 +1,13 @@
 //! The way back: from a step it is walked, timed, and walked forward again.
 
-use super::copy::{ClusterCopy, Player, UNDISTURBED, took, violations};
-use super::findings::{Baseline, no_way_back, undo_failed};
-use super::plan::written;
-use super::{PlanStep, Release, words};
-use crate::simulation::SimulationError;
+use crate::findings::{Baseline, no_way_back, undo_failed};
+use crate::plan::written;
+use crate::simulated::runner::{ClusterCopy, Player, UNDISTURBED, took, violations};
+use crate::{PlanStep, Release, format};
 use object::{Value, value};
 use report::{Finding, Table};
 use scenario::Silence;
+use scenario::simulation::SimulationError;
 use std::time::Duration;
 
 /// How long etcd is away while it is restored.
@@ -17,31 +17,31 @@ const ETCD_DOWN: Duration = Duration::from_secs(30);
 const STOPPED: [&str; 3] = ["kube-apiserver-0", "kube-controller-manager-0", "kube-scheduler-0"];
 
 /// A step that is to be undone.
-pub(super) struct Walk {
+pub(crate) struct Walk {
     /// The step.
-    pub(super) step: String,
+    pub(crate) step: String,
     /// The copy after it.
-    pub(super) copy: ClusterCopy,
+    pub(crate) copy: ClusterCopy,
     /// The nodes that were upgraded so far, wave by wave, each with how long it took to empty them. No kubelet may be newer
     /// than its API server, so they go first.
-    pub(super) waves: Vec<(Vec<String>, Duration)>,
+    pub(crate) waves: Vec<(Vec<String>, Duration)>,
     /// The steps that upgraded add-ons so far.
-    pub(super) addons: Vec<PlanStep>,
+    pub(crate) addons: Vec<PlanStep>,
     /// The release to go back to.
-    pub(super) to: Release,
+    pub(crate) to: Release,
 }
 
 /// What a walk showed: a row of the ledger.
-pub(super) struct LedgerRow {
+pub(crate) struct LedgerRow {
     step: String,
     emptied: Option<Duration>,
     restarted: (usize, usize),
-    pub(super) findings: Vec<Finding>,
+    pub(crate) findings: Vec<Finding>,
 }
 
 impl Player<'_> {
     /// Undoes a step and all before it, watches the cluster, and does them again.
-    pub(super) fn go_back(&self, walk: &Walk) -> Result<LedgerRow, SimulationError> {
+    pub(crate) fn go_back(&self, walk: &Walk) -> Result<LedgerRow, SimulationError> {
         let Walk { step, copy, waves, addons, to } = walk;
         let (mut present, mut emptied) = (copy.clone(), Duration::ZERO);
         for (at, (nodes, there)) in waves.iter().enumerate() {
@@ -77,7 +77,7 @@ impl Player<'_> {
     }
     /// Restores etcd from a snapshot of before the upgrade, once nodes were upgraded; gives the cluster after it, and the
     /// Services that do not answer then and did before.
-    pub(super) fn restore_etcd(
+    pub(crate) fn restore_etcd(
         &self,
         before: &ClusterCopy,
         baseline: &Baseline,
@@ -107,12 +107,12 @@ impl Player<'_> {
 }
 
 /// Writes the ledger: what it costs to go back.
-pub(super) fn ledger(rows: &[LedgerRow]) -> Table {
+pub(crate) fn ledger(rows: &[LedgerRow]) -> Table {
     let columns = ["after", "nodes emptied again", "on the way back", "and forward again", "what is lost"];
     let mut table = Table::new("The way back", columns);
     for of in rows {
-        let emptied = of.emptied.map_or("none".to_owned(), words::minutes);
-        let restarted = |count| words::workloads(count, "restarted");
+        let emptied = of.emptied.map_or("none".to_owned(), format::minutes);
+        let restarted = |count| format::workloads(count, "restarted");
         let lost = match of.findings.len() {
             0 => "nothing".to_owned(),
             1 => "one thing, see below".to_owned(),

@@ -3,13 +3,13 @@
 use apiserver::{ApiError, PatchType, Request};
 use controlplane::{Cluster, ClusterConfig, NodeConfig, World, kinds};
 use object::{Time, Value, value};
+use rehearse::{Direction, Plan, Staging, Upgraded, upgrade};
 use report::Chapter;
 use scenario::User;
 use schema::KubernetesVersion;
 use std::cell::RefCell;
 use std::rc::Rc;
 use std::time::Duration;
-use trial::{Direction, Plan, Staging, Upgraded, upgrade};
 use view::View;
 
 const PLAN: &str = "

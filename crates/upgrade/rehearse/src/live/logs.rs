@@ -1,7 +1,7 @@
 //! Errors in logs that were not there before a step, and go on after it.
 
 use super::Staging;
-use crate::rehearse::{Part, Plan, PlanStep};
+use crate::{Part, Plan, PlanStep};
 use report::{Evidence, Finding, ObjectRef, Outcome};
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,13 +1,16 @@
 //! What every simulated part of a trial shares: the copy, its runs, and the comparison with a control run.
 
+mod release;
+
+pub use release::Release;
+
+use crate::{InitialState, RecordOptions, Run, RunError, ScenarioBuilder, ScenarioError, Settings, run_on};
 use object::{ObjectExt, Value};
 use report::{Chapter, CheckResult, Finding, ObjectRef, Outcome, Table};
 use rules::Parameters;
-use scenario::{
-    InitialState, RecordOptions, Run, RunError, ScenarioBuilder, ScenarioError, Settings, run_on,
-};
 use schema::KubernetesVersion;
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
 use view::View;
 
@@ -28,6 +31,17 @@ const ESSENTIAL: [&str; 9] = [
     "statefulsets.apps",
 ];
 
+/// A controller manager that is Kubernetes's own and no model.
+pub struct RealManager {
+    /// Its release, such as `1.36.3`.
+    pub release: String,
+    /// The program.
+    pub program: Arc<dyn controlplane::Program>,
+}
+
+/// Gives the real controller manager of a release, if there is one.
+pub type Managers<'a> = &'a dyn Fn(Release) -> Option<RealManager>;
+
 /// A simulation did not run to its end.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SimulationError {
@@ -43,7 +57,7 @@ pub enum SimulationError {
 }
 
 /// Returns the version to simulate, with a sentence if the API server did not report that version.
-pub(crate) fn version_of(view: &View) -> (KubernetesVersion, Option<String>) {
+pub fn version_of(view: &View) -> (KubernetesVersion, Option<String>) {
     let Some(runs) = rules::cluster_version(view) else {
         let latest = KubernetesVersion::LATEST;
         return (latest, Some(format!("The cluster's version is not known; it is simulated as {latest}.")));
@@ -69,19 +83,19 @@ pub fn ground(view: &View, seed: u64) -> Result<InitialState, SimulationError> {
 }
 
 /// Returns whether there are workloads and no pod is on a node: manifests, or an export of a few kinds.
-pub(crate) fn needs_bring_up(objects: &[Value]) -> bool {
+pub fn needs_bring_up(objects: &[Value]) -> bool {
     let makes_pods = |object: &Value| matches!(object.kind(), "Deployment" | "ReplicaSet");
     let runs = |object: &Value| object.kind() == "Pod" && !object["spec"]["nodeName"].is_empty();
     objects.iter().any(makes_pods) && !objects.iter().any(runs)
 }
 
 /// Lets the controllers create the pods of a copy that has none.
-pub(crate) fn running(ground: InitialState, seed: u64) -> Result<InitialState, SimulationError> {
+pub fn running(ground: InitialState, seed: u64) -> Result<InitialState, SimulationError> {
     if needs_bring_up(ground.objects()) { idle(&ground, BRING_UP, seed) } else { Ok(ground) }
 }
 
 /// Runs a scenario on a copy.
-pub(crate) fn play(
+pub fn play(
     ground: &InitialState,
     scenario: ScenarioBuilder,
     settings: &Settings,
@@ -102,13 +116,13 @@ pub fn idle(ground: &InitialState, length: Duration, seed: u64) -> Result<Initia
 }
 
 /// Returns the findings of all checks.
-pub(crate) fn findings(view: &View) -> Vec<Finding> {
+pub fn findings(view: &View) -> Vec<Finding> {
     let results = rules::run_all(view, None, &Parameters::default(), &[]);
     results.into_iter().flat_map(|result| result.findings).collect()
 }
 
 /// Returns the failures that a change caused: those about objects that fail in none of the `unchanged` views.
-pub(crate) fn new_failures(unchanged: &[&View], changed: &View) -> Vec<Finding> {
+pub fn new_failures(unchanged: &[&View], changed: &View) -> Vec<Finding> {
     let (mut identities, mut failing) = (BTreeSet::new(), BTreeSet::new());
     for view in unchanged {
         for finding in findings(view) {
@@ -128,12 +142,12 @@ pub(crate) fn new_failures(unchanged: &[&View], changed: &View) -> Vec<Finding> 
 }
 
 /// Returns whether a finding is about an object that is not in the input.
-pub(crate) fn is_about_assumed(ground: &InitialState, finding: &Finding) -> bool {
+pub fn is_about_assumed(ground: &InitialState, finding: &Finding) -> bool {
     ground.is_assumed(&finding.object.kind, &finding.object.namespace, &finding.object.name)
 }
 
 /// Gives what a finding is about: the objects that it names, and of pods their workloads, for pods come and go.
-pub(crate) fn concerned(view: &View, finding: &Finding) -> BTreeSet<ObjectRef> {
+pub fn concerned(view: &View, finding: &Finding) -> BTreeSet<ObjectRef> {
     let named = finding.affected.iter().chain([&finding.object]).chain(&finding.owner);
     let lasting = named.map(|object| {
         let pod = view.get("pods", &object.namespace, &object.name).filter(|_| object.kind == "Pod");
@@ -143,19 +157,19 @@ pub(crate) fn concerned(view: &View, finding: &Finding) -> BTreeSet<ObjectRef> {
 }
 
 /// Returns an error for each essential resource that could not be read.
-pub(crate) fn read_errors(view: &View) -> impl Iterator<Item = String> {
+pub fn read_errors(view: &View) -> impl Iterator<Item = String> {
     let denied = view.unread().iter().filter(|unread| !unread.is_not_given);
     let essential = denied.filter(|unread| ESSENTIAL.contains(&unread.resource.to_string().as_str()));
     essential.map(|unread| format!("the copy is incomplete: {unread}"))
 }
 
 /// Returns the entry for a part of a chapter; it passes unless it is marked as skipped.
-pub(crate) fn part(name: &str, description: &str) -> CheckResult {
+pub fn part(name: &str, description: &str) -> CheckResult {
     CheckResult::new(name, "compute", description)
 }
 
 /// Lists the stand-ins of a copy, and the objects that were assumed to exist.
-pub(crate) fn describe_stand_ins(chapter: &mut Chapter, ground: &InitialState) {
+pub fn describe_stand_ins(chapter: &mut Chapter, ground: &InitialState) {
     let mut table = Table::new(STAND_INS, ["for", "in the simulation"]);
     for (stand_in, subjects) in ground.stand_ins().used() {
         table.row([some_of(subjects.iter()), stand_in.description().to_owned()]);
@@ -176,10 +190,10 @@ pub(crate) fn describe_stand_ins(chapter: &mut Chapter, ground: &InitialState) {
 }
 
 /// The title of the table of stand-ins.
-pub(crate) const STAND_INS: &str = "Stand-ins for what does not run in the simulator";
+pub const STAND_INS: &str = "Stand-ins for what does not run in the simulator";
 
 /// Names the first few of a list, and counts the others.
-pub(crate) fn some_of(names: impl ExactSizeIterator<Item = impl ToString>) -> String {
+pub fn some_of(names: impl ExactSizeIterator<Item = impl ToString>) -> String {
     let more = names.len().saturating_sub(NAMES_MAX);
     let named = names.take(NAMES_MAX).map(|name| name.to_string()).collect::<Vec<_>>().join(", ");
     if more == 0 { named } else { format!("{named} and {more} more") }

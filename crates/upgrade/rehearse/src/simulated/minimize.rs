@@ -1,7 +1,7 @@
 //! Which objects a component does not bear: the run in which it ended is made again with fewer of them, until none can go.
 
-use super::copy::{ClusterCopy, Player};
-use super::findings::{failures, last_words};
+use crate::findings::{failures, last_words};
+use crate::simulated::runner::{ClusterCopy, Player};
 use object::{ObjectExt, value};
 use report::ObjectRef;
 use std::collections::BTreeSet;
@@ -16,7 +16,7 @@ const ALWAYS: [&str; 2] = ["Namespace", "Node"];
 
 impl Player<'_> {
     /// Gives the objects that a component needs to end by itself as it did; none if it does not do so soon.
-    pub(super) fn culprits(&self, copy: &ClusterCopy, failure: &scenario::Finding) -> Vec<ObjectRef> {
+    pub(crate) fn culprits(&self, copy: &ClusterCopy, failure: &scenario::Finding) -> Vec<ObjectRef> {
         let why = last_words(&failure.message);
         let objects = copy.ground.objects().iter().filter(|object| !ALWAYS.contains(&object.kind()));
         let objects: Vec<ObjectRef> = objects.map(ObjectRef::of).collect();

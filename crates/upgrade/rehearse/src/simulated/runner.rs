@@ -1,21 +1,21 @@
 //! A copy of the cluster amid an upgrade, and what is done to it.
 
-use super::plan::written;
-use super::{Plan, Release};
-use crate::simulation::{self, SimulationError};
-use crate::withstand::RealManager;
+use crate::plan::written;
+use crate::{Plan, Release};
 use controlplane::{Component, Programs};
 use object::{Value, value};
 use rules::property::Violation;
+use scenario::simulation::RealManager;
+use scenario::simulation::{self, SimulationError};
 use scenario::{InitialState, LeftOut, LostField, RecordOptions, Run, ScenarioBuilder, Settings};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use view::View;
 
 /// The property that an upgrade breaks which restarts what nobody changed.
-pub(super) const UNDISTURBED: &str = "pods-undisturbed";
+pub(crate) const UNDISTURBED: &str = "pods-undisturbed";
 /// What else must hold whatever is upgraded.
-pub(super) const KEPT: [&str; 2] = ["one-node-per-volume", "one-pod-per-statefulset-identity"];
+pub(crate) const KEPT: [&str; 2] = ["one-node-per-volume", "one-pod-per-statefulset-identity"];
 /// The gate without which StatefulSets of older releases are restarted.
 const SEMANTIC: &str = "StatefulSetSemanticRevisionComparison";
 /// How long pods may take to start, without the initial delay of their readiness probes.
@@ -25,40 +25,40 @@ const DELAY_MAX: Duration = Duration::from_secs(3600);
 
 /// A copy at one point of the upgrade.
 #[derive(Clone)]
-pub(super) struct ClusterCopy {
-    pub(super) ground: InitialState,
+pub(crate) struct ClusterCopy {
+    pub(crate) ground: InitialState,
     /// The release of its API servers.
-    pub(super) apis: Release,
+    pub(crate) apis: Release,
     /// The release of its controllers.
-    pub(super) components: Release,
+    pub(crate) components: Release,
 }
 
 /// What API servers of another release cannot read.
-pub(super) struct Unread {
-    pub(super) objects: Vec<LeftOut>,
-    pub(super) fields: Vec<LostField>,
+pub(crate) struct Unread {
+    pub(crate) objects: Vec<LeftOut>,
+    pub(crate) fields: Vec<LostField>,
 }
 
 /// What all copies of a rehearsal have in common.
-pub(super) struct Player<'a> {
-    pub(super) plan: &'a Plan,
+pub(crate) struct Player<'a> {
+    pub(crate) plan: &'a Plan,
     /// The real controller managers that there are, by the release of the plan.
-    pub(super) managers: &'a BTreeMap<Release, RealManager>,
-    pub(super) seed: u64,
+    pub(crate) managers: &'a BTreeMap<Release, RealManager>,
+    pub(crate) seed: u64,
     /// How long a run goes on after its last step.
-    pub(super) settle: Duration,
+    pub(crate) settle: Duration,
     /// Whether no other rehearsal runs at the same time, so that all cores are its own.
-    pub(super) is_alone: bool,
+    pub(crate) is_alone: bool,
 }
 
 impl ClusterCopy {
     /// Gives the copy as a run left it.
-    pub(super) fn after(&self, run: &Run) -> Self {
+    pub(crate) fn after(&self, run: &Run) -> Self {
         Self { ground: self.ground.after(run), ..*self }
     }
 
     /// Gives the copy with API servers of another release, with what those cannot read.
-    pub(super) fn served_by(&self, apis: Release, components: Release) -> (Self, Unread) {
+    pub(crate) fn served_by(&self, apis: Release, components: Release) -> (Self, Unread) {
         let (ground, objects) = self.ground.at(apis.minor);
         let fields = self.ground.fields_lost_at(apis.minor);
         let ground = ground.amid(&[apis.minor], components.minor);
@@ -66,7 +66,7 @@ impl ClusterCopy {
     }
 
     /// Gives the copy with kubelets of another release on some nodes.
-    pub(super) fn with_kubelets(&self, release: Release, nodes: &[String]) -> Self {
+    pub(crate) fn with_kubelets(&self, release: Release, nodes: &[String]) -> Self {
         let names: Vec<&str> = nodes.iter().map(String::as_str).collect();
         Self { ground: self.ground.clone().with_kubelets(release.minor, &names), ..*self }
     }
@@ -74,17 +74,17 @@ impl ClusterCopy {
 
 impl Player<'_> {
     /// Does something for each of several things, on as many cores as there are for it.
-    pub(super) fn each<I: Sync, T: Send>(&self, items: &[I], work: impl Fn(&I) -> T + Sync) -> Vec<T> {
+    pub(crate) fn each<I: Sync, T: Send>(&self, items: &[I], work: impl Fn(&I) -> T + Sync) -> Vec<T> {
         if self.is_alone { scenario::for_each(items, work) } else { items.iter().map(work).collect() }
     }
 
     /// Watches a copy for as long as the plan says.
-    pub(super) fn watch(&self, copy: &ClusterCopy, faults: &Value) -> Result<Run, SimulationError> {
+    pub(crate) fn watch(&self, copy: &ClusterCopy, faults: &Value) -> Result<Run, SimulationError> {
         self.play(copy, &value!([]), faults, self.plan.soak)
     }
 
     /// Empties nodes, all at the same time, and lets pods come back to them.
-    pub(super) fn drain(
+    pub(crate) fn drain(
         &self,
         copy: &ClusterCopy,
         nodes: &[String],
@@ -103,7 +103,7 @@ impl Player<'_> {
     }
 
     /// Does steps of a plan, and watches the copy; gives what failed, too.
-    pub(super) fn work(
+    pub(crate) fn work(
         &self,
         copy: &ClusterCopy,
         steps: &Value,
@@ -123,7 +123,7 @@ impl Player<'_> {
     }
 
     /// Lets a copy run, with steps of users and faults.
-    pub(super) fn play(
+    pub(crate) fn play(
         &self,
         copy: &ClusterCopy,
         steps: &Value,
@@ -155,7 +155,7 @@ impl Player<'_> {
 }
 
 /// Returns how long pods may take to become Ready again. A pod that is not Ready when a run ends never is in the next one.
-pub(super) fn settle(view: &View) -> Duration {
+pub(crate) fn settle(view: &View) -> Duration {
     let containers = view.list("pods").flat_map(|pod| pod["spec"]["containers"].items());
     let delay = containers.map(|container| container["readinessProbe"]["initialDelaySeconds"].int()).max();
     SETTLE + Duration::from_secs(delay.unwrap_or(0).unsigned_abs()).min(DELAY_MAX)
@@ -167,12 +167,12 @@ fn lacks_semantic_comparison(release: Release) -> bool {
 }
 
 /// Gives what broke a property in a run.
-pub(super) fn violations(run: &Run, property: &str) -> Vec<Violation> {
+pub(crate) fn violations(run: &Run, property: &str) -> Vec<Violation> {
     let Some(verdict) = run.result.verdict(property) else { return Vec::new() };
     verdict.violation.iter().chain(&verdict.others).cloned().collect()
 }
 
 /// Gives when the last step of a run was over.
-pub(super) fn took(run: &Run) -> Duration {
+pub(crate) fn took(run: &Run) -> Duration {
     run.steps.iter().filter_map(|step| step.at).max().unwrap_or_default()
 }

@@ -1,11 +1,11 @@
 //! What people do each day: it must work after an upgrade as it did before.
 
-use super::copy::{ClusterCopy, Player};
-use super::{PlanTest, Staging};
-use crate::simulation::SimulationError;
+use crate::simulated::runner::{ClusterCopy, Player};
+use crate::{PlanTest, Staging};
 use document::Document;
 use object::{ObjectExt, Value, value};
 use report::{Chapter, Finding, ObjectRef, Outcome, Table};
+use scenario::simulation::SimulationError;
 use schema::KubernetesVersion;
 use std::time::Duration;
 use steps::{Action, Step, Target, Tracking};
@@ -17,7 +17,7 @@ const REPLICAS_MAX: i64 = 20;
 const TEST_MAX: Duration = Duration::from_secs(900);
 
 /// Does what the plan's tests say on the copies without and with the upgrade; what fails only after it is a finding.
-pub(super) fn compare(
+pub(crate) fn compare(
     player: &Player<'_>,
     chapter: &mut Chapter,
     before: &ClusterCopy,
@@ -34,10 +34,10 @@ pub(super) fn compare(
 }
 
 /// What came of a test; nothing where it could not be tried.
-pub(super) type Verdict = Option<Result<(), String>>;
+pub(crate) type Verdict = Option<Result<(), String>>;
 
 /// Writes down what works before and after; what fails only after is a finding.
-pub(super) fn tell(chapter: &mut Chapter, tests: &[PlanTest], before: &[Verdict], after: &[Verdict]) {
+pub(crate) fn tell(chapter: &mut Chapter, tests: &[PlanTest], before: &[Verdict], after: &[Verdict]) {
     if tests.is_empty() {
         return;
     }
@@ -60,7 +60,7 @@ pub(super) fn tell(chapter: &mut Chapter, tests: &[PlanTest], before: &[Verdict]
 }
 
 /// Does what tests say on a real cluster, one after the other, and takes away what they made.
-pub(super) async fn work<C: Staging>(
+pub(crate) async fn work<C: Staging>(
     cluster: &C,
     tests: &[PlanTest],
     version: KubernetesVersion,
@@ -82,7 +82,7 @@ fn read(steps: &Value, version: KubernetesVersion) -> Result<Vec<Step>, String> 
 }
 
 /// Does steps of a plan on a real cluster.
-pub(super) async fn follow<C: Staging>(
+pub(crate) async fn follow<C: Staging>(
     cluster: &C,
     steps: &Value,
     version: KubernetesVersion,
@@ -140,7 +140,7 @@ fn play(player: &Player<'_>, copy: &ClusterCopy) -> Result<Vec<Verdict>, Simulat
 }
 
 /// Makes the tests of a plan of a Deployment that is well: it is rolled out anew and scaled, and a Job runs.
-pub(super) fn tests(view: &View) -> Vec<PlanTest> {
+pub(crate) fn tests(view: &View) -> Vec<PlanTest> {
     let replicas = |of: &Value| of["spec"]["replicas"].as_i64().unwrap_or(1);
     let is_well = |of: &&Value| {
         (1..=REPLICAS_MAX).contains(&replicas(of))

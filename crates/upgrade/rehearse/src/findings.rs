@@ -1,7 +1,7 @@
 //! What a rehearsal says of what it saw.
 
-use super::copy::{KEPT, UNDISTURBED, Unread, violations};
-use super::{PlanStep, Release, words};
+use crate::simulated::runner::{KEPT, UNDISTURBED, Unread, violations};
+use crate::{PlanStep, Release, format};
 use object::{ObjectExt, Selector, Value};
 use report::{Evidence, Finding, ObjectRef, Outcome};
 use rules::property::{Subject, Violation, is_ready};
@@ -18,10 +18,10 @@ const NAMED_MAX: usize = 4;
 const LINES_MAX: usize = 20;
 
 /// What happens in the control run, without an upgrade.
-pub(super) struct Baseline(BTreeSet<String>);
+pub(crate) struct Baseline(BTreeSet<String>);
 
 impl Baseline {
-    pub(super) fn of(run: &Run) -> Self {
+    pub(crate) fn of(run: &Run) -> Self {
         let broken = [UNDISTURBED].into_iter().chain(KEPT).flat_map(|property| {
             violations(run, property).into_iter().map(move |of| format!("{property} {}", of.object))
         });
@@ -32,36 +32,36 @@ impl Baseline {
     }
 
     /// Gives what broke a property, and did not before.
-    pub(super) fn new_violations(&self, run: &Run, property: &str) -> Vec<Violation> {
+    pub(crate) fn new_violations(&self, run: &Run, property: &str) -> Vec<Violation> {
         let mut broken = violations(run, property);
         broken.retain(|of| !self.0.contains(&format!("{property} {}", of.object)));
         broken
     }
 
     /// Gives the programs that ended, and did not before.
-    pub(super) fn new_failures<'r>(&self, run: &'r Run) -> Vec<&'r scenario::Finding> {
+    pub(crate) fn new_failures<'r>(&self, run: &'r Run) -> Vec<&'r scenario::Finding> {
         let is_new = |of: &&scenario::Finding| !self.0.contains(&format!("{:?} {}", of.kind, of.subject));
         failures(run).filter(is_new).collect()
     }
 
     /// Gives the silences that a client notices, and that were not there before.
-    pub(super) fn new_silences(&self, run: &Run) -> Vec<Silence> {
+    pub(crate) fn new_silences(&self, run: &Run) -> Vec<Silence> {
         let is_new = |of: &&Silence| of.lasted > SILENCE && !self.0.contains(&service(of).to_string());
         run.silences.iter().filter(is_new).cloned().collect()
     }
 }
 
-pub(super) fn service(silence: &Silence) -> ObjectRef {
+pub(crate) fn service(silence: &Silence) -> ObjectRef {
     ObjectRef::new("v1", "Service", &silence.namespace, &silence.service)
 }
 
 /// Gives the programs that ended by themselves in a run.
-pub(super) fn failures(run: &Run) -> impl Iterator<Item = &scenario::Finding> {
+pub(crate) fn failures(run: &Run) -> impl Iterator<Item = &scenario::Finding> {
     run.result.findings.iter().filter(|finding| finding.kind == FindingKind::ProgramFailed)
 }
 
 /// Gives what a program said of its end: the panic in its log, or how it ended.
-pub(super) fn last_words(message: &str) -> &str {
+pub(crate) fn last_words(message: &str) -> &str {
     let mut lines = message.lines().map(|line| line.trim_start_matches(['|', ' ']));
     let panic = lines.clone().find(|line| line.starts_with("panic: "));
     let said = panic.or_else(|| lines.next()).unwrap_or_default();
@@ -69,7 +69,7 @@ pub(super) fn last_words(message: &str) -> &str {
 }
 
 /// Says that a program of the new release does not bear what is there.
-pub(super) fn program_failed(
+pub(crate) fn program_failed(
     failure: &scenario::Finding,
     culprits: Vec<ObjectRef>,
     release: &str,
@@ -99,7 +99,7 @@ pub(super) fn program_failed(
 }
 
 /// Says of a workload that the upgrade restarts it: how many of its pods are gone after a run, and who wrote the first.
-pub(super) fn restarted(lost: &Violation, before: &View, run: &Run, release: &str) -> Finding {
+pub(crate) fn restarted(lost: &Violation, before: &View, run: &Run, release: &str) -> Finding {
     let Subject { kind, namespace, name, .. } = &lost.object;
     let is_it = |of: &ObjectRef| of.kind == **kind && of.namespace == **namespace && of.name == **name;
     let pods = before.list("pods").map(|pod| (pod, rules::workload_of(before, pod)));
@@ -131,7 +131,7 @@ fn restarts(object: ObjectRef, gone: Vec<ObjectRef>, of: usize, release: &str, w
 }
 
 /// Gives the workloads of which pods are gone though nobody changed them and their nodes were not emptied.
-pub(super) fn replaced(before: &View, after: &View, emptied: &[String], release: Release) -> Vec<Finding> {
+pub(crate) fn replaced(before: &View, after: &View, emptied: &[String], release: Release) -> Vec<Finding> {
     let there: BTreeSet<&str> = after.list("pods").map(ObjectExt::uid).collect();
     let mut workloads: BTreeMap<ObjectRef, (Vec<ObjectRef>, usize)> = BTreeMap::new();
     for pod in before.list("pods").filter(|pod| !pod.is_deleting()) {
@@ -161,7 +161,7 @@ pub(super) fn replaced(before: &View, after: &View, emptied: &[String], release:
 }
 
 /// Says of something that must always hold that it did not.
-pub(super) fn broken(property: &str, of: &Violation, step: &str) -> Finding {
+pub(crate) fn broken(property: &str, of: &Violation, step: &str) -> Finding {
     let Subject { kind, namespace, name, .. } = &of.object;
     let object = ObjectRef::new("", kind, namespace, name);
     let title = format!("{property} does not hold: {}, {} allowed ({step})", of.observed, of.allowed);
@@ -176,11 +176,11 @@ pub(super) fn broken(property: &str, of: &Violation, step: &str) -> Finding {
 
 /// What keeps nodes from being emptied: who and why, with the nodes.
 #[derive(Default)]
-pub(super) struct Blocked(BTreeMap<(ObjectRef, String), Vec<ObjectRef>>);
+pub(crate) struct Blocked(BTreeMap<(ObjectRef, String), Vec<ObjectRef>>);
 
 impl Blocked {
     /// Takes in the drains of a run; gives how many nodes were not emptied.
-    pub(super) fn note(&mut self, run: &Run, end: &View, nodes: &[String]) -> usize {
+    pub(crate) fn note(&mut self, run: &Run, end: &View, nodes: &[String]) -> usize {
         let mut stuck = 0;
         for node in nodes {
             let step = run.steps.iter().find(|step| step.name.strip_prefix("drain ") == Some(node));
@@ -192,7 +192,7 @@ impl Blocked {
     }
 
     /// Takes in why a node was not emptied.
-    pub(super) fn add(&mut self, why: &str, end: &View, node: &str) {
+    pub(crate) fn add(&mut self, why: &str, end: &View, node: &str) {
         let node = ObjectRef::new("v1", "Node", "", node);
         for (subject, why) in holders(why, end, &node) {
             let nodes = self.0.entry((subject, why.to_owned())).or_default();
@@ -202,7 +202,7 @@ impl Blocked {
         }
     }
 
-    pub(super) fn findings(self) -> impl Iterator<Item = Finding> {
+    pub(crate) fn findings(self) -> impl Iterator<Item = Finding> {
         self.0.into_iter().map(|((subject, why), nodes)| blocked(subject, &why, nodes))
     }
 }
@@ -244,7 +244,7 @@ fn blocked(subject: ObjectRef, why: &str, nodes: Vec<ObjectRef>) -> Finding {
 
 /// Returns a warning about Longhorn volumes with one replica. Longhorn keeps its PDB on the node of a last replica, unless its
 /// drain policy allows the drain (longhorn/longhorn#12821).
-pub(super) fn last_replicas(view: &View) -> Option<Finding> {
+pub(crate) fn last_replicas(view: &View) -> Option<Finding> {
     let policy = view.list("settings.longhorn.io").find(|setting| setting.name() == "node-drain-policy");
     let blocks = policy.is_none_or(|policy| policy["value"] == "block-if-contains-last-replica");
     let volumes = view.list("volumes.longhorn.io").filter(|volume| volume["spec"]["numberOfReplicas"] == 1);
@@ -259,7 +259,7 @@ pub(super) fn last_replicas(view: &View) -> Option<Finding> {
 
 /// Says which Services had nobody to answer during the upgrade: one finding for those that answer in the end, one for the
 /// others.
-pub(super) fn silent(silences: Vec<Silence>, end: &View) -> Vec<Finding> {
+pub(crate) fn silent(silences: Vec<Silence>, end: &View) -> Vec<Finding> {
     let mut longest: BTreeMap<ObjectRef, Duration> = BTreeMap::new();
     for silence in silences {
         let known = longest.entry(service(&silence)).or_default();
@@ -295,9 +295,9 @@ pub(super) fn silent(silences: Vec<Silence>, end: &View) -> Vec<Finding> {
 }
 
 /// Says what the new release cannot read, as `upgrade-readiness` does for the kinds that it knows to go.
-pub(super) fn lost(unread: &Unread) -> Vec<Finding> {
+pub(crate) fn lost(unread: &Unread) -> Vec<Finding> {
     let objects = unread.objects.iter().map(|left| {
-        let title = format!("{} cannot be read any more: {}", words::objects(left.count), left.why);
+        let title = format!("{} cannot be read any more: {}", format::objects(left.count), left.why);
         let (kind, api_version) = left.what.split_once(" (").unwrap_or((&left.what, ""));
         Finding::new("UPGRADE_OBJECTS_LOST", Outcome::Fail, ObjectRef::new("", &left.what, "", ""), title)
             .about([api_version.trim_end_matches(')'), kind])
@@ -311,9 +311,9 @@ pub(super) fn lost(unread: &Unread) -> Vec<Finding> {
 }
 
 /// Says what the old release cannot read of what the new one holds.
-pub(super) fn no_way_back(unread: &Unread, step: &str) -> Vec<Finding> {
+pub(crate) fn no_way_back(unread: &Unread, step: &str) -> Vec<Finding> {
     let objects = unread.objects.iter().map(|left| {
-        let count = words::objects(left.count);
+        let count = format::objects(left.count);
         let title = format!("{count} would be lost on the way back after {step}: {}", left.why);
         Finding::new("UPGRADE_NO_WAY_BACK", Outcome::Warn, ObjectRef::new("", &left.what, "", ""), title)
     });
@@ -337,7 +337,7 @@ fn of_field(lost: &LostField, code: &str, who_drops: &str) -> Finding {
 }
 
 /// Says that what the plan has for a step did not do what it should.
-pub(super) fn step_failed(step: &PlanStep, node: Option<&str>, why: &str) -> Finding {
+pub(crate) fn step_failed(step: &PlanStep, node: Option<&str>, why: &str) -> Finding {
     let object = match node {
         Some(node) => ObjectRef::new("v1", "Node", "", node),
         None => ObjectRef::new("", "Component", "", step.part.word()),
@@ -354,7 +354,7 @@ pub(super) fn step_failed(step: &PlanStep, node: Option<&str>, why: &str) -> Fin
 }
 
 /// Says that add-ons do not go back as the plan says it.
-pub(super) fn undo_failed(addon: &PlanStep, step: &str, why: &str) -> Finding {
+pub(crate) fn undo_failed(addon: &PlanStep, step: &str, why: &str) -> Finding {
     let object = ObjectRef::new("", "Component", "", addon.part.word());
     let title = format!("do not go back after {step}: {why}");
     Finding::new("UPGRADE_NO_WAY_BACK", Outcome::Warn, object, title)

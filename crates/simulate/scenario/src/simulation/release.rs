@@ -23,11 +23,9 @@ impl Release {
         let digits = patch.split(|c: char| !c.is_ascii_digit()).next().unwrap_or_default();
         Ok(Self { minor, patch: digits.parse().ok() })
     }
-}
 
-impl Release {
     /// Tells whether a program that says `version` of itself is of this release.
-    pub(super) fn is(self, version: &str) -> bool {
+    pub fn is(self, version: &str) -> bool {
         let other = Self::parse(version);
         other.is_ok_and(|other| {
             other.minor == self.minor && (self.patch.is_none() || other.patch == self.patch)

@@ -1,22 +1,23 @@
 //! The upgrade of a real cluster, by the commands of its team: the same plan, step by step, stopped as soon as something is
 //! wrong.
 
+mod availability;
 mod logs;
 mod node;
-mod watch;
 
-use super::findings::{self, Blocked};
-use super::forward::step_name;
-use super::{Part, Plan, PlanStep, Say, daily, words};
+use crate::findings::{self, Blocked};
+use crate::simulated::upgrade::step_name;
+use crate::{Part, Plan, PlanStep, Say, format, smoke_tests};
+use availability::Watch;
 use futures_util::future::join_all;
 use logs::Logs;
 use report::{Chapter, Finding, ObjectRef, Outcome, Table};
+use scenario::simulation;
 use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::time::Duration;
 use steps::Client;
 use view::View;
-use watch::Watch;
 
 /// How long a request is made again while the API server cannot be reached.
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -114,7 +115,7 @@ pub async fn upgrade<C: Staging>(
         return Ok(Upgraded { chapter, stopped: numbers.first().copied() });
     }
     let mut watch = Watch::begin(&start);
-    let before = watch.during(cluster, daily::work(cluster, &plan.tests, plan.from.minor)).await;
+    let before = watch.during(cluster, smoke_tests::work(cluster, &plan.tests, plan.from.minor)).await;
     let silent = watch.end(cluster).silences.iter().map(findings::service).collect();
     let logs = Logs::begin(cluster, plan).await?;
     let (now, told) = (start.clone(), BTreeSet::new());
@@ -130,7 +131,7 @@ pub async fn upgrade<C: Staging>(
         let failed = findings.iter().any(|finding| finding.outcome == Outcome::Fail);
         chapter.findings.extend(findings);
         chapter.errors.extend(unread.iter().map(|why| format!("{name}: {why}")));
-        table.row([name, words::minutes(cluster.elapsed().saturating_sub(began)), said]);
+        table.row([name, format::minutes(cluster.elapsed().saturating_sub(began)), said]);
         if !is_done || !is_rollback && (failed || !unread.is_empty()) {
             stopped = Some(number);
             break;
@@ -140,8 +141,8 @@ pub async fn upgrade<C: Staging>(
     // A cluster that cannot be looked at cannot be tried either.
     if chapter.errors.is_empty() {
         say("trying what people do each day");
-        let after = daily::work(cluster, &plan.tests, last.minor).await;
-        daily::tell(&mut chapter, &plan.tests, &before, &after);
+        let after = smoke_tests::work(cluster, &plan.tests, last.minor).await;
+        smoke_tests::tell(&mut chapter, &plan.tests, &before, &after);
     }
     chapter.judge();
     chapter.headline = match (stopped, chapter.findings.len()) {
@@ -184,7 +185,7 @@ impl<C: Staging> Upgrade<'_, C> {
         found.extend(blocked.findings());
         let nodes: &[String] = if let Part::Nodes(nodes) = &step.part { nodes } else { &[] };
         let restarted = findings::replaced(&self.now, &after, nodes, step.to);
-        let what = words::workloads(restarted.len(), "restarted that nobody changed");
+        let what = format::workloads(restarted.len(), "restarted that nobody changed");
         found.extend(restarted);
         let mut silences = seen.silences;
         silences.retain(|silence| !self.silent.contains(&findings::service(silence)));
@@ -193,7 +194,7 @@ impl<C: Staging> Upgrade<'_, C> {
         // A problem from before the upgrade may have outlasted its grace period since.
         let [one, other] = &self.start;
         let aged = other.clone().at(after.now());
-        found.extend(crate::simulation::new_failures(&[one, other, &aged], &after));
+        found.extend(simulation::new_failures(&[one, other, &aged], &after));
         let logged = match amid {
             Ok(amid) => self.logs.new_errors(cluster, plan, step, amid).await,
             Err(why) => Err(why),
@@ -205,8 +206,8 @@ impl<C: Staging> Upgrade<'_, C> {
         found.retain(|finding| self.told.insert(finding.identity.clone()));
         self.now = after;
         let silence =
-            longest.map(|longest| format!("a Service did not answer for {}", words::minutes(longest)));
-        let away = seen.away.map(|away| format!("the API was away for {}", words::minutes(away)));
+            longest.map(|longest| format!("a Service did not answer for {}", format::minutes(longest)));
+        let away = seen.away.map(|away| format!("the API was away for {}", format::minutes(away)));
         let said: Vec<String> = [Some(what), silence, away].into_iter().flatten().collect();
         Seen { said: said.join("; "), is_done, findings: found, unread }
     }
@@ -228,7 +229,7 @@ async fn carry_out<C: Staging>(
     let variables = [("PART", step.part.word()), ("RELEASE", &release), ("EMULATE", &emulated)];
     let done = match &step.run {
         Some(command) => cluster.run(command, &variables).await.map(|_| ()),
-        None => daily::follow(cluster, &step.steps, plan.from.minor).await,
+        None => smoke_tests::follow(cluster, &step.steps, plan.from.minor).await,
     };
     let arrived = match done {
         Ok(()) if step.part == Part::ApiServers => {

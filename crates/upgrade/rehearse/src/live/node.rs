@@ -1,7 +1,7 @@
 //! The upgrade of one real node: drain, the team's command, and uncordon.
 
 use super::{Failure, PATIENCE, Staging, again, again_for};
-use crate::rehearse::{LossyEviction, Plan, PlanStep, Release};
+use crate::{LossyEviction, Plan, PlanStep, Release};
 use apiserver::Request;
 use object::{GroupVersionResource, ObjectExt, Value, value};
 use report::Finding;

@@ -1,6 +1,6 @@
 //! Files of kind Steps.
 
-use ::steps::{Loader, Right, Step, Surroundings, read_steps, rights};
+use crate::{Loader, Right, Step, Surroundings, read_steps, rights};
 use document::Document;
 use object::{GroupResource, Value, value, yaml};
 use schema::{KubernetesVersion, Resource, Schema};

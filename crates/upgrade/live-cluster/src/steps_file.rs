@@ -1,16 +1,16 @@
 //! Steps of a file, carried out on a live cluster.
 
-use crate::{RealCluster, StepsFile};
-use ::steps::{Client, Created, Tracking, remember};
+use crate::RealCluster;
 use host::files::Readers;
 use http::Method;
 use object::{Value, json, value};
+use rehearse::Plan;
 use schema::{KubernetesVersion, Resource, Schema, Verbs};
 use source::{Access, Connection};
 use std::cell::Cell;
 use std::path::Path;
 use std::time::{Duration, Instant};
-use trial::Plan;
+use steps::{Client, Created, StepsFile, Tracking, remember};
 
 /// What came of a step.
 #[derive(Clone, Debug)]

@@ -1,6 +1,6 @@
 //! Evictions that lose something: those that `kubectl drain` refuses without `--force` or `--delete-emptydir-data`.
 
-use super::{Direction, Part, Plan};
+use crate::{Direction, Part, Plan};
 use object::{ObjectExt, Value};
 use report::{Finding, ObjectRef, Outcome};
 use view::View;
@@ -8,13 +8,13 @@ use view::View;
 /// A pod that a drain destroys for good, or whose data it deletes.
 #[derive(Clone, Debug)]
 pub struct LossyEviction {
-    pub(super) pod: Value,
+    pub(crate) pod: Value,
     /// Its emptyDir volumes.
     volumes: Vec<String>,
 }
 
 impl LossyEviction {
-    pub(super) fn of(pod: &Value) -> Option<Self> {
+    pub(crate) fn of(pod: &Value) -> Option<Self> {
         let volumes = pod["spec"]["volumes"]
             .items()
             .iter()
@@ -52,7 +52,7 @@ impl LossyEviction {
     }
 
     /// Returns the finding that the plan has stopped the run because of this pod.
-    pub(super) fn refused(&self, plan: &Plan) -> Option<Finding> {
+    pub(crate) fn refused(&self, plan: &Plan) -> Option<Finding> {
         let setting = self.forbidden_by(plan)?;
         let title = format!(
             "was not evicted, because the plan says `{setting}: stop`; after an eviction, {}",
@@ -63,7 +63,7 @@ impl LossyEviction {
     }
 
     /// Returns the finding that the pod was evicted.
-    pub(super) fn lost(&self) -> Finding {
+    pub(crate) fn lost(&self) -> Finding {
         let (code, remedy) = if self.is_unmanaged() {
             ("UPGRADE_POD_LOST", "recreate the pod from its manifest, preferably as a Deployment")
         } else {

@@ -1,13 +1,13 @@
 //! The way forward: the steps of a plan, one after another.
 
-use super::back::{Walk, ledger};
-use super::copy::{ClusterCopy, KEPT, Player, UNDISTURBED, took};
-use super::findings::{self, Baseline, Blocked};
-use super::{Part, PlanStep, Release, Say, daily, words};
-use crate::simulation::{self, SimulationError};
+use super::rollback::{Walk, ledger};
+use crate::findings::{self, Baseline, Blocked};
+use crate::simulated::runner::{ClusterCopy, KEPT, Player, UNDISTURBED, took};
+use crate::{Part, PlanStep, Release, Say, format, smoke_tests};
 use object::{ObjectExt, Value, value};
 use report::{Chapter, CheckResult, Figure, Finding, Table};
 use rules::Parameters;
+use scenario::simulation::{self, SimulationError};
 use scenario::{FindingKind, Run, Silence};
 use schema::{KubernetesVersion, Resource, Schema};
 use std::collections::BTreeSet;
@@ -21,10 +21,10 @@ const PREFLIGHT: [&str; 5] =
 
 const KUBELET_SKEW: &str = "UPGRADE_KUBELET_TOO_OLD";
 /// The name under which a drain that was not rehearsed is reported.
-pub(crate) const NODE_DRAIN: &str = "node-drain";
+pub const NODE_DRAIN: &str = "node-drain";
 
 /// One rehearsal with one seed.
-pub(super) struct Rehearsal<'a> {
+pub(crate) struct Rehearsal<'a> {
     view: &'a View,
     player: Player<'a>,
     say: Say<'a>,
@@ -66,12 +66,12 @@ struct Control {
 }
 
 impl<'a> Rehearsal<'a> {
-    pub(super) fn new(view: &'a View, player: Player<'a>, say: Say<'a>) -> Self {
+    pub(crate) fn new(view: &'a View, player: Player<'a>, say: Say<'a>) -> Self {
         Self { view, player, say, told: BTreeSet::new() }
     }
 
     /// Goes through the whole plan; gives the chapters.
-    pub(super) fn run(mut self, mut copy: ClusterCopy) -> Vec<Chapter> {
+    pub(crate) fn run(mut self, mut copy: ClusterCopy) -> Vec<Chapter> {
         let mut chapters = Vec::new();
         for steps in self.player.plan.steps.chunk_by(|one, next| one.to.minor == next.to.minor) {
             let (from, to) = (copy.apis, steps.iter().map(|step| step.to).max().unwrap_or(copy.apis));
@@ -175,7 +175,7 @@ impl<'a> Rehearsal<'a> {
             let seen = leap.judge(&done, &control.baseline);
             let is_drain = matches!(done.step.part, Part::Nodes(_));
             let time = if is_drain { took(&done.run) } else { self.player.plan.soak };
-            table.row([done.name, words::minutes(time), seen]);
+            table.row([done.name, format::minutes(time), seen]);
         }
         forward.tables.push(table);
         forward.prose.extend(self.who_ran(from, steps));
@@ -203,7 +203,7 @@ impl<'a> Rehearsal<'a> {
         let after = leap.copy.clone();
         forward.errors.append(&mut leap.errors);
         forward.findings.extend(leap.finish(&control));
-        daily::compare(&self.player, forward, &control.copy, &after)?;
+        smoke_tests::compare(&self.player, forward, &control.copy, &after)?;
         Ok(after)
     }
 
@@ -218,7 +218,7 @@ impl<'a> Rehearsal<'a> {
         (self.say)("restoring etcd from a snapshot");
         let (after, silences) = self.player.restore_etcd(&leap.before, &control.baseline, nodes)?;
         let longest = silences.iter().max_by_key(|silence| silence.lasted).map(|silence| {
-            format!("{} does not answer for {}", findings::service(silence), words::minutes(silence.lasted))
+            format!("{} does not answer for {}", findings::service(silence), format::minutes(silence.lasted))
         });
         back.prose.push(format!(
             "With {} upgraded, etcd was restored from a snapshot of before the upgrade, its revisions raised: pods go back to \
@@ -355,7 +355,7 @@ impl<'a> Leap<'a> {
         let longest = silences.iter().map(|silence| silence.lasted).max();
         self.silences.extend(silences);
         match longest {
-            Some(longest) => format!("{seen}; a Service did not answer for {}", words::minutes(longest)),
+            Some(longest) => format!("{seen}; a Service did not answer for {}", format::minutes(longest)),
             None => seen,
         }
     }
@@ -369,7 +369,7 @@ impl<'a> Leap<'a> {
         let failed: Vec<Finding> = failed.collect();
         let lost = baseline.new_violations(run, UNDISTURBED);
         let seen = match failed.len() {
-            0 => words::workloads(lost.len(), "restarted"),
+            0 => format::workloads(lost.len(), "restarted"),
             _ => "a component ended by itself".to_owned(),
         };
         self.findings.extend(failed);
@@ -389,7 +389,7 @@ impl<'a> Leap<'a> {
 }
 
 /// Returns the entry for drains that were not rehearsed, with the reason.
-pub(crate) fn skipped_drain(view: &View) -> CheckResult {
+pub fn skipped_drain(view: &View) -> CheckResult {
     let is_drainable = |node: &&Value| !is_virtual_node(node) && node.condition("Ready")["status"] == "True";
     let why = match view.list("nodes").filter(is_drainable).count() {
         _ if view.count("nodes") == 0 => "the input has no Nodes",
@@ -399,7 +399,7 @@ pub(crate) fn skipped_drain(view: &View) -> CheckResult {
     simulation::part(NODE_DRAIN, "every node can be drained").with_skipped(why)
 }
 
-pub(super) fn step_name(step: &PlanStep, is_first: bool) -> String {
+pub(crate) fn step_name(step: &PlanStep, is_first: bool) -> String {
     match &step.part {
         Part::ApiServers => match step.emulate {
             Some(emulated) => format!("API servers to {}, which serve the APIs of {emulated}", step.to),

@@ -2,38 +2,22 @@
 //!
 //! The steps are compared with a control run of the same length: an upgrade is only blamed for what does not happen without it.
 //! With the same
-//! release on both sides nothing is found. [`upgrade`] goes by the same plan on a real cluster.
+//! release on both sides nothing is found. [`crate::upgrade`] goes by the same plan on a real cluster.
 
-mod addons;
-mod back;
-mod copy;
-mod culprits;
-mod daily;
-mod findings;
-mod forward;
-mod live;
-mod lossy;
-mod plan;
-mod release;
-mod words;
+mod minimize;
+mod rollback;
+pub(crate) mod runner;
+pub(crate) mod upgrade;
 
-pub(crate) use forward::{NODE_DRAIN, skipped_drain};
-pub use live::{Direction, Staging, Upgraded, upgrade};
-pub use lossy::LossyEviction;
-pub use plan::{Part, Plan, PlanError, PlanStep, PlanTest};
-pub use release::Release;
-
-use crate::simulation::{self, ground};
-use crate::withstand::{Managers, RealManager};
-use copy::{ClusterCopy, Player};
-use forward::Rehearsal;
+use crate::{Part, Plan, PlanError, Release, Say};
 use report::{Chapter, Evidence};
+use runner::{ClusterCopy, Player};
+use scenario::simulation::{self, ground};
+use scenario::simulation::{Managers, RealManager};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
+use upgrade::Rehearsal;
 use view::View;
-
-/// Is told what is done next.
-pub type Say<'a> = &'a (dyn Fn(&str) + Sync);
 
 /// Rehearses an upgrade once for each seed: two chapters for each minor release, one for the way there and one for the way
 /// back.
@@ -68,7 +52,7 @@ pub fn rehearse(
     let (ground, _) = copy.with_surge_nodes(&waves.collect::<Vec<_>>()).at(plan.from.minor);
     let copy = ClusterCopy { ground, apis: plan.from, components: plan.from };
     let seeds: Vec<u64> = seeds.collect();
-    let settle = copy::settle(view);
+    let settle = runner::settle(view);
     let runs = scenario::for_each(&seeds, |seed| {
         let player = Player { plan, managers: &managers, seed: *seed, settle, is_alone: seeds.len() == 1 };
         Rehearsal::new(view, player, say).run(copy.clone())

@@ -2,7 +2,7 @@
 //!
 //! It is made from two releases, printed for people to edit, and read again.
 
-use super::{Release, addons};
+use crate::{Release, addons};
 use document::{Document, DocumentError, Node, Read};
 use object::{ObjectExt, Value, value, yaml};
 use schema::{ClusterVersion, KubernetesVersion};
@@ -202,12 +202,12 @@ impl Plan {
             }
             steps.extend(waves.iter().cloned().map(|nodes| PlanStep::new(Part::Nodes(nodes), to)));
         }
-        let tests = super::daily::tests(view);
+        let tests = crate::smoke_tests::tests(view);
         Ok(Self::with_defaults(from, steps, tests))
     }
 
     /// Plans only the drains of an upgrade, with a control plane that stays at one version.
-    pub(crate) fn of_drains(view: &View, version: KubernetesVersion) -> Self {
+    pub fn of_drains(view: &View, version: KubernetesVersion) -> Self {
         let from = Release::from(version);
         let steps = waves(view).into_iter().map(|nodes| PlanStep::new(Part::Nodes(nodes), from)).collect();
         Self::with_defaults(from, steps, Vec::new())
@@ -388,7 +388,7 @@ impl Plan {
 
 impl PlanStep {
     /// Gives a step that nothing disturbs.
-    pub(super) fn new(part: Part, to: Release) -> Self {
+    pub(crate) fn new(part: Part, to: Release) -> Self {
         let none = || value!([]);
         Self { part, to, emulate: None, steps: none(), back: none(), faults: none(), run: None }
     }
@@ -533,7 +533,7 @@ fn span(node: &Node<'_>) -> Read<Duration> {
 }
 
 /// Writes a duration as plans have it.
-pub(super) fn written(duration: Duration) -> String {
+pub(crate) fn written(duration: Duration) -> String {
     match duration.as_secs() {
         seconds if seconds > 0 && seconds % 60 == 0 => format!("{}m", seconds / 60),
         seconds => format!("{seconds}s"),

@@ -1,6 +1,6 @@
 //! Add-ons that carry the release of the cluster they belong to, such as kube-proxy.
 
-use super::{Part, PlanStep, Release};
+use crate::{Part, PlanStep, Release};
 use object::{ObjectExt, Value, value};
 use schema::Schema;
 use view::View;
@@ -9,7 +9,7 @@ use view::View;
 const KINDS: [&str; 2] = ["daemonsets.apps", "deployments.apps"];
 
 /// Gives the step that upgrades them, if there are any; `from` is the release that a step before has given them.
-pub(super) fn step(view: &View, from: Option<Release>, to: Release) -> Option<PlanStep> {
+pub(crate) fn step(view: &View, from: Option<Release>, to: Release) -> Option<PlanStep> {
     let tag = |release: Release| match release.patch {
         Some(_) => format!("v{release}"),
         None => Schema::for_version(release.minor).patch_version().to_owned(),

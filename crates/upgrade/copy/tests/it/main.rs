@@ -1,0 +1,4 @@
+//! Integration tests of cluster archives.
+
+mod anonymise;
+mod archive;

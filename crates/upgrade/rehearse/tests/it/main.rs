@@ -1,0 +1,4 @@
+//! Integration tests of upgrade plans and rehearsals.
+
+mod live;
+mod simulated;
