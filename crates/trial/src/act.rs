@@ -11,7 +11,7 @@ use sim::CrashKind;
 use std::cell::RefCell;
 use std::rc::Rc;
 use std::time::Duration;
-use steps::{Action, Target};
+use steps::{Action, StepError, Target};
 
 /// How long a user tries again.
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -61,9 +61,20 @@ impl Deed {
     }
 }
 
+/// Why an action on the demo cluster failed.
+#[derive(Debug, thiserror::Error)]
+pub enum ActionError {
+    #[error("there is no Pod {namespace}/{name}")]
+    PodNotFound { namespace: String, name: String },
+    #[error("there is no machine {node}")]
+    MachineNotFound { node: String },
+    #[error(transparent)]
+    Step(#[from] StepError),
+}
+
 /// Does acts, and remembers what went wrong.
 pub(crate) struct Stagehand {
-    failures: Rc<RefCell<Vec<String>>>,
+    failures: Rc<RefCell<Vec<ActionError>>>,
     users: usize,
 }
 
@@ -73,8 +84,8 @@ impl Stagehand {
     }
 
     /// Gives what could not be done.
-    pub(crate) fn failures(&self) -> Vec<String> {
-        self.failures.borrow().clone()
+    pub(crate) fn take_failures(&self) -> Vec<ActionError> {
+        self.failures.take()
     }
 
     /// Does something now.
@@ -92,7 +103,9 @@ impl Stagehand {
             Deed::ReplaceMachine { namespace, pod, next } => {
                 let state = cluster.world.snapshot();
                 let Some(pod) = state.get("pods", namespace, pod) else {
-                    self.failures.borrow_mut().push(format!("there is no Pod {namespace}/{pod}"));
+                    self.failures
+                        .borrow_mut()
+                        .push(ActionError::PodNotFound { namespace: namespace.clone(), name: pod.clone() });
                     return;
                 };
                 let node = pod.node_name().to_owned();
@@ -107,7 +120,7 @@ impl Stagehand {
         let control = cluster.sim.control();
         match control.find(&format!("kubelet-{node}")) {
             Some(kubelet) => control.crash(kubelet, CrashKind::Machine),
-            None => self.failures.borrow_mut().push(format!("there is no machine {node}")),
+            None => self.failures.borrow_mut().push(ActionError::MachineNotFound { node: node.to_owned() }),
         }
     }
 
@@ -120,7 +133,7 @@ impl Stagehand {
             let (failures, action, world) = (failures.clone(), action.clone(), world.clone());
             async move {
                 if let Err(failure) = steps::act(&User::new(ctx, client, world), &action, PATIENCE, 0).await {
-                    failures.borrow_mut().push(failure);
+                    failures.borrow_mut().push(failure.into());
                 }
             }
         });

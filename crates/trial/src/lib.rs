@@ -29,6 +29,7 @@ mod shop;
 mod validate;
 mod withstand;
 
+pub use act::ActionError;
 pub use arrivals::arrive;
 pub use manifests::validate_manifests;
 pub use next::{merge_repeats, rehearse_next, rehearse_shakedown};

@@ -2,7 +2,7 @@
 //! compared with a control run.
 
 use object::{GroupVersionResource, ObjectExt, Selector, Value};
-use report::{Chapter, Evidence, Finding, ObjectRef, Outcome, Table};
+use report::{Chapter, Code, Evidence, Finding, ObjectRef, Outcome, Table};
 use scenario::simulation::{self, SimulationError};
 use scenario::{InitialState, RecordOptions, ScenarioBuilder, Settings};
 use std::collections::{BTreeMap, BTreeSet};
@@ -34,6 +34,7 @@ struct Loss {
 }
 
 /// Why a loss does not apply to a cluster.
+#[derive(Clone, Copy)]
 struct Skipped(&'static str);
 
 /// Simulates the losses, and reports the workloads that do not recover.
@@ -41,10 +42,10 @@ pub(crate) fn judge(chapter: &mut Chapter, ground: &InitialState, seed: u64) {
     let before = ground.view();
     let movable = movable(&before);
     let nodes: Vec<&Value> = before.list("nodes").filter(|node| !is_virtual_node(node)).collect();
-    let has_nodes = if ground.made_nodes() == 0 { Ok(()) } else { Err("the input has no Nodes") };
+    let has_nodes = if ground.made_nodes() == 0 { Ok(()) } else { Err(Skipped("the input has no Nodes")) };
     let parts = [
-        ("node-loss", "a node", has_nodes.map_err(Skipped).and_then(|()| node(&before, &nodes, &movable))),
-        ("zone-loss", "a zone", has_nodes.map_err(Skipped).and_then(|()| zone(&before, &nodes, &movable))),
+        ("node-loss", "a node", has_nodes.and_then(|()| node(&before, &nodes, &movable))),
+        ("zone-loss", "a zone", has_nodes.and_then(|()| zone(&before, &nodes, &movable))),
         ("webhook-loss", "a webhook's pods", webhook(&before)),
     ];
     let mut losses = Vec::new();
@@ -165,7 +166,7 @@ fn named(missing: &[(ObjectRef, usize)]) -> String {
 
 fn finding(loss: &Loss, missing: Vec<(ObjectRef, usize)>) -> Finding {
     let title = format!("after the loss of {}, these do not recover: {}", loss.what, named(&missing));
-    Finding::new("LOSS_NOT_SURVIVED", Outcome::Warn, loss.object.clone(), title)
+    Finding::new(Code::LOSS_NOT_SURVIVED, Outcome::Warn, loss.object.clone(), title)
         .because("the loss was simulated on a copy of this cluster; no new nodes were added")
         .affecting(missing.into_iter().map(|(workload, _)| workload))
         .evidence(Evidence::new("", format!("not Ready after {} minutes", AWAY.as_secs() / 60)))

@@ -25,8 +25,11 @@ const REDACTED: &str = "\"<secret contents redacted>\"";
 enum Rejection {
     #[error("no matches for kind {kind:?} in version {api_version:?}")]
     NotServed { kind: String, api_version: String, instead: Vec<String> },
-    #[error("{0}")]
-    Invalid(String),
+    #[error("the request is larger than the limit of 3 MiB")]
+    TooLarge,
+    /// The API server's message, redacted and truncated.
+    #[error("{message}")]
+    Invalid { message: String },
 }
 
 /// What became of a manifest.
@@ -197,7 +200,7 @@ impl<'a> Validator<'a> {
         mut object: Value,
     ) -> Result<(), Rejection> {
         if !has_few_nodes(&object, &mut { REQUEST_NODES_MAX }) {
-            return Err(Rejection::Invalid("the request is larger than the limit of 3 MiB".to_owned()));
+            return Err(Rejection::TooLarge);
         }
         if !is_namespaced {
             object.remove(&["metadata", "namespace"]);
@@ -218,10 +221,11 @@ impl<'a> Validator<'a> {
             Some((before, _)) => format!("{before}{REDACTED}: not valid JSON"),
             None => redact::text(message),
         };
-        Err(Rejection::Invalid(match message.char_indices().nth(MESSAGE_CHARS_MAX) {
+        let message = match message.char_indices().nth(MESSAGE_CHARS_MAX) {
             Some((end, _)) => format!("{}…", &message[..end]),
             None => message,
-        }))
+        };
+        Err(Rejection::Invalid { message })
     }
 
     /// Tells whether the input says which Kubernetes version the cluster runs.
@@ -253,7 +257,7 @@ impl<'a> Validator<'a> {
                 };
                 finding(object, place, Outcome::Fail, title).remedy(remedy)
             }
-            Rejection::Invalid(_) => match self.accepted_earlier(object) {
+            Rejection::TooLarge | Rejection::Invalid { .. } => match self.accepted_earlier(object) {
                 Some(older) => finding(object, place, Outcome::Warn, title)
                     .remedy(format!("correct {place} before you use it with a version after {older}")),
                 None => finding(object, place, Outcome::Fail, title).remedy(format!("correct {place}")),

@@ -3,7 +3,7 @@
 use crate::shakedown::Shakedown;
 use object::{Selector, Value};
 use rehearse::{NODE_DRAIN, Plan, PlanError, Say, rehearse, skipped_drain};
-use report::{Chapter, Finding, ObjectRef, Standing, Table, plural};
+use report::{Chapter, Code, Finding, ObjectRef, Standing, Table, plural};
 use rules::Parameters;
 use scenario::simulation::{self, Managers, STAND_INS, concerned};
 use schema::{ClusterVersion, KubernetesVersion};
@@ -85,7 +85,7 @@ fn drain_only(view: &View, runs: ClusterVersion, seed: u64, say: Say<'_>) -> Cha
 pub fn merge_repeats(view: &View, chapters: &mut [Chapter]) {
     let findings = chapters.iter().flat_map(|chapter| &chapter.findings);
     let blocking: Vec<ObjectRef> = findings
-        .filter(|finding| finding.code == "UPGRADE_DRAIN_BLOCKED")
+        .filter(|finding| finding.code == Code::UPGRADE_DRAIN_BLOCKED)
         .map(|finding| finding.object.clone())
         .collect();
     let is_repeated = |finding: &Finding| {
@@ -93,7 +93,7 @@ pub fn merge_repeats(view: &View, chapters: &mut [Chapter]) {
         let budget = view.get("poddisruptionbudgets.policy", namespace, name);
         let selector =
             budget.and_then(|budget| Selector::from_label_selector(&budget["spec"]["selector"]).ok());
-        finding.code == "BUDGET_BLOCKS_DRAIN"
+        finding.code == Code::BUDGET_BLOCKS_DRAIN
             && selector.is_some_and(|selector| {
                 view.pods_matching(namespace, &selector)
                     .any(|pod| blocking.contains(&rules::workload_of(view, pod)))

@@ -1,6 +1,6 @@
 //! The shakedown: a shop is run in the simulator until it is sick in known ways.
 
-use crate::act::{Act, Stagehand};
+use crate::act::{Act, ActionError, Stagehand};
 use crate::shop::{Defect, LOOK, Lookalike, Shop};
 use controlplane::dataplane::{Answer, DataPlaneConfig};
 use controlplane::{Cluster, ClusterConfig, ClusterError};
@@ -50,11 +50,11 @@ pub struct Shakedown {
 }
 
 /// Why there is no shakedown.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[derive(Debug, thiserror::Error)]
 pub enum ShakedownError {
     /// A fault that is to be left out is not among the seed's.
     #[error("seed {seed} has no fault {name:?}; it has {}", known.join(", "))]
-    Without {
+    UnknownFault {
         /// The seed.
         seed: u64,
         /// The name that was given.
@@ -66,11 +66,11 @@ pub enum ShakedownError {
     #[error(transparent)]
     Cluster(#[from] ClusterError),
     /// The simulation did not come to its end.
-    #[error("the simulation was broken off: {0}")]
-    BrokenOff(String),
+    #[error("the simulation was broken off: {outcome}")]
+    Aborted { outcome: String },
     /// Something that was to be done to the cluster could not be done.
-    #[error("the shop could not be played: {0}")]
-    Played(String),
+    #[error("the shop could not be played: {}", failures.iter().map(ToString::to_string).collect::<Vec<_>>().join("; "))]
+    ActionsFailed { failures: Vec<ActionError> },
 }
 
 /// Runs the shop of a seed, leaving out the faults that are named.
@@ -81,7 +81,7 @@ pub fn shakedown(seed: u64, without: &BTreeSet<String>) -> Result<Shakedown, Sha
     let mut shop = Shop::draw(seed, PATCH_RELEASE);
     let known: Vec<&'static str> = shop.defects.iter().map(|defect| defect.name).collect();
     if let Some(name) = without.iter().find(|name| !known.contains(&name.as_str())) {
-        return Err(ShakedownError::Without { seed, name: name.clone(), known });
+        return Err(ShakedownError::UnknownFault { seed, name: name.clone(), known });
     }
     shop.defects.retain(|defect| !without.contains(defect.name));
     let mut config = ClusterConfig::new(VERSION, sim::Config::with_seed(seed));
@@ -138,9 +138,9 @@ impl Stage {
             self.hand.act(&mut self.cluster, self.schema, &act.deed);
         }
         self.advance(self.cluster.sim.now() + GLANCE)?;
-        match self.hand.failures() {
+        match self.hand.take_failures() {
             failures if failures.is_empty() => Ok(()),
-            failures => Err(ShakedownError::Played(failures.join("; "))),
+            failures => Err(ShakedownError::ActionsFailed { failures }),
         }
     }
 
@@ -151,7 +151,7 @@ impl Stage {
     fn advance(&mut self, until: Instant) -> Result<(), ShakedownError> {
         match self.cluster.sim.run_until(until) {
             sim::Outcome::TimeReached => Ok(()),
-            other => Err(ShakedownError::BrokenOff(other.to_string())),
+            other => Err(ShakedownError::Aborted { outcome: other.to_string() }),
         }
     }
 

@@ -3,7 +3,7 @@
 use crate::shakedown::{Asked, Shakedown};
 use crate::shop::{Defect, Lookalike, names};
 use controlplane::dataplane::Status;
-use report::{Chapter, CheckResult, Finding, ObjectRef, Outcome, Standing, Table};
+use report::{Chapter, CheckResult, Code, Finding, ObjectRef, Outcome, Standing, Table};
 use rules::Parameters;
 use view::View;
 
@@ -67,8 +67,8 @@ fn expect(chapter: &mut Chapter, defect: &Defect) -> Vec<Finding> {
                     defect.name, expected.code
                 );
                 missed.push(
-                    Finding::new("PLANTED_DEFECT_MISSED", Outcome::Fail, object, title)
-                        .about([defect.name, expected.code])
+                    Finding::new(Code::PLANTED_DEFECT_MISSED, Outcome::Fail, object, title)
+                        .about([defect.name, expected.code.as_str()])
                         .because(format!(
                             "{}; a tool that misses this misses it in your cluster too",
                             defect.story
@@ -91,7 +91,7 @@ fn flags(chapter: &Chapter, object: &ObjectRef) -> Vec<String> {
 
 fn wrongly_flagged(lookalike: &Lookalike, codes: &[String]) -> Finding {
     let title = format!("only looks sick, and was flagged: {}", codes.join(", "));
-    Finding::new("LOOKALIKE_FLAGGED", Outcome::Fail, lookalike.object.clone(), title)
+    Finding::new(Code::LOOKALIKE_FLAGGED, Outcome::Fail, lookalike.object.clone(), title)
         .about([lookalike.name])
         .because(format!("{}; a tool that cries wolf is not listened to", lookalike.why))
 }
@@ -101,7 +101,8 @@ fn faults(shakedown: &Shakedown, chapter: &Chapter) -> Table {
     for defect in &shakedown.defects {
         let all = chapter.all_findings();
         let seen = |expected: &&crate::Expected| all.iter().any(|finding| expected.is(finding));
-        let codes: Vec<&str> = defect.expected.iter().filter(seen).map(|expected| expected.code).collect();
+        let codes: Vec<&str> =
+            defect.expected.iter().filter(seen).map(|expected| expected.code.as_str()).collect();
         let found = if codes.is_empty() { "missed".to_owned() } else { codes.join(", ") };
         table.row([defect.name, &defect.story, &found]);
     }

@@ -7,7 +7,7 @@ use crate::losses;
 use controlplane::{Component, Programs};
 use object::{ObjectExt, Value};
 use report::{
-    Chapter, Chart, ChartKind, Evidence, Figure, Finding, Goal, ObjectRef, Outcome, Standing, Table,
+    Chapter, Chart, ChartKind, Code, Evidence, Figure, Finding, Goal, ObjectRef, Outcome, Standing, Table,
 };
 use rules::property::Outcome as Held;
 use scenario::simulation::{self, Managers, RealManager, SimulationError};
@@ -334,7 +334,7 @@ fn runaway(subject: &Subject<'_>, run: &RunResult, gate: bool, whose: Whose) -> 
         title += &format!(" (kubernetes#129795, fixed in Kubernetes {FIXED_IN})");
     }
     let set = ObjectRef::of(subject.set);
-    let mut finding = Finding::new("REPLICASET_RUNAWAY", outcome, set, title)
+    let mut finding = Finding::new(Code::REPLICASET_RUNAWAY, outcome, set, title)
         .about([subject.scaled.kind.as_str(), &subject.scaled.namespace, &subject.scaled.name, "gate", state])
         .owned_by(subject.scaled.clone())
         .because(

@@ -6,13 +6,14 @@ use crate::console::Console;
 use crate::failure::Failure;
 use crate::files;
 use crate::output::{Format, Output};
+use crate::runtime::block_on;
 use crate::sources::{SourceArgs, draft, parse_duration};
 use clap::{Args, Subcommand};
-use copy::{Data, LoadError, Names, Outcome, Readiness, Renamed, Written};
+use copy::{Data, LoadError, Names, Written};
+use kubeclient::ClientConfig;
 use object::{GroupResource, Value};
-use report::{Chapter, Draft, Finding, ProblemKind, Report, Table};
-use source::{Loaded, Options, Record, UnreadList};
-use std::collections::{BTreeMap, BTreeSet};
+use report::{Draft, ProblemKind, Report};
+use source::{Loaded, Options, Record, SourceError};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -20,8 +21,6 @@ use std::time::Duration;
 const NAMES_BYTES_MAX: u64 = 16 << 20;
 /// The shortest key for pseudonyms.
 const KEY_BYTES_MIN: usize = 16;
-/// So many places where a name still stands are told.
-const LEFT_MAX: usize = 20;
 
 /// Copy a cluster's objects into an archive, put them under other names, compare copies.
 #[derive(Args, Debug)]
@@ -190,18 +189,22 @@ pub(super) fn run(args: &CopyArgs, console: &Console) -> Result<Answer, Failure>
     report.map(|report| Answer::Report(Box::new(report)))
 }
 
+fn read_cluster(config: &ClientConfig, options: &Options<'_>) -> Result<Loaded, SourceError> {
+    block_on(copy::take(config, options))
+}
+
 fn take(args: &TakeArgs, console: &Console) -> Result<Report, Failure> {
     if args.source.live().is_none() {
         return Err(Failure::usage("--manifests: these files are a copy already")
             .hint("name a live cluster by --context or --kubeconfig"));
     }
     let options = Options { secrets: args.secrets, ..Options::default() };
-    let loaded = args.source.read_by(copy::take, console, &options)?;
+    let loaded = args.source.read_by(read_cluster, console, &options)?;
     let record = loaded.record.clone().unwrap_or_default();
     let written = write(&args.to.output, loaded.view.snapshot().iter(), &record, console)?;
     let mut draft = draft("copy", &loaded, &args.source, &[]);
-    let mut chapter = written_chapter("The copy", &written);
-    chapter.errors.extend(lacks(&record));
+    let mut chapter = written.chapter("The copy");
+    chapter.errors.extend(copy::missing_lists(&record));
     draft.next = next(&written.archive);
     draft.chapters.push(chapter);
     Ok(draft.conclude())
@@ -211,23 +214,7 @@ fn show(args: &ShowArgs, console: &Console) -> Result<Report, Failure> {
     let source = SourceArgs::files(&args.copy);
     let loaded = source.read(console, &Options::default())?;
     let mut draft = draft("copy", &loaded, &source, &[]);
-    let mut chapter = Chapter::new("copy", "The copy");
-    match &loaded.record {
-        Some(record) => {
-            chapter.prose.extend(about(record));
-            chapter.errors.extend(lacks(record));
-        }
-        None => chapter.prose.push("It does not say itself when and how it was taken.".to_owned()),
-    }
-    let mut table = Table::new("Objects", ["resource", "objects", "as of revision"]);
-    for resource in loaded.view.resources() {
-        let name = resource.to_string();
-        let lists = loaded.record.iter().flat_map(|record| &record.lists);
-        let revisions = lists.filter(|list| list.resource == name).map(|list| list.revision.as_str());
-        let revision = revisions.max_by_key(|revision| revision.parse::<u64>().ok()).unwrap_or_default();
-        table.row([&name, &loaded.view.count(resource).to_string(), revision]);
-    }
-    chapter.tables.push(table);
+    let chapter = copy::describe(&loaded);
     draft.chapters.push(chapter);
     Ok(draft.conclude())
 }
@@ -237,37 +224,27 @@ fn rename(args: &RenameArgs, console: &Console) -> Result<Report, Failure> {
     let names = Names::parse(&args.map.display().to_string(), &text);
     let names = names.map_err(|error| Failure::usage(error.to_string()))?;
     let options = Options { secrets: args.secrets || args.source.live().is_none(), ..Options::default() };
-    let loaded = args.source.read_by(copy::take, console, &options)?;
+    let loaded = args.source.read_by(read_cluster, console, &options)?;
     if let Some(damaged) = damaged(&loaded, &args.source) {
         return Ok(damaged);
     }
-    let Renamed { mut objects, counts, left } = copy::rename(&loaded.view, &names).map_err(Failure::usage)?;
-    let mut record = names.rename_record(&record_of(&loaded));
+    let mut renamed =
+        copy::rename(&loaded.view, &names).map_err(|error| Failure::usage(error.to_string()))?;
+    let mut record = names.rename_record(&copy::record_of(&loaded));
     if loaded.record.is_none() && !args.secrets {
-        for (_, object) in &mut objects {
+        for (_, object) in &mut renamed.objects {
             source::redact::redact_for_copy(object);
         }
         record.secrets = false;
     }
     let written = write(
         &args.to.output,
-        objects.iter().map(|(resource, object)| (resource, object)),
+        renamed.objects.iter().map(|(resource, object)| (resource, object)),
         &record,
         console,
     )?;
     let mut draft = draft("copy", &loaded, &args.source, &[]);
-    let mut chapter = written_chapter("The copy under other names", &written);
-    let mut table = Table::new("Names", ["from", "to", "times"]);
-    for (name, count) in names.names().iter().zip(counts) {
-        let count = if count == 0 { "it occurs nowhere".to_owned() } else { count.to_string() };
-        table.row([&name.from, &name.to, &count]);
-    }
-    chapter.tables.push(table);
-    let more = left.len().saturating_sub(LEFT_MAX);
-    for (object, field, name) in left.into_iter().take(LEFT_MAX) {
-        chapter.errors.push(format!("{object}: {name:?} still stands in {field}, which cannot be changed"));
-    }
-    chapter.errors.extend((more > 0).then(|| format!("and so it is in {more} more places")));
+    let chapter = renamed.chapter(&names, &written);
     draft.next = next(&written.archive);
     draft.chapters.push(chapter);
     Ok(draft.conclude())
@@ -283,13 +260,13 @@ fn anonymise(args: &AnonymiseArgs, console: &Console) -> Result<Report, Failure>
             .hint("head -c 32 /dev/urandom | base64 > key"));
     }
     let options = Options { secrets: true, ..Options::default() };
-    let loaded = args.source.read_by(copy::take, console, &options)?;
+    let loaded = args.source.read_by(read_cluster, console, &options)?;
     if let Some(damaged) = damaged(&loaded, &args.source) {
         return Ok(damaged);
     }
     let known = rules::ALL.iter().flat_map(|check| check.reads.iter().copied());
     let bar = console.progress("anonymise");
-    let new = copy::anonymise(&loaded.view, &record_of(&loaded), &key, known);
+    let new = copy::anonymise(&loaded.view, &copy::record_of(&loaded), &key, known);
     bar.finish_and_clear();
     if !new.leaked.is_empty() {
         let leaked = new.leaked.join(", ");
@@ -302,20 +279,7 @@ fn anonymise(args: &AnonymiseArgs, console: &Console) -> Result<Report, Failure>
     let written = write(&args.to.output, objects, &new.record, console)?;
     // What the source is called is nobody's business either.
     let mut draft = Draft::new("copy", report::Source::new("copy", "anonymised").objects(written.objects));
-    let mut chapter = written_chapter("The copy without names", &written);
-    chapter.prose.push(format!(
-        "{} words have a pseudonym, and none of them stands in the copy any more.",
-        new.replaced
-    ));
-    chapter.prose.extend((new.dropped_rules > 0).then(|| {
-        format!("Removed from CRDs, because pseudonyms would not satisfy them: {} pattern and x-kubernetes-validations fields.", new.dropped_rules)
-    }));
-    let kept = new.kept_names.len();
-    let named: Vec<&str> = new.kept_names.iter().take(LEFT_MAX).map(String::as_str).collect();
-    let more = if kept > named.len() { format!(" and {} more", kept - named.len()) } else { String::new() };
-    chapter.prose.extend(
-        (kept > 0).then(|| format!("Names made of Kubernetes's own words stay: {}{more}.", named.join(", "))),
-    );
+    let chapter = new.chapter(&written);
     draft.next = next(&written.archive);
     draft.chapters.push(chapter);
     Ok(draft.conclude())
@@ -336,17 +300,17 @@ fn load(args: &LoadArgs, console: &Console) -> Result<Report, Failure> {
         SourceArgs::context(&args.context, args.kubeconfig.as_deref(), args.request_timeout).access();
     let bar = console.progress("load");
     let say = |what: &str| bar.set_message(what.to_owned());
-    let outcome = copy::load(&loaded.view, &access, &data, args.timeout, &say);
+    let outcome = block_on(copy::load(&loaded.view, &access, &data, args.timeout, &say));
     bar.finish_and_clear();
     let outcome = outcome.map_err(|error| match error {
-        LoadError::Source(error) => error.into(),
-        unread @ LoadError::Unread(_) => {
+        LoadError::Open(error) => error.into(),
+        unread @ LoadError::UnknownTarget(_) => {
             Failure { kind: ProblemKind::CouldNotLook, message: unread.to_string(), hints: Vec::new() }
         }
         refused => Failure::usage(refused.to_string()),
     })?;
     let mut draft = draft("copy", &loaded, &source, &[]);
-    draft.chapters.push(loaded_chapter(&outcome, &args.context));
+    draft.chapters.push(outcome.chapter(&args.context));
     let kubeconfig = args
         .kubeconfig
         .iter()
@@ -357,59 +321,10 @@ fn load(args: &LoadArgs, console: &Console) -> Result<Report, Failure> {
     Ok(draft.conclude())
 }
 
-/// Says what became of a copy in another cluster.
-fn loaded_chapter(outcome: &Outcome, context: &str) -> Chapter {
-    let mut chapter = Chapter::new("copy-load", &format!("The copy in {context}"));
-    let mut table = Table::new("Objects", ["resource", "created", "there already"]);
-    let resources: BTreeSet<&String> = outcome.created.keys().chain(outcome.existing.keys()).collect();
-    for resource in resources {
-        let count = |of: &BTreeMap<String, usize>| of.get(resource).copied().unwrap_or_default().to_string();
-        table.row([resource.clone(), count(&outcome.created), count(&outcome.existing)]);
-    }
-    chapter.tables.push(table);
-    if !outcome.data.is_empty() {
-        let mut table = Table::new("Data", ["claim", "both say"]);
-        for (claim, copied) in &outcome.data {
-            table.row([claim.as_str(), copied.as_deref().unwrap_or("they differ, or were not copied")]);
-        }
-        chapter.tables.push(table);
-    }
-    let left: Vec<String> = outcome.left_out.iter().map(|(why, count)| format!("{count} {why}")).collect();
-    chapter.prose.extend((!left.is_empty()).then(|| format!("Not taken along: {}.", left.join("; "))));
-    let data = outcome
-        .data
-        .iter()
-        .filter_map(|(claim, copied)| Some(format!("{claim}: {}", copied.as_ref().err()?)));
-    let wrong: Vec<String> =
-        outcome.refused.iter().chain(&outcome.readiness.errors).cloned().chain(data).collect();
-    let more = wrong.len().saturating_sub(LEFT_MAX);
-    chapter.errors.extend(wrong.into_iter().take(LEFT_MAX));
-    chapter.errors.extend((more > 0).then(|| format!("and {more} more")));
-    let created: usize = outcome.created.values().sum();
-    let Readiness { workloads, findings, errors } = &outcome.readiness;
-    chapter.findings.extend(findings.iter().cloned());
-    if let Some(first) = outcome.redacted_secrets.first() {
-        let count = report::plural(outcome.redacted_secrets.len(), "Secret");
-        let title = format!("the copy has no secret values, so {count} got the placeholder \"redacted\"");
-        let finding = Finding::new("COPY_SECRETS_REDACTED", report::Outcome::Warn, first.clone(), title)
-            .affecting(outcome.redacted_secrets.iter().cloned())
-            .because("logins, image pulls and TLS that use these Secrets fail")
-            .remedy("set the values in the target cluster, or take the copy with --secrets");
-        chapter.findings.push(finding);
-    }
-    let ready = if errors.is_empty() {
-        (workloads - findings.len()).to_string()
-    } else {
-        "an unknown number".to_owned()
-    };
-    chapter.headline = format!("{created} objects were created; {ready} of {workloads} workloads are ready");
-    chapter
-}
-
 fn diff(args: &DiffArgs, console: &Console) -> Result<Report, Failure> {
     let names = [&args.one, &args.other];
     let sources = names.map(|name| SourceArgs::named(name, args.kubeconfig.as_deref(), args.request_timeout));
-    let read = |source: &SourceArgs| source.read_by(copy::take, console, &Options::default());
+    let read = |source: &SourceArgs| source.read_by(read_cluster, console, &Options::default());
     let (one, other) = (read(&sources[0])?, read(&sources[1])?);
     let source = report::Source::new("clusters", format!("{}, {}", args.one, args.other));
     let mut draft = Draft::new("copy", source);
@@ -418,7 +333,7 @@ fn diff(args: &DiffArgs, console: &Console) -> Result<Report, Failure> {
     let clusters = [(names[0], &one), (names[1], &other)];
     let mut chapter = copy::compare(clusters);
     for (name, loaded) in clusters {
-        let lacks = loaded.record.iter().flat_map(lacks);
+        let lacks = loaded.record.iter().flat_map(copy::missing_lists);
         chapter.errors.extend(lacks.map(|lack| format!("{name}: {lack}")));
         draft.notes.extend(loaded.troubles.iter().map(|trouble| format!("{name}: {trouble}")));
     }
@@ -433,19 +348,6 @@ fn damaged(loaded: &Loaded, source: &SourceArgs) -> Option<Report> {
     (!loaded.troubles.is_empty()).then(|| draft.conclude())
 }
 
-/// Gives what a copy says of itself; files that say nothing are taken for one that was taken when they were written.
-fn record_of(loaded: &Loaded) -> Record {
-    let unsaid = || Record {
-        format: source::RECORD_FORMAT,
-        taken: loaded.view.now().rfc3339(),
-        kubernetes_version: loaded.view.kubernetes_version().unwrap_or_default().to_owned(),
-        secrets: true,
-        unread: loaded.view.unread().iter().map(UnreadList::from).collect(),
-        ..Record::default()
-    };
-    loaded.record.clone().unwrap_or_else(unsaid)
-}
-
 fn write<'a>(
     path: &Path,
     objects: impl Iterator<Item = (&'a GroupResource, &'a Value)>,
@@ -457,38 +359,6 @@ fn write<'a>(
     let written = copy::write(path, shown, record);
     bar.finish_and_clear();
     written.map_err(|error| Failure::usage(format!("{} could not be written: {error}", path.display())))
-}
-
-fn written_chapter(title: &str, written: &Written) -> Chapter {
-    let mut chapter = Chapter::new("copy", title);
-    let mebibytes = (written.bytes as f64 / f64::from(1 << 20) * 10.0).ceil() / 10.0;
-    chapter.headline = format!("{}: {} objects, {mebibytes} MiB", written.archive.display(), written.objects);
-    chapter
-}
-
-/// Says what a copy lacks.
-fn lacks(record: &Record) -> Vec<String> {
-    let place = |namespace: &Option<String>| match namespace {
-        Some(namespace) => format!(" of namespace {namespace}"),
-        None => String::new(),
-    };
-    let unread = record.unread.iter().filter(|lack| !lack.is_not_given);
-    unread.map(|lack| format!("{}{}: {}", lack.resource, place(&lack.namespace), lack.reason)).collect()
-}
-
-/// Says what a copy says of itself.
-fn about(record: &Record) -> Vec<String> {
-    let version = &record.kubernetes_version;
-    let secrets = if record.secrets { "with the values of Secrets" } else { "without the values of Secrets" };
-    let only = record.namespace.as_ref().map(|namespace| format!("Only namespace {namespace} was read."));
-    let filled = record.lists.iter().filter(|list| !list.is_stored_form).count();
-    let filled = (filled > 0).then(|| {
-        format!("{filled} lists were not streamed: their objects have fields that the API server fills in, and may not be stored.")
-    });
-    let changed =
-        (!record.changed_by.is_empty()).then(|| format!("Since then: {}.", record.changed_by.join(", ")));
-    let taken = format!("Taken at {} of Kubernetes {version}, {secrets}.", record.taken);
-    [Some(taken), only, filled, changed].into_iter().flatten().collect()
 }
 
 /// Says what can be done with a copy.

@@ -5,13 +5,15 @@ use crate::args::EXIT_CODES;
 use crate::console::Console;
 use crate::failure::Failure;
 use crate::output::OutputArgs;
+use crate::runtime::block_on;
 use crate::sources::{SourceArgs, draft};
-use ::drift::{Declaration, came_since, judge, known_earlier, known_to_cluster, to_be_merged};
+use ::drift::{
+    Declaration, came_since, judge, known_earlier, known_to_cluster, record_dry_runs, to_be_merged,
+};
 use clap::Args;
-use object::{GroupVersionResource, Value};
+use kubeclient::{Client, ClientConfig};
 use report::{Chapter, Draft, Problem, ProblemKind};
-use source::{Access, Loaded, Options};
-use std::collections::BTreeMap;
+use source::{Loaded, Options};
 use std::path::{Path, PathBuf};
 
 /// Say which fields are not as they were declared, and who changed them.
@@ -103,32 +105,17 @@ fn earlier(path: &Path, source: &SourceArgs) -> Result<Loaded, Failure> {
 
 /// Lets the cluster's own API server apply what was declared, without storing it, as far as it lets us.
 fn merge(
-    access: &Access,
+    config: &ClientConfig,
     declared: &mut [Declaration],
     running: &Loaded,
     draft: &mut Draft,
 ) -> Result<(), Failure> {
-    let (places, objects): (Vec<usize>, Vec<(GroupVersionResource, Value)>) =
-        to_be_merged(declared, &running.view)
-            .into_iter()
-            .map(|(at, resource, object)| (at, (resource, object)))
-            .unzip();
-    let mut refused: BTreeMap<String, usize> = BTreeMap::new();
-    let client = crate::runtime::block_on(kubeclient::Client::open(access))?;
-    for (at, answer) in places.into_iter().zip(crate::runtime::block_on(source::apply_dry(&client, &objects)))
-    {
-        match answer {
-            Ok(merged) => declared[at].merged = Some(merged),
-            Err(why) => *refused.entry(why.to_string()).or_default() += 1,
-        }
-    }
-    let all: usize = refused.values().sum();
-    if let Some((why, _)) = refused.first_key_value() {
-        draft.notes.push(format!(
-            "of {all} of {} declared objects the API server does not say what they would be, so Seaworthy's own rules \
-             do: {why}",
-            objects.len()
-        ));
-    }
+    let (indices, objects): (Vec<usize>, Vec<_>) = to_be_merged(declared, &running.view)
+        .into_iter()
+        .map(|(at, resource, object)| (at, (resource, object)))
+        .unzip();
+    let client = block_on(Client::open(config))?;
+    let responses = block_on(source::apply_dry(&client, &objects));
+    draft.notes.extend(record_dry_runs(declared, indices.into_iter().zip(responses)));
     Ok(())
 }

@@ -8,6 +8,7 @@ use crate::console::Console;
 use crate::failure::Failure;
 use crate::files;
 use crate::output::{OutputArgs, complain};
+use crate::runtime::block_on;
 use crate::sources::{SourceArgs, draft};
 use clap::Args;
 use redact::shell_word as word;
@@ -133,7 +134,8 @@ pub(super) fn run(args: &RehearseArgs, console: &Console) -> Result<Answer, Fail
     };
     if args.plan_only {
         let lossy = plan.lossy_evictions(&loaded.view, Direction::Forward { from: 1 });
-        let comment: String = losses(&lossy).lines().map(|line| format!("# {line}\n")).collect();
+        let comment: String =
+            rehearse::lossy_eviction_notice(&lossy).lines().map(|line| format!("# {line}\n")).collect();
         return Ok(Answer::Text(comment + &plan.to_yaml()));
     }
     if args.live {
@@ -203,7 +205,7 @@ fn live(
     // It may take hours: without a terminal a log shows how far it is.
     let is_logged = bar.is_hidden() && !console.quiet;
     let say = |what: &str| if is_logged { complain(what) } else { bar.set_message(what.to_owned()) };
-    let upgraded = live_cluster::upgrade(&access, reads, plan, direction, &say);
+    let upgraded = block_on(live_cluster::upgrade(&access, reads, plan, direction, &say));
     bar.finish_and_clear();
     let upgraded = upgraded.map_err(|why| Failure {
         kind: ProblemKind::CouldNotLook,
@@ -227,22 +229,9 @@ fn live(
     Ok(upgraded.chapter)
 }
 
-/// Lists what the drains destroy; nothing if they destroy nothing.
-fn losses(lossy: &[LossyEviction]) -> String {
-    if lossy.is_empty() {
-        return String::new();
-    }
-    let lines: String =
-        lossy.iter().map(|eviction| format!("  {}\n", redact::text(&eviction.to_string()))).collect();
-    format!(
-        "With --live, the drains evict these pods, which kubectl drain refuses by default:\n{lines}\
-         To stop instead, set `unmanagedPods: stop` or `emptyDirData: stop` in the plan."
-    )
-}
-
 /// Announces the losses, even with `--quiet`, and asks on a terminal.
 fn confirm(lossy: &[LossyEviction], is_confirmed: bool) -> Result<(), Failure> {
-    complain(&losses(lossy));
+    complain(&rehearse::lossy_eviction_notice(lossy));
     if is_confirmed || !std::io::stdin().is_terminal() || !std::io::stderr().is_terminal() {
         return Ok(());
     }

@@ -7,16 +7,18 @@ use crate::console::Console;
 use crate::failure::Failure;
 use crate::files;
 use crate::output::{OutputArgs, complain};
+use crate::runtime::block_on;
 use crate::sources::{SourceArgs, parse_duration};
+use api::rbac::Role;
 use clap::Args;
-use live_cluster::Done;
+use object::yaml;
 use probe::Request;
-use report::{Chapter, CheckResult, Draft, Finding, ObjectRef, Outcome, ProblemKind, Source, plural};
+use report::{Draft, ProblemKind, Source};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
-use steps::StepsFile;
+use steps::{Action, Step, StepOutcome, StepsFile};
 
 /// The largest file.
 const FILE_BYTES_MAX: u64 = 16 << 20;
@@ -58,36 +60,59 @@ pub(crate) struct StepsArgs {
     pub output: OutputArgs,
 }
 
+impl StepsArgs {
+    /// Returns the roles that `--rbac` prints.
+    pub(super) fn roles(&self) -> Result<Vec<Role>, Failure> {
+        let secret = self.writes_to.as_deref().and_then(|address| address.strip_prefix("secret:"));
+        let mut parts = secret.unwrap_or_default().split('/');
+        let secret = parts.next().zip(parts.next());
+        self.with_file(|_, steps| Ok(steps::roles("seaworthy-steps", steps, secret)))
+    }
+
+    /// Reads and validates the file without contacting a cluster, and passes it to `then` with its steps.
+    fn with_file<T>(
+        &self,
+        then: impl FnOnce(&StepsFile<'_>, &[Step]) -> Result<T, Failure>,
+    ) -> Result<T, Failure> {
+        let name = self.file.display().to_string();
+        let text = files::read(&self.file, FILE_BYTES_MAX)?;
+        let load = |path: &str| {
+            let beside = self.file.parent().unwrap_or(Path::new("")).join(path);
+            files::read(&beside, FILE_BYTES_MAX).map_err(|failure| failure.message)
+        };
+        let file = StepsFile { name: &name, text: &text, load: &load };
+        let steps = file.read(&file.customs()).map_err(|error| Failure::usage(error.to_string()))?;
+        let is_bulk = |step: &&Step| matches!(step.action, Action::DeleteAll { .. });
+        if let Some(step) = steps.iter().find(is_bulk).filter(|_| self.created.is_some()) {
+            return Err(Failure::usage(format!(
+                "{name}: step {:?} uses deleteAll, which cannot check UIDs",
+                step.name
+            ))
+            .hint("with --created, delete objects by name"));
+        }
+        then(&file, &steps)
+    }
+}
+
 pub(super) fn run(args: &StepsArgs, console: &Console) -> Result<Answer, Failure> {
-    let name = args.file.display().to_string();
-    let text = files::read(&args.file, FILE_BYTES_MAX)?;
-    let load = |path: &str| {
-        let beside = args.file.parent().unwrap_or(Path::new("")).join(path);
-        files::read(&beside, FILE_BYTES_MAX).map_err(|failure| failure.message)
-    };
-    let file = StepsFile { name: &name, text: &text, load: &load };
-    // What is wrong with the file itself is said before anybody is asked.
-    let steps = file.read(&file.customs()).map_err(Failure::usage)?;
-    let is_bulk = |step: &&steps::Step| matches!(step.action, steps::Action::DeleteAll { .. });
-    if let Some(step) = steps.iter().find(is_bulk).filter(|_| args.created.is_some()) {
-        return Err(Failure::usage(format!(
-            "{name}: step {:?} uses deleteAll, which cannot check UIDs",
-            step.name
-        ))
-        .hint("with --created, delete objects by name"));
-    }
     if args.rbac {
-        let place = args.writes_to.as_deref().and_then(|address| address.strip_prefix("secret:"));
-        let mut place = place.unwrap_or_default().split('/');
-        let secret = place.next().zip(place.next());
-        return Ok(Answer::Text(steps::roles("seaworthy-steps", &steps, secret)));
+        let document = |role: &Role| format!("---\n{}", yaml::to_string(&role.to_value()));
+        return Ok(Answer::Text(args.roles()?.iter().map(document).collect()));
     }
-    let looked: BTreeSet<&str> = rules::ALL.iter().flat_map(|check| check.reads.iter().copied()).collect();
-    let looked: Vec<&str> = looked.into_iter().collect();
-    let say = |done: &Done| {
+    args.with_file(|file, steps| run_file(args, file, steps, console))
+}
+
+fn run_file(
+    args: &StepsArgs,
+    file: &StepsFile<'_>,
+    steps: &[Step],
+    console: &Console,
+) -> Result<Answer, Failure> {
+    let resources: BTreeSet<&str> = rules::ALL.iter().flat_map(|check| check.reads.iter().copied()).collect();
+    let resources: Vec<&str> = resources.into_iter().collect();
+    let say = |done: &StepOutcome| {
         if !console.quiet {
-            let how =
-                done.failed.as_ref().map_or_else(|| "done".to_owned(), |(why, _)| format!("failed: {why}"));
+            let how = done.failure.as_ref().map_or_else(|| "done".to_owned(), |why| format!("failed: {why}"));
             complain(&format!("{} {how}", done.name));
         }
     };
@@ -100,48 +125,27 @@ pub(super) fn run(args: &StepsArgs, console: &Console) -> Result<Answer, Failure
     let (done, written) = std::thread::scope(|scope| {
         let writing =
             database.as_ref().map(|target| scope.spawn(|| probe::write(target, args.pause_max, &is_over)));
-        let done =
-            live_cluster::carry_out(&args.source.access(), &looked, &file, args.created.as_deref(), &say);
+        let done = block_on(live_cluster::run_steps(
+            &args.source.access(),
+            &resources,
+            file,
+            args.created.as_deref(),
+            &say,
+        ));
         is_over.store(true, Ordering::Relaxed);
         (done, writing.map(|writing| writing.join()))
     });
-    let done =
-        done.map_err(|message| Failure { kind: ProblemKind::CouldNotLook, message, hints: Vec::new() })?;
+    let done = done.map_err(|error| Failure {
+        kind: ProblemKind::CouldNotLook,
+        message: error.to_string(),
+        hints: Vec::new(),
+    })?;
     let written = written.map(|written| {
         let written = written.map_err(|_| Failure::internal("the writes broke off"))?;
         written.map_err(|error| Failure::internal(format!("no sockets can be had: {error}")))
     });
-    let mut checks: Vec<CheckResult> = done.iter().map(|done| check(done, &name)).collect();
-    let left = steps.iter().skip(done.len());
-    checks.extend(
-        left.map(|step| {
-            CheckResult::new(&step.name, "steps", "").with_skipped("a step before it has failed")
-        }),
-    );
-    let took: Duration = done.iter().map(|done| done.took).sum();
-    let mut chapter = Chapter::of_checks("steps", "Steps", checks);
-    let well = done.iter().filter(|done| done.failed.is_none()).count();
-    chapter.headline =
-        format!("{} of {} done, {:.1} s", well, plural(steps.len(), "step"), took.as_secs_f64());
-    let mut draft = Draft::new("steps", Source::new("steps", name));
-    draft.chapters.push(chapter);
+    let mut draft = Draft::new("steps", Source::new("steps", file.name));
+    draft.chapters.push(steps::chapter(file.name, steps, &done));
     draft.chapters.extend(written.transpose()?);
     Ok(Answer::Report(Box::new(draft.conclude())))
-}
-
-fn check(done: &Done, file: &str) -> CheckResult {
-    let check = CheckResult::new(&done.name, "steps", "the step comes about");
-    match &done.failed {
-        None => check,
-        Some((why, false)) => check.with_errors([why.clone()]),
-        Some((why, true)) => {
-            let object = ObjectRef::new("seaworthy.dev/v1alpha1", "Steps", "", file);
-            check.with_findings([Finding::new(
-                "STEP_FAILED",
-                Outcome::Fail,
-                object,
-                format!("{}: {why}", done.name),
-            )])
-        }
-    }
 }

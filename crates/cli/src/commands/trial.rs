@@ -132,7 +132,7 @@ fn of_shop(args: &TrialArgs, console: &Console) -> Result<Draft, Failure> {
     bar.set_message("running a shop in the simulator");
     let without: BTreeSet<String> = args.without.iter().cloned().collect();
     let shakedown = trial::shakedown(args.seed, &without).map_err(|error| match error {
-        ShakedownError::Without { .. } => Failure::usage(format!("--without: {error}")),
+        ShakedownError::UnknownFault { .. } => Failure::usage(format!("--without: {error}")),
         _ => Failure::internal(error.to_string()),
     })?;
     bar.inc(1);

@@ -2,7 +2,7 @@
 
 use crate::check::check;
 use crate::drain::drain;
-use crate::{Action, Client, Condition, Step, Target};
+use crate::{Action, Client, Condition, Step, StepError, Target};
 use apiserver::{ApiError, PatchType, Request};
 use object::{GroupVersionResource, Key, Map, ObjectExt, Value, value};
 use std::cell::Cell;
@@ -25,7 +25,7 @@ pub async fn act(
     action: &Action,
     patience: Duration,
     count: u64,
-) -> Result<(), String> {
+) -> Result<(), StepError> {
     let patch = |target: &Target, subresource: &str, merge: Value| {
         let Target { resource, namespace, name } = target;
         Request::patch(resource, namespace, name, PatchType::Merge, merge).with_subresource(subresource)
@@ -46,14 +46,14 @@ pub async fn act(
                     options.force = Some(true);
                 });
                 let applied = persist(client, patience, async || client.request(request.clone()).await).await;
-                applied.map_err(|error| format!("{}: {error}", target_of(resource, object)))?;
+                applied.map_err(|error| StepError::request(&target_of(resource, object), error))?;
             }
             return Ok(());
         }
         Action::Send(request) => {
             let sent =
                 persist(client, patience, async || client.request(Request::clone(request)).await).await;
-            return sent.map_err(|error| error.to_string());
+            return sent.map_err(|error| StepError::Send(Box::new(error)));
         }
         Action::WaitFor { target, condition, timeout } => {
             return wait_for(client, target, condition, *timeout).await;
@@ -78,12 +78,12 @@ pub async fn act(
                     value!({"metadata": {"resourceVersion": version}, "status": {"conditions": conditions}});
                 client.request(patch(target, "status", merge)).await
             };
-            return persist(client, patience, send).await.map_err(|error| format!("{target}: {error}"));
+            return persist(client, patience, send).await.map_err(|error| StepError::request(target, error));
         }
         Action::Drain { node, timeout } => return drain(client, node, *timeout).await,
         Action::Check { rules, timeout } => return check(client, rules, *timeout).await,
-        Action::Run(command) => return client.run(command, &[]).await.map(|_| ()),
-        Action::Fault(name) => return client.begin_fault(name).await,
+        Action::Run(command) => return Ok(client.run(command, &[]).await.map(|_| ())?),
+        Action::Fault(name) => return Ok(client.begin_fault(name).await?),
         Action::Patch { target, subresource, merge } => {
             (target, patch(target, subresource, counted(merge, count)))
         }
@@ -110,7 +110,7 @@ pub async fn act(
         Err(error) if is_delete && error.is_not_found() => Ok(Value::Null),
         other => other,
     };
-    persist(client, patience, send).await.map_err(|error| format!("{target}: {error}"))
+    persist(client, patience, send).await.map_err(|error| StepError::request(target, error))
 }
 
 async fn create(
@@ -118,7 +118,7 @@ async fn create(
     resource: &GroupVersionResource,
     object: &Value,
     patience: Duration,
-) -> Result<(), String> {
+) -> Result<(), StepError> {
     let in_doubt = Cell::new(false);
     let send = async || match client.request(Request::create(resource, object.clone())).await {
         // An earlier try whose answer was lost has done it.
@@ -130,7 +130,7 @@ async fn create(
         other => other,
     };
     let made = persist(client, patience, send).await;
-    made.map_err(|error| format!("{}: {error}", target_of(resource, object)))
+    made.map_err(|error| StepError::request(&target_of(resource, object), error))
 }
 
 fn target_of(resource: &GroupVersionResource, object: &Value) -> Target {
@@ -177,7 +177,7 @@ fn at<'a>(object: &'a Value, path: &[String]) -> &'a Value {
 ///
 /// # Errors
 /// When it cannot be read.
-pub async fn remember(client: &impl Client, steps: &mut [Step]) -> Result<(), String> {
+pub async fn remember(client: &impl Client, steps: &mut [Step]) -> Result<(), StepError> {
     for step in steps {
         let Action::WaitFor { target, condition: Condition::Changes(path, before), .. } = &mut step.action
         else {
@@ -186,7 +186,7 @@ pub async fn remember(client: &impl Client, steps: &mut [Step]) -> Result<(), St
         match client.request(Request::get(&target.resource, &target.namespace, &target.name)).await {
             Ok(object) => *before = at(&object, path).clone(),
             Err(error) if error.is_not_found() => {}
-            Err(error) => return Err(format!("{target}: {error}")),
+            Err(error) => return Err(StepError::request(target, error)),
         }
     }
     Ok(())
@@ -198,17 +198,19 @@ async fn ask(
     (resource, object): &(GroupVersionResource, Value),
     refusal: Option<&str>,
     patience: Duration,
-) -> Result<(), String> {
+) -> Result<(), StepError> {
     let request =
         Request::create(resource, object.clone()).with(|options| options.dry_run = vec!["All".into()]);
     let asked = persist(client, patience, async || client.request(request.clone()).await).await;
-    let target = target_of(resource, object);
+    let target = Box::new(target_of(resource, object));
     match (asked, refusal) {
         (Ok(()), None) => Ok(()),
-        (Ok(()), Some(says)) => Err(format!("{target}: it was let in, and {says:?} should have refused it")),
+        (Ok(()), Some(says)) => Err(StepError::NotRejected { target, expected: says.to_owned() }),
         (Err(ApiError::Status { message, .. }), Some(says)) if message.contains(says) => Ok(()),
-        (Err(error), None) => Err(format!("{target}: {error}")),
-        (Err(error), Some(says)) => Err(format!("{target}: it was not {says:?} that refused it: {error}")),
+        (Err(error), None) => Err(StepError::Request { target, source: Box::new(error) }),
+        (Err(error), Some(says)) => {
+            Err(StepError::WrongRejection { target, expected: says.to_owned(), source: Box::new(error) })
+        }
     }
 }
 
@@ -217,7 +219,7 @@ async fn wait_for(
     target: &Target,
     condition: &Condition,
     timeout: Duration,
-) -> Result<(), String> {
+) -> Result<(), StepError> {
     let deadline = client.elapsed() + timeout;
     loop {
         let found = client.request(Request::get(&target.resource, &target.namespace, &target.name)).await;
@@ -237,8 +239,12 @@ async fn wait_for(
             return Ok(());
         }
         if client.elapsed() >= deadline {
-            let last = found.err().map_or(String::new(), |error| format!("; the last answer was: {error}"));
-            return Err(format!("{target}: not {condition} after {} s{last}", timeout.as_secs_f64()));
+            return Err(StepError::WaitTimedOut {
+                target: Box::new(target.clone()),
+                condition: Box::new(condition.clone()),
+                timeout,
+                last_error: found.err().map(Box::new),
+            });
         }
         client.sleep(POLL).await;
     }

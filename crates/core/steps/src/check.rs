@@ -1,20 +1,22 @@
 //! Asking the catalogue's rules whether a cluster is well.
 
-use crate::Client;
+use crate::{Client, StepError};
 use report::{CheckResult, Outcome};
 use rules::Parameters;
 use std::time::Duration;
 
 /// The pause before the cluster is looked at again.
 const AGAIN: Duration = Duration::from_secs(5);
-/// So many findings are told.
-const TOLD_MAX: usize = 5;
 
 /// Waits until none of the rules has anything against the cluster.
 ///
 /// # Errors
 /// With what they find in the end, or what could not be read: what is not known is not well.
-pub(crate) async fn check(client: &impl Client, wanted: &[String], timeout: Duration) -> Result<(), String> {
+pub(crate) async fn check(
+    client: &impl Client,
+    wanted: &[String],
+    timeout: Duration,
+) -> Result<(), StepError> {
     let wanted: Vec<&str> = wanted.iter().map(String::as_str).collect();
     let deadline = client.elapsed() + timeout;
     loop {
@@ -23,15 +25,13 @@ pub(crate) async fn check(client: &impl Client, wanted: &[String], timeout: Dura
                 let results = rules::run_all(&view, None, &Parameters::default(), &wanted);
                 results.iter().flat_map(against).collect()
             }
-            Err(why) => vec![why],
+            Err(why) => vec![why.to_string()],
         };
         if found.is_empty() {
             return Ok(());
         }
         if client.elapsed() >= deadline {
-            let more = found.len().saturating_sub(TOLD_MAX);
-            let rest = if more > 0 { format!("; and {more} more") } else { String::new() };
-            return Err(format!("{}{rest}", found[..found.len() - more].join("; ")));
+            return Err(StepError::ChecksFailed { problems: found });
         }
         client.sleep(AGAIN).await;
     }

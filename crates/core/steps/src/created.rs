@@ -1,6 +1,6 @@
 //! What a run has created, so that its cleanup deletes nothing else.
 
-use crate::{Client, Step, Target, act};
+use crate::{Client, ClientError, Step, StepError, Target, act};
 use apiserver::{ApiError, Request, Verb};
 use object::{ObjectExt, Value};
 use std::cell::RefCell;
@@ -44,9 +44,9 @@ impl<'a, C: Client> Tracking<'a, C> {
     ///
     /// # Errors
     /// As [`act`].
-    pub async fn step(&self, step: &Step) -> Result<(), String> {
+    pub async fn step(&self, step: &Step) -> Result<(), StepError> {
         if let Some(target) = &step.if_created
-            && !self.has_created(target).await.map_err(|error| format!("{target}: {error}"))?
+            && !self.has_created(target).await.map_err(|error| StepError::request(target, error))?
         {
             return Ok(());
         }
@@ -100,11 +100,11 @@ impl<C: Client> Client for Tracking<'_, C> {
         self.client.elapsed()
     }
 
-    async fn look(&self) -> Result<View, String> {
+    async fn look(&self) -> Result<View, ClientError> {
         self.client.look().await
     }
 
-    async fn run(&self, command: &str, variables: &[(&str, &str)]) -> Result<String, String> {
+    async fn run(&self, command: &str, variables: &[(&str, &str)]) -> Result<String, ClientError> {
         self.client.run(command, variables).await
     }
 }

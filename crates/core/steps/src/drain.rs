@@ -1,8 +1,8 @@
 //! Emptying a node as kubectl does (`k8s.io/kubectl/pkg/drain`): it is cordoned, its pods are evicted one by one, and budgets
 //! are asked again until they allow it.
 
-use crate::Client;
 use crate::act::eviction;
+use crate::{Client, DrainBlocker, StepError};
 use apiserver::{PatchType, Request};
 use object::{GroupVersionResource, ObjectExt, Value, value};
 use std::collections::BTreeSet;
@@ -19,13 +19,13 @@ const MIRROR: &str = "kubernetes.io/config.mirror";
 ///
 /// # Errors
 /// With the pods that are still there after the timeout, and why.
-pub(crate) async fn drain(client: &impl Client, node: &str, timeout: Duration) -> Result<(), String> {
+pub(crate) async fn drain(client: &impl Client, node: &str, timeout: Duration) -> Result<(), StepError> {
     let deadline = client.elapsed() + timeout;
     let pods = GroupVersionResource::new("", "v1", "pods");
     let nodes = GroupVersionResource::new("", "v1", "nodes");
     let cordon = value!({"spec": {"unschedulable": true}});
     let cordoned = client.request(Request::patch(&nodes, "", node, PatchType::Merge, cordon)).await;
-    cordoned.map_err(|error| format!("Node {node}: {error}"))?;
+    cordoned.map_err(|error| StepError::Node { node: node.to_owned(), source: Box::new(error) })?;
     // kubectl lists the pods once, so a replacement that tolerates the cordon does not block it.
     let mut listed: Option<BTreeSet<String>> = None;
     loop {
@@ -50,17 +50,21 @@ pub(crate) async fn drain(client: &impl Client, node: &str, timeout: Duration) -
             if let Err(error) = client.request(request).await
                 && !error.is_not_found()
             {
-                refusals.push(format!("Pod {}: {error}", pod.full_name()));
+                refusals.push(blocker(pod, Some(error.to_string())));
             }
         }
         if client.elapsed() >= deadline {
-            let mut still: Vec<String> = refusals;
+            let mut blockers = refusals;
             let going = left.iter().filter(|pod| pod.is_deleting());
-            still.extend(going.map(|pod| format!("Pod {}: it has not ended", pod.full_name())));
-            return Err(format!("after {} s: {}", timeout.as_secs(), still.join("; ")));
+            blockers.extend(going.map(|pod| blocker(pod, None)));
+            return Err(StepError::DrainTimedOut { timeout, blockers });
         }
         client.sleep(if refusals.is_empty() { POLL } else { RETRY }).await;
     }
+}
+
+fn blocker(pod: &Value, eviction_error: Option<String>) -> DrainBlocker {
+    DrainBlocker { namespace: pod.namespace().to_owned(), name: pod.name().to_owned(), eviction_error }
 }
 
 /// Returns the pods that have to leave.
@@ -68,10 +72,13 @@ async fn pods_on(
     client: &impl Client,
     pods: &GroupVersionResource,
     node: &str,
-) -> Result<Vec<Value>, String> {
+) -> Result<Vec<Value>, StepError> {
     let on_node = Request::list(pods, "")
         .with(|options| options.field_selector = format!("spec.nodeName={node}").into());
-    let listed = client.request(on_node).await.map_err(|error| format!("Node {node}: {error}"))?;
+    let listed = client
+        .request(on_node)
+        .await
+        .map_err(|error| StepError::Node { node: node.to_owned(), source: Box::new(error) })?;
     Ok(listed["items"].items().iter().filter(|pod| is_evicted_by_drain(pod)).cloned().collect())
 }
 

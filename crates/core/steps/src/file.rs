@@ -1,10 +1,10 @@
 //! Files of kind Steps.
 
-use crate::{Loader, Right, Step, Surroundings, read_steps, rights};
-use document::Document;
-use object::{GroupResource, Value, value, yaml};
+use crate::{Loader, Step, Surroundings, read_steps};
+use document::{Document, DocumentError};
+use object::{Value, yaml};
 use schema::{KubernetesVersion, Resource, Schema};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// A file of steps.
@@ -23,27 +23,24 @@ impl StepsFile<'_> {
     ///
     /// # Errors
     /// With the place of what is wrong.
-    pub fn read(&self, customs: &[Resource]) -> Result<Vec<Step>, String> {
-        let read = || {
-            let (document, value) = Document::parse(self.name, self.text)?;
-            let root = document.root(&value);
-            let mut fields = root.fields()?;
-            fields.header("Steps")?;
-            fields.get("metadata");
-            let schema = Schema::for_version(KubernetesVersion::LATEST);
-            let around = Surroundings {
-                schema,
-                customs,
-                faults_stop: Duration::ZERO,
-                load: self.load,
-                faults: &[],
-                has_machine: true,
-            };
-            let steps = read_steps(&fields.require("steps")?, &around)?;
-            fields.finish()?;
-            Ok(steps)
+    pub fn read(&self, customs: &[Resource]) -> Result<Vec<Step>, DocumentError> {
+        let (document, value) = Document::parse(self.name, self.text)?;
+        let root = document.root(&value);
+        let mut fields = root.fields()?;
+        fields.header("Steps")?;
+        fields.get("metadata");
+        let schema = Schema::for_version(KubernetesVersion::LATEST);
+        let around = Surroundings {
+            schema,
+            customs,
+            faults_stop: Duration::ZERO,
+            load: self.load,
+            faults: &[],
+            has_machine: true,
         };
-        read().map_err(|error: document::DocumentError| error.to_string())
+        let steps = read_steps(&fields.require("steps")?, &around)?;
+        fields.finish()?;
+        Ok(steps)
     }
 
     /// Gives the custom kinds that it speaks of, with the names that they most often have: no cluster is asked.
@@ -91,40 +88,4 @@ fn gather(value: &Value, found: &mut BTreeMap<(String, String, String), bool>) {
     }
     value.entries().for_each(|(_, value)| gather(value, found));
     value.items().iter().for_each(|value| gather(value, found));
-}
-
-/// Writes the least roles that steps need: one for each namespace, and one for what lies in none. `secret` is read beside them, by its
-/// namespace and name.
-pub fn roles(name: &str, steps: &[Step], secret: Option<(&str, &str)>) -> String {
-    let secret = secret.map(|(namespace, name)| Right {
-        namespace: namespace.to_owned(),
-        resource: GroupResource::new("", "secrets"),
-        name: name.to_owned(),
-        verb: "get",
-    });
-    let rights: BTreeSet<Right> = rights(steps).into_iter().chain(secret).collect();
-    let rights: Vec<Right> = rights.into_iter().collect();
-    let rule = |rights: &[Right]| {
-        let Right { resource, name, .. } = &rights[0];
-        let verbs: Value = rights.iter().map(|right| Value::from(right.verb)).collect();
-        let mut rule =
-            value!({"apiGroups": [&*resource.group], "resources": [&*resource.resource], "verbs": verbs});
-        if !name.is_empty() {
-            rule.set(&["resourceNames"], value!([name.as_str()]));
-        }
-        rule
-    };
-    let role = |rights: &[Right]| {
-        let rules = rights.chunk_by(|a, b| (&a.resource, &a.name) == (&b.resource, &b.name)).map(rule);
-        let kind = if rights[0].namespace.is_empty() { "ClusterRole" } else { "Role" };
-        let mut role = value!({
-            "apiVersion": "rbac.authorization.k8s.io/v1", "kind": kind, "metadata": {"name": name},
-            "rules": rules.collect::<Value>(),
-        });
-        if !rights[0].namespace.is_empty() {
-            role.set(&["metadata", "namespace"], rights[0].namespace.as_str());
-        }
-        format!("---\n{}", yaml::to_string(&role))
-    };
-    rights.chunk_by(|a, b| a.namespace == b.namespace).map(role).collect()
 }

@@ -10,8 +10,10 @@ mod check;
 mod created;
 mod definitions;
 mod drain;
+mod error;
 mod file;
 mod model;
+mod outcome;
 mod read;
 mod rights;
 
@@ -19,10 +21,12 @@ pub use act::{act, remember};
 pub use created::{Created, Tracking};
 pub use definitions::{defined, definitions};
 pub use drain::is_evicted_by_drain;
-pub use file::{StepsFile, roles};
+pub use error::{BoxError, ClientError, DrainBlocker, StepError};
+pub use file::StepsFile;
 pub use model::{Action, Condition, Repeat, Step, Target};
+pub use outcome::{StepFailure, StepOutcome, chapter};
 pub use read::{Surroundings, actions, read_objects, read_plain_steps, read_steps};
-pub use rights::{Right, rights};
+pub use rights::roles;
 
 use apiserver::{ApiError, Request};
 use object::Value;
@@ -50,19 +54,21 @@ pub trait Client {
     }
 
     /// Reads the objects of the cluster that the catalogue's rules are about.
-    fn look(&self) -> impl Future<Output = Result<View, String>>;
+    fn look(&self) -> impl Future<Output = Result<View, ClientError>>;
 
     /// Runs a command of the team, with some variables in its environment; gives what it writes. Beside a simulated cluster
     /// there is no machine for that.
-    fn run(&self, command: &str, variables: &[(&str, &str)]) -> impl Future<Output = Result<String, String>> {
+    fn run(
+        &self,
+        command: &str,
+        variables: &[(&str, &str)],
+    ) -> impl Future<Output = Result<String, ClientError>> {
         let _ = variables;
-        let why = format!("only on a real cluster there is a machine for {command:?}");
-        async { Err(why) }
+        std::future::ready(Err(ClientError::CommandsUnsupported { command: command.to_owned() }))
     }
 
     /// Has a fault begin that is described elsewhere. Nobody does that to a real cluster.
-    fn begin_fault(&self, name: &str) -> impl Future<Output = Result<(), String>> {
-        let why = format!("fault {name:?} can only begin in a simulated cluster");
-        async { Err(why) }
+    fn begin_fault(&self, name: &str) -> impl Future<Output = Result<(), ClientError>> {
+        std::future::ready(Err(ClientError::FaultsUnsupported { name: name.to_owned() }))
     }
 }

@@ -1,24 +1,48 @@
 //! What steps must be allowed to do.
 
 use crate::{Action, Step, Target};
+use api::rbac::{PolicyRule, Role};
 use object::{GroupResource, GroupVersionResource, ObjectExt, Value};
 use std::collections::BTreeSet;
 
 /// A verb on a resource: in a namespace, or everywhere if that is empty; on one object, or on all if it has no name.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Right {
+struct Right {
     /// The namespace.
-    pub namespace: String,
+    namespace: String,
     /// The resource, with its sub-resource after a slash.
-    pub resource: GroupResource,
+    resource: GroupResource,
     /// The object's name.
-    pub name: String,
+    name: String,
     /// The verb.
-    pub verb: &'static str,
+    verb: &'static str,
+}
+
+/// Returns the minimal roles for the steps: one Role per namespace, and a ClusterRole for cluster-wide permissions.
+/// `secret` is the namespace and name of a Secret that must also be readable.
+pub fn roles(name: &str, steps: &[Step], secret: Option<(&str, &str)>) -> Vec<Role> {
+    let mut rights = rights(steps);
+    rights.extend(secret.map(|(namespace, name)| Right {
+        namespace: namespace.to_owned(),
+        resource: GroupResource::new("", "secrets"),
+        name: name.to_owned(),
+        verb: "get",
+    }));
+    let rights: Vec<Right> = rights.into_iter().collect();
+    let rule = |rights: &[Right]| {
+        let Right { resource, name, .. } = &rights[0];
+        let verbs: Vec<&str> = rights.iter().map(|right| right.verb).collect();
+        PolicyRule::new(&resource.group, &[&resource.resource], &verbs).named(name)
+    };
+    let role = |rights: &[Right]| {
+        let rules = rights.chunk_by(|a, b| (&a.resource, &a.name) == (&b.resource, &b.name)).map(rule);
+        Role::new(name, &rights[0].namespace, rules)
+    };
+    rights.chunk_by(|a, b| a.namespace == b.namespace).map(role).collect()
 }
 
 /// Gives the rights without which steps cannot be done, and no others.
-pub fn rights(steps: &[Step]) -> BTreeSet<Right> {
+fn rights(steps: &[Step]) -> BTreeSet<Right> {
     let guards = steps.iter().flat_map(|step| &step.if_created).map(|target| on(target, "", "get"));
     let created = steps
         .iter()
@@ -99,5 +123,19 @@ fn of(action: &Action) -> Vec<Right> {
                 .collect()
         }
         Action::Sleep(_) | Action::Run(_) | Action::Fault(_) => Vec::new(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_scope_gets_one_role() {
+        let steps = [Step::new("cordon", Action::cordon("n1", true))];
+        let node = PolicyRule::new("", &["nodes"], &["patch"]).named("n1");
+        let secret = PolicyRule::new("", &["secrets"], &["get"]).named("db");
+        let expected = [Role::new("r", "", [node]), Role::new("r", "shop", [secret])];
+        assert_eq!(roles("r", &steps, Some(("shop", "db"))), expected);
     }
 }

@@ -2,32 +2,36 @@
 
 use super::requests::CRD;
 use object::{ObjectExt, Value};
-use report::{Finding, ObjectRef};
+use report::{Code, Finding, ObjectRef};
 
 /// What lacks an object that a program may create, such as a certificate.
-const OBJECT_MISSING: [&str; 5] = [
-    "CONFIG_MAP_MISSING",
-    "POD_CONFIG_MISSING",
-    "PULL_SECRET_MISSING",
-    "ROUTE_TLS_SECRET_MISSING",
-    "SECRET_MISSING",
+const OBJECT_MISSING: [Code; 5] = [
+    Code::CONFIG_MAP_MISSING,
+    Code::POD_CONFIG_MISSING,
+    Code::PULL_SECRET_MISSING,
+    Code::ROUTE_TLS_SECRET_MISSING,
+    Code::SECRET_MISSING,
 ];
 /// What lacks pods.
-pub(super) const PODS_MISSING: [&str; 4] =
-    ["POLICY_SELECTS_NOTHING", "ROUTE_NO_ENDPOINTS", "SERVICE_SELECTS_NOTHING", "WEBHOOK_IDLE"];
+pub(super) const PODS_MISSING: [Code; 4] = [
+    Code::POLICY_SELECTS_NOTHING,
+    Code::ROUTE_NO_ENDPOINTS,
+    Code::SERVICE_SELECTS_NOTHING,
+    Code::WEBHOOK_IDLE,
+];
 /// What lacks a status that only a controller outside of Kubernetes writes.
-const STATUS_MISSING: [&str; 6] = [
-    "GATEWAY_CLASS_REFUSED",
-    "GATEWAY_LISTENER_BROKEN",
-    "GATEWAY_NOT_PROGRAMMED",
-    "GATEWAY_ROUTE_REFUSED",
-    "RESOURCE_CLAIM_WAITING",
-    "SERVICE_NO_ADDRESS",
+const STATUS_MISSING: [Code; 6] = [
+    Code::GATEWAY_CLASS_REFUSED,
+    Code::GATEWAY_LISTENER_BROKEN,
+    Code::GATEWAY_NOT_PROGRAMMED,
+    Code::GATEWAY_ROUTE_REFUSED,
+    Code::RESOURCE_CLAIM_WAITING,
+    Code::SERVICE_NO_ADDRESS,
 ];
 
 /// Returns why a finding may not occur in the real cluster.
 pub(super) fn excuse(finding: &Finding, manifests: &[Value], has_real_nodes: bool) -> Option<String> {
-    let (code, namespace) = (finding.code.as_str(), finding.object.namespace.as_str());
+    let (code, namespace) = (Code::parse(&finding.code)?, finding.object.namespace.as_str());
     let is_custom = |object: &&Value| {
         let group = schema::split_api_version(object.api_version()).0;
         group.contains('.') && !group.ends_with(".k8s.io")
@@ -45,22 +49,26 @@ pub(super) fn excuse(finding: &Finding, manifests: &[Value], has_real_nodes: boo
         {
             "an operator may create its pods"
         }
-        "POLICY_SELECTS_NOTHING" | "SERVICE_SELECTS_NOTHING"
+        Code::POLICY_SELECTS_NOTHING | Code::SERVICE_SELECTS_NOTHING
             if has_operator && selects_unknown_label(finding, manifests) =>
         {
             "an operator may create or label its pods"
         }
-        "STATEFULSET_SERVICE_MISSING" if manifest(finding, manifests)?["spec"]["replicas"].int() <= 1 => {
+        Code::STATEFULSET_SERVICE_MISSING if manifest(finding, manifests)?["spec"]["replicas"].int() <= 1 => {
             "its headless Service is missing, but a single replica has no peers that need it"
         }
-        "CLASS_DRIVER_MISSING" | "CLAIM_DRIVER_MISSING" if has_operator => {
+        Code::CLASS_DRIVER_MISSING | Code::CLAIM_DRIVER_MISSING if has_operator => {
             "an operator may register the CSI driver"
         }
-        "AUTOSCALER_STUCK" if manifests.iter().any(|object| is_custom(&object)) => {
+        Code::AUTOSCALER_STUCK if manifests.iter().any(|object| is_custom(&object)) => {
             "its target may be a custom resource"
         }
-        "AUTOSCALER_NO_METRICS" if has_other_metrics(finding, manifests) => "its metrics are not simulated",
-        "POD_UNSCHEDULABLE" | "NODE_FULL" | "ROLLOUT_NO_ROOM" if !has_real_nodes => "the input has no Nodes",
+        Code::AUTOSCALER_NO_METRICS if has_other_metrics(finding, manifests) => {
+            "its metrics are not simulated"
+        }
+        Code::POD_UNSCHEDULABLE | Code::NODE_FULL | Code::ROLLOUT_NO_ROOM if !has_real_nodes => {
+            "the input has no Nodes"
+        }
         _ => return None,
     };
     Some(excuse.to_owned())
@@ -72,17 +80,20 @@ pub(super) fn role_that_may_create<'a>(finding: &Finding, manifests: &'a [Value]
         rule[field].items().iter().any(|item| *item == "*" || wanted.contains(&item.str()))
     };
     let allows = |rule: &Value| has(rule, "verbs", &["create"]) && has(rule, "resources", &["secrets"]);
-    let is_secret = finding.code != "CONFIG_MAP_MISSING" && !finding.title.contains("ConfigMap");
+    let mut referenced = finding.evidence.iter().filter_map(|evidence| evidence.object.as_ref());
+    let is_secret =
+        finding.code != Code::CONFIG_MAP_MISSING && !referenced.any(|object| object.kind == "ConfigMap");
     let applies = |role: &Value| {
         role.kind() == "ClusterRole" || role.kind() == "Role" && role.namespace() == finding.object.namespace
     };
-    let roles = manifests.iter().filter(|_| is_secret && OBJECT_MISSING.contains(&finding.code.as_str()));
+    let roles =
+        manifests.iter().filter(|_| is_secret && OBJECT_MISSING.iter().any(|code| finding.code == *code));
     roles.into_iter().find(|role| applies(role) && role["rules"].items().iter().any(allows))
 }
 
 /// Returns whether two findings have one cause: a Secret, ConfigMap or ServiceAccount that several workloads need.
 pub(super) fn miss_the_same_object(one: &Finding, other: &Finding) -> bool {
-    (OBJECT_MISSING.contains(&one.code.as_str()) || one.code == "ACCOUNT_MISSING")
+    (OBJECT_MISSING.iter().any(|code| one.code == *code) || one.code == Code::ACCOUNT_MISSING)
         && (&one.code, &one.object.namespace) == (&other.code, &other.object.namespace)
         && missing_name(one).is_some_and(|name| missing_name(other) == Some(name))
 }

@@ -6,7 +6,7 @@ mod requests;
 
 use crate::losses::count;
 use object::{GroupVersionResource, ObjectExt, Value, value};
-use report::{Chapter, Finding, ObjectRef, Outcome, Table, plural};
+use report::{Chapter, Code, Finding, ObjectRef, Outcome, Table, plural};
 use requests::{CRD, Fate, Kinds};
 use scenario::simulation::{self, SimulationError, concerned, some_of, version_of};
 use scenario::{InitialState, RecordOptions, ScenarioBuilder, Settings};
@@ -153,7 +153,7 @@ impl Installation {
                 finding
                     .remedy
                     .insert(0, format!("no action is needed if a program creates it, which {role} allows"));
-            } else if finding.code == "ACCOUNT_MISSING" {
+            } else if finding.code == Code::ACCOUNT_MISSING {
                 // Unless the input lists all ServiceAccounts, the simulated API server admits the pods; a real one does not.
                 finding.outcome = Outcome::Fail;
             }
@@ -215,8 +215,8 @@ impl Installation {
     fn follows_from_rejection(&self, finding: &Finding) -> bool {
         let is_separator = |c: char| !c.is_alphanumeric() && !"-.".contains(c);
         let is_named = |name: &str| finding.title.split(is_separator).any(|word| word == name);
-        let lacks_pods =
-            excuses::PODS_MISSING.contains(&finding.code.as_str()) || finding.code == "WEBHOOK_DOWN";
+        let lacks_pods = excuses::PODS_MISSING.iter().any(|code| finding.code == *code)
+            || finding.code == Code::WEBHOOK_DOWN;
         self.rejected.values().flatten().any(|rejected| {
             let places = [rejected.namespace.as_str(), finding.object.namespace.as_str()];
             (places[0] == places[1] || places.contains(&""))
@@ -244,7 +244,7 @@ impl Installation {
             let state = format!("{ready} of {desired} pods ready");
             if ready < desired && !explained.contains(&name) {
                 self.findings.push(
-                    Finding::new("ARRIVAL_NOT_READY", Outcome::Fail, name.clone(), format!("would have {state}"))
+                    Finding::new(Code::ARRIVAL_NOT_READY, Outcome::Fail, name.clone(), format!("would have {state}"))
                         .because("the manifests were applied to a simulated copy of this cluster")
                         .remedy("to inspect the pods, start a copy with seaworthy up --manifests and apply the manifests"),
                 );
@@ -260,7 +260,7 @@ impl Installation {
         chapter.findings = self.findings;
         for ((message, remedy), objects) in self.rejected {
             let mut finding = Finding::new(
-                "ARRIVAL_REFUSED",
+                Code::ARRIVAL_REFUSED,
                 Outcome::Fail,
                 objects[0].clone(),
                 format!("would be rejected: {message}"),
@@ -288,7 +288,7 @@ fn missing_namespace(namespace: &Value, users: &[&Value]) -> Finding {
     let name = namespace.name();
     let title = format!("does not exist, and the manifests put {} into it", plural(users.len(), "object"));
     let outcome = if is_chart { Outcome::Warn } else { Outcome::Fail };
-    let finding = Finding::new("ARRIVAL_REFUSED", outcome, ObjectRef::of(namespace), title)
+    let finding = Finding::new(Code::ARRIVAL_REFUSED, outcome, ObjectRef::of(namespace), title)
         .because(
             "the API server rejects objects in a namespace that does not exist; they were tried as if it did",
         )

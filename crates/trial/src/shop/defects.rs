@@ -6,6 +6,7 @@ use crate::act::{Act, Deed};
 use controlplane::behaviour::{Behaviour, Course, Span, Target};
 use controlplane::{NodeConfig, kinds};
 use object::{Value, value};
+use report::Code;
 use std::time::Duration;
 
 /// A fault with the findings that it must lead to.
@@ -67,7 +68,7 @@ fn memory_leak(shop: &Shop) -> Defect {
         story: format!(
             "{name} 1.1.0 leaks: its container is OOM-killed every few minutes, and shown Running"
         ),
-        expected: vec![Expected::of_deployment("POD_OOM_KILLED", shop, name)],
+        expected: vec![Expected::of_deployment(Code::POD_OOM_KILLED, shop, name)],
         acts: vec![
             Act::at(Duration::ZERO, behave(of_image(name, "1.1.0"), leaks)),
             Act::at(RELEASES, release(shop.namespace, name, container(name, "1.1.0"))),
@@ -84,7 +85,7 @@ fn node_replaced(shop: &Shop) -> Defect {
         name: "node-replaced",
         story: format!("the node of {pod} was replaced; claim {claim} lies on the old one's disk"),
         expected: vec![Expected {
-            code: "VOLUME_NODE_GONE",
+            code: Code::VOLUME_NODE_GONE,
             kind: "PersistentVolumeClaim",
             namespace: shop.namespace.to_owned(),
             name: claim,
@@ -108,8 +109,8 @@ fn readiness_lost(shop: &Shop) -> Defect {
             "{controller} was upgraded to 2.0.0 and restarted {name}, whose pods have not been ready since"
         ),
         expected: vec![
-            Expected::of_deployment("POD_NOT_READY", shop, name),
-            Expected::of_service("ROUTE_NO_ENDPOINTS", shop, name),
+            Expected::of_deployment(Code::POD_NOT_READY, shop, name),
+            Expected::of_service(Code::ROUTE_NO_ENDPOINTS, shop, name),
         ],
         acts: vec![
             Act::at(RELEASES + minutes(2), release(PLATFORM, controller, container(controller, "2.0.0"))),
@@ -127,7 +128,7 @@ fn image_misspelt(shop: &Shop) -> Defect {
         story: format!(
             "{name} was released as {version}, with the letter O for a zero: there is no such image"
         ),
-        expected: vec![Expected::of_deployment("POD_IMAGE_PULL", shop, name)],
+        expected: vec![Expected::of_deployment(Code::POD_IMAGE_PULL, shop, name)],
         acts: vec![
             Act::at(Duration::ZERO, behave(of_image(name, version), missing)),
             Act::at(RELEASES + minutes(4), release(shop.namespace, name, container(name, version))),
@@ -142,7 +143,7 @@ fn crash_loop(shop: &Shop) -> Defect {
     Defect {
         name: "crash-loop",
         story: format!("{name} 1.1.0 ends seconds after its start"),
-        expected: vec![Expected::of_deployment("POD_CRASH_LOOP", shop, name)],
+        expected: vec![Expected::of_deployment(Code::POD_CRASH_LOOP, shop, name)],
         acts: vec![
             Act::at(Duration::ZERO, behave(of_image(name, "1.1.0"), crashes)),
             Act::at(RELEASES + minutes(5), release(shop.namespace, name, container(name, "1.1.0"))),
@@ -156,7 +157,7 @@ fn request_too_large(shop: &Shop) -> Defect {
     Defect {
         name: "request-too-large",
         story: format!("{name} 1.1.0 asks for 64 CPUs, which no node has"),
-        expected: vec![Expected::of_deployment("POD_UNSCHEDULABLE", shop, name)],
+        expected: vec![Expected::of_deployment(Code::POD_UNSCHEDULABLE, shop, name)],
         acts: vec![Act::at(RELEASES + minutes(6), release(shop.namespace, name, asks))],
     }
 }
@@ -167,7 +168,7 @@ fn driver_removed(shop: &Shop) -> Defect {
         name: "driver-removed",
         story: format!("driver {driver} was removed before claim {} was made", shop.exporter),
         expected: vec![Expected {
-            code: "CLAIM_DRIVER_MISSING",
+            code: Code::CLAIM_DRIVER_MISSING,
             kind: "StorageClass",
             namespace: String::new(),
             name: objects::ARCHIVE_CLASS.to_owned(),
@@ -181,7 +182,7 @@ fn service_deleted(shop: &Shop) -> Defect {
     Defect {
         name: "service-deleted",
         story: format!("Service {name} was deleted, and its route was not"),
-        expected: vec![Expected::of_service("ROUTE_SERVICE_MISSING", shop, name)],
+        expected: vec![Expected::of_service(Code::ROUTE_SERVICE_MISSING, shop, name)],
         acts: vec![Act::at(RELEASES + minutes(7), Deed::delete(&kinds::SERVICES, shop.namespace, name))],
     }
 }
@@ -192,7 +193,7 @@ fn port_renamed(shop: &Shop) -> Defect {
     Defect {
         name: "port-renamed",
         story: format!("the port of Service {name} was renamed to web, and its route still says http"),
-        expected: vec![Expected::of_service("ROUTE_PORT_MISSING", shop, name)],
+        expected: vec![Expected::of_service(Code::ROUTE_PORT_MISSING, shop, name)],
         acts: vec![Act::at(
             RELEASES + minutes(8),
             Deed::patch(&kinds::SERVICES, shop.namespace, name, ports),
@@ -206,7 +207,7 @@ fn node_lost(shop: &Shop) -> Defect {
         name: "node-lost",
         story: format!("the machine of node {node} died and nobody brought it back"),
         expected: vec![Expected {
-            code: "POD_NODE_LOST",
+            code: Code::POD_NODE_LOST,
             kind: "Node",
             namespace: String::new(),
             name: node.clone(),
@@ -223,7 +224,7 @@ fn job_fails(shop: &Shop) -> Defect {
         name: "job-fails",
         story: format!("what Job {name} reads is gone: it failed as often as it may be tried again"),
         expected: vec![Expected {
-            code: "POD_JOB_FAILED",
+            code: Code::POD_JOB_FAILED,
             kind: "Job",
             namespace: shop.namespace.to_owned(),
             name: name.to_owned(),
@@ -233,7 +234,7 @@ fn job_fails(shop: &Shop) -> Defect {
 }
 
 /// Names an object of the shop that a finding must name.
-fn expected(code: &'static str, kind: &'static str, shop: &Shop, name: &str) -> Vec<Expected> {
+fn expected(code: Code, kind: &'static str, shop: &Shop, name: &str) -> Vec<Expected> {
     vec![Expected { code, kind, namespace: shop.namespace.to_owned(), name: name.to_owned() }]
 }
 
@@ -247,7 +248,7 @@ fn target_renamed(shop: &Shop) -> Defect {
     Defect {
         name: "target-renamed",
         story: format!("Deployment {name} got another name, and its autoscaler still looks for the old one"),
-        expected: expected("AUTOSCALER_TARGET_MISSING", "HorizontalPodAutoscaler", shop, name),
+        expected: expected(Code::AUTOSCALER_TARGET_MISSING, "HorizontalPodAutoscaler", shop, name),
         acts: vec![Act::at(minutes(22), Deed::Create(vec![autoscaler]))],
     }
 }
@@ -262,7 +263,7 @@ fn class_missing(shop: &Shop) -> Defect {
     Defect {
         name: "class-missing",
         story: format!("claim {name} asks for class fast, which this cluster does not have"),
-        expected: expected("CLAIM_CLASS_MISSING", "PersistentVolumeClaim", shop, name),
+        expected: expected(Code::CLAIM_CLASS_MISSING, "PersistentVolumeClaim", shop, name),
         acts: vec![Act::at(minutes(22), Deed::Create(made))],
     }
 }
@@ -276,7 +277,7 @@ fn selector_misspelt(shop: &Shop) -> Defect {
     Defect {
         name: "selector-misspelt",
         story: format!("Service {name} selects {name}s, and its pods are called {name}"),
-        expected: expected("SERVICE_SELECTS_NOTHING", "Service", shop, name),
+        expected: expected(Code::SERVICE_SELECTS_NOTHING, "Service", shop, name),
         acts: vec![Act::at(minutes(23), Deed::Create(made))],
     }
 }
@@ -298,7 +299,7 @@ fn webhook_left(_: &Shop) -> Defect {
             "{name} was uninstalled, and its webhook was left behind: no Secret can be made any more"
         ),
         expected: vec![Expected {
-            code: "WEBHOOK_DOWN",
+            code: Code::WEBHOOK_DOWN,
             kind: "ValidatingWebhookConfiguration",
             namespace: String::new(),
             name: name.to_owned(),
@@ -318,7 +319,7 @@ fn plugin_missing(_: &Shop) -> Defect {
         name: "plugin-missing",
         story: format!("node {node} has a GPU, and no device plugin runs there to offer it"),
         expected: vec![Expected {
-            code: "DEVICES_NOT_ADVERTISED",
+            code: Code::DEVICES_NOT_ADVERTISED,
             kind: "Node",
             namespace: String::new(),
             name: node.to_owned(),

@@ -16,7 +16,7 @@ use controlplane::NodeConfig;
 use draw::Draw;
 use object::{Value, value};
 use objects::Pool;
-use report::{Finding, ObjectRef};
+use report::{Code, Finding, ObjectRef};
 use std::time::Duration;
 
 /// The namespace of what the platform team runs.
@@ -37,7 +37,7 @@ const fn minutes(count: u64) -> Duration {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Expected {
     /// The finding's code.
-    pub code: &'static str,
+    pub code: Code,
     /// The kind of an object that it must name.
     pub kind: &'static str,
     /// That object's namespace, empty for none.
@@ -47,11 +47,11 @@ pub struct Expected {
 }
 
 impl Expected {
-    fn of_deployment(code: &'static str, shop: &Shop, name: &str) -> Self {
+    fn of_deployment(code: Code, shop: &Shop, name: &str) -> Self {
         Self { code, kind: "Deployment", namespace: shop.namespace.to_owned(), name: name.to_owned() }
     }
 
-    fn of_service(code: &'static str, shop: &Shop, name: &str) -> Self {
+    fn of_service(code: Code, shop: &Shop, name: &str) -> Self {
         Self { code, kind: "Service", namespace: shop.namespace.to_owned(), name: name.to_owned() }
     }
 

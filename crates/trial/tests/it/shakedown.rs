@@ -44,7 +44,8 @@ fn each_fault_makes_exactly_its_findings(seeds: std::ops::Range<u64>) -> BTreeSe
         let (_, without) = run(seed, &[defect.name]);
         check(seed, &without);
         let (mut before, after) = (findings(&chapter), findings(&without));
-        let is_of_fault = |text: &str| defect.expected.iter().any(|expected| text.starts_with(expected.code));
+        let is_of_fault =
+            |text: &str| defect.expected.iter().any(|expected| text.starts_with(expected.code.as_str()));
         let missing: Vec<String> =
             before.iter().filter(|(id, _)| !after.contains_key(*id)).map(|(_, t)| t.clone()).collect();
         assert_eq!(missing.len(), defect.expected.len(), "seed {seed}, without {}: {missing:?}", defect.name);

@@ -4,7 +4,7 @@
 use crate::workloads::{is_ready, ready_of_wanted};
 use object::diff::changes;
 use object::{ObjectExt, Quantity, Value, json};
-use report::{Chapter, Finding, ObjectRef, Outcome, Table, plural};
+use report::{Chapter, Code, Finding, ObjectRef, Outcome, Table, plural};
 use source::Loaded;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -112,7 +112,7 @@ pub fn compare([one, other]: [(&str, &Loaded); 2]) -> Chapter {
         let title = differences([(one.0, &here), (other.0, &there)]);
         let why = format!("a rehearsal on {} does not show {}", other.0, aspect.unsaid);
         let object = ObjectRef::new("", aspect.name, "", "");
-        chapter.findings.push(Finding::new("COPY_DIFFERS", Outcome::Warn, object, title).because(why));
+        chapter.findings.push(Finding::new(Code::COPY_DIFFERS, Outcome::Warn, object, title).because(why));
     }
     chapter.tables.push(sizes([one, other]));
     let told =

@@ -1,7 +1,7 @@
 //! Names that follow from others by a hash: under other names they are others.
 
 use object::{GroupResource, ObjectExt, Value};
-use ring::digest::{SHA256, digest};
+use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;
 
 /// How long the name of an attachment is: `csi-` and 32 bytes.
@@ -23,11 +23,8 @@ pub(crate) fn name_again(objects: &mut [(GroupResource, Value)]) {
         }
         let spec = &attachment["spec"];
         let Some(handle) = handles.get(spec["source"]["persistentVolumeName"].str()) else { continue };
-        let hashed = digest(
-            &SHA256,
-            format!("{handle}{}{}", spec["attacher"].str(), spec["nodeName"].str()).as_bytes(),
-        );
-        let name: String = hashed.as_ref().iter().map(|byte| format!("{byte:02x}")).collect();
+        let hashed = Sha256::digest(format!("{handle}{}{}", spec["attacher"].str(), spec["nodeName"].str()));
+        let name: String = hashed.iter().map(|byte| format!("{byte:02x}")).collect();
         attachment.set(&["metadata", "name"], format!("csi-{name}"));
     }
 }

@@ -13,13 +13,15 @@ mod load;
 mod names;
 mod packed;
 mod rename;
+mod summary;
 mod take;
 mod workloads;
 
 pub use anonymise::{Anonymised, anonymise, chance};
 pub use archive::{Written, write};
 pub use diff::compare;
-pub use load::{Claim, Data, LoadError, Outcome, Readiness, Say, load};
+pub use load::{Claim, Data, DataError, LoadError, Outcome, Readiness, Say, load};
 pub use names::{Name, Names};
-pub use rename::{Renamed, rename};
-pub use take::take;
+pub use rename::{LeftoverName, NameCollision, Renamed, rename};
+pub use summary::{describe, missing_lists};
+pub use take::{record_of, take};

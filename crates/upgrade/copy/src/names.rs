@@ -1,6 +1,6 @@
 //! The names that a copy gets, as a file says them.
 
-use aho_corasick::AhoCorasick;
+use aho_corasick::{AhoCorasick, BuildError};
 use document::{Document, Node, Read};
 use std::borrow::Cow;
 
@@ -49,14 +49,13 @@ impl Names {
         fields.finish()?;
         match names.len() {
             0 => Err(node.error("which names? - {from: OLD, to: NEW}")),
-            1..=NAMES_MAX => Self::new(names).map_err(|why| node.error(why)),
+            1..=NAMES_MAX => Self::new(names).map_err(|why| node.error(why.to_string())),
             _ => Err(node.error(format!("more than {NAMES_MAX} names"))),
         }
     }
 
-    fn new(names: Vec<Name>) -> Result<Self, String> {
-        let search =
-            AhoCorasick::new(names.iter().map(|name| &name.from)).map_err(|error| error.to_string())?;
+    fn new(names: Vec<Name>) -> Result<Self, BuildError> {
+        let search = AhoCorasick::new(names.iter().map(|name| &name.from))?;
         Ok(Self { names, search })
     }
 

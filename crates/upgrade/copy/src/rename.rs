@@ -20,14 +20,33 @@ pub struct Renamed {
     /// How often each name was found, in the order of the names.
     pub counts: Vec<usize>,
     /// Where a name still stands, because it is signed or in a form that is not understood: object, field and name.
-    pub left: Vec<(String, String, String)>,
+    pub leftovers: Vec<LeftoverName>,
+}
+
+/// An occurrence of an old name that could not be replaced.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct LeftoverName {
+    /// The kind and new name of the object.
+    pub object: String,
+    pub field: String,
+    pub name: String,
+}
+
+/// Two objects would get the same name.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{resource}: {first} and {second} would both be {new_name}")]
+pub struct NameCollision {
+    pub resource: String,
+    pub first: String,
+    pub second: String,
+    pub new_name: String,
 }
 
 /// Gives the objects of a view under other names.
 ///
 /// # Errors
 /// When two objects would have the same name then.
-pub fn rename(view: &View, names: &Names) -> Result<Renamed, String> {
+pub fn rename(view: &View, names: &Names) -> Result<Renamed, NameCollision> {
     let mut renamed = Renamed { counts: vec![0; names.names().len()], ..Renamed::default() };
     let mut places: BTreeMap<(GroupResource, String), String> = BTreeMap::new();
     for (resource, object) in view.snapshot().iter() {
@@ -37,10 +56,19 @@ pub fn rename(view: &View, names: &Names) -> Result<Renamed, String> {
         let resource = GroupResource::new(&part(&resource.group), &part(&resource.resource));
         let (old_name, name) = (object.full_name(), new.full_name());
         if let Some(other) = places.insert((resource.clone(), name.clone()), old_name.clone()) {
-            return Err(format!("{resource}: {other} and {old_name} would both be {name}"));
+            return Err(NameCollision {
+                resource: resource.to_string(),
+                first: other,
+                second: old_name,
+                new_name: name,
+            });
         }
         look_for_rest(&new, names, &mut Vec::new(), &mut |field, left| {
-            renamed.left.push((format!("{} {name}", new.kind()), field, left));
+            renamed.leftovers.push(LeftoverName {
+                object: format!("{} {name}", new.kind()),
+                field,
+                name: left,
+            });
         });
         renamed.objects.push((resource, new));
     }

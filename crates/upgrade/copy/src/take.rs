@@ -1,14 +1,13 @@
 //! Taking a copy: every list of a live cluster, and what its kubelets are set to.
 
 use futures_util::{StreamExt, stream};
-use http::Method;
-use object::json;
-use source::{Access, Connection, Loaded, Options, Record, SourceError, UnreadList, escape};
+use kubeclient::{Client, ClientConfig, RequestError, escape};
+use object::{ObjectExt, json};
+use source::{Loaded, Options, Record, SourceError, UnreadList};
 use std::collections::BTreeMap;
-use std::path::PathBuf;
 
 /// How many kubelets are asked at the same time.
-const ASKED_AT_ONCE: usize = 6;
+const CONCURRENCY: usize = 6;
 /// What the right to ask a kubelet is for.
 const PROXY: &str = "nodes/proxy";
 
@@ -16,41 +15,35 @@ const PROXY: &str = "nodes/proxy";
 ///
 /// # Errors
 /// When the cluster cannot be reached. What could not be read is in the view and in the record.
-pub fn take(access: &Access, options: &Options<'_>) -> Result<Loaded, SourceError> {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-    let runtime =
-        runtime.map_err(|reason| SourceError::Unreadable { path: PathBuf::from("network"), reason })?;
-    runtime.block_on(async {
-        let connection = Connection::open(access).await?;
-        let mut loaded = connection.read(&Options { stored_form: true, ..*options }).await?;
-        let nodes: Vec<String> =
-            loaded.view.list("nodes").map(|node| node["metadata"]["name"].str().to_owned()).collect();
-        let asked = settings(&connection, &nodes).await;
-        if let Some(record) = &mut loaded.record {
-            keep(record, &loaded.view, asked);
-        }
-        Ok(loaded)
-    })
+pub async fn take(config: &ClientConfig, options: &Options<'_>) -> Result<Loaded, SourceError> {
+    let client = Client::open(config).await?;
+    let mut loaded = source::read_cluster(&client, &Options { stored_form: true, ..*options }).await?;
+    let nodes: Vec<String> = loaded.view.list("nodes").map(|node| node.name().to_owned()).collect();
+    let settings = settings(&client, &nodes).await;
+    if let Some(record) = &mut loaded.record {
+        complete_record(record, &loaded.view, settings);
+    }
+    Ok(loaded)
 }
 
 /// The settings of kubelets, each with the nodes that have it, and why others did not tell theirs.
-type Settings = Result<BTreeMap<String, Vec<String>>, String>;
+type Settings = Result<BTreeMap<String, Vec<String>>, RequestError>;
 
-async fn settings(connection: &Connection, nodes: &[String]) -> Settings {
+async fn settings(client: &Client, nodes: &[String]) -> Settings {
     let ask = async |node: &String| {
         let path = format!("/api/v1/nodes/{}/proxy/configz", escape(node));
-        let answer = connection.send(Method::GET, &path, None).await;
+        let answer = client.get(&path).await;
         answer.map(|answer| (node.clone(), json::to_string(&answer["kubeletconfig"])))
     };
     // Who may not ask one may ask none.
     let Some((first, others)) = nodes.split_first() else { return Ok(BTreeMap::new()) };
     let first = ask(first).await;
-    if let Err(refusal) = &first
-        && refusal.code == 403
+    if let Err(error) = &first
+        && error.code() == Some(403)
     {
-        return Err(refusal.reason.clone());
+        return Err(error.clone());
     }
-    let others: Vec<_> = stream::iter(others).map(ask).buffered(ASKED_AT_ONCE).collect().await;
+    let others: Vec<_> = stream::iter(others).map(ask).buffered(CONCURRENCY).collect().await;
     let mut settings: BTreeMap<String, Vec<String>> = BTreeMap::new();
     // A node that is silent tells nothing, which its status says already.
     for (node, config) in [first].into_iter().chain(others).flatten() {
@@ -59,13 +52,28 @@ async fn settings(connection: &Connection, nodes: &[String]) -> Settings {
     Ok(settings)
 }
 
-fn keep(record: &mut Record, view: &view::View, settings: Settings) {
+fn complete_record(record: &mut Record, view: &view::View, settings: Settings) {
     record.unread =
         view.unread().iter().filter(|unread| !unread.is_not_given).map(UnreadList::from).collect();
     match settings {
         Ok(settings) => record.kubelets = settings,
-        Err(reason) => {
+        Err(error) => {
+            let reason = error.to_string();
+            tracing::debug!(reason, "kubelet configurations could not be read");
             record.unread.push(UnreadList { resource: PROXY.to_owned(), reason, ..UnreadList::default() });
         }
     }
+}
+
+/// Gives what a copy says of itself; files that say nothing are taken for one that was taken when they were written.
+pub fn record_of(loaded: &Loaded) -> Record {
+    let unsaid = || Record {
+        format: source::RECORD_FORMAT,
+        taken: loaded.view.now().rfc3339(),
+        kubernetes_version: loaded.view.kubernetes_version().unwrap_or_default().to_owned(),
+        secrets: true,
+        unread: loaded.view.unread().iter().map(UnreadList::from).collect(),
+        ..Record::default()
+    };
+    loaded.record.clone().unwrap_or_else(unsaid)
 }

@@ -1,37 +1,57 @@
-//! Commands of the team, run by a shell.
+//! Runs the user's commands in a shell.
 
+use std::io;
 use std::process::Command;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-/// This many lines of a failed command's output are shown.
+/// The number of lines of a failed command's output that its error includes.
 const LINES_MAX: usize = 20;
 
-/// Runs a command, and returns its standard output.
-///
-/// # Errors
-/// When it fails, with the end of its output, or when it takes longer than `limit`.
+/// Why a command failed. `tail` has the last lines of its stderr, or of its stdout if stderr is empty.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum CommandError {
+    #[error("/bin/sh could not be run: {0}")]
+    Spawn(#[source] io::Error),
+    #[error("the command {0}")]
+    TimedOut(#[source] io::Error),
+    #[error("the command ended with exit code {code}{}", on_new_lines(tail))]
+    ExitCode { code: i32, tail: Vec<String> },
+    #[error("the command was ended by a signal{}", on_new_lines(tail))]
+    Signal { tail: Vec<String> },
+}
+
+fn on_new_lines(lines: &[String]) -> String {
+    lines.iter().map(|line| format!("\n{line}")).collect()
+}
+
+/// Runs a command with additional environment variables, and returns its stdout.
 pub(crate) async fn run(
     command: &str,
     variables: &[(&str, &str)],
-    limit: Duration,
-) -> Result<String, String> {
+    timeout: Duration,
+) -> Result<String, CommandError> {
     let mut shell = Command::new("/bin/sh");
     shell.args(["-c", command]).envs(variables.iter().copied());
-    let ran = tokio::task::spawn_blocking(move || host::process::output(&mut shell, limit)).await;
-    let output = ran.map_err(std::io::Error::other).flatten().map_err(|error| match error.kind() {
-        std::io::ErrorKind::TimedOut => format!("the command {error}"),
-        _ => format!("/bin/sh could not be run: {error}"),
+    let started = Instant::now();
+    let result = tokio::task::spawn_blocking(move || host::process::output(&mut shell, timeout)).await;
+    let output = result.map_err(io::Error::other).flatten().map_err(|error| match error.kind() {
+        io::ErrorKind::TimedOut => CommandError::TimedOut(error),
+        _ => CommandError::Spawn(error),
     })?;
+    // The command line is not logged, because it may contain credentials.
+    tracing::debug!(status = %output.status, elapsed = ?started.elapsed(), "shell command exited");
     let [stdout, stderr] =
         [output.stdout, output.stderr].map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
-    let how = match output.status.code() {
-        Some(0) => return Ok(stdout),
-        Some(code) => format!("the command ended with exit code {code}"),
-        None => "the command was ended by a signal".to_owned(),
-    };
-    let said = if stderr.trim().is_empty() { stdout } else { stderr };
-    let last: Vec<&str> = said.trim_end().lines().rev().take(LINES_MAX).collect();
-    Err([how.as_str()].into_iter().chain(last.into_iter().rev()).collect::<Vec<_>>().join("\n"))
+    if output.status.success() {
+        return Ok(stdout);
+    }
+    let text = if stderr.trim().is_empty() { stdout } else { stderr };
+    let mut tail: Vec<String> = text.trim_end().lines().rev().take(LINES_MAX).map(str::to_owned).collect();
+    tail.reverse();
+    Err(match output.status.code() {
+        Some(code) => CommandError::ExitCode { code, tail },
+        None => CommandError::Signal { tail },
+    })
 }
 
 #[cfg(test)]
@@ -43,6 +63,6 @@ mod tests {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
         let failed =
             runtime.block_on(run("echo said; echo $WHY >&2; exit 3", &[("WHY", "why")], Duration::MAX));
-        assert_eq!(failed.expect_err("it fails"), "the command ended with exit code 3\nwhy");
+        assert_eq!(failed.expect_err("it fails").to_string(), "the command ended with exit code 3\nwhy");
     }
 }

@@ -1,65 +1,86 @@
-//! A real cluster on which an upgrade is rehearsed: its API, and the commands of its team on this machine.
+//! Runs steps and upgrade plans against a real cluster.
 //!
-//! What is done there, and when it stops, is decided by [`rehearse::upgrade`].
+//! This crate implements [`steps::Client`] and [`rehearse::Staging`] with a [`kubeclient::Client`] for API requests and
+//! `/bin/sh` for the user's commands. [`upgrade`] applies an upgrade plan; [`run_steps`] runs a file of kind `Steps`.
 //!
-//! This crate must never decide what is wrong with a cluster, or show anything.
+//! # Invariants
+//!
+//! - Each write request is sent once. Only the step that issued it decides whether to retry.
+//! - Every command has a timeout, after which its process group is killed.
+//! - What an upgrade does and when it stops is decided by [`rehearse`], in the same way for every cluster.
 
-mod call;
 mod command;
+mod request;
 mod steps_file;
 
-pub use steps_file::{Done, carry_out};
+pub use steps_file::{CreatedFileError, run_steps};
 
 use apiserver::{ApiError, Request};
+use document::DocumentError;
+use kubeclient::{ClientConfig, OpenError, RequestError};
 use object::Value;
-use rehearse::{Direction, Plan, Say, Staging, Upgraded};
-use source::{Access, Connection, Options};
+use rehearse::{Direction, Plan, Say, Staging, UpgradeError, Upgraded};
+use source::Options;
 use std::cell::Cell;
 use std::time::{Duration, Instant};
+use steps::{ClientError, StepError};
 use view::View;
 
-struct RealCluster<'a> {
-    connection: Connection,
-    /// The resources that are looked at.
-    reads: &'a [&'a str],
-    began: Instant,
-    /// Whether the last request got no answer that says something about the cluster.
-    is_silent: Cell<bool>,
+/// Why a run could not start. The cluster has not been upgraded, and no step of a file has run.
+#[derive(Debug, thiserror::Error)]
+pub enum StartError {
+    #[error(transparent)]
+    Open(#[from] OpenError),
+    /// The state or the logs of the cluster before the upgrade could not be read.
+    #[error(transparent)]
+    Baseline(#[from] UpgradeError),
+    #[error("/apis: {0}")]
+    Discovery(#[source] Box<RequestError>),
+    #[error(transparent)]
+    InvalidSteps(#[from] DocumentError),
+    /// A field that a step expects to change could not be read.
+    #[error(transparent)]
+    InitialValues(#[from] StepError),
+    #[error(transparent)]
+    CreatedFile(#[from] CreatedFileError),
+}
+
+struct LiveCluster<'a> {
+    client: kubeclient::Client,
+    /// The resources that a snapshot lists.
+    resources: &'a [&'a str],
+    started: Instant,
+    /// Whether the last request got no response, or 401 or 403.
+    lacks_access: Cell<bool>,
     command_timeout: Duration,
 }
 
-impl<'a> RealCluster<'a> {
-    fn new(connection: Connection, reads: &'a [&'a str], command_timeout: Duration) -> Self {
-        Self { connection, reads, began: Instant::now(), is_silent: Cell::new(false), command_timeout }
+impl<'a> LiveCluster<'a> {
+    fn new(client: kubeclient::Client, resources: &'a [&'a str], command_timeout: Duration) -> Self {
+        Self { client, resources, started: Instant::now(), lacks_access: Cell::new(false), command_timeout }
     }
 }
 
-/// Upgrades a cluster by a plan, or rolls it back; `reads` are the resources that are looked at.
-///
-/// # Errors
-/// When the cluster cannot be reached or looked at before the first step; nothing was changed then.
-pub fn upgrade(
-    access: &Access,
-    reads: &[&str],
+/// Applies an upgrade plan to a cluster, or rolls it back. `resources` are listed for the checks after each step.
+pub async fn upgrade(
+    config: &ClientConfig,
+    resources: &[&str],
     plan: &Plan,
     direction: Direction,
-    say: Say<'_>,
-) -> Result<Upgraded, String> {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-    runtime.map_err(|error| error.to_string())?.block_on(async {
-        let connection = Connection::open(access).await.map_err(|error| error.to_string())?;
-        let cluster = RealCluster::new(connection, reads, plan.command_timeout);
-        rehearse::upgrade(&cluster, plan, direction, say).await
-    })
+    progress: Say<'_>,
+) -> Result<Upgraded, StartError> {
+    let cluster = LiveCluster::new(kubeclient::Client::open(config).await?, resources, plan.command_timeout);
+    Ok(rehearse::upgrade(&cluster, plan, direction, progress).await?)
 }
 
-impl steps::Client for RealCluster<'_> {
+impl steps::Client for LiveCluster<'_> {
     async fn request(&self, request: Request) -> Result<Value, ApiError> {
-        let (method, path, body) = call::of(&request);
-        let body = body.as_ref().map(|(media_type, body)| (*media_type, body));
-        let answer = self.connection.send(method, &path, body).await;
-        self.is_silent.set(answer.as_ref().is_err_and(|refusal| [0, 401, 403].contains(&refusal.code)));
-        answer.map_err(call::error)
+        let (method, path, body) = request::to_http(&request);
+        let body = body.as_ref().map(|(content_type, body)| (*content_type, body));
+        let response = self.client.send(method, &path, body).await;
+        self.lacks_access
+            .set(response.as_ref().is_err_and(|error| matches!(error.code(), None | Some(401 | 403))));
+        response.map_err(request::to_api_error)
     }
 
     async fn sleep(&self, time: Duration) {
@@ -67,23 +88,24 @@ impl steps::Client for RealCluster<'_> {
     }
 
     fn elapsed(&self) -> Duration {
-        self.began.elapsed()
+        self.started.elapsed()
     }
 
-    async fn look(&self) -> Result<View, String> {
-        let options = Options { resources: Some(self.reads), ..Options::default() };
-        let loaded = self.connection.read(&options).await.map_err(|error| error.to_string())?;
-        Ok(loaded.view)
+    async fn look(&self) -> Result<View, ClientError> {
+        let options = Options { resources: Some(self.resources), ..Options::default() };
+        let loaded = source::read_cluster(&self.client, &options).await;
+        Ok(loaded.map_err(|error| ClientError::Snapshot(error.into()))?.view)
     }
 
-    async fn run(&self, command: &str, variables: &[(&str, &str)]) -> Result<String, String> {
-        command::run(command, variables, self.command_timeout).await
+    async fn run(&self, command: &str, variables: &[(&str, &str)]) -> Result<String, ClientError> {
+        let stdout = command::run(command, variables, self.command_timeout).await;
+        stdout.map_err(|error| ClientError::Command(error.into()))
     }
 }
 
-impl Staging for RealCluster<'_> {
+impl Staging for LiveCluster<'_> {
     async fn version(&self) -> Option<String> {
-        let answer = self.connection.send(http::Method::GET, "/version", None).await.ok()?;
-        answer["gitVersion"].as_str().map(str::to_owned)
+        let response = self.client.get("/version").await.ok()?;
+        response["gitVersion"].as_str().map(str::to_owned)
     }
 }

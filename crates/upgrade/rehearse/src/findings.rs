@@ -3,11 +3,12 @@
 use crate::simulated::runner::{KEPT, UNDISTURBED, Unread, violations};
 use crate::{PlanStep, Release, format};
 use object::{ObjectExt, Selector, Value};
-use report::{Evidence, Finding, ObjectRef, Outcome};
+use report::{Code, Evidence, Finding, ObjectRef, Outcome};
 use rules::property::{Subject, Violation, is_ready};
 use scenario::{FindingKind, LostField, Run, Silence};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
+use steps::DrainBlocker;
 use view::{Plurals, View};
 
 /// A client notices a silence that is longer.
@@ -85,7 +86,7 @@ pub(crate) fn program_failed(
             "the program of the next release ran on a copy of this cluster; without these objects it goes on"
         }
     };
-    let mut finding = Finding::new("UPGRADE_PROGRAM_FAILS", Outcome::Fail, component, title)
+    let mut finding = Finding::new(Code::UPGRADE_PROGRAM_FAILS, Outcome::Fail, component, title)
         .affecting(culprits)
         .because(why)
         .remedy("take a patch release in which that is mended, or change the objects before the upgrade");
@@ -125,7 +126,7 @@ fn restarts(object: ObjectRef, gone: Vec<ObjectRef>, of: usize, release: &str, w
         "{release} restarts {} of its {of} pods, though nobody changed it{colon}{written}",
         gone.len()
     );
-    Finding::new("UPGRADE_RESTARTS_PODS", Outcome::Fail, object, title).affecting(gone).remedy(
+    Finding::new(Code::UPGRADE_RESTARTS_PODS, Outcome::Fail, object, title).affecting(gone).remedy(
         "take a patch release in which that is mended, or plan the restart and see that it may happen at that hour",
     )
 }
@@ -142,7 +143,7 @@ pub(crate) fn replaced(before: &View, after: &View, emptied: &[String], release:
         }
         let (gone, count) = workloads.entry(workload).or_default();
         *count += 1;
-        let is_emptied = emptied.iter().any(|node| pod["spec"]["nodeName"] == node.as_str());
+        let is_emptied = emptied.iter().any(|node| pod.node_name() == node.as_str());
         if !there.contains(pod.uid()) && !is_emptied {
             gone.push(ObjectRef::of(pod));
         }
@@ -165,7 +166,7 @@ pub(crate) fn broken(property: &str, of: &Violation, step: &str) -> Finding {
     let Subject { kind, namespace, name, .. } = &of.object;
     let object = ObjectRef::new("", kind, namespace, name);
     let title = format!("{property} does not hold: {}, {} allowed ({step})", of.observed, of.allowed);
-    let mut finding = Finding::new("UPGRADE_BREAKS_RULE", Outcome::Fail, object, title)
+    let mut finding = Finding::new(Code::UPGRADE_BREAKS_RULE, Outcome::Fail, object, title)
         .about([property, kind, namespace, name])
         .because("it held on the copy before this step");
     for written in &of.evidence {
@@ -184,17 +185,19 @@ impl Blocked {
         let mut stuck = 0;
         for node in nodes {
             let step = run.steps.iter().find(|step| step.name.strip_prefix("drain ") == Some(node));
-            let Some(why) = step.and_then(|step| step.failure.as_deref()) else { continue };
+            let Some((step, why)) = step.and_then(|step| Some((step, step.failure.as_deref()?))) else {
+                continue;
+            };
             stuck += 1;
-            self.add(why, end, node);
+            self.add(why, &step.drain_blockers, end, node);
         }
         stuck
     }
 
     /// Takes in why a node was not emptied.
-    pub(crate) fn add(&mut self, why: &str, end: &View, node: &str) {
+    pub(crate) fn add(&mut self, why: &str, blockers: &[DrainBlocker], end: &View, node: &str) {
         let node = ObjectRef::new("v1", "Node", "", node);
-        for (subject, why) in holders(why, end, &node) {
+        for (subject, why) in holders(why, blockers, end, &node) {
             let nodes = self.0.entry((subject, why.to_owned())).or_default();
             if nodes.last() != Some(&node) {
                 nodes.push(node.clone());
@@ -208,17 +211,21 @@ impl Blocked {
 }
 
 /// Gives the workloads that keep a node from being emptied, each with the reason; the node itself where none is named.
-fn holders<'a>(why: &'a str, end: &View, node: &ObjectRef) -> Vec<(ObjectRef, &'a str)> {
-    let of_pod = |part: &'a str| {
-        let (_, pod) = part.split_once("Pod ")?;
-        let (name, why) = pod.split_once(": ")?;
-        let (namespace, name) = name.split_once('/')?;
-        let pod = end.get("pods", namespace, name);
-        let named = || ObjectRef::new("v1", "Pod", namespace, name);
-        Some((pod.map_or_else(named, |pod| rules::workload_of(end, pod)), why))
-    };
-    let holders: Vec<_> = why.split("; ").filter_map(of_pod).collect();
-    if holders.is_empty() { vec![(node.clone(), why)] } else { holders }
+fn holders<'a>(
+    why: &'a str,
+    blockers: &'a [DrainBlocker],
+    end: &View,
+    node: &ObjectRef,
+) -> Vec<(ObjectRef, &'a str)> {
+    if blockers.is_empty() {
+        return vec![(node.clone(), why)];
+    }
+    let workload =
+        |DrainBlocker { namespace, name, .. }: &DrainBlocker| match end.get("pods", namespace, name) {
+            Some(pod) => rules::workload_of(end, pod),
+            None => ObjectRef::new("v1", "Pod", namespace, name),
+        };
+    blockers.iter().map(|blocker| (workload(blocker), blocker.reason())).collect()
 }
 
 fn blocked(subject: ObjectRef, why: &str, nodes: Vec<ObjectRef>) -> Finding {
@@ -232,7 +239,7 @@ fn blocked(subject: ObjectRef, why: &str, nodes: Vec<ObjectRef>) -> Finding {
         "let one pod go at a time: one replica more, or a budget with maxUnavailable: 1"
     };
     Finding::new(
-        "UPGRADE_DRAIN_BLOCKED",
+        Code::UPGRADE_DRAIN_BLOCKED,
         Outcome::Fail,
         subject,
         format!("keeps {held} from being emptied: {why}"),
@@ -251,7 +258,7 @@ pub(crate) fn last_replicas(view: &View) -> Option<Finding> {
     let volumes: Vec<ObjectRef> = volumes.map(ObjectRef::of).collect();
     let first = volumes.first().filter(|_| blocks)?.clone();
     let title = "has one replica, so Longhorn can block the drain of the node that stores it";
-    let finding = Finding::new("UPGRADE_DRAIN_BLOCKED", Outcome::Warn, first, title)
+    let finding = Finding::new(Code::UPGRADE_DRAIN_BLOCKED, Outcome::Warn, first, title)
         .because("Longhorn's node-drain-policy is block-if-contains-last-replica; this was not simulated")
         .remedy("set numberOfReplicas to 2 or more, or change node-drain-policy");
     Some(finding.affecting(volumes))
@@ -280,14 +287,16 @@ pub(crate) fn silent(silences: Vec<Silence>, end: &View) -> Vec<Finding> {
         if silent.len() > NAMED_MAX {
             named.push(format!("and {} more", silent.len() - NAMED_MAX));
         }
-        let finding =
-            Finding::new("UPGRADE_SERVICE_SILENT", outcome, first, format!("{words}: {}", named.join(", ")))
-                .about([outcome.as_str()])
-                .because("all ready pods behind the Service were gone at the same time during the upgrade")
-                .affecting(silent.into_iter().map(|(service, _)| service))
-                .remedy(
-                    "run a second replica on another node, with a disruption budget of maxUnavailable: 1",
-                );
+        let finding = Finding::new(
+            Code::UPGRADE_SERVICE_SILENT,
+            outcome,
+            first,
+            format!("{words}: {}", named.join(", ")),
+        )
+        .about([outcome.as_str()])
+        .because("all ready pods behind the Service were gone at the same time during the upgrade")
+        .affecting(silent.into_iter().map(|(service, _)| service))
+        .remedy("run a second replica on another node, with a disruption budget of maxUnavailable: 1");
         Some(finding)
     };
     let back = of(back, Outcome::Warn, "does not answer for a while");
@@ -299,12 +308,12 @@ pub(crate) fn lost(unread: &Unread) -> Vec<Finding> {
     let objects = unread.objects.iter().map(|left| {
         let title = format!("{} cannot be read any more: {}", format::objects(left.count), left.why);
         let (kind, api_version) = left.what.split_once(" (").unwrap_or((&left.what, ""));
-        Finding::new("UPGRADE_OBJECTS_LOST", Outcome::Fail, ObjectRef::new("", &left.what, "", ""), title)
+        Finding::new(Code::UPGRADE_OBJECTS_LOST, Outcome::Fail, ObjectRef::new("", &left.what, "", ""), title)
             .about([api_version.trim_end_matches(')'), kind])
             .remedy("delete them before the upgrade, or move them to a version that stays")
     });
     let fields = unread.fields.iter().map(|lost| {
-        of_field(lost, "UPGRADE_OBJECTS_LOST", "the next release drops")
+        of_field(lost, Code::UPGRADE_OBJECTS_LOST, "the next release drops")
             .remedy("find what does the same in the next release before the upgrade")
     });
     objects.chain(fields).collect()
@@ -315,15 +324,15 @@ pub(crate) fn no_way_back(unread: &Unread, step: &str) -> Vec<Finding> {
     let objects = unread.objects.iter().map(|left| {
         let count = format::objects(left.count);
         let title = format!("{count} would be lost on the way back after {step}: {}", left.why);
-        Finding::new("UPGRADE_NO_WAY_BACK", Outcome::Warn, ObjectRef::new("", &left.what, "", ""), title)
+        Finding::new(Code::UPGRADE_NO_WAY_BACK, Outcome::Warn, ObjectRef::new("", &left.what, "", ""), title)
     });
     let dropped = format!("on the way back after {step} the old release drops");
-    let fields = unread.fields.iter().map(|lost| of_field(lost, "UPGRADE_NO_WAY_BACK", &dropped));
+    let fields = unread.fields.iter().map(|lost| of_field(lost, Code::UPGRADE_NO_WAY_BACK, &dropped));
     let remedy = "keep a snapshot of etcd from before this step, and know what is lost with it";
     objects.chain(fields).map(|finding| finding.remedy(remedy)).collect()
 }
 
-fn of_field(lost: &LostField, code: &str, who_drops: &str) -> Finding {
+fn of_field(lost: &LostField, code: Code, who_drops: &str) -> Finding {
     let objects: Vec<ObjectRef> = lost.objects.iter().map(ObjectRef::of).collect();
     let title = match objects.as_slice() {
         [_] => format!("{who_drops} its field {}", lost.field),
@@ -344,7 +353,7 @@ pub(crate) fn step_failed(step: &PlanStep, node: Option<&str>, why: &str) -> Fin
     };
     let mut lines = why.lines();
     let title = format!("was not upgraded to {}: {}", step.to, lines.next().unwrap_or_default());
-    let mut finding = Finding::new("UPGRADE_STEP_FAILED", Outcome::Fail, object, title)
+    let mut finding = Finding::new(Code::UPGRADE_STEP_FAILED, Outcome::Fail, object, title)
         .because("what the plan says for this step was done, and this is how it ended")
         .remedy("mend what stopped it, and go on with the same step");
     for line in lines.take(LINES_MAX) {
@@ -357,7 +366,7 @@ pub(crate) fn step_failed(step: &PlanStep, node: Option<&str>, why: &str) -> Fin
 pub(crate) fn undo_failed(addon: &PlanStep, step: &str, why: &str) -> Finding {
     let object = ObjectRef::new("", "Component", "", addon.part.word());
     let title = format!("do not go back after {step}: {why}");
-    Finding::new("UPGRADE_NO_WAY_BACK", Outcome::Warn, object, title)
+    Finding::new(Code::UPGRADE_NO_WAY_BACK, Outcome::Warn, object, title)
         .because("what the plan has under back was done on the copy, and this is how it ended")
         .remedy("change these steps, and rehearse again")
 }

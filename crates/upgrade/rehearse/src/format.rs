@@ -1,15 +1,5 @@
 //! Words for people: times and counts.
 
-use std::time::Duration;
-
-/// Says how long something took: `40 s`, `12 min`.
-pub(crate) fn minutes(duration: Duration) -> String {
-    match duration.as_secs() {
-        seconds @ 0..=119 => format!("{seconds} s"),
-        seconds => format!("{} min", seconds.div_ceil(60)),
-    }
-}
-
 /// Says how many workloads something happened to.
 pub(crate) fn workloads(count: usize, what: &str) -> String {
     match count {

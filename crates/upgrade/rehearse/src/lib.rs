@@ -9,8 +9,8 @@ mod plan;
 mod simulated;
 mod smoke_tests;
 
-pub use live::{Direction, Staging, Upgraded, upgrade};
-pub use lossy::LossyEviction;
+pub use live::{Direction, Staging, UpgradeError, Upgraded, upgrade};
+pub use lossy::{LossyEviction, lossy_eviction_notice};
 pub use plan::{Part, Plan, PlanError, PlanStep, PlanTest};
 pub use scenario::simulation::Release;
 pub use simulated::rehearse;

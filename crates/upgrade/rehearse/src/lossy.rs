@@ -2,7 +2,7 @@
 
 use crate::{Direction, Part, Plan};
 use object::{ObjectExt, Value};
-use report::{Finding, ObjectRef, Outcome};
+use report::{Code, Finding, ObjectRef, Outcome};
 use view::View;
 
 /// A pod that a drain destroys for good, or whose data it deletes.
@@ -58,16 +58,16 @@ impl LossyEviction {
             "was not evicted, because the plan says `{setting}: stop`; after an eviction, {}",
             self.loss()
         );
-        let finding = Finding::new("UPGRADE_EVICTION_REFUSED", Outcome::Fail, self.reference(), title);
+        let finding = Finding::new(Code::UPGRADE_EVICTION_REFUSED, Outcome::Fail, self.reference(), title);
         Some(finding.remedy(format!("move or delete the pod yourself, or change {setting} in the plan")))
     }
 
     /// Returns the finding that the pod was evicted.
     pub(crate) fn lost(&self) -> Finding {
         let (code, remedy) = if self.is_unmanaged() {
-            ("UPGRADE_POD_LOST", "recreate the pod from its manifest, preferably as a Deployment")
+            (Code::UPGRADE_POD_LOST, "recreate the pod from its manifest, preferably as a Deployment")
         } else {
-            ("UPGRADE_DATA_LOST", "use a PVC for data that must survive a drain")
+            (Code::UPGRADE_DATA_LOST, "use a PVC for data that must survive a drain")
         };
         let title = format!("was evicted from Node {}: {}", self.pod.node_name(), self.loss());
         let finding = Finding::new(code, Outcome::Warn, self.reference(), title);
@@ -95,4 +95,17 @@ impl Plan {
         let nodes: std::collections::BTreeSet<&String> = nodes.collect();
         nodes.into_iter().flat_map(|node| view.pods_on_node(node)).filter_map(LossyEviction::of).collect()
     }
+}
+
+/// Lists what the drains destroy; nothing if they destroy nothing.
+pub fn lossy_eviction_notice(lossy: &[LossyEviction]) -> String {
+    if lossy.is_empty() {
+        return String::new();
+    }
+    let lines: String =
+        lossy.iter().map(|eviction| format!("  {}\n", redact::text(&eviction.to_string()))).collect();
+    format!(
+        "With --live, the drains evict these pods, which kubectl drain refuses by default:\n{lines}\
+         To stop instead, set `unmanagedPods: stop` or `emptyDirData: stop` in the plan."
+    )
 }

@@ -1,10 +1,10 @@
 //! What people do each day: it must work after an upgrade as it did before.
 
 use crate::simulated::runner::{ClusterCopy, Player};
-use crate::{PlanTest, Staging};
-use document::Document;
+use crate::{PlanTest, Staging, UpgradeError};
+use document::{Document, DocumentError};
 use object::{ObjectExt, Value, value};
-use report::{Chapter, Finding, ObjectRef, Outcome, Table};
+use report::{Chapter, Code, Finding, ObjectRef, Outcome, Table};
 use scenario::simulation::SimulationError;
 use schema::KubernetesVersion;
 use std::time::Duration;
@@ -33,8 +33,15 @@ pub(crate) fn compare(
     Ok(())
 }
 
-/// What came of a test; nothing where it could not be tried.
-pub(crate) type Verdict = Option<Result<(), String>>;
+/// The result of one smoke test.
+pub(crate) enum Verdict {
+    Passed,
+    Failed {
+        message: String,
+    },
+    /// It needs a shell command, which the simulator cannot run.
+    Skipped,
+}
 
 /// Writes down what works before and after; what fails only after is a finding.
 pub(crate) fn tell(chapter: &mut Chapter, tests: &[PlanTest], before: &[Verdict], after: &[Verdict]) {
@@ -44,15 +51,15 @@ pub(crate) fn tell(chapter: &mut Chapter, tests: &[PlanTest], before: &[Verdict]
     let mut table = Table::new("What people do each day", ["test", "before", "after"]);
     for ((test, before), after) in tests.iter().zip(before).zip(after) {
         let word = |verdict: &Verdict| match verdict {
-            Some(Ok(())) => "works",
-            Some(Err(_)) => "fails",
-            None => "only a real cluster shows it",
+            Verdict::Passed => "works",
+            Verdict::Failed { .. } => "fails",
+            Verdict::Skipped => "only a real cluster shows it",
         };
         table.row([test.name.as_str(), word(before), word(after)]);
-        if let (Some(Ok(())), Some(Err(why))) = (before, after) {
+        if let (Verdict::Passed, Verdict::Failed { message }) = (before, after) {
             let object = ObjectRef::new("", "Test", "", &test.name);
-            let title = format!("works before the upgrade, and fails after it: {why}");
-            let finding = Finding::new("UPGRADE_TEST_FAILED", Outcome::Fail, object, title);
+            let title = format!("works before the upgrade, and fails after it: {message}");
+            let finding = Finding::new(Code::UPGRADE_TEST_FAILED, Outcome::Fail, object, title);
             chapter.findings.push(finding.remedy("mend what else was found, and rehearse again"));
         }
     }
@@ -67,18 +74,21 @@ pub(crate) async fn work<C: Staging>(
 ) -> Vec<Verdict> {
     let mut verdicts = Vec::new();
     for test in tests {
-        verdicts.push(Some(match &test.run {
-            Some(command) => cluster.run(command, &[]).await.map(|_| ()),
+        let result = match &test.run {
+            Some(command) => cluster.run(command, &[]).await.map(|_| ()).map_err(UpgradeError::from),
             None => try_out(cluster, test, version).await,
-        }));
+        };
+        verdicts.push(match result {
+            Ok(()) => Verdict::Passed,
+            Err(error) => Verdict::Failed { message: error.to_string() },
+        });
     }
     verdicts
 }
 
 /// Reads steps that a plan holds.
-fn read(steps: &Value, version: KubernetesVersion) -> Result<Vec<Step>, String> {
+fn read(steps: &Value, version: KubernetesVersion) -> Result<Vec<Step>, DocumentError> {
     steps::read_plain_steps(&Document::without_text("steps").root(steps), version)
-        .map_err(|error| error.to_string())
 }
 
 /// Does steps of a plan on a real cluster.
@@ -86,7 +96,7 @@ pub(crate) async fn follow<C: Staging>(
     cluster: &C,
     steps: &Value,
     version: KubernetesVersion,
-) -> Result<(), String> {
+) -> Result<(), UpgradeError> {
     let tracking = Tracking::new(cluster);
     for step in read(steps, version)? {
         tracking.step(&step).await?;
@@ -94,7 +104,11 @@ pub(crate) async fn follow<C: Staging>(
     Ok(())
 }
 
-async fn try_out<C: Staging>(cluster: &C, test: &PlanTest, version: KubernetesVersion) -> Result<(), String> {
+async fn try_out<C: Staging>(
+    cluster: &C,
+    test: &PlanTest,
+    version: KubernetesVersion,
+) -> Result<(), UpgradeError> {
     let steps = read(&test.steps, version)?;
     let (tracking, mut made) = (Tracking::new(cluster), Vec::new());
     let mut result = Ok(());
@@ -114,7 +128,7 @@ async fn try_out<C: Staging>(cluster: &C, test: &PlanTest, version: KubernetesVe
         let gone = Action::Delete { target, propagation: Some("Background"), grace_s: None };
         result = result.and(steps::act(&cleanup, &gone, TEST_MAX, 0).await);
     }
-    result
+    Ok(result?)
 }
 
 /// Does what the plan's tests say on a copy.
@@ -135,7 +149,13 @@ fn play(player: &Player<'_>, copy: &ClusterCopy) -> Result<Vec<Verdict>, Simulat
             step.failure.clone().or_else(unfinished)
         })
     };
-    let verdict = |(at, test): (usize, &PlanTest)| is_possible(test).then(|| failure(at).map_or(Ok(()), Err));
+    let verdict = |(at, test): (usize, &PlanTest)| {
+        if is_possible(test) {
+            failure(at).map_or(Verdict::Passed, |message| Verdict::Failed { message })
+        } else {
+            Verdict::Skipped
+        }
+    };
     Ok(tests.iter().enumerate().map(verdict).collect())
 }
 

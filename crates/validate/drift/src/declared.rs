@@ -1,6 +1,8 @@
 //! What was declared, and by whom.
 
 use object::{GroupVersionResource, Key, ObjectExt, Value, json};
+use std::collections::BTreeMap;
+use std::fmt::Display;
 use view::View;
 
 use crate::later::is_wanted;
@@ -93,6 +95,26 @@ pub fn to_be_merged(declared: &[Declaration], view: &View) -> Vec<(usize, GroupV
         is_alike.then(|| (at, kind.resource, wishes(&object)))
     };
     declared.iter().enumerate().filter_map(of).collect()
+}
+
+/// Stores the responses to the [`to_be_merged`], each with the index of its declaration. Returns a note if any failed.
+pub fn record_dry_runs<E: Display>(
+    declared: &mut [Declaration],
+    responses: impl ExactSizeIterator<Item = (usize, Result<Value, E>)>,
+) -> Option<String> {
+    let total = responses.len();
+    let mut errors: BTreeMap<String, usize> = BTreeMap::new();
+    for (at, response) in responses {
+        match response {
+            Ok(merged) => declared[at].merged = Some(merged),
+            Err(error) => *errors.entry(error.to_string()).or_default() += 1,
+        }
+    }
+    let (first, failed) = (errors.keys().next()?, errors.values().sum::<usize>());
+    Some(format!(
+        "of {failed} of {total} declared objects the API server does not say what they would be, so Seaworthy's own rules \
+         do: {first}"
+    ))
 }
 
 /// Gives an object as it lies in the cluster: in the namespace that is looked at where it names none.

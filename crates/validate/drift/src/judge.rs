@@ -3,61 +3,37 @@
 use std::collections::BTreeMap;
 
 use object::{ObjectExt, Value};
-use report::{CheckResult, Finding, Looked, ObjectRef, Outcome};
+use report::{CheckResult, Code, Finding, Looked, ObjectRef, Rule};
 use view::View;
 
 use crate::declared::{in_namespace, wishes};
 use crate::fields::{Difference, differences};
-use crate::scratch::{Kind, Scratch, kind_of};
+use crate::scratch::{Kind, NormalizeError, Scratch, kind_of};
 use crate::{Declaration, policies, rights};
 
-/// What the findings of one code have in common; docs/cli.md says what they mean.
-struct Rule {
-    code: &'static str,
-    outcome: Outcome,
-    why: &'static str,
-    remedy: &'static str,
-}
-
-/// Every rule, the gravest first.
-const RULES: [Rule; 6] = [
-    Rule {
-        code: "RIGHTS_WIDENED",
-        outcome: Outcome::Fail,
-        why: "rights that were given in passing stay, and nobody looks at them again",
-        remedy: "take them back, or declare them",
-    },
-    Rule {
-        code: "POLICY_WEAKENED",
-        outcome: Outcome::Fail,
-        why: "what it kept out comes in, and nothing fails that would tell",
-        remedy: "apply the declaration again, or declare what is to hold",
-    },
-    Rule {
-        code: "DEFAULT_CHANGED",
-        outcome: Outcome::Fail,
-        why: "new objects behave in another way although nobody changed them",
-        remedy: "apply the declaration again, or declare the new default",
-    },
-    Rule {
-        code: "OBJECT_GONE",
-        outcome: Outcome::Fail,
-        why: "what needs it fails when it is next asked for",
-        remedy: "apply the declaration again; only the audit log says who deleted it",
-    },
-    Rule {
-        code: "OBJECT_CHANGED",
-        outcome: Outcome::Warn,
-        why: "the next roll-out undoes it, or what was tested is not what runs",
-        remedy: "declare the change, or apply the declaration again",
-    },
-    Rule {
-        code: "OBJECT_NEW",
-        outcome: Outcome::Warn,
-        why: "what nobody declared is lost with the cluster",
-        remedy: "declare it, or delete it",
-    },
-];
+// The rules, most severe first. docs/cli.md describes them.
+pub(crate) const RIGHTS_WIDENED: Rule = Rule::new(Code::RIGHTS_WIDENED).matters(
+    "rights that were given in passing stay, and nobody looks at them again",
+    &["take them back, or declare them"],
+);
+const POLICY_WEAKENED: Rule = Rule::new(Code::POLICY_WEAKENED).matters(
+    "what it kept out comes in, and nothing fails that would tell",
+    &["apply the declaration again, or declare what is to hold"],
+);
+const DEFAULT_CHANGED: Rule = Rule::new(Code::DEFAULT_CHANGED).matters(
+    "new objects behave in another way although nobody changed them",
+    &["apply the declaration again, or declare the new default"],
+);
+const OBJECT_GONE: Rule = Rule::new(Code::OBJECT_GONE).matters(
+    "what needs it fails when it is next asked for",
+    &["apply the declaration again; only the audit log says who deleted it"],
+);
+const OBJECT_CHANGED: Rule = Rule::new(Code::OBJECT_CHANGED).matters(
+    "the next roll-out undoes it, or what was tested is not what runs",
+    &["declare the change, or apply the declaration again"],
+);
+pub(crate) const OBJECT_NEW: Rule = Rule::new(Code::OBJECT_NEW)
+    .matters("what nobody declared is lost with the cluster", &["declare it, or delete it"]);
 
 /// How many fields a title names.
 const NAMED_MAX: usize = 3;
@@ -94,7 +70,7 @@ pub fn judge(declared: &[Declaration], running: &View) -> CheckResult {
         *looked_at.entry(resource.to_string()).or_default() += 1;
         let found = &*scratch.held(found);
         let stored = stored(&scratch, declaration, object, &kind, found).unwrap_or_else(|why| {
-            as_written.entry(why).or_default().push(ObjectRef::of(object).to_string());
+            as_written.entry(why.to_string()).or_default().push(ObjectRef::of(object).to_string());
             object.clone()
         });
         let differences = differences(declaration, &stored, found, running);
@@ -132,15 +108,13 @@ fn stored(
     object: &Value,
     kind: &Kind,
     running: &Value,
-) -> Result<Value, String> {
+) -> Result<Value, NormalizeError> {
     if declaration.is_whole { Ok(object.clone()) } else { scratch.stored(&wishes(object), kind, running) }
 }
 
 /// Begins a finding with what its rule says.
-pub(crate) fn finding(code: &str, object: &Value, title: String) -> Finding {
-    let rule = RULES.iter().find(|rule| rule.code == code).expect("every code has its rule");
-    let mut finding =
-        Finding::new(code, rule.outcome, ObjectRef::of(object), title).because(rule.why).remedy(rule.remedy);
+pub(crate) fn finding(rule: &Rule, object: &Value, title: String) -> Finding {
+    let mut finding = rule.finding(ObjectRef::of(object), title);
     finding.stages = vec!["drift".to_owned()];
     finding
 }
@@ -150,10 +124,10 @@ fn gone(declaration: &Declaration, object: &Value) -> Option<Finding> {
     if object.kind() == "Job" && !object["spec"]["ttlSecondsAfterFinished"].is_null() {
         return None;
     }
-    let code = if policies::is_guard(object.kind()) { "POLICY_WEAKENED" } else { "OBJECT_GONE" };
+    let rule = if policies::is_guard(object.kind()) { &POLICY_WEAKENED } else { &OBJECT_GONE };
     let whole = if declaration.is_whole { " any more: it is in" } else { ", declared by" };
     let title = format!("does not exist{whole} {}", declaration.place);
-    Some(finding(code, object, title))
+    Some(finding(rule, object, title))
 }
 
 fn changed(
@@ -168,11 +142,11 @@ fn changed(
     let kind = running.kind();
     let right = rights::widened(stored, running);
     let is_any = |is_so: fn(&str, &Difference) -> bool| differences.iter().any(|of| is_so(kind, of));
-    let code = match &right {
-        Some(_) => "RIGHTS_WIDENED",
-        None if is_any(policies::is_weaker) => "POLICY_WEAKENED",
-        None if is_any(policies::is_default) => "DEFAULT_CHANGED",
-        None => "OBJECT_CHANGED",
+    let rule = match &right {
+        Some(_) => &RIGHTS_WIDENED,
+        None if is_any(policies::is_weaker) => &POLICY_WEAKENED,
+        None if is_any(policies::is_default) => &DEFAULT_CHANGED,
+        None => &OBJECT_CHANGED,
     };
     let mut parts: Vec<String> =
         differences.iter().take(NAMED_MAX).map(|of| of.sentence(declaration.is_whole)).collect();
@@ -187,6 +161,6 @@ fn changed(
     if !writers.is_empty() {
         title.push_str(&format!("; by {}", writers.join(", ")));
     }
-    let found = finding(code, running, title).remedy(format!("compare with {}", declaration.place));
+    let found = finding(rule, running, title).remedy(format!("compare with {}", declaration.place));
     Some(differences.iter().fold(found, |found, of| found.evidence(of.evidence.clone())))
 }

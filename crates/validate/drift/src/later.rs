@@ -4,7 +4,7 @@ use object::{ObjectExt, Value};
 use report::Finding;
 use view::View;
 
-use crate::judge::finding;
+use crate::judge::{OBJECT_NEW, RIGHTS_WIDENED, finding};
 use crate::rights;
 use crate::writers::creator;
 
@@ -54,8 +54,8 @@ pub fn came_since(earlier: &View, running: &View) -> Vec<Finding> {
         let by = creator(object).map_or(String::new(), |by| format!("; by {by}"));
         let right = rights::widened(&Value::Null, object).filter(|_| rights::KINDS.contains(&object.kind()));
         found.push(match right {
-            Some(right) => finding("RIGHTS_WIDENED", object, format!("is new: {right}{by}")),
-            None => finding("OBJECT_NEW", object, format!("was not there before{by}")),
+            Some(right) => finding(&RIGHTS_WIDENED, object, format!("is new: {right}{by}")),
+            None => finding(&OBJECT_NEW, object, format!("was not there before{by}")),
         });
     }
     found

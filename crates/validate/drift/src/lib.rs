@@ -31,6 +31,6 @@ mod rights;
 mod scratch;
 mod writers;
 
-pub use declared::{Declaration, known_earlier, known_to_cluster, to_be_merged};
+pub use declared::{Declaration, known_earlier, known_to_cluster, record_dry_runs, to_be_merged};
 pub use judge::judge;
 pub use later::came_since;

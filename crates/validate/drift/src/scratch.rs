@@ -23,6 +23,16 @@ pub(crate) struct Scratch {
     namespaces: RefCell<BTreeSet<String>>,
 }
 
+/// Why a declared object cannot be normalized.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum NormalizeError {
+    /// The API server rejected it with this message.
+    #[error("{message}")]
+    Rejected { message: String },
+    #[error("it cannot be read as {api_version}")]
+    NotConvertible { api_version: String },
+}
+
 /// Where the objects of a kind are found.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Kind {
@@ -80,7 +90,12 @@ impl Scratch {
     ///
     /// # Errors
     /// Why the server would refuse it.
-    pub(crate) fn stored(&self, declared: &Value, kind: &Kind, running: &Value) -> Result<Value, String> {
+    pub(crate) fn stored(
+        &self,
+        declared: &Value,
+        kind: &Kind,
+        running: &Value,
+    ) -> Result<Value, NormalizeError> {
         let (namespace, name) = (declared.namespace(), declared.name());
         if !namespace.is_empty() && self.namespaces.borrow_mut().insert(namespace.to_owned()) {
             let namespaces = GroupVersionResource::new("", "v1", "namespaces");
@@ -97,12 +112,12 @@ impl Scratch {
         for request in [apply, Request::get(&shown, namespace, name)] {
             let answer = self.driver.handle(&self.server, request);
             if answer.code >= 300 {
-                return Err(answer.value()["message"].str().to_owned());
+                return Err(NormalizeError::Rejected { message: answer.value()["message"].str().to_owned() });
             }
             if answer.value()["apiVersion"] == running["apiVersion"] {
                 return Ok(answer.value().clone());
             }
         }
-        Err(format!("it cannot be read as {}", running.api_version()))
+        Err(NormalizeError::NotConvertible { api_version: running.api_version().to_owned() })
     }
 }

@@ -108,6 +108,8 @@ pub struct StepResult {
     /// When the step finished, since the start of the run; `None` if it did not.
     pub at: Option<Duration>,
     pub failure: Option<String>,
+    /// The pods that made a drain time out.
+    pub drain_blockers: Vec<steps::DrainBlocker>,
 }
 
 /// A run could not be started.
@@ -461,6 +463,7 @@ impl<'a> PreparedRun<'a> {
             name: step.name.clone(),
             at: progress.over_at,
             failure: progress.failure.clone(),
+            drain_blockers: progress.drain_blockers.clone(),
         });
         let steps = steps.collect();
         let silences = self.answers.map_or(Vec::new(), |answers| answers.take().finish(at));

@@ -9,7 +9,7 @@ use sim::{Control, Ctx, Instant};
 use std::cell::{OnceCell, RefCell};
 use std::rc::Rc;
 use std::time::Duration;
-use steps::{Repeat, Step, act};
+use steps::{ClientError, DrainBlocker, Repeat, Step, StepError, act};
 use view::View;
 
 #[derive(Clone, Debug, Default)]
@@ -20,6 +20,7 @@ pub(crate) struct StepProgress {
     pub(crate) over_at: Option<Duration>,
     /// The first failure.
     pub(crate) failure: Option<String>,
+    pub(crate) drain_blockers: Vec<DrainBlocker>,
 }
 
 /// The progress of each step, by its index in the scenario.
@@ -79,15 +80,17 @@ impl ActorScript {
         self.log.borrow_mut()[index].over_at = Some(user.ctx.now().elapsed());
     }
 
-    fn note(&self, index: usize, outcome: Result<(), String>, over_at: Option<Duration>) {
+    fn note(&self, index: usize, outcome: Result<(), StepError>, over_at: Option<Duration>) {
         let mut log = self.log.borrow_mut();
         let progress = &mut log[index];
         progress.over_at = over_at;
         match outcome {
             Ok(()) => progress.done += 1,
-            Err(failure) => {
-                progress.failure.get_or_insert(failure);
+            Err(error) if progress.failure.is_none() => {
+                progress.failure = Some(error.to_string());
+                progress.drain_blockers = error.drain_blockers().to_vec();
             }
+            Err(_) => {}
         }
     }
 }
@@ -132,12 +135,15 @@ impl steps::Client for SimulatedUser {
         self.world.stand_ins().is_none()
     }
 
-    async fn look(&self) -> Result<View, String> {
+    async fn look(&self) -> Result<View, ClientError> {
         Ok(View::new(self.world.snapshot(), Time::from_nanos(self.ctx.wall())))
     }
 
-    async fn begin_fault(&self, name: &str) -> Result<(), String> {
-        let (faults, control) = self.faults.get().ok_or("there are no faults in this cluster")?;
-        faults.begin_waiting(name, control)
+    async fn begin_fault(&self, name: &str) -> Result<(), ClientError> {
+        let (faults, control) = self
+            .faults
+            .get()
+            .ok_or_else(|| ClientError::Fault("there are no faults in this cluster".into()))?;
+        faults.begin_waiting(name, control).map_err(|error| ClientError::Fault(error.into()))
     }
 }

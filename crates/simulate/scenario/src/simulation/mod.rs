@@ -52,8 +52,8 @@ pub enum SimulationError {
     #[error(transparent)]
     Run(#[from] RunError),
     /// The run was aborted.
-    #[error("{0}")]
-    Aborted(String),
+    #[error("{reason}")]
+    Aborted { reason: String },
 }
 
 /// Returns the version to simulate, with a sentence if the API server did not report that version.
@@ -85,7 +85,7 @@ pub fn ground(view: &View, seed: u64) -> Result<InitialState, SimulationError> {
 /// Returns whether there are workloads and no pod is on a node: manifests, or an export of a few kinds.
 pub fn needs_bring_up(objects: &[Value]) -> bool {
     let makes_pods = |object: &Value| matches!(object.kind(), "Deployment" | "ReplicaSet");
-    let runs = |object: &Value| object.kind() == "Pod" && !object["spec"]["nodeName"].is_empty();
+    let runs = |object: &Value| object.kind() == "Pod" && !object.node_name().is_empty();
     objects.iter().any(makes_pods) && !objects.iter().any(runs)
 }
 
@@ -103,7 +103,7 @@ pub fn play(
     keep: &RecordOptions,
 ) -> Result<Run, SimulationError> {
     let mut run = run_on(ground, &scenario.version(ground.version()).build()?, settings, seed, keep)?;
-    run.result.broken_off.take().map_or(Ok(run), |why| Err(SimulationError::Aborted(why)))
+    run.result.broken_off.take().map_or(Ok(run), |reason| Err(SimulationError::Aborted { reason }))
 }
 
 /// Returns a copy after a run in which nothing is changed.

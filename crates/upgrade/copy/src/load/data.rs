@@ -2,8 +2,9 @@
 
 use document::{Document, Node, Read};
 use host::process::Child;
-use source::Access;
-use std::process::{Command, Stdio};
+use kubeclient::ClientConfig;
+use std::io;
+use std::process::{Command, ExitStatus, Stdio};
 use std::time::{Duration, Instant};
 
 /// The kind of such a document.
@@ -37,6 +38,29 @@ pub struct Claim {
     check: [String; 2],
     /// The time limit for copying, and for each check.
     timeout: Duration,
+}
+
+/// Why the data of a PVC was not copied. `command` is `dump`, `mask`, `load` or `check`.
+#[derive(Debug, thiserror::Error)]
+pub enum DataError {
+    #[error("{command}: {source}")]
+    Io { command: &'static str, source: io::Error },
+    #[error("{command} ended with {status}")]
+    Failed { command: &'static str, status: ExitStatus },
+    #[error("{command} timed out after {} s and was killed", timeout.as_secs_f64())]
+    TimedOut { command: &'static str, timeout: Duration },
+    #[error("check said nothing")]
+    EmptyCheck,
+    /// The two check commands printed different results.
+    #[error("the source says {in_source:?}, and the copy {in_copy:?}")]
+    Mismatch { in_source: String, in_copy: String },
+}
+
+impl DataError {
+    /// Returns whether a signal ended the command, as SIGPIPE does when the next command of the pipeline exits.
+    fn is_by_signal(&self) -> bool {
+        matches!(self, Self::Failed { status, .. } if status.code().is_none_or(|code| code == 128 + SIGPIPE))
+    }
 }
 
 impl Data {
@@ -78,70 +102,62 @@ fn read(node: &Node<'_>) -> Read<Claim> {
 
 impl Claim {
     /// Copies the data, and gives what both clusters say of them.
-    pub(super) fn copy(&self, access: &Access) -> Result<String, String> {
+    pub(super) fn copy(&self, config: &ClientConfig) -> Result<String, DataError> {
         let steps = [
             Some(("dump", &self.dump)),
             self.mask.as_ref().map(|mask| ("mask", mask)),
             Some(("load", &self.load)),
         ];
-        let mut running: Vec<(&str, Child)> = Vec::new();
+        let mut running: Vec<(&'static str, Child)> = Vec::new();
         for (name, command) in steps.into_iter().flatten() {
             let before = running.last_mut().and_then(|(_, child)| child.take_stdout());
             let input = before.map_or_else(Stdio::null, Stdio::from);
             let output = if name == "load" { Stdio::null() } else { Stdio::piped() };
-            let child = Child::spawn_interactive(self.shell(command, access).stdin(input).stdout(output));
-            running.push((name, child.map_err(|error| format!("{name}: {error}"))?));
+            let child = Child::spawn_interactive(self.shell(command, config).stdin(input).stdout(output));
+            running.push((name, child.map_err(|source| DataError::Io { command: name, source })?));
         }
         let began = Instant::now();
         let ended = running
             .into_iter()
             .map(|(name, mut child)| (name, child.wait(self.timeout.saturating_sub(began.elapsed()))));
-        let failed = ended.filter_map(|(name, ended)| match ended {
+        let errors = ended.filter_map(|(command, ended)| match ended {
             Ok(status) if status.success() => None,
-            Ok(status) => {
-                let is_by_signal = status.code().is_none_or(|code| code == 128 + SIGPIPE);
-                Some((is_by_signal, format!("{name} ended with {status}")))
+            Ok(status) => Some(DataError::Failed { command, status }),
+            Err(error) if error.kind() == io::ErrorKind::TimedOut => {
+                Some(DataError::TimedOut { command, timeout: self.timeout })
             }
-            Err(error) if error.kind() == std::io::ErrorKind::TimedOut => Some((
-                false,
-                format!("{name} timed out after {} s and was killed", self.timeout.as_secs_f64()),
-            )),
-            Err(error) => Some((false, format!("{name}: {error}"))),
+            Err(source) => Some(DataError::Io { command, source }),
         });
-        let mut failed: Vec<(bool, String)> = failed.collect();
-        // Who writes to one that has ended is ended by a signal, which is not why.
-        failed.sort_by_key(|(by_signal, _)| *by_signal);
-        if let Some((_, why)) = failed.into_iter().next() {
-            return Err(why);
+        // A signal is usually the effect of another command's failure, so the first other error is reported.
+        if let Some(error) = errors.min_by_key(DataError::is_by_signal) {
+            return Err(error);
         }
-        let [there, here] = [&self.check[0], &self.check[1]].map(|command| self.said(command, access));
+        let [there, here] = [&self.check[0], &self.check[1]].map(|command| self.said(command, config));
         let (there, here) = (there?, here?);
-        if there == here {
-            Ok(there)
-        } else {
-            Err(format!("the source says {there:?}, and the copy {here:?}"))
-        }
+        if there == here { Ok(there) } else { Err(DataError::Mismatch { in_source: there, in_copy: here }) }
     }
 
-    fn said(&self, command: &str, access: &Access) -> Result<String, String> {
+    fn said(&self, command: &str, config: &ClientConfig) -> Result<String, DataError> {
         let child =
-            Child::spawn_interactive(self.shell(command, access).stdin(Stdio::null()).stdout(Stdio::piped()));
+            Child::spawn_interactive(self.shell(command, config).stdin(Stdio::null()).stdout(Stdio::piped()));
         let output = child
             .and_then(|child| child.output(self.timeout, &|| false))
-            .map_err(|error| format!("check: {error}"))?;
+            .map_err(|source| DataError::Io { command: "check", source })?;
         match String::from_utf8_lossy(&output.stdout).trim() {
-            _ if !output.status.success() => Err(format!("check ended with {}", output.status)),
-            "" => Err("check said nothing".to_owned()),
+            _ if !output.status.success() => {
+                Err(DataError::Failed { command: "check", status: output.status })
+            }
+            "" => Err(DataError::EmptyCheck),
             said => Ok(said.to_owned()),
         }
     }
 
     /// Makes a command that finds out what it is about in its environment.
-    fn shell(&self, command: &str, access: &Access) -> Command {
+    fn shell(&self, command: &str, config: &ClientConfig) -> Command {
         let (namespace, claim) = self.name.split_once('/').unwrap_or_default();
         let mut shell = Command::new("/bin/sh");
         shell.args(["-c", command]).env("NAMESPACE", namespace).env("CLAIM", claim);
-        shell.env("CONTEXT", access.context.as_deref().unwrap_or_default());
+        shell.env("CONTEXT", config.context.as_deref().unwrap_or_default());
         shell
     }
 }
@@ -156,7 +172,7 @@ mod tests {
              load: cat > $OUT\n  check: {{source: 'seq 3 | wc -l', copy: '{check}'}}\n"
         );
         let data = Data::parse("data.yaml", &text).expect("a file of data");
-        let access = Access {
+        let config = ClientConfig {
             kubeconfigs: Vec::new(),
             all_must_exist: false,
             context: None,
@@ -168,7 +184,7 @@ mod tests {
         let out = scratch.path().join("out");
         claim.load = format!("cat > {}", out.display());
         claim.check[1] = claim.check[1].replace("OUT", &out.display().to_string());
-        claim.copy(&access)
+        claim.copy(&config).map_err(|error| error.to_string())
     }
 
     #[test]

@@ -8,25 +8,26 @@ mod data;
 mod objects;
 mod ready;
 
-pub use data::{Claim, Data};
+pub use data::{Claim, Data, DataError};
 pub use ready::Readiness;
 
 use futures_util::{StreamExt, stream};
-use http::Method;
+use kubeclient::{
+    Client, ClientConfig, JSON, MERGE_PATCH, Method, OpenError, Request, RequestError, Retry, escape, path_of,
+};
 use object::{GroupResource, GroupVersionResource, ObjectExt, Value, value};
 use objects::{Place, created, left_out, order};
-use source::{Access, Connection, Refusal, SourceError, path_of};
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::PathBuf;
-use std::time::{Duration, Instant};
+use std::ops::ControlFlow;
+use std::time::Duration;
 use view::View;
 
 /// How many objects are created at the same time.
-const AT_ONCE: usize = 16;
+const CONCURRENCY: usize = 16;
 /// A request that may succeed another time is made again so often.
-const TRIES: u32 = 5;
+const RETRY: Retry = Retry::transient(4);
 /// The pause before that, and between two looks at what is waited for.
-const PAUSE: Duration = Duration::from_secs(1);
+const POLL: Duration = Duration::from_secs(1);
 /// Who adopts what they select, so that nobody need give them their owner.
 const ADOPTERS: [&str; 4] = ["ReplicaSet", "StatefulSet", "Deployment", "ReplicationController"];
 
@@ -34,7 +35,7 @@ const ADOPTERS: [&str; 4] = ["ReplicaSet", "StatefulSet", "Deployment", "Replica
 pub type Say<'a> = &'a dyn Fn(&str);
 
 /// What became of a copy.
-#[derive(Clone, Debug, Default)]
+#[derive(Debug, Default)]
 pub struct Outcome {
     /// How many objects were created, by resource.
     pub created: BTreeMap<String, usize>,
@@ -49,7 +50,7 @@ pub struct Outcome {
     /// The Secrets that were created with a placeholder instead of a value.
     pub redacted_secrets: Vec<report::ObjectRef>,
     /// What came of the data of each claim.
-    pub data: Vec<(String, Result<String, String>)>,
+    pub data: Vec<(String, Result<String, DataError>)>,
 }
 
 /// A copy cannot be loaded.
@@ -57,7 +58,7 @@ pub struct Outcome {
 pub enum LoadError {
     /// The cluster cannot be reached.
     #[error(transparent)]
-    Source(#[from] SourceError),
+    Open(#[from] OpenError),
     /// Nobody knows which cluster it is.
     #[error(
         "the copy does not say which cluster it is of, for it lacks the namespace kube-system: take one without --namespace"
@@ -67,7 +68,7 @@ pub enum LoadError {
     #[error(
         "whether this is another cluster is told by its namespace kube-system, which could not be read: {0}"
     )]
-    Unread(String),
+    UnknownTarget(#[source] Box<RequestError>),
     /// It is the cluster that was copied.
     #[error("this is the cluster that the copy was taken from: a copy goes into another one")]
     Same,
@@ -77,36 +78,29 @@ pub enum LoadError {
 ///
 /// # Errors
 /// [`LoadError`] before anything is created. What is refused later is told in the outcome.
-pub fn load(
+pub async fn load(
     view: &View,
-    access: &Access,
+    config: &ClientConfig,
     data: &Data,
     patience: Duration,
     say: Say<'_>,
 ) -> Result<Outcome, LoadError> {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-    let runtime =
-        runtime.map_err(|reason| SourceError::Unreadable { path: PathBuf::from("network"), reason })?;
-    runtime.block_on(async {
-        let connection = Connection::open(access).await?;
-        let own = view.get("namespaces", "", "kube-system").map(ObjectExt::uid);
-        let own = own.filter(|uid| !uid.is_empty()).ok_or(LoadError::Unknown)?;
-        let path = path_of(&GroupVersionResource::new("", "v1", "namespaces"), "", Some("kube-system"));
-        let other = connection.send(Method::GET, &path, None).await;
-        let other = other.map_err(|refusal| LoadError::Unread(refusal.reason))?;
-        if other.uid() == own {
-            return Err(LoadError::Same);
-        }
-        let (uids, new, outcome) = (BTreeMap::new(), BTreeSet::new(), Outcome::default());
-        let mut loader = Loader { view, connection, patience, say, uids, new, outcome };
-        loader.run(data, access).await;
-        Ok(loader.outcome)
-    })
+    let client = Client::open(config).await?;
+    let source_uid = view.get("namespaces", "", "kube-system").map(ObjectExt::uid);
+    let source_uid = source_uid.filter(|uid| !uid.is_empty()).ok_or(LoadError::Unknown)?;
+    let target = client.get("/api/v1/namespaces/kube-system").await;
+    if target.map_err(|error| LoadError::UnknownTarget(Box::new(error)))?.uid() == source_uid {
+        return Err(LoadError::Same);
+    }
+    let (uids, new, outcome) = (BTreeMap::new(), BTreeSet::new(), Outcome::default());
+    let mut loader = Loader { view, client, patience, say, uids, new, outcome };
+    loader.run(data, config).await;
+    Ok(loader.outcome)
 }
 
 struct Loader<'a> {
     view: &'a View,
-    connection: Connection,
+    client: Client,
     patience: Duration,
     say: Say<'a>,
     /// The uids that objects have now, by those in the copy.
@@ -117,15 +111,14 @@ struct Loader<'a> {
 }
 
 /// What came of creating an object.
-enum Made {
-    New(Value),
-    /// It was there.
-    Known(Value),
-    Refused(Refusal),
+enum CreateOutcome {
+    Created(Value),
+    Existing(Value),
+    Failed(RequestError),
 }
 
 impl Loader<'_> {
-    async fn run(&mut self, data: &Data, access: &Access) {
+    async fn run(&mut self, data: &Data, config: &ClientConfig) {
         let mut phases: BTreeMap<Place, Vec<(&GroupResource, &Value)>> = BTreeMap::new();
         for (resource, object) in self.view.snapshot().iter() {
             match left_out(self.view, resource, object) {
@@ -136,6 +129,7 @@ impl Loader<'_> {
         let callers = phases.remove(&Place::Callers).unwrap_or_default();
         for (place, objects) in phases {
             (self.say)(place.word());
+            tracing::debug!(phase = ?place, objects = objects.len(), "creating objects");
             self.create(objects).await;
             if place == Place::Definitions {
                 self.wait_for_definitions().await;
@@ -144,33 +138,33 @@ impl Loader<'_> {
         (self.say)("owners and status");
         self.relate().await;
         (self.say)("waiting for pods");
-        self.outcome.readiness = ready::wait(&self.connection, self.view, self.patience).await;
+        self.outcome.readiness = ready::wait(&self.client, self.view, self.patience).await;
         for claim in &data.claims {
             (self.say)(&format!("data of {}", claim.name));
-            self.outcome.data.push((claim.name.clone(), claim.copy(access)));
+            self.outcome.data.push((claim.name.clone(), claim.copy(config)));
         }
         (self.say)("webhooks and API services");
         self.create_callers(callers).await;
     }
 
     async fn create(&mut self, objects: Vec<(&GroupResource, &Value)>) {
-        let connection = &self.connection;
+        let client = &self.client;
         let make = async |(resource, object): (&GroupResource, &Value)| {
-            (resource.clone(), object.clone(), create(connection, resource, &created(resource, object)).await)
+            (resource.clone(), object.clone(), create(client, resource, &created(resource, object)).await)
         };
-        let made: Vec<_> = stream::iter(objects).map(make).buffered(AT_ONCE).collect().await;
+        let made: Vec<_> = stream::iter(objects).map(make).buffered(CONCURRENCY).collect().await;
         for (resource, object, made) in made {
             let counts = match &made {
-                Made::New(_) => &mut self.outcome.created,
-                Made::Known(_) => &mut self.outcome.existing,
-                Made::Refused(refusal) => {
+                CreateOutcome::Created(_) => &mut self.outcome.created,
+                CreateOutcome::Existing(_) => &mut self.outcome.existing,
+                CreateOutcome::Failed(error) => {
                     let name = format!("{} {}", object.kind(), object.full_name());
-                    self.outcome.refused.push(format!("{name}: {}", refusal.reason));
+                    self.outcome.refused.push(format!("{name}: {error}"));
                     continue;
                 }
             };
             *counts.entry(resource.to_string()).or_default() += 1;
-            if matches!(made, Made::New(_)) {
+            if matches!(made, CreateOutcome::Created(_)) {
                 self.new.insert(object.uid().to_owned());
                 if object.kind() == "Secret"
                     && object["data"].entries().any(|(_, value)| *value == source::redact::REDACTED_DATA)
@@ -178,7 +172,7 @@ impl Loader<'_> {
                     self.outcome.redacted_secrets.push(report::ObjectRef::of(&object));
                 }
             }
-            if let Made::New(new) | Made::Known(new) = made {
+            if let CreateOutcome::Created(new) | CreateOutcome::Existing(new) = made {
                 self.uids.insert(object.uid().to_owned(), new.uid().to_owned());
             }
         }
@@ -186,16 +180,17 @@ impl Loader<'_> {
 
     /// Waits until the API server serves the new kinds: without that their objects are refused.
     async fn wait_for_definitions(&self) {
-        let end = Instant::now() + self.patience;
-        let definitions =
-            GroupVersionResource::new("apiextensions.k8s.io", "v1", "customresourcedefinitions");
-        while Instant::now() < end {
-            let listed = self.connection.send(Method::GET, &path_of(&definitions, "", None), None).await;
-            let is_served = |of: &Value| of.condition("Established")["status"] == "True";
-            if listed.is_ok_and(|listed| listed["items"].items().iter().all(is_served)) {
-                return;
+        let all_established = async || {
+            let crds = self.client.list("/apis/apiextensions.k8s.io/v1/customresourcedefinitions").await;
+            let is_established = |crd: &Value| crd.condition("Established")["status"] == "True";
+            if crds.is_ok_and(|crds| crds.iter().all(is_established)) {
+                ControlFlow::Break(())
+            } else {
+                ControlFlow::Continue(())
             }
-            tokio::time::sleep(PAUSE).await;
+        };
+        if kubeclient::wait(self.patience, POLL, all_established).await.is_err() {
+            tracing::debug!("timed out waiting for CRDs to be established");
         }
     }
 
@@ -231,27 +226,25 @@ impl Loader<'_> {
                 patches.push((resource, object, "/status", value!({"status": object["status"].clone()})));
             }
         }
-        let connection = &self.connection;
+        let client = &self.client;
         let patch = async |(resource, object, subresource, patch): (&GroupResource, &Value, &str, Value)| {
-            let path = format!("{}{subresource}", place(resource, object, true));
-            let body = Some(("application/merge-patch+json", &patch));
-            let answer = again(async || connection.send(Method::PATCH, &path, body).await).await;
+            let path = format!("{}{subresource}", object_path(resource, object));
+            let request = Request::new(Method::PATCH, &path).body(MERGE_PATCH, &patch);
+            let response = client.request(request.idempotent().retry(RETRY)).await;
             // A kind without that part has it in the object.
-            let refusal = answer.err().filter(|refusal| refusal.code != 404 || subresource.is_empty())?;
-            Some(format!("{} {}: {}", object.kind(), object.full_name(), refusal.reason))
+            let error = response.err().filter(|error| error.code() != Some(404) || subresource.is_empty())?;
+            Some(format!("{} {}: {error}", object.kind(), object.full_name()))
         };
-        let refused: Vec<_> = stream::iter(patches).map(patch).buffered(AT_ONCE).collect().await;
+        let refused: Vec<_> = stream::iter(patches).map(patch).buffered(CONCURRENCY).collect().await;
         self.outcome.refused.extend(refused.into_iter().flatten());
     }
 
     /// Creates webhooks and API services whose Services answer. One that nobody answers would stop every request it is asked
     /// about.
     async fn create_callers(&mut self, callers: Vec<(&GroupResource, &Value)>) {
-        let slices = GroupVersionResource::new("discovery.k8s.io", "v1", "endpointslices");
-        let listed =
-            self.connection.send(Method::GET, &path_of(&slices, "", None), None).await.unwrap_or_default();
+        let slices = self.client.list("/apis/discovery.k8s.io/v1/endpointslices").await.unwrap_or_default();
         let answers = |namespace: &str, name: &str| {
-            let own = listed["items"].items().iter().filter(|slice| {
+            let own = slices.iter().filter(|slice| {
                 slice.namespace() == namespace && slice.label("kubernetes.io/service-name") == Some(name)
             });
             own.flat_map(|slice| slice["endpoints"].items())
@@ -274,38 +267,26 @@ impl Loader<'_> {
     }
 }
 
-/// Gives the path of an object, or of the place where it is created.
-fn place(resource: &GroupResource, object: &Value, is_there: bool) -> String {
+/// Returns the path of an object's collection.
+fn collection_path(resource: &GroupResource, object: &Value) -> String {
     let version = object.api_version().rsplit('/').next().unwrap_or_default();
     let resource = GroupVersionResource::new(&resource.group, version, &resource.resource);
-    path_of(&resource, object.namespace(), is_there.then(|| object.name()))
+    path_of(&resource, object.namespace(), None)
 }
 
-async fn create(connection: &Connection, resource: &GroupResource, object: &Value) -> Made {
-    let path = place(resource, object, false);
-    let body = Some(("application/json", object));
-    match again(async || connection.send(Method::POST, &path, body).await).await {
-        Ok(new) => Made::New(new),
-        Err(refusal) if refusal.code == 409 => {
-            match connection.send(Method::GET, &place(resource, object, true), None).await {
-                Ok(known) => Made::Known(known),
-                Err(_) => Made::Refused(refusal),
-            }
-        }
-        Err(refusal) => Made::Refused(refusal),
-    }
+fn object_path(resource: &GroupResource, object: &Value) -> String {
+    format!("{}/{}", collection_path(resource, object), escape(object.name()))
 }
 
-/// Makes a request again while its failure may pass by itself.
-async fn again(send: impl AsyncFn() -> Result<Value, Refusal>) -> Result<Value, Refusal> {
-    let mut tries = TRIES;
-    loop {
-        tries -= 1;
-        match send().await {
-            Err(refusal) if tries > 0 && (matches!(refusal.code, 0 | 429) || refusal.code >= 500) => {
-                tokio::time::sleep(PAUSE).await;
-            }
-            answer => return answer,
-        }
+async fn create(client: &Client, resource: &GroupResource, object: &Value) -> CreateOutcome {
+    // Repeating the request is safe: the object has a fixed name, so a second attempt gets a 409.
+    let request = Request::new(Method::POST, &collection_path(resource, object)).body(JSON, object);
+    match client.request(request.idempotent().retry(RETRY)).await {
+        Ok(new) => CreateOutcome::Created(new),
+        Err(error) if error.code() == Some(409) => match client.get(&object_path(resource, object)).await {
+            Ok(existing) => CreateOutcome::Existing(existing),
+            Err(_) => CreateOutcome::Failed(error),
+        },
+        Err(error) => CreateOutcome::Failed(error),
     }
 }

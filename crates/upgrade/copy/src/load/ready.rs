@@ -1,12 +1,12 @@
 //! Waits until the workloads of a copy are as ready as they were in the cluster that was copied.
 
-use super::{PAUSE, objects, place};
+use super::{POLL, collection_path, objects};
 use crate::workloads::{CONTROLLERS, is_ready, ready_of_wanted};
-use http::Method;
+use kubeclient::{Client, RequestError, escape};
 use object::{GroupResource, ObjectExt, Selector, Value};
-use report::{Finding, ObjectRef, Outcome};
-use source::Connection;
+use report::{Code, Finding, ObjectRef, Outcome};
 use std::collections::BTreeMap;
+use std::ops::ControlFlow;
 use std::time::{Duration, Instant};
 use view::View;
 
@@ -25,9 +25,9 @@ pub struct Readiness {
 }
 
 /// The objects of the target cluster, by resource and namespace.
-type Lists<'a> = BTreeMap<(&'a GroupResource, &'a str), Result<Value, String>>;
+type Lists<'a> = BTreeMap<(&'a GroupResource, &'a str), Result<Value, RequestError>>;
 
-pub(super) async fn wait(connection: &Connection, copy: &View, patience: Duration) -> Readiness {
+pub(super) async fn wait(client: &Client, copy: &View, patience: Duration) -> Readiness {
     let is_workload = |(resource, object): &(&GroupResource, &Value)| {
         let name = resource.to_string();
         // A controller answers for what it owns. Operators' pods stand for their custom resource.
@@ -41,13 +41,13 @@ pub(super) async fn wait(connection: &Connection, copy: &View, patience: Duratio
     let began = Instant::now();
     let mut lists = Lists::new();
     let mut waiting = workloads.clone();
-    loop {
+    let poll = async || {
         lists.clear();
         for &(resource, workload) in &waiting {
             if let std::collections::btree_map::Entry::Vacant(entry) =
                 lists.entry((resource, workload.namespace()))
             {
-                entry.insert(list(connection, &place(resource, workload, false)).await);
+                entry.insert(list(client, &collection_path(resource, workload)).await);
             }
         }
         waiting.retain(|&(resource, was)| match find(&lists, resource, was) {
@@ -61,12 +61,15 @@ pub(super) async fn wait(connection: &Connection, copy: &View, patience: Duratio
         });
         let is_awaited =
             |&(resource, was): &(&GroupResource, &Value)| is_worse(was, find(&lists, resource, was));
-        let limit =
-            if waiting.iter().any(is_awaited) { patience } else { patience.min(NOT_READY_IN_COPY_WAIT) };
-        if waiting.is_empty() || began.elapsed() >= limit {
-            break;
+        let has_waited_enough = began.elapsed() >= NOT_READY_IN_COPY_WAIT && !waiting.iter().any(is_awaited);
+        if waiting.is_empty() || has_waited_enough {
+            ControlFlow::Break(())
+        } else {
+            ControlFlow::Continue(waiting.len())
         }
-        tokio::time::sleep(PAUSE).await;
+    };
+    if let Err(not_ready) = kubeclient::wait(patience, POLL, poll).await {
+        tracing::debug!(not_ready, "timed out waiting for workloads");
     }
     let errors = lists.iter().filter_map(|((resource, namespace), list)| {
         Some(format!("{resource} in namespace {namespace} could not be listed: {}", list.as_ref().err()?))
@@ -79,8 +82,8 @@ pub(super) async fn wait(connection: &Connection, copy: &View, patience: Duratio
     {
         let namespace = was.namespace();
         if !pods.contains_key(namespace) {
-            let path = format!("/api/v1/namespaces/{}/pods", source::escape(namespace));
-            pods.insert(namespace, list(connection, &path).await.unwrap_or_default());
+            let path = format!("/api/v1/namespaces/{}/pods", escape(namespace));
+            pods.insert(namespace, list(client, &path).await.unwrap_or_default());
         }
         readiness.findings.push(finding(was, find(&lists, resource, was), pods[namespace]["items"].items()));
     }
@@ -88,8 +91,8 @@ pub(super) async fn wait(connection: &Connection, copy: &View, patience: Duratio
 }
 
 /// Lists objects, and gives each its kind, which the items of a built-in List lack.
-async fn list(connection: &Connection, path: &str) -> Result<Value, String> {
-    let mut list = connection.send(Method::GET, path, None).await.map_err(|refusal| refusal.reason)?;
+async fn list(client: &Client, path: &str) -> Result<Value, RequestError> {
+    let mut list = client.get(path).await?;
     let kind = Value::from(list.kind().trim_end_matches("List"));
     list.slot(&["items"])
         .items_mut()
@@ -140,7 +143,7 @@ fn finding(was: &Value, now: Option<&Value>, pods: &[Value]) -> Finding {
         title.push_str("; it was not ready in the copy either");
     }
     let (namespace, name) = (redact::shell_word(was.namespace()), redact::name_argument(was.name()));
-    Finding::new("COPY_WORKLOAD_NOT_READY", outcome, ObjectRef::of(was), title)
+    Finding::new(Code::COPY_WORKLOAD_NOT_READY, outcome, ObjectRef::of(was), title)
         .because("a rehearsal on this cluster says nothing about this workload")
         .remedy(format!("kubectl -n {namespace} describe {} {name}", was.kind().to_lowercase()))
 }

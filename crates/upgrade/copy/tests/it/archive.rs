@@ -1,7 +1,7 @@
 //! What is written is read again, by our own reader and by Velero's rules.
 
 use base64ct::{Base64, Encoding};
-use copy::{Names, rename, write};
+use copy::{LeftoverName, Names, rename, write};
 use flate2::Compression;
 use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
@@ -138,7 +138,7 @@ fn names_change_in_every_text_also_in_helms_releases() {
     let map = "apiVersion: seaworthy.dev/v1alpha1\nkind: Names\nnames: [{from: shop, to: stage}, {from: shop.example, to: shop.test}, {from: farm, to: barn}]\n";
     let names = Names::parse("names.yaml", map).expect("names");
     let renamed = rename(&cluster(), &names).expect("no two have one name");
-    assert_eq!(renamed.left, []);
+    assert_eq!(renamed.leftovers, []);
     let resources: Vec<String> = renamed.objects.iter().map(|(resource, _)| resource.to_string()).collect();
     assert!(resources.contains(&"geese.barn.example".to_owned()), "{resources:?}");
     let view = View::from_objects(renamed.objects.into_iter().map(|(_, object)| object), cluster().now());
@@ -157,7 +157,7 @@ fn names_change_in_every_text_also_in_helms_releases() {
     let view = View::from_objects([both("web"), both("g")], cluster().now());
     let error =
         rename(&view, &Names::parse("names.yaml", &map).expect("names")).expect_err("two of one name");
-    assert_eq!(error, "configmaps: shop/g and shop/web would both be shop/g");
+    assert_eq!(error.to_string(), "configmaps: shop/g and shop/web would both be shop/g");
 }
 
 #[test]
@@ -173,8 +173,12 @@ fn a_certificate_keeps_its_names_and_that_is_told() {
         "apiVersion: seaworthy.dev/v1alpha1\nkind: Names\nnames: [{from: shop.example, to: shop.test}]\n";
     let view = View::from_objects([secret.clone()], object::Time::from_unix_seconds(0));
     let renamed = rename(&view, &Names::parse("names.yaml", map).expect("names")).expect("renamed");
-    let expected = ("Secret web/tls".to_owned(), "data.tls.crt".to_owned(), "shop.example".to_owned());
-    assert_eq!(renamed.left, [expected]);
+    let expected = LeftoverName {
+        object: "Secret web/tls".to_owned(),
+        field: "data.tls.crt".to_owned(),
+        name: "shop.example".to_owned(),
+    };
+    assert_eq!(renamed.leftovers, [expected]);
     let kept: &Value = &renamed.objects[0].1;
     assert_eq!(kept["data"], secret["data"]);
 }

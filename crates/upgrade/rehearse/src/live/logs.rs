@@ -1,8 +1,8 @@
 //! Errors in logs that were not there before a step, and go on after it.
 
-use super::Staging;
+use super::{Staging, UpgradeError};
 use crate::{Part, Plan, PlanStep};
-use report::{Evidence, Finding, ObjectRef, Outcome};
+use report::{Code, Evidence, Finding, ObjectRef, Outcome};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// So many kinds of errors are shown.
@@ -18,7 +18,7 @@ pub(super) struct Logs(BTreeSet<String>);
 
 impl Logs {
     /// Reads the logs before the first step.
-    pub(super) async fn begin<C: Staging>(cluster: &C, plan: &Plan) -> Result<Self, String> {
+    pub(super) async fn begin<C: Staging>(cluster: &C, plan: &Plan) -> Result<Self, UpgradeError> {
         let mut known = BTreeSet::new();
         let mut parts = BTreeSet::new();
         for step in &plan.steps {
@@ -37,7 +37,7 @@ impl Logs {
         cluster: &C,
         plan: &Plan,
         step: &PlanStep,
-    ) -> Result<Errors, String> {
+    ) -> Result<Errors, UpgradeError> {
         let mut errors = Errors::new();
         for (part, node) in places(step) {
             for (kind, (count, line)) in read(cluster, plan, part, node).await? {
@@ -55,7 +55,7 @@ impl Logs {
         plan: &Plan,
         step: &PlanStep,
         amid: Errors,
-    ) -> Result<Option<Finding>, String> {
+    ) -> Result<Option<Finding>, UpgradeError> {
         let mut late = self.read(cluster, plan, step).await?;
         late.retain(|kind, (count, _)| {
             !self.0.contains(kind) && amid.get(kind).is_none_or(|(before, _)| before < count)
@@ -70,7 +70,7 @@ impl Logs {
             1 => format!("logs an error since {} that it did not log before: {first}", step.to),
             kinds => format!("logs {kinds} kinds of errors since {} that it did not log before", step.to),
         };
-        let mut finding = Finding::new("UPGRADE_NEW_ERRORS", Outcome::Warn, object, title)
+        let mut finding = Finding::new(Code::UPGRADE_NEW_ERRORS, Outcome::Warn, object, title)
             .because("they came again after the step was done")
             .remedy("read what they say before the next step");
         for (count, line) in late.into_values().take(SHOWN_MAX) {
@@ -88,10 +88,11 @@ fn places(step: &PlanStep) -> Vec<(&'static str, &str)> {
     }
 }
 
-async fn read<C: Staging>(cluster: &C, plan: &Plan, part: &str, node: &str) -> Result<Errors, String> {
+async fn read<C: Staging>(cluster: &C, plan: &Plan, part: &str, node: &str) -> Result<Errors, UpgradeError> {
     let Some(command) = &plan.logs else { return Ok(Errors::new()) };
     let text = cluster.run(command, &[("PART", part), ("NODE", node)]).await;
-    let text = text.map_err(|why| format!("the logs of {part} {node} cannot be read: {why}"))?;
+    let text =
+        text.map_err(|source| UpgradeError::Logs { part: part.to_owned(), node: node.to_owned(), source })?;
     let mut errors = Errors::new();
     for line in text.lines() {
         if let Some(kind) = kind_of(line) {

@@ -2,8 +2,11 @@
 //! wrong.
 
 mod availability;
+mod error;
 mod logs;
 mod node;
+
+pub use error::UpgradeError;
 
 use crate::findings::{self, Blocked};
 use crate::simulated::upgrade::step_name;
@@ -11,7 +14,7 @@ use crate::{Part, Plan, PlanStep, Say, format, smoke_tests};
 use availability::Watch;
 use futures_util::future::join_all;
 use logs::Logs;
-use report::{Chapter, Finding, ObjectRef, Outcome, Table};
+use report::{Chapter, Finding, ObjectRef, Outcome, Table, duration};
 use scenario::simulation;
 use std::cell::RefCell;
 use std::collections::BTreeSet;
@@ -56,8 +59,7 @@ pub struct Upgraded {
 /// Something that kept a step from being done.
 struct Failure {
     node: Option<String>,
-    is_drain: bool,
-    why: String,
+    error: UpgradeError,
 }
 
 /// What was seen of a step.
@@ -68,7 +70,7 @@ struct Seen {
     is_done: bool,
     findings: Vec<Finding>,
     /// Why something could not be looked at.
-    unread: Vec<String>,
+    unread: Vec<UpgradeError>,
 }
 
 /// What is known of the cluster amid its upgrade.
@@ -94,7 +96,7 @@ pub async fn upgrade<C: Staging>(
     plan: &Plan,
     direction: Direction,
     say: Say<'_>,
-) -> Result<Upgraded, String> {
+) -> Result<Upgraded, UpgradeError> {
     let (whole, is_rollback) = (plan, matches!(direction, Direction::Back { .. }));
     // The steps keep the numbers that they have in the plan, so that either direction can be resumed.
     let (plan, skipped, numbers): (&Plan, usize, Vec<usize>) = match direction {
@@ -131,7 +133,7 @@ pub async fn upgrade<C: Staging>(
         let failed = findings.iter().any(|finding| finding.outcome == Outcome::Fail);
         chapter.findings.extend(findings);
         chapter.errors.extend(unread.iter().map(|why| format!("{name}: {why}")));
-        table.row([name, format::minutes(cluster.elapsed().saturating_sub(began)), said]);
+        table.row([name, duration::rounded_up(cluster.elapsed().saturating_sub(began)), said]);
         if !is_done || !is_rollback && (failed || !unread.is_empty()) {
             stopped = Some(number);
             break;
@@ -169,17 +171,19 @@ impl<C: Staging> Upgrade<'_, C> {
         let seen = watch.end(cluster);
         let mut unread = Vec::new();
         // Where nobody answers any more, what was done is told all the same.
-        let after = again(cluster, async || cluster.look().await).await;
+        let after = again(cluster, async || Ok(cluster.look().await?)).await;
         let after = after.unwrap_or_else(|why| {
             unread.push(why);
             self.now.clone()
         });
         let (mut found, is_done) = (of_drains.into_inner(), failures.is_empty());
         let mut blocked = Blocked::default();
-        for Failure { node, is_drain, why } in failures {
-            match node {
-                Some(node) if is_drain => blocked.add(&why, &after, &node),
-                node => found.push(findings::step_failed(step, node.as_deref(), &why)),
+        for Failure { node, error } in failures {
+            match (node, error) {
+                (Some(node), UpgradeError::Drain(error)) => {
+                    blocked.add(&error.to_string(), error.drain_blockers(), &after, &node)
+                }
+                (node, error) => found.push(findings::step_failed(step, node.as_deref(), &error.to_string())),
             }
         }
         found.extend(blocked.findings());
@@ -206,8 +210,8 @@ impl<C: Staging> Upgrade<'_, C> {
         found.retain(|finding| self.told.insert(finding.identity.clone()));
         self.now = after;
         let silence =
-            longest.map(|longest| format!("a Service did not answer for {}", format::minutes(longest)));
-        let away = seen.away.map(|away| format!("the API was away for {}", format::minutes(away)));
+            longest.map(|longest| format!("a Service did not answer for {}", duration::rounded_up(longest)));
+        let away = seen.away.map(|away| format!("the API was away for {}", duration::rounded_up(away)));
         let said: Vec<String> = [Some(what), silence, away].into_iter().flatten().collect();
         Seen { said: said.join("; "), is_done, findings: found, unread }
     }
@@ -222,32 +226,35 @@ async fn carry_out<C: Staging>(
 ) -> Vec<Failure> {
     let release = step.to.to_string();
     if let Part::Nodes(nodes) = &step.part {
-        let machines = nodes.iter().map(|node| node::upgrade(cluster, plan, step, node, findings));
+        let machines = nodes.iter().map(|node| async move {
+            let upgraded = node::upgrade(cluster, plan, step, node, findings).await;
+            upgraded.map_err(|error| Failure { node: Some(node.clone()), error })
+        });
         return join_all(machines).await.into_iter().filter_map(Result::err).collect();
     }
     let emulated = step.emulate.map(|emulated| emulated.to_string()).unwrap_or_default();
     let variables = [("PART", step.part.word()), ("RELEASE", &release), ("EMULATE", &emulated)];
     let done = match &step.run {
-        Some(command) => cluster.run(command, &variables).await.map(|_| ()),
+        Some(command) => cluster.run(command, &variables).await.map(|_| ()).map_err(UpgradeError::from),
         None => smoke_tests::follow(cluster, &step.steps, plan.from.minor).await,
     };
     let arrived = match done {
         Ok(()) if step.part == Part::ApiServers => {
             let is_there = async || match cluster.version().await {
                 Some(version) if step.to.is(&version) => Ok(()),
-                version => Err(format!(
-                    "the API server is to run {release}, and says {}",
-                    version.as_deref().unwrap_or("nothing")
-                )),
+                reported => Err(UpgradeError::ApiServerVersion { expected: step.to, reported }),
             };
             again_for(cluster, plan.drain_timeout, is_there).await
         }
         other => other,
     };
-    arrived.err().map(|why| Failure { node: None, is_drain: false, why }).into_iter().collect()
+    arrived.err().map(|error| Failure { node: None, error }).into_iter().collect()
 }
 
-async fn again<T>(cluster: &impl Client, ask: impl AsyncFn() -> Result<T, String>) -> Result<T, String> {
+async fn again<T>(
+    cluster: &impl Client,
+    ask: impl AsyncFn() -> Result<T, UpgradeError>,
+) -> Result<T, UpgradeError> {
     again_for(cluster, PATIENCE, ask).await
 }
 
@@ -255,8 +262,8 @@ async fn again<T>(cluster: &impl Client, ask: impl AsyncFn() -> Result<T, String
 async fn again_for<T>(
     cluster: &impl Client,
     patience: Duration,
-    ask: impl AsyncFn() -> Result<T, String>,
-) -> Result<T, String> {
+    ask: impl AsyncFn() -> Result<T, UpgradeError>,
+) -> Result<T, UpgradeError> {
     let end = cluster.elapsed() + patience;
     loop {
         match ask().await {

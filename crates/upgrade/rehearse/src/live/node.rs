@@ -1,6 +1,6 @@
 //! The upgrade of one real node: drain, the team's command, and uncordon.
 
-use super::{Failure, PATIENCE, Staging, again, again_for};
+use super::{PATIENCE, Staging, UpgradeError, again, again_for};
 use crate::{LossyEviction, Plan, PlanStep, Release};
 use apiserver::Request;
 use object::{GroupVersionResource, ObjectExt, Value, value};
@@ -18,23 +18,21 @@ pub(super) async fn upgrade<C: Staging>(
     step: &PlanStep,
     node: &str,
     findings: &RefCell<Vec<Finding>>,
-) -> Result<(), Failure> {
-    let failure = |is_drain| move |why| Failure { node: Some(node.to_owned()), is_drain, why };
+) -> Result<(), UpgradeError> {
     let nodes = GroupVersionResource::new("", "v1", "nodes");
-    let look =
-        async || cluster.request(Request::get(&nodes, "", node)).await.map_err(|error| error.to_string());
-    let now = again(cluster, look).await.map_err(failure(false))?;
+    let look = async || cluster.request(Request::get(&nodes, "", node)).await.map_err(UpgradeError::Api);
+    let now = again(cluster, look).await?;
     let is_cordoned = now["spec"]["unschedulable"].bool();
     let stays_cordoned = is_cordoned && now.annotation(CORDONED_BY).is_none();
     // When a step is resumed, some of its nodes are done already.
     if is_upgraded(&now, step.to).is_ok() && is_cordoned == stays_cordoned {
         return Ok(());
     }
-    let lossy = lossy_evictions(cluster, node).await.map_err(failure(false))?;
+    let lossy = lossy_evictions(cluster, node).await?;
     let refused: Vec<Finding> = lossy.iter().filter_map(|eviction| eviction.refused(plan)).collect();
     if !refused.is_empty() {
         findings.borrow_mut().extend(refused);
-        return Err(failure(false)("the plan forbids an eviction, so the node was not drained".to_owned()));
+        return Err(UpgradeError::EvictionForbidden);
     }
     let set = async |is_cordoned: bool, by: Value| {
         let target = Target { resource: nodes.clone(), namespace: String::new(), name: node.to_owned() };
@@ -42,7 +40,7 @@ pub(super) async fn upgrade<C: Staging>(
         let merge = value!({"metadata": {"annotations": {CORDONED_BY: by}}, "spec": {"unschedulable": unschedulable}});
         act(cluster, &Action::Patch { target, subresource: String::new(), merge }, PATIENCE, 0)
             .await
-            .map_err(failure(false))
+            .map_err(UpgradeError::Step)
     };
     if !stays_cordoned {
         set(true, "rehearse".into()).await?;
@@ -58,31 +56,30 @@ pub(super) async fn upgrade<C: Staging>(
     findings.borrow_mut().extend(evicted.map(LossyEviction::lost));
     if let Err(why) = drained {
         set(stays_cordoned, Value::Null).await?;
-        return Err(failure(true)(why));
+        return Err(UpgradeError::Drain(why));
     }
     let release = step.to.to_string();
     let variables = [("PART", step.part.word()), ("NODE", node), ("RELEASE", &release)];
-    cluster.run(step.run.as_deref().unwrap_or_default(), &variables).await.map_err(failure(false))?;
+    cluster.run(step.run.as_deref().unwrap_or_default(), &variables).await?;
     let is_back = async || is_upgraded(&look().await?, step.to);
-    again_for(cluster, plan.drain_timeout, is_back).await.map_err(failure(false))?;
+    again_for(cluster, plan.drain_timeout, is_back).await?;
     // The command may have uncordoned the node, or registered it again.
     set(stays_cordoned, Value::Null).await
 }
 
-async fn lossy_evictions(cluster: &impl Staging, node: &str) -> Result<Vec<LossyEviction>, String> {
+async fn lossy_evictions(cluster: &impl Staging, node: &str) -> Result<Vec<LossyEviction>, UpgradeError> {
     let pods = Request::list(&GroupVersionResource::new("", "v1", "pods"), "")
         .with(|options| options.field_selector = format!("spec.nodeName={node}").into());
     let listed =
-        again(cluster, async || cluster.request(pods.clone()).await.map_err(|error| error.to_string()))
-            .await?;
+        again(cluster, async || cluster.request(pods.clone()).await.map_err(UpgradeError::Api)).await?;
     Ok(listed["items"].items().iter().filter_map(LossyEviction::of).collect())
 }
 
-fn is_upgraded(node: &Value, release: Release) -> Result<(), String> {
+fn is_upgraded(node: &Value, release: Release) -> Result<(), UpgradeError> {
     let version = node["status"]["nodeInfo"]["kubeletVersion"].str();
     if !release.is(version) {
-        return Err(format!("its kubelet is to run {release}, and is {version}"));
+        return Err(UpgradeError::KubeletVersion { expected: release, reported: version.to_owned() });
     }
     let is_ready = node.condition("Ready")["status"] == "True";
-    if is_ready { Ok(()) } else { Err("it is not ready; it stays cordoned".to_owned()) }
+    if is_ready { Ok(()) } else { Err(UpgradeError::NodeNotReady) }
 }

@@ -5,7 +5,7 @@ use crate::plan::written;
 use crate::simulated::runner::{ClusterCopy, Player, UNDISTURBED, took, violations};
 use crate::{PlanStep, Release, format};
 use object::{Value, value};
-use report::{Finding, Table};
+use report::{Finding, Table, duration};
 use scenario::Silence;
 use scenario::simulation::SimulationError;
 use std::time::Duration;
@@ -111,7 +111,7 @@ pub(crate) fn ledger(rows: &[LedgerRow]) -> Table {
     let columns = ["after", "nodes emptied again", "on the way back", "and forward again", "what is lost"];
     let mut table = Table::new("The way back", columns);
     for of in rows {
-        let emptied = of.emptied.map_or("none".to_owned(), format::minutes);
+        let emptied = of.emptied.map_or("none".to_owned(), duration::rounded_up);
         let restarted = |count| format::workloads(count, "restarted");
         let lost = match of.findings.len() {
             0 => "nothing".to_owned(),

@@ -5,7 +5,7 @@ use crate::findings::{self, Baseline, Blocked};
 use crate::simulated::runner::{ClusterCopy, KEPT, Player, UNDISTURBED, took};
 use crate::{Part, PlanStep, Release, Say, format, smoke_tests};
 use object::{ObjectExt, Value, value};
-use report::{Chapter, CheckResult, Figure, Finding, Table};
+use report::{Chapter, CheckResult, Code, Figure, Finding, Table, duration};
 use rules::Parameters;
 use scenario::simulation::{self, SimulationError};
 use scenario::{FindingKind, Run, Silence};
@@ -16,10 +16,15 @@ use view::View;
 use view::operated::is_virtual_node;
 
 /// What is looked at before the first step, beside the readiness of the cluster itself.
-const PREFLIGHT: [&str; 5] =
-    ["upgrade-readiness", "DEFINITION_VERSION_LOST", "LABEL_GONE", "VOLUME_ON_LOST_NODE", "WEBHOOK_DOWN"];
+const PREFLIGHT: [&str; 5] = [
+    "upgrade-readiness",
+    Code::DEFINITION_VERSION_LOST.as_str(),
+    Code::LABEL_GONE.as_str(),
+    Code::VOLUME_ON_LOST_NODE.as_str(),
+    Code::WEBHOOK_DOWN.as_str(),
+];
 
-const KUBELET_SKEW: &str = "UPGRADE_KUBELET_TOO_OLD";
+const KUBELET_SKEW: Code = Code::UPGRADE_KUBELET_TOO_OLD;
 /// The name under which a drain that was not rehearsed is reported.
 pub const NODE_DRAIN: &str = "node-drain";
 
@@ -135,7 +140,7 @@ impl<'a> Rehearsal<'a> {
                 if self.player.plan.steps.iter().any(|step| matches!(step.part, Part::Nodes(_))) {
                     let real =
                         copy.ground.only(|of| !copy.ground.is_assumed(of.kind(), of.namespace(), of.name()));
-                    let skew = rules::run_all(&real.view(), None, &parameters, &[KUBELET_SKEW]);
+                    let skew = rules::run_all(&real.view(), None, &parameters, &[KUBELET_SKEW.as_str()]);
                     check.findings.extend(skew.into_iter().flat_map(|result| result.findings));
                 }
             }
@@ -175,7 +180,7 @@ impl<'a> Rehearsal<'a> {
             let seen = leap.judge(&done, &control.baseline);
             let is_drain = matches!(done.step.part, Part::Nodes(_));
             let time = if is_drain { took(&done.run) } else { self.player.plan.soak };
-            table.row([done.name, format::minutes(time), seen]);
+            table.row([done.name, duration::rounded_up(time), seen]);
         }
         forward.tables.push(table);
         forward.prose.extend(self.who_ran(from, steps));
@@ -218,7 +223,11 @@ impl<'a> Rehearsal<'a> {
         (self.say)("restoring etcd from a snapshot");
         let (after, silences) = self.player.restore_etcd(&leap.before, &control.baseline, nodes)?;
         let longest = silences.iter().max_by_key(|silence| silence.lasted).map(|silence| {
-            format!("{} does not answer for {}", findings::service(silence), format::minutes(silence.lasted))
+            format!(
+                "{} does not answer for {}",
+                findings::service(silence),
+                duration::rounded_up(silence.lasted)
+            )
         });
         back.prose.push(format!(
             "With {} upgraded, etcd was restored from a snapshot of before the upgrade, its revisions raised: pods go back to \
@@ -355,7 +364,9 @@ impl<'a> Leap<'a> {
         let longest = silences.iter().map(|silence| silence.lasted).max();
         self.silences.extend(silences);
         match longest {
-            Some(longest) => format!("{seen}; a Service did not answer for {}", format::minutes(longest)),
+            Some(longest) => {
+                format!("{seen}; a Service did not answer for {}", duration::rounded_up(longest))
+            }
             None => seen,
         }
     }

@@ -10,6 +10,7 @@ use schema::KubernetesVersion;
 use std::cell::RefCell;
 use std::rc::Rc;
 use std::time::Duration;
+use steps::ClientError;
 use view::View;
 
 const PLAN: &str = "
@@ -54,15 +55,15 @@ impl steps::Client for Team {
         self.user.elapsed()
     }
 
-    async fn look(&self) -> Result<View, String> {
+    async fn look(&self) -> Result<View, ClientError> {
         let is_tried = self.commands.borrow().iter().any(|done| done.starts_with("replace apiServers"));
         if self.broken == "apiServers" && is_tried {
-            return Err("connection refused".to_owned());
+            return Err(ClientError::Snapshot(ApiError::Refused.into()));
         }
         Ok(View::new(self.world.snapshot(), self.epoch + steps::Client::elapsed(self)))
     }
 
-    async fn run(&self, command: &str, variables: &[(&str, &str)]) -> Result<String, String> {
+    async fn run(&self, command: &str, variables: &[(&str, &str)]) -> Result<String, ClientError> {
         let of = |name: &str| variables.iter().find(|(of, _)| *of == name).map_or("", |(_, value)| value);
         let (node, release) = (of("NODE"), of("RELEASE"));
         if command == "logs" {
@@ -75,19 +76,19 @@ impl steps::Client for Team {
         }
         self.commands.borrow_mut().push(format!("{command} {} {node} {release}", of("PART")));
         if [node, of("PART")].contains(&self.broken) && !self.broken.is_empty() {
-            return Err("the command ended with exit code 3\nno space left".to_owned());
+            return Err(ClientError::Command("the command ended with exit code 3\nno space left".into()));
         }
         if command == "restart" {
             let pods = Request::delete_collection(&kinds::PODS, "default");
             let done =
                 steps::Client::request(self, pods.with(|of| of.label_selector = "app=shop".into())).await;
-            done.map_err(|error| error.to_string())?;
+            done.map_err(|error| ClientError::Command(error.into()))?;
         }
         if !node.is_empty() {
             let new = value!({"status": {"nodeInfo": {"kubeletVersion": format!("v{release}.3")}}});
             let patch = Request::patch(&kinds::NODES, "", node, PatchType::Merge, new);
             let done = steps::Client::request(self, patch.with_subresource("status")).await;
-            done.map_err(|error| error.to_string())?;
+            done.map_err(|error| ClientError::Command(error.into()))?;
         }
         Ok(String::new())
     }

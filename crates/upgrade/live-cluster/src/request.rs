@@ -1,13 +1,13 @@
 //! Requests as a real API server takes them, and its refusals.
 
 use apiserver::{ApiError, PatchType, Request, Verb};
-use http::Method;
+use kubeclient::{
+    APPLY_PATCH, JSON, JSON_PATCH, MERGE_PATCH, Method, RequestError, STRATEGIC_MERGE_PATCH, escape, path_of,
+};
 use object::{GroupVersionResource, Value, value};
-use source::{Refusal, escape, path_of};
 
 /// Gives method, path with query, and body with its media type.
-pub(crate) fn of(request: &Request) -> (Method, String, Option<(&'static str, Value)>) {
-    const JSON: &str = "application/json";
+pub(crate) fn to_http(request: &Request) -> (Method, String, Option<(&'static str, Value)>) {
     let Request { verb, group, version, resource, namespace, name, subresource, options, body, .. } = request;
     let resource = GroupVersionResource::new(group, version, resource);
     let mut path = path_of(&resource, namespace, Some(&**name).filter(|name| !name.is_empty()));
@@ -28,10 +28,10 @@ pub(crate) fn of(request: &Request) -> (Method, String, Option<(&'static str, Va
         path.push_str(&format!("{}{name}={}", if at == 0 { '?' } else { '&' }, escape(value)));
     }
     let patch_type = match request.patch_type {
-        Some(PatchType::Json) => "application/json-patch+json",
-        Some(PatchType::StrategicMerge) => "application/strategic-merge-patch+json",
-        Some(PatchType::Apply) => "application/apply-patch+yaml",
-        Some(PatchType::Merge) | None => "application/merge-patch+json",
+        Some(PatchType::Json) => JSON_PATCH,
+        Some(PatchType::StrategicMerge) => STRATEGIC_MERGE_PATCH,
+        Some(PatchType::Apply) => APPLY_PATCH,
+        Some(PatchType::Merge) | None => MERGE_PATCH,
     };
     let body = |media_type| body.clone().map(|body| (media_type, body));
     match verb {
@@ -56,19 +56,15 @@ pub(crate) fn of(request: &Request) -> (Method, String, Option<(&'static str, Va
 }
 
 /// Reads a refusal as clients of the simulation read theirs.
-pub(crate) fn error(refusal: Refusal) -> ApiError {
-    match refusal.code {
-        // Whether it arrived is not known.
-        0 => ApiError::Disconnected,
-        code => {
-            let mut status = refusal.status;
-            status.set(&["code"], i64::from(code));
-            if status["message"].str().is_empty() {
-                status.set(&["message"], refusal.reason);
-            }
-            ApiError::from_status(&status)
-        }
+pub(crate) fn to_api_error(error: RequestError) -> ApiError {
+    // Without a response it is unknown whether the server processed the request.
+    let Some(code) = error.code() else { return ApiError::Disconnected };
+    let mut status = error.status().cloned().unwrap_or_default();
+    status.set(&["code"], i64::from(code));
+    if status["message"].str().is_empty() {
+        status.set(&["message"], error.to_string());
     }
+    ApiError::from_status(&status)
 }
 
 #[cfg(test)]
@@ -104,7 +100,7 @@ mod tests {
                 "application/apply-patch+yaml",
             ),
         ] {
-            let (made, at, body) = of(&request);
+            let (made, at, body) = to_http(&request);
             let (media, body) = body.unwrap_or_default();
             assert_eq!((made.as_str(), at.as_str(), media), (method, path, media_type));
             assert_eq!(body["propagationPolicy"].str(), if method == "DELETE" { "Orphan" } else { "" });

@@ -1,0 +1,134 @@
+//! Errors of steps and of the clients that run them.
+
+use crate::{Condition, Target};
+use apiserver::ApiError;
+use std::fmt;
+use std::time::Duration;
+
+/// The maximum number of problems in the message of a failed `check` step.
+const PROBLEMS_SHOWN_MAX: usize = 5;
+
+/// An error whose type belongs to an implementation of [`crate::Client`].
+pub type BoxError = Box<dyn std::error::Error + Send + Sync>;
+
+/// A failure of a [`crate::Client`] operation other than an API request.
+#[derive(Debug, thiserror::Error)]
+pub enum ClientError {
+    /// The objects of the cluster could not be read.
+    #[error(transparent)]
+    Snapshot(BoxError),
+    /// A shell command could not be started, timed out or failed.
+    #[error(transparent)]
+    Command(BoxError),
+    /// A fault could not be injected.
+    #[error(transparent)]
+    Fault(BoxError),
+    #[error("only on a real cluster there is a machine for {command:?}")]
+    CommandsUnsupported { command: String },
+    #[error("fault {name:?} can only begin in a simulated cluster")]
+    FaultsUnsupported { name: String },
+}
+
+/// Why a step failed.
+#[derive(Debug, thiserror::Error)]
+pub enum StepError {
+    /// A request for an object failed.
+    #[error("{target}: {source}")]
+    Request { target: Box<Target>, source: Box<ApiError> },
+    /// The request of an [`crate::Action::Send`] failed.
+    #[error(transparent)]
+    Send(Box<ApiError>),
+    /// A dry run that should have been rejected was admitted.
+    #[error("{target}: it was let in, and {expected:?} should have refused it")]
+    NotRejected { target: Box<Target>, expected: String },
+    /// A dry run failed, but not with the expected message.
+    #[error("{target}: it was not {expected:?} that refused it: {source}")]
+    WrongRejection { target: Box<Target>, expected: String, source: Box<ApiError> },
+    #[error("{target}: not {condition} after {} s{}", timeout.as_secs_f64(), last_response(last_error.as_deref()))]
+    WaitTimedOut {
+        target: Box<Target>,
+        condition: Box<Condition>,
+        timeout: Duration,
+        last_error: Option<Box<ApiError>>,
+    },
+    /// A node could not be cordoned, or its pods could not be listed.
+    #[error("Node {node}: {source}")]
+    Node { node: String, source: Box<ApiError> },
+    #[error("after {} s: {}", timeout.as_secs(), join(blockers))]
+    DrainTimedOut { timeout: Duration, blockers: Vec<DrainBlocker> },
+    /// Checks still had failures, errors or skips at the timeout.
+    #[error("{}", summarize(problems))]
+    ChecksFailed { problems: Vec<String> },
+    #[error(transparent)]
+    Client(#[from] ClientError),
+}
+
+impl StepError {
+    pub(crate) fn request(target: &Target, source: ApiError) -> Self {
+        Self::Request { target: Box::new(target.clone()), source: Box::new(source) }
+    }
+
+    /// Returns the pods that made a drain time out. Empty for all other errors.
+    pub fn drain_blockers(&self) -> &[DrainBlocker] {
+        if let Self::DrainTimedOut { blockers, .. } = self { blockers } else { &[] }
+    }
+}
+
+/// A pod that was still on a node when its drain timed out.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct DrainBlocker {
+    pub namespace: String,
+    pub name: String,
+    /// The error message of the last eviction request. `None` if the pod is terminating.
+    pub eviction_error: Option<String>,
+}
+
+impl DrainBlocker {
+    pub fn reason(&self) -> &str {
+        self.eviction_error.as_deref().unwrap_or("it has not ended")
+    }
+}
+
+impl fmt::Display for DrainBlocker {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(out, "Pod {}/{}: {}", self.namespace, self.name, self.reason())
+    }
+}
+
+fn last_response(error: Option<&ApiError>) -> String {
+    error.map_or(String::new(), |error| format!("; the last answer was: {error}"))
+}
+
+fn join(blockers: &[DrainBlocker]) -> String {
+    blockers.iter().map(ToString::to_string).collect::<Vec<_>>().join("; ")
+}
+
+fn summarize(problems: &[String]) -> String {
+    let more = problems.len().saturating_sub(PROBLEMS_SHOWN_MAX);
+    let rest = if more > 0 { format!("; and {more} more") } else { String::new() };
+    format!("{}{rest}", problems[..problems.len() - more].join("; "))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_drain_timeout_lists_the_pods_that_block_it() {
+        let blocker = |name: &str, error: Option<&str>| DrainBlocker {
+            namespace: "shop".to_owned(),
+            name: name.to_owned(),
+            eviction_error: error.map(str::to_owned),
+        };
+        let blockers = vec![blocker("a", Some("denied")), blocker("b", None)];
+        let error = StepError::DrainTimedOut { timeout: Duration::from_secs(60), blockers };
+        assert_eq!(error.to_string(), "after 60 s: Pod shop/a: denied; Pod shop/b: it has not ended");
+        assert_eq!(error.drain_blockers().len(), 2);
+    }
+
+    #[test]
+    fn a_failed_check_shows_only_its_first_problems() {
+        let problems = (1..=7).map(|number| number.to_string()).collect();
+        assert_eq!(StepError::ChecksFailed { problems }.to_string(), "1; 2; 3; 4; 5; and 2 more");
+    }
+}

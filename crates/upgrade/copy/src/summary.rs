@@ -1,0 +1,164 @@
+//! The report chapters of the `copy` commands, except the one of [`crate::compare`].
+
+use crate::{Anonymised, LeftoverName, Names, Outcome, Readiness, Renamed, Written};
+use report::{Chapter, Code, Finding, Table};
+use source::{Loaded, Record};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The maximum number of errors or names that a chapter lists.
+const LISTED_MAX: usize = 20;
+
+/// Returns the chapter that describes when an archive was taken, what it contains and what is missing.
+pub fn describe(loaded: &Loaded) -> Chapter {
+    let mut chapter = Chapter::new("copy", "The copy");
+    match &loaded.record {
+        Some(record) => {
+            chapter.prose.extend(about(record));
+            chapter.errors.extend(missing_lists(record));
+        }
+        None => chapter.prose.push("It does not say itself when and how it was taken.".to_owned()),
+    }
+    let mut table = Table::new("Objects", ["resource", "objects", "as of revision"]);
+    for resource in loaded.view.resources() {
+        let name = resource.to_string();
+        let lists = loaded.record.iter().flat_map(|record| &record.lists);
+        let revisions = lists.filter(|list| list.resource == name).map(|list| list.revision.as_str());
+        let revision = revisions.max_by_key(|revision| revision.parse::<u64>().ok()).unwrap_or_default();
+        table.row([&name, &loaded.view.count(resource).to_string(), revision]);
+    }
+    chapter.tables.push(table);
+    chapter
+}
+
+impl Written {
+    /// Returns a chapter whose headline has the path and size of the archive.
+    pub fn chapter(&self, title: &str) -> Chapter {
+        let mut chapter = Chapter::new("copy", title);
+        let mebibytes = (self.bytes as f64 / f64::from(1 << 20) * 10.0).ceil() / 10.0;
+        chapter.headline = format!("{}: {} objects, {mebibytes} MiB", self.archive.display(), self.objects);
+        chapter
+    }
+}
+
+impl Renamed {
+    /// Returns the chapter that counts the replacements and lists the names that could not be replaced.
+    pub fn chapter(&self, names: &Names, written: &Written) -> Chapter {
+        let mut chapter = written.chapter("The copy under other names");
+        let mut table = Table::new("Names", ["from", "to", "times"]);
+        for (name, &count) in names.names().iter().zip(&self.counts) {
+            let count = if count == 0 { "it occurs nowhere".to_owned() } else { count.to_string() };
+            table.row([&name.from, &name.to, &count]);
+        }
+        chapter.tables.push(table);
+        for LeftoverName { object, field, name } in self.leftovers.iter().take(LISTED_MAX) {
+            chapter
+                .errors
+                .push(format!("{object}: {name:?} still stands in {field}, which cannot be changed"));
+        }
+        let more = self.leftovers.len().saturating_sub(LISTED_MAX);
+        chapter.errors.extend((more > 0).then(|| format!("and so it is in {more} more places")));
+        chapter
+    }
+}
+
+impl Anonymised {
+    /// Returns the chapter that counts the pseudonyms and lists what was removed or kept.
+    pub fn chapter(&self, written: &Written) -> Chapter {
+        let mut chapter = written.chapter("The copy without names");
+        chapter.prose.push(format!(
+            "{} words have a pseudonym, and none of them stands in the copy any more.",
+            self.replaced
+        ));
+        chapter.prose.extend((self.dropped_rules > 0).then(|| {
+        format!("Removed from CRDs, because pseudonyms would not satisfy them: {} pattern and x-kubernetes-validations fields.", self.dropped_rules)
+    }));
+        let kept = self.kept_names.len();
+        let named: Vec<&str> = self.kept_names.iter().take(LISTED_MAX).map(String::as_str).collect();
+        let more =
+            if kept > named.len() { format!(" and {} more", kept - named.len()) } else { String::new() };
+        chapter.prose.extend(
+            (kept > 0)
+                .then(|| format!("Names made of Kubernetes's own words stay: {}{more}.", named.join(", "))),
+        );
+        chapter
+    }
+}
+
+impl Outcome {
+    /// Says what became of a copy in another cluster.
+    pub fn chapter(&self, context: &str) -> Chapter {
+        let mut chapter = Chapter::new("copy-load", &format!("The copy in {context}"));
+        let mut table = Table::new("Objects", ["resource", "created", "there already"]);
+        let resources: BTreeSet<&String> = self.created.keys().chain(self.existing.keys()).collect();
+        for resource in resources {
+            let count =
+                |of: &BTreeMap<String, usize>| of.get(resource).copied().unwrap_or_default().to_string();
+            table.row([resource.clone(), count(&self.created), count(&self.existing)]);
+        }
+        chapter.tables.push(table);
+        if !self.data.is_empty() {
+            let mut table = Table::new("Data", ["claim", "both say"]);
+            for (claim, copied) in &self.data {
+                table.row([claim.as_str(), copied.as_deref().unwrap_or("they differ, or were not copied")]);
+            }
+            chapter.tables.push(table);
+        }
+        let left: Vec<String> = self.left_out.iter().map(|(why, count)| format!("{count} {why}")).collect();
+        chapter.prose.extend((!left.is_empty()).then(|| format!("Not taken along: {}.", left.join("; "))));
+        let data = self
+            .data
+            .iter()
+            .filter_map(|(claim, copied)| Some(format!("{claim}: {}", copied.as_ref().err()?)));
+        let wrong: Vec<String> =
+            self.refused.iter().chain(&self.readiness.errors).cloned().chain(data).collect();
+        let more = wrong.len().saturating_sub(LISTED_MAX);
+        chapter.errors.extend(wrong.into_iter().take(LISTED_MAX));
+        chapter.errors.extend((more > 0).then(|| format!("and {more} more")));
+        let created: usize = self.created.values().sum();
+        let Readiness { workloads, findings, errors } = &self.readiness;
+        chapter.findings.extend(findings.iter().cloned());
+        if let Some(first) = self.redacted_secrets.first() {
+            let count = report::plural(self.redacted_secrets.len(), "Secret");
+            let title = format!("the copy has no secret values, so {count} got the placeholder \"redacted\"");
+            let finding =
+                Finding::new(Code::COPY_SECRETS_REDACTED, report::Outcome::Warn, first.clone(), title)
+                    .affecting(self.redacted_secrets.iter().cloned())
+                    .because("logins, image pulls and TLS that use these Secrets fail")
+                    .remedy("set the values in the target cluster, or take the copy with --secrets");
+            chapter.findings.push(finding);
+        }
+        let ready = if errors.is_empty() {
+            (workloads - findings.len()).to_string()
+        } else {
+            "an unknown number".to_owned()
+        };
+        chapter.headline =
+            format!("{created} objects were created; {ready} of {workloads} workloads are ready");
+        chapter
+    }
+}
+
+/// Says what a copy lacks.
+pub fn missing_lists(record: &Record) -> Vec<String> {
+    let place = |namespace: &Option<String>| match namespace {
+        Some(namespace) => format!(" of namespace {namespace}"),
+        None => String::new(),
+    };
+    let unread = record.unread.iter().filter(|lack| !lack.is_not_given);
+    unread.map(|lack| format!("{}{}: {}", lack.resource, place(&lack.namespace), lack.reason)).collect()
+}
+
+/// Says what a copy says of itself.
+fn about(record: &Record) -> Vec<String> {
+    let version = &record.kubernetes_version;
+    let secrets = if record.secrets { "with the values of Secrets" } else { "without the values of Secrets" };
+    let only = record.namespace.as_ref().map(|namespace| format!("Only namespace {namespace} was read."));
+    let filled = record.lists.iter().filter(|list| !list.is_stored_form).count();
+    let filled = (filled > 0).then(|| {
+        format!("{filled} lists were not streamed: their objects have fields that the API server fills in, and may not be stored.")
+    });
+    let changed =
+        (!record.changed_by.is_empty()).then(|| format!("Since then: {}.", record.changed_by.join(", ")));
+    let taken = format!("Taken at {} of Kubernetes {version}, {secrets}.", record.taken);
+    [Some(taken), only, filled, changed].into_iter().flatten().collect()
+}
