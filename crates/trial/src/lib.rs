@@ -19,23 +19,21 @@
 //! This crate must never open a source, write a file or know a terminal, nor write a status into a simulated cluster:
 //! what is found there must have come about.
 
-mod act;
-mod arrivals;
+mod demo;
 mod losses;
 mod manifests;
-mod next;
-mod shakedown;
-mod shop;
+mod new_manifests;
+mod resilience;
+mod upgrade;
 mod validate;
-mod withstand;
 
-pub use act::ActionError;
-pub use arrivals::arrive;
+pub use demo::actions::ActionError;
+pub use demo::run::{Asked, Shakedown, ShakedownError, shakedown};
+pub use demo::{Defect, Expected, Lookalike};
 pub use manifests::validate_manifests;
-pub use next::{merge_repeats, rehearse_next, rehearse_shakedown};
-pub use shakedown::{Asked, Shakedown, ShakedownError, shakedown};
-pub use shop::{Defect, Expected, Lookalike};
+pub use new_manifests::arrive;
+pub use resilience::{Whose, withstand};
+pub use upgrade::{merge_repeats, rehearse_next, rehearse_shakedown};
 pub use validate::{validate, validate_shakedown};
-pub use withstand::{Whose, withstand};
 
 pub use scenario::simulation::{RealManager, Release, ground, idle}; // TRANSITION

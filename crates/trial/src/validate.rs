@@ -1,7 +1,7 @@
 //! Chapter 1: what is wrong with the cluster, and of a planned one: whether all of it was seen, and nothing else.
 
-use crate::shakedown::{Asked, Shakedown};
-use crate::shop::{Defect, Lookalike, names};
+use crate::demo::run::{Asked, Shakedown};
+use crate::demo::{Defect, Lookalike, names};
 use controlplane::dataplane::Status;
 use report::{Chapter, CheckResult, Code, Finding, ObjectRef, Outcome, Standing, Table};
 use rules::Parameters;

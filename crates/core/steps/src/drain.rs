@@ -1,7 +1,7 @@
 //! Emptying a node as kubectl does (`k8s.io/kubectl/pkg/drain`): it is cordoned, its pods are evicted one by one, and budgets
 //! are asked again until they allow it.
 
-use crate::act::eviction;
+use crate::execute::eviction;
 use crate::{Client, DrainBlocker, StepError};
 use apiserver::{PatchType, Request};
 use object::{GroupVersionResource, ObjectExt, Value, value};

@@ -5,28 +5,28 @@
 //!
 //! This crate must never know which of the two it is.
 
-mod act;
 mod check;
-mod created;
-mod definitions;
+mod crds;
 mod drain;
 mod error;
+mod execute;
 mod file;
 mod model;
 mod outcome;
-mod read;
-mod rights;
+mod parse;
+mod rbac;
+mod tracking;
 
-pub use act::{act, remember};
-pub use created::{Created, Tracking};
-pub use definitions::{defined, definitions};
+pub use crds::{defined, definitions};
 pub use drain::is_evicted_by_drain;
 pub use error::{BoxError, ClientError, DrainBlocker, StepError};
+pub use execute::{act, remember};
 pub use file::StepsFile;
 pub use model::{Action, Condition, Repeat, Step, Target};
 pub use outcome::{StepFailure, StepOutcome, chapter};
-pub use read::{Surroundings, actions, read_objects, read_plain_steps, read_steps};
-pub use rights::roles;
+pub use parse::{Surroundings, actions, read_objects, read_plain_steps, read_steps};
+pub use rbac::roles;
+pub use tracking::{Created, Tracking};
 
 use apiserver::{ApiError, Request};
 use object::Value;

@@ -1,5 +1,5 @@
 //! Integration tests of the chapters of a trial.
 
-mod arrivals;
+mod demo;
 mod losses;
-mod shakedown;
+mod new_manifests;

@@ -52,7 +52,7 @@ pub fn write<'a>(
         let name = path.canonicalize()?.file_name().unwrap_or_default().to_string_lossy().into_owned();
         archive.push(format!("{name}.tar.gz"));
         write(&archive, &bytes)?;
-        let listed = crate::packed::pack(serde_json::to_string(&listed)?.as_bytes()).unwrap_or_default();
+        let listed = crate::encoding::pack(serde_json::to_string(&listed)?.as_bytes()).unwrap_or_default();
         write(&path.join(format!("{name}-resource-list.json.gz")), &listed)?;
         write(&path.join("velero-backup.json"), json::to_string(&backup(&name, objects, record)).as_bytes())?;
     } else {

@@ -7,11 +7,11 @@
 
 mod anonymise;
 mod archive;
+mod attachments;
 mod diff;
-mod hashed;
+mod encoding;
 mod load;
 mod names;
-mod packed;
 mod rename;
 mod summary;
 mod take;

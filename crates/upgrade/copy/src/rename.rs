@@ -1,8 +1,8 @@
 //! The same cluster under other names: in every text of every object, also in what is encoded or compressed there.
 
 use crate::Names;
-use crate::hashed::name_again;
-use crate::packed::{decode, pack, pem, unpack};
+use crate::attachments::name_again;
+use crate::encoding::{decode, pack, pem, unpack};
 use base64ct::{Base64, Encoding};
 use object::{GroupResource, Key, ObjectExt, Value};
 use source::Record;

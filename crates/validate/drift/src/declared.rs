@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use std::fmt::Display;
 use view::View;
 
-use crate::later::is_wanted;
-use crate::scratch::{Kind, kind_of};
+use crate::added::is_wanted;
+use crate::normalizer::{Kind, kind_of};
 
 const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
 

@@ -7,7 +7,7 @@ use view::View;
 
 use crate::Declaration;
 use crate::declared::wishes;
-use crate::writers::{Writer, writer};
+use crate::managers::{Writer, writer};
 
 /// One field that is not as it was declared.
 #[derive(Clone, Debug)]

@@ -22,15 +22,15 @@
 //!
 //! This crate must never know where objects came from, or talk to a cluster.
 
+mod added;
+mod compare;
 mod declared;
 mod fields;
-mod judge;
-mod later;
+mod managers;
+mod normalizer;
 mod policies;
-mod rights;
-mod scratch;
-mod writers;
+mod rbac;
 
+pub use added::came_since;
+pub use compare::judge;
 pub use declared::{Declaration, known_earlier, known_to_cluster, record_dry_runs, to_be_merged};
-pub use judge::judge;
-pub use later::came_since;

@@ -24,7 +24,7 @@ pub(super) fn renew(text: &str, rename: &mut dyn FnMut(&str) -> String) -> Optio
 }
 
 fn made(pem: &str, rename: &mut dyn FnMut(&str) -> String) -> Option<String> {
-    let old = x509_cert::Certificate::from_der(&crate::packed::pem(pem)?).ok()?;
+    let old = x509_cert::Certificate::from_der(&crate::encoding::pem(pem)?).ok()?;
     let old = old.tbs_certificate();
     let mut new = CertificateParams::default();
     let time = |time: x509_cert::time::Time| {

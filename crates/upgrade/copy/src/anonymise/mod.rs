@@ -10,8 +10,8 @@ mod pseudonyms;
 mod text;
 mod vocabulary;
 
-use crate::hashed::name_again;
-use crate::packed::{decode, pack, unpack};
+use crate::attachments::name_again;
+use crate::encoding::{decode, pack, unpack};
 use base64ct::{Base64, Encoding};
 use object::{GroupResource, Key, ObjectExt, Value, json};
 use pseudonyms::Pseudonyms;

@@ -8,8 +8,8 @@ use view::View;
 
 use crate::declared::{in_namespace, wishes};
 use crate::fields::{Difference, differences};
-use crate::scratch::{Kind, NormalizeError, Scratch, kind_of};
-use crate::{Declaration, policies, rights};
+use crate::normalizer::{Kind, NormalizeError, Scratch, kind_of};
+use crate::{Declaration, policies, rbac};
 
 // The rules, most severe first. docs/cli.md describes them.
 pub(crate) const RIGHTS_WIDENED: Rule = Rule::new(Code::RIGHTS_WIDENED).matters(
@@ -140,7 +140,7 @@ fn changed(
         return None;
     }
     let kind = running.kind();
-    let right = rights::widened(stored, running);
+    let right = rbac::widened(stored, running);
     let is_any = |is_so: fn(&str, &Difference) -> bool| differences.iter().any(|of| is_so(kind, of));
     let rule = match &right {
         Some(_) => &RIGHTS_WIDENED,

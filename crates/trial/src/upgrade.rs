@@ -1,6 +1,6 @@
 //! Chapters 3 and 4: the next release of Kubernetes, rehearsed on the cluster, and the way back.
 
-use crate::shakedown::Shakedown;
+use crate::demo::run::Shakedown;
 use object::{Selector, Value};
 use rehearse::{NODE_DRAIN, Plan, PlanError, Say, rehearse, skipped_drain};
 use report::{Chapter, Code, Finding, ObjectRef, Standing, Table, plural};

@@ -1,7 +1,7 @@
 //! Chapter 5: new manifests. They are applied to a copy of the cluster, and the result is compared with a control run without
 //! them.
 
-mod excuses;
+mod limitations;
 mod requests;
 
 use crate::losses::count;
@@ -142,12 +142,12 @@ impl Installation {
             {
                 continue;
             }
-            if let Some(why) = excuses::excuse(&finding, &manifests, changed.made_nodes() == 0) {
+            if let Some(why) = limitations::excuse(&finding, &manifests, changed.made_nodes() == 0) {
                 let subject = finding.owner.unwrap_or(finding.object);
                 self.unverified.entry(why).or_default().insert(subject);
                 continue;
             }
-            if let Some(role) = excuses::role_that_may_create(&finding, &manifests) {
+            if let Some(role) = limitations::role_that_may_create(&finding, &manifests) {
                 finding.outcome = Outcome::Warn;
                 let role = ObjectRef::of(role);
                 finding
@@ -157,7 +157,7 @@ impl Installation {
                 // Unless the input lists all ServiceAccounts, the simulated API server admits the pods; a real one does not.
                 finding.outcome = Outcome::Fail;
             }
-            match self.findings.iter_mut().find(|known| excuses::miss_the_same_object(known, &finding)) {
+            match self.findings.iter_mut().find(|known| limitations::miss_the_same_object(known, &finding)) {
                 Some(known) => known.affected.push(finding.owner.unwrap_or(finding.object)),
                 None => self.findings.push(finding),
             }
@@ -215,7 +215,7 @@ impl Installation {
     fn follows_from_rejection(&self, finding: &Finding) -> bool {
         let is_separator = |c: char| !c.is_alphanumeric() && !"-.".contains(c);
         let is_named = |name: &str| finding.title.split(is_separator).any(|word| word == name);
-        let lacks_pods = excuses::PODS_MISSING.iter().any(|code| finding.code == *code)
+        let lacks_pods = limitations::PODS_MISSING.iter().any(|code| finding.code == *code)
             || finding.code == Code::WEBHOOK_DOWN;
         self.rejected.values().flatten().any(|rejected| {
             let places = [rejected.namespace.as_str(), finding.object.namespace.as_str()];

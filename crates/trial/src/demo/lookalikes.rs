@@ -3,7 +3,7 @@
 use super::defects::discover;
 use super::objects::{self, Pool, of_app};
 use super::{LOOK, RELEASES, Shop, minutes};
-use crate::act::{Act, Deed};
+use crate::demo::actions::{Act, Deed};
 use controlplane::behaviour::{Behaviour, Course, Span};
 use controlplane::kinds;
 use object::{ObjectExt, Value, value};

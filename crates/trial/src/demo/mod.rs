@@ -3,17 +3,19 @@
 //! The plan follows from a seed: names, sizes, which faults strike and what only looks sick. It must never say what a
 //! status shows; that comes of running it.
 
+pub(crate) mod actions;
+mod choices;
 mod defects;
-mod draw;
 mod lookalikes;
 mod objects;
+pub(crate) mod run;
 
 pub use defects::Defect;
 pub use lookalikes::Lookalike;
 
-use crate::act::{Act, Deed};
+use crate::demo::actions::{Act, Deed};
+use choices::Draw;
 use controlplane::NodeConfig;
-use draw::Draw;
 use object::{Value, value};
 use objects::Pool;
 use report::{Code, Finding, ObjectRef};

@@ -4,9 +4,9 @@ use object::{ObjectExt, Value};
 use report::Finding;
 use view::View;
 
-use crate::judge::{OBJECT_NEW, RIGHTS_WIDENED, finding};
-use crate::rights;
-use crate::writers::creator;
+use crate::compare::{OBJECT_NEW, RIGHTS_WIDENED, finding};
+use crate::managers::creator;
+use crate::rbac;
 
 /// Resources whose objects come and go while nobody changes the cluster: what happens in it, and what controllers keep.
 const COMING_AND_GOING: [&str; 16] = [
@@ -52,7 +52,7 @@ pub fn came_since(earlier: &View, running: &View) -> Vec<Finding> {
             continue;
         }
         let by = creator(object).map_or(String::new(), |by| format!("; by {by}"));
-        let right = rights::widened(&Value::Null, object).filter(|_| rights::KINDS.contains(&object.kind()));
+        let right = rbac::widened(&Value::Null, object).filter(|_| rbac::KINDS.contains(&object.kind()));
         found.push(match right {
             Some(right) => finding(&RIGHTS_WIDENED, object, format!("is new: {right}{by}")),
             None => finding(&OBJECT_NEW, object, format!("was not there before{by}")),

@@ -2,7 +2,7 @@
 
 use super::objects::{self, Pool, container, of_app};
 use super::{Expected, PLATFORM, RELEASES, Shop, minutes};
-use crate::act::{Act, Deed};
+use crate::demo::actions::{Act, Deed};
 use controlplane::behaviour::{Behaviour, Course, Span, Target};
 use controlplane::{NodeConfig, kinds};
 use object::{Value, value};

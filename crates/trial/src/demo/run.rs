@@ -1,7 +1,7 @@
 //! The shakedown: a shop is run in the simulator until it is sick in known ways.
 
-use crate::act::{Act, ActionError, Stagehand};
-use crate::shop::{Defect, LOOK, Lookalike, Shop};
+use crate::demo::actions::{Act, ActionError, Stagehand};
+use crate::demo::{Defect, LOOK, Lookalike, Shop};
 use controlplane::dataplane::{Answer, DataPlaneConfig};
 use controlplane::{Cluster, ClusterConfig, ClusterError};
 use object::{ObjectExt, Time, Value};
