@@ -15,7 +15,7 @@ use view::operated::{is_per_node_pod, is_virtual_node};
 const BEGIN: Duration = Duration::from_secs(60);
 /// How long it lasts: a node is NotReady after 50 s, its pods are evicted 5 minutes later, and their volumes are detached by
 /// force 6 minutes after that.
-const AWAY: Duration = Duration::from_secs(15 * 60);
+const LOSS_DURATION: Duration = Duration::from_secs(15 * 60);
 /// When a cloud controller manager deletes the Node of a machine that no longer exists.
 const NODE_DELETED: Duration = Duration::from_secs(180);
 /// How the `providerID` of a Node begins in clouds that do so.
@@ -38,11 +38,11 @@ struct Loss {
 struct Skipped(&'static str);
 
 /// Simulates the losses, and reports the workloads that do not recover.
-pub(crate) fn judge(chapter: &mut Chapter, ground: &InitialState, seed: u64) {
-    let before = ground.view();
+pub(crate) fn judge(chapter: &mut Chapter, state: &InitialState, seed: u64) {
+    let before = state.view();
     let movable = movable(&before);
     let nodes: Vec<&Value> = before.list("nodes").filter(|node| !is_virtual_node(node)).collect();
-    let has_nodes = if ground.made_nodes() == 0 { Ok(()) } else { Err(Skipped("the input has no Nodes")) };
+    let has_nodes = if state.made_nodes() == 0 { Ok(()) } else { Err(Skipped("the input has no Nodes")) };
     let parts = [
         ("node-loss", "a node", has_nodes.and_then(|()| node(&before, &nodes, &movable))),
         ("zone-loss", "a zone", has_nodes.and_then(|()| zone(&before, &nodes, &movable))),
@@ -50,7 +50,7 @@ pub(crate) fn judge(chapter: &mut Chapter, ground: &InitialState, seed: u64) {
     ];
     let mut losses = Vec::new();
     for (name, what, loss) in parts {
-        let part = simulation::part(name, &format!("workloads recover from the loss of {what}"));
+        let part = simulation::check_entry(name, &format!("workloads recover from the loss of {what}"));
         match loss {
             Ok(loss) => losses.push((part, loss)),
             Err(Skipped(why)) => chapter.checks.push(part.with_skipped(why)),
@@ -62,20 +62,21 @@ pub(crate) fn judge(chapter: &mut Chapter, ground: &InitialState, seed: u64) {
     let scenarios: Vec<ScenarioBuilder> =
         losses.iter().map(|(_, loss)| loss.scenario.clone()).chain([scenario()]).collect();
     let mut ends = scenario::for_each(&scenarios, |scenario| -> Result<View, SimulationError> {
-        let run = simulation::play(
-            ground,
+        let run = simulation::run_scenario(
+            state,
             scenario.clone(),
             &Settings::default(),
             seed,
             &RecordOptions::default(),
         )?;
-        Ok(ground.after(&run).view())
+        Ok(state.after(&run).view())
     });
     let control = match ends.pop().expect("the control run is the last") {
         Ok(control) => control,
         Err(error) => return chapter.errors.push(format!("the control run failed: {error}")),
     };
-    let title = format!("Pods that are not Ready again {} minutes after a loss", AWAY.as_secs() / 60);
+    let title =
+        format!("Pods that are not Ready again {} minutes after a loss", LOSS_DURATION.as_secs() / 60);
     let mut table = Table::new(title, ["lost", "not Ready again"]);
     for ((part, loss), end) in losses.into_iter().zip(ends) {
         let missing = match end {
@@ -169,12 +170,12 @@ fn finding(loss: &Loss, missing: Vec<(ObjectRef, usize)>) -> Finding {
     Finding::new(Code::LOSS_NOT_SURVIVED, Outcome::Warn, loss.object.clone(), title)
         .because("the loss was simulated on a copy of this cluster; no new nodes were added")
         .affecting(missing.into_iter().map(|(workload, _)| workload))
-        .evidence(Evidence::new("", format!("not Ready after {} minutes", AWAY.as_secs() / 60)))
+        .evidence(Evidence::new("", format!("not Ready after {} minutes", LOSS_DURATION.as_secs() / 60)))
         .remedy(loss.remedy)
 }
 
 fn scenario() -> ScenarioBuilder {
-    ScenarioBuilder::new("loss", "A part of the cluster is lost").run_length(BEGIN + AWAY)
+    ScenarioBuilder::new("loss", "A part of the cluster is lost").run_length(BEGIN + LOSS_DURATION)
 }
 
 /// Returns the scenario in which the machines of some nodes are lost.
@@ -186,9 +187,9 @@ fn without_machines(nodes: &[&Value]) -> ScenarioBuilder {
         let target = Target { resource, namespace: String::new(), name: node.name().to_owned() };
         Step::new(node.name(), Action::Delete { target, propagation: None, grace_s: None }).at(NODE_DELETED)
     });
-    nodes
-        .iter()
-        .fold(scenario().steps(deletions), |scenario, node| scenario.machine_down(node.name(), BEGIN, AWAY))
+    nodes.iter().fold(scenario().steps(deletions), |scenario, node| {
+        scenario.machine_down(node.name(), BEGIN, LOSS_DURATION)
+    })
 }
 
 /// Counts the pods on some nodes that should recover elsewhere.

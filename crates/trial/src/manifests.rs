@@ -33,7 +33,7 @@ enum Rejection {
 }
 
 /// What became of a manifest.
-enum Verdict {
+enum Validation {
     Accepted,
     /// It is accepted only by a server on which its alpha or beta API is enabled.
     OffByDefault,
@@ -56,23 +56,23 @@ pub fn validate_manifests<'a>(
     let mut validator = Validator::new(view);
     let (mut findings, mut notes, mut without_crd, mut validated) =
         (Vec::new(), Vec::new(), BTreeSet::new(), 0);
-    for (object, place) in manifests {
+    for (object, location) in manifests {
         match validator.validate(object) {
-            Verdict::NoCrd => _ = without_crd.insert(object.kind().to_owned()),
-            Verdict::Skipped(why) => {
+            Validation::NoCrd => _ = without_crd.insert(object.kind().to_owned()),
+            Validation::Skipped(why) => {
                 notes.push(format!("{} was not validated: {why}", ObjectRef::of(object)))
             }
-            Verdict::Accepted => validated += 1,
-            Verdict::OffByDefault => {
+            Validation::Accepted => validated += 1,
+            Validation::OffByDefault => {
                 validated += 1;
                 let (api, version) = (object.api_version(), validator.version);
                 let title = format!("Kubernetes {version} does not serve {api} by default");
                 let remedy = format!("check that kubectl api-versions lists {api}");
-                findings.push(finding(object, place, Outcome::Warn, title).remedy(remedy));
+                findings.push(finding(object, location, Outcome::Warn, title).remedy(remedy));
             }
-            Verdict::Rejected(rejection) => {
+            Validation::Rejected(rejection) => {
                 validated += 1;
-                findings.push(validator.rejected(object, place, &rejection));
+                findings.push(validator.rejected(object, location, &rejection));
             }
         }
     }
@@ -94,14 +94,15 @@ pub fn validate_manifests<'a>(
     })
 }
 
-fn finding(object: &Value, place: &str, outcome: Outcome, title: String) -> Finding {
+fn finding(object: &Value, location: &str, outcome: Outcome, title: String) -> Finding {
     let [rule] = CHECK.rules else { unreachable!("the check has one rule") };
     let mut named = ObjectRef::of(object);
     if named.name.is_empty() {
         object["metadata"]["generateName"].str().clone_into(&mut named.name);
     }
-    let mut finding =
-        Finding::new(rule.code, outcome, named, title).because(rule.why).evidence(Evidence::new("", place));
+    let mut finding = Finding::new(rule.code, outcome, named, title)
+        .because(rule.why)
+        .evidence(Evidence::new("", location));
     finding.stages = CHECK.stages.iter().map(|stage| stage.as_str().to_owned()).collect();
     finding
 }
@@ -124,20 +125,20 @@ impl<'a> Validator<'a> {
         Self { view, version, server: server(version), driver, installed: BTreeMap::new() }
     }
 
-    fn validate(&mut self, object: &Value) -> Verdict {
+    fn validate(&mut self, object: &Value) -> Validation {
         if !object["sops"].is_null() {
-            return Verdict::Skipped("it is encrypted with SOPS");
+            return Validation::Skipped("it is encrypted with SOPS");
         }
         let (group, version) = split_api_version(object.api_version());
         let schema = self.server.schema();
         if let Some(resource) = schema.resource_for_kind(group, version, object.kind()) {
             if !resource.verbs.contains(Verb::Create) || !resource.verbs.contains(Verb::List) {
-                return Verdict::Skipped("objects of this kind are not stored");
+                return Validation::Skipped("objects of this kind are not stored");
             }
             return match self.create_built_in(&self.server, resource, object) {
-                Ok(()) if schema.served_by_default(group, version) => Verdict::Accepted,
-                Ok(()) => Verdict::OffByDefault,
-                Err(rejection) => Verdict::Rejected(rejection),
+                Ok(()) if schema.served_by_default(group, version) => Validation::Accepted,
+                Ok(()) => Validation::OffByDefault,
+                Err(rejection) => Validation::Rejected(rejection),
             };
         }
         let defines =
@@ -148,17 +149,17 @@ impl<'a> Validator<'a> {
         let of_kind = schema.resources_by_default().filter(|resource| *resource.kind == *object.kind());
         let instead: Vec<String> = of_kind.map(Resource::api_version).collect();
         if instead.is_empty() && schema.type_for_kind(group, version, object.kind()).is_some() {
-            Verdict::Skipped("objects of this kind are not stored")
+            Validation::Skipped("objects of this kind are not stored")
         } else if !is_meant_as_built_in(group, object.kind()) {
-            Verdict::NoCrd
+            Validation::NoCrd
         } else if self.has_version() && rules::release_of(self.view).is_none() {
-            Verdict::Skipped("the API versions of the cluster's Kubernetes version are not known")
+            Validation::Skipped("the API versions of the cluster's Kubernetes version are not known")
         } else {
-            Verdict::Rejected(not_served(object, instead))
+            Validation::Rejected(not_served(object, instead))
         }
     }
 
-    fn validate_custom(&mut self, crd: &'a Value, object: &Value) -> Verdict {
+    fn validate_custom(&mut self, crd: &'a Value, object: &Value) -> Validation {
         let install = || {
             let crds = GroupVersionResource::new("apiextensions.k8s.io", "v1", "customresourcedefinitions");
             let mut spec = crd["spec"].clone();
@@ -170,18 +171,18 @@ impl<'a> Validator<'a> {
             self.driver.handle(&self.server, request).is_success()
         };
         if !*self.installed.entry(crd.name()).or_insert_with(install) {
-            return Verdict::Skipped("its CRD is not a valid apiextensions.k8s.io/v1 object");
+            return Validation::Skipped("its CRD is not a valid apiextensions.k8s.io/v1 object");
         }
         let ((group, version), spec) = (split_api_version(object.api_version()), &crd["spec"]);
         let served =
             || spec["versions"].items().iter().filter(|of| of["served"].bool()).map(|of| of["name"].str());
         if !served().any(|served| served == version) {
             let instead = served().map(|served| schema::api_version(group, served)).collect();
-            return Verdict::Rejected(not_served(object, instead));
+            return Validation::Rejected(not_served(object, instead));
         }
         let resource = GroupVersionResource::new(group, version, spec["names"]["plural"].str());
         let created = self.create(&self.server, &resource, spec["scope"] == "Namespaced", object.clone());
-        created.map_or_else(Verdict::Rejected, |()| Verdict::Accepted)
+        created.map_or_else(Validation::Rejected, |()| Validation::Accepted)
     }
 
     fn create_built_in(&self, server: &Server, resource: &Resource, object: &Value) -> Result<(), Rejection> {
@@ -246,21 +247,21 @@ impl<'a> Validator<'a> {
         older.filter(|_| rules::release_of(self.view).is_none()).find(accepts)
     }
 
-    fn rejected(&self, object: &Value, place: &str, rejection: &Rejection) -> Finding {
+    fn rejected(&self, object: &Value, location: &str, rejection: &Rejection) -> Finding {
         let version = self.version;
         let title = format!("the API server of Kubernetes {version} would reject it: {rejection}");
         match rejection {
             Rejection::NotServed { instead, .. } => {
                 let remedy = match instead.first() {
-                    Some(instead) => format!("use apiVersion {instead} in {place}"),
-                    None => format!("check apiVersion and kind in {place} against kubectl api-resources"),
+                    Some(instead) => format!("use apiVersion {instead} in {location}"),
+                    None => format!("check apiVersion and kind in {location} against kubectl api-resources"),
                 };
-                finding(object, place, Outcome::Fail, title).remedy(remedy)
+                finding(object, location, Outcome::Fail, title).remedy(remedy)
             }
             Rejection::TooLarge | Rejection::Invalid { .. } => match self.accepted_earlier(object) {
-                Some(older) => finding(object, place, Outcome::Warn, title)
-                    .remedy(format!("correct {place} before you use it with a version after {older}")),
-                None => finding(object, place, Outcome::Fail, title).remedy(format!("correct {place}")),
+                Some(older) => finding(object, location, Outcome::Warn, title)
+                    .remedy(format!("correct {location} before you use it with a version after {older}")),
+                None => finding(object, location, Outcome::Fail, title).remedy(format!("correct {location}")),
             },
         }
     }

@@ -9,8 +9,8 @@ use object::{ObjectExt, Value};
 use report::{
     Chapter, Chart, ChartKind, Code, Evidence, Figure, Finding, Goal, ObjectRef, Outcome, Standing, Table,
 };
-use rules::property::Outcome as Held;
-use scenario::simulation::{self, Managers, RealManager, SimulationError};
+use rules::property::Outcome as PropertyOutcome;
+use scenario::simulation::{self, ControllerManagerLookup, RealControllerManager, SimulationError};
 use scenario::{
     Course, FindingKind, InitialState, LeftOut, RecordOptions, RunResult, ScenarioFile, Settings, run_on,
 };
@@ -27,82 +27,89 @@ const FIXED_IN: &str = "1.36";
 /// The property that the failure breaks.
 const BOUNDED: &str = "replicaset-pods-bounded";
 /// When the watch stands still, and for how long, as the scenario has it.
-const STILL_FROM_MIN: f64 = 1.0;
-const STILL_TO_MIN: f64 = 13.0;
+const STALL_FROM_MIN: f64 = 1.0;
+const STALL_TO_MIN: f64 = 13.0;
 /// So many kinds that were left out, and reasons for it, are named.
 const LEFT_OUT_MAX: usize = 5;
 
 /// Whose cluster it is: what an expected failure says of it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Whose {
+pub enum ClusterOrigin {
     /// The shakedown's: that the failure is reproduced is the proof.
-    Shakedown,
+    Demo,
     /// A user's: what its own version does by default counts.
-    Users,
+    User,
 }
 
 /// What is scaled, and the ReplicaSet that follows.
-struct Subject<'a> {
+struct ScaleTarget<'a> {
     set: &'a Value,
     scaled: ObjectRef,
     replicas: i64,
 }
 
 /// One run, as far as it is shown.
-struct Played {
+struct GateRun {
     result: RunResult,
     courses: Vec<Course>,
 }
 
 /// Plays the failure on a cluster's objects, with the real controller manager where there is one.
-pub fn withstand(view: &View, whose: Whose, seed: u64, managers: Managers<'_>) -> Chapter {
+pub fn test_resilience(
+    view: &View,
+    origin: ClusterOrigin,
+    seed: u64,
+    managers: ControllerManagerLookup<'_>,
+) -> Chapter {
     let mut chapter = Chapter::new(ID, TITLE);
     chapter.errors.extend(simulation::read_errors(view));
     let (version, substitution) = simulation::version_of(view);
     chapter.prose.extend(substitution);
-    let (ground, left) = InitialState::of(view, version);
-    let count = ground.objects().len();
+    let (state, left) = InitialState::of(view, version);
+    let count = state.objects().len();
     chapter
         .prose
         .push(format!("{count} objects were loaded into a simulated Kubernetes {version} control plane."));
-    if simulation::needs_bring_up(ground.objects()) {
+    if simulation::needs_bring_up(state.objects()) {
         chapter.prose.push("No pod in the input is running, so the workloads were started first.".to_owned());
     }
-    let ground = match simulation::running(ground, seed) {
-        Ok(ground) => ground,
+    let state = match simulation::start_workloads(state, seed) {
+        Ok(state) => state,
         Err(error) => {
             chapter.errors.push(format!("the workloads could not be started: {error}"));
             chapter.judge();
             return chapter;
         }
     };
-    if !ground.without_controllers().is_empty() {
+    if !state.without_controllers().is_empty() {
         chapter.prose.push(format!(
             "The input lacks some owners or Nodes, so these controllers did not run: {}.",
-            ground.without_controllers().join(", ")
+            state.without_controllers().join(", ")
         ));
     }
-    tell_left_out(&mut chapter, &left);
-    let stalled_watch =
-        simulation::part("stalled-watch", "a stalled pod watch does not multiply the pods of a ReplicaSet");
-    match stall_watch(&mut chapter, &ground, whose, seed, managers) {
-        Ok(None) if whose == Whose::Users && rules::cluster_version(view).is_none() => {
+    report_left_out(&mut chapter, &left);
+    let stalled_watch = simulation::check_entry(
+        "stalled-watch",
+        "a stalled pod watch does not multiply the pods of a ReplicaSet",
+    );
+    match stall_watch(&mut chapter, &state, origin, seed, managers) {
+        Ok(None) if origin == ClusterOrigin::User && rules::cluster_version(view).is_none() => {
             chapter.headline =
                 format!("exposed to kubernetes#129795 if the cluster is older than {FIXED_IN}");
             chapter.checks.push(stalled_watch.with_skipped("the cluster's version is not known"));
         }
-        Ok(None) if whose == Whose::Shakedown || chapter.findings.iter().any(Finding::counts) => {}
+        Ok(None) if origin == ClusterOrigin::Demo || chapter.findings.iter().any(Finding::counts) => {}
         Ok(None) => chapter.checks.push(stalled_watch),
-        Ok(Some(why)) if whose == Whose::Shakedown => chapter.errors.push(why),
+        Ok(Some(why)) if origin == ClusterOrigin::Demo => chapter.errors.push(why),
         Ok(Some(why)) => {
             chapter.headline = "kubernetes#129795 was not simulated".to_owned();
             chapter.checks.push(stalled_watch.with_skipped(why));
         }
         Err(error) => chapter.errors.push(error.to_string()),
     }
-    if whose == Whose::Users {
-        losses::judge(&mut chapter, &ground, seed);
-        simulation::describe_stand_ins(&mut chapter, &ground);
+    if origin == ClusterOrigin::User {
+        losses::judge(&mut chapter, &state, seed);
+        simulation::describe_stand_ins(&mut chapter, &state);
         if chapter.figures.is_empty()
             && chapter.findings.is_empty()
             && chapter.checks.iter().all(|part| part.skipped.is_some())
@@ -117,19 +124,19 @@ pub fn withstand(view: &View, whose: Whose, seed: u64, managers: Managers<'_>) -
 /// Doubles a ReplicaSet while the watch of pods is stalled. Returns the reason if this cluster does not allow that.
 fn stall_watch(
     chapter: &mut Chapter,
-    ground: &InitialState,
-    whose: Whose,
+    state: &InitialState,
+    origin: ClusterOrigin,
     seed: u64,
-    managers: Managers<'_>,
+    managers: ControllerManagerLookup<'_>,
 ) -> Result<Option<String>, SimulationError> {
-    let Some(subject) = subject(ground.objects()) else {
-        let has_any = ground.objects().iter().any(|object| object.kind() == "ReplicaSet");
+    let Some(subject) = subject(state.objects()) else {
+        let has_any = state.objects().iter().any(|object| object.kind() == "ReplicaSet");
         let why = if has_any { "no ReplicaSet has all its pods" } else { "no ReplicaSet was given" };
         return Ok(Some(format!("{why}, so there is none to scale")));
     };
-    let version = ground.version();
+    let version = state.version();
     let manager = managers(version.into());
-    let runs = play(ground, &subject, seed, manager.as_ref())?;
+    let runs = play(state, &subject, seed, manager.as_ref())?;
     let wanted = 2 * subject.replicas;
     if peak(&runs[1].result) < wanted as f64 {
         let (scaled, created) = (&subject.scaled, peak(&runs[1].result));
@@ -139,7 +146,7 @@ fn stall_watch(
     }
     let aborted = runs.iter().filter_map(|run| run.result.broken_off.clone());
     let troubles = runs.iter().flat_map(|run| &run.result.findings).filter(|finding| {
-        whose == Whose::Shakedown
+        origin == ClusterOrigin::Demo
             || matches!(finding.kind, FindingKind::ProgramFailed | FindingKind::StepFailed)
     });
     chapter
@@ -166,13 +173,13 @@ fn stall_watch(
     });
     compare(chapter, &subject, &runs);
     let by_default = controlplane::Gates::of(version).enabled(GATE);
-    judge(chapter, &subject, &runs, by_default, whose);
+    judge(chapter, &subject, &runs, by_default, origin);
     Ok(None)
 }
 
 /// Finds the largest ReplicaSet that has all its pods, and what a person would scale to scale it. One that a quota, an HPA or
 /// a paused Deployment may keep from doubling is the last choice.
-fn subject(objects: &[Value]) -> Option<Subject<'_>> {
+fn subject(objects: &[Value]) -> Option<ScaleTarget<'_>> {
     let of_kind = |kind: &'static str| objects.iter().filter(move |object| object.kind() == kind);
     let deployments: BTreeMap<&str, &Value> = of_kind("Deployment").map(|of| (of.uid(), of)).collect();
     let with_quota: BTreeSet<&str> = of_kind("ResourceQuota").map(ObjectExt::namespace).collect();
@@ -188,7 +195,7 @@ fn subject(objects: &[Value]) -> Option<Subject<'_>> {
             && !autoscaled.contains(&(set.namespace(), scaled.name()))
             && !scaled["spec"]["paused"].bool()
             && scaled["status"]["replicas"].int() == replicas;
-        is_whole.then(|| (is_free, Subject { set, scaled: ObjectRef::of(scaled), replicas }))
+        is_whole.then(|| (is_free, ScaleTarget { set, scaled: ObjectRef::of(scaled), replicas }))
     });
     let best =
         candidates.max_by_key(|(is_free, of)| (*is_free, of.replicas, std::cmp::Reverse(of.set.full_name())));
@@ -197,11 +204,11 @@ fn subject(objects: &[Value]) -> Option<Subject<'_>> {
 
 /// Plays it with the gate off, then on.
 fn play(
-    ground: &InitialState,
-    subject: &Subject<'_>,
+    state: &InitialState,
+    subject: &ScaleTarget<'_>,
     seed: u64,
-    manager: Option<&RealManager>,
-) -> Result<[Played; 2], SimulationError> {
+    manager: Option<&RealControllerManager>,
+) -> Result<[GateRun; 2], SimulationError> {
     let file =
         ScenarioFile::parse("withstand.yaml", SCENARIO, &|path| Err(format!("there is no file {path}")))?;
     let parameters = [
@@ -211,20 +218,20 @@ fn play(
         ("scaled", subject.scaled.name.clone()),
         ("replicas", (2 * subject.replicas).to_string()),
     ];
-    let keep = RecordOptions::default();
+    let record = RecordOptions::default();
     let mut programs = Programs::default();
     if let Some(manager) = manager {
         programs.set(Component::ControllerManager.name(), Some(manager.program.clone()));
     }
-    let run = |gate: bool| -> Result<Played, SimulationError> {
+    let run = |gate: bool| -> Result<GateRun, SimulationError> {
         let settings = Settings {
             parameters: parameters.iter().map(|(name, value)| ((*name).to_owned(), value.clone())).collect(),
             gates: [(GATE.to_owned(), gate)].into(),
             programs: programs.clone(),
             ..Settings::default()
         };
-        let run = run_on(ground, &file, &settings, seed, &keep)?;
-        Ok(Played { result: run.result, courses: run.courses })
+        let run = run_on(state, &file, &settings, seed, &record)?;
+        Ok(GateRun { result: run.result, courses: run.courses })
     };
     let mut runs = scenario::for_each(&[false, true], |gate| run(*gate)).into_iter();
     let mut next = || runs.next().expect("each gate has its run");
@@ -232,7 +239,7 @@ fn play(
 }
 
 /// Says what was not simulated, and why: one sentence for each reason.
-fn tell_left_out(chapter: &mut Chapter, left: &[LeftOut]) {
+fn report_left_out(chapter: &mut Chapter, left: &[LeftOut]) {
     let mut reasons: BTreeMap<&str, (usize, BTreeSet<&str>)> = BTreeMap::new();
     for left in left {
         let (count, kinds) = reasons.entry(&left.why).or_default();
@@ -255,10 +262,10 @@ fn peak(run: &RunResult) -> f64 {
 }
 
 fn is_violated(run: &RunResult) -> bool {
-    run.verdict(BOUNDED).is_some_and(|verdict| verdict.outcome == Held::Violated)
+    run.verdict(BOUNDED).is_some_and(|verdict| verdict.outcome == PropertyOutcome::Violated)
 }
 
-fn compare(chapter: &mut Chapter, subject: &Subject<'_>, runs: &[Played; 2]) {
+fn compare(chapter: &mut Chapter, subject: &ScaleTarget<'_>, runs: &[GateRun; 2]) {
     let [off, on] = runs.each_ref().map(|run| &run.result);
     let wanted = (2 * subject.replicas) as f64;
     let mut table =
@@ -282,20 +289,26 @@ fn compare(chapter: &mut Chapter, subject: &Subject<'_>, runs: &[Played; 2]) {
     let chart = Chart::new(title, ChartKind::Step, "virtual minutes", "pods")
         .series("gate off", points(&runs[0]))
         .series("gate on", points(&runs[1]))
-        .mark(STILL_FROM_MIN, "watch stands still")
-        .mark(STILL_TO_MIN, "watch goes on");
+        .mark(STALL_FROM_MIN, "watch stands still")
+        .mark(STALL_TO_MIN, "watch goes on");
     chapter.charts.push(chart);
 }
 
 /// Gives the course of the number of pods, to the end of the run.
-fn points(run: &Played) -> Vec<(f64, f64)> {
+fn points(run: &GateRun) -> Vec<(f64, f64)> {
     let course = run.courses.iter().find(|course| course.figure == "pods");
     let points = course.map_or(&[][..], |course| course.points.as_slice());
     let end = points.last().map(|(_, pods)| (run.result.virtual_time, *pods));
     points.iter().copied().chain(end).map(|(at, pods)| (at.as_secs_f64() / 60.0, pods)).collect()
 }
 
-fn judge(chapter: &mut Chapter, subject: &Subject<'_>, runs: &[Played; 2], by_default: bool, whose: Whose) {
+fn judge(
+    chapter: &mut Chapter,
+    subject: &ScaleTarget<'_>,
+    runs: &[GateRun; 2],
+    by_default: bool,
+    origin: ClusterOrigin,
+) {
     let wanted = (2 * subject.replicas) as f64;
     let [off, on] = runs.each_ref().map(|run| &run.result);
     let (own, other) = if by_default { (on, off) } else { (off, on) };
@@ -307,21 +320,21 @@ fn judge(chapter: &mut Chapter, subject: &Subject<'_>, runs: &[Played; 2], by_de
         if by_default { "on" } else { "off" }
     );
     if is_violated(own) {
-        chapter.findings.push(runaway(subject, own, by_default, whose));
+        chapter.findings.push(runaway(subject, own, by_default, origin));
     }
     if !is_violated(other) {
         return;
     }
-    let mut finding = runaway(subject, other, !by_default, whose);
-    let reason = match whose {
-        Whose::Shakedown => "reproduced on purpose: this is what the gate prevents",
-        Whose::Users => "not with this cluster's own setting of the gate",
+    let mut finding = runaway(subject, other, !by_default, origin);
+    let reason = match origin {
+        ClusterOrigin::Demo => "reproduced on purpose: this is what the gate prevents",
+        ClusterOrigin::User => "not with this cluster's own setting of the gate",
     };
     finding.set_standing(Standing::Expected, reason);
     chapter.findings.push(finding);
 }
 
-fn runaway(subject: &Subject<'_>, run: &RunResult, gate: bool, whose: Whose) -> Finding {
+fn runaway(subject: &ScaleTarget<'_>, run: &RunResult, gate: bool, origin: ClusterOrigin) -> Finding {
     let wanted = 2 * subject.replicas;
     let state = if gate { "on" } else { "off" };
     let mut title = format!(
@@ -329,7 +342,7 @@ fn runaway(subject: &Subject<'_>, run: &RunResult, gate: bool, whose: Whose) -> 
         peak(run)
     );
     // Every cluster of a version is exposed alike, and nothing in this one is broken.
-    let outcome = if whose == Whose::Users && !gate { Outcome::Warn } else { Outcome::Fail };
+    let outcome = if origin == ClusterOrigin::User && !gate { Outcome::Warn } else { Outcome::Fail };
     if outcome == Outcome::Warn {
         title += &format!(" (kubernetes#129795, fixed in Kubernetes {FIXED_IN})");
     }

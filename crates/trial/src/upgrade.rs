@@ -1,11 +1,11 @@
 //! Chapters 3 and 4: the next release of Kubernetes, rehearsed on the cluster, and the way back.
 
-use crate::demo::run::Shakedown;
+use crate::demo::run::DemoCluster;
 use object::{Selector, Value};
-use rehearse::{NODE_DRAIN, Plan, PlanError, Say, rehearse, skipped_drain};
+use rehearse::{NODE_DRAIN, Plan, PlanError, Progress, rehearse, skipped_drain};
 use report::{Chapter, Code, Finding, ObjectRef, Standing, Table, plural};
 use rules::Parameters;
-use scenario::simulation::{self, Managers, STAND_INS, concerned};
+use scenario::simulation::{self, ControllerManagerLookup, STAND_INS, affected_objects};
 use schema::{ClusterVersion, KubernetesVersion};
 use std::collections::BTreeSet;
 use view::View;
@@ -14,16 +14,21 @@ const TITLE: &str = "Chapter 3: Upgrade";
 const IDS: [&str; 2] = ["rehearse", "way-back"];
 
 /// Rehearses the next release on a copy of a cluster, and walks back.
-pub fn rehearse_next(view: &View, seed: u64, managers: Managers<'_>, say: Say<'_>) -> Vec<Chapter> {
+pub fn rehearse_next(
+    view: &View,
+    seed: u64,
+    managers: ControllerManagerLookup<'_>,
+    progress: Progress<'_>,
+) -> Vec<Chapter> {
     let Some(runs) = rules::cluster_version(view) else {
         let why = "the cluster's version is not known: neither the API server nor a Node reports it";
         return vec![skipped(why.to_owned())];
     };
     let Some((from, to)) = runs.supported().and_then(|from| Some((from, from.next()?))) else {
-        return vec![drain_only(view, runs, seed, say)];
+        return vec![drain_only(view, runs, seed, progress)];
     };
     let plan = Plan::new(view, Some(&from.to_string()), &to.to_string());
-    let chapters = plan.and_then(|plan| rehearse(view, &plan, seed..seed + 1, managers, say));
+    let chapters = plan.and_then(|plan| rehearse(view, &plan, seed..seed + 1, managers, progress));
     let mut chapters = match chapters {
         Ok(chapters) => chapters,
         Err(error) => return vec![failed(&error)],
@@ -54,21 +59,23 @@ fn failed(error: &PlanError) -> Chapter {
 
 /// For a cluster that is too old to simulate: the preflight rules with its true version, and the drains on the oldest supported
 /// version. The newest version has no upgrade.
-fn drain_only(view: &View, runs: ClusterVersion, seed: u64, say: Say<'_>) -> Chapter {
+fn drain_only(view: &View, runs: ClusterVersion, seed: u64, progress: Progress<'_>) -> Chapter {
     let (simulated, substitution) = simulation::version_of(view);
     if simulated == KubernetesVersion::LATEST {
         return skipped(format!("the cluster runs {runs}, and no version after {simulated} is known yet"));
     }
     let (plan, to) = (Plan::of_drains(view, simulated), format!("1.{}", runs.minor + 1));
-    let mut chapter = match rehearse(view, &plan, seed..seed + 1, &|_| None, say) {
+    let mut chapter = match rehearse(view, &plan, seed..seed + 1, &|_| None, progress) {
         Ok(mut chapters) => chapters.pop().unwrap_or_else(|| Chapter::new(IDS[0], TITLE)),
         Err(error) => return failed(&error),
     };
     (chapter.id, chapter.title) = (IDS[0].to_owned(), format!("{TITLE} to {to}"));
     chapter.prose = substitution.into_iter().collect();
     chapter.checks = rules::run_all(view, None, &Parameters::default(), &["upgrade-readiness"]);
-    let control_plane =
-        simulation::part("control-plane-upgrade", "the next version takes over without restarting pods");
+    let control_plane = simulation::check_entry(
+        "control-plane-upgrade",
+        "the next version takes over without restarting pods",
+    );
     chapter
         .checks
         .push(control_plane.with_skipped(format!("versions before {simulated} cannot be simulated")));
@@ -120,31 +127,31 @@ pub fn merge_repeats(view: &View, chapters: &mut [Chapter]) {
 
 /// Does the same on the shakedown's cluster. What follows there from a fault that was planted, or from the shop's running one
 /// pod of something, is no surprise; whatever else is found counts.
-pub fn rehearse_shakedown(
-    shakedown: &Shakedown,
+pub fn rehearse_demo(
+    demo: &DemoCluster,
     seed: u64,
-    managers: Managers<'_>,
-    say: Say<'_>,
+    managers: ControllerManagerLookup<'_>,
+    progress: Progress<'_>,
 ) -> Vec<Chapter> {
-    let view = &shakedown.view;
+    let view = &demo.view;
     let results = rules::run_all(view, None, &Parameters::default(), &[]);
     let found = results.iter().flat_map(|result| &result.findings);
-    let sick: BTreeSet<ObjectRef> = found.flat_map(|finding| concerned(view, finding)).collect();
+    let unhealthy: BTreeSet<ObjectRef> = found.flat_map(|finding| affected_objects(view, finding)).collect();
     let is_planned = |object: &ObjectRef| {
         let service =
             view.get("services", &object.namespace, &object.name).filter(|_| object.kind == "Service");
         let selects = service.map(|service| Selector::from_map(&service["spec"]["selector"]));
         let behind = selects.iter().flat_map(|selector| view.pods_matching(&object.namespace, selector));
         let behind: Vec<&Value> = behind.collect();
-        sick.contains(object)
+        unhealthy.contains(object)
             || behind.len() == 1
-            || behind.iter().any(|pod| sick.contains(&rules::workload_of(view, pod)))
+            || behind.iter().any(|pod| unhealthy.contains(&rules::workload_of(view, pod)))
     };
-    let mut chapters = rehearse_next(view, seed, managers, say);
+    let mut chapters = rehearse_next(view, seed, managers, progress);
     for chapter in &mut chapters {
         let (mut planned, mut own) = (0, 0);
         for finding in chapter.all_findings_mut() {
-            if concerned(view, finding).iter().all(is_planned) {
+            if affected_objects(view, finding).iter().all(is_planned) {
                 finding
                     .set_standing(Standing::Expected, "it follows from a planted fault, or from a lone pod");
                 planned += 1;

@@ -1,6 +1,6 @@
 //! Chapter 1: what is wrong with the cluster, and of a planned one: whether all of it was seen, and nothing else.
 
-use crate::demo::run::{Asked, Shakedown};
+use crate::demo::run::{DemoCluster, RouteResponse};
 use crate::demo::{Defect, Lookalike, names};
 use controlplane::dataplane::Status;
 use report::{Chapter, CheckResult, Code, Finding, ObjectRef, Outcome, Standing, Table};
@@ -20,35 +20,33 @@ pub fn validate(view: &View, parameters: &Parameters, manifests: Option<CheckRes
 ///
 /// A finding that a fault was to lead to does not count against the cluster: it is the proof that the checks see. What
 /// counts is a planned finding that is missing, and any other that is there.
-pub fn validate_shakedown(shakedown: &Shakedown) -> Chapter {
-    let mut chapter = validate(&shakedown.view, &Parameters::default(), None);
+pub fn validate_demo(demo: &DemoCluster) -> Chapter {
+    let mut chapter = validate(&demo.view, &Parameters::default(), None);
     let flagged: Vec<Vec<String>> =
-        shakedown.lookalikes.iter().map(|lookalike| flags(&chapter, &lookalike.object)).collect();
-    let missed: Vec<Finding> =
-        shakedown.defects.iter().flat_map(|defect| expect(&mut chapter, defect)).collect();
-    let planned: usize = shakedown.defects.iter().map(|defect| defect.expected.len()).sum();
+        demo.lookalikes.iter().map(|lookalike| flags(&chapter, &lookalike.object)).collect();
+    let missed: Vec<Finding> = demo.defects.iter().flat_map(|defect| expect(&mut chapter, defect)).collect();
+    let planned: usize = demo.defects.iter().map(|defect| defect.expected.len()).sum();
     let found = planned - missed.len();
     chapter.findings.extend(missed);
-    for (lookalike, codes) in shakedown.lookalikes.iter().zip(&flagged).filter(|(_, codes)| !codes.is_empty())
-    {
+    for (lookalike, codes) in demo.lookalikes.iter().zip(&flagged).filter(|(_, codes)| !codes.is_empty()) {
         chapter.findings.push(wrongly_flagged(lookalike, codes));
     }
     let surplus = chapter.all_findings().iter().filter(|finding| finding.counts()).count();
-    chapter.tables.push(faults(shakedown, &chapter));
-    let table = lookalikes(shakedown, &flagged, &mut chapter);
+    chapter.tables.push(faults(demo, &chapter));
+    let table = lookalikes(demo, &flagged, &mut chapter);
     chapter.tables.push(table);
-    let table = routes(&shakedown.asked, &mut chapter);
+    let table = routes(&demo.responses, &mut chapter);
     chapter.tables.push(table);
     chapter.judge();
     let quiet = flagged.iter().filter(|codes| codes.is_empty()).count();
     chapter.headline = format!(
         "{found} of {planned} planted findings made, {quiet} of {} lookalikes left alone, {surplus} to answer for",
-        shakedown.lookalikes.len()
+        demo.lookalikes.len()
     );
     chapter.prose.push(format!(
         "A shop ran for {:.0} minutes of virtual time while faults struck it; nobody edited a status. Findings marked \
          expected were planted: seeing them is what is proven here.",
-        shakedown.virtual_time.as_secs_f64() / 60.0
+        demo.virtual_time.as_secs_f64() / 60.0
     ));
     chapter
 }
@@ -57,7 +55,7 @@ pub fn validate_shakedown(shakedown: &Shakedown) -> Chapter {
 fn expect(chapter: &mut Chapter, defect: &Defect) -> Vec<Finding> {
     let mut missed = Vec::new();
     for expected in &defect.expected {
-        let reason = format!("planted by fault {}: {}", defect.name, defect.story);
+        let reason = format!("planted by fault {}: {}", defect.name, defect.description);
         match chapter.all_findings_mut().find(|finding| expected.is(finding)) {
             Some(finding) => finding.set_standing(Standing::Expected, reason),
             None => {
@@ -71,7 +69,7 @@ fn expect(chapter: &mut Chapter, defect: &Defect) -> Vec<Finding> {
                         .about([defect.name, expected.code.as_str()])
                         .because(format!(
                             "{}; a tool that misses this misses it in your cluster too",
-                            defect.story
+                            defect.description
                         )),
                 );
             }
@@ -96,23 +94,23 @@ fn wrongly_flagged(lookalike: &Lookalike, codes: &[String]) -> Finding {
         .because(format!("{}; a tool that cries wolf is not listened to", lookalike.why))
 }
 
-fn faults(shakedown: &Shakedown, chapter: &Chapter) -> Table {
+fn faults(demo: &DemoCluster, chapter: &Chapter) -> Table {
     let mut table = Table::new("Faults that were planted", ["fault", "what happened", "found as"]);
-    for defect in &shakedown.defects {
+    for defect in &demo.defects {
         let all = chapter.all_findings();
-        let seen = |expected: &&crate::Expected| all.iter().any(|finding| expected.is(finding));
+        let seen = |expected: &&crate::ExpectedFinding| all.iter().any(|finding| expected.is(finding));
         let codes: Vec<&str> =
             defect.expected.iter().filter(seen).map(|expected| expected.code.as_str()).collect();
         let found = if codes.is_empty() { "missed".to_owned() } else { codes.join(", ") };
-        table.row([defect.name, &defect.story, &found]);
+        table.row([defect.name, &defect.description, &found]);
     }
     table
 }
 
-fn lookalikes(shakedown: &Shakedown, flagged: &[Vec<String>], chapter: &mut Chapter) -> Table {
+fn lookalikes(demo: &DemoCluster, flagged: &[Vec<String>], chapter: &mut Chapter) -> Table {
     let mut table = Table::new("Lookalikes beside them", ["object", "looks like", "but", "was"]);
-    for (lookalike, codes) in shakedown.lookalikes.iter().zip(flagged) {
-        let shown = lookalike.shows(&shakedown.view).unwrap_or_else(|| {
+    for (lookalike, codes) in demo.lookalikes.iter().zip(flagged) {
+        let shown = lookalike.shows(&demo.view).unwrap_or_else(|| {
             chapter
                 .errors
                 .push(format!("lookalike {} did not come to look sick: it proves nothing", lookalike.name));
@@ -126,9 +124,9 @@ fn lookalikes(shakedown: &Shakedown, flagged: &[Vec<String>], chapter: &mut Chap
 }
 
 /// Compares what the routes of the shop were answered with what the checks say of them.
-fn routes(asked: &[Asked], chapter: &mut Chapter) -> Table {
+fn routes(responses: &[RouteResponse], chapter: &mut Chapter) -> Table {
     let mut table = Table::new("What customers are answered", ["request", "answer", "the check says"]);
-    for request in asked {
+    for request in responses {
         let is_of = |object: &ObjectRef| object.kind == "Service" && object.name == request.service;
         let found: Vec<String> = chapter
             .all_findings()

@@ -9,7 +9,7 @@ use crate::output::{Format, Output};
 use crate::runtime::block_on;
 use crate::sources::{SourceArgs, draft, parse_duration};
 use clap::{Args, Subcommand};
-use copy::{Data, LoadError, Names, Written};
+use copy::{DataPlan, LoadError, NameMap, WrittenArchive};
 use kubeclient::ClientConfig;
 use object::{GroupResource, Value};
 use report::{Draft, ProblemKind, Report};
@@ -31,11 +31,11 @@ pub(crate) struct CopyArgs {
     format: Format,
 
     #[command(subcommand)]
-    what: What,
+    what: CopyCommand,
 }
 
 #[derive(Debug, Subcommand)]
-enum What {
+enum CopyCommand {
     Take(TakeArgs),
     Show(ShowArgs),
     Rename(RenameArgs),
@@ -53,7 +53,7 @@ enum What {
 #[derive(Args, Debug)]
 struct TakeArgs {
     #[command(flatten)]
-    to: Target,
+    to: OutputFile,
 
     /// Keep the values of Secrets; without this only their keys and certificates are
     #[arg(long)]
@@ -65,7 +65,7 @@ struct TakeArgs {
 
 /// Where a copy goes.
 #[derive(Args, Debug)]
-struct Target {
+struct OutputFile {
     /// The archive to write; of a folder, such as backups/prod/, Velero restores it
     #[arg(long, short, value_name = "FILE")]
     output: PathBuf,
@@ -94,7 +94,7 @@ struct RenameArgs {
     secrets: bool,
 
     #[command(flatten)]
-    to: Target,
+    to: OutputFile,
 
     #[command(flatten)]
     source: SourceArgs,
@@ -108,7 +108,7 @@ struct RenameArgs {
 #[derive(Args, Debug)]
 struct AnonymiseArgs {
     #[command(flatten)]
-    to: Target,
+    to: OutputFile,
 
     /// A file whose content decides the pseudonyms, so that several copies get the same; by default chance does
     #[arg(long, value_name = "FILE")]
@@ -179,12 +179,12 @@ impl CopyArgs {
 /// Runs the command.
 pub(super) fn run(args: &CopyArgs, console: &Console) -> Result<Answer, Failure> {
     let report = match &args.what {
-        What::Take(args) => take(args, console),
-        What::Show(args) => show(args, console),
-        What::Rename(args) => rename(args, console),
-        What::Anonymise(args) => anonymise(args, console),
-        What::Load(args) => load(args, console),
-        What::Diff(args) => diff(args, console),
+        CopyCommand::Take(args) => take(args, console),
+        CopyCommand::Show(args) => show(args, console),
+        CopyCommand::Rename(args) => rename(args, console),
+        CopyCommand::Anonymise(args) => anonymise(args, console),
+        CopyCommand::Load(args) => load(args, console),
+        CopyCommand::Diff(args) => diff(args, console),
     };
     report.map(|report| Answer::Report(Box::new(report)))
 }
@@ -221,7 +221,7 @@ fn show(args: &ShowArgs, console: &Console) -> Result<Report, Failure> {
 
 fn rename(args: &RenameArgs, console: &Console) -> Result<Report, Failure> {
     let text = files::read(&args.map, NAMES_BYTES_MAX)?;
-    let names = Names::parse(&args.map.display().to_string(), &text);
+    let names = NameMap::parse(&args.map.display().to_string(), &text);
     let names = names.map_err(|error| Failure::usage(error.to_string()))?;
     let options = Options { secrets: args.secrets || args.source.live().is_none(), ..Options::default() };
     let loaded = args.source.read_by(read_cluster, console, &options)?;
@@ -253,7 +253,7 @@ fn rename(args: &RenameArgs, console: &Console) -> Result<Report, Failure> {
 fn anonymise(args: &AnonymiseArgs, console: &Console) -> Result<Report, Failure> {
     let key = match &args.key {
         Some(path) => files::read(path, NAMES_BYTES_MAX)?.into_bytes(),
-        None => copy::chance(),
+        None => copy::random_key(),
     };
     if key.len() < KEY_BYTES_MIN {
         return Err(Failure::usage(format!("--key: a key has at least {KEY_BYTES_MIN} bytes"))
@@ -288,7 +288,7 @@ fn anonymise(args: &AnonymiseArgs, console: &Console) -> Result<Report, Failure>
 fn load(args: &LoadArgs, console: &Console) -> Result<Report, Failure> {
     let read = |path: &PathBuf| {
         let text = files::read(path, NAMES_BYTES_MAX)?;
-        Data::parse(&path.display().to_string(), &text).map_err(|error| Failure::usage(error.to_string()))
+        DataPlan::parse(&path.display().to_string(), &text).map_err(|error| Failure::usage(error.to_string()))
     };
     let data = args.data.as_ref().map(read).transpose()?.unwrap_or_default();
     let source = SourceArgs::files(&args.copy);
@@ -299,8 +299,8 @@ fn load(args: &LoadArgs, console: &Console) -> Result<Report, Failure> {
     let access =
         SourceArgs::context(&args.context, args.kubeconfig.as_deref(), args.request_timeout).access();
     let bar = console.progress("load");
-    let say = |what: &str| bar.set_message(what.to_owned());
-    let outcome = block_on(copy::load(&loaded.view, &access, &data, args.timeout, &say));
+    let progress = |what: &str| bar.set_message(what.to_owned());
+    let outcome = block_on(copy::load(&loaded.view, &access, &data, args.timeout, &progress));
     bar.finish_and_clear();
     let outcome = outcome.map_err(|error| match error {
         LoadError::Open(error) => error.into(),
@@ -353,7 +353,7 @@ fn write<'a>(
     objects: impl Iterator<Item = (&'a GroupResource, &'a Value)>,
     record: &Record,
     console: &Console,
-) -> Result<Written, Failure> {
+) -> Result<WrittenArchive, Failure> {
     let bar = console.progress("writing");
     let shown = objects.inspect(|_| bar.inc(1));
     let written = copy::write(path, shown, record);

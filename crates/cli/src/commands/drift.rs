@@ -8,7 +8,8 @@ use crate::output::OutputArgs;
 use crate::runtime::block_on;
 use crate::sources::{SourceArgs, draft};
 use ::drift::{
-    Declaration, came_since, judge, known_earlier, known_to_cluster, record_dry_runs, to_be_merged,
+    Declaration, added_since, compare, declared_by_snapshot, declared_in_cluster, dry_run_requests,
+    record_dry_runs,
 };
 use clap::Args;
 use kubeclient::{Client, ClientConfig};
@@ -50,9 +51,9 @@ pub(super) fn run(args: &DriftArgs, console: &Console) -> Result<Answer, Failure
     // Drift is what the command is for: it is never a mere warning.
     draft.strict = true;
     let mut declared = match &earlier {
-        Some(earlier) => known_earlier(&earlier.view),
+        Some(earlier) => declared_by_snapshot(&earlier.view),
         None if args.declared.is_empty() => {
-            let (declared, unreadable) = known_to_cluster(&running.view);
+            let (declared, unreadable) = declared_in_cluster(&running.view);
             let problem = |what| Problem::new(ProblemKind::CouldNotLook, what);
             draft.problems.extend(unreadable.into_iter().map(problem));
             declared
@@ -68,9 +69,9 @@ pub(super) fn run(args: &DriftArgs, console: &Console) -> Result<Answer, Failure
     if let Some(access) = args.source.live() {
         merge(&access, &mut declared, &running, &mut draft)?;
     }
-    let mut result = judge(&declared, &running.view);
+    let mut result = compare(&declared, &running.view);
     if let Some(earlier) = &earlier {
-        result = result.with_findings(came_since(&earlier.view, &running.view));
+        result = result.with_findings(added_since(&earlier.view, &running.view));
     }
     draft.chapters.push(Chapter::of_checks("drift", "Declared and running", [result]));
     Ok(Answer::Report(Box::new(draft.conclude())))
@@ -110,7 +111,7 @@ fn merge(
     running: &Loaded,
     draft: &mut Draft,
 ) -> Result<(), Failure> {
-    let (indices, objects): (Vec<usize>, Vec<_>) = to_be_merged(declared, &running.view)
+    let (indices, objects): (Vec<usize>, Vec<_>) = dry_run_requests(declared, &running.view)
         .into_iter()
         .map(|(at, resource, object)| (at, (resource, object)))
         .unzip();

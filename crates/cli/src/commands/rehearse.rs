@@ -160,8 +160,8 @@ pub(super) fn run(args: &RehearseArgs, console: &Console) -> Result<Answer, Fail
         Controllers::Model => None,
     };
     let bar = console.progress("rehearse");
-    let say = |what: &str| bar.set_message(what.to_owned());
-    let chapters = rehearse::rehearse(&loaded.view, &plan, args.seeds.clone(), &managers, &say);
+    let progress = |what: &str| bar.set_message(what.to_owned());
+    let chapters = rehearse::rehearse(&loaded.view, &plan, args.seeds.clone(), &managers, &progress);
     bar.finish_and_clear();
     draft.chapters = chapters.map_err(refuse)?;
     draft.notes.extend(notes.take());
@@ -204,8 +204,8 @@ fn live(
     let bar = console.progress("upgrade");
     // It may take hours: without a terminal a log shows how far it is.
     let is_logged = bar.is_hidden() && !console.quiet;
-    let say = |what: &str| if is_logged { complain(what) } else { bar.set_message(what.to_owned()) };
-    let upgraded = block_on(live_cluster::upgrade(&access, reads, plan, direction, &say));
+    let progress = |what: &str| if is_logged { complain(what) } else { bar.set_message(what.to_owned()) };
+    let upgraded = block_on(live_cluster::upgrade(&access, reads, plan, direction, &progress));
     bar.finish_and_clear();
     let upgraded = upgraded.map_err(|why| Failure {
         kind: ProblemKind::CouldNotLook,

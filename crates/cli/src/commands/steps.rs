@@ -81,7 +81,7 @@ impl StepsArgs {
             files::read(&beside, FILE_BYTES_MAX).map_err(|failure| failure.message)
         };
         let file = StepsFile { name: &name, text: &text, load: &load };
-        let steps = file.read(&file.customs()).map_err(|error| Failure::usage(error.to_string()))?;
+        let steps = file.read(&file.custom_resources()).map_err(|error| Failure::usage(error.to_string()))?;
         let is_bulk = |step: &&Step| matches!(step.action, Action::DeleteAll { .. });
         if let Some(step) = steps.iter().find(is_bulk).filter(|_| self.created.is_some()) {
             return Err(Failure::usage(format!(
@@ -110,7 +110,7 @@ fn run_file(
 ) -> Result<Answer, Failure> {
     let resources: BTreeSet<&str> = rules::ALL.iter().flat_map(|check| check.reads.iter().copied()).collect();
     let resources: Vec<&str> = resources.into_iter().collect();
-    let say = |done: &StepOutcome| {
+    let progress = |done: &StepOutcome| {
         if !console.quiet {
             let how = done.failure.as_ref().map_or_else(|| "done".to_owned(), |why| format!("failed: {why}"));
             complain(&format!("{} {how}", done.name));
@@ -130,7 +130,7 @@ fn run_file(
             &resources,
             file,
             args.created.as_deref(),
-            &say,
+            &progress,
         ));
         is_over.store(true, Ordering::Relaxed);
         (done, writing.map(|writing| writing.join()))

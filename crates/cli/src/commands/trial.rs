@@ -12,7 +12,7 @@ use report::{Draft, Source};
 use rules::Parameters;
 use std::collections::BTreeSet;
 use std::path::PathBuf;
-use trial::{ShakedownError, Whose};
+use trial::{ClusterOrigin, DemoError};
 
 /// Validate a cluster, see how it withstands a failure, and rehearse its next upgrade.
 ///
@@ -61,7 +61,7 @@ impl TrialArgs {
 /// Runs the command.
 pub(super) fn run(args: &TrialArgs, console: &Console) -> Result<Answer, Failure> {
     sim::quiet_panics();
-    let mut draft = if args.source.is_given() { of_source(args, console)? } else { of_shop(args, console)? };
+    let mut draft = if args.source.is_given() { of_source(args, console)? } else { of_demo(args, console)? };
     draft.strict |= args.strict;
     Ok(Answer::Report(Box::new(draft.conclude())))
 }
@@ -72,7 +72,7 @@ fn of_source(args: &TrialArgs, console: &Console) -> Result<Draft, Failure> {
         return Err(Failure::usage("--without: nothing is planted in a cluster that is there")
             .hint("leave out --without, or the source"));
     }
-    let coming = coming(&args.with)?;
+    let new_manifests = new_manifests(&args.with)?;
     let loaded = args.source.load_with_releases(console, None)?;
     let reads: BTreeSet<&str> = rules::ALL.iter().flat_map(|check| check.reads.iter().copied()).collect();
     let reads: Vec<&str> = reads.into_iter().collect();
@@ -83,7 +83,7 @@ fn of_source(args: &TrialArgs, console: &Console) -> Result<Draft, Failure> {
         return Ok(draft);
     }
     let bar = console.progress("trial");
-    bar.set_length(if coming.is_empty() { 3 } else { 4 });
+    bar.set_length(if new_manifests.is_empty() { 3 } else { 4 });
     bar.set_message("validating");
     draft.chapters.push(trial::validate(
         &loaded.view,
@@ -92,14 +92,19 @@ fn of_source(args: &TrialArgs, console: &Console) -> Result<Draft, Failure> {
     ));
     bar.inc(1);
     bar.set_message("simulating");
-    draft.chapters.push(trial::withstand(&loaded.view, Whose::Users, args.seed, &programs::built_manager));
+    draft.chapters.push(trial::test_resilience(
+        &loaded.view,
+        ClusterOrigin::User,
+        args.seed,
+        &programs::built_manager,
+    ));
     bar.inc(1);
-    let say = |what: &str| bar.set_message(format!("rehearsing the next release: {what}"));
-    draft.chapters.extend(trial::rehearse_next(&loaded.view, args.seed, &programs::built_manager, &say));
+    let progress = |what: &str| bar.set_message(format!("rehearsing the next release: {what}"));
+    draft.chapters.extend(trial::rehearse_next(&loaded.view, args.seed, &programs::built_manager, &progress));
     bar.inc(1);
-    if !coming.is_empty() {
+    if !new_manifests.is_empty() {
         bar.set_message("simulating what comes");
-        draft.chapters.push(trial::arrive(&loaded.view, &coming, args.seed));
+        draft.chapters.push(trial::try_manifests(&loaded.view, &new_manifests, args.seed));
     }
     trial::merge_repeats(&loaded.view, &mut draft.chapters);
     bar.finish_and_clear();
@@ -107,7 +112,7 @@ fn of_source(args: &TrialArgs, console: &Console) -> Result<Draft, Failure> {
 }
 
 /// Reads what is about to come; half of it would say nothing of the whole.
-fn coming(paths: &[PathBuf]) -> Result<Vec<Value>, Failure> {
+fn new_manifests(paths: &[PathBuf]) -> Result<Vec<Value>, Failure> {
     if paths.is_empty() {
         return Ok(Vec::new());
     }
@@ -122,7 +127,7 @@ fn coming(paths: &[PathBuf]) -> Result<Vec<Value>, Failure> {
 }
 
 /// Tries a cluster that is made for it.
-fn of_shop(args: &TrialArgs, console: &Console) -> Result<Draft, Failure> {
+fn of_demo(args: &TrialArgs, console: &Console) -> Result<Draft, Failure> {
     if let Some(option) = args.source.narrows().or((!args.with.is_empty()).then_some("--with")) {
         return Err(Failure::usage(format!("{option} is about a source, and none was given"))
             .hint("name one by --context, --kubeconfig or --manifests"));
@@ -131,32 +136,32 @@ fn of_shop(args: &TrialArgs, console: &Console) -> Result<Draft, Failure> {
     bar.set_length(4);
     bar.set_message("running a shop in the simulator");
     let without: BTreeSet<String> = args.without.iter().cloned().collect();
-    let shakedown = trial::shakedown(args.seed, &without).map_err(|error| match error {
-        ShakedownError::UnknownFault { .. } => Failure::usage(format!("--without: {error}")),
+    let demo = trial::run_demo(args.seed, &without).map_err(|error| match error {
+        DemoError::UnknownFault { .. } => Failure::usage(format!("--without: {error}")),
         _ => Failure::internal(error.to_string()),
     })?;
     bar.inc(1);
     bar.set_message("validating");
     let mut source = Source::new("simulation", format!("shakedown, seed {}", args.seed));
-    source = source.objects(shakedown.view.snapshot().len());
-    if let Some(version) = shakedown.view.kubernetes_version() {
+    source = source.objects(demo.view.snapshot().len());
+    if let Some(version) = demo.view.kubernetes_version() {
         source = source.kubernetes_version(version);
     }
     let mut draft = Draft::new("trial", source);
     draft.strict = true;
-    draft.now = Some(shakedown.view.now().rfc3339());
-    draft.chapters.push(trial::validate_shakedown(&shakedown));
+    draft.now = Some(demo.view.now().rfc3339());
+    draft.chapters.push(trial::validate_demo(&demo));
     bar.inc(1);
     bar.set_message("simulating a failure");
-    draft.chapters.push(trial::withstand(
-        &shakedown.view,
-        Whose::Shakedown,
+    draft.chapters.push(trial::test_resilience(
+        &demo.view,
+        ClusterOrigin::Demo,
         args.seed,
         &programs::built_manager,
     ));
     bar.inc(1);
-    let say = |what: &str| bar.set_message(format!("rehearsing the next release: {what}"));
-    draft.chapters.extend(trial::rehearse_shakedown(&shakedown, args.seed, &programs::built_manager, &say));
+    let progress = |what: &str| bar.set_message(format!("rehearsing the next release: {what}"));
+    draft.chapters.extend(trial::rehearse_demo(&demo, args.seed, &programs::built_manager, &progress));
     bar.finish_and_clear();
     draft.next = [
         "seaworthy trial --context NAME      # your cluster; it is only read",

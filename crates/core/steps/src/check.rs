@@ -6,7 +6,7 @@ use rules::Parameters;
 use std::time::Duration;
 
 /// The pause before the cluster is looked at again.
-const AGAIN: Duration = Duration::from_secs(5);
+const POLL: Duration = Duration::from_secs(5);
 
 /// Waits until none of the rules has anything against the cluster.
 ///
@@ -20,10 +20,10 @@ pub(crate) async fn check(
     let wanted: Vec<&str> = wanted.iter().map(String::as_str).collect();
     let deadline = client.elapsed() + timeout;
     loop {
-        let found = match client.look().await {
+        let found = match client.snapshot().await {
             Ok(view) => {
                 let results = rules::run_all(&view, None, &Parameters::default(), &wanted);
-                results.iter().flat_map(against).collect()
+                results.iter().flat_map(problems).collect()
             }
             Err(why) => vec![why.to_string()],
         };
@@ -33,12 +33,12 @@ pub(crate) async fn check(
         if client.elapsed() >= deadline {
             return Err(StepError::ChecksFailed { problems: found });
         }
-        client.sleep(AGAIN).await;
+        client.sleep(POLL).await;
     }
 }
 
 /// Says what a check has against a cluster: what fails, and what could not be judged. Advice is not against it.
-fn against(result: &CheckResult) -> Vec<String> {
+fn problems(result: &CheckResult) -> Vec<String> {
     let fails = result.findings.iter().filter(|finding| finding.outcome == Outcome::Fail);
     let fails = fails.map(|finding| format!("{} {}", finding.object, finding.title));
     let unknown = result.errors.iter().chain(&result.skipped);

@@ -5,7 +5,7 @@ use object::{ObjectExt, Value, yaml};
 use schema::{Resource, Verbs};
 
 /// Gives the resources that a definition brings, those of the version in which it is stored first.
-pub fn defined(definition: &Value) -> Vec<Resource> {
+pub fn crd_resources(definition: &Value) -> Vec<Resource> {
     let (spec, names) = (&definition["spec"], &definition["spec"]["names"]);
     let kind = names["kind"].str();
     let or_lower = |name: &Value| if name.is_null() { kind.to_lowercase() } else { name.str().to_owned() };
@@ -29,13 +29,13 @@ pub fn defined(definition: &Value) -> Vec<Resource> {
 
 /// Finds the definitions in a file, and in the files that it names as `{file: PATH}`. A file that cannot be read is told by whoever
 /// needs it.
-pub fn definitions(value: &Value, load: Loader<'_>) -> Vec<Value> {
+pub fn find_crds(value: &Value, load: Loader<'_>) -> Vec<Value> {
     let mut found = Vec::new();
-    gather(value, load, &mut found);
+    collect(value, load, &mut found);
     found
 }
 
-fn gather(value: &Value, load: Loader<'_>, found: &mut Vec<Value>) {
+fn collect(value: &Value, load: Loader<'_>, found: &mut Vec<Value>) {
     if value.kind() == "CustomResourceDefinition" && !value["spec"]["names"].is_null() {
         found.push(value.clone());
         return;
@@ -44,8 +44,8 @@ fn gather(value: &Value, load: Loader<'_>, found: &mut Vec<Value>) {
         let documents = load(path).ok().and_then(|text| yaml::parse_all(&text).ok()).unwrap_or_default();
         found.extend(documents.into_iter().filter(|document| document.kind() == "CustomResourceDefinition"));
     }
-    value.entries().for_each(|(_, value)| gather(value, load, found));
-    value.items().iter().for_each(|value| gather(value, load, found));
+    value.entries().for_each(|(_, value)| collect(value, load, found));
+    value.items().iter().for_each(|value| collect(value, load, found));
 }
 
 #[cfg(test)]
@@ -62,11 +62,10 @@ mod tests {
         }});
         let text = "kind: Ship\n---\nkind: CustomResourceDefinition\nspec: {group: in.file}\n";
         let load = |path: &str| if path == "crds" { Ok(text.to_owned()) } else { Err("none".to_owned()) };
-        let found =
-            definitions(&value!({"objects": [definition, {"file": "crds"}, {"file": "other"}]}), &load);
+        let found = find_crds(&value!({"objects": [definition, {"file": "crds"}, {"file": "other"}]}), &load);
         let groups: Vec<&str> = found.iter().map(|found| found["spec"]["group"].str()).collect();
         assert_eq!(groups, ["sea.io", "in.file"]);
-        let resources = defined(&found[0]);
+        let resources = crd_resources(&found[0]);
         let told: Vec<_> =
             resources.iter().map(|it| (&*it.version, &*it.singular, it.is_called("sh"))).collect();
         assert_eq!(told, [("v1", "ship", true), ("v1alpha1", "ship", true)]);

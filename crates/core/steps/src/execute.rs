@@ -20,7 +20,7 @@ const POLL: Duration = Duration::from_millis(500);
 ///
 /// # Errors
 /// With the object and the last answer.
-pub async fn act(
+pub async fn execute(
     client: &impl Client,
     action: &Action,
     patience: Duration,
@@ -45,20 +45,21 @@ pub async fn act(
                     options.field_manager = MANAGER.into();
                     options.force = Some(true);
                 });
-                let applied = persist(client, patience, async || client.request(request.clone()).await).await;
+                let applied = retry(client, patience, async || client.request(request.clone()).await).await;
                 applied.map_err(|error| StepError::request(&target_of(resource, object), error))?;
             }
             return Ok(());
         }
         Action::Send(request) => {
-            let sent =
-                persist(client, patience, async || client.request(Request::clone(request)).await).await;
+            let sent = retry(client, patience, async || client.request(Request::clone(request)).await).await;
             return sent.map_err(|error| StepError::Send(Box::new(error)));
         }
         Action::WaitFor { target, condition, timeout } => {
             return wait_for(client, target, condition, *timeout).await;
         }
-        Action::Ask { object, refusal } => return ask(client, object, refusal.as_deref(), patience).await,
+        Action::DryRun { object, rejection } => {
+            return dry_run(client, object, rejection.as_deref(), patience).await;
+        }
         Action::Sleep(duration) => {
             client.sleep(*duration).await;
             return Ok(());
@@ -78,14 +79,14 @@ pub async fn act(
                     value!({"metadata": {"resourceVersion": version}, "status": {"conditions": conditions}});
                 client.request(patch(target, "status", merge)).await
             };
-            return persist(client, patience, send).await.map_err(|error| StepError::request(target, error));
+            return retry(client, patience, send).await.map_err(|error| StepError::request(target, error));
         }
         Action::Drain { node, timeout } => return drain(client, node, *timeout).await,
         Action::Check { rules, timeout } => return check(client, rules, *timeout).await,
-        Action::Run(command) => return Ok(client.run(command, &[]).await.map(|_| ())?),
+        Action::Run(command) => return Ok(client.run_command(command, &[]).await.map(|_| ())?),
         Action::Fault(name) => return Ok(client.begin_fault(name).await?),
         Action::Patch { target, subresource, merge } => {
-            (target, patch(target, subresource, counted(merge, count)))
+            (target, patch(target, subresource, substitute_count(merge, count)))
         }
         Action::Scale { target, replicas } => {
             (target, patch(target, "", value!({"spec": {"replicas": *replicas}})))
@@ -110,7 +111,7 @@ pub async fn act(
         Err(error) if is_delete && error.is_not_found() => Ok(Value::Null),
         other => other,
     };
-    persist(client, patience, send).await.map_err(|error| StepError::request(target, error))
+    retry(client, patience, send).await.map_err(|error| StepError::request(target, error))
 }
 
 async fn create(
@@ -129,7 +130,7 @@ async fn create(
         }
         other => other,
     };
-    let made = persist(client, patience, send).await;
+    let made = retry(client, patience, send).await;
     made.map_err(|error| StepError::request(&target_of(resource, object), error))
 }
 
@@ -147,7 +148,7 @@ pub(crate) fn eviction(pods: &GroupVersionResource, namespace: &str, name: &str)
 }
 
 /// Sends a request again and again while its failure may pass by itself.
-async fn persist(
+async fn retry(
     client: &impl Client,
     patience: Duration,
     send: impl AsyncFn() -> Result<Value, ApiError>,
@@ -155,14 +156,14 @@ async fn persist(
     let end = client.elapsed() + patience;
     loop {
         match send().await {
-            Err(error) if is_passing(&error) && client.elapsed() < end => client.sleep(RETRY).await,
+            Err(error) if is_transient(&error) && client.elapsed() < end => client.sleep(RETRY).await,
             answer => return answer.map(|_| ()),
         }
     }
 }
 
 /// Tells whether a failure may pass by itself.
-fn is_passing(error: &ApiError) -> bool {
+fn is_transient(error: &ApiError) -> bool {
     match error {
         ApiError::Refused | ApiError::Disconnected | ApiError::TimedOut => true,
         ApiError::Status { code, .. } => *code == 429 || *code >= 500 || error.is_conflict(),
@@ -177,7 +178,7 @@ fn at<'a>(object: &'a Value, path: &[String]) -> &'a Value {
 ///
 /// # Errors
 /// When it cannot be read.
-pub async fn remember(client: &impl Client, steps: &mut [Step]) -> Result<(), StepError> {
+pub async fn record_initial_values(client: &impl Client, steps: &mut [Step]) -> Result<(), StepError> {
     for step in steps {
         let Action::WaitFor { target, condition: Condition::Changes(path, before), .. } = &mut step.action
         else {
@@ -193,17 +194,17 @@ pub async fn remember(client: &impl Client, steps: &mut [Step]) -> Result<(), St
 }
 
 /// Asks the server whether it would take an object.
-async fn ask(
+async fn dry_run(
     client: &impl Client,
     (resource, object): &(GroupVersionResource, Value),
-    refusal: Option<&str>,
+    rejection: Option<&str>,
     patience: Duration,
 ) -> Result<(), StepError> {
     let request =
         Request::create(resource, object.clone()).with(|options| options.dry_run = vec!["All".into()]);
-    let asked = persist(client, patience, async || client.request(request.clone()).await).await;
+    let asked = retry(client, patience, async || client.request(request.clone()).await).await;
     let target = Box::new(target_of(resource, object));
-    match (asked, refusal) {
+    match (asked, rejection) {
         (Ok(()), None) => Ok(()),
         (Ok(()), Some(says)) => Err(StepError::NotRejected { target, expected: says.to_owned() }),
         (Err(ApiError::Status { message, .. }), Some(says)) if message.contains(says) => Ok(()),
@@ -251,14 +252,14 @@ async fn wait_for(
 }
 
 /// Puts the number of a repetition where a patch says `$(count)`.
-fn counted(patch: &Value, count: u64) -> Value {
+fn substitute_count(patch: &Value, count: u64) -> Value {
     match patch {
         Value::Str(text) if text.contains("$(count)") => {
             Value::from(text.replace("$(count)", &count.to_string()))
         }
-        Value::List(list) => list.iter().map(|item| counted(item, count)).collect(),
+        Value::List(list) => list.iter().map(|item| substitute_count(item, count)).collect(),
         Value::Map(map) => {
-            let pairs = map.iter().map(|(key, value)| (key.clone(), counted(value, count)));
+            let pairs = map.iter().map(|(key, value)| (key.clone(), substitute_count(value, count)));
             Value::Map(Map::from_pairs(pairs.collect::<Vec<(Key, Value)>>()))
         }
         other => other.clone(),

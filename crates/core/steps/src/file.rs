@@ -1,6 +1,6 @@
 //! Files of kind Steps.
 
-use crate::{Loader, Step, Surroundings, read_steps};
+use crate::{Loader, Step, StepContext, read_steps};
 use document::{Document, DocumentError};
 use object::{Value, yaml};
 use schema::{KubernetesVersion, Resource, Schema};
@@ -23,37 +23,37 @@ impl StepsFile<'_> {
     ///
     /// # Errors
     /// With the place of what is wrong.
-    pub fn read(&self, customs: &[Resource]) -> Result<Vec<Step>, DocumentError> {
+    pub fn read(&self, custom_resources: &[Resource]) -> Result<Vec<Step>, DocumentError> {
         let (document, value) = Document::parse(self.name, self.text)?;
         let root = document.root(&value);
         let mut fields = root.fields()?;
         fields.header("Steps")?;
         fields.get("metadata");
         let schema = Schema::for_version(KubernetesVersion::LATEST);
-        let around = Surroundings {
+        let context = StepContext {
             schema,
-            customs,
+            custom_resources,
             faults_stop: Duration::ZERO,
             load: self.load,
             faults: &[],
-            has_machine: true,
+            is_live: true,
         };
-        let steps = read_steps(&fields.require("steps")?, &around)?;
+        let steps = read_steps(&fields.require("steps")?, &context)?;
         fields.finish()?;
         Ok(steps)
     }
 
     /// Gives the custom kinds that it speaks of, with the names that they most often have: no cluster is asked.
-    pub fn customs(&self) -> Vec<Resource> {
-        guessed(self.text)
+    pub fn custom_resources(&self) -> Vec<Resource> {
+        guess_custom_resources(self.text)
     }
 }
 
 /// Gives the kinds of a text that Kubernetes does not bring.
-fn guessed(text: &str) -> Vec<Resource> {
+fn guess_custom_resources(text: &str) -> Vec<Resource> {
     let mut found = BTreeMap::new();
     for value in yaml::parse_all(text).unwrap_or_default() {
-        gather(&value, &mut found);
+        collect(&value, &mut found);
     }
     let custom = |((group, version, kind), namespaced): ((String, String, String), bool)| {
         let singular = kind.to_lowercase();
@@ -78,7 +78,7 @@ fn guessed(text: &str) -> Vec<Resource> {
     found.into_iter().map(custom).collect()
 }
 
-fn gather(value: &Value, found: &mut BTreeMap<(String, String, String), bool>) {
+fn collect(value: &Value, found: &mut BTreeMap<(String, String, String), bool>) {
     let (group, version) = schema::split_api_version(value["apiVersion"].str());
     let is_custom = group.contains('.') && !group.ends_with(".k8s.io") && group != "seaworthy.dev";
     if let Some(kind) = value["kind"].as_str().filter(|_| is_custom) {
@@ -86,6 +86,6 @@ fn gather(value: &Value, found: &mut BTreeMap<(String, String, String), bool>) {
             [&value["namespace"], &value["metadata"]["namespace"]].iter().any(|name| !name.is_null());
         *found.entry((group.to_owned(), version.to_owned(), kind.to_owned())).or_default() |= namespaced;
     }
-    value.entries().for_each(|(_, value)| gather(value, found));
-    value.items().iter().for_each(|value| gather(value, found));
+    value.entries().for_each(|(_, value)| collect(value, found));
+    value.items().iter().for_each(|value| collect(value, found));
 }

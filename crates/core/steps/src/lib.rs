@@ -17,16 +17,18 @@ mod parse;
 mod rbac;
 mod tracking;
 
-pub use crds::{defined, definitions};
+pub use crds::{crd_resources, find_crds};
 pub use drain::is_evicted_by_drain;
 pub use error::{BoxError, ClientError, DrainBlocker, StepError};
-pub use execute::{act, remember};
+pub use execute::{execute, record_initial_values};
 pub use file::StepsFile;
 pub use model::{Action, Condition, Repeat, Step, Target};
 pub use outcome::{StepFailure, StepOutcome, chapter};
-pub use parse::{Surroundings, actions, read_objects, read_plain_steps, read_steps};
+pub use parse::{StepContext, actions, read_objects, read_plain_steps, read_steps};
 pub use rbac::roles;
-pub use tracking::{Created, Tracking};
+pub use tracking::{CreatedObjects, TrackingClient};
+
+pub use {StepContext as Surroundings, crd_resources as defined, find_crds as definitions}; // TRANSITION
 
 use apiserver::{ApiError, Request};
 use object::Value;
@@ -54,11 +56,11 @@ pub trait Client {
     }
 
     /// Reads the objects of the cluster that the catalogue's rules are about.
-    fn look(&self) -> impl Future<Output = Result<View, ClientError>>;
+    fn snapshot(&self) -> impl Future<Output = Result<View, ClientError>>;
 
     /// Runs a command of the team, with some variables in its environment; gives what it writes. Beside a simulated cluster
     /// there is no machine for that.
-    fn run(
+    fn run_command(
         &self,
         command: &str,
         variables: &[(&str, &str)],

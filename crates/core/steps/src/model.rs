@@ -109,11 +109,11 @@ pub enum Action {
         timeout: Duration,
     },
     /// Asks the server whether it would take an object, and has nothing stored.
-    Ask {
+    DryRun {
         /// The object.
         object: Box<(GroupVersionResource, Value)>,
         /// What it must say when it refuses; nothing if it must take the object.
-        refusal: Option<String>,
+        rejection: Option<String>,
     },
     /// Waits for a while.
     Sleep(Duration),
@@ -183,7 +183,7 @@ pub enum Condition {
     Field(Vec<String>, Value),
     /// The number at a path of fields is at least this.
     AtLeast(Vec<String>, i64),
-    /// The value at a path of fields is another than this, which [`crate::remember`] puts there.
+    /// The value at a path of fields is another than this, which [`crate::record_initial_values`] puts there.
     Changes(Vec<String>, Value),
 }
 

@@ -7,21 +7,21 @@ use schema::{KubernetesVersion, Resource, Schema};
 use std::time::Duration;
 
 /// How long a step waits for something unless it says otherwise.
-const WAIT: Duration = Duration::from_secs(300);
+const DEFAULT_TIMEOUT: Duration = Duration::from_secs(300);
 /// The most objects that one step creates.
 const OBJECTS_MAX: usize = 10_000;
 /// The most replicas a step may ask for.
 const REPLICAS_MAX: i64 = 1_000_000;
 
 /// What to do about a kind that nobody brings.
-const DEFINE: &str = "; a custom one needs its definition, under crds or objects";
+const CRD_HINT: &str = "; a custom one needs its definition, under crds or objects";
 
 /// What a step refers to.
-pub struct Surroundings<'a> {
+pub struct StepContext<'a> {
     /// The kinds that there are.
     pub schema: &'a Schema,
     /// Kinds that definitions have brought.
-    pub customs: &'a [Resource],
+    pub custom_resources: &'a [Resource],
     /// When a repetition ends that says nothing about it.
     pub faults_stop: Duration,
     /// Where files of objects come from.
@@ -29,15 +29,15 @@ pub struct Surroundings<'a> {
     /// The faults that a step may have begin; there are none outside of scenarios.
     pub faults: &'a [&'a str],
     /// Whether a real cluster may be meant, beside which commands run.
-    pub has_machine: bool,
+    pub is_live: bool,
 }
 
 /// Reads the list of steps.
 ///
 /// # Errors
 /// With the place of what is wrong.
-pub fn read_steps(node: &Node<'_>, around: &Surroundings<'_>) -> Read<Vec<Step>> {
-    node.items()?.iter().enumerate().map(|(at, item)| read_step(item, at, around)).collect()
+pub fn read_steps(node: &Node<'_>, context: &StepContext<'_>) -> Read<Vec<Step>> {
+    node.items()?.iter().enumerate().map(|(at, item)| read_step(item, at, context)).collect()
 }
 
 /// Reads the steps of a file whose objects stand in the file itself, and which has no faults.
@@ -47,18 +47,18 @@ pub fn read_steps(node: &Node<'_>, around: &Surroundings<'_>) -> Read<Vec<Step>>
 pub fn read_plain_steps(node: &Node<'_>, version: KubernetesVersion) -> Read<Vec<Step>> {
     let load: Loader<'_> = &|_| Err("objects stand in this file itself".to_owned());
     let schema = Schema::for_version(version);
-    let around = Surroundings {
+    let context = StepContext {
         schema,
-        customs: &[],
+        custom_resources: &[],
         faults_stop: Duration::ZERO,
         load,
         faults: &[],
-        has_machine: true,
+        is_live: true,
     };
-    read_steps(node, &around)
+    read_steps(node, &context)
 }
 
-fn read_step(node: &Node<'_>, index: usize, around: &Surroundings<'_>) -> Read<Step> {
+fn read_step(node: &Node<'_>, index: usize, context: &StepContext<'_>) -> Read<Step> {
     let mut fields = node.fields()?;
     let actor = fields.or("as", "user".to_owned(), |node| node.text().map(str::to_owned))?;
     let at = fields.maybe("at", Node::duration)?;
@@ -67,9 +67,9 @@ fn read_step(node: &Node<'_>, index: usize, around: &Surroundings<'_>) -> Read<S
     if until.is_some() && every.is_none() {
         return Err(node.error("until without every: what is done once has no end"));
     }
-    let repeat = every.map(|every| Repeat { every, until: until.unwrap_or(around.faults_stop) });
+    let repeat = every.map(|every| Repeat { every, until: until.unwrap_or(context.faults_stop) });
     let patience = fields.or("patience", Step::PATIENCE, Node::duration)?;
-    let (verb, action) = read_action(&mut fields, around)?;
+    let (verb, action) = read_action(&mut fields, context)?;
     let is_done_once = matches!(
         action,
         Action::Sleep(_)
@@ -83,11 +83,11 @@ fn read_step(node: &Node<'_>, index: usize, around: &Surroundings<'_>) -> Read<S
     }
     let name = fields.or("name", format!("step-{index} {verb}"), |node| node.text().map(str::to_owned))?;
     let if_created = fields.maybe("ifCreated", |node| {
-        if !around.has_machine {
+        if !context.is_live {
             return Err(node.error("ifCreated works on real clusters only"));
         }
         let mut fields = node.fields()?;
-        let target = read_target(&mut fields, around)?;
+        let target = read_target(&mut fields, context)?;
         fields.finish().map(|()| target)
     })?;
     fields.finish()?;
@@ -99,7 +99,7 @@ fn positive(node: &Node<'_>) -> Read<Duration> {
     if duration.is_zero() { Err(node.error("must be longer than nothing")) } else { Ok(duration) }
 }
 
-type ReadAction = fn(&Node<'_>, &Surroundings<'_>) -> Read<Action>;
+type ReadAction = fn(&Node<'_>, &StepContext<'_>) -> Read<Action>;
 
 /// The actions by the field that holds their details, with the form and the meaning that the manual gives.
 const ACTIONS: &[(&str, &str, &str, ReadAction)] = &[
@@ -107,22 +107,22 @@ const ACTIONS: &[(&str, &str, &str, ReadAction)] = &[
         "create",
         ": OBJECTS",
         "creates an object, a list of them, or those of `{file: PATH}`",
-        |node, around| Ok(Action::Create(placed(node, around)?)),
+        |node, context| Ok(Action::Create(objects_with_resources(node, context)?)),
     ),
-    ("apply", ": OBJECTS", "applies them on the server's side", |node, around| {
-        Ok(Action::Apply(placed(node, around)?))
+    ("apply", ": OBJECTS", "applies them on the server's side", |node, context| {
+        Ok(Action::Apply(objects_with_resources(node, context)?))
     }),
     (
         "patch",
         " {kind, namespace, name, merge, subresource}",
         "changes an object by a merge patch",
-        |node, around| {
+        |node, context| {
             let mut fields = node.fields()?;
             let subresource = fields.text("subresource")?;
             let merge = fields.require("merge")?;
             merge.fields()?;
             let action = Action::Patch {
-                target: read_target(&mut fields, around)?,
+                target: read_target(&mut fields, context)?,
                 subresource,
                 merge: merge.value.clone(),
             };
@@ -134,38 +134,38 @@ const ACTIONS: &[(&str, &str, &str, ReadAction)] = &[
         "setCondition",
         " {kind, namespace, name, condition}",
         "sets one condition in its status, and keeps the others",
-        |node, around| {
+        |node, context| {
             let mut fields = node.fields()?;
             let condition = fields.require("condition")?;
             condition.fields()?.require("type")?.text()?;
-            let target = read_target(&mut fields, around)?;
+            let target = read_target(&mut fields, context)?;
             fields.finish()?;
             Ok(Action::SetCondition { target, condition: condition.value.clone() })
         },
     ),
-    ("scale", " {kind, namespace, name, replicas}", "sets its `spec.replicas`", |node, around| {
+    ("scale", " {kind, namespace, name, replicas}", "sets its `spec.replicas`", |node, context| {
         let mut fields = node.fields()?;
         let replicas = fields.require("replicas")?.int(0, REPLICAS_MAX)?;
-        let action = Action::Scale { target: read_target(&mut fields, around)?, replicas };
+        let action = Action::Scale { target: read_target(&mut fields, context)?, replicas };
         fields.finish()?;
         Ok(action)
     }),
-    ("delete", " {kind, namespace, name, propagation, gracePeriodSeconds}", "deletes it", |node, around| {
+    ("delete", " {kind, namespace, name, propagation, gracePeriodSeconds}", "deletes it", |node, context| {
         let mut fields = node.fields()?;
         let words = [("Orphan", "Orphan"), ("Background", "Background"), ("Foreground", "Foreground")];
         let propagation = fields.maybe("propagation", |node| node.word(&words))?;
         let grace_s = fields.maybe("gracePeriodSeconds", |node| node.int(0, i64::from(u32::MAX)))?;
-        let target = read_target(&mut fields, around)?;
+        let target = read_target(&mut fields, context)?;
         fields.finish()?;
         Ok(Action::Delete { target, propagation, grace_s })
     }),
-    ("deleteAll", " {kind, namespace, selector}", "deletes all that match", |node, around| {
+    ("deleteAll", " {kind, namespace, selector}", "deletes all that match", |node, context| {
         let mut fields = node.fields()?;
         let selector = fields.text("selector")?;
         if let Err(error) = Selector::parse(&selector) {
             return Err(fields.require("selector")?.error(error.to_string()));
         }
-        let (resource, namespace) = read_resource(&mut fields, around)?;
+        let (resource, namespace) = read_resource(&mut fields, context)?;
         fields.finish()?;
         let target = Target { resource: resource.group_version_resource(), namespace, name: String::new() };
         Ok(Action::DeleteAll { target, selector })
@@ -183,10 +183,10 @@ const ACTIONS: &[(&str, &str, &str, ReadAction)] = &[
         " {kind, namespace, name, timeout}",
         "waits until an object is there, is `gone: true`, has a `condition`, or has a `field` that `equals` a value, is `atLeast` a number or \
          `changes: true`; a dot within a name is written `\\.`",
-        |node, around| {
+        |node, context| {
             let mut fields = node.fields()?;
-            let target = read_target(&mut fields, around)?;
-            let timeout = fields.or("timeout", WAIT, Node::duration)?;
+            let target = read_target(&mut fields, context)?;
+            let timeout = fields.or("timeout", DEFAULT_TIMEOUT, Node::duration)?;
             let condition = read_condition(&mut fields)?;
             fields.finish()?;
             Ok(Action::WaitFor { target, condition, timeout })
@@ -196,14 +196,14 @@ const ACTIONS: &[(&str, &str, &str, ReadAction)] = &[
         "admits",
         ": OBJECT",
         "asks the server whether it would take an object, which is not stored",
-        |node, around| read_ask(node, around, None),
+        |node, context| read_dry_run(node, context, None),
     ),
-    ("refuses", " {object, says}", "asks the same, and wants a refusal with these words", |node, around| {
+    ("refuses", " {object, says}", "asks the same, and wants a refusal with these words", |node, context| {
         let mut fields = node.fields()?;
         let object = fields.require("object")?;
         let says = fields.require("says")?.text()?.to_owned();
         fields.finish()?;
-        read_ask(&object, around, Some(says))
+        read_dry_run(&object, context, Some(says))
     }),
     ("sleep", ": 30s", "waits", |node, _| Ok(Action::Sleep(node.duration()?))),
     ("cordon", ": NODE", "closes a node", |node, _| Ok(Action::cordon(node.text()?, true))),
@@ -215,7 +215,7 @@ const ACTIONS: &[(&str, &str, &str, ReadAction)] = &[
         |node, _| {
             let mut fields = node.fields()?;
             let name = fields.require("node")?.text()?.to_owned();
-            let timeout = fields.or("timeout", WAIT, Node::duration)?;
+            let timeout = fields.or("timeout", DEFAULT_TIMEOUT, Node::duration)?;
             fields.finish()?;
             Ok(Action::Drain { node: name, timeout })
         },
@@ -227,7 +227,7 @@ const ACTIONS: &[(&str, &str, &str, ReadAction)] = &[
         |node, _| {
             let mut fields = node.fields()?;
             let rules = fields.require("rules")?;
-            let timeout = fields.or("timeout", WAIT, Node::duration)?;
+            let timeout = fields.or("timeout", DEFAULT_TIMEOUT, Node::duration)?;
             fields.finish()?;
             let rules = rules.items()?.iter().map(read_rule).collect::<Read<Vec<String>>>()?;
             if rules.is_empty() {
@@ -242,20 +242,20 @@ const ACTIONS: &[(&str, &str, &str, ReadAction)] = &[
         ": COMMAND",
         "runs a command; only in [plans of upgrades](../docs/cli.md#seaworthy-rehearse) and for \
          [`seaworthy steps`](../docs/cli.md#seaworthy-steps), beside a real cluster",
-        |node, around| match node.text()?.trim() {
+        |node, context| match node.text()?.trim() {
             "" => Err(node.error("which command?")),
-            _ if !around.has_machine => {
+            _ if !context.is_live => {
                 Err(node.error("commands run beside real clusters, not beside simulated ones"))
             }
             command => Ok(Action::Run(command.to_owned())),
         },
     ),
-    ("fault", ": NAME", "has a fault begin that waits for it", |node, around| {
+    ("fault", ": NAME", "has a fault begin that waits for it", |node, context| {
         let name = node.text()?;
-        if around.faults.contains(&name) {
+        if context.faults.contains(&name) {
             return Ok(Action::Fault(name.to_owned()));
         }
-        Err(node.error(match around.faults {
+        Err(node.error(match context.faults {
             [] => "no fault of this file waits for a step: it would have at: step".to_owned(),
             known => document::unknown("fault that waits for a step", name, known),
         }))
@@ -267,10 +267,10 @@ pub fn actions() -> impl Iterator<Item = (&'static str, &'static str, &'static s
     ACTIONS.iter().map(|(name, form, meaning, _)| (*name, *form, *meaning))
 }
 
-fn read_ask(node: &Node<'_>, around: &Surroundings<'_>, refusal: Option<String>) -> Read<Action> {
-    let mut objects = placed(node, around)?;
+fn read_dry_run(node: &Node<'_>, context: &StepContext<'_>, rejection: Option<String>) -> Read<Action> {
+    let mut objects = objects_with_resources(node, context)?;
     match (objects.pop(), objects.is_empty()) {
-        (Some(object), true) => Ok(Action::Ask { object: Box::new(object), refusal }),
+        (Some(object), true) => Ok(Action::DryRun { object: Box::new(object), rejection }),
         _ => Err(node.error("it is asked about one object at a time")),
     }
 }
@@ -289,19 +289,22 @@ fn read_rule(node: &Node<'_>) -> Read<String> {
     Err(node.error(format!("the catalogue has no check and no rule {name:?}{}", meant.unwrap_or_default())))
 }
 
-fn placed(node: &Node<'_>, around: &Surroundings<'_>) -> Read<Vec<(GroupVersionResource, Value)>> {
-    let objects = read_objects(node, around)?.into_iter();
+fn objects_with_resources(
+    node: &Node<'_>,
+    context: &StepContext<'_>,
+) -> Read<Vec<(GroupVersionResource, Value)>> {
+    let objects = read_objects(node, context)?.into_iter();
     Ok(objects.map(|(resource, object)| (resource.group_version_resource(), object)).collect())
 }
 
-fn read_action(fields: &mut Fields<'_>, around: &Surroundings<'_>) -> Read<(&'static str, Action)> {
+fn read_action(fields: &mut Fields<'_>, context: &StepContext<'_>) -> Read<(&'static str, Action)> {
     let mut found: Option<(&'static str, Action)> = None;
     for (name, _, _, read) in ACTIONS {
         let Some(node) = fields.get(name) else { continue };
         if let Some((first, _)) = &found {
             return Err(node.error(format!("one step either does {first} or {name}, not both")));
         }
-        found = Some((name, read(&node, around)?));
+        found = Some((name, read(&node, context)?));
     }
     let known: Vec<&str> = ACTIONS.iter().map(|(name, ..)| *name).collect();
     found.ok_or_else(|| match fields.others().find(|name| *name != "name") {
@@ -336,7 +339,7 @@ fn read_condition(fields: &mut Fields<'_>) -> Read<Condition> {
     }
 }
 
-fn read_resource<'s>(fields: &mut Fields<'_>, around: &Surroundings<'s>) -> Read<(&'s Resource, String)> {
+fn read_resource<'s>(fields: &mut Fields<'_>, context: &StepContext<'s>) -> Read<(&'s Resource, String)> {
     let kind = fields.require("kind")?;
     let text = kind.text()?;
     let version = fields.maybe("apiVersion", |node| node.text().map(schema::split_api_version))?;
@@ -344,20 +347,20 @@ fn read_resource<'s>(fields: &mut Fields<'_>, around: &Surroundings<'s>) -> Read
         resource.is_called(text)
             && version.is_none_or(|version| (&*resource.group, &*resource.version) == version)
     };
-    let own = around.schema.find(text).filter(is_it);
-    let all = || around.schema.resources().iter().chain(around.customs).find(is_it);
+    let own = context.schema.find(text).filter(is_it);
+    let all = || context.schema.resources().iter().chain(context.custom_resources).find(is_it);
     let resource = own.or_else(all).ok_or_else(|| {
-        let kinds = around.schema.resources_by_default().chain(around.customs);
+        let kinds = context.schema.resources_by_default().chain(context.custom_resources);
         let kinds: Vec<&str> = kinds.map(|resource| &*resource.kind).collect();
         let meant = match document::nearest(text, &kinds) {
             Some(meant) => format!("; did you mean {meant:?}?"),
-            None if around.has_machine && version.is_none() => {
+            None if context.is_live && version.is_none() => {
                 "; of a custom one, say the apiVersion, too".to_owned()
             }
-            None if around.has_machine => String::new(),
-            None => DEFINE.to_owned(),
+            None if context.is_live => String::new(),
+            None => CRD_HINT.to_owned(),
         };
-        kind.error(format!("Kubernetes {} has no kind {text:?}{meant}", around.schema.version()))
+        kind.error(format!("Kubernetes {} has no kind {text:?}{meant}", context.schema.version()))
     })?;
     let namespace = fields.get("namespace");
     let namespace = match (namespace, resource.namespaced) {
@@ -369,8 +372,8 @@ fn read_resource<'s>(fields: &mut Fields<'_>, around: &Surroundings<'s>) -> Read
     Ok((resource, namespace))
 }
 
-fn read_target(fields: &mut Fields<'_>, around: &Surroundings<'_>) -> Read<Target> {
-    let (resource, namespace) = read_resource(fields, around)?;
+fn read_target(fields: &mut Fields<'_>, context: &StepContext<'_>) -> Read<Target> {
+    let (resource, namespace) = read_resource(fields, context)?;
     let name = fields.require("name")?.text()?.to_owned();
     Ok(Target { resource: resource.group_version_resource(), namespace, name })
 }
@@ -379,7 +382,7 @@ fn read_target(fields: &mut Fields<'_>, around: &Surroundings<'_>) -> Read<Targe
 ///
 /// # Errors
 /// With the place of what is wrong.
-pub fn read_objects<'s>(node: &Node<'_>, around: &Surroundings<'s>) -> Read<Vec<(&'s Resource, Value)>> {
+pub fn read_objects<'s>(node: &Node<'_>, context: &StepContext<'s>) -> Read<Vec<(&'s Resource, Value)>> {
     let mut objects = Vec::new();
     let items = if node.value.as_list().is_some() { node.items()? } else { vec![node.clone()] };
     for item in &items {
@@ -387,15 +390,15 @@ pub fn read_objects<'s>(node: &Node<'_>, around: &Surroundings<'s>) -> Read<Vec<
         match fields.get("file") {
             Some(file) => {
                 fields.finish()?;
-                let text = (around.load)(file.text()?).map_err(|error| file.error(error))?;
+                let text = (context.load)(file.text()?).map_err(|error| file.error(error))?;
                 let documents = object::yaml::parse_all(&text);
                 let documents =
                     documents.map_err(|error| file.error(format!("{}: {error}", file.value.str())))?;
                 for object in documents {
-                    objects.push(place_object(&file, object, around)?);
+                    objects.push(resolve_object(&file, object, context)?);
                 }
             }
-            None => objects.push(place_object(item, item.value.clone(), around)?),
+            None => objects.push(resolve_object(item, item.value.clone(), context)?),
         }
         if objects.len() > OBJECTS_MAX {
             return Err(item.error(format!("more than {OBJECTS_MAX} objects")));
@@ -405,10 +408,10 @@ pub fn read_objects<'s>(node: &Node<'_>, around: &Surroundings<'s>) -> Read<Vec<
 }
 
 /// Finds the resource of an object, and puts one without a namespace that needs one into `default`.
-fn place_object<'s>(
+fn resolve_object<'s>(
     node: &Node<'_>,
     mut object: Value,
-    around: &Surroundings<'s>,
+    context: &StepContext<'s>,
 ) -> Read<(&'s Resource, Value)> {
     let (group, version) = schema::split_api_version(object.api_version());
     let (kind, name) = (object.kind().to_owned(), object.name().to_owned());
@@ -417,11 +420,11 @@ fn place_object<'s>(
     }
     let is_it =
         |custom: &&Resource| (&*custom.group, &*custom.version, &*custom.kind) == (group, version, &*kind);
-    let custom = || around.customs.iter().find(is_it);
+    let custom = || context.custom_resources.iter().find(is_it);
     let resource =
-        around.schema.resource_for_kind(group, version, &kind).or_else(custom).ok_or_else(|| {
-            let release = around.schema.version();
-            let hint = if around.has_machine || !group.contains('.') { "" } else { DEFINE };
+        context.schema.resource_for_kind(group, version, &kind).or_else(custom).ok_or_else(|| {
+            let release = context.schema.version();
+            let hint = if context.is_live || !group.contains('.') { "" } else { CRD_HINT };
             node.error(format!("Kubernetes {release} has no kind {kind} in {}{hint}", object.api_version()))
         })?;
     if name.is_empty() && object["metadata"]["generateName"].str().is_empty() {

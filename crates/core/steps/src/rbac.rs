@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 /// A verb on a resource: in a namespace, or everywhere if that is empty; on one object, or on all if it has no name.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-struct Right {
+struct Permission {
     /// The namespace.
     namespace: String,
     /// The resource, with its sub-resource after a slash.
@@ -21,28 +21,28 @@ struct Right {
 /// Returns the minimal roles for the steps: one Role per namespace, and a ClusterRole for cluster-wide permissions.
 /// `secret` is the namespace and name of a Secret that must also be readable.
 pub fn roles(name: &str, steps: &[Step], secret: Option<(&str, &str)>) -> Vec<Role> {
-    let mut rights = rights(steps);
-    rights.extend(secret.map(|(namespace, name)| Right {
+    let mut permissions = permissions(steps);
+    permissions.extend(secret.map(|(namespace, name)| Permission {
         namespace: namespace.to_owned(),
         resource: GroupResource::new("", "secrets"),
         name: name.to_owned(),
         verb: "get",
     }));
-    let rights: Vec<Right> = rights.into_iter().collect();
-    let rule = |rights: &[Right]| {
-        let Right { resource, name, .. } = &rights[0];
-        let verbs: Vec<&str> = rights.iter().map(|right| right.verb).collect();
+    let permissions: Vec<Permission> = permissions.into_iter().collect();
+    let rule = |permissions: &[Permission]| {
+        let Permission { resource, name, .. } = &permissions[0];
+        let verbs: Vec<&str> = permissions.iter().map(|permission| permission.verb).collect();
         PolicyRule::new(&resource.group, &[&resource.resource], &verbs).named(name)
     };
-    let role = |rights: &[Right]| {
-        let rules = rights.chunk_by(|a, b| (&a.resource, &a.name) == (&b.resource, &b.name)).map(rule);
-        Role::new(name, &rights[0].namespace, rules)
+    let role = |permissions: &[Permission]| {
+        let rules = permissions.chunk_by(|a, b| (&a.resource, &a.name) == (&b.resource, &b.name)).map(rule);
+        Role::new(name, &permissions[0].namespace, rules)
     };
-    rights.chunk_by(|a, b| a.namespace == b.namespace).map(role).collect()
+    permissions.chunk_by(|a, b| a.namespace == b.namespace).map(role).collect()
 }
 
 /// Gives the rights without which steps cannot be done, and no others.
-fn rights(steps: &[Step]) -> BTreeSet<Right> {
+fn permissions(steps: &[Step]) -> BTreeSet<Permission> {
     let guards = steps.iter().flat_map(|step| &step.if_created).map(|target| on(target, "", "get"));
     let created = steps
         .iter()
@@ -50,26 +50,26 @@ fn rights(steps: &[Step]) -> BTreeSet<Right> {
     let new_namespaces: BTreeSet<&str> =
         created.filter(|(_, object)| object.kind() == "Namespace").map(|(_, object)| object.name()).collect();
     // No Role can exist in a namespace that the steps have yet to create.
-    let placed = |right: Right| {
-        if new_namespaces.contains(&*right.namespace) {
-            Right { namespace: String::new(), ..right }
+    let scoped = |permission: Permission| {
+        if new_namespaces.contains(&*permission.namespace) {
+            Permission { namespace: String::new(), ..permission }
         } else {
-            right
+            permission
         }
     };
-    steps.iter().flat_map(|step| of(&step.action)).chain(guards).map(placed).collect()
+    steps.iter().flat_map(|step| of_action(&step.action)).chain(guards).map(scoped).collect()
 }
 
-fn on(target: &Target, subresource: &str, verb: &'static str) -> Right {
+fn on(target: &Target, subresource: &str, verb: &'static str) -> Permission {
     let slash = if subresource.is_empty() { "" } else { "/" };
     let resource = format!("{}{slash}{subresource}", target.resource.resource);
     let resource = GroupResource::new(&target.resource.group, &resource);
     // A name is not known yet to whoever decides about a creation.
     let name = if verb == "create" { String::new() } else { target.name.clone() };
-    Right { namespace: target.namespace.clone(), resource, name, verb }
+    Permission { namespace: target.namespace.clone(), resource, name, verb }
 }
 
-fn of_object((resource, object): &(GroupVersionResource, Value), verb: &'static str) -> Right {
+fn of_object((resource, object): &(GroupVersionResource, Value), verb: &'static str) -> Permission {
     let target = Target {
         resource: resource.clone(),
         namespace: object.namespace().to_owned(),
@@ -78,19 +78,24 @@ fn of_object((resource, object): &(GroupVersionResource, Value), verb: &'static 
     on(&target, "", verb)
 }
 
-fn everywhere(resource: &str, verb: &'static str) -> Right {
+fn cluster_wide(resource: &str, verb: &'static str) -> Permission {
     let (plural, group) = resource.split_once('.').unwrap_or((resource, ""));
-    Right { namespace: String::new(), resource: GroupResource::new(group, plural), name: String::new(), verb }
+    Permission {
+        namespace: String::new(),
+        resource: GroupResource::new(group, plural),
+        name: String::new(),
+        verb,
+    }
 }
 
-fn of(action: &Action) -> Vec<Right> {
+fn of_action(action: &Action) -> Vec<Permission> {
     match action {
         Action::Create(objects) => objects.iter().map(|object| of_object(object, "create")).collect(),
         Action::Apply(objects) => objects
             .iter()
             .flat_map(|object| [of_object(object, "create"), of_object(object, "patch")])
             .collect(),
-        Action::Ask { object, .. } => vec![of_object(object, "create")],
+        Action::DryRun { object, .. } => vec![of_object(object, "create")],
         Action::Send(request) => {
             let resource = GroupVersionResource::new(&request.group, &request.version, &request.resource);
             let (namespace, name) = (request.namespace.to_string(), request.name.to_string());
@@ -105,9 +110,9 @@ fn of(action: &Action) -> Vec<Right> {
         Action::Evict(target) => vec![on(target, "eviction", "create")],
         Action::Drain { .. } => {
             vec![
-                everywhere("nodes", "patch"),
-                everywhere("pods", "list"),
-                everywhere("pods/eviction", "create"),
+                cluster_wide("nodes", "patch"),
+                cluster_wide("pods", "list"),
+                cluster_wide("pods/eviction", "create"),
             ]
         }
         Action::Check { rules, .. } => {
@@ -119,7 +124,7 @@ fn of(action: &Action) -> Vec<Right> {
             checks
                 .flat_map(|check| check.reads)
                 .filter(|resource| !resource.contains('*'))
-                .map(|resource| everywhere(resource, "list"))
+                .map(|resource| cluster_wide(resource, "list"))
                 .collect()
         }
         Action::Sleep(_) | Action::Run(_) | Action::Fault(_) => Vec::new(),

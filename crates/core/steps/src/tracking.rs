@@ -1,6 +1,6 @@
 //! What a run has created, so that its cleanup deletes nothing else.
 
-use crate::{Client, ClientError, Step, StepError, Target, act};
+use crate::{Client, ClientError, Step, StepError, Target, execute};
 use apiserver::{ApiError, Request, Verb};
 use object::{ObjectExt, Value};
 use std::cell::RefCell;
@@ -9,48 +9,52 @@ use std::time::Duration;
 use view::View;
 
 /// The UIDs of created objects, by `GROUP/RESOURCE/NAMESPACE/NAME`.
-pub type Created = BTreeMap<String, String>;
+pub type CreatedObjects = BTreeMap<String, String>;
 
 /// A client that records what it creates.
-pub struct Tracking<'a, C> {
+pub struct TrackingClient<'a, C> {
     client: &'a C,
-    created: RefCell<Created>,
+    created: RefCell<CreatedObjects>,
     /// Whether only recorded objects are deleted.
     protects_others: bool,
-    on_create: &'a dyn Fn(&Created),
+    on_create: &'a dyn Fn(&CreatedObjects),
 }
 
 fn key(request: &Request, name: &str) -> String {
     format!("{}/{}/{}/{name}", request.group, request.resource, request.namespace)
 }
 
-impl<'a, C: Client> Tracking<'a, C> {
+impl<'a, C: Client> TrackingClient<'a, C> {
     /// Starts with nothing recorded. Deletions pass unchanged.
     pub fn new(client: &'a C) -> Self {
         Self { client, created: RefCell::default(), protects_others: false, on_create: &|_| {} }
     }
 
     /// Deletes only recorded objects, with their UID as a precondition. `on_create` can store the record for a later process.
-    pub fn protecting_others(client: &'a C, created: Created, on_create: &'a dyn Fn(&Created)) -> Self {
+    pub fn protecting_others(
+        client: &'a C,
+        created: CreatedObjects,
+        on_create: &'a dyn Fn(&CreatedObjects),
+    ) -> Self {
         Self { client, created: RefCell::new(created), protects_others: true, on_create }
     }
 
     /// Returns what has been created.
-    pub fn into_created(self) -> Created {
+    pub fn into_created(self) -> CreatedObjects {
         self.created.into_inner()
     }
 
     /// Does a step, unless its `ifCreated` names an object that this run has not created.
     ///
     /// # Errors
-    /// As [`act`].
+    /// As [`execute`].
     pub async fn step(&self, step: &Step) -> Result<(), StepError> {
         if let Some(target) = &step.if_created
             && !self.has_created(target).await.map_err(|error| StepError::request(target, error))?
         {
             return Ok(());
         }
-        act(self, &step.action, step.patience, 0).await
+        execute(self, &step.action, step.patience, 0).await
     }
 
     async fn has_created(&self, target: &Target) -> Result<bool, ApiError> {
@@ -67,7 +71,7 @@ impl<'a, C: Client> Tracking<'a, C> {
     }
 }
 
-impl<C: Client> Client for Tracking<'_, C> {
+impl<C: Client> Client for TrackingClient<'_, C> {
     async fn request(&self, request: Request) -> Result<Value, ApiError> {
         match request.verb {
             Verb::Create if request.subresource.is_empty() && request.options.dry_run.is_empty() => {
@@ -100,11 +104,11 @@ impl<C: Client> Client for Tracking<'_, C> {
         self.client.elapsed()
     }
 
-    async fn look(&self) -> Result<View, ClientError> {
-        self.client.look().await
+    async fn snapshot(&self) -> Result<View, ClientError> {
+        self.client.snapshot().await
     }
 
-    async fn run(&self, command: &str, variables: &[(&str, &str)]) -> Result<String, ClientError> {
-        self.client.run(command, variables).await
+    async fn run_command(&self, command: &str, variables: &[(&str, &str)]) -> Result<String, ClientError> {
+        self.client.run_command(command, variables).await
     }
 }

@@ -14,20 +14,20 @@ use std::time::Duration;
 use steps::{Action, StepError, Target};
 
 /// How long a user tries again.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Something that is done.
 #[derive(Clone, Debug)]
-pub(crate) struct Act {
+pub(crate) struct ScheduledAction {
     /// When, since the cluster began.
     pub(crate) at: Duration,
     /// What.
-    pub(crate) deed: Deed,
+    pub(crate) action: PlannedAction,
 }
 
 /// What can be done.
 #[derive(Clone, Debug)]
-pub(crate) enum Deed {
+pub(crate) enum PlannedAction {
     /// A user creates objects.
     Create(Vec<Value>),
     /// A user does something else.
@@ -40,14 +40,14 @@ pub(crate) enum Deed {
     ReplaceMachine { namespace: String, pod: String, next: NodeConfig },
 }
 
-impl Act {
+impl ScheduledAction {
     /// Lets something be done at a time.
-    pub(crate) fn at(at: Duration, deed: Deed) -> Self {
-        Self { at, deed }
+    pub(crate) fn at(at: Duration, action: PlannedAction) -> Self {
+        Self { at, action }
     }
 }
 
-impl Deed {
+impl PlannedAction {
     /// Lets a user change an object.
     pub(crate) fn patch(resource: &GroupVersionResource, namespace: &str, name: &str, merge: Value) -> Self {
         let target = Target { resource: resource.clone(), namespace: namespace.into(), name: name.into() };
@@ -73,12 +73,12 @@ pub enum ActionError {
 }
 
 /// Does acts, and remembers what went wrong.
-pub(crate) struct Stagehand {
+pub(crate) struct ActionRunner {
     failures: Rc<RefCell<Vec<ActionError>>>,
     users: usize,
 }
 
-impl Stagehand {
+impl ActionRunner {
     pub(crate) fn new() -> Self {
         Self { failures: Rc::default(), users: 0 }
     }
@@ -89,18 +89,18 @@ impl Stagehand {
     }
 
     /// Does something now.
-    pub(crate) fn act(&mut self, cluster: &mut Cluster, schema: &Schema, deed: &Deed) {
-        match deed {
-            Deed::Create(objects) => {
+    pub(crate) fn run(&mut self, cluster: &mut Cluster, schema: &Schema, action: &PlannedAction) {
+        match action {
+            PlannedAction::Create(objects) => {
                 let places = objects.iter().map(|object| (resource_of(schema, object), object.clone()));
                 self.user(cluster, Action::Create(places.collect()));
             }
-            Deed::User(action) => self.user(cluster, action.clone()),
-            Deed::Behave { target, behaviour } => {
+            PlannedAction::User(action) => self.user(cluster, action.clone()),
+            PlannedAction::Behave { target, behaviour } => {
                 cluster.world.behaviours.borrow_mut().add(target.clone(), behaviour.clone());
             }
-            Deed::LoseMachine { node } => self.lose(cluster, node),
-            Deed::ReplaceMachine { namespace, pod, next } => {
+            PlannedAction::LoseMachine { node } => self.lose(cluster, node),
+            PlannedAction::ReplaceMachine { namespace, pod, next } => {
                 let state = cluster.world.snapshot();
                 let Some(pod) = state.get("pods", namespace, pod) else {
                     self.failures
@@ -110,7 +110,7 @@ impl Stagehand {
                 };
                 let node = pod.node_name().to_owned();
                 self.lose(cluster, &node);
-                self.act(cluster, schema, &Deed::delete(&controlplane::kinds::NODES, "", &node));
+                self.run(cluster, schema, &PlannedAction::delete(&controlplane::kinds::NODES, "", &node));
                 cluster.add_node(next.clone());
             }
         }
@@ -132,7 +132,9 @@ impl Stagehand {
         cluster.user(&format!("kubectl-{}", self.users), move |ctx, client| {
             let (failures, action, world) = (failures.clone(), action.clone(), world.clone());
             async move {
-                if let Err(failure) = steps::act(&User::new(ctx, client, world), &action, PATIENCE, 0).await {
+                if let Err(failure) =
+                    steps::execute(&User::new(ctx, client, world), &action, TIMEOUT, 0).await
+                {
                     failures.borrow_mut().push(failure.into());
                 }
             }

@@ -3,11 +3,11 @@
 use sim::{Config, Control, Sim};
 
 /// Draws for the plan of a shop.
-pub(crate) struct Draw {
+pub(crate) struct SeededChoices {
     control: Control,
 }
 
-impl Draw {
+impl SeededChoices {
     /// Draws by a seed.
     pub(crate) fn new(seed: u64) -> Self {
         // The plan is drawn before its cluster is made, by a kernel of its own that never runs.
@@ -27,7 +27,7 @@ impl Draw {
     }
 
     /// Draws whether something is so, in one of two cases.
-    pub(crate) fn is_so(&self, what: &str) -> bool {
+    pub(crate) fn coin_flip(&self, what: &str) -> bool {
         self.control.choose("shop-chance", what, 2) == 1
     }
 }

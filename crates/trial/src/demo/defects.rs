@@ -1,8 +1,8 @@
 //! What goes wrong in the shop: faults that make it sick the way real clusters get sick, and what must be found.
 
 use super::objects::{self, Pool, container, of_app};
-use super::{Expected, PLATFORM, RELEASES, Shop, minutes};
-use crate::demo::actions::{Act, Deed};
+use super::{ExpectedFinding, PLATFORM, RELEASES, Shop, minutes};
+use crate::demo::actions::{PlannedAction, ScheduledAction};
 use controlplane::behaviour::{Behaviour, Course, Span, Target};
 use controlplane::{NodeConfig, kinds};
 use object::{Value, value};
@@ -15,20 +15,20 @@ pub struct Defect {
     /// Its name, by which it is left out.
     pub name: &'static str,
     /// What happened, in one sentence.
-    pub story: String,
+    pub description: String,
     /// What must be found.
-    pub expected: Vec<Expected>,
-    pub(crate) acts: Vec<Act>,
+    pub expected: Vec<ExpectedFinding>,
+    pub(crate) actions: Vec<ScheduledAction>,
 }
 
 /// What makes a defect in a shop.
-type Make = fn(&Shop) -> Defect;
+type Constructor = fn(&Shop) -> Defect;
 
 /// The faults that every shop has.
-pub(super) const ALWAYS: [Make; 3] = [memory_leak, node_replaced, readiness_lost];
+pub(super) const ALWAYS: [Constructor; 3] = [memory_leak, node_replaced, readiness_lost];
 
 /// The faults of which each shop has some.
-pub(super) const SOMETIMES: [Make; 13] = [
+pub(super) const SOMETIMES: [Constructor; 13] = [
     image_misspelt,
     crash_loop,
     request_too_large,
@@ -45,17 +45,17 @@ pub(super) const SOMETIMES: [Make; 13] = [
 ];
 
 /// Releases a version of a Deployment.
-fn release(namespace: &str, name: &str, container: Value) -> Deed {
+fn release(namespace: &str, name: &str, container: Value) -> PlannedAction {
     let merge = value!({"spec": {"template": {"spec": {"containers": [container]}}}});
-    Deed::patch(&kinds::DEPLOYMENTS, namespace, name, merge)
+    PlannedAction::patch(&kinds::DEPLOYMENTS, namespace, name, merge)
 }
 
 fn of_image(name: &str, version: &str) -> Target {
     Target { image: objects::image(name, version).into(), ..Target::default() }
 }
 
-fn behave(target: Target, behaviour: Behaviour) -> Deed {
-    Deed::Behave { target, behaviour }
+fn behave(target: Target, behaviour: Behaviour) -> PlannedAction {
+    PlannedAction::Behave { target, behaviour }
 }
 
 /// A release leaks memory: killed again and again, and between kills it runs and is ready.
@@ -65,13 +65,13 @@ fn memory_leak(shop: &Shop) -> Defect {
         Behaviour { course: Course::OomKilled { after: Span::secs(88, 104) }, ..Behaviour::default() };
     Defect {
         name: "memory-leak",
-        story: format!(
+        description: format!(
             "{name} 1.1.0 leaks: its container is OOM-killed every few minutes, and shown Running"
         ),
-        expected: vec![Expected::of_deployment(Code::POD_OOM_KILLED, shop, name)],
-        acts: vec![
-            Act::at(Duration::ZERO, behave(of_image(name, "1.1.0"), leaks)),
-            Act::at(RELEASES, release(shop.namespace, name, container(name, "1.1.0"))),
+        expected: vec![ExpectedFinding::of_deployment(Code::POD_OOM_KILLED, shop, name)],
+        actions: vec![
+            ScheduledAction::at(Duration::ZERO, behave(of_image(name, "1.1.0"), leaks)),
+            ScheduledAction::at(RELEASES, release(shop.namespace, name, container(name, "1.1.0"))),
         ],
     }
 }
@@ -83,16 +83,16 @@ fn node_replaced(shop: &Shop) -> Defect {
     let next = NodeConfig { labels: Pool::Data.labels(), ..shop.machine("data-new") };
     Defect {
         name: "node-replaced",
-        story: format!("the node of {pod} was replaced; claim {claim} lies on the old one's disk"),
-        expected: vec![Expected {
+        description: format!("the node of {pod} was replaced; claim {claim} lies on the old one's disk"),
+        expected: vec![ExpectedFinding {
             code: Code::VOLUME_NODE_GONE,
             kind: "PersistentVolumeClaim",
             namespace: shop.namespace.to_owned(),
             name: claim,
         }],
-        acts: vec![Act::at(
+        actions: vec![ScheduledAction::at(
             minutes(16),
-            Deed::ReplaceMachine { namespace: shop.namespace.into(), pod, next },
+            PlannedAction::ReplaceMachine { namespace: shop.namespace.into(), pod, next },
         )],
     }
 }
@@ -105,17 +105,23 @@ fn readiness_lost(shop: &Shop) -> Defect {
         "sessions.example.com/config-version": "2"}}}}});
     Defect {
         name: "readiness-lost",
-        story: format!(
+        description: format!(
             "{controller} was upgraded to 2.0.0 and restarted {name}, whose pods have not been ready since"
         ),
         expected: vec![
-            Expected::of_deployment(Code::POD_NOT_READY, shop, name),
-            Expected::of_service(Code::ROUTE_NO_ENDPOINTS, shop, name),
+            ExpectedFinding::of_deployment(Code::POD_NOT_READY, shop, name),
+            ExpectedFinding::of_service(Code::ROUTE_NO_ENDPOINTS, shop, name),
         ],
-        acts: vec![
-            Act::at(RELEASES + minutes(2), release(PLATFORM, controller, container(controller, "2.0.0"))),
-            Act::at(RELEASES + minutes(3), behave(of_app(name), never)),
-            Act::at(RELEASES + minutes(3), Deed::patch(&kinds::DEPLOYMENTS, shop.namespace, name, restart)),
+        actions: vec![
+            ScheduledAction::at(
+                RELEASES + minutes(2),
+                release(PLATFORM, controller, container(controller, "2.0.0")),
+            ),
+            ScheduledAction::at(RELEASES + minutes(3), behave(of_app(name), never)),
+            ScheduledAction::at(
+                RELEASES + minutes(3),
+                PlannedAction::patch(&kinds::DEPLOYMENTS, shop.namespace, name, restart),
+            ),
         ],
     }
 }
@@ -125,13 +131,16 @@ fn image_misspelt(shop: &Shop) -> Defect {
     let missing = Behaviour { image_missing: true, ..Behaviour::default() };
     Defect {
         name: "image-misspelt",
-        story: format!(
+        description: format!(
             "{name} was released as {version}, with the letter O for a zero: there is no such image"
         ),
-        expected: vec![Expected::of_deployment(Code::POD_IMAGE_PULL, shop, name)],
-        acts: vec![
-            Act::at(Duration::ZERO, behave(of_image(name, version), missing)),
-            Act::at(RELEASES + minutes(4), release(shop.namespace, name, container(name, version))),
+        expected: vec![ExpectedFinding::of_deployment(Code::POD_IMAGE_PULL, shop, name)],
+        actions: vec![
+            ScheduledAction::at(Duration::ZERO, behave(of_image(name, version), missing)),
+            ScheduledAction::at(
+                RELEASES + minutes(4),
+                release(shop.namespace, name, container(name, version)),
+            ),
         ],
     }
 }
@@ -142,11 +151,14 @@ fn crash_loop(shop: &Shop) -> Defect {
     let crashes = Behaviour { course: ends, ready_after: None, ..Behaviour::default() };
     Defect {
         name: "crash-loop",
-        story: format!("{name} 1.1.0 ends seconds after its start"),
-        expected: vec![Expected::of_deployment(Code::POD_CRASH_LOOP, shop, name)],
-        acts: vec![
-            Act::at(Duration::ZERO, behave(of_image(name, "1.1.0"), crashes)),
-            Act::at(RELEASES + minutes(5), release(shop.namespace, name, container(name, "1.1.0"))),
+        description: format!("{name} 1.1.0 ends seconds after its start"),
+        expected: vec![ExpectedFinding::of_deployment(Code::POD_CRASH_LOOP, shop, name)],
+        actions: vec![
+            ScheduledAction::at(Duration::ZERO, behave(of_image(name, "1.1.0"), crashes)),
+            ScheduledAction::at(
+                RELEASES + minutes(5),
+                release(shop.namespace, name, container(name, "1.1.0")),
+            ),
         ],
     }
 }
@@ -156,9 +168,9 @@ fn request_too_large(shop: &Shop) -> Defect {
     let asks = container(name, "1.1.0").with(&["resources", "requests", "cpu"], "64");
     Defect {
         name: "request-too-large",
-        story: format!("{name} 1.1.0 asks for 64 CPUs, which no node has"),
-        expected: vec![Expected::of_deployment(Code::POD_UNSCHEDULABLE, shop, name)],
-        acts: vec![Act::at(RELEASES + minutes(6), release(shop.namespace, name, asks))],
+        description: format!("{name} 1.1.0 asks for 64 CPUs, which no node has"),
+        expected: vec![ExpectedFinding::of_deployment(Code::POD_UNSCHEDULABLE, shop, name)],
+        actions: vec![ScheduledAction::at(RELEASES + minutes(6), release(shop.namespace, name, asks))],
     }
 }
 
@@ -166,14 +178,17 @@ fn driver_removed(shop: &Shop) -> Defect {
     let driver = objects::ARCHIVE_DRIVER;
     Defect {
         name: "driver-removed",
-        story: format!("driver {driver} was removed before claim {} was made", shop.exporter),
-        expected: vec![Expected {
+        description: format!("driver {driver} was removed before claim {} was made", shop.exporter),
+        expected: vec![ExpectedFinding {
             code: Code::CLAIM_DRIVER_MISSING,
             kind: "StorageClass",
             namespace: String::new(),
             name: objects::ARCHIVE_CLASS.to_owned(),
         }],
-        acts: vec![Act::at(minutes(18), Deed::delete(&kinds::CSIDRIVERS, "", driver))],
+        actions: vec![ScheduledAction::at(
+            minutes(18),
+            PlannedAction::delete(&kinds::CSIDRIVERS, "", driver),
+        )],
     }
 }
 
@@ -181,9 +196,12 @@ fn service_deleted(shop: &Shop) -> Defect {
     let name = shop.returns;
     Defect {
         name: "service-deleted",
-        story: format!("Service {name} was deleted, and its route was not"),
-        expected: vec![Expected::of_service(Code::ROUTE_SERVICE_MISSING, shop, name)],
-        acts: vec![Act::at(RELEASES + minutes(7), Deed::delete(&kinds::SERVICES, shop.namespace, name))],
+        description: format!("Service {name} was deleted, and its route was not"),
+        expected: vec![ExpectedFinding::of_service(Code::ROUTE_SERVICE_MISSING, shop, name)],
+        actions: vec![ScheduledAction::at(
+            RELEASES + minutes(7),
+            PlannedAction::delete(&kinds::SERVICES, shop.namespace, name),
+        )],
     }
 }
 
@@ -192,11 +210,11 @@ fn port_renamed(shop: &Shop) -> Defect {
     let ports = value!({"spec": {"ports": [{"name": "web", "port": 80, "targetPort": "http"}]}});
     Defect {
         name: "port-renamed",
-        story: format!("the port of Service {name} was renamed to web, and its route still says http"),
-        expected: vec![Expected::of_service(Code::ROUTE_PORT_MISSING, shop, name)],
-        acts: vec![Act::at(
+        description: format!("the port of Service {name} was renamed to web, and its route still says http"),
+        expected: vec![ExpectedFinding::of_service(Code::ROUTE_PORT_MISSING, shop, name)],
+        actions: vec![ScheduledAction::at(
             RELEASES + minutes(8),
-            Deed::patch(&kinds::SERVICES, shop.namespace, name, ports),
+            PlannedAction::patch(&kinds::SERVICES, shop.namespace, name, ports),
         )],
     }
 }
@@ -205,14 +223,14 @@ fn node_lost(shop: &Shop) -> Defect {
     let node = shop.node_lost.clone();
     Defect {
         name: "node-lost",
-        story: format!("the machine of node {node} died and nobody brought it back"),
-        expected: vec![Expected {
+        description: format!("the machine of node {node} died and nobody brought it back"),
+        expected: vec![ExpectedFinding {
             code: Code::POD_NODE_LOST,
             kind: "Node",
             namespace: String::new(),
             name: node.clone(),
         }],
-        acts: vec![Act::at(minutes(14), Deed::LoseMachine { node })],
+        actions: vec![ScheduledAction::at(minutes(14), PlannedAction::LoseMachine { node })],
     }
 }
 
@@ -222,20 +240,20 @@ fn job_fails(shop: &Shop) -> Defect {
         Behaviour { course: Course::Exits { after: Span::secs(2, 6), code: 2 }, ..Behaviour::default() };
     Defect {
         name: "job-fails",
-        story: format!("what Job {name} reads is gone: it failed as often as it may be tried again"),
-        expected: vec![Expected {
+        description: format!("what Job {name} reads is gone: it failed as often as it may be tried again"),
+        expected: vec![ExpectedFinding {
             code: Code::POD_JOB_FAILED,
             kind: "Job",
             namespace: shop.namespace.to_owned(),
             name: name.to_owned(),
         }],
-        acts: vec![Act::at(minutes(19), behave(of_app(name), fails))],
+        actions: vec![ScheduledAction::at(minutes(19), behave(of_app(name), fails))],
     }
 }
 
 /// Names an object of the shop that a finding must name.
-fn expected(code: Code, kind: &'static str, shop: &Shop, name: &str) -> Vec<Expected> {
-    vec![Expected { code, kind, namespace: shop.namespace.to_owned(), name: name.to_owned() }]
+fn expected(code: Code, kind: &'static str, shop: &Shop, name: &str) -> Vec<ExpectedFinding> {
+    vec![ExpectedFinding { code, kind, namespace: shop.namespace.to_owned(), name: name.to_owned() }]
 }
 
 fn target_renamed(shop: &Shop) -> Defect {
@@ -247,9 +265,11 @@ fn target_renamed(shop: &Shop) -> Defect {
     });
     Defect {
         name: "target-renamed",
-        story: format!("Deployment {name} got another name, and its autoscaler still looks for the old one"),
+        description: format!(
+            "Deployment {name} got another name, and its autoscaler still looks for the old one"
+        ),
         expected: expected(Code::AUTOSCALER_TARGET_MISSING, "HorizontalPodAutoscaler", shop, name),
-        acts: vec![Act::at(minutes(22), Deed::Create(vec![autoscaler]))],
+        actions: vec![ScheduledAction::at(minutes(22), PlannedAction::Create(vec![autoscaler]))],
     }
 }
 
@@ -262,9 +282,9 @@ fn class_missing(shop: &Shop) -> Defect {
     ];
     Defect {
         name: "class-missing",
-        story: format!("claim {name} asks for class fast, which this cluster does not have"),
+        description: format!("claim {name} asks for class fast, which this cluster does not have"),
         expected: expected(Code::CLAIM_CLASS_MISSING, "PersistentVolumeClaim", shop, name),
-        acts: vec![Act::at(minutes(22), Deed::Create(made))],
+        actions: vec![ScheduledAction::at(minutes(22), PlannedAction::Create(made))],
     }
 }
 
@@ -276,9 +296,9 @@ fn selector_misspelt(shop: &Shop) -> Defect {
         vec![objects::deployment(shop.namespace, name, 1, objects::template(name, Pool::Files)), service];
     Defect {
         name: "selector-misspelt",
-        story: format!("Service {name} selects {name}s, and its pods are called {name}"),
+        description: format!("Service {name} selects {name}s, and its pods are called {name}"),
         expected: expected(Code::SERVICE_SELECTS_NOTHING, "Service", shop, name),
-        acts: vec![Act::at(minutes(23), Deed::Create(made))],
+        actions: vec![ScheduledAction::at(minutes(23), PlannedAction::Create(made))],
     }
 }
 
@@ -295,35 +315,38 @@ fn webhook_left(_: &Shop) -> Defect {
     });
     Defect {
         name: "webhook-left",
-        story: format!(
+        description: format!(
             "{name} was uninstalled, and its webhook was left behind: no Secret can be made any more"
         ),
-        expected: vec![Expected {
+        expected: vec![ExpectedFinding {
             code: Code::WEBHOOK_DOWN,
             kind: "ValidatingWebhookConfiguration",
             namespace: String::new(),
             name: name.to_owned(),
         }],
-        acts: vec![Act::at(minutes(23), Deed::Create(vec![configuration]))],
+        actions: vec![ScheduledAction::at(minutes(23), PlannedAction::Create(vec![configuration]))],
     }
 }
 
 /// Labels a node as node feature discovery labels one with a GPU.
-pub(super) fn discover(node: &str, labels: Value) -> Deed {
-    Deed::patch(&kinds::NODES, "", node, value!({"metadata": {"labels": labels}}))
+pub(super) fn discover(node: &str, labels: Value) -> PlannedAction {
+    PlannedAction::patch(&kinds::NODES, "", node, value!({"metadata": {"labels": labels}}))
 }
 
 fn plugin_missing(_: &Shop) -> Defect {
     let node = "files-1";
     Defect {
         name: "plugin-missing",
-        story: format!("node {node} has a GPU, and no device plugin runs there to offer it"),
-        expected: vec![Expected {
+        description: format!("node {node} has a GPU, and no device plugin runs there to offer it"),
+        expected: vec![ExpectedFinding {
             code: Code::DEVICES_NOT_ADVERTISED,
             kind: "Node",
             namespace: String::new(),
             name: node.to_owned(),
         }],
-        acts: vec![Act::at(minutes(10), discover(node, value!({"nvidia.com/gpu.count": "1"})))],
+        actions: vec![ScheduledAction::at(
+            minutes(10),
+            discover(node, value!({"nvidia.com/gpu.count": "1"})),
+        )],
     }
 }

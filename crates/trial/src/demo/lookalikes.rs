@@ -2,8 +2,8 @@
 
 use super::defects::discover;
 use super::objects::{self, Pool, of_app};
-use super::{LOOK, RELEASES, Shop, minutes};
-use crate::demo::actions::{Act, Deed};
+use super::{RELEASES, SNAPSHOT_AT, Shop, minutes};
+use crate::demo::actions::{PlannedAction, ScheduledAction};
 use controlplane::behaviour::{Behaviour, Course, Span};
 use controlplane::kinds;
 use object::{ObjectExt, Value, value};
@@ -13,7 +13,7 @@ use std::time::Duration;
 use view::View;
 
 /// Tells what looks sick in a view, if anything does.
-type Shows = Rc<dyn Fn(&View) -> Option<String>>;
+type SymptomCheck = Rc<dyn Fn(&View) -> Option<String>>;
 
 /// Something harmless that looks sick.
 #[derive(Clone)]
@@ -24,9 +24,9 @@ pub struct Lookalike {
     pub object: ObjectRef,
     /// Why it is harmless.
     pub why: &'static str,
-    pub(crate) acts: Vec<Act>,
+    pub(crate) actions: Vec<ScheduledAction>,
     /// Tells what it shows that looks sick; nothing if it does not, which would make it no test.
-    shows: Shows,
+    shows: SymptomCheck,
 }
 
 impl Lookalike {
@@ -36,10 +36,10 @@ impl Lookalike {
     }
 }
 
-type Make = fn(&Shop) -> Lookalike;
+type Constructor = fn(&Shop) -> Lookalike;
 
 /// The lookalikes of every shop.
-pub(super) const ALL: [Make; 13] = [
+pub(super) const ALL: [Constructor; 13] = [
     restarts_long_ago,
     job_tried_again,
     claim_of_finished_job,
@@ -63,10 +63,10 @@ fn lookalike(
     name: &'static str,
     object: ObjectRef,
     why: &'static str,
-    acts: Vec<Act>,
+    actions: Vec<ScheduledAction>,
     shows: impl Fn(&View) -> Option<String> + 'static,
 ) -> Lookalike {
-    Lookalike { name, object, why, acts, shows: Rc::new(shows) }
+    Lookalike { name, object, why, actions, shows: Rc::new(shows) }
 }
 
 /// Gives the pods of an app.
@@ -83,16 +83,22 @@ fn restarts_long_ago(shop: &Shop) -> Lookalike {
     let ends = Course::Exits { after: Span::secs(15, 30), code: 1 };
     let crashes = Behaviour { course: ends, ..Behaviour::default() };
     let deployment = objects::deployment(namespace, name, 1, objects::template(name, Pool::Files));
-    let acts = vec![
-        Act::at(Duration::ZERO, Deed::Behave { target: of_app(name), behaviour: crashes }),
-        Act::at(Duration::from_secs(9), Deed::Create(vec![deployment])),
-        Act::at(minutes(13), Deed::Behave { target: of_app(name), behaviour: Behaviour::default() }),
+    let actions = vec![
+        ScheduledAction::at(
+            Duration::ZERO,
+            PlannedAction::Behave { target: of_app(name), behaviour: crashes },
+        ),
+        ScheduledAction::at(Duration::from_secs(9), PlannedAction::Create(vec![deployment])),
+        ScheduledAction::at(
+            minutes(13),
+            PlannedAction::Behave { target: of_app(name), behaviour: Behaviour::default() },
+        ),
     ];
     lookalike(
         "restarts-long-ago",
         object(shop, "apps/v1", "Deployment", name),
         "what it depends on was away for a while, more than an hour ago",
-        acts,
+        actions,
         move |view| {
             let most = pods(view, namespace, name).map(restarts).max()?;
             (most >= 5).then(|| format!("{most} restarts"))
@@ -106,16 +112,22 @@ fn job_tried_again(shop: &Shop) -> Lookalike {
         |code| Behaviour { course: Course::Exits { after: Span::secs(3, 8), code }, ..Behaviour::default() };
     let begins = minutes(20);
     let job = objects::job(namespace, name, 6, objects::template(name, Pool::Files));
-    let acts = vec![
-        Act::at(Duration::ZERO, Deed::Behave { target: of_app(name), behaviour: ends(1) }),
-        Act::at(begins, Deed::Create(vec![job])),
-        Act::at(begins + Duration::from_secs(25), Deed::Behave { target: of_app(name), behaviour: ends(0) }),
+    let actions = vec![
+        ScheduledAction::at(
+            Duration::ZERO,
+            PlannedAction::Behave { target: of_app(name), behaviour: ends(1) },
+        ),
+        ScheduledAction::at(begins, PlannedAction::Create(vec![job])),
+        ScheduledAction::at(
+            begins + Duration::from_secs(25),
+            PlannedAction::Behave { target: of_app(name), behaviour: ends(0) },
+        ),
     ];
     lookalike(
         "job-tried-again",
         object(shop, "batch/v1", "Job", name),
         "the Job was tried again and is complete",
-        acts,
+        actions,
         move |view| {
             let failed = pods(view, namespace, name).filter(|pod| pod.phase() == "Failed").count();
             (failed > 0).then(|| format!("{failed} failed pods"))
@@ -134,7 +146,7 @@ fn claim_of_finished_job(shop: &Shop) -> Lookalike {
         "claim-of-finished-job",
         object(shop, "v1", "PersistentVolumeClaim", name),
         "the Job that uses it has ended well",
-        vec![Act::at(Duration::from_secs(5), Deed::Create(made))],
+        vec![ScheduledAction::at(Duration::from_secs(5), PlannedAction::Create(made))],
         move |view| {
             let pod = pods(view, namespace, name).next()?;
             let claim = view.get("persistentvolumeclaims", namespace, name)?;
@@ -151,7 +163,7 @@ fn claim_waits(shop: &Shop) -> Lookalike {
         "claim-waits",
         object(shop, "v1", "PersistentVolumeClaim", name),
         "its class waits for the first pod that uses it",
-        vec![Act::at(Duration::from_secs(6), Deed::Create(vec![made]))],
+        vec![ScheduledAction::at(Duration::from_secs(6), PlannedAction::Create(vec![made]))],
         move |view| {
             let claim = view.get("persistentvolumeclaims", namespace, name)?;
             (claim.phase() == "Pending").then(|| "pending since the beginning".to_owned())
@@ -169,7 +181,7 @@ fn scaled_to_zero(shop: &Shop) -> Lookalike {
         "scaled-to-zero",
         object(shop, "apps/v1", "Deployment", name),
         "it was scaled to zero on purpose, and no route leads there",
-        vec![Act::at(Duration::from_secs(7), Deed::Create(made))],
+        vec![ScheduledAction::at(Duration::from_secs(7), PlannedAction::Create(made))],
         move |view| {
             let deployment = view.get("deployments.apps", namespace, name)?;
             let is_idle = deployment["spec"]["replicas"] == 0 && pods(view, namespace, name).next().is_none();
@@ -183,15 +195,18 @@ fn claim_of_no_replica(shop: &Shop) -> Lookalike {
     let (namespace, name) = (shop.namespace, format!("{}-archive", shop.database));
     let set = objects::stateful_set(namespace, &name, 1, Pool::Files);
     let none = value!({"spec": {"replicas": 0}});
-    let scale = Deed::patch(&kinds::STATEFULSETS, namespace, &name, none);
+    let scale = PlannedAction::patch(&kinds::STATEFULSETS, namespace, &name, none);
     let claim = format!("data-{name}-0");
     lookalike(
         "claim-of-no-replica",
         object(shop, "v1", "PersistentVolumeClaim", &claim),
         "its StatefulSet is scaled to zero and will want it again",
         vec![
-            Act::at(Duration::from_secs(8), Deed::Create(vec![objects::service(namespace, &name), set])),
-            Act::at(RELEASES, scale),
+            ScheduledAction::at(
+                Duration::from_secs(8),
+                PlannedAction::Create(vec![objects::service(namespace, &name), set]),
+            ),
+            ScheduledAction::at(RELEASES, scale),
         ],
         move |view| {
             let found = view.get("persistentvolumeclaims", namespace, &claim)?;
@@ -227,8 +242,11 @@ fn newborn(shop: &Shop) -> Lookalike {
         object(shop, "apps/v1", "Deployment", name),
         "it was created seconds ago",
         vec![
-            Act::at(Duration::ZERO, Deed::Behave { target: of_app(name), behaviour: slow }),
-            Act::at(LOOK, Deed::Create(vec![deployment])),
+            ScheduledAction::at(
+                Duration::ZERO,
+                PlannedAction::Behave { target: of_app(name), behaviour: slow },
+            ),
+            ScheduledAction::at(SNAPSHOT_AT, PlannedAction::Create(vec![deployment])),
         ],
         move |view| {
             let pod = pods(view, namespace, name).next()?;
@@ -243,12 +261,15 @@ fn paused(shop: &Shop) -> Lookalike {
     let deployment = objects::deployment(namespace, &name, 1, objects::template(&name, Pool::Files));
     let release = value!({"spec": {"paused": true, "template": {"metadata": {"annotations": {
         "example.com/release": "2"}}}}});
-    let patch = Deed::patch(&kinds::DEPLOYMENTS, namespace, &name, release);
+    let patch = PlannedAction::patch(&kinds::DEPLOYMENTS, namespace, &name, release);
     lookalike(
         "paused",
         object(shop, "apps/v1", "Deployment", &name),
         "its roll-out was paused on purpose",
-        vec![Act::at(Duration::from_secs(10), Deed::Create(vec![deployment])), Act::at(RELEASES, patch)],
+        vec![
+            ScheduledAction::at(Duration::from_secs(10), PlannedAction::Create(vec![deployment])),
+            ScheduledAction::at(RELEASES, patch),
+        ],
         move |view| {
             let status = &view.get("deployments.apps", namespace, &name)?["status"];
             (status["updatedReplicas"].int() == 0).then(|| "no pod of its newest template".to_owned())
@@ -269,7 +290,7 @@ fn volume_in_stock(_: &Shop) -> Lookalike {
         "volume-in-stock",
         ObjectRef::new("v1", "PersistentVolume", "", name),
         "it was made by hand for whoever will ask for it",
-        vec![Act::at(Duration::from_secs(11), Deed::Create(vec![volume]))],
+        vec![ScheduledAction::at(Duration::from_secs(11), PlannedAction::Create(vec![volume]))],
         move |view| {
             let volume = view.get("persistentvolumes", "", name)?;
             (volume.phase() == "Available").then(|| "a volume that no claim has".to_owned())
@@ -291,7 +312,7 @@ fn egress_but_names(shop: &Shop) -> Lookalike {
         "egress-but-names",
         object(shop, "networking.k8s.io/v1", "NetworkPolicy", name),
         "it lets its pods ask for names",
-        vec![Act::at(Duration::from_secs(12), Deed::Create(vec![policy]))],
+        vec![ScheduledAction::at(Duration::from_secs(12), PlannedAction::Create(vec![policy]))],
         move |view| {
             let policy = view.get("networkpolicies.networking.k8s.io", namespace, name)?;
             (policy["spec"]["egress"].items().len() == 1)
@@ -311,9 +332,9 @@ fn config_optional(shop: &Shop) -> Lookalike {
         "config-optional",
         object(shop, "apps/v1", "Deployment", &name),
         "it can do without what it names",
-        vec![Act::at(
+        vec![ScheduledAction::at(
             Duration::from_secs(13),
-            Deed::Create(vec![objects::deployment(namespace, &name, 1, template)]),
+            PlannedAction::Create(vec![objects::deployment(namespace, &name, 1, template)]),
         )],
         move |view| {
             let is_missing = view.get("configmaps", namespace, "overrides").is_none();
@@ -330,7 +351,7 @@ fn gpu_in_parts(_: &Shop) -> Lookalike {
         "gpu-in-parts",
         ObjectRef::new("v1", "Node", "", node),
         "its GPU is offered in parts, under their own names",
-        vec![Act::at(minutes(10), discover(node, labels))],
+        vec![ScheduledAction::at(minutes(10), discover(node, labels))],
         move |view| {
             let node = view.get("nodes", "", node)?;
             let is_whole = !node["status"]["capacity"]["nvidia.com/gpu"].is_null();

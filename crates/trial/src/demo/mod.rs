@@ -13,8 +13,8 @@ pub(crate) mod run;
 pub use defects::Defect;
 pub use lookalikes::Lookalike;
 
-use crate::demo::actions::{Act, Deed};
-use choices::Draw;
+use crate::demo::actions::{PlannedAction, ScheduledAction};
+use choices::SeededChoices;
 use controlplane::NodeConfig;
 use object::{Value, value};
 use objects::Pool;
@@ -26,7 +26,7 @@ pub(crate) const PLATFORM: &str = "platform";
 /// When new versions are released.
 pub(crate) const RELEASES: Duration = minutes(26);
 /// When the look at the cluster is taken, at the earliest.
-pub(crate) const LOOK: Duration = minutes(88);
+pub(crate) const SNAPSHOT_AT: Duration = minutes(88);
 /// The longest pause before a container is started again; kubelets may be configured so since Kubernetes 1.32
 /// (`crashLoopBackOff.maxContainerRestartPeriod`, KEP-4603).
 const RESTART_PAUSE_MAX: Duration = Duration::from_secs(60);
@@ -37,7 +37,7 @@ const fn minutes(count: u64) -> Duration {
 
 /// A finding that must be made.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Expected {
+pub struct ExpectedFinding {
     /// The finding's code.
     pub code: Code,
     /// The kind of an object that it must name.
@@ -48,7 +48,7 @@ pub struct Expected {
     pub name: String,
 }
 
-impl Expected {
+impl ExpectedFinding {
     fn of_deployment(code: Code, shop: &Shop, name: &str) -> Self {
         Self { code, kind: "Deployment", namespace: shop.namespace.to_owned(), name: name.to_owned() }
     }
@@ -113,7 +113,7 @@ pub(crate) struct Shop {
 impl Shop {
     /// Draws the plan of a seed for a Kubernetes version, such as `v1.36.3`.
     pub(crate) fn draw(seed: u64, version: &str) -> Self {
-        let draw = Draw::new(seed);
+        let draw = SeededChoices::new(seed);
         let namespace = draw.pick("namespace", &["shop", "store", "market", "bazaar"]);
         let database_replicas = draw.number("database-replicas", 2, 4);
         let general_nodes = draw.number("general-nodes", 3, 5);
@@ -154,7 +154,8 @@ impl Shop {
             defects: Vec::new(),
             lookalikes: Vec::new(),
         };
-        let some = defects::SOMETIMES.iter().map(|make| make(&shop)).filter(|defect| draw.is_so(defect.name));
+        let some =
+            defects::SOMETIMES.iter().map(|make| make(&shop)).filter(|defect| draw.coin_flip(defect.name));
         shop.defects = defects::ALWAYS.iter().map(|make| make(&shop)).chain(some).collect();
         shop.lookalikes = lookalikes::ALL.iter().map(|make| make(&shop)).collect();
         shop
@@ -178,7 +179,7 @@ impl Shop {
     }
 
     /// Gives what every shop does, whatever goes wrong.
-    pub(crate) fn acts(&self) -> Vec<Act> {
+    pub(crate) fn actions(&self) -> Vec<ScheduledAction> {
         let mut made = vec![objects::namespace(self.namespace), objects::namespace(PLATFORM)];
         made.extend(objects::classes());
         made.push(objects::agent("kube-system", "node-agent"));
@@ -202,7 +203,10 @@ impl Shop {
             ),
             objects::job(self.namespace, self.import, 2, objects::template(self.import, Pool::Files)),
         ];
-        vec![Act::at(Duration::ZERO, Deed::Create(made)), Act::at(minutes(21), Deed::Create(later))]
+        vec![
+            ScheduledAction::at(Duration::ZERO, PlannedAction::Create(made)),
+            ScheduledAction::at(minutes(21), PlannedAction::Create(later)),
+        ]
     }
 
     /// Gives the Deployments that serve, their Services and the routes to them.
@@ -225,7 +229,7 @@ impl Shop {
         for name in [self.checkout, self.search, self.promotions, self.recommender, self.returns, self.api] {
             serve(name, self.replicas);
         }
-        made.push(objects::elsewhere(self.namespace, self.erp, "erp.example.net"));
+        made.push(objects::external_name_service(self.namespace, self.erp, "erp.example.net"));
         made.push(objects::ingress(self.namespace, &self.host, &self.routes()));
         made
     }

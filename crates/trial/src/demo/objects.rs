@@ -69,7 +69,7 @@ pub(crate) fn template(name: &str, pool: Pool) -> Value {
         "spec": {
             "terminationGracePeriodSeconds": 10,
             "nodeSelector": pool.labels(),
-            "tolerations": patience(),
+            "tolerations": default_tolerations(),
             "containers": [{
                 "name": "app", "image": image(name, "1.0.0"),
                 "ports": [{"name": "http", "containerPort": 8080}],
@@ -83,7 +83,7 @@ pub(crate) fn template(name: &str, pool: Pool) -> Value {
 }
 
 /// Gives the tolerations that the API server's admission adds to every pod (`DefaultTolerationSeconds`).
-fn patience() -> Value {
+fn default_tolerations() -> Value {
     ["not-ready", "unreachable"]
         .iter()
         .map(|what| {
@@ -144,7 +144,7 @@ pub(crate) fn service(namespace: &str, name: &str) -> Value {
 }
 
 /// Gives a Service that only stands for a name elsewhere.
-pub(crate) fn elsewhere(namespace: &str, name: &str, host: &str) -> Value {
+pub(crate) fn external_name_service(namespace: &str, name: &str, host: &str) -> Value {
     value!({
         "apiVersion": "v1", "kind": "Service", "metadata": {"name": name, "namespace": namespace},
         "spec": {"type": "ExternalName", "externalName": host, "ports": [{"name": "http", "port": 80}]},

@@ -1,7 +1,7 @@
 //! The shakedown: a shop is run in the simulator until it is sick in known ways.
 
-use crate::demo::actions::{Act, ActionError, Stagehand};
-use crate::demo::{Defect, LOOK, Lookalike, Shop};
+use crate::demo::actions::{ActionError, ActionRunner, ScheduledAction};
+use crate::demo::{Defect, Lookalike, SNAPSHOT_AT, Shop};
 use controlplane::dataplane::{Answer, DataPlaneConfig};
 use controlplane::{Cluster, ClusterConfig, ClusterError};
 use object::{ObjectExt, Time, Value};
@@ -16,15 +16,15 @@ const VERSION: KubernetesVersion = KubernetesVersion::V1_36;
 /// The kubelets' version.
 const PATCH_RELEASE: &str = "v1.36.3";
 /// How long the look may be put off until the leaking container shows what it is to show.
-const PATIENCE: Duration = Duration::from_secs(3600);
+const TIMEOUT: Duration = Duration::from_secs(3600);
 /// How young the leaking container is at the look: long before it is killed again.
-const YOUNG: Duration = Duration::from_secs(60);
+const CONTAINER_AGE_MAX: Duration = Duration::from_secs(60);
 /// From the last act to the look.
-const GLANCE: Duration = Duration::from_secs(3);
+const SNAPSHOT_DELAY: Duration = Duration::from_secs(3);
 
 /// What a request to a route of the shop was answered.
 #[derive(Clone, Debug)]
-pub struct Asked {
+pub struct RouteResponse {
     /// Host and path.
     pub url: String,
     /// The Service that the route leads to.
@@ -34,7 +34,7 @@ pub struct Asked {
 }
 
 /// A cluster that came to be sick in known ways.
-pub struct Shakedown {
+pub struct DemoCluster {
     /// The cluster at the moment of the look.
     pub view: View,
     /// What went wrong, with what must be found.
@@ -42,7 +42,7 @@ pub struct Shakedown {
     /// What only looks sick.
     pub lookalikes: Vec<Lookalike>,
     /// What requests to the shop were answered at that moment.
-    pub asked: Vec<Asked>,
+    pub responses: Vec<RouteResponse>,
     /// How long the cluster had run.
     pub virtual_time: Duration,
     /// The hash over everything that happened in it.
@@ -51,7 +51,7 @@ pub struct Shakedown {
 
 /// Why there is no shakedown.
 #[derive(Debug, thiserror::Error)]
-pub enum ShakedownError {
+pub enum DemoError {
     /// A fault that is to be left out is not among the seed's.
     #[error("seed {seed} has no fault {name:?}; it has {}", known.join(", "))]
     UnknownFault {
@@ -76,12 +76,12 @@ pub enum ShakedownError {
 /// Runs the shop of a seed, leaving out the faults that are named.
 ///
 /// # Errors
-/// [`ShakedownError`] when a fault to be left out is unknown, or the simulation fails, which is a fault of ours.
-pub fn shakedown(seed: u64, without: &BTreeSet<String>) -> Result<Shakedown, ShakedownError> {
+/// [`DemoError`] when a fault to be left out is unknown, or the simulation fails, which is a fault of ours.
+pub fn run_demo(seed: u64, without: &BTreeSet<String>) -> Result<DemoCluster, DemoError> {
     let mut shop = Shop::draw(seed, PATCH_RELEASE);
     let known: Vec<&'static str> = shop.defects.iter().map(|defect| defect.name).collect();
     if let Some(name) = without.iter().find(|name| !known.contains(&name.as_str())) {
-        return Err(ShakedownError::UnknownFault { seed, name: name.clone(), known });
+        return Err(DemoError::UnknownFault { seed, name: name.clone(), known });
     }
     shop.defects.retain(|defect| !without.contains(defect.name));
     let mut config = ClusterConfig::new(VERSION, sim::Config::with_seed(seed));
@@ -89,22 +89,22 @@ pub fn shakedown(seed: u64, without: &BTreeSet<String>) -> Result<Shakedown, Sha
     config.storage.reach = controlplane::Reach::Node;
     config.data_plane = DataPlaneConfig { ingress_controllers: 1, ..DataPlaneConfig::default() };
     let epoch = Time::from_nanos(config.sim.epoch_unix_ns);
-    let mut stage = Stage {
+    let mut stage = DemoRun {
         epoch,
         cluster: Cluster::new(config)?,
-        hand: Stagehand::new(),
+        runner: ActionRunner::new(),
         schema: Schema::for_version(VERSION),
     };
     stage.play(&shop)?;
     let cluster = &stage.cluster;
-    let ask = |(path, service): (String, String)| Asked {
+    let ask = |(path, service): (String, String)| RouteResponse {
         url: format!("{}{path}", shop.host),
         service,
         answer: cluster.get(&shop.host, &path),
     };
-    Ok(Shakedown {
+    Ok(DemoCluster {
         view: View::new(cluster.world.snapshot(), stage.now()).with_kubernetes_version(PATCH_RELEASE),
-        asked: shop.routes().into_iter().map(ask).collect(),
+        responses: shop.routes().into_iter().map(ask).collect(),
         virtual_time: cluster.sim.now().elapsed(),
         trace_hash: cluster.sim.control().trace_hash(),
         defects: shop.defects,
@@ -112,35 +112,37 @@ pub fn shakedown(seed: u64, without: &BTreeSet<String>) -> Result<Shakedown, Sha
     })
 }
 
-struct Stage {
+struct DemoRun {
     /// The time of day at which the cluster began.
     epoch: Time,
     cluster: Cluster,
-    hand: Stagehand,
+    runner: ActionRunner,
     schema: &'static Schema,
 }
 
-impl Stage {
+impl DemoRun {
     /// Does everything in its order, and waits for the moment of the look.
-    fn play(&mut self, shop: &Shop) -> Result<(), ShakedownError> {
-        let of_defects = shop.defects.iter().flat_map(|defect| defect.acts.clone());
-        let of_lookalikes = shop.lookalikes.iter().flat_map(|lookalike| lookalike.acts.clone());
-        let mut acts: Vec<Act> = shop.acts().into_iter().chain(of_lookalikes).chain(of_defects).collect();
-        acts.sort_by_key(|act| act.at);
-        let (before, last): (Vec<Act>, Vec<Act>) = acts.into_iter().partition(|act| act.at < LOOK);
-        for act in &before {
-            self.advance(Instant::START + act.at)?;
-            self.hand.act(&mut self.cluster, self.schema, &act.deed);
+    fn play(&mut self, shop: &Shop) -> Result<(), DemoError> {
+        let of_defects = shop.defects.iter().flat_map(|defect| defect.actions.clone());
+        let of_lookalikes = shop.lookalikes.iter().flat_map(|lookalike| lookalike.actions.clone());
+        let mut actions: Vec<ScheduledAction> =
+            shop.actions().into_iter().chain(of_lookalikes).chain(of_defects).collect();
+        actions.sort_by_key(|scheduled| scheduled.at);
+        let (before, last): (Vec<ScheduledAction>, Vec<ScheduledAction>) =
+            actions.into_iter().partition(|scheduled| scheduled.at < SNAPSHOT_AT);
+        for scheduled in &before {
+            self.advance(Instant::START + scheduled.at)?;
+            self.runner.run(&mut self.cluster, self.schema, &scheduled.action);
         }
-        self.advance(Instant::START + LOOK)?;
-        self.wait_for_the_moment(shop)?;
-        for act in &last {
-            self.hand.act(&mut self.cluster, self.schema, &act.deed);
+        self.advance(Instant::START + SNAPSHOT_AT)?;
+        self.wait_for_leak_to_look_healthy(shop)?;
+        for scheduled in &last {
+            self.runner.run(&mut self.cluster, self.schema, &scheduled.action);
         }
-        self.advance(self.cluster.sim.now() + GLANCE)?;
-        match self.hand.take_failures() {
+        self.advance(self.cluster.sim.now() + SNAPSHOT_DELAY)?;
+        match self.runner.take_failures() {
             failures if failures.is_empty() => Ok(()),
-            failures => Err(ShakedownError::ActionsFailed { failures }),
+            failures => Err(DemoError::ActionsFailed { failures }),
         }
     }
 
@@ -148,35 +150,35 @@ impl Stage {
         self.epoch + self.cluster.sim.now().elapsed()
     }
 
-    fn advance(&mut self, until: Instant) -> Result<(), ShakedownError> {
+    fn advance(&mut self, until: Instant) -> Result<(), DemoError> {
         match self.cluster.sim.run_until(until) {
             sim::Outcome::TimeReached => Ok(()),
-            other => Err(ShakedownError::Aborted { outcome: other.to_string() }),
+            other => Err(DemoError::Aborted { outcome: other.to_string() }),
         }
     }
 
     /// A leak shows itself to who looks while the container runs: the moment at which people look, and see nothing.
-    fn wait_for_the_moment(&mut self, shop: &Shop) -> Result<(), ShakedownError> {
+    fn wait_for_leak_to_look_healthy(&mut self, shop: &Shop) -> Result<(), DemoError> {
         let leaks = shop.defects.iter().any(|defect| defect.name == "memory-leak");
-        let end = self.cluster.sim.now() + PATIENCE;
-        while leaks && !self.is_the_moment(shop) && self.cluster.sim.now() < end {
+        let end = self.cluster.sim.now() + TIMEOUT;
+        while leaks && !self.leak_looks_healthy(shop) && self.cluster.sim.now() < end {
             self.advance(self.cluster.sim.now() + Duration::from_secs(5))?;
         }
         Ok(())
     }
 
-    fn is_the_moment(&self, shop: &Shop) -> bool {
+    fn leak_looks_healthy(&self, shop: &Shop) -> bool {
         let state = self.cluster.world.snapshot();
         let now = self.now();
         let mut pods =
             state.list("pods", Some(shop.namespace)).filter(|pod| pod.label("app") == Some(shop.cart()));
-        let looks_well = |pod: &Value| {
+        let looks_healthy = |pod: &Value| {
             let container = &pod["status"]["containerStatuses"].items()[0];
             let since = container["state"]["running"]["startedAt"].as_time();
             container["ready"].bool()
                 && container["restartCount"].int() >= shop.kills
-                && since.is_some_and(|since| now - since < YOUNG)
+                && since.is_some_and(|since| now - since < CONTAINER_AGE_MAX)
         };
-        pods.any(looks_well)
+        pods.any(looks_healthy)
     }
 }

@@ -30,14 +30,14 @@ const STATUS_MISSING: [Code; 6] = [
 ];
 
 /// Returns why a finding may not occur in the real cluster.
-pub(super) fn excuse(finding: &Finding, manifests: &[Value], has_real_nodes: bool) -> Option<String> {
+pub(super) fn limitation(finding: &Finding, manifests: &[Value], has_real_nodes: bool) -> Option<String> {
     let (code, namespace) = (Code::parse(&finding.code)?, finding.object.namespace.as_str());
     let is_custom = |object: &&Value| {
         let group = schema::split_api_version(object.api_version()).0;
         group.contains('.') && !group.ends_with(".k8s.io")
     };
     let has_operator = manifests.iter().any(|object| object.kind() == CRD);
-    let excuse = match code {
+    let limitation = match code {
         _ if STATUS_MISSING.contains(&code) => "its controller does not run in the simulation",
         _ if OBJECT_MISSING.contains(&code) => {
             let name = missing_name(finding)?;
@@ -71,7 +71,7 @@ pub(super) fn excuse(finding: &Finding, manifests: &[Value], has_real_nodes: boo
         }
         _ => return None,
     };
-    Some(excuse.to_owned())
+    Some(limitation.to_owned())
 }
 
 /// Returns the role of the manifests that allows a program to create the Secret or ConfigMap that a finding misses.

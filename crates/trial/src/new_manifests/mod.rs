@@ -7,8 +7,8 @@ mod requests;
 use crate::losses::count;
 use object::{GroupVersionResource, ObjectExt, Value, value};
 use report::{Chapter, Code, Finding, ObjectRef, Outcome, Table, plural};
-use requests::{CRD, Fate, Kinds};
-use scenario::simulation::{self, SimulationError, concerned, some_of, version_of};
+use requests::{CRD, Disposition, Kinds};
+use scenario::simulation::{self, SimulationError, abbreviate, affected_objects, version_of};
 use scenario::{InitialState, RecordOptions, ScenarioBuilder, Settings};
 use schema::Schema;
 use std::collections::{BTreeMap, BTreeSet};
@@ -40,19 +40,19 @@ struct Installation {
 }
 
 /// Applies manifests to a copy of a cluster, and reports whether they would be admitted, scheduled, bound and Ready.
-pub fn arrive(view: &View, coming: &[Value], seed: u64) -> Chapter {
+pub fn try_manifests(view: &View, new_manifests: &[Value], seed: u64) -> Chapter {
     let mut chapter = Chapter::new(ID, TITLE);
     chapter.errors.extend(simulation::read_errors(view));
     let (version, substitution) = version_of(view);
     chapter.prose.extend(substitution);
-    let mut installation = Installation::plan(view, Schema::for_version(version), coming);
+    let mut installation = Installation::plan(view, Schema::for_version(version), new_manifests);
     let not_tried: usize = installation.unverified.values().map(BTreeSet::len).sum();
     if !installation.sent.is_empty()
         && let Err(error) = installation.simulate(&mut chapter, view, seed)
     {
         chapter.errors.push(error.to_string());
     }
-    let tried = coming.len().saturating_sub(not_tried);
+    let tried = new_manifests.len().saturating_sub(not_tried);
     installation.report(&mut chapter);
     let count = |outcome| chapter.findings.iter().filter(|finding| finding.outcome == outcome).count();
     let result = match (count(Outcome::Fail), count(Outcome::Warn)) {
@@ -74,16 +74,16 @@ pub fn arrive(view: &View, coming: &[Value], seed: u64) -> Chapter {
 }
 
 impl Installation {
-    fn plan(view: &View, schema: &'static Schema, coming: &[Value]) -> Self {
-        let kinds = Kinds::new(view, schema, coming);
+    fn plan(view: &View, schema: &'static Schema, new_manifests: &[Value]) -> Self {
+        let kinds = Kinds::new(view, schema, new_manifests);
         let mut installation = Self::default();
-        for mut object in coming.iter().cloned() {
+        for mut object in new_manifests.iter().cloned() {
             match kinds.place(&mut object) {
-                Fate::Send(resource) => installation.sent.push((resource, object)),
-                Fate::Unserved { message, remedy } => {
+                Disposition::Send(resource) => installation.sent.push((resource, object)),
+                Disposition::Unserved { message, remedy } => {
                     installation.rejected.entry((message, remedy)).or_default().push(ObjectRef::of(&object));
                 }
-                Fate::NotTried(why) => {
+                Disposition::NotTried(why) => {
                     installation.unverified.entry(why).or_default().insert(ObjectRef::of(&object));
                 }
             }
@@ -119,9 +119,9 @@ impl Installation {
 
     fn simulate(&mut self, chapter: &mut Chapter, view: &View, seed: u64) -> Result<(), SimulationError> {
         let manifests: Vec<Value> = self.sent.iter().map(|(_, object)| object.clone()).collect();
-        let ground = simulation::ground(view, seed)?.prepared_for(&manifests);
-        let changed = self.apply(&ground, seed)?;
-        let control = simulation::idle(&ground, changed.now().since(ground.now()), seed)?;
+        let state = simulation::initial_state(view, seed)?.prepared_for(&manifests);
+        let changed = self.apply(&state, seed)?;
+        let control = simulation::run_idle(&state, changed.now().since(state.now()), seed)?;
         let known: BTreeSet<String> =
             simulation::findings(&control.view()).into_iter().map(|finding| finding.identity).collect();
         let after = changed.view();
@@ -129,7 +129,7 @@ impl Installation {
         // The workloads whose missing pods already have an explanation.
         let mut explained: BTreeSet<ObjectRef> = self.rejected.values().flatten().cloned().collect();
         for mut finding in simulation::findings(&after) {
-            let objects = concerned(&after, &finding);
+            let objects = affected_objects(&after, &finding);
             let is_theirs = !objects.is_disjoint(&names);
             if is_theirs && finding.outcome == Outcome::Fail {
                 explained.extend(objects.iter().cloned());
@@ -142,7 +142,7 @@ impl Installation {
             {
                 continue;
             }
-            if let Some(why) = limitations::excuse(&finding, &manifests, changed.made_nodes() == 0) {
+            if let Some(why) = limitations::limitation(&finding, &manifests, changed.made_nodes() == 0) {
                 let subject = finding.owner.unwrap_or(finding.object);
                 self.unverified.entry(why).or_default().insert(subject);
                 continue;
@@ -163,14 +163,14 @@ impl Installation {
             }
         }
         self.count_pods(chapter, &after, &explained);
-        simulation::describe_stand_ins(chapter, &ground);
+        simulation::describe_stand_ins(chapter, &state);
         Ok(())
     }
 
     /// Sends the manifests to a copy, and returns the copy a while later.
-    fn apply(&mut self, ground: &InitialState, seed: u64) -> Result<InitialState, SimulationError> {
+    fn apply(&mut self, state: &InitialState, seed: u64) -> Result<InitialState, SimulationError> {
         let key = |object: &Value| (object.kind().to_owned(), object.full_name());
-        let existing: BTreeSet<_> = ground.objects().iter().map(key).collect();
+        let existing: BTreeSet<_> = state.objects().iter().map(key).collect();
         let send = |(resource, object): &(GroupVersionResource, Value)| {
             let exists = existing.contains(&key(object))
                 || object.kind() == "Namespace" && controlplane::SYSTEM_NAMESPACES.contains(&object.name());
@@ -185,8 +185,8 @@ impl Installation {
         let length = BEGIN + OBSERVE + 2 * Step::PATIENCE * steps.len().min(10_000) as u32;
         let scenario =
             ScenarioBuilder::new("arrival", "New manifests are applied").run_length(length).steps(steps);
-        let keep = RecordOptions { after_steps: Some(OBSERVE), ..RecordOptions::default() };
-        let mut run = simulation::play(ground, scenario, &Settings::default(), seed, &keep)?;
+        let record = RecordOptions { after_steps: Some(OBSERVE), ..RecordOptions::default() };
+        let mut run = simulation::run_scenario(state, scenario, &Settings::default(), seed, &record)?;
         run.steps.remove(first);
         let mut rejected_groups = BTreeSet::new();
         for ((resource, object), step) in self.sent.iter().zip(&run.steps) {
@@ -208,7 +208,7 @@ impl Installation {
                 self.rejected.entry((message, remedy)).or_default().push(ObjectRef::of(object));
             }
         }
-        Ok(ground.after(&run))
+        Ok(state.after(&run))
     }
 
     /// Returns whether a finding is about a reference to a rejected object, or about the pods of one.
@@ -274,7 +274,7 @@ impl Installation {
         }
         let mut table = Table::new("Not tried, or not verified", ["objects", "reason"]);
         for (why, objects) in self.unverified {
-            table.row([some_of(objects.iter()), why]);
+            table.row([abbreviate(objects.iter()), why]);
         }
         if !table.rows.is_empty() {
             chapter.tables.push(table);

@@ -9,7 +9,7 @@ const CRDS: &str = "customresourcedefinitions.apiextensions.k8s.io";
 pub(super) const CRD: &str = "CustomResourceDefinition";
 
 /// What happens to a manifest.
-pub(super) enum Fate {
+pub(super) enum Disposition {
     /// It is sent to the API server.
     Send(GroupVersionResource),
     /// The API server does not serve its kind; the message is kubectl's, with a remedy.
@@ -37,7 +37,7 @@ impl<'a> Kinds<'a> {
     }
 
     /// Decides what happens to a manifest, and gives it the namespace that kubectl would.
-    pub(super) fn place(&self, object: &mut Value) -> Fate {
+    pub(super) fn place(&self, object: &mut Value) -> Disposition {
         let found = self.resource(object);
         let is_namespaced = found.as_ref().is_ok_and(|resource| resource.namespaced);
         if is_namespaced && object.namespace().is_empty() {
@@ -47,17 +47,17 @@ impl<'a> Kinds<'a> {
         }
         let runs_on_install = |hooks: &str| hooks.contains("-install") || hooks.contains("-upgrade");
         match (object.annotation("helm.sh/hook").filter(|hooks| !runs_on_install(hooks)), found) {
-            (Some(hooks), _) => Fate::NotTried(format!("Helm runs it only for the hook {hooks}")),
-            (None, Ok(resource)) => Fate::Send(resource.group_version_resource()),
-            (None, Err(fate)) => fate,
+            (Some(hooks), _) => Disposition::NotTried(format!("Helm runs it only for the hook {hooks}")),
+            (None, Ok(resource)) => Disposition::Send(resource.group_version_resource()),
+            (None, Err(disposition)) => disposition,
         }
     }
 
-    fn resource(&self, object: &Value) -> Result<Resource, Fate> {
+    fn resource(&self, object: &Value) -> Result<Resource, Disposition> {
         let (kind, (group, version)) = (object.kind(), split_api_version(object.api_version()));
         let unserved = |remedy: String| {
             let message = format!("no matches for kind {kind:?} in version {:?}", object.api_version());
-            Fate::Unserved { message, remedy }
+            Disposition::Unserved { message, remedy }
         };
         if let Some(resource) = self.schema.resource_for_kind(group, version, kind) {
             if self.schema.served_by_default(group, version) {
@@ -68,14 +68,14 @@ impl<'a> Kinds<'a> {
                 .list(&resource.group_resource())
                 .any(|of| of.api_version() == object.api_version());
             if is_in_use {
-                return Err(Fate::NotTried(
+                return Err(Disposition::NotTried(
                     "the cluster enables this API, and the simulator does not".to_owned(),
                 ));
             }
         }
         let defines = |crd: &&&Value| crd["spec"]["group"] == group && crd["spec"]["names"]["kind"] == kind;
         if let Some(crd) = self.definitions.iter().find(defines) {
-            let served = steps::defined(crd);
+            let served = steps::crd_resources(crd);
             let versions: Vec<String> = served.iter().map(Resource::api_version).collect();
             let remedy = format!(
                 "set apiVersion to a version that CRD {} serves: {}",
@@ -93,7 +93,7 @@ impl<'a> Kinds<'a> {
             let release = self.schema.version();
             return Err(match built_in {
                 _ if self.is_older => {
-                    Fate::NotTried(format!("the cluster may serve it, and {release} does not"))
+                    Disposition::NotTried(format!("the cluster may serve it, and {release} does not"))
                 }
                 Some(meant) => unserved(format!("set apiVersion to {}", meant.api_version())),
                 None => unserved(format!(
@@ -104,9 +104,9 @@ impl<'a> Kinds<'a> {
         let service =
             self.cluster.get("apiservices.apiregistration.k8s.io", "", &format!("{version}.{group}"));
         Err(if service.is_some_and(|service| !service["spec"]["service"].is_null()) {
-            Fate::NotTried("an aggregated API server serves this kind".to_owned())
+            Disposition::NotTried("an aggregated API server serves this kind".to_owned())
         } else if self.cluster.readable(CRDS).is_err() {
-            Fate::NotTried("its CRD is not in the input".to_owned())
+            Disposition::NotTried("its CRD is not in the input".to_owned())
         } else {
             unserved(format!("install the CRD for {kind}.{group} first, or add it to the manifests"))
         })

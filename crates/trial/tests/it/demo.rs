@@ -4,14 +4,14 @@
 use object::{ObjectExt, Value, value};
 use report::{Chapter, Draft, Outcome, Report, Source, Verdict};
 use std::collections::{BTreeMap, BTreeSet};
-use trial::{Shakedown, Whose, shakedown, validate_shakedown, withstand};
+use trial::{ClusterOrigin, DemoCluster, run_demo, test_resilience, validate_demo};
 use view::View;
 
-fn run(seed: u64, without: &[&str]) -> (Shakedown, Chapter) {
+fn run(seed: u64, without: &[&str]) -> (DemoCluster, Chapter) {
     let without = without.iter().map(|name| (*name).to_owned()).collect();
-    let shakedown = shakedown(seed, &without).unwrap_or_else(|error| panic!("seed {seed}: {error}"));
-    let chapter = validate_shakedown(&shakedown);
-    (shakedown, chapter)
+    let demo = run_demo(seed, &without).unwrap_or_else(|error| panic!("seed {seed}: {error}"));
+    let chapter = validate_demo(&demo);
+    (demo, chapter)
 }
 
 /// Gives what was found, by identity.
@@ -78,11 +78,11 @@ fn leaving_out_one_fault_removes_exactly_its_findings_over_the_next_fifty_seeds(
 
 /// Makes the whole report of a seed.
 fn report(seed: u64) -> Report {
-    let (shakedown, chapter) = run(seed, &[]);
+    let (demo, chapter) = run(seed, &[]);
     let mut draft = Draft::new("trial", Source::new("simulation", "shakedown"));
     draft.strict = true;
     draft.chapters.push(chapter);
-    draft.chapters.push(withstand(&shakedown.view, Whose::Shakedown, seed, &|_| None));
+    draft.chapters.push(test_resilience(&demo.view, ClusterOrigin::Demo, seed, &|_| None));
     draft.conclude()
 }
 
@@ -111,27 +111,27 @@ fn both_chapters_are_proven_and_the_failure_grows_with_the_gate_off_only() {
 
 #[test]
 fn what_is_missed_and_what_is_wrongly_flagged_fail_the_trial() {
-    let (mut shakedown, _) = run(1, &["memory-leak"]);
+    let (mut demo, _) = run(1, &["memory-leak"]);
     let (whole, _) = run(1, &[]);
     // The plan says that there was a leak, and there was none.
-    shakedown.defects = whole.defects.clone();
-    let chapter = validate_shakedown(&shakedown);
+    demo.defects = whole.defects.clone();
+    let chapter = validate_demo(&demo);
     let codes: Vec<&str> = chapter.findings.iter().map(|finding| finding.code.as_str()).collect();
     assert_eq!((codes, chapter.outcome), (vec!["PLANTED_DEFECT_MISSED"], Outcome::Fail));
 
     // The plan says that what leaks only looks sick.
-    let mut shakedown = whole;
-    let leak = shakedown.defects.remove(0);
+    let mut demo = whole;
+    let leak = demo.defects.remove(0);
     assert_eq!(leak.name, "memory-leak");
-    shakedown.lookalikes[0].object.name = leak.expected[0].name.clone();
-    let chapter = validate_shakedown(&shakedown);
+    demo.lookalikes[0].object.name = leak.expected[0].name.clone();
+    let chapter = validate_demo(&demo);
     let codes: Vec<&str> = chapter.findings.iter().map(|finding| finding.code.as_str()).collect();
     assert_eq!((codes, chapter.outcome), (vec!["LOOKALIKE_FLAGGED"], Outcome::Fail));
 }
 
 #[test]
 fn a_fault_that_the_seed_does_not_have_cannot_be_left_out() {
-    let error = shakedown(1, &BTreeSet::from(["earthquake".to_owned()])).err().expect("there is none");
+    let error = run_demo(1, &BTreeSet::from(["earthquake".to_owned()])).err().expect("there is none");
     assert!(
         error.to_string().starts_with("seed 1 has no fault \"earthquake\"; it has memory-leak"),
         "{error}"
@@ -139,8 +139,8 @@ fn a_fault_that_the_seed_does_not_have_cannot_be_left_out() {
 }
 
 /// Rehearses the next release on a shakedown; gives the chapter of the way there.
-fn rehearsed(shakedown: &Shakedown) -> Chapter {
-    let mut chapters = trial::rehearse_shakedown(shakedown, 1, &|_| None, &|_| {});
+fn rehearsed(demo: &DemoCluster) -> Chapter {
+    let mut chapters = trial::rehearse_demo(demo, 1, &|_| None, &|_| {});
     let titles: Vec<&str> = chapters.iter().map(|chapter| chapter.title.as_str()).collect();
     assert_eq!(titles, ["Chapter 3: Upgrade to 1.37", "Chapter 4: The way back to 1.36"]);
     assert_eq!(chapters[1].outcome, Outcome::Pass, "{:?}", chapters[1]);
@@ -150,7 +150,7 @@ fn rehearsed(shakedown: &Shakedown) -> Chapter {
 #[test]
 fn an_upgrade_finds_what_follows_from_the_faults_and_nothing_else() {
     for seed in 1..4 {
-        let chapter = rehearsed(&shakedown(seed, &BTreeSet::new()).unwrap());
+        let chapter = rehearsed(&run_demo(seed, &BTreeSet::new()).unwrap());
         assert_eq!(chapter.outcome, Outcome::Pass, "seed {seed}: {chapter:?}");
         assert!(!chapter.findings.is_empty(), "seed {seed}: the leaking cart has one pod, which moves");
     }
@@ -158,8 +158,8 @@ fn an_upgrade_finds_what_follows_from_the_faults_and_nothing_else() {
 
 #[test]
 fn a_budget_that_nobody_planted_counts() {
-    let mut sick = shakedown(2, &BTreeSet::new()).unwrap();
-    let view = &sick.view;
+    let mut unhealthy = run_demo(2, &BTreeSet::new()).unwrap();
+    let view = &unhealthy.view;
     let is_well = |of: &&Value| {
         of["spec"]["replicas"].int() > 1 && of["status"]["readyReplicas"] == of["spec"]["replicas"]
     };
@@ -170,8 +170,8 @@ fn a_budget_that_nobody_planted_counts() {
         "spec": {"selector": deployment["spec"]["selector"].clone(), "maxUnavailable": 0},
     });
     let objects = view.snapshot().iter().map(|(_, object)| object.clone()).chain([budget]);
-    sick.view = View::from_objects(objects, view.now()).with_kubernetes_version("v1.36.3");
-    let chapter = rehearsed(&sick);
+    unhealthy.view = View::from_objects(objects, view.now()).with_kubernetes_version("v1.36.3");
+    let chapter = rehearsed(&unhealthy);
     let counted: Vec<&str> = chapter
         .all_findings()
         .into_iter()

@@ -4,7 +4,7 @@ use object::{Time, Value};
 use report::Chapter;
 use scenario::{InitialState, RecordOptions, ScenarioFile, Settings, run_on};
 use schema::KubernetesVersion;
-use trial::{Whose, withstand};
+use trial::{ClusterOrigin, test_resilience};
 use view::View;
 
 const BRING_UP: &str = "{apiVersion: seaworthy.dev/v1alpha1, kind: Scenario, metadata: {name: up, title: Up}, deadlines: \
@@ -17,12 +17,12 @@ fn objects(manifests: &str) -> Vec<Value> {
 /// Brings manifests up, adds others to what there is then, and plays the second chapter on it.
 fn lose(manifests: &str, late: &str) -> Chapter {
     let view = View::from_objects(objects(manifests), Time::parse("2026-03-02T12:00:00Z").expect("a time"));
-    let ground = InitialState::of(&view, KubernetesVersion::V1_36).0;
+    let state = InitialState::of(&view, KubernetesVersion::V1_36).0;
     let file = ScenarioFile::parse("up.yaml", BRING_UP, &|path| Err(path.to_owned())).expect("a scenario");
-    let up = run_on(&ground, &file, &Settings::default(), 1, &RecordOptions::default()).expect("a run");
+    let up = run_on(&state, &file, &Settings::default(), 1, &RecordOptions::default()).expect("a run");
     let now = view.now() + up.result.virtual_time;
     let there = up.state.iter().map(|(_, object)| object.clone()).chain(objects(late));
-    let chapter = withstand(&View::from_objects(there, now), Whose::Users, 1, &|_| None);
+    let chapter = test_resilience(&View::from_objects(there, now), ClusterOrigin::User, 1, &|_| None);
     assert!(
         chapter.errors.is_empty() && chapter.skipped.is_none(),
         "{:?} {:?}",

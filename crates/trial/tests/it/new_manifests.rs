@@ -2,7 +2,7 @@
 
 use object::{Time, Value, yaml};
 use report::Outcome;
-use trial::arrive;
+use trial::try_manifests;
 use view::View;
 
 const CLUSTER: &str = "\
@@ -52,8 +52,8 @@ fn view(text: &str) -> View {
 }
 
 /// Lets objects come; what is said of them is what became of them, and the codes of what was found.
-fn check(coming: &str, became: &str, codes: &[&str]) {
-    let chapter = arrive(&view(CLUSTER), &objects(coming), 1);
+fn check(new_manifests: &str, became: &str, codes: &[&str]) {
+    let chapter = try_manifests(&view(CLUSTER), &objects(new_manifests), 1);
     let found: Vec<&str> = chapter.findings.iter().map(|finding| finding.code.as_str()).collect();
     assert_eq!((found.as_slice(), chapter.errors.as_slice()), (codes, &[][..]));
     assert_eq!(chapter.tables[0].rows[0][1], became);
@@ -87,8 +87,8 @@ rules: [{{apiGroups: [''], resources: [secrets], verbs: [create]}}]
         )
     };
     let outcome = |namespace: &str| {
-        let coming = deployment(1, "1", volume) + &role(namespace);
-        let chapter = arrive(&view(CLUSTER), &objects(&coming), 1);
+        let new_manifests = deployment(1, "1", volume) + &role(namespace);
+        let chapter = try_manifests(&view(CLUSTER), &objects(&new_manifests), 1);
         let found = chapter.findings.iter().find(|finding| finding.code == "POD_CONFIG_MISSING");
         found.expect("the Secret is missing").outcome
     };
@@ -120,8 +120,8 @@ fn what_the_server_refuses_is_told_in_its_words() {
     );
 }
 
-fn assert_one_failure(coming: &str, says: &str) {
-    let chapter = arrive(&view(CLUSTER), &objects(coming), 1);
+fn assert_one_failure(new_manifests: &str, says: &str) {
+    let chapter = try_manifests(&view(CLUSTER), &objects(new_manifests), 1);
     let [finding] = chapter.findings.as_slice() else { panic!("{:?}", chapter.findings) };
     assert_eq!((finding.code.as_str(), finding.outcome), ("ARRIVAL_REFUSED", Outcome::Fail));
     assert!(finding.title.contains(says), "{}", finding.title);
@@ -166,7 +166,7 @@ spec:
             "{{apiVersion: example.com/v1, kind: Cache, metadata: {{name: a, namespace: shop}}, spec: {{size: {size}}}}}"
         )
     };
-    let valid = arrive(&view(CLUSTER), &objects(&format!("{}\n---\n{CRD}", cache("3"))), 1);
+    let valid = try_manifests(&view(CLUSTER), &objects(&format!("{}\n---\n{CRD}", cache("3"))), 1);
     assert_eq!(
         (valid.outcome, valid.headline.as_str()),
         (Outcome::Pass, "2 objects tried: no problem found")

@@ -23,7 +23,7 @@ const WITHHELD: [&str; 3] = [
 
 /// What was written.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Written {
+pub struct WrittenArchive {
     /// The archive.
     pub archive: PathBuf,
     /// How many objects it holds.
@@ -43,7 +43,7 @@ pub fn write<'a>(
     path: &Path,
     objects: impl Iterator<Item = (&'a GroupResource, &'a Value)>,
     record: &Record,
-) -> io::Result<Written> {
+) -> io::Result<WrittenArchive> {
     let (bytes, objects, listed) = pack_archive(objects, record)?;
     let mut archive = path.to_owned();
     let write = |path: &Path, bytes: &[u8]| host::files::write(path, bytes, Readers::Owner);
@@ -52,13 +52,13 @@ pub fn write<'a>(
         let name = path.canonicalize()?.file_name().unwrap_or_default().to_string_lossy().into_owned();
         archive.push(format!("{name}.tar.gz"));
         write(&archive, &bytes)?;
-        let listed = crate::encoding::pack(serde_json::to_string(&listed)?.as_bytes()).unwrap_or_default();
+        let listed = crate::encoding::gzip(serde_json::to_string(&listed)?.as_bytes()).unwrap_or_default();
         write(&path.join(format!("{name}-resource-list.json.gz")), &listed)?;
         write(&path.join("velero-backup.json"), json::to_string(&backup(&name, objects, record)).as_bytes())?;
     } else {
         write(&archive, &bytes)?;
     }
-    Ok(Written { archive, objects, bytes: bytes.len() as u64 })
+    Ok(WrittenArchive { archive, objects, bytes: bytes.len() as u64 })
 }
 
 /// The names of objects, by `VERSION/KIND`.

@@ -9,7 +9,7 @@ const ATTACHMENT_BYTES: usize = 4 + 64;
 
 /// Gives attachments of volumes the names by which their controller finds them (`getAttachmentName` in `pkg/volume/csi`); it would
 /// make others, and a volume would be on two nodes.
-pub(crate) fn name_again(objects: &mut [(GroupResource, Value)]) {
+pub(crate) fn recompute_attachment_names(objects: &mut [(GroupResource, Value)]) {
     let volumes = objects.iter().filter(|(_, object)| object.kind() == "PersistentVolume");
     let handles = volumes.map(|(_, volume)| {
         (volume.name().to_owned(), volume["spec"]["csi"]["volumeHandle"].str().to_owned())

@@ -1,7 +1,7 @@
 //! Is one cluster a photocopy of the other, or a sketch? What differs, and what a rehearsal on the one then does not say
 //! of the other.
 
-use crate::workloads::{is_ready, ready_of_wanted};
+use crate::workloads::{is_ready, ready_and_desired};
 use object::diff::changes;
 use object::{ObjectExt, Quantity, Value, json};
 use report::{Chapter, Code, Finding, ObjectRef, Outcome, Table, plural};
@@ -13,15 +13,15 @@ const NAMED_MAX: usize = 8;
 const VALUE_CHARS_MAX: usize = 60;
 
 /// Things by their names, each with what is compared of it.
-type Things = BTreeMap<String, String>;
+type Inventory = BTreeMap<String, String>;
 
 /// Something in which clusters may differ.
 struct Aspect {
     name: &'static str,
     /// Gives them; nothing where the source does not say.
-    things: fn(&Loaded) -> Option<Things>,
+    inventory: fn(&Loaded) -> Option<Inventory>,
     /// What a rehearsal does not show where it differs.
-    unsaid: &'static str,
+    not_covered: &'static str,
 }
 
 /// The kinds of workloads with templates.
@@ -41,59 +41,85 @@ const NOT_READY: &str = "workloads that are not ready";
 const ASPECTS: &[Aspect] = &[
     Aspect {
         name: "release",
-        things: |of| Some(Things::from([(of.view.kubernetes_version()?.to_owned(), String::new())])),
-        unsaid: "what the other release does",
+        inventory: |of| Some(Inventory::from([(of.view.kubernetes_version()?.to_owned(), String::new())])),
+        not_covered: "what the other release does",
     },
-    Aspect { name: "API versions", things: served, unsaid: "what only one of them serves" },
-    Aspect { name: "kubelets", things: |of| nodes(of, "kubeletVersion"), unsaid: "what other kubelets do" },
-    Aspect { name: "operating systems", things: |of| nodes(of, "osImage"), unsaid: "what other systems do" },
-    Aspect { name: "kernels", things: |of| nodes(of, "kernelVersion"), unsaid: "what other kernels do" },
+    Aspect { name: "API versions", inventory: served, not_covered: "what only one of them serves" },
+    Aspect {
+        name: "kubelets",
+        inventory: |of| nodes(of, "kubeletVersion"),
+        not_covered: "what other kubelets do",
+    },
+    Aspect {
+        name: "operating systems",
+        inventory: |of| nodes(of, "osImage"),
+        not_covered: "what other systems do",
+    },
+    Aspect {
+        name: "kernels",
+        inventory: |of| nodes(of, "kernelVersion"),
+        not_covered: "what other kernels do",
+    },
     Aspect {
         name: "container runtimes",
-        things: |of| nodes(of, "containerRuntimeVersion"),
-        unsaid: "what other runtimes do",
+        inventory: |of| nodes(of, "containerRuntimeVersion"),
+        not_covered: "what other runtimes do",
     },
-    Aspect { name: "kubelet settings", things: settings, unsaid: "what other settings of kubelets do" },
+    Aspect {
+        name: "kubelet settings",
+        inventory: settings,
+        not_covered: "what other settings of kubelets do",
+    },
     Aspect {
         name: "webhooks",
-        things: |of| each(of, &WEBHOOKS, |webhook| written(&webhook["webhooks"])),
-        unsaid: "whom they would refuse",
+        inventory: |of| each(of, &WEBHOOKS, |webhook| written(&webhook["webhooks"])),
+        not_covered: "whom they would refuse",
     },
     Aspect {
         name: "admission policies",
-        things: |of| each(of, &POLICIES, |policy| written(&policy["spec"])),
-        unsaid: "whom they would refuse",
+        inventory: |of| each(of, &POLICIES, |policy| written(&policy["spec"])),
+        not_covered: "whom they would refuse",
     },
     Aspect {
         name: "custom resources",
-        things: |of| each(of, &["customresourcedefinitions.apiextensions.k8s.io"], |of| written(&of["spec"])),
-        unsaid: "what becomes of those objects",
+        inventory: |of| {
+            each(of, &["customresourcedefinitions.apiextensions.k8s.io"], |of| written(&of["spec"]))
+        },
+        not_covered: "what becomes of those objects",
     },
     Aspect {
         name: "storage classes",
-        things: |of| each(of, &["storageclasses.storage.k8s.io"], |of| of["provisioner"].str().to_owned()),
-        unsaid: "how their volumes move",
+        inventory: |of| each(of, &["storageclasses.storage.k8s.io"], |of| of["provisioner"].str().to_owned()),
+        not_covered: "how their volumes move",
     },
     Aspect {
         name: "ingress classes",
-        things: |of| {
+        inventory: |of| {
             each(of, &["ingressclasses.networking.k8s.io"], |of| of["spec"]["controller"].str().to_owned())
         },
-        unsaid: "how those routes are served",
+        not_covered: "how those routes are served",
     },
     Aspect {
         name: "priority classes",
-        things: |of| each(of, &["priorityclasses.scheduling.k8s.io"], |of| written(&of["value"])),
-        unsaid: "who gives way to whom",
+        inventory: |of| each(of, &["priorityclasses.scheduling.k8s.io"], |of| written(&of["value"])),
+        not_covered: "who gives way to whom",
     },
     Aspect {
         name: "disruption budgets",
-        things: |of| each(of, &["poddisruptionbudgets.policy"], |of| written(&of["spec"])),
-        unsaid: "where a drain waits",
+        inventory: |of| each(of, &["poddisruptionbudgets.policy"], |of| written(&of["spec"])),
+        not_covered: "where a drain waits",
     },
-    Aspect { name: "images of kube-system", things: add_ons, unsaid: "what other add-ons do" },
-    Aspect { name: NOT_READY, things: not_ready, unsaid: "what becomes of workloads that do not run" },
-    Aspect { name: "workloads", things: |of| each(of, &WORKLOADS, template), unsaid: "what becomes of them" },
+    Aspect { name: "images of kube-system", inventory: add_ons, not_covered: "what other add-ons do" },
+    Aspect {
+        name: NOT_READY,
+        inventory: not_ready,
+        not_covered: "what becomes of workloads that do not run",
+    },
+    Aspect {
+        name: "workloads",
+        inventory: |of| each(of, &WORKLOADS, template),
+        not_covered: "what becomes of them",
+    },
 ];
 
 /// Compares two clusters, each with the name by which it is spoken of.
@@ -101,7 +127,7 @@ pub fn compare([one, other]: [(&str, &Loaded); 2]) -> Chapter {
     let mut chapter = Chapter::new("copy-diff", &format!("{} beside {}", other.0, one.0));
     let (mut alike, mut unknown) = (Vec::new(), Vec::new());
     for aspect in ASPECTS {
-        let (Some(here), Some(there)) = ((aspect.things)(one.1), (aspect.things)(other.1)) else {
+        let (Some(here), Some(there)) = ((aspect.inventory)(one.1), (aspect.inventory)(other.1)) else {
             unknown.push(aspect.name);
             continue;
         };
@@ -110,7 +136,7 @@ pub fn compare([one, other]: [(&str, &Loaded); 2]) -> Chapter {
             continue;
         }
         let title = differences([(one.0, &here), (other.0, &there)]);
-        let why = format!("a rehearsal on {} does not show {}", other.0, aspect.unsaid);
+        let why = format!("a rehearsal on {} does not show {}", other.0, aspect.not_covered);
         let object = ObjectRef::new("", aspect.name, "", "");
         chapter.findings.push(Finding::new(Code::COPY_DIFFERS, Outcome::Warn, object, title).because(why));
     }
@@ -133,8 +159,8 @@ pub fn compare([one, other]: [(&str, &Loaded); 2]) -> Chapter {
 }
 
 /// Says what only one cluster has, and how the things differ that both have.
-fn differences([one, other]: [(&str, &Things); 2]) -> String {
-    let only = |(cluster, own): (&str, &Things), others: &Things| {
+fn differences([one, other]: [(&str, &Inventory); 2]) -> String {
+    let only = |(cluster, own): (&str, &Inventory), others: &Inventory| {
         let alone = own.iter().filter(|(name, _)| !others.contains_key(*name));
         // A whole object is compared and not shown.
         let named = alone.map(|(name, of)| {
@@ -180,7 +206,7 @@ fn listed(mut texts: Vec<String>, separator: &str) -> String {
     texts.join(separator)
 }
 
-fn not_ready(of: &Loaded) -> Option<Things> {
+fn not_ready(of: &Loaded) -> Option<Inventory> {
     let resources = ["daemonsets.apps", "deployments.apps", "statefulsets.apps"];
     resources
         .iter()
@@ -192,7 +218,7 @@ fn not_ready(of: &Loaded) -> Option<Things> {
     let workloads =
         resources.iter().flat_map(|resource| of.view.list(*resource)).filter(|it| !it.uid().is_empty());
     let named = |workload: &Value| {
-        let (ready, wanted) = ready_of_wanted(workload);
+        let (ready, wanted) = ready_and_desired(workload);
         (format!("{} {}", workload.kind(), workload.full_name()), format!("{ready} of {wanted} pods ready"))
     };
     Some(workloads.filter(|workload| !is_ready(workload)).map(named).collect())
@@ -223,20 +249,20 @@ fn amount(quantity: &Value) -> f64 {
     Quantity::parse(&text).map_or(0.0, Quantity::approximate)
 }
 
-fn served(of: &Loaded) -> Option<Things> {
+fn served(of: &Loaded) -> Option<Inventory> {
     let served = &of.record.as_ref()?.served;
     (!served.is_empty()).then(|| served.iter().map(|version| (version.clone(), String::new())).collect())
 }
 
 /// Gives what nodes say of themselves; how many say it is no difference in kind.
-fn nodes(of: &Loaded, field: &str) -> Option<Things> {
+fn nodes(of: &Loaded, field: &str) -> Option<Inventory> {
     let said = of.view.list("nodes").map(|node| node["status"]["nodeInfo"][field].str().to_owned());
-    let said: Things = said.filter(|said| !said.is_empty()).map(|said| (said, String::new())).collect();
+    let said: Inventory = said.filter(|said| !said.is_empty()).map(|said| (said, String::new())).collect();
     (!said.is_empty()).then_some(said)
 }
 
 /// Gives the settings that kubelets have, each with its values.
-fn settings(of: &Loaded) -> Option<Things> {
+fn settings(of: &Loaded) -> Option<Inventory> {
     let mut settings: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
     for config in of.record.as_ref()?.kubelets.keys() {
         for (field, value) in json::parse(config.as_bytes()).ok()?.entries() {
@@ -250,7 +276,7 @@ fn settings(of: &Loaded) -> Option<Things> {
 }
 
 /// Gives something of each object of some resources; nothing if one could not be read.
-fn each(of: &Loaded, resources: &[&str], said: fn(&Value) -> String) -> Option<Things> {
+fn each(of: &Loaded, resources: &[&str], said: fn(&Value) -> String) -> Option<Inventory> {
     if resources.iter().any(|resource| of.view.readable(*resource).is_err()) {
         return None;
     }
@@ -274,7 +300,7 @@ fn written(value: &Value) -> String {
 }
 
 /// Gives the images of add-ons.
-fn add_ons(of: &Loaded) -> Option<Things> {
+fn add_ons(of: &Loaded) -> Option<Inventory> {
     let workloads = WORKLOADS.iter().flat_map(|kind| of.view.list_in(*kind, "kube-system"));
     let images = workloads.flat_map(|workload| workload["spec"]["template"]["spec"]["containers"].items());
     Some(images.map(|container| (container["image"].str().to_owned(), String::new())).collect())

@@ -19,7 +19,7 @@ pub(crate) fn decode(text: &str) -> Option<Vec<u8>> {
 }
 
 /// Opens what is compressed by gzip.
-pub(crate) fn unpack(bytes: &[u8]) -> Option<Vec<u8>> {
+pub(crate) fn gunzip(bytes: &[u8]) -> Option<Vec<u8>> {
     let mut unpacked = Vec::new();
     let is_packed = bytes.starts_with(b"\x1f\x8b\x08");
     let read =
@@ -28,7 +28,7 @@ pub(crate) fn unpack(bytes: &[u8]) -> Option<Vec<u8>> {
 }
 
 /// Compresses by gzip.
-pub(crate) fn pack(bytes: &[u8]) -> Option<Vec<u8>> {
+pub(crate) fn gzip(bytes: &[u8]) -> Option<Vec<u8>> {
     let mut packed = GzEncoder::new(Vec::new(), Compression::default());
     packed.write_all(bytes).ok()?;
     packed.finish().ok()

@@ -17,11 +17,11 @@ mod summary;
 mod take;
 mod workloads;
 
-pub use anonymise::{Anonymised, anonymise, chance};
-pub use archive::{Written, write};
+pub use anonymise::{Anonymised, anonymise, random_key};
+pub use archive::{WrittenArchive, write};
 pub use diff::compare;
-pub use load::{Claim, Data, DataError, LoadError, Outcome, Readiness, Say, load};
-pub use names::{Name, Names};
+pub use load::{DataError, DataPlan, LoadError, LoadResult, Progress, Readiness, VolumeCopy, load};
+pub use names::{NameMap, Replacement};
 pub use rename::{LeftoverName, NameCollision, Renamed, rename};
 pub use summary::{describe, missing_lists};
 pub use take::{record_of, take};

@@ -10,11 +10,11 @@ const KIND: &str = "Names";
 const NAMES_MAX: usize = 10_000;
 
 /// A name of so many bytes does not come about by chance.
-const TELLING_BYTES_MIN: usize = 6;
+const DISTINCTIVE_BYTES_MIN: usize = 6;
 
 /// One name, and what it becomes.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Name {
+pub struct Replacement {
     /// What stands in the cluster: a host, a registry, a class, a region, a word of many names.
     pub from: String,
     /// What stands there in the copy.
@@ -23,12 +23,12 @@ pub struct Name {
 
 /// All names, ready to be looked for at once.
 #[derive(Clone, Debug)]
-pub struct Names {
-    names: Vec<Name>,
+pub struct NameMap {
+    names: Vec<Replacement>,
     search: AhoCorasick,
 }
 
-impl Names {
+impl NameMap {
     /// Reads them; `file` is what messages call it.
     ///
     /// # Errors
@@ -38,7 +38,7 @@ impl Names {
         let mut fields = document.root(&value).fields()?;
         fields.header(KIND)?;
         let node = fields.require("names")?;
-        let mut names: Vec<Name> = Vec::new();
+        let mut names: Vec<Replacement> = Vec::new();
         for item in node.items()? {
             let name = read(&item)?;
             if names.iter().any(|known| known.from == name.from) {
@@ -54,13 +54,13 @@ impl Names {
         }
     }
 
-    fn new(names: Vec<Name>) -> Result<Self, BuildError> {
+    fn new(names: Vec<Replacement>) -> Result<Self, BuildError> {
         let search = AhoCorasick::new(names.iter().map(|name| &name.from))?;
         Ok(Self { names, search })
     }
 
     /// Gives the names.
-    pub fn names(&self) -> &[Name] {
+    pub fn names(&self) -> &[Replacement] {
         &self.names
     }
 
@@ -93,15 +93,15 @@ impl Names {
 
     /// Gives a name that stands in some bytes, whatever they are. There nothing tells where a name ends, and short ones
     /// come about by chance.
-    pub(crate) fn within(&self, bytes: &[u8]) -> Option<&Name> {
+    pub(crate) fn within(&self, bytes: &[u8]) -> Option<&Replacement> {
         let found = self.search.find_overlapping_iter(bytes);
         found
             .map(|found| &self.names[found.pattern().as_usize()])
-            .find(|name| name.from.len() >= TELLING_BYTES_MIN)
+            .find(|name| name.from.len() >= DISTINCTIVE_BYTES_MIN)
     }
 }
 
-fn read(node: &Node<'_>) -> Read<Name> {
+fn read(node: &Node<'_>) -> Read<Replacement> {
     let mut fields = node.fields()?;
     let [from, to] = ["from", "to"].map(|field| fields.require(field));
     let (from, to) = (from?, to?);
@@ -111,7 +111,7 @@ fn read(node: &Node<'_>) -> Read<Name> {
             return Err(node.error("a name is not empty"));
         }
     }
-    Ok(Name { from: from.text()?.to_owned(), to: to.text()?.to_owned() })
+    Ok(Replacement { from: from.text()?.to_owned(), to: to.text()?.to_owned() })
 }
 
 fn is_alone(text: &str, start: usize, end: usize) -> bool {
@@ -127,7 +127,7 @@ mod tests {
     fn the_longest_name_that_stands_by_itself_counts() {
         let text = "apiVersion: seaworthy.dev/v1alpha1\nkind: Names\nnames:\n\
                     - {from: shop, to: stage}\n- {from: shop.example, to: shop.test}\n- {from: eu-1, to: eu-9}\n";
-        let names = Names::parse("names.yaml", text).expect("names");
+        let names = NameMap::parse("names.yaml", text).expect("names");
         let mut counts = [0; 3];
         for (text, expected) in [
             ("https://shop.example/cart", "https://shop.test/cart"),
@@ -140,7 +140,7 @@ mod tests {
         assert_eq!(counts, [2, 1, 1]);
         assert_eq!(names.within(b"\x0c\x0cshop.example0").map(|name| &*name.from), Some("shop.example"));
         let twice = text.replace("eu-1,", "shop,");
-        let error = Names::parse("names.yaml", &twice).expect_err("twice").to_string();
+        let error = NameMap::parse("names.yaml", &twice).expect_err("twice").to_string();
         assert_eq!(error, "names.yaml:6:3: \"shop\" gets a second name");
     }
 }

@@ -1,8 +1,8 @@
 //! The same cluster under other names: in every text of every object, also in what is encoded or compressed there.
 
-use crate::Names;
-use crate::attachments::name_again;
-use crate::encoding::{decode, pack, pem, unpack};
+use crate::NameMap;
+use crate::attachments::recompute_attachment_names;
+use crate::encoding::{decode, gunzip, gzip, pem};
 use base64ct::{Base64, Encoding};
 use object::{GroupResource, Key, ObjectExt, Value};
 use source::Record;
@@ -46,7 +46,7 @@ pub struct NameCollision {
 ///
 /// # Errors
 /// When two objects would have the same name then.
-pub fn rename(view: &View, names: &Names) -> Result<Renamed, NameCollision> {
+pub fn rename(view: &View, names: &NameMap) -> Result<Renamed, NameCollision> {
     let mut renamed = Renamed { counts: vec![0; names.names().len()], ..Renamed::default() };
     let mut places: BTreeMap<(GroupResource, String), String> = BTreeMap::new();
     for (resource, object) in view.snapshot().iter() {
@@ -63,7 +63,7 @@ pub fn rename(view: &View, names: &Names) -> Result<Renamed, NameCollision> {
                 new_name: name,
             });
         }
-        look_for_rest(&new, names, &mut Vec::new(), &mut |field, left| {
+        find_leftovers(&new, names, &mut Vec::new(), &mut |field, left| {
             renamed.leftovers.push(LeftoverName {
                 object: format!("{} {name}", new.kind()),
                 field,
@@ -72,11 +72,11 @@ pub fn rename(view: &View, names: &Names) -> Result<Renamed, NameCollision> {
         });
         renamed.objects.push((resource, new));
     }
-    name_again(&mut renamed.objects);
+    recompute_attachment_names(&mut renamed.objects);
     Ok(renamed)
 }
 
-impl Names {
+impl NameMap {
     /// Puts the new names into what a copy says of itself.
     pub fn rename_record(&self, record: &Record) -> Record {
         let mut counts = vec![0; self.names().len()];
@@ -100,7 +100,7 @@ impl Names {
 }
 
 struct Renamer<'a> {
-    names: &'a Names,
+    names: &'a NameMap,
     counts: &'a mut Vec<usize>,
 }
 
@@ -133,16 +133,21 @@ impl Renamer<'_> {
     }
 
     fn bytes(&mut self, bytes: &[u8], depth: usize) -> Option<Vec<u8>> {
-        if let Some(unpacked) = unpack(bytes) {
+        if let Some(unpacked) = gunzip(bytes) {
             let renamed = self.bytes(&unpacked, depth.checked_sub(1)?)?;
-            return pack(&renamed);
+            return gzip(&renamed);
         }
         self.text(std::str::from_utf8(bytes).ok()?, depth).map(String::into_bytes)
     }
 }
 
 /// Looks for names that are left, also where they cannot be replaced: within certificates, and in other bytes.
-fn look_for_rest(value: &Value, names: &Names, path: &mut Vec<String>, tell: &mut dyn FnMut(String, String)) {
+fn find_leftovers(
+    value: &Value,
+    names: &NameMap,
+    path: &mut Vec<String>,
+    tell: &mut dyn FnMut(String, String),
+) {
     match value {
         Value::Str(text) => {
             let found =
@@ -151,11 +156,11 @@ fn look_for_rest(value: &Value, names: &Names, path: &mut Vec<String>, tell: &mu
                 tell(path.join("."), left);
             }
         }
-        Value::List(list) => list.iter().for_each(|item| look_for_rest(item, names, path, tell)),
+        Value::List(list) => list.iter().for_each(|item| find_leftovers(item, names, path, tell)),
         Value::Map(map) => {
             for (key, value) in map.iter() {
                 path.push(key.as_str().to_owned());
-                look_for_rest(value, names, path, tell);
+                find_leftovers(value, names, path, tell);
                 path.pop();
             }
         }
@@ -163,7 +168,7 @@ fn look_for_rest(value: &Value, names: &Names, path: &mut Vec<String>, tell: &mu
     }
 }
 
-fn rest(bytes: &[u8], names: &Names) -> Option<String> {
+fn rest(bytes: &[u8], names: &NameMap) -> Option<String> {
     match std::str::from_utf8(bytes) {
         Ok(text) => rest_of_pem(text, names),
         Err(_) => names.within(bytes).map(|name| name.from.clone()),
@@ -171,7 +176,7 @@ fn rest(bytes: &[u8], names: &Names) -> Option<String> {
 }
 
 /// Looks into the certificates of a text.
-fn rest_of_pem(text: &str, names: &Names) -> Option<String> {
+fn rest_of_pem(text: &str, names: &NameMap) -> Option<String> {
     let certificates = text.split_inclusive("-----END").filter(|text| text.contains("BEGIN CERTIFICATE"));
     certificates.filter_map(pem).find_map(|bytes| names.within(&bytes).map(|name| name.from.clone()))
 }

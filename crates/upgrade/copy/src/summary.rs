@@ -1,6 +1,6 @@
 //! The report chapters of the `copy` commands, except the one of [`crate::compare`].
 
-use crate::{Anonymised, LeftoverName, Names, Outcome, Readiness, Renamed, Written};
+use crate::{Anonymised, LeftoverName, LoadResult, NameMap, Readiness, Renamed, WrittenArchive};
 use report::{Chapter, Code, Finding, Table};
 use source::{Loaded, Record};
 use std::collections::{BTreeMap, BTreeSet};
@@ -30,7 +30,7 @@ pub fn describe(loaded: &Loaded) -> Chapter {
     chapter
 }
 
-impl Written {
+impl WrittenArchive {
     /// Returns a chapter whose headline has the path and size of the archive.
     pub fn chapter(&self, title: &str) -> Chapter {
         let mut chapter = Chapter::new("copy", title);
@@ -42,7 +42,7 @@ impl Written {
 
 impl Renamed {
     /// Returns the chapter that counts the replacements and lists the names that could not be replaced.
-    pub fn chapter(&self, names: &Names, written: &Written) -> Chapter {
+    pub fn chapter(&self, names: &NameMap, written: &WrittenArchive) -> Chapter {
         let mut chapter = written.chapter("The copy under other names");
         let mut table = Table::new("Names", ["from", "to", "times"]);
         for (name, &count) in names.names().iter().zip(&self.counts) {
@@ -63,7 +63,7 @@ impl Renamed {
 
 impl Anonymised {
     /// Returns the chapter that counts the pseudonyms and lists what was removed or kept.
-    pub fn chapter(&self, written: &Written) -> Chapter {
+    pub fn chapter(&self, written: &WrittenArchive) -> Chapter {
         let mut chapter = written.chapter("The copy without names");
         chapter.prose.push(format!(
             "{} words have a pseudonym, and none of them stands in the copy any more.",
@@ -84,7 +84,7 @@ impl Anonymised {
     }
 }
 
-impl Outcome {
+impl LoadResult {
     /// Says what became of a copy in another cluster.
     pub fn chapter(&self, context: &str) -> Chapter {
         let mut chapter = Chapter::new("copy-load", &format!("The copy in {context}"));
@@ -103,7 +103,7 @@ impl Outcome {
             }
             chapter.tables.push(table);
         }
-        let left: Vec<String> = self.left_out.iter().map(|(why, count)| format!("{count} {why}")).collect();
+        let left: Vec<String> = self.skipped.iter().map(|(why, count)| format!("{count} {why}")).collect();
         chapter.prose.extend((!left.is_empty()).then(|| format!("Not taken along: {}.", left.join("; "))));
         let data = self
             .data

@@ -67,7 +67,7 @@ fn complete_record(record: &mut Record, view: &view::View, settings: Settings) {
 
 /// Gives what a copy says of itself; files that say nothing are taken for one that was taken when they were written.
 pub fn record_of(loaded: &Loaded) -> Record {
-    let unsaid = || Record {
+    let not_covered = || Record {
         format: source::RECORD_FORMAT,
         taken: loaded.view.now().rfc3339(),
         kubernetes_version: loaded.view.kubernetes_version().unwrap_or_default().to_owned(),
@@ -75,5 +75,5 @@ pub fn record_of(loaded: &Loaded) -> Record {
         unread: loaded.view.unread().iter().map(UnreadList::from).collect(),
         ..Record::default()
     };
-    loaded.record.clone().unwrap_or_else(unsaid)
+    loaded.record.clone().unwrap_or_else(not_covered)
 }

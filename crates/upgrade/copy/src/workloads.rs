@@ -12,7 +12,7 @@ pub(crate) const CONTROLLERS: [&str; 5] = [
 ];
 
 /// Returns how many pods of a workload are ready, and how many it wants. A pod counts as a workload of one.
-pub(crate) fn ready_of_wanted(workload: &Value) -> (i64, i64) {
+pub(crate) fn ready_and_desired(workload: &Value) -> (i64, i64) {
     let status = &workload["status"];
     match workload.kind() {
         "Pod" => (i64::from(workload.condition("Ready")["status"] == "True"), 1),
@@ -29,6 +29,6 @@ pub(crate) fn ready_of_wanted(workload: &Value) -> (i64, i64) {
 
 /// Returns whether all pods that a workload wants are ready.
 pub(crate) fn is_ready(workload: &Value) -> bool {
-    let (ready, wanted) = ready_of_wanted(workload);
+    let (ready, wanted) = ready_and_desired(workload);
     ready >= wanted
 }

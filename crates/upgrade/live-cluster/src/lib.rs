@@ -1,6 +1,6 @@
 //! Runs steps and upgrade plans against a real cluster.
 //!
-//! This crate implements [`steps::Client`] and [`rehearse::Staging`] with a [`kubeclient::Client`] for API requests and
+//! This crate implements [`steps::Client`] and [`rehearse::LiveClient`] with a [`kubeclient::Client`] for API requests and
 //! `/bin/sh` for the user's commands. [`upgrade`] applies an upgrade plan; [`run_steps`] runs a file of kind `Steps`.
 //!
 //! # Invariants
@@ -19,7 +19,7 @@ use apiserver::{ApiError, Request};
 use document::DocumentError;
 use kubeclient::{ClientConfig, OpenError, RequestError};
 use object::Value;
-use rehearse::{Direction, Plan, Say, Staging, UpgradeError, Upgraded};
+use rehearse::{Direction, LiveClient, Plan, Progress, UpgradeError, UpgradeResult};
 use source::Options;
 use std::cell::Cell;
 use std::time::{Duration, Instant};
@@ -67,8 +67,8 @@ pub async fn upgrade(
     resources: &[&str],
     plan: &Plan,
     direction: Direction,
-    progress: Say<'_>,
-) -> Result<Upgraded, StartError> {
+    progress: Progress<'_>,
+) -> Result<UpgradeResult, StartError> {
     let cluster = LiveCluster::new(kubeclient::Client::open(config).await?, resources, plan.command_timeout);
     Ok(rehearse::upgrade(&cluster, plan, direction, progress).await?)
 }
@@ -91,19 +91,19 @@ impl steps::Client for LiveCluster<'_> {
         self.started.elapsed()
     }
 
-    async fn look(&self) -> Result<View, ClientError> {
+    async fn snapshot(&self) -> Result<View, ClientError> {
         let options = Options { resources: Some(self.resources), ..Options::default() };
         let loaded = source::read_cluster(&self.client, &options).await;
         Ok(loaded.map_err(|error| ClientError::Snapshot(error.into()))?.view)
     }
 
-    async fn run(&self, command: &str, variables: &[(&str, &str)]) -> Result<String, ClientError> {
+    async fn run_command(&self, command: &str, variables: &[(&str, &str)]) -> Result<String, ClientError> {
         let stdout = command::run(command, variables, self.command_timeout).await;
         stdout.map_err(|error| ClientError::Command(error.into()))
     }
 }
 
-impl Staging for LiveCluster<'_> {
+impl LiveClient for LiveCluster<'_> {
     async fn version(&self) -> Option<String> {
         let response = self.client.get("/version").await.ok()?;
         response["gitVersion"].as_str().map(str::to_owned)

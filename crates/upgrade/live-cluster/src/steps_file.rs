@@ -9,7 +9,9 @@ use schema::{KubernetesVersion, Resource, Schema, Verbs};
 use std::cell::Cell;
 use std::path::{Path, PathBuf};
 use std::time::Instant;
-use steps::{Client, Created, StepFailure, StepOutcome, StepsFile, Tracking, remember};
+use steps::{
+    Client, CreatedObjects, StepFailure, StepOutcome, StepsFile, TrackingClient, record_initial_values,
+};
 
 /// Why the file that records created objects (`--created`) cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -32,16 +34,17 @@ pub async fn run_steps(
 ) -> Result<Vec<StepOutcome>, StartError> {
     let recorded = created.map(read_created).transpose()?;
     let client = kubeclient::Client::open(config).await?;
-    let customs =
+    let custom_resources =
         discover_custom_resources(&client).await.map_err(|error| StartError::Discovery(Box::new(error)))?;
-    let mut steps = file.read(&customs)?;
+    let mut steps = file.read(&custom_resources)?;
     let cluster = LiveCluster::new(client, resources, Plan::COMMAND_TIMEOUT);
-    remember(&cluster, &mut steps).await?;
+    record_initial_values(&cluster, &mut steps).await?;
     let save_error = Cell::new(None);
-    let save = |record: &Created| save_error.set(created.and_then(|path| write_created(path, record).err()));
+    let save =
+        |record: &CreatedObjects| save_error.set(created.and_then(|path| write_created(path, record).err()));
     let tracking = match recorded {
-        Some(recorded) => Tracking::protecting_others(&cluster, recorded, &save),
-        None => Tracking::new(&cluster),
+        Some(recorded) => TrackingClient::protecting_others(&cluster, recorded, &save),
+        None => TrackingClient::new(&cluster),
     };
     let mut outcomes = Vec::new();
     for step in steps {
@@ -67,9 +70,9 @@ pub async fn run_steps(
 }
 
 /// Reads the record of an earlier process, or writes an empty one, so that an unwritable path fails before any change.
-fn read_created(path: &Path) -> Result<Created, CreatedFileError> {
+fn read_created(path: &Path) -> Result<CreatedObjects, CreatedFileError> {
     if !path.exists() {
-        return write_created(path, &Created::new()).map(|()| Created::new());
+        return write_created(path, &CreatedObjects::new()).map(|()| CreatedObjects::new());
     }
     let read = std::fs::read(path).ok().and_then(|bytes| json::parse(&bytes).ok());
     let record = read.filter(|record| record["kind"] == "Created" && record["format"] == 1);
@@ -77,7 +80,7 @@ fn read_created(path: &Path) -> Result<Created, CreatedFileError> {
     Ok(record["uids"].entries().map(|(key, uid)| (key.as_str().to_owned(), uid.str().to_owned())).collect())
 }
 
-fn write_created(path: &Path, created: &Created) -> Result<(), CreatedFileError> {
+fn write_created(path: &Path, created: &CreatedObjects) -> Result<(), CreatedFileError> {
     let uids: Value = created.iter().map(|(key, uid)| (object::Key::new(key), Value::from(uid))).collect();
     let text = json::to_string(&value!({"kind": "Created", "format": 1, "uids": uids}));
     host::files::write(path, text.as_bytes(), Readers::Owner)
@@ -87,7 +90,7 @@ fn write_created(path: &Path, created: &Created) -> Result<(), CreatedFileError>
 /// Returns the resources of all groups that are not built in. Within a group, the preferred version comes first.
 async fn discover_custom_resources(client: &kubeclient::Client) -> Result<Vec<Resource>, RequestError> {
     let built_in = Schema::for_version(KubernetesVersion::LATEST);
-    let mut customs = Vec::new();
+    let mut custom_resources = Vec::new();
     for group in client.get("/apis").await?["groups"].items() {
         let name = group["name"].str();
         if built_in.resources_by_default().any(|resource| *resource.group == *name) {
@@ -103,10 +106,10 @@ async fn discover_custom_resources(client: &kubeclient::Client) -> Result<Vec<Re
             };
             let own =
                 list["resources"].items().iter().filter(|resource| !resource["name"].str().contains('/'));
-            customs.extend(own.map(|resource| custom(name, version["version"].str(), resource)));
+            custom_resources.extend(own.map(|resource| custom(name, version["version"].str(), resource)));
         }
     }
-    Ok(customs)
+    Ok(custom_resources)
 }
 
 fn custom(group: &str, version: &str, resource: &Value) -> Resource {

@@ -1,6 +1,6 @@
 //! Add-ons that carry the release of the cluster they belong to, such as kube-proxy.
 
-use crate::{Part, PlanStep, Release};
+use crate::{ClusterPart, PlanStep, Release};
 use object::{ObjectExt, Value, value};
 use schema::Schema;
 use view::View;
@@ -20,7 +20,7 @@ pub(crate) fn step(view: &View, from: Option<Release>, to: Release) -> Option<Pl
         workloads.filter_map(|workload| change(workload, old.as_deref(), &new)).collect();
     let [steps, back] =
         [0, 1].map(|at| changes.iter().map(|change| value!({"apply": change[at].clone()})).collect());
-    (!changes.is_empty()).then(|| PlanStep { steps, back, ..PlanStep::new(Part::AddOns, to) })
+    (!changes.is_empty()).then(|| PlanStep { steps, back, ..PlanStep::new(ClusterPart::AddOns, to) })
 }
 
 /// Gives what makes a workload one of the new release, and what undoes it; nothing if it has no release of Kubernetes.

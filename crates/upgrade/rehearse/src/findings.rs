@@ -1,6 +1,6 @@
 //! What a rehearsal says of what it saw.
 
-use crate::simulated::runner::{KEPT, UNDISTURBED, Unread, violations};
+use crate::simulated::runner::{INVARIANTS, UNDISTURBED, Unreadable, violations};
 use crate::{PlanStep, Release, format};
 use object::{ObjectExt, Selector, Value};
 use report::{Code, Evidence, Finding, ObjectRef, Outcome};
@@ -19,11 +19,11 @@ const NAMED_MAX: usize = 4;
 const LINES_MAX: usize = 20;
 
 /// What happens in the control run, without an upgrade.
-pub(crate) struct Baseline(BTreeSet<String>);
+pub(crate) struct ControlBaseline(BTreeSet<String>);
 
-impl Baseline {
+impl ControlBaseline {
     pub(crate) fn of(run: &Run) -> Self {
-        let broken = [UNDISTURBED].into_iter().chain(KEPT).flat_map(|property| {
+        let broken = [UNDISTURBED].into_iter().chain(INVARIANTS).flat_map(|property| {
             violations(run, property).into_iter().map(move |of| format!("{property} {}", of.object))
         });
         let silent = run.silences.iter().map(|silence| service(silence).to_string());
@@ -62,7 +62,7 @@ pub(crate) fn failures(run: &Run) -> impl Iterator<Item = &scenario::Finding> {
 }
 
 /// Gives what a program said of its end: the panic in its log, or how it ended.
-pub(crate) fn last_words(message: &str) -> &str {
+pub(crate) fn exit_reason(message: &str) -> &str {
     let mut lines = message.lines().map(|line| line.trim_start_matches(['|', ' ']));
     let panic = lines.clone().find(|line| line.starts_with("panic: "));
     let said = panic.or_else(|| lines.next()).unwrap_or_default();
@@ -79,7 +79,7 @@ pub(crate) fn program_failed(
     let component = ObjectRef::new("", "Component", "", name);
     let named: Vec<String> = culprits.iter().map(ToString::to_string).collect();
     let by = if named.is_empty() { String::new() } else { format!(" because of {}", named.join(" and ")) };
-    let title = format!("{release} ends by itself{by}: {}", last_words(&failure.message));
+    let title = format!("{release} ends by itself{by}: {}", exit_reason(&failure.message));
     let why = match culprits.len() {
         0 => "the program of the next release ran on a copy of this cluster, and this is how it ended",
         _ => {
@@ -132,7 +132,7 @@ fn restarts(object: ObjectRef, gone: Vec<ObjectRef>, of: usize, release: &str, w
 }
 
 /// Gives the workloads of which pods are gone though nobody changed them and their nodes were not emptied.
-pub(crate) fn replaced(before: &View, after: &View, emptied: &[String], release: Release) -> Vec<Finding> {
+pub(crate) fn replaced(before: &View, after: &View, drained: &[String], release: Release) -> Vec<Finding> {
     let there: BTreeSet<&str> = after.list("pods").map(ObjectExt::uid).collect();
     let mut workloads: BTreeMap<ObjectRef, (Vec<ObjectRef>, usize)> = BTreeMap::new();
     for pod in before.list("pods").filter(|pod| !pod.is_deleting()) {
@@ -143,7 +143,7 @@ pub(crate) fn replaced(before: &View, after: &View, emptied: &[String], release:
         }
         let (gone, count) = workloads.entry(workload).or_default();
         *count += 1;
-        let is_emptied = emptied.iter().any(|node| pod.node_name() == node.as_str());
+        let is_emptied = drained.iter().any(|node| pod.node_name() == node.as_str());
         if !there.contains(pod.uid()) && !is_emptied {
             gone.push(ObjectRef::of(pod));
         }
@@ -177,9 +177,9 @@ pub(crate) fn broken(property: &str, of: &Violation, step: &str) -> Finding {
 
 /// What keeps nodes from being emptied: who and why, with the nodes.
 #[derive(Default)]
-pub(crate) struct Blocked(BTreeMap<(ObjectRef, String), Vec<ObjectRef>>);
+pub(crate) struct BlockedDrains(BTreeMap<(ObjectRef, String), Vec<ObjectRef>>);
 
-impl Blocked {
+impl BlockedDrains {
     /// Takes in the drains of a run; gives how many nodes were not emptied.
     pub(crate) fn note(&mut self, run: &Run, end: &View, nodes: &[String]) -> usize {
         let mut stuck = 0;
@@ -197,7 +197,7 @@ impl Blocked {
     /// Takes in why a node was not emptied.
     pub(crate) fn add(&mut self, why: &str, blockers: &[DrainBlocker], end: &View, node: &str) {
         let node = ObjectRef::new("v1", "Node", "", node);
-        for (subject, why) in holders(why, blockers, end, &node) {
+        for (subject, why) in blocking_workloads(why, blockers, end, &node) {
             let nodes = self.0.entry((subject, why.to_owned())).or_default();
             if nodes.last() != Some(&node) {
                 nodes.push(node.clone());
@@ -211,7 +211,7 @@ impl Blocked {
 }
 
 /// Gives the workloads that keep a node from being emptied, each with the reason; the node itself where none is named.
-fn holders<'a>(
+fn blocking_workloads<'a>(
     why: &'a str,
     blockers: &'a [DrainBlocker],
     end: &View,
@@ -277,7 +277,7 @@ pub(crate) fn silent(silences: Vec<Silence>, end: &View) -> Vec<Finding> {
         let selects = found.map(|service| Selector::from_map(&service["spec"]["selector"]));
         selects.is_some_and(|selects| end.pods_matching(&service.namespace, &selects).any(is_ready))
     };
-    let (back, away): (Vec<_>, Vec<_>) = longest.into_iter().partition(answers);
+    let (back, unavailable): (Vec<_>, Vec<_>) = longest.into_iter().partition(answers);
     let of = |mut silent: Vec<(ObjectRef, Duration)>, outcome: Outcome, words: &str| {
         silent.sort_by_key(|(_, lasted)| std::cmp::Reverse(*lasted));
         let (first, _) = silent.first()?.clone();
@@ -300,11 +300,11 @@ pub(crate) fn silent(silences: Vec<Silence>, end: &View) -> Vec<Finding> {
         Some(finding)
     };
     let back = of(back, Outcome::Warn, "does not answer for a while");
-    back.into_iter().chain(of(away, Outcome::Fail, "does not answer any more")).collect()
+    back.into_iter().chain(of(unavailable, Outcome::Fail, "does not answer any more")).collect()
 }
 
 /// Says what the new release cannot read, as `upgrade-readiness` does for the kinds that it knows to go.
-pub(crate) fn lost(unread: &Unread) -> Vec<Finding> {
+pub(crate) fn lost(unread: &Unreadable) -> Vec<Finding> {
     let objects = unread.objects.iter().map(|left| {
         let title = format!("{} cannot be read any more: {}", format::objects(left.count), left.why);
         let (kind, api_version) = left.what.split_once(" (").unwrap_or((&left.what, ""));
@@ -320,7 +320,7 @@ pub(crate) fn lost(unread: &Unread) -> Vec<Finding> {
 }
 
 /// Says what the old release cannot read of what the new one holds.
-pub(crate) fn no_way_back(unread: &Unread, step: &str) -> Vec<Finding> {
+pub(crate) fn rollback_losses(unread: &Unreadable, step: &str) -> Vec<Finding> {
     let objects = unread.objects.iter().map(|left| {
         let count = format::objects(left.count);
         let title = format!("{count} would be lost on the way back after {step}: {}", left.why);
@@ -349,7 +349,7 @@ fn of_field(lost: &LostField, code: Code, who_drops: &str) -> Finding {
 pub(crate) fn step_failed(step: &PlanStep, node: Option<&str>, why: &str) -> Finding {
     let object = match node {
         Some(node) => ObjectRef::new("v1", "Node", "", node),
-        None => ObjectRef::new("", "Component", "", step.part.word()),
+        None => ObjectRef::new("", "Component", "", step.part.name()),
     };
     let mut lines = why.lines();
     let title = format!("was not upgraded to {}: {}", step.to, lines.next().unwrap_or_default());
@@ -364,7 +364,7 @@ pub(crate) fn step_failed(step: &PlanStep, node: Option<&str>, why: &str) -> Fin
 
 /// Says that add-ons do not go back as the plan says it.
 pub(crate) fn undo_failed(addon: &PlanStep, step: &str, why: &str) -> Finding {
-    let object = ObjectRef::new("", "Component", "", addon.part.word());
+    let object = ObjectRef::new("", "Component", "", addon.part.name());
     let title = format!("do not go back after {step}: {why}");
     Finding::new(Code::UPGRADE_NO_WAY_BACK, Outcome::Warn, object, title)
         .because("what the plan has under back was done on the copy, and this is how it ended")

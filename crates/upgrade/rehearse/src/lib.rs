@@ -9,12 +9,12 @@ mod plan;
 mod simulated;
 mod smoke_tests;
 
-pub use live::{Direction, Staging, UpgradeError, Upgraded, upgrade};
+pub use live::{Direction, LiveClient, UpgradeError, UpgradeResult, upgrade};
 pub use lossy::{LossyEviction, lossy_eviction_notice};
-pub use plan::{Part, Plan, PlanError, PlanStep, PlanTest};
+pub use plan::{ClusterPart, Plan, PlanError, PlanStep, SmokeTest};
 pub use scenario::simulation::Release;
 pub use simulated::rehearse;
 pub use simulated::upgrade::{NODE_DRAIN, skipped_drain};
 
 /// Is told what is done next.
-pub type Say<'a> = &'a (dyn Fn(&str) + Sync);
+pub type Progress<'a> = &'a (dyn Fn(&str) + Sync);

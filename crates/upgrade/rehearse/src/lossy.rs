@@ -1,6 +1,6 @@
 //! Evictions that lose something: those that `kubectl drain` refuses without `--force` or `--delete-emptydir-data`.
 
-use crate::{Direction, Part, Plan};
+use crate::{ClusterPart, Direction, Plan};
 use object::{ObjectExt, Value};
 use report::{Code, Finding, ObjectRef, Outcome};
 use view::View;
@@ -91,7 +91,7 @@ impl Plan {
         };
         let nodes = steps
             .iter()
-            .flat_map(|step| if let Part::Nodes(nodes) = &step.part { nodes.as_slice() } else { &[] });
+            .flat_map(|step| if let ClusterPart::Nodes(nodes) = &step.part { nodes.as_slice() } else { &[] });
         let nodes: std::collections::BTreeSet<&String> = nodes.collect();
         nodes.into_iter().flat_map(|node| view.pods_on_node(node)).filter_map(LossyEviction::of).collect()
     }

@@ -43,7 +43,7 @@ pub struct Plan {
     /// What is done, in this order.
     pub steps: Vec<PlanStep>,
     /// What must work before and after.
-    pub tests: Vec<PlanTest>,
+    pub tests: Vec<SmokeTest>,
     /// The team's command that writes the logs of a part of the real cluster.
     pub logs: Option<String>,
 }
@@ -52,7 +52,7 @@ pub struct Plan {
 #[derive(Clone, Debug, PartialEq)]
 pub struct PlanStep {
     /// The part.
-    pub part: Part,
+    pub part: ClusterPart,
     /// Its new release.
     pub to: Release,
     /// The release whose APIs new API servers still serve.
@@ -69,7 +69,7 @@ pub struct PlanStep {
 
 /// A part of a cluster that is upgraded at once.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Part {
+pub enum ClusterPart {
     /// The API servers, one by one.
     ApiServers,
     /// The APIs that they serve, where they emulated an older release.
@@ -84,7 +84,7 @@ pub enum Part {
 
 /// Something that must work before an upgrade and after it.
 #[derive(Clone, Debug, PartialEq)]
-pub struct PlanTest {
+pub struct SmokeTest {
     /// What works.
     pub name: String,
     /// What a user does to see it, as scenarios say it.
@@ -110,7 +110,7 @@ pub enum PlanError {
     UnknownVersion,
     /// It leads back.
     #[error("the cluster runs {from}, which is newer than {to}: an upgrade leads forward")]
-    Back {
+    Downgrade {
         /// What runs.
         from: Release,
         /// What was asked for.
@@ -120,10 +120,10 @@ pub enum PlanError {
     #[error(
         "step {0} of the plan has no command: run: COMMAND says how that part of the real cluster is upgraded"
     )]
-    Command(usize),
+    MissingCommand(usize),
     /// There is no such step.
     #[error("the plan has {steps} steps, and none with the number {number}")]
-    Step {
+    NoSuchStep {
         /// What was asked for.
         number: usize,
         /// How many there are.
@@ -133,7 +133,7 @@ pub enum PlanError {
     #[error(
         "before step {step} of the plan the API servers run {before}, and those of this cluster say {runs}"
     )]
-    NotThere {
+    VersionMismatch {
         /// The step.
         step: usize,
         /// What the cluster says.
@@ -143,14 +143,14 @@ pub enum PlanError {
     },
     /// A node of the plan is not there.
     #[error("the plan upgrades node {0}, which the cluster does not have")]
-    Node(String),
+    NoSuchNode(String),
 }
 
 impl Plan {
     /// The default of `commandTimeout`.
     pub const COMMAND_TIMEOUT: Duration = Duration::from_secs(3600);
 
-    fn with_defaults(from: Release, steps: Vec<PlanStep>, tests: Vec<PlanTest>) -> Self {
+    fn with_defaults(from: Release, steps: Vec<PlanStep>, tests: Vec<SmokeTest>) -> Self {
         Self {
             from,
             soak: SOAK,
@@ -178,7 +178,7 @@ impl Plan {
         let is_back =
             from.minor > to.minor || from.minor == to.minor && to.patch.is_some() && from.patch > to.patch;
         if is_back {
-            return Err(PlanError::Back { from, to });
+            return Err(PlanError::Downgrade { from, to });
         }
         let minors: Vec<KubernetesVersion> = KubernetesVersion::SUPPORTED
             .iter()
@@ -196,11 +196,13 @@ impl Plan {
         let mut steps = Vec::new();
         let mut before = None;
         for to in targets {
-            steps.extend([Part::ApiServers, Part::Controllers].map(|part| PlanStep::new(part, to)));
+            steps.extend(
+                [ClusterPart::ApiServers, ClusterPart::Controllers].map(|part| PlanStep::new(part, to)),
+            );
             if !is_idle {
                 steps.extend(addons::step(view, before.replace(to), to));
             }
-            steps.extend(waves.iter().cloned().map(|nodes| PlanStep::new(Part::Nodes(nodes), to)));
+            steps.extend(waves.iter().cloned().map(|nodes| PlanStep::new(ClusterPart::Nodes(nodes), to)));
         }
         let tests = crate::smoke_tests::tests(view);
         Ok(Self::with_defaults(from, steps, tests))
@@ -209,7 +211,8 @@ impl Plan {
     /// Plans only the drains of an upgrade, with a control plane that stays at one version.
     pub fn of_drains(view: &View, version: KubernetesVersion) -> Self {
         let from = Release::from(version);
-        let steps = waves(view).into_iter().map(|nodes| PlanStep::new(Part::Nodes(nodes), from)).collect();
+        let steps =
+            waves(view).into_iter().map(|nodes| PlanStep::new(ClusterPart::Nodes(nodes), from)).collect();
         Self::with_defaults(from, steps, Vec::new())
     }
 
@@ -223,10 +226,10 @@ impl Plan {
             let (to, served) = (steps[0].to, std::mem::replace(&mut serve, steps[0].to.minor));
             let emulates = served != to.minor && served >= EMULATED_MIN;
             let emulate = |step: &PlanStep| PlanStep {
-                emulate: (step.part == Part::ApiServers && emulates).then_some(served),
+                emulate: (step.part == ClusterPart::ApiServers && emulates).then_some(served),
                 ..step.clone()
             };
-            let last = emulates.then(|| PlanStep::new(Part::Apis, to));
+            let last = emulates.then(|| PlanStep::new(ClusterPart::Apis, to));
             steps.iter().map(emulate).chain(last).collect::<Vec<PlanStep>>()
         });
         self.steps = steps.collect();
@@ -236,11 +239,11 @@ impl Plan {
     /// Writes the plan for people.
     pub fn to_yaml(&self) -> String {
         let step = |step: &PlanStep| {
-            let mut written = value!({"upgrade": step.part.word(), "to": step.to.to_string()});
+            let mut written = value!({"upgrade": step.part.name(), "to": step.to.to_string()});
             if let Some(emulated) = step.emulate {
                 written.set(&["emulate"], emulated.to_string());
             }
-            if let Part::Nodes(nodes) = &step.part {
+            if let ClusterPart::Nodes(nodes) = &step.part {
                 written
                     .set(&["nodes"], nodes.iter().map(|node| Value::from(node.as_str())).collect::<Value>());
             }
@@ -254,14 +257,14 @@ impl Plan {
             }
             written
         };
-        let test = |test: &PlanTest| match &test.run {
+        let test = |test: &SmokeTest| match &test.run {
             Some(command) => value!({"name": test.name.as_str(), "run": command.as_str()}),
             None => value!({"name": test.name.as_str(), "steps": test.steps.clone()}),
         };
         let mut plan = value!({
             "apiVersion": scenario::API_VERSION, "kind": KIND,
-            "from": self.from.to_string(), "soak": written(self.soak), "drainTimeout": written(self.drain_timeout),
-            "commandTimeout": written(self.command_timeout),
+            "from": self.from.to_string(), "soak": duration_text(self.soak), "drainTimeout": duration_text(self.drain_timeout),
+            "commandTimeout": duration_text(self.command_timeout),
             "unmanagedPods": if self.stops_for_unmanaged_pods { "stop" } else { "evict" },
             "emptyDirData": if self.stops_for_empty_dir_data { "stop" } else { "delete" },
             "steps": self.steps.iter().map(step).collect::<Value>(),
@@ -348,15 +351,15 @@ impl Plan {
     /// Checks that the cluster has what the plan names.
     ///
     /// # Errors
-    /// [`PlanError::Node`]
+    /// [`PlanError::NoSuchNode`]
     pub fn check(&self, view: &View) -> Result<(), PlanError> {
         let known: BTreeSet<&str> = view.list("nodes").map(ObjectExt::name).collect();
         let named = self.steps.iter().flat_map(|step| match &step.part {
-            Part::Nodes(nodes) => nodes.as_slice(),
+            ClusterPart::Nodes(nodes) => nodes.as_slice(),
             _ => &[],
         });
         match named.into_iter().find(|node| !known.contains(node.as_str())) {
-            Some(node) => Err(PlanError::Node(node.clone())),
+            Some(node) => Err(PlanError::NoSuchNode(node.clone())),
             None => Ok(()),
         }
     }
@@ -365,38 +368,38 @@ impl Plan {
     /// from 1, and `runs` is the release that its API server tells.
     ///
     /// # Errors
-    /// [`PlanError::Command`], [`PlanError::Step`], [`PlanError::NotThere`]
+    /// [`PlanError::MissingCommand`], [`PlanError::NoSuchStep`], [`PlanError::VersionMismatch`]
     pub fn check_live(&self, step: usize, runs: &str) -> Result<(), PlanError> {
         if !(1..=self.steps.len()).contains(&step) {
-            return Err(PlanError::Step { number: step, steps: self.steps.len() });
+            return Err(PlanError::NoSuchStep { number: step, steps: self.steps.len() });
         }
-        let is_said = |step: &PlanStep| step.run.is_some() || step.part == Part::AddOns;
+        let is_said = |step: &PlanStep| step.run.is_some() || step.part == ClusterPart::AddOns;
         if let Some(at) = self.steps.iter().position(|step| !is_said(step)) {
-            return Err(PlanError::Command(at + 1));
+            return Err(PlanError::MissingCommand(at + 1));
         }
         let apis = |steps: &[PlanStep]| {
-            let last = steps.iter().rev().find(|step| step.part == Part::ApiServers);
+            let last = steps.iter().rev().find(|step| step.part == ClusterPart::ApiServers);
             last.map_or(self.from, |step| step.to)
         };
         let (before, after) = (apis(&self.steps[..step - 1]), apis(&self.steps[..step]));
         if before.is(runs) || after.is(runs) {
             return Ok(());
         }
-        Err(PlanError::NotThere { step, runs: runs.to_owned(), before })
+        Err(PlanError::VersionMismatch { step, runs: runs.to_owned(), before })
     }
 }
 
 impl PlanStep {
     /// Gives a step that nothing disturbs.
-    pub(crate) fn new(part: Part, to: Release) -> Self {
+    pub(crate) fn new(part: ClusterPart, to: Release) -> Self {
         let none = || value!([]);
         Self { part, to, emulate: None, steps: none(), back: none(), faults: none(), run: None }
     }
 }
 
-impl Part {
+impl ClusterPart {
     /// Gives the word for it in plans.
-    pub fn word(&self) -> &'static str {
+    pub fn name(&self) -> &'static str {
         match self {
             Self::ApiServers => "apiServers",
             Self::Apis => "apis",
@@ -423,37 +426,45 @@ fn read_steps(node: &Node<'_>, from: Release) -> Read<Vec<PlanStep>> {
         let nodes = fields.maybe("nodes", |node| {
             node.items()?.iter().map(|node| node.text().map(str::to_owned)).collect::<Read<Vec<String>>>()
         })?;
-        let parts = [Part::ApiServers, Part::Apis, Part::Controllers, Part::AddOns, Part::Nodes(Vec::new())];
-        let words: Vec<(&str, usize)> = parts.iter().map(Part::word).zip(0..).collect();
+        let parts = [
+            ClusterPart::ApiServers,
+            ClusterPart::Apis,
+            ClusterPart::Controllers,
+            ClusterPart::AddOns,
+            ClusterPart::Nodes(Vec::new()),
+        ];
+        let words: Vec<(&str, usize)> = parts.iter().map(ClusterPart::name).zip(0..).collect();
         let part = match (parts[what.word(&words)?].clone(), nodes) {
-            (Part::Nodes(_), Some(nodes)) if !nodes.is_empty() => Part::Nodes(nodes),
-            (Part::Nodes(_), _) => return Err(what.error("which nodes? nodes: [NAME, …]")),
+            (ClusterPart::Nodes(_), Some(nodes)) if !nodes.is_empty() => ClusterPart::Nodes(nodes),
+            (ClusterPart::Nodes(_), _) => return Err(what.error("which nodes? nodes: [NAME, …]")),
             (part, None) => part,
             _ => return Err(what.error("only nodes are upgraded by their names")),
         };
         let at = fields.require("to")?;
         let to = release(&at)?;
         let may = match &part {
-            Part::ApiServers => to.minor <= apis.next().unwrap_or(apis) && to.minor >= apis,
-            Part::Controllers => to.minor <= apis && to.minor >= controllers,
-            Part::Apis => to.minor == apis && served < apis,
-            Part::Nodes(_) => to.minor <= apis,
-            Part::AddOns => true,
+            ClusterPart::ApiServers => to.minor <= apis.next().unwrap_or(apis) && to.minor >= apis,
+            ClusterPart::Controllers => to.minor <= apis && to.minor >= controllers,
+            ClusterPart::Apis => to.minor == apis && served < apis,
+            ClusterPart::Nodes(_) => to.minor <= apis,
+            ClusterPart::AddOns => true,
         };
         if !may {
             let why = match &part {
-                Part::ApiServers => format!("API servers of {apis} go up one minor release at a time"),
-                Part::Controllers => {
+                ClusterPart::ApiServers => format!("API servers of {apis} go up one minor release at a time"),
+                ClusterPart::Controllers => {
                     format!("controllers of {controllers} go up, and not past the API servers' {apis}")
                 }
-                Part::Apis => format!("the API servers run {apis} then, and serve the APIs of {served}"),
-                Part::Nodes(_) | Part::AddOns => {
+                ClusterPart::Apis => {
+                    format!("the API servers run {apis} then, and serve the APIs of {served}")
+                }
+                ClusterPart::Nodes(_) | ClusterPart::AddOns => {
                     format!("kubelets are never newer than the API servers, which run {apis} then")
                 }
             };
             return Err(at.error(why));
         }
-        if part == Part::ApiServers && served < apis {
+        if part == ClusterPart::ApiServers && served < apis {
             return Err(what.error(format!(
                 "the API servers still serve the APIs of {served}: upgrade: apis comes first"
             )));
@@ -465,20 +476,20 @@ fn read_steps(node: &Node<'_>, from: Release) -> Read<Vec<PlanStep>> {
                     node.error(format!("kube-apiserver cannot emulate a version older than {EMULATED_MIN}"))
                 );
             }
-            if part == Part::ApiServers && emulated == served {
+            if part == ClusterPart::ApiServers && emulated == served {
                 return Ok(emulated);
             }
             Err(node.error(format!("API servers can emulate the release whose APIs are served, {served}")))
         })?;
         match &part {
-            Part::ApiServers => (apis, served) = (to.minor, emulate.unwrap_or(to.minor)),
-            Part::Apis => served = to.minor,
-            Part::Controllers => controllers = to.minor,
-            Part::Nodes(_) | Part::AddOns => {}
+            ClusterPart::ApiServers => (apis, served) = (to.minor, emulate.unwrap_or(to.minor)),
+            ClusterPart::Apis => served = to.minor,
+            ClusterPart::Controllers => controllers = to.minor,
+            ClusterPart::Nodes(_) | ClusterPart::AddOns => {}
         }
         let mut addon_steps = |field: &'static str| {
             let read = |node: &Node<'_>| match part {
-                Part::AddOns => steps::read_plain_steps(node, served).map(|_| node.value.clone()),
+                ClusterPart::AddOns => steps::read_plain_steps(node, served).map(|_| node.value.clone()),
                 _ => Err(node.error("only add-ons are upgraded by steps")),
             };
             fields.or(field, value!([]), read)
@@ -488,7 +499,7 @@ fn read_steps(node: &Node<'_>, from: Release) -> Read<Vec<PlanStep>> {
         faults.as_ref().map_or(Ok(()), scenario::check_faults)?;
         let run = fields.maybe("run", command)?;
         fields.finish()?;
-        if part == Part::AddOns && steps.is_empty() && run.is_none() {
+        if part == ClusterPart::AddOns && steps.is_empty() && run.is_none() {
             return Err(what.error("how are they upgraded? steps: [STEP, …] or run: COMMAND"));
         }
         let faults = faults.map_or(value!([]), |faults| faults.value.clone());
@@ -497,7 +508,7 @@ fn read_steps(node: &Node<'_>, from: Release) -> Read<Vec<PlanStep>> {
     node.items()?.iter().map(read).collect()
 }
 
-fn read_test(node: &Node<'_>, version: KubernetesVersion) -> Read<PlanTest> {
+fn read_test(node: &Node<'_>, version: KubernetesVersion) -> Read<SmokeTest> {
     let mut fields = node.fields()?;
     let name = fields.require("name")?.text()?.to_owned();
     let run = fields.maybe("run", command)?;
@@ -507,7 +518,7 @@ fn read_test(node: &Node<'_>, version: KubernetesVersion) -> Read<PlanTest> {
         Some(steps) => steps::read_plain_steps(&steps, version).map(|_| steps.value.clone())?,
         None => value!([]),
     };
-    Ok(PlanTest { name, steps, run })
+    Ok(SmokeTest { name, steps, run })
 }
 
 /// Reads a command of the team, which a shell runs.
@@ -533,7 +544,7 @@ fn span(node: &Node<'_>) -> Read<Duration> {
 }
 
 /// Writes a duration as plans have it.
-pub(crate) fn written(duration: Duration) -> String {
+pub(crate) fn duration_text(duration: Duration) -> String {
     match duration.as_secs() {
         seconds if seconds > 0 && seconds % 60 == 0 => format!("{}m", seconds / 60),
         seconds => format!("{seconds}s"),

@@ -1,14 +1,14 @@
 //! What people do each day: it must work after an upgrade as it did before.
 
-use crate::simulated::runner::{ClusterCopy, Player};
-use crate::{PlanTest, Staging, UpgradeError};
+use crate::simulated::runner::{ClusterCopy, Runner};
+use crate::{LiveClient, SmokeTest, UpgradeError};
 use document::{Document, DocumentError};
 use object::{ObjectExt, Value, value};
 use report::{Chapter, Code, Finding, ObjectRef, Outcome, Table};
 use scenario::simulation::SimulationError;
 use schema::KubernetesVersion;
 use std::time::Duration;
-use steps::{Action, Step, Target, Tracking};
+use steps::{Action, Step, Target, TrackingClient};
 use view::View;
 
 /// The largest Deployment that is rolled out anew.
@@ -18,23 +18,23 @@ const TEST_MAX: Duration = Duration::from_secs(900);
 
 /// Does what the plan's tests say on the copies without and with the upgrade; what fails only after it is a finding.
 pub(crate) fn compare(
-    player: &Player<'_>,
+    runner: &Runner<'_>,
     chapter: &mut Chapter,
     before: &ClusterCopy,
     after: &ClusterCopy,
 ) -> Result<(), SimulationError> {
-    let tests = &player.plan.tests;
+    let tests = &runner.plan.tests;
     if tests.is_empty() {
         return Ok(());
     }
-    let mut results = player.each(&[before, after], |copy| play(player, copy)).into_iter();
+    let mut results = runner.map_parallel(&[before, after], |copy| run_simulated(runner, copy)).into_iter();
     let mut next = || results.next().expect("each copy has its results");
-    tell(chapter, tests, &next()?, &next()?);
+    report_results(chapter, tests, &next()?, &next()?);
     Ok(())
 }
 
 /// The result of one smoke test.
-pub(crate) enum Verdict {
+pub(crate) enum SmokeTestResult {
     Passed,
     Failed {
         message: String,
@@ -44,19 +44,24 @@ pub(crate) enum Verdict {
 }
 
 /// Writes down what works before and after; what fails only after is a finding.
-pub(crate) fn tell(chapter: &mut Chapter, tests: &[PlanTest], before: &[Verdict], after: &[Verdict]) {
+pub(crate) fn report_results(
+    chapter: &mut Chapter,
+    tests: &[SmokeTest],
+    before: &[SmokeTestResult],
+    after: &[SmokeTestResult],
+) {
     if tests.is_empty() {
         return;
     }
     let mut table = Table::new("What people do each day", ["test", "before", "after"]);
     for ((test, before), after) in tests.iter().zip(before).zip(after) {
-        let word = |verdict: &Verdict| match verdict {
-            Verdict::Passed => "works",
-            Verdict::Failed { .. } => "fails",
-            Verdict::Skipped => "only a real cluster shows it",
+        let word = |result: &SmokeTestResult| match result {
+            SmokeTestResult::Passed => "works",
+            SmokeTestResult::Failed { .. } => "fails",
+            SmokeTestResult::Skipped => "only a real cluster shows it",
         };
         table.row([test.name.as_str(), word(before), word(after)]);
-        if let (Verdict::Passed, Verdict::Failed { message }) = (before, after) {
+        if let (SmokeTestResult::Passed, SmokeTestResult::Failed { message }) = (before, after) {
             let object = ObjectRef::new("", "Test", "", &test.name);
             let title = format!("works before the upgrade, and fails after it: {message}");
             let finding = Finding::new(Code::UPGRADE_TEST_FAILED, Outcome::Fail, object, title);
@@ -67,23 +72,23 @@ pub(crate) fn tell(chapter: &mut Chapter, tests: &[PlanTest], before: &[Verdict]
 }
 
 /// Does what tests say on a real cluster, one after the other, and takes away what they made.
-pub(crate) async fn work<C: Staging>(
+pub(crate) async fn run_live<C: LiveClient>(
     cluster: &C,
-    tests: &[PlanTest],
+    tests: &[SmokeTest],
     version: KubernetesVersion,
-) -> Vec<Verdict> {
-    let mut verdicts = Vec::new();
+) -> Vec<SmokeTestResult> {
+    let mut results = Vec::new();
     for test in tests {
         let result = match &test.run {
-            Some(command) => cluster.run(command, &[]).await.map(|_| ()).map_err(UpgradeError::from),
-            None => try_out(cluster, test, version).await,
+            Some(command) => cluster.run_command(command, &[]).await.map(|_| ()).map_err(UpgradeError::from),
+            None => run_and_clean_up(cluster, test, version).await,
         };
-        verdicts.push(match result {
-            Ok(()) => Verdict::Passed,
-            Err(error) => Verdict::Failed { message: error.to_string() },
+        results.push(match result {
+            Ok(()) => SmokeTestResult::Passed,
+            Err(error) => SmokeTestResult::Failed { message: error.to_string() },
         });
     }
-    verdicts
+    results
 }
 
 /// Reads steps that a plan holds.
@@ -92,25 +97,25 @@ fn read(steps: &Value, version: KubernetesVersion) -> Result<Vec<Step>, Document
 }
 
 /// Does steps of a plan on a real cluster.
-pub(crate) async fn follow<C: Staging>(
+pub(crate) async fn run_steps<C: LiveClient>(
     cluster: &C,
     steps: &Value,
     version: KubernetesVersion,
 ) -> Result<(), UpgradeError> {
-    let tracking = Tracking::new(cluster);
+    let tracking = TrackingClient::new(cluster);
     for step in read(steps, version)? {
         tracking.step(&step).await?;
     }
     Ok(())
 }
 
-async fn try_out<C: Staging>(
+async fn run_and_clean_up<C: LiveClient>(
     cluster: &C,
-    test: &PlanTest,
+    test: &SmokeTest,
     version: KubernetesVersion,
 ) -> Result<(), UpgradeError> {
     let steps = read(&test.steps, version)?;
-    let (tracking, mut made) = (Tracking::new(cluster), Vec::new());
+    let (tracking, mut made) = (TrackingClient::new(cluster), Vec::new());
     let mut result = Ok(());
     for step in &steps {
         if let Action::Create(objects) = &step.action {
@@ -121,27 +126,27 @@ async fn try_out<C: Staging>(
             break;
         }
     }
-    let cleanup = Tracking::protecting_others(cluster, tracking.into_created(), &|_| {});
+    let cleanup = TrackingClient::protecting_others(cluster, tracking.into_created(), &|_| {});
     for (resource, object) in made.into_iter().rev() {
         let (namespace, name) = (object.namespace().to_owned(), object.name().to_owned());
         let target = Target { resource: resource.clone(), namespace, name };
         let gone = Action::Delete { target, propagation: Some("Background"), grace_s: None };
-        result = result.and(steps::act(&cleanup, &gone, TEST_MAX, 0).await);
+        result = result.and(steps::execute(&cleanup, &gone, TEST_MAX, 0).await);
     }
     Ok(result?)
 }
 
 /// Does what the plan's tests say on a copy.
-fn play(player: &Player<'_>, copy: &ClusterCopy) -> Result<Vec<Verdict>, SimulationError> {
-    let tests = &player.plan.tests;
+fn run_simulated(runner: &Runner<'_>, copy: &ClusterCopy) -> Result<Vec<SmokeTestResult>, SimulationError> {
+    let tests = &runner.plan.tests;
     let is_possible =
-        |test: &PlanTest| test.run.is_none() && test.steps.items().iter().all(|step| step["run"].is_null());
+        |test: &SmokeTest| test.run.is_none() && test.steps.items().iter().all(|step| step["run"].is_null());
     let steps = tests.iter().enumerate().filter(|(_, test)| is_possible(test)).flat_map(|(at, test)| {
         let steps = test.steps.items().iter().enumerate();
         steps.map(move |(number, step)| step.clone().with(&["name"], format!("test {at}, step {number}")))
     });
     let length = TEST_MAX * u32::try_from(tests.len()).unwrap_or(u32::MAX);
-    let run = player.play(copy, &steps.collect::<Value>(), &value!([]), length)?;
+    let run = runner.run(copy, &steps.collect::<Value>(), &value!([]), length)?;
     let failure = |at: usize| -> Option<String> {
         let of = format!("test {at}, ");
         run.steps.iter().filter(|step| step.name.starts_with(&of)).find_map(|step| {
@@ -149,18 +154,18 @@ fn play(player: &Player<'_>, copy: &ClusterCopy) -> Result<Vec<Verdict>, Simulat
             step.failure.clone().or_else(unfinished)
         })
     };
-    let verdict = |(at, test): (usize, &PlanTest)| {
+    let result = |(at, test): (usize, &SmokeTest)| {
         if is_possible(test) {
-            failure(at).map_or(Verdict::Passed, |message| Verdict::Failed { message })
+            failure(at).map_or(SmokeTestResult::Passed, |message| SmokeTestResult::Failed { message })
         } else {
-            Verdict::Skipped
+            SmokeTestResult::Skipped
         }
     };
-    Ok(tests.iter().enumerate().map(verdict).collect())
+    Ok(tests.iter().enumerate().map(result).collect())
 }
 
 /// Makes the tests of a plan of a Deployment that is well: it is rolled out anew and scaled, and a Job runs.
-pub(crate) fn tests(view: &View) -> Vec<PlanTest> {
+pub(crate) fn tests(view: &View) -> Vec<SmokeTest> {
     let replicas = |of: &Value| of["spec"]["replicas"].as_i64().unwrap_or(1);
     let is_well = |of: &&Value| {
         (1..=REPLICAS_MAX).contains(&replicas(of))
@@ -195,7 +200,7 @@ pub(crate) fn tests(view: &View) -> Vec<PlanTest> {
     let complete =
         value!({"kind": "Job", "namespace": namespace, "name": "seaworthy-test", "condition": "Complete"});
     let test =
-        |name: String, steps: Vec<Value>| PlanTest { name, steps: steps.into_iter().collect(), run: None };
+        |name: String, steps: Vec<Value>| SmokeTest { name, steps: steps.into_iter().collect(), run: None };
     let of = chosen.full_name();
     let now = replicas(chosen);
     vec![

@@ -9,7 +9,7 @@ use crate::managers::creator;
 use crate::rbac;
 
 /// Resources whose objects come and go while nobody changes the cluster: what happens in it, and what controllers keep.
-const COMING_AND_GOING: [&str; 16] = [
+const TRANSIENT: [&str; 16] = [
     "certificatesigningrequests.certificates.k8s.io",
     "componentstatuses",
     "controllerrevisions.apps",
@@ -29,7 +29,7 @@ const COMING_AND_GOING: [&str; 16] = [
 ];
 
 /// Tells whether somebody may have wanted an object: it belongs to no other, and is none that every namespace has.
-pub(crate) fn is_wanted(resource: &str, object: &Value) -> bool {
+pub(crate) fn is_declarable(resource: &str, object: &Value) -> bool {
     let is_of_namespace = matches!(
         (object.kind(), object.name()),
         ("ConfigMap", "kube-root-ca.crt") | ("ServiceAccount", "default")
@@ -39,16 +39,16 @@ pub(crate) fn is_wanted(resource: &str, object: &Value) -> bool {
             object["type"].str(),
             "bootstrap.kubernetes.io/token" | "helm.sh/release.v1" | "kubernetes.io/service-account-token"
         );
-    !COMING_AND_GOING.contains(&resource) && !is_of_namespace && !is_token && object.owners().next().is_none()
+    !TRANSIENT.contains(&resource) && !is_of_namespace && !is_token && object.owners().next().is_none()
 }
 
 /// Finds the objects that came since an earlier view, as far as that view could have held them.
-pub fn came_since(earlier: &View, running: &View) -> Vec<Finding> {
+pub fn added_since(earlier: &View, running: &View) -> Vec<Finding> {
     let mut found = Vec::new();
     for (resource, object) in running.snapshot().iter() {
         let is_new = earlier.get(resource, object.namespace(), object.name()).is_none()
             && earlier.readable_in(resource, object.namespace()).is_ok();
-        if !is_new || !is_wanted(&resource.to_string(), object) {
+        if !is_new || !is_declarable(&resource.to_string(), object) {
             continue;
         }
         let by = creator(object).map_or(String::new(), |by| format!("; by {by}"));

@@ -6,9 +6,9 @@ use object::{ObjectExt, Value};
 use report::{CheckResult, Code, Finding, Looked, ObjectRef, Rule};
 use view::View;
 
-use crate::declared::{in_namespace, wishes};
+use crate::declared::{desired_state, in_namespace};
 use crate::fields::{Difference, differences};
-use crate::normalizer::{Kind, NormalizeError, Scratch, kind_of};
+use crate::normalizer::{NormalizeError, Normalizer, ResourceInfo, resource_of};
 use crate::{Declaration, policies, rbac};
 
 // The rules, most severe first. docs/cli.md describes them.
@@ -39,15 +39,15 @@ pub(crate) const OBJECT_NEW: Rule = Rule::new(Code::OBJECT_NEW)
 const NAMED_MAX: usize = 3;
 
 /// Compares declarations with what runs.
-pub fn judge(declared: &[Declaration], running: &View) -> CheckResult {
-    let scratch = Scratch::of(running);
+pub fn compare(declared: &[Declaration], running: &View) -> CheckResult {
+    let normalizer = Normalizer::of(running);
     let mut findings = Vec::new();
     let mut looked_at: BTreeMap<String, usize> = BTreeMap::new();
     // By the reason, the objects that could not be looked for, and those that no server would store.
     let (mut unknown, mut as_written) = (ByReason::new(), ByReason::new());
     for declaration in declared {
         let object = &declaration.object;
-        let Some(kind) = kind_of(running, object) else {
+        let Some(kind) = resource_of(running, object) else {
             let why = format!("the cluster has no kind {} of {}", object.kind(), object.api_version());
             unknown.entry(why).or_default().push(object.full_name());
             continue;
@@ -68,18 +68,18 @@ pub fn judge(declared: &[Declaration], running: &View) -> CheckResult {
             continue;
         };
         *looked_at.entry(resource.to_string()).or_default() += 1;
-        let found = &*scratch.held(found);
-        let stored = stored(&scratch, declaration, object, &kind, found).unwrap_or_else(|why| {
+        let found = &*normalizer.normalize_running(found);
+        let stored = stored(&normalizer, declaration, object, &kind, found).unwrap_or_else(|why| {
             as_written.entry(why.to_string()).or_default().push(ObjectRef::of(object).to_string());
             object.clone()
         });
         let differences = differences(declaration, &stored, found, running);
         findings.extend(changed(declaration, &stored, found, &differences));
     }
-    let notes = told(&as_written)
+    let notes = summarize(&as_written)
         .map(|(who, why)| format!("{who}: compared as written, for an API server would refuse it: {why}"));
     CheckResult::new("drift", "drift", "what runs is what was declared")
-        .with_errors(told(&unknown).map(|(who, why)| format!("{who}: {why}")))
+        .with_errors(summarize(&unknown).map(|(who, why)| format!("{who}: {why}")))
         .with_notes(notes)
         .with_looked_at(looked_at.into_iter().map(|(resource, count)| Looked::new(resource, count).judged()))
         .with_findings(findings)
@@ -89,7 +89,7 @@ pub fn judge(declared: &[Declaration], running: &View) -> CheckResult {
 type ByReason = BTreeMap<String, Vec<String>>;
 
 /// Gives who it is, the others counted, and the reason.
-fn told(reasons: &ByReason) -> impl Iterator<Item = (String, &str)> {
+fn summarize(reasons: &ByReason) -> impl Iterator<Item = (String, &str)> {
     reasons.iter().map(|(why, names)| {
         let more = names.len() - 1;
         let who = if more == 0 { names[0].clone() } else { format!("{} and {more} more", names[0]) };
@@ -103,13 +103,17 @@ fn is_elsewhere(object: &Value, only: &str) -> bool {
 
 /// Gives a declared object as it would be stored.
 fn stored(
-    scratch: &Scratch,
+    normalizer: &Normalizer,
     declaration: &Declaration,
     object: &Value,
-    kind: &Kind,
+    kind: &ResourceInfo,
     running: &Value,
 ) -> Result<Value, NormalizeError> {
-    if declaration.is_whole { Ok(object.clone()) } else { scratch.stored(&wishes(object), kind, running) }
+    if declaration.is_snapshot {
+        Ok(object.clone())
+    } else {
+        normalizer.stored(&desired_state(object), kind, running)
+    }
 }
 
 /// Begins a finding with what its rule says.
@@ -125,8 +129,8 @@ fn gone(declaration: &Declaration, object: &Value) -> Option<Finding> {
         return None;
     }
     let rule = if policies::is_guard(object.kind()) { &POLICY_WEAKENED } else { &OBJECT_GONE };
-    let whole = if declaration.is_whole { " any more: it is in" } else { ", declared by" };
-    let title = format!("does not exist{whole} {}", declaration.place);
+    let whole = if declaration.is_snapshot { " any more: it is in" } else { ", declared by" };
+    let title = format!("does not exist{whole} {}", declaration.location);
     Some(finding(rule, object, title))
 }
 
@@ -141,7 +145,7 @@ fn changed(
     }
     let kind = running.kind();
     let right = rbac::widened(stored, running);
-    let is_any = |is_so: fn(&str, &Difference) -> bool| differences.iter().any(|of| is_so(kind, of));
+    let is_any = |applies: fn(&str, &Difference) -> bool| differences.iter().any(|of| applies(kind, of));
     let rule = match &right {
         Some(_) => &RIGHTS_WIDENED,
         None if is_any(policies::is_weaker) => &POLICY_WEAKENED,
@@ -149,7 +153,7 @@ fn changed(
         None => &OBJECT_CHANGED,
     };
     let mut parts: Vec<String> =
-        differences.iter().take(NAMED_MAX).map(|of| of.sentence(declaration.is_whole)).collect();
+        differences.iter().take(NAMED_MAX).map(|of| of.sentence(declaration.is_snapshot)).collect();
     if differences.len() > NAMED_MAX {
         parts.push(format!("{} more fields", differences.len() - NAMED_MAX));
     }
@@ -161,6 +165,6 @@ fn changed(
     if !writers.is_empty() {
         title.push_str(&format!("; by {}", writers.join(", ")));
     }
-    let found = finding(rule, running, title).remedy(format!("compare with {}", declaration.place));
+    let found = finding(rule, running, title).remedy(format!("compare with {}", declaration.location));
     Some(differences.iter().fold(found, |found, of| found.evidence(of.evidence.clone())))
 }

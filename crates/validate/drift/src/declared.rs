@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use std::fmt::Display;
 use view::View;
 
-use crate::added::is_wanted;
-use crate::normalizer::{Kind, kind_of};
+use crate::added::is_declarable;
+use crate::normalizer::{ResourceInfo, resource_of};
 
 const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
 
@@ -16,23 +16,23 @@ pub struct Declaration {
     /// The object.
     pub object: Value,
     /// Where it was declared, in words.
-    pub place: String,
+    pub location: String,
     /// Whether it is the whole object of an earlier moment, so that nothing is left to defaults or controllers.
-    pub is_whole: bool,
+    pub is_snapshot: bool,
     /// What the cluster's own API server makes of it when it is applied to what runs, if it was asked.
     pub merged: Option<Value>,
 }
 
 impl Declaration {
     /// Declares an object by a manifest.
-    pub fn new(object: Value, place: impl Into<String>) -> Self {
-        Self { object, place: place.into(), is_whole: false, merged: None }
+    pub fn new(object: Value, location: impl Into<String>) -> Self {
+        Self { object, location: location.into(), is_snapshot: false, merged: None }
     }
 }
 
 /// Gives what a cluster itself knows of what was declared: the manifests of its Helm releases, and what `kubectl apply`
 /// last sent. What of it cannot be read is told in words.
-pub fn known_to_cluster(view: &View) -> (Vec<Declaration>, Vec<String>) {
+pub fn declared_in_cluster(view: &View) -> (Vec<Declaration>, Vec<String>) {
     let (mut declared, mut unreadable) = (Vec::new(), Vec::new());
     for secret in view.list("secrets") {
         let release = &secret["release"];
@@ -43,14 +43,15 @@ pub fn known_to_cluster(view: &View) -> (Vec<Declaration>, Vec<String>) {
         if let Some(why) = release["error"].as_str() {
             unreadable.push(format!("{name} cannot be read: {why}"));
         }
-        let place = format!("{name}, revision {}", release["revision"].int());
+        let location = format!("{name}, revision {}", release["revision"].int());
         for object in release["objects"].items() {
             let mut object = object.clone();
-            if object.namespace().is_empty() && kind_of(view, &object).is_some_and(|kind| kind.is_namespaced)
+            if object.namespace().is_empty()
+                && resource_of(view, &object).is_some_and(|kind| kind.is_namespaced)
             {
                 object.set(&["metadata", "namespace"], secret.namespace());
             }
-            declared.push(Declaration::new(object, &*place));
+            declared.push(Declaration::new(object, &*location));
         }
     }
     for (_, object) in view.snapshot().iter() {
@@ -73,31 +74,33 @@ pub fn known_to_cluster(view: &View) -> (Vec<Declaration>, Vec<String>) {
 }
 
 /// Gives what an earlier view holds and somebody may have wanted.
-pub fn known_earlier(view: &View) -> Vec<Declaration> {
-    let place = format!("the cluster as it was at {}", view.now());
-    let wanted = view.snapshot().iter().filter(|(resource, object)| is_wanted(&resource.to_string(), object));
+pub fn declared_by_snapshot(view: &View) -> Vec<Declaration> {
+    let location = format!("the cluster as it was at {}", view.now());
+    let wanted =
+        view.snapshot().iter().filter(|(resource, object)| is_declarable(&resource.to_string(), object));
     let whole = |(_, object): (_, &Value)| Declaration {
-        is_whole: true,
-        ..Declaration::new(object.clone(), &*place)
+        is_snapshot: true,
+        ..Declaration::new(object.clone(), &*location)
     };
     wanted.map(whole).collect()
 }
 
 /// Gives what the cluster's own API server can be asked to merge into what runs: the place in the list, the resource and
 /// the object. Secrets are not among it, for their values are not known here.
-pub fn to_be_merged(declared: &[Declaration], view: &View) -> Vec<(usize, GroupVersionResource, Value)> {
+pub fn dry_run_requests(declared: &[Declaration], view: &View) -> Vec<(usize, GroupVersionResource, Value)> {
     let of = |(at, declaration): (usize, &Declaration)| {
         let object = &declaration.object;
-        let kind = kind_of(view, object).filter(|_| !declaration.is_whole && object.kind() != "Secret")?;
+        let kind =
+            resource_of(view, object).filter(|_| !declaration.is_snapshot && object.kind() != "Secret")?;
         let object = in_namespace(view, &kind, object);
         let running = view.get(&kind.resource.group_resource(), object.namespace(), object.name())?;
         let is_alike = running["apiVersion"] == object["apiVersion"];
-        is_alike.then(|| (at, kind.resource, wishes(&object)))
+        is_alike.then(|| (at, kind.resource, desired_state(&object)))
     };
     declared.iter().enumerate().filter_map(of).collect()
 }
 
-/// Stores the responses to the [`to_be_merged`], each with the index of its declaration. Returns a note if any failed.
+/// Stores the responses to the [`dry_run_requests`], each with the index of its declaration. Returns a note if any failed.
 pub fn record_dry_runs<E: Display>(
     declared: &mut [Declaration],
     responses: impl ExactSizeIterator<Item = (usize, Result<Value, E>)>,
@@ -118,7 +121,7 @@ pub fn record_dry_runs<E: Display>(
 }
 
 /// Gives an object as it lies in the cluster: in the namespace that is looked at where it names none.
-pub(crate) fn in_namespace(view: &View, kind: &Kind, object: &Value) -> Value {
+pub(crate) fn in_namespace(view: &View, kind: &ResourceInfo, object: &Value) -> Value {
     let mut object = object.clone();
     if !kind.is_namespaced {
         object.remove(&["metadata", "namespace"]);
@@ -143,7 +146,7 @@ const METADATA: [&str; 10] = [
 ];
 
 /// Annotations and labels that say what happened to an object and who looks after it, and change nothing about it.
-const RECORDS: [&str; 14] = [
+const BOOKKEEPING: [&str; 14] = [
     LAST_APPLIED,
     "argocd.argoproj.io/",
     "autoscaling.alpha.kubernetes.io/",
@@ -161,16 +164,16 @@ const RECORDS: [&str; 14] = [
 ];
 
 /// Gives an object without what is nobody's wish: its status, and what records its history.
-pub(crate) fn wishes(object: &Value) -> Value {
+pub(crate) fn desired_state(object: &Value) -> Value {
     let mut object = object.clone();
     object.remove(&["status"]);
     for field in METADATA {
         object.remove(&["metadata", field]);
     }
-    for place in [&["metadata"][..], &["spec", "template", "metadata"]] {
+    for location in [&["metadata"][..], &["spec", "template", "metadata"]] {
         for field in ["annotations", "labels"] {
-            let is_record = |key: &&Key| RECORDS.iter().any(|record| key.as_str().starts_with(record));
-            let path: Vec<&str> = place.iter().copied().chain([field]).collect();
+            let is_record = |key: &&Key| BOOKKEEPING.iter().any(|record| key.as_str().starts_with(record));
+            let path: Vec<&str> = location.iter().copied().chain([field]).collect();
             let records: Vec<Key> =
                 object.at(&path).entries().map(|(key, _)| key).filter(is_record).cloned().collect();
             for record in &records {

@@ -6,8 +6,8 @@ use report::Evidence;
 use view::View;
 
 use crate::Declaration;
-use crate::declared::wishes;
-use crate::managers::{Writer, writer};
+use crate::declared::desired_state;
+use crate::managers::{FieldManager, last_manager};
 
 /// One field that is not as it was declared.
 #[derive(Clone, Debug)]
@@ -15,7 +15,7 @@ pub(crate) struct Difference {
     /// The names of the fields that lead to it, without the items of lists.
     pub(crate) fields: Vec<String>,
     /// The same for people: `spec.containers[name=web].image`.
-    pub(crate) place: String,
+    pub(crate) location: String,
     /// The two values, with their secrets masked.
     pub(crate) declared: Option<Value>,
     pub(crate) runs: Option<Value>,
@@ -24,7 +24,7 @@ pub(crate) struct Difference {
 }
 
 /// The longest a value is shown, in letters.
-const VALUE_LETTERS_MAX: usize = 60;
+const VALUE_CHARACTERS_MAX: usize = 60;
 
 fn short(value: &Value) -> String {
     part(&value.to_string(), 0)
@@ -32,8 +32,8 @@ fn short(value: &Value) -> String {
 
 /// Gives a part of a text, from a letter on.
 fn part(text: &str, from: usize) -> String {
-    let shown: String = text.chars().skip(from).take(VALUE_LETTERS_MAX).collect();
-    let more = if text.chars().count() > from + VALUE_LETTERS_MAX { "…" } else { "" };
+    let shown: String = text.chars().skip(from).take(VALUE_CHARACTERS_MAX).collect();
+    let more = if text.chars().count() > from + VALUE_CHARACTERS_MAX { "…" } else { "" };
     format!("{}{shown}{more}", if from > 0 { "…" } else { "" })
 }
 
@@ -41,13 +41,13 @@ fn part(text: &str, from: usize) -> String {
 fn short_both(one: &Value, other: &Value) -> (String, String) {
     let (one, other) = (one.to_string(), other.to_string());
     let alike = one.chars().zip(other.chars()).take_while(|(a, b)| a == b).count();
-    let is_long = one.chars().count().max(other.chars().count()) > VALUE_LETTERS_MAX;
-    let from = if is_long { alike.saturating_sub(VALUE_LETTERS_MAX / 3) } else { 0 };
+    let is_long = one.chars().count().max(other.chars().count()) > VALUE_CHARACTERS_MAX;
+    let from = if is_long { alike.saturating_sub(VALUE_CHARACTERS_MAX / 3) } else { 0 };
     (part(&one, from), part(&other, from))
 }
 
 impl Difference {
-    fn of(change: &Change<'_>, [old, new]: [&Value; 2], by: Option<Writer<'_>>) -> Self {
+    fn of(change: &Change<'_>, [old, new]: [&Value; 2], by: Option<FieldManager<'_>>) -> Self {
         let field = |step: &Step<'_>| match step {
             Step::Field(name) => Some((*name).to_owned()),
             Step::Item { .. } => None,
@@ -60,7 +60,7 @@ impl Difference {
         let evidence = evidence.expected(text(declared.as_ref()));
         Self {
             fields: change.path.iter().filter_map(field).collect(),
-            place: change.place(),
+            location: change.place(),
             declared,
             runs,
             evidence: by.iter().fold(evidence, |evidence, by| evidence.by(by)),
@@ -69,16 +69,16 @@ impl Difference {
     }
 
     /// Says what differs, in words that fit a declaration or an earlier moment: `spec.replicas is 0, declared 3`.
-    pub(crate) fn sentence(&self, is_whole: bool) -> String {
-        let (place, declared) = (&self.place, if is_whole { "before" } else { "declared" });
+    pub(crate) fn sentence(&self, is_snapshot: bool) -> String {
+        let (location, declared) = (&self.location, if is_snapshot { "before" } else { "declared" });
         match (&self.declared, &self.runs) {
-            (Some(wanted), Some(runs)) if wanted == runs => format!("{place} differs in a secret value"),
+            (Some(wanted), Some(runs)) if wanted == runs => format!("{location} differs in a secret value"),
             (Some(wanted), Some(runs)) => {
                 let (runs, wanted) = short_both(runs, wanted);
-                format!("{place} is {runs}, {declared} {wanted}")
+                format!("{location} is {runs}, {declared} {wanted}")
             }
-            (Some(wanted), None) => format!("{place} is gone, {declared} {}", short(wanted)),
-            (None, runs) => format!("{place} was added: {}", runs.as_ref().map_or(String::new(), short)),
+            (Some(wanted), None) => format!("{location} is gone, {declared} {}", short(wanted)),
+            (None, runs) => format!("{location} was added: {}", runs.as_ref().map_or(String::new(), short)),
         }
     }
 }
@@ -90,20 +90,20 @@ pub(crate) fn differences(
     running: &Value,
     view: &View,
 ) -> Vec<Difference> {
-    let runs = wishes(running);
+    let runs = desired_state(running);
     let knows_writers = !running["metadata"]["managedFields"].is_empty();
-    let compare = |expected: &Value, is_drift: &dyn Fn(&Change<'_>, Option<Writer<'_>>) -> bool| {
-        let expected = wishes(expected);
+    let compare = |expected: &Value, is_drift: &dyn Fn(&Change<'_>, Option<FieldManager<'_>>) -> bool| {
+        let expected = desired_state(expected);
         let mut found = Vec::new();
-        for change in changes(&expected, &runs).into_iter().flat_map(one_by_one) {
-            let by = change.new.and_then(|_| writer(running, &change.path));
-            if !is_controllers(view, running, &change) && is_drift(&change, by) {
+        for change in changes(&expected, &runs).into_iter().flat_map(split_added_map) {
+            let by = change.new.and_then(|_| last_manager(running, &change.path));
+            if !is_controller_managed(view, running, &change) && is_drift(&change, by) {
                 found.push(Difference::of(&change, [&expected, &runs], by));
             }
         }
         found
     };
-    if declaration.is_whole {
+    if declaration.is_snapshot {
         return compare(stored, &|change, by| match by {
             Some(by) => !by.is_kubernetes(),
             // What nobody wrote was given when the object was admitted; who takes away leaves no name.
@@ -117,18 +117,18 @@ pub(crate) fn differences(
     let is_tracking =
         |change: &Change<'_>| change.path.last() == Some(&Step::Field("app.kubernetes.io/instance"));
     let added = compare(stored, &|change, by| {
-        !is_declared(change) && !is_tracking(change) && by.map_or(is_replicas(change), |by| by.is_hand())
+        !is_declared(change) && !is_tracking(change) && by.map_or(is_replicas(change), |by| by.is_user())
     });
     declared.into_iter().chain(added).collect()
 }
 
 /// Takes a map that was added apart into its fields, for each may have another writer.
-fn one_by_one(change: Change<'_>) -> Vec<Change<'_>> {
+fn split_added_map(change: Change<'_>) -> Vec<Change<'_>> {
     match (change.old, change.new) {
         (None, Some(Value::Map(added))) if !added.is_empty() => {
             let fields = added.iter().flat_map(|(name, value)| {
                 let path = change.path.iter().copied().chain([Step::Field(name.as_str())]).collect();
-                one_by_one(Change { path, old: None, new: Some(value) })
+                split_added_map(Change { path, old: None, new: Some(value) })
             });
             fields.collect()
         }
@@ -154,7 +154,7 @@ fn is_replicas(change: &Change<'_>) -> bool {
 
 /// Tells whether a field belongs to a controller whatever was declared: replicas that are scaled automatically, and
 /// authorities of certificates, which are filled in.
-fn is_controllers(view: &View, object: &Value, change: &Change<'_>) -> bool {
+fn is_controller_managed(view: &View, object: &Value, change: &Change<'_>) -> bool {
     let is_target = |scaler: &Value| {
         let target = &scaler["spec"]["scaleTargetRef"];
         target["name"] == object.name() && target["kind"] == object.kind()

@@ -1,10 +1,10 @@
 //! What was declared against what runs: which fields differ, who wrote them, and what weakens the cluster.
 //!
 //! A [`Declaration`] is an object as somebody wanted it: a manifest, what `kubectl apply` last sent, a Helm release's
-//! manifest, or the object as an earlier dump shows it. [`judge`] compares each with the object that runs.
+//! manifest, or the object as an earlier dump shows it. [`compare`] compares each with the object that runs.
 //!
 //! A declared manifest lacks the defaults, and writes amounts as people do. So it is first given the form in which an API
-//! server stores it, by one of our own, and by the cluster's own where the caller asks it ([`to_be_merged`]).
+//! server stores it, by one of our own, and by the cluster's own where the caller asks it ([`dry_run_requests`]).
 //!
 //! ```
 //! use drift::{Declaration, judge};
@@ -31,6 +31,8 @@ mod normalizer;
 mod policies;
 mod rbac;
 
-pub use added::came_since;
-pub use compare::judge;
-pub use declared::{Declaration, known_earlier, known_to_cluster, record_dry_runs, to_be_merged};
+pub use added::added_since;
+pub use compare::compare;
+pub use declared::{
+    Declaration, declared_by_snapshot, declared_in_cluster, dry_run_requests, record_dry_runs,
+};

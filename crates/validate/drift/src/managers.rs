@@ -7,7 +7,7 @@ use std::fmt;
 
 /// Who wrote a field last.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Writer<'a> {
+pub(crate) struct FieldManager<'a> {
     manager: &'a str,
     time: &'a str,
     /// Whether it applied the field, and so declared it.
@@ -16,7 +16,7 @@ pub(crate) struct Writer<'a> {
 
 /// How the names begin of programs by which people and pipelines write. All others are taken for controllers where
 /// nothing was declared.
-const HANDS: [&str; 22] = [
+const USER_TOOLS: [&str; 22] = [
     "Ansible",
     "argocd",
     "curl",
@@ -42,7 +42,7 @@ const HANDS: [&str; 22] = [
 ];
 
 /// Kubernetes's own programs: what they write is no change of anybody's.
-const OWN: [&str; 8] = [
+const KUBERNETES_COMPONENTS: [&str; 8] = [
     "cloud-controller-manager",
     "cluster-autoscaler",
     "kube-apiserver",
@@ -53,23 +53,23 @@ const OWN: [&str; 8] = [
     "kubelet",
 ];
 
-impl<'a> Writer<'a> {
+impl<'a> FieldManager<'a> {
     fn of(entry: &'a Value) -> Self {
         let applies = entry["operation"] == "Apply";
         Self { manager: entry["manager"].str(), time: entry["time"].str(), applies }
     }
 
     /// Tells whether somebody meant it: a person, a pipeline, or whoever applies a declaration of their own.
-    pub(crate) fn is_hand(&self) -> bool {
-        self.applies || self.manager == "oc" || HANDS.iter().any(|name| self.manager.starts_with(name))
+    pub(crate) fn is_user(&self) -> bool {
+        self.applies || self.manager == "oc" || USER_TOOLS.iter().any(|name| self.manager.starts_with(name))
     }
 
     pub(crate) fn is_kubernetes(&self) -> bool {
-        OWN.contains(&self.manager)
+        KUBERNETES_COMPONENTS.contains(&self.manager)
     }
 }
 
-impl fmt::Display for Writer<'_> {
+impl fmt::Display for FieldManager<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.manager)?;
         if self.time.is_empty() { Ok(()) } else { write!(f, " at {}", self.time) }
@@ -77,22 +77,22 @@ impl fmt::Display for Writer<'_> {
 }
 
 /// Gives who wrote an object first, if its managed fields say so.
-pub(crate) fn creator(object: &Value) -> Option<Writer<'_>> {
+pub(crate) fn creator(object: &Value) -> Option<FieldManager<'_>> {
     let entries = object["metadata"]["managedFields"].items().iter();
     entries
         .filter(|entry| entry["subresource"].is_null())
         .min_by_key(|entry| entry["time"].str())
-        .map(Writer::of)
+        .map(FieldManager::of)
 }
 
 /// Gives who wrote a field of an object last, if its managed fields say so.
-pub(crate) fn writer<'a>(object: &'a Value, path: &[Step<'_>]) -> Option<Writer<'a>> {
+pub(crate) fn last_manager<'a>(object: &'a Value, path: &[Step<'_>]) -> Option<FieldManager<'a>> {
     let (group, version) = split_api_version(object.api_version());
     let ty = Schema::for_version(KubernetesVersion::LATEST).type_for_kind(group, version, object.kind());
     let entries = object["metadata"]["managedFields"].items().iter();
     let owners = entries.filter(|entry| owns(&entry["fieldsV1"], ty, object, path));
     // Times are written alike, so their texts compare as they do.
-    owners.max_by_key(|entry| entry["time"].str()).map(Writer::of)
+    owners.max_by_key(|entry| entry["time"].str()).map(FieldManager::of)
 }
 
 /// Follows a path through a set of fields and the object side by side.
@@ -100,7 +100,7 @@ fn owns(fields: &Value, ty: Option<TypeRef<'_>>, object: &Value, path: &[Step<'_
     let Some((step, rest)) = path.split_first() else { return true };
     // Of what is written whole the set names nothing below; of other fields it names what is there.
     if fields.is_empty() {
-        return is_whole(ty, object);
+        return is_atomic(ty, object);
     }
     match step {
         Step::Field(name) => {
@@ -125,7 +125,7 @@ fn owns(fields: &Value, ty: Option<TypeRef<'_>>, object: &Value, path: &[Step<'_
 }
 
 /// Tells whether a value is replaced as a whole: what no schema describes is if it is a list.
-fn is_whole(ty: Option<TypeRef<'_>>, value: &Value) -> bool {
+fn is_atomic(ty: Option<TypeRef<'_>>, value: &Value) -> bool {
     match ty {
         Some(ty) if matches!(ty.form(), Form::List(_)) => ty.list_type() == ListType::Atomic,
         Some(ty) => ty.is_atomic(),
@@ -154,7 +154,10 @@ mod tests {
             let before = object.clone().with(path, changed);
             let changes = diff::changes(&before, &object);
             assert_eq!(changes.len(), 1);
-            assert_eq!(writer(&object, &changes[0].path).map(|writer| writer.manager), expected);
+            assert_eq!(
+                last_manager(&object, &changes[0].path).map(|last_manager| last_manager.manager),
+                expected
+            );
         };
         check(&["spec", "replicas"], value!(1), Some("autoscaler"));
         check(&["spec", "args"], value!(["a", "c"]), Some("kubectl"));
@@ -168,7 +171,7 @@ mod tests {
         let emptied =
             |fields: Value| value!({"metadata": {"managedFields": [entry("a", "", fields)]}, "x": {"y": 1}});
         let change = diff::Change { path: vec![Step::Field("x"), Step::Field("y")], old: None, new: None };
-        assert!(writer(&emptied(value!({"f:x": {}})), &change.path).is_none());
-        assert!(writer(&emptied(value!({"f:x": {"f:y": {}}})), &change.path).is_some());
+        assert!(last_manager(&emptied(value!({"f:x": {}})), &change.path).is_none());
+        assert!(last_manager(&emptied(value!({"f:x": {"f:y": {}}})), &change.path).is_some());
     }
 }

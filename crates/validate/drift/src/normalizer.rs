@@ -11,13 +11,13 @@ use std::cell::RefCell;
 use std::collections::BTreeSet;
 use view::View;
 
-use crate::declared::wishes;
+use crate::declared::desired_state;
 
-const DEFINITIONS: &str = "customresourcedefinitions.apiextensions.k8s.io";
+const CRDS: &str = "customresourcedefinitions.apiextensions.k8s.io";
 
 /// A server that knows the kinds of a cluster and holds none of its objects.
 #[derive(Debug)]
-pub(crate) struct Scratch {
+pub(crate) struct Normalizer {
     server: Server,
     driver: MemoryDriver,
     namespaces: RefCell<BTreeSet<String>>,
@@ -35,25 +35,25 @@ pub(crate) enum NormalizeError {
 
 /// Where the objects of a kind are found.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) struct Kind {
+pub(crate) struct ResourceInfo {
     pub(crate) resource: GroupVersionResource,
     pub(crate) is_namespaced: bool,
 }
 
 /// Finds the kind of an object among those of Kubernetes and those that the cluster defines.
-pub(crate) fn kind_of(view: &View, object: &Value) -> Option<Kind> {
+pub(crate) fn resource_of(view: &View, object: &Value) -> Option<ResourceInfo> {
     let (group, version) = split_api_version(object.api_version());
     let schema = Schema::for_version(version_of(view));
     if let Some(resource) = schema.resource_for_kind(group, version, object.kind()) {
         let name = GroupVersionResource::new(group, version, &resource.plural);
-        return Some(Kind { resource: name, is_namespaced: resource.namespaced });
+        return Some(ResourceInfo { resource: name, is_namespaced: resource.namespaced });
     }
     let is_its = |definition: &&Value| {
         definition["spec"]["group"] == group && definition["spec"]["names"]["kind"] == object.kind()
     };
-    let spec = &view.list(DEFINITIONS).find(is_its)?["spec"];
+    let spec = &view.list(CRDS).find(is_its)?["spec"];
     let resource = GroupVersionResource::new(group, version, spec["names"]["plural"].str());
-    Some(Kind { resource, is_namespaced: spec["scope"] == "Namespaced" })
+    Some(ResourceInfo { resource, is_namespaced: spec["scope"] == "Namespaced" })
 }
 
 /// Gives the release whose kinds and defaults hold for a cluster: the nearest to its own, or the latest if that is unknown.
@@ -62,7 +62,7 @@ fn version_of(view: &View) -> KubernetesVersion {
     version.map_or(KubernetesVersion::LATEST, ClusterVersion::nearest_supported)
 }
 
-impl Scratch {
+impl Normalizer {
     /// Makes a server with the version and the definitions of a cluster.
     pub(crate) fn of(view: &View) -> Self {
         // What admission adds depends on the cluster's other objects, and is nobody's wish.
@@ -74,16 +74,17 @@ impl Scratch {
         let driver = MemoryDriver::new(view.now());
         let definitions =
             GroupVersionResource::new("apiextensions.k8s.io", "v1", "customresourcedefinitions");
-        for definition in view.list(DEFINITIONS) {
-            driver.handle(&server, Request::create(&definitions, wishes(definition)));
+        for definition in view.list(CRDS) {
+            driver.handle(&server, Request::create(&definitions, desired_state(definition)));
         }
         Self { server, driver, namespaces: RefCell::default() }
     }
 
     /// Gives an object that runs as a cluster holds it, should it come from a manifest that never was in one.
-    pub(crate) fn held<'a>(&self, running: &'a Value) -> Cow<'a, Value> {
-        let held = (!was_stored(running)).then(|| self.server.restored(running.clone(), self.driver.now()));
-        held.and_then(Result::ok).map_or(Cow::Borrowed(running), Cow::Owned)
+    pub(crate) fn normalize_running<'a>(&self, running: &'a Value) -> Cow<'a, Value> {
+        let normalize_running =
+            (!was_stored(running)).then(|| self.server.restored(running.clone(), self.driver.now()));
+        normalize_running.and_then(Result::ok).map_or(Cow::Borrowed(running), Cow::Owned)
     }
 
     /// Gives a declared object as it would be stored, in the version of one that runs.
@@ -93,7 +94,7 @@ impl Scratch {
     pub(crate) fn stored(
         &self,
         declared: &Value,
-        kind: &Kind,
+        kind: &ResourceInfo,
         running: &Value,
     ) -> Result<Value, NormalizeError> {
         let (namespace, name) = (declared.namespace(), declared.name());

@@ -5,7 +5,7 @@ use object::{Quantity, Value};
 use crate::fields::Difference;
 
 /// Which change of a field makes a guard weaker.
-enum Weaker {
+enum Weakening {
     /// From an earlier one of these values to a later one; an absent value counts as the last.
     Later(&'static [&'static str]),
     /// If something goes.
@@ -19,23 +19,23 @@ enum Weaker {
 }
 
 /// Kind, field and what makes it weaker.
-const GUARDS: [(&str, &[&str], Weaker); 13] = [
-    ("LimitRange", &["spec", "limits"], Weaker::Any),
-    ("MutatingWebhookConfiguration", &["webhooks", "failurePolicy"], Weaker::Later(&["Fail", "Ignore"])),
-    ("MutatingWebhookConfiguration", &["webhooks"], Weaker::Less),
+const GUARDS: [(&str, &[&str], Weakening); 13] = [
+    ("LimitRange", &["spec", "limits"], Weakening::Any),
+    ("MutatingWebhookConfiguration", &["webhooks", "failurePolicy"], Weakening::Later(&["Fail", "Ignore"])),
+    ("MutatingWebhookConfiguration", &["webhooks"], Weakening::Less),
     ("Namespace", &["metadata", "labels", "pod-security.kubernetes.io/enforce"], LEVELS),
-    ("NetworkPolicy", &["spec", "egress"], Weaker::More),
-    ("NetworkPolicy", &["spec", "ingress"], Weaker::More),
-    ("NetworkPolicy", &["spec", "policyTypes"], Weaker::Less),
-    ("ResourceQuota", &["spec", "hard"], Weaker::Larger),
-    ("ValidatingAdmissionPolicy", &["spec", "failurePolicy"], Weaker::Later(&["Fail", "Ignore"])),
-    ("ValidatingAdmissionPolicy", &["spec", "validations"], Weaker::Less),
-    ("ValidatingAdmissionPolicyBinding", &["spec", "validationActions"], Weaker::Less),
-    ("ValidatingWebhookConfiguration", &["webhooks", "failurePolicy"], Weaker::Later(&["Fail", "Ignore"])),
-    ("ValidatingWebhookConfiguration", &["webhooks"], Weaker::Less),
+    ("NetworkPolicy", &["spec", "egress"], Weakening::More),
+    ("NetworkPolicy", &["spec", "ingress"], Weakening::More),
+    ("NetworkPolicy", &["spec", "policyTypes"], Weakening::Less),
+    ("ResourceQuota", &["spec", "hard"], Weakening::Larger),
+    ("ValidatingAdmissionPolicy", &["spec", "failurePolicy"], Weakening::Later(&["Fail", "Ignore"])),
+    ("ValidatingAdmissionPolicy", &["spec", "validations"], Weakening::Less),
+    ("ValidatingAdmissionPolicyBinding", &["spec", "validationActions"], Weakening::Less),
+    ("ValidatingWebhookConfiguration", &["webhooks", "failurePolicy"], Weakening::Later(&["Fail", "Ignore"])),
+    ("ValidatingWebhookConfiguration", &["webhooks"], Weakening::Less),
 ];
 
-const LEVELS: Weaker = Weaker::Later(&["restricted", "baseline", "privileged"]);
+const LEVELS: Weakening = Weakening::Later(&["restricted", "baseline", "privileged"]);
 
 /// Kinds and fields that say what holds where nobody says anything.
 const DEFAULTS: [(&str, &[&str]); 4] = [
@@ -52,7 +52,7 @@ pub(crate) fn is_guard(kind: &str) -> bool {
 
 /// Tells whether a change makes a guard weaker.
 pub(crate) fn is_weaker(kind: &str, change: &Difference) -> bool {
-    GUARDS.iter().any(|(of, field, weaker)| *of == kind && leads(field, change) && weaker.is_so(change))
+    GUARDS.iter().any(|(of, field, weaker)| *of == kind && leads(field, change) && weaker.applies(change))
 }
 
 /// Tells whether a change is one of a default.
@@ -65,8 +65,8 @@ fn leads(field: &[&str], change: &Difference) -> bool {
     field.iter().zip(&change.fields).all(|(wanted, name)| wanted == name)
 }
 
-impl Weaker {
-    fn is_so(&self, change: &Difference) -> bool {
+impl Weakening {
+    fn applies(&self, change: &Difference) -> bool {
         let (before, after) = (change.declared.as_ref(), change.runs.as_ref());
         match self {
             Self::Any => true,

@@ -10,7 +10,9 @@ pub(crate) fn widened(declared: &Value, running: &Value) -> Option<String> {
     match running.kind() {
         // Its rules are collected from other roles.
         "ClusterRole" if !running["aggregationRule"].is_null() => None,
-        "ClusterRole" | "Role" => running["rules"].items().iter().find_map(|rule| beyond(declared, rule)),
+        "ClusterRole" | "Role" => {
+            running["rules"].items().iter().find_map(|rule| first_extra_permission(declared, rule))
+        }
         "ClusterRoleBinding" | "RoleBinding" => {
             let is_new = |subject: &&Value| !declared["subjects"].items().contains(subject);
             let role = &running["roleRef"];
@@ -28,7 +30,7 @@ pub(crate) fn widened(declared: &Value, running: &Value) -> Option<String> {
 }
 
 /// Finds something that a rule allows and no rule of the declaration does.
-fn beyond(declared: &Value, rule: &Value) -> Option<String> {
+fn first_extra_permission(declared: &Value, rule: &Value) -> Option<String> {
     let all = |field: &str| -> Vec<String> {
         rule[field].items().iter().map(|item| item.str().to_owned()).collect()
     };

@@ -49,12 +49,12 @@ pub(crate) fn read_scenario(
     let customs = steps::definitions(value, load).into_iter().chain(crds.iter().cloned());
     let customs: Vec<Resource> = customs.flat_map(|definition| steps::defined(&definition)).collect();
     let around = Surroundings {
-        customs: &customs,
+        custom_resources: &customs,
         schema: Schema::for_version(version),
         faults_stop: deadlines.faults_stop,
         load,
         faults: &waiting,
-        has_machine: false,
+        is_live: false,
     };
     check_faults(document, &faults, &around)?;
     let given = fields.get("objects");
@@ -265,7 +265,7 @@ fn check_faults(document: &Document, faults: &[FaultPlan], around: &Surroundings
 /// Returns an error message if an API fault targets an unknown resource. One in a non-built-in group may be a
 /// custom resource.
 fn unknown_resource(kind: &FaultKind, around: &Surroundings<'_>) -> Option<String> {
-    let Surroundings { schema, customs, .. } = *around;
+    let Surroundings { schema, custom_resources: customs, .. } = *around;
     let name = kind.resource()?;
     let known: Vec<String> = schema
         .resources()

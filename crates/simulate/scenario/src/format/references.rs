@@ -9,7 +9,7 @@ use steps::{Action, Step, Surroundings};
 /// Rejects expressions, events and masks that name an unknown kind.
 pub(super) fn check_kinds(root: &Node<'_>, around: &Surroundings<'_>) -> Read<()> {
     let kinds: Vec<&str> =
-        around.schema.resources().iter().chain(around.customs).map(|it| &*it.kind).collect();
+        around.schema.resources().iter().chain(around.custom_resources).map(|it| &*it.kind).collect();
     let mut pointers = Vec::new();
     for (section, field) in [
         ("properties", "parameters"),

@@ -9,7 +9,7 @@ use sim::{Control, Ctx, Instant};
 use std::cell::{OnceCell, RefCell};
 use std::rc::Rc;
 use std::time::Duration;
-use steps::{ClientError, DrainBlocker, Repeat, Step, StepError, act};
+use steps::{ClientError, DrainBlocker, Repeat, Step, StepError, execute};
 use view::View;
 
 #[derive(Clone, Debug, Default)]
@@ -54,7 +54,7 @@ impl ActorScript {
                     repeating.push(ctx.spawn("repeated-step", repetition));
                 }
                 None => {
-                    let outcome = act(&user, &step.action, step.patience, 0).await;
+                    let outcome = execute(&user, &step.action, step.patience, 0).await;
                     self.note(*index, outcome, Some(ctx.now().elapsed()));
                 }
             }
@@ -73,7 +73,7 @@ impl ActorScript {
                 break;
             }
             user.ctx.sleep_until(next).await;
-            let outcome = act(&user, &step.action, step.patience, count).await;
+            let outcome = execute(&user, &step.action, step.patience, count).await;
             self.note(index, outcome, None);
             next = (next + repeat.every).max(user.ctx.now());
         }
@@ -135,7 +135,7 @@ impl steps::Client for SimulatedUser {
         self.world.stand_ins().is_none()
     }
 
-    async fn look(&self) -> Result<View, ClientError> {
+    async fn snapshot(&self) -> Result<View, ClientError> {
         Ok(View::new(self.world.snapshot(), Time::from_nanos(self.ctx.wall())))
     }
 

@@ -32,7 +32,7 @@ const ESSENTIAL: [&str; 9] = [
 ];
 
 /// A controller manager that is Kubernetes's own and no model.
-pub struct RealManager {
+pub struct RealControllerManager {
     /// Its release, such as `1.36.3`.
     pub release: String,
     /// The program.
@@ -40,7 +40,7 @@ pub struct RealManager {
 }
 
 /// Gives the real controller manager of a release, if there is one.
-pub type Managers<'a> = &'a dyn Fn(Release) -> Option<RealManager>;
+pub type ControllerManagerLookup<'a> = &'a dyn Fn(Release) -> Option<RealControllerManager>;
 
 /// A simulation did not run to its end.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -78,8 +78,8 @@ pub fn version_of(view: &View) -> (KubernetesVersion, Option<String>) {
 ///
 /// # Errors
 /// [`SimulationError`] if the input is manifests, and they could not be brought up.
-pub fn ground(view: &View, seed: u64) -> Result<InitialState, SimulationError> {
-    running(InitialState::of(view, version_of(view).0).0, seed)
+pub fn initial_state(view: &View, seed: u64) -> Result<InitialState, SimulationError> {
+    start_workloads(InitialState::of(view, version_of(view).0).0, seed)
 }
 
 /// Returns whether there are workloads and no pod is on a node: manifests, or an export of a few kinds.
@@ -90,19 +90,19 @@ pub fn needs_bring_up(objects: &[Value]) -> bool {
 }
 
 /// Lets the controllers create the pods of a copy that has none.
-pub fn running(ground: InitialState, seed: u64) -> Result<InitialState, SimulationError> {
-    if needs_bring_up(ground.objects()) { idle(&ground, BRING_UP, seed) } else { Ok(ground) }
+pub fn start_workloads(state: InitialState, seed: u64) -> Result<InitialState, SimulationError> {
+    if needs_bring_up(state.objects()) { run_idle(&state, BRING_UP, seed) } else { Ok(state) }
 }
 
 /// Runs a scenario on a copy.
-pub fn play(
-    ground: &InitialState,
+pub fn run_scenario(
+    state: &InitialState,
     scenario: ScenarioBuilder,
     settings: &Settings,
     seed: u64,
-    keep: &RecordOptions,
+    record: &RecordOptions,
 ) -> Result<Run, SimulationError> {
-    let mut run = run_on(ground, &scenario.version(ground.version()).build()?, settings, seed, keep)?;
+    let mut run = run_on(state, &scenario.version(state.version()).build()?, settings, seed, record)?;
     run.result.broken_off.take().map_or(Ok(run), |reason| Err(SimulationError::Aborted { reason }))
 }
 
@@ -110,9 +110,9 @@ pub fn play(
 ///
 /// # Errors
 /// [`SimulationError`] if the run is aborted.
-pub fn idle(ground: &InitialState, length: Duration, seed: u64) -> Result<InitialState, SimulationError> {
+pub fn run_idle(state: &InitialState, length: Duration, seed: u64) -> Result<InitialState, SimulationError> {
     let scenario = ScenarioBuilder::new("control", "Nothing is changed").run_length(length);
-    Ok(ground.after(&play(ground, scenario, &Settings::default(), seed, &RecordOptions::default())?))
+    Ok(state.after(&run_scenario(state, scenario, &Settings::default(), seed, &RecordOptions::default())?))
 }
 
 /// Returns the findings of all checks.
@@ -127,7 +127,7 @@ pub fn new_failures(unchanged: &[&View], changed: &View) -> Vec<Finding> {
     for view in unchanged {
         for finding in findings(view) {
             if finding.outcome == Outcome::Fail {
-                failing.extend(concerned(view, &finding));
+                failing.extend(affected_objects(view, &finding));
             }
             identities.insert(finding.identity);
         }
@@ -136,18 +136,18 @@ pub fn new_failures(unchanged: &[&View], changed: &View) -> Vec<Finding> {
     found.retain(|finding| {
         finding.outcome == Outcome::Fail
             && !identities.contains(&finding.identity)
-            && concerned(changed, finding).is_disjoint(&failing)
+            && affected_objects(changed, finding).is_disjoint(&failing)
     });
     found
 }
 
 /// Returns whether a finding is about an object that is not in the input.
-pub fn is_about_assumed(ground: &InitialState, finding: &Finding) -> bool {
-    ground.is_assumed(&finding.object.kind, &finding.object.namespace, &finding.object.name)
+pub fn is_about_assumed(state: &InitialState, finding: &Finding) -> bool {
+    state.is_assumed(&finding.object.kind, &finding.object.namespace, &finding.object.name)
 }
 
 /// Gives what a finding is about: the objects that it names, and of pods their workloads, for pods come and go.
-pub fn concerned(view: &View, finding: &Finding) -> BTreeSet<ObjectRef> {
+pub fn affected_objects(view: &View, finding: &Finding) -> BTreeSet<ObjectRef> {
     let named = finding.affected.iter().chain([&finding.object]).chain(&finding.owner);
     let lasting = named.map(|object| {
         let pod = view.get("pods", &object.namespace, &object.name).filter(|_| object.kind == "Pod");
@@ -164,23 +164,23 @@ pub fn read_errors(view: &View) -> impl Iterator<Item = String> {
 }
 
 /// Returns the entry for a part of a chapter; it passes unless it is marked as skipped.
-pub fn part(name: &str, description: &str) -> CheckResult {
+pub fn check_entry(name: &str, description: &str) -> CheckResult {
     CheckResult::new(name, "compute", description)
 }
 
 /// Lists the stand-ins of a copy, and the objects that were assumed to exist.
-pub fn describe_stand_ins(chapter: &mut Chapter, ground: &InitialState) {
+pub fn describe_stand_ins(chapter: &mut Chapter, state: &InitialState) {
     let mut table = Table::new(STAND_INS, ["for", "in the simulation"]);
-    for (stand_in, subjects) in ground.stand_ins().used() {
-        table.row([some_of(subjects.iter()), stand_in.description().to_owned()]);
+    for (stand_in, subjects) in state.stand_ins().used() {
+        table.row([abbreviate(subjects.iter()), stand_in.description().to_owned()]);
     }
     let mut assumed: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
-    for (kind, name) in ground.assumed().filter(|(kind, _)| *kind != "Namespace" && !kind.ends_with("Role")) {
+    for (kind, name) in state.assumed().filter(|(kind, _)| *kind != "Namespace" && !kind.ends_with("Role")) {
         assumed.entry(kind).or_default().push(name);
     }
     for (kind, names) in assumed {
         table.row([
-            format!("{kind} {}", some_of(names.iter())),
+            format!("{kind} {}", abbreviate(names.iter())),
             "not in the input; assumed to exist".to_owned(),
         ]);
     }
@@ -193,7 +193,7 @@ pub fn describe_stand_ins(chapter: &mut Chapter, ground: &InitialState) {
 pub const STAND_INS: &str = "Stand-ins for what does not run in the simulator";
 
 /// Names the first few of a list, and counts the others.
-pub fn some_of(names: impl ExactSizeIterator<Item = impl ToString>) -> String {
+pub fn abbreviate(names: impl ExactSizeIterator<Item = impl ToString>) -> String {
     let more = names.len().saturating_sub(NAMES_MAX);
     let named = names.take(NAMES_MAX).map(|name| name.to_string()).collect::<Vec<_>>().join(", ");
     if more == 0 { named } else { format!("{named} and {more} more") }

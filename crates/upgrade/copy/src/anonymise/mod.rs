@@ -10,15 +10,15 @@ mod pseudonyms;
 mod text;
 mod vocabulary;
 
-use crate::attachments::name_again;
-use crate::encoding::{decode, pack, unpack};
+use crate::attachments::recompute_attachment_names;
+use crate::encoding::{decode, gunzip, gzip};
 use base64ct::{Base64, Encoding};
 use object::{GroupResource, Key, ObjectExt, Value, json};
 use pseudonyms::Pseudonyms;
 use ring::rand::{SecureRandom, SystemRandom};
 use source::{Record, redact};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
-use text::{Part, parts};
+use text::{Token, tokens};
 use view::View;
 use vocabulary::Vocabulary;
 
@@ -90,10 +90,10 @@ pub fn anonymise<'a>(
     known: impl IntoIterator<Item = &'a str>,
 ) -> Anonymised {
     let vocabulary = Vocabulary::new(view, known);
-    let mut gathered = Gathered::default();
+    let mut collected = CollectedWords::default();
     let mut gather = Walker {
         vocabulary: &vocabulary,
-        words: Words::Gather(&mut gathered),
+        words: Pass::Collect(&mut collected),
         cache: HashMap::new(),
         dropped_rules: 0,
     };
@@ -101,10 +101,10 @@ pub fn anonymise<'a>(
         gather.object(object);
     }
     gather.record(record);
-    let pseudonyms = Pseudonyms::new(key, &vocabulary, &gathered);
+    let pseudonyms = Pseudonyms::new(key, &vocabulary, &collected);
     let mut replace = Walker {
         vocabulary: &vocabulary,
-        words: Words::Replace(&pseudonyms),
+        words: Pass::Replace(&pseudonyms),
         cache: HashMap::new(),
         dropped_rules: 0,
     };
@@ -117,13 +117,13 @@ pub fn anonymise<'a>(
             kept_names.insert(object.name().to_owned());
         }
         let resource = GroupResource::new(
-            &replace.text(&resource.group, Place::Text),
-            &replace.text(&resource.resource, Place::Text),
+            &replace.text(&resource.group, TextRole::Text),
+            &replace.text(&resource.resource, TextRole::Text),
         );
         new.objects.push((resource, anonymous));
     }
     new.dropped_rules = replace.dropped_rules;
-    name_again(&mut new.objects);
+    recompute_attachment_names(&mut new.objects);
     new.kept_names = kept_names.into_iter().collect();
     new.record = replace.record(record);
     new.leaked = leaks(&new, &pseudonyms);
@@ -134,7 +134,7 @@ pub fn anonymise<'a>(
 ///
 /// # Panics
 /// When the system has no randomness.
-pub fn chance() -> Vec<u8> {
+pub fn random_key() -> Vec<u8> {
     let mut key = vec![0; 32];
     SystemRandom::new().fill(&mut key).expect("the system gives random bytes");
     key
@@ -142,7 +142,7 @@ pub fn chance() -> Vec<u8> {
 
 /// The words of a copy.
 #[derive(Default)]
-struct Gathered {
+struct CollectedWords {
     /// All of them, in small letters.
     words: BTreeSet<String>,
     /// Those that stand where people name things.
@@ -152,14 +152,14 @@ struct Gathered {
 }
 
 /// What is done with words.
-enum Words<'a> {
-    Gather(&'a mut Gathered),
+enum Pass<'a> {
+    Collect(&'a mut CollectedWords),
     Replace(&'a Pseudonyms),
 }
 
 /// Where a text stands.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-enum Place {
+enum TextRole {
     /// Where people name things.
     Name,
     Text,
@@ -169,7 +169,7 @@ enum Place {
 
 /// What is known about the surroundings of a value.
 #[derive(Clone, Copy, Default)]
-struct Within {
+struct FieldContext {
     /// People chose the keys and the values, as in labels.
     is_chosen: bool,
     /// Kubernetes does not define these fields, so their names say nothing about their values.
@@ -181,9 +181,9 @@ struct Within {
 struct Walker<'a> {
     dropped_rules: usize,
     vocabulary: &'a Vocabulary,
-    words: Words<'a>,
+    words: Pass<'a>,
     /// Most texts come often.
-    cache: HashMap<(String, Place), String>,
+    cache: HashMap<(String, TextRole), String>,
 }
 
 impl Walker<'_> {
@@ -200,55 +200,55 @@ impl Walker<'_> {
                 "data" | "binaryData" | "stringData" => object.kind() != "ControllerRevision",
                 _ => is_custom,
             };
-            let within = Within { is_free, is_definition, is_chosen: false };
+            let context = FieldContext { is_free, is_definition, is_chosen: false };
             (
-                Key::from(self.text(key.as_str(), Place::Text).as_str()),
-                self.value(value, key.as_str(), within),
+                Key::from(self.text(key.as_str(), TextRole::Text).as_str()),
+                self.value(value, key.as_str(), context),
             )
         };
         object.entries().map(part).collect()
     }
 
     /// Goes through a value that stands in a field.
-    fn value(&mut self, value: &Value, field: &str, within: Within) -> Value {
+    fn value(&mut self, value: &Value, field: &str, context: FieldContext) -> Value {
         match value {
             Value::Str(text)
-                if text.bytes().all(|byte| byte.is_ascii_digit()) && is_amount(field) && !within.is_free =>
+                if text.bytes().all(|byte| byte.is_ascii_digit()) && is_amount(field) && !context.is_free =>
             {
                 value.clone()
             }
             Value::Str(text) => {
                 let is_own_word =
-                    OWN_WORDS.contains(&field) && (!within.is_free || self.vocabulary.knows_parts_of(text));
-                let place = match field {
-                    _ if within.is_chosen || NAMING.contains(&field) => Place::Name,
-                    _ if is_own_word => Place::OwnWord,
-                    _ => Place::Text,
+                    OWN_WORDS.contains(&field) && (!context.is_free || self.vocabulary.knows_parts_of(text));
+                let role = match field {
+                    _ if context.is_chosen || NAMING.contains(&field) => TextRole::Name,
+                    _ if is_own_word => TextRole::OwnWord,
+                    _ => TextRole::Text,
                 };
-                Value::from(self.text(text, place))
+                Value::from(self.text(text, role))
             }
             // A long number may be an account or a telephone number.
-            Value::Int(_) | Value::Float(_) if within.is_free => {
+            Value::Int(_) | Value::Float(_) if context.is_free => {
                 let old = json::to_string(value);
-                let new = self.text(&old, Place::Text);
+                let new = self.text(&old, TextRole::Text);
                 let number = || new.parse().map(Value::Int).or_else(|_| new.parse().map(Value::Float));
                 if new == old { value.clone() } else { number().unwrap_or(Value::Int(0)) }
             }
-            Value::List(list) => list.iter().map(|item| self.value(item, field, within)).collect(),
+            Value::List(list) => list.iter().map(|item| self.value(item, field, context)).collect(),
             Value::Map(map) => {
                 // Under `properties`, `pattern` is the name of a field.
                 let is_rule = |key: &Key| {
-                    within.is_definition && field != "properties" && RULES_OF_TEXTS.contains(&key.as_str())
+                    context.is_definition && field != "properties" && RULES_OF_TEXTS.contains(&key.as_str())
                 };
                 self.dropped_rules += map.iter().filter(|(key, _)| is_rule(key)).count();
                 let pair = |(key, value): (&Key, &Value)| {
                     let name = key.as_str();
-                    let is_chosen = within.is_chosen || CHOSEN.contains(&name) && value.as_map().is_some();
-                    let new = self.text(name, if is_chosen { Place::Name } else { Place::Text });
+                    let is_chosen = context.is_chosen || CHOSEN.contains(&name) && value.as_map().is_some();
+                    let new = self.text(name, if is_chosen { TextRole::Name } else { TextRole::Text });
                     let key = if new == name { key.clone() } else { Key::from(new.as_str()) };
                     let is_free =
-                        within.is_free || matches!(name, "annotations" | "parameters" | "volumeAttributes");
-                    (key, self.value(value, name, Within { is_chosen, is_free, ..within }))
+                        context.is_free || matches!(name, "annotations" | "parameters" | "volumeAttributes");
+                    (key, self.value(value, name, FieldContext { is_chosen, is_free, ..context }))
                 };
                 map.iter().filter(|(key, _)| !is_rule(key)).map(pair).collect()
             }
@@ -256,20 +256,20 @@ impl Walker<'_> {
         }
     }
 
-    fn text(&mut self, text: &str, place: Place) -> String {
-        let key = (text.to_owned(), place);
+    fn text(&mut self, text: &str, role: TextRole) -> String {
+        let key = (text.to_owned(), role);
         if let Some(known) = self.cache.get(&key) {
             return known.clone();
         }
-        let new = self.deep(text, place, DEPTH_MAX);
+        let new = self.deep(text, role, DEPTH_MAX);
         self.cache.insert(key, new.clone());
         new
     }
 
     /// Opens what is encoded or compressed.
-    fn deep(&mut self, text: &str, place: Place, depth: usize) -> String {
+    fn deep(&mut self, text: &str, role: TextRole, depth: usize) -> String {
         if depth > 0
-            && let Some(new) = decode(text).and_then(|bytes| self.bytes(&bytes, place, depth - 1))
+            && let Some(new) = decode(text).and_then(|bytes| self.bytes(&bytes, role, depth - 1))
         {
             return Base64::encode_string(&new);
         }
@@ -280,56 +280,56 @@ impl Walker<'_> {
             return json::to_string(&self.value(
                 &value,
                 "",
-                Within { is_chosen: place == Place::Name, is_free: true, is_definition: false },
+                FieldContext { is_chosen: role == TextRole::Name, is_free: true, is_definition: false },
             ));
         }
         if text.contains(certificates::BEGIN)
-            && let Some(new) = certificates::renew(text, &mut |name| self.plain(name, Place::Name))
+            && let Some(new) = certificates::renew(text, &mut |name| self.plain(name, TextRole::Name))
         {
             return new;
         }
-        self.plain(text, place)
+        self.plain(text, role)
     }
 
-    fn bytes(&mut self, bytes: &[u8], place: Place, depth: usize) -> Option<Vec<u8>> {
-        if let Some(unpacked) = unpack(bytes) {
-            return pack(&self.bytes(&unpacked, place, depth.checked_sub(1)?)?);
+    fn bytes(&mut self, bytes: &[u8], role: TextRole, depth: usize) -> Option<Vec<u8>> {
+        if let Some(unpacked) = gunzip(bytes) {
+            return gzip(&self.bytes(&unpacked, role, depth.checked_sub(1)?)?);
         }
         let text = std::str::from_utf8(bytes)
             .ok()
             .filter(|text| !text.contains(|c: char| c.is_control() && !c.is_whitespace()))?;
-        Some(self.deep(text, place, depth).into_bytes())
+        Some(self.deep(text, role, depth).into_bytes())
     }
 
-    fn plain(&mut self, text: &str, place: Place) -> String {
-        if place == Place::OwnWord && !text.is_empty() && text.chars().all(|c| c.is_ascii_alphabetic()) {
+    fn plain(&mut self, text: &str, role: TextRole) -> String {
+        if role == TextRole::OwnWord && !text.is_empty() && text.chars().all(|c| c.is_ascii_alphabetic()) {
             return match &mut self.words {
-                Words::Replace(pseudonyms) => pseudonyms.word(text).into_owned(),
-                Words::Gather(gathered) => {
-                    gathered.own.insert(text.to_lowercase());
+                Pass::Replace(pseudonyms) => pseudonyms.word(text).into_owned(),
+                Pass::Collect(collected) => {
+                    collected.own.insert(text.to_lowercase());
                     text.to_owned()
                 }
             };
         }
         let mut new = String::with_capacity(text.len());
-        for part in parts(text) {
+        for part in tokens(text) {
             match (&mut self.words, part) {
-                (_, Part::Same(same)) => new.push_str(same),
-                (Words::Gather(_), Part::Address(same)) => new.push_str(same),
-                (Words::Replace(pseudonyms), Part::Address(address)) => {
+                (_, Token::Verbatim(same)) => new.push_str(same),
+                (Pass::Collect(_), Token::Address(same)) => new.push_str(same),
+                (Pass::Replace(pseudonyms), Token::Address(address)) => {
                     new.push_str(&pseudonyms.address(address))
                 }
-                (Words::Gather(gathered), Part::Word(word)) => {
-                    let small = word.to_lowercase();
-                    if !self.vocabulary.is_own(&small) && !schema::is_feature_gate(word) {
-                        if place == Place::Name {
-                            gathered.named.insert(small.clone());
+                (Pass::Collect(collected), Token::Word(word)) => {
+                    let lowercase = word.to_lowercase();
+                    if !self.vocabulary.is_own(&lowercase) && !schema::is_feature_gate(word) {
+                        if role == TextRole::Name {
+                            collected.named.insert(lowercase.clone());
                         }
-                        gathered.words.insert(small);
+                        collected.words.insert(lowercase);
                     }
                     new.push_str(word);
                 }
-                (Words::Replace(pseudonyms), Part::Word(word)) => new.push_str(&pseudonyms.word(word)),
+                (Pass::Replace(pseudonyms), Token::Word(word)) => new.push_str(&pseudonyms.word(word)),
             }
         }
         new
@@ -339,22 +339,25 @@ impl Walker<'_> {
     fn record(&mut self, record: &Record) -> Record {
         let mut new = record.clone();
         new.secrets = false;
-        new.namespace = record.namespace.as_deref().map(|name| self.text(name, Place::Name));
+        new.namespace = record.namespace.as_deref().map(|name| self.text(name, TextRole::Name));
         for list in &mut new.lists {
-            list.resource = self.text(&list.resource, Place::Text);
-            list.namespace = list.namespace.as_deref().map(|name| self.text(name, Place::Name));
+            list.resource = self.text(&list.resource, TextRole::Text);
+            list.namespace = list.namespace.as_deref().map(|name| self.text(name, TextRole::Name));
         }
         for unread in &mut new.unread {
-            unread.resource = self.text(&unread.resource, Place::Text);
-            unread.namespace = unread.namespace.as_deref().map(|name| self.text(name, Place::Name));
-            unread.reason = self.text(&unread.reason, Place::Text);
+            unread.resource = self.text(&unread.resource, TextRole::Text);
+            unread.namespace = unread.namespace.as_deref().map(|name| self.text(name, TextRole::Name));
+            unread.reason = self.text(&unread.reason, TextRole::Text);
         }
-        new.served = record.served.iter().map(|version| self.text(version, Place::Text)).collect();
+        new.served = record.served.iter().map(|version| self.text(version, TextRole::Text)).collect();
         let mut kubelets: BTreeMap<String, Vec<String>> = BTreeMap::new();
         for (config, nodes) in &record.kubelets {
             let config = json::parse(config.as_bytes()).unwrap_or_default();
-            let config = json::to_string(&self.value(&config, "", Within::default()));
-            kubelets.entry(config).or_default().extend(nodes.iter().map(|node| self.text(node, Place::Name)));
+            let config = json::to_string(&self.value(&config, "", FieldContext::default()));
+            kubelets
+                .entry(config)
+                .or_default()
+                .extend(nodes.iter().map(|node| self.text(node, TextRole::Name)));
         }
         new.kubelets = kubelets;
         new.changed_by.push("names replaced by pseudonyms".to_owned());
@@ -372,7 +375,7 @@ fn leaks(new: &Anonymised, pseudonyms: &Pseudonyms) -> Vec<String> {
     let mut leaked = BTreeSet::new();
     let mut look = |text: &str| {
         let words =
-            parts(text).filter_map(|part| if let Part::Word(word) = part { Some(word) } else { None });
+            tokens(text).filter_map(|part| if let Token::Word(word) = part { Some(word) } else { None });
         leaked.extend(words.filter(|word| pseudonyms.is_replaced(word)).map(str::to_owned));
     };
     for (_, object) in &new.objects {
@@ -386,19 +389,19 @@ fn leaks(new: &Anonymised, pseudonyms: &Pseudonyms) -> Vec<String> {
 
 /// Gives every text of a value, and what is encoded or compressed in it.
 fn every_text(value: &Value, look: &mut dyn FnMut(&str)) {
-    fn within(bytes: &[u8], depth: usize, look: &mut dyn FnMut(&str)) {
-        if let Some(unpacked) = unpack(bytes).filter(|_| depth > 0) {
-            return within(&unpacked, depth - 1, look);
+    fn visit(bytes: &[u8], depth: usize, look: &mut dyn FnMut(&str)) {
+        if let Some(unpacked) = gunzip(bytes).filter(|_| depth > 0) {
+            return visit(&unpacked, depth - 1, look);
         }
         if let Ok(text) = std::str::from_utf8(bytes) {
             look(text);
             if let Some(bytes) = decode(text).filter(|_| depth > 0) {
-                within(&bytes, depth - 1, look);
+                visit(&bytes, depth - 1, look);
             }
         }
     }
     match value {
-        Value::Str(text) => within(text.as_bytes(), DEPTH_MAX, look),
+        Value::Str(text) => visit(text.as_bytes(), DEPTH_MAX, look),
         Value::List(list) => list.iter().for_each(|item| every_text(item, look)),
         Value::Map(map) => map.iter().for_each(|(key, value)| {
             look(key.as_str());

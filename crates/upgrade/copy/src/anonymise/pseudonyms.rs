@@ -1,7 +1,7 @@
 //! Words under a key.
 
 use super::vocabulary::Vocabulary;
-use super::{Gathered, addresses};
+use super::{CollectedWords, addresses};
 use ring::hmac;
 use std::borrow::Cow;
 use std::collections::{BTreeSet, HashMap, HashSet};
@@ -15,8 +15,8 @@ pub(super) struct Pseudonyms {
 
 impl Pseudonyms {
     /// Gives each word its pseudonym that may not stay: those that name things, and those that Kubernetes's documents do not use.
-    pub(super) fn new(key: &[u8], vocabulary: &Vocabulary, gathered: &Gathered) -> Self {
-        let Gathered { words, named, own } = gathered;
+    pub(super) fn new(key: &[u8], vocabulary: &Vocabulary, collected: &CollectedWords) -> Self {
+        let CollectedWords { words, named, own } = collected;
         let key = hmac::Key::new(hmac::HMAC_SHA256, key);
         let mut pseudonyms = Self { key, words: HashMap::new() };
         let mut taken: HashSet<String> = words.iter().cloned().collect();
@@ -66,10 +66,10 @@ impl Pseudonyms {
         if !word.contains(char::is_uppercase) {
             return Cow::Owned(new.clone());
         }
-        let are_large = word.chars().map(char::is_uppercase).chain(std::iter::repeat(false));
-        let sized = new.chars().zip(are_large);
+        let are_upper = word.chars().map(char::is_uppercase).chain(std::iter::repeat(false));
+        let sized = new.chars().zip(are_upper);
         let sized =
-            sized.map(|(letter, is_large)| if is_large { letter.to_ascii_uppercase() } else { letter });
+            sized.map(|(letter, is_upper)| if is_upper { letter.to_ascii_uppercase() } else { letter });
         Cow::Owned(sized.collect())
     }
 
@@ -80,7 +80,7 @@ impl Pseudonyms {
 
     /// Tells whether a word may stand nowhere any more.
     pub(super) fn is_replaced(&self, word: &str) -> bool {
-        word.len() >= TELLING_BYTES_MIN && self.words.contains_key(&word.to_lowercase())
+        word.len() >= DISTINCTIVE_BYTES_MIN && self.words.contains_key(&word.to_lowercase())
     }
 
     /// Gives how many words have a pseudonym.
@@ -94,4 +94,4 @@ const TRIES_MAX: u32 = 100;
 /// Shorter words are not taken for hexadecimal numbers.
 const HEX_BYTES_MIN: usize = 8;
 /// Shorter words come about by chance.
-const TELLING_BYTES_MIN: usize = 4;
+const DISTINCTIVE_BYTES_MIN: usize = 4;

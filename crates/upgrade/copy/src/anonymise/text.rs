@@ -4,13 +4,13 @@ use super::addresses;
 
 /// A part of a text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Part<'t> {
+pub(super) enum Token<'t> {
     /// Letters and digits between other characters.
     Word(&'t str),
     /// An IP address, with the length of its network if it has one.
     Address(&'t str),
     /// Anything else: punctuation, times, amounts, versions.
-    Same(&'t str),
+    Verbatim(&'t str),
 }
 
 /// So many digits in a row are an amount or a port; more may be somebody's number.
@@ -22,7 +22,7 @@ const UNITS: &[&str] = &[
 ];
 
 /// Takes a text apart.
-pub(super) fn parts(text: &str) -> impl Iterator<Item = Part<'_>> {
+pub(super) fn tokens(text: &str) -> impl Iterator<Item = Token<'_>> {
     let mut rest = text;
     std::iter::from_fn(move || {
         let first = rest.chars().next()?;
@@ -33,29 +33,29 @@ pub(super) fn parts(text: &str) -> impl Iterator<Item = Part<'_>> {
 }
 
 /// Gives the part with which a text begins, and its length. It begins where a word may.
-fn next(text: &str, first: char) -> (Part<'_>, usize) {
+fn next(text: &str, first: char) -> (Token<'_>, usize) {
     if !first.is_alphanumeric() {
         if let Some(length) = addresses::length(text) {
-            return (Part::Address(&text[..length]), length);
+            return (Token::Address(&text[..length]), length);
         }
         let length = text.find(char::is_alphanumeric).unwrap_or(text.len());
         // `::1` begins with what is no letter.
         let begin = first.len_utf8();
         let length = text[begin..length].find(':').map_or(length, |at| begin + at);
-        return (Part::Same(&text[..length]), length);
+        return (Token::Verbatim(&text[..length]), length);
     }
     if let Some(length) = time(text) {
-        return (Part::Same(&text[..length]), length);
+        return (Token::Verbatim(&text[..length]), length);
     }
     if let Some(length) = addresses::length(text) {
-        return (Part::Address(&text[..length]), length);
+        return (Token::Address(&text[..length]), length);
     }
     if let Some(length) = uid(text).or_else(|| number(text)) {
-        return (Part::Word(&text[..length]), length);
+        return (Token::Word(&text[..length]), length);
     }
     let length = text.find(|c: char| !c.is_alphanumeric()).unwrap_or(text.len());
     let word = &text[..length];
-    (if says_nothing(word) { Part::Same(word) } else { Part::Word(word) }, length)
+    (if is_harmless(word) { Token::Verbatim(word) } else { Token::Word(word) }, length)
 }
 
 /// Gives the length of a time as in `2026-02-01T12:00:00Z` at the beginning of a text.
@@ -90,20 +90,20 @@ fn number(text: &str) -> Option<usize> {
 }
 
 /// Tells a word that is nobody's: single letters, short numbers, amounts with units, versions.
-fn says_nothing(word: &str) -> bool {
+fn is_harmless(word: &str) -> bool {
     let digits = word.bytes().take_while(u8::is_ascii_digit).count();
     let rest = &word[digits..];
     if word.len() == 1 || rest.is_empty() {
         return digits <= DIGITS_MAX;
     }
-    let small = rest.to_lowercase();
+    let lowercase = rest.to_lowercase();
     if digits > 0 {
         // `1h30m` is an amount, too.
-        return small
+        return lowercase
             .split(|c: char| c.is_ascii_digit())
             .all(|unit| unit.is_empty() || UNITS.contains(&unit));
     }
-    let version = small.strip_prefix('v').unwrap_or_default();
+    let version = lowercase.strip_prefix('v').unwrap_or_default();
     version.starts_with(|c: char| c.is_ascii_digit())
         && version.split(|c: char| c.is_ascii_digit()).all(|of| matches!(of, "" | "alpha" | "beta" | "rc"))
 }
@@ -115,14 +115,14 @@ mod tests {
     #[test]
     fn a_text_is_taken_apart_where_words_and_addresses_begin() {
         let told = |text: &str| -> Vec<String> {
-            let told = parts(text).filter_map(|part| match part {
-                Part::Word(word) => Some(word.to_owned()),
-                Part::Address(address) => Some(format!("<{address}>")),
-                Part::Same(_) => None,
+            let told = tokens(text).filter_map(|part| match part {
+                Token::Word(word) => Some(word.to_owned()),
+                Token::Address(address) => Some(format!("<{address}>")),
+                Token::Verbatim(_) => None,
             });
-            let whole: String = parts(text)
+            let whole: String = tokens(text)
                 .map(|part| match part {
-                    Part::Word(text) | Part::Address(text) | Part::Same(text) => text,
+                    Token::Word(text) | Token::Address(text) | Token::Verbatim(text) => text,
                 })
                 .collect();
             assert_eq!(whole, text);

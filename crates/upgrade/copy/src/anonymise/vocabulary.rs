@@ -97,8 +97,8 @@ impl Vocabulary {
         starts.extend([0, name.len()]);
         starts.sort_unstable();
         starts.dedup();
-        let mut parts = starts.windows(2).map(|pair| name[pair[0]..pair[1]].to_lowercase());
-        parts.all(|part| part.len() > 1 && (self.is_own(&part) || self.is_common(&part)))
+        let mut tokens = starts.windows(2).map(|pair| name[pair[0]..pair[1]].to_lowercase());
+        tokens.all(|part| part.len() > 1 && (self.is_own(&part) || self.is_common(&part)))
     }
 
     /// Tells a word that may stay in texts.
@@ -109,8 +109,8 @@ impl Vocabulary {
 
 /// Adds the words of a text.
 fn add(words: &mut HashSet<String>, text: &str) {
-    let parts = text.split(|c: char| !c.is_alphanumeric()).filter(|word| !word.is_empty());
-    words.extend(parts.map(str::to_lowercase));
+    let tokens = text.split(|c: char| !c.is_alphanumeric()).filter(|word| !word.is_empty());
+    words.extend(tokens.map(str::to_lowercase));
 }
 
 /// Adds the fields of a type, of all types in it, their values as far as they are listed, and what is said of them.

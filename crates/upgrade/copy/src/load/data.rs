@@ -18,14 +18,14 @@ const SIGPIPE: i32 = 13;
 
 /// How data come into a copy.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Data {
+pub struct DataPlan {
     /// The claims, in the order in which they are filled.
-    pub claims: Vec<Claim>,
+    pub claims: Vec<VolumeCopy>,
 }
 
 /// How the data of one claim come into a copy.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Claim {
+pub struct VolumeCopy {
     /// The claim, as in `shop/data-db-0`.
     pub name: String,
     /// Writes the data of the cluster that was copied.
@@ -63,7 +63,7 @@ impl DataError {
     }
 }
 
-impl Data {
+impl DataPlan {
     /// Reads a file; `file` is what messages call it.
     ///
     /// # Errors
@@ -78,7 +78,7 @@ impl Data {
     }
 }
 
-fn read(node: &Node<'_>) -> Read<Claim> {
+fn read(node: &Node<'_>) -> Read<VolumeCopy> {
     let mut fields = node.fields()?;
     let command = |node: &Node<'_>| match node.text()?.trim() {
         "" => Err(node.error("which command?")),
@@ -97,10 +97,10 @@ fn read(node: &Node<'_>) -> Read<Claim> {
     both.finish()?;
     let timeout = fields.or("timeout", TIMEOUT, Node::duration)?;
     fields.finish()?;
-    Ok(Claim { name, dump, mask, load, check, timeout })
+    Ok(VolumeCopy { name, dump, mask, load, check, timeout })
 }
 
-impl Claim {
+impl VolumeCopy {
     /// Copies the data, and gives what both clusters say of them.
     pub(super) fn copy(&self, config: &ClientConfig) -> Result<String, DataError> {
         let steps = [
@@ -132,12 +132,12 @@ impl Claim {
         if let Some(error) = errors.min_by_key(DataError::is_by_signal) {
             return Err(error);
         }
-        let [there, here] = [&self.check[0], &self.check[1]].map(|command| self.said(command, config));
+        let [there, here] = [&self.check[0], &self.check[1]].map(|command| self.run_check(command, config));
         let (there, here) = (there?, here?);
         if there == here { Ok(there) } else { Err(DataError::Mismatch { in_source: there, in_copy: here }) }
     }
 
-    fn said(&self, command: &str, config: &ClientConfig) -> Result<String, DataError> {
+    fn run_check(&self, command: &str, config: &ClientConfig) -> Result<String, DataError> {
         let child =
             Child::spawn_interactive(self.shell(command, config).stdin(Stdio::null()).stdout(Stdio::piped()));
         let output = child
@@ -148,7 +148,7 @@ impl Claim {
                 Err(DataError::Failed { command: "check", status: output.status })
             }
             "" => Err(DataError::EmptyCheck),
-            said => Ok(said.to_owned()),
+            stdout => Ok(stdout.to_owned()),
         }
     }
 
@@ -171,7 +171,7 @@ mod tests {
             "apiVersion: seaworthy.dev/v1alpha1\nkind: Data\ndata:\n- claim: shop/data\n  dump: seq 3\n  mask: {mask}\n  \
              load: cat > $OUT\n  check: {{source: 'seq 3 | wc -l', copy: '{check}'}}\n"
         );
-        let data = Data::parse("data.yaml", &text).expect("a file of data");
+        let data = DataPlan::parse("data.yaml", &text).expect("a file of data");
         let config = ClientConfig {
             kubeconfigs: Vec::new(),
             all_must_exist: false,
@@ -180,8 +180,8 @@ mod tests {
             request_timeout: std::time::Duration::ZERO,
         };
         let mut claim = data.claims[0].clone();
-        let scratch = testkit::Scratch::new();
-        let out = scratch.path().join("out");
+        let directory = testkit::TestDir::new();
+        let out = directory.path().join("out");
         claim.load = format!("cat > {}", out.display());
         claim.check[1] = claim.check[1].replace("OUT", &out.display().to_string());
         claim.copy(&config).map_err(|error| error.to_string())

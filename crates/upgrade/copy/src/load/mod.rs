@@ -8,7 +8,7 @@ mod data;
 mod objects;
 mod ready;
 
-pub use data::{Claim, Data, DataError};
+pub use data::{DataError, DataPlan, VolumeCopy};
 pub use ready::Readiness;
 
 use futures_util::{StreamExt, stream};
@@ -16,7 +16,7 @@ use kubeclient::{
     Client, ClientConfig, JSON, MERGE_PATCH, Method, OpenError, Request, RequestError, Retry, escape, path_of,
 };
 use object::{GroupResource, GroupVersionResource, ObjectExt, Value, value};
-use objects::{Place, created, left_out, order};
+use objects::{CreationPhase, phase_of, sanitize, skipped};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 use std::time::Duration;
@@ -32,17 +32,17 @@ const POLL: Duration = Duration::from_secs(1);
 const ADOPTERS: [&str; 4] = ["ReplicaSet", "StatefulSet", "Deployment", "ReplicationController"];
 
 /// Is told what is done next.
-pub type Say<'a> = &'a dyn Fn(&str);
+pub type Progress<'a> = &'a dyn Fn(&str);
 
 /// What became of a copy.
 #[derive(Debug, Default)]
-pub struct Outcome {
+pub struct LoadResult {
     /// How many objects were created, by resource.
     pub created: BTreeMap<String, usize>,
     /// How many were there already, by resource; they are as they were.
     pub existing: BTreeMap<String, usize>,
     /// How many were left out, by the reason.
-    pub left_out: BTreeMap<&'static str, usize>,
+    pub skipped: BTreeMap<&'static str, usize>,
     /// What the cluster refused, and why.
     pub refused: Vec<String>,
     /// How the workloads are doing.
@@ -63,7 +63,7 @@ pub enum LoadError {
     #[error(
         "the copy does not say which cluster it is of, for it lacks the namespace kube-system: take one without --namespace"
     )]
-    Unknown,
+    UnknownSource,
     /// Nobody knows which cluster the other is.
     #[error(
         "whether this is another cluster is told by its namespace kube-system, which could not be read: {0}"
@@ -71,7 +71,7 @@ pub enum LoadError {
     UnknownTarget(#[source] Box<RequestError>),
     /// It is the cluster that was copied.
     #[error("this is the cluster that the copy was taken from: a copy goes into another one")]
-    Same,
+    SameCluster,
 }
 
 /// Loads a copy into a cluster; waits so long for what needs others.
@@ -81,33 +81,33 @@ pub enum LoadError {
 pub async fn load(
     view: &View,
     config: &ClientConfig,
-    data: &Data,
-    patience: Duration,
-    say: Say<'_>,
-) -> Result<Outcome, LoadError> {
+    data: &DataPlan,
+    timeout: Duration,
+    progress: Progress<'_>,
+) -> Result<LoadResult, LoadError> {
     let client = Client::open(config).await?;
     let source_uid = view.get("namespaces", "", "kube-system").map(ObjectExt::uid);
-    let source_uid = source_uid.filter(|uid| !uid.is_empty()).ok_or(LoadError::Unknown)?;
+    let source_uid = source_uid.filter(|uid| !uid.is_empty()).ok_or(LoadError::UnknownSource)?;
     let target = client.get("/api/v1/namespaces/kube-system").await;
     if target.map_err(|error| LoadError::UnknownTarget(Box::new(error)))?.uid() == source_uid {
-        return Err(LoadError::Same);
+        return Err(LoadError::SameCluster);
     }
-    let (uids, new, outcome) = (BTreeMap::new(), BTreeSet::new(), Outcome::default());
-    let mut loader = Loader { view, client, patience, say, uids, new, outcome };
+    let (uids, new, outcome) = (BTreeMap::new(), BTreeSet::new(), LoadResult::default());
+    let mut loader = ClusterLoader { view, client, timeout, progress, uids, new, outcome };
     loader.run(data, config).await;
     Ok(loader.outcome)
 }
 
-struct Loader<'a> {
+struct ClusterLoader<'a> {
     view: &'a View,
     client: Client,
-    patience: Duration,
-    say: Say<'a>,
+    timeout: Duration,
+    progress: Progress<'a>,
     /// The uids that objects have now, by those in the copy.
     uids: BTreeMap<String, String>,
     /// The uids in the copy of those that were created: what was there stays as it is.
     new: BTreeSet<String>,
-    outcome: Outcome,
+    outcome: LoadResult,
 }
 
 /// What came of creating an object.
@@ -117,40 +117,40 @@ enum CreateOutcome {
     Failed(RequestError),
 }
 
-impl Loader<'_> {
-    async fn run(&mut self, data: &Data, config: &ClientConfig) {
-        let mut phases: BTreeMap<Place, Vec<(&GroupResource, &Value)>> = BTreeMap::new();
+impl ClusterLoader<'_> {
+    async fn run(&mut self, data: &DataPlan, config: &ClientConfig) {
+        let mut phases: BTreeMap<CreationPhase, Vec<(&GroupResource, &Value)>> = BTreeMap::new();
         for (resource, object) in self.view.snapshot().iter() {
-            match left_out(self.view, resource, object) {
-                Some(why) => *self.outcome.left_out.entry(why).or_default() += 1,
-                None => phases.entry(order(resource)).or_default().push((resource, object)),
+            match skipped(self.view, resource, object) {
+                Some(why) => *self.outcome.skipped.entry(why).or_default() += 1,
+                None => phases.entry(phase_of(resource)).or_default().push((resource, object)),
             }
         }
-        let callers = phases.remove(&Place::Callers).unwrap_or_default();
-        for (place, objects) in phases {
-            (self.say)(place.word());
-            tracing::debug!(phase = ?place, objects = objects.len(), "creating objects");
+        let webhooks = phases.remove(&CreationPhase::Webhooks).unwrap_or_default();
+        for (phase, objects) in phases {
+            (self.progress)(phase.description());
+            tracing::debug!(phase = ?phase, objects = objects.len(), "creating objects");
             self.create(objects).await;
-            if place == Place::Definitions {
-                self.wait_for_definitions().await;
+            if phase == CreationPhase::Crds {
+                self.wait_for_crds().await;
             }
         }
-        (self.say)("owners and status");
-        self.relate().await;
-        (self.say)("waiting for pods");
-        self.outcome.readiness = ready::wait(&self.client, self.view, self.patience).await;
+        (self.progress)("owners and status");
+        self.restore_metadata().await;
+        (self.progress)("waiting for pods");
+        self.outcome.readiness = ready::wait(&self.client, self.view, self.timeout).await;
         for claim in &data.claims {
-            (self.say)(&format!("data of {}", claim.name));
+            (self.progress)(&format!("data of {}", claim.name));
             self.outcome.data.push((claim.name.clone(), claim.copy(config)));
         }
-        (self.say)("webhooks and API services");
-        self.create_callers(callers).await;
+        (self.progress)("webhooks and API services");
+        self.create_webhooks(webhooks).await;
     }
 
     async fn create(&mut self, objects: Vec<(&GroupResource, &Value)>) {
         let client = &self.client;
         let make = async |(resource, object): (&GroupResource, &Value)| {
-            (resource.clone(), object.clone(), create(client, resource, &created(resource, object)).await)
+            (resource.clone(), object.clone(), create(client, resource, &sanitize(resource, object)).await)
         };
         let made: Vec<_> = stream::iter(objects).map(make).buffered(CONCURRENCY).collect().await;
         for (resource, object, made) in made {
@@ -179,7 +179,7 @@ impl Loader<'_> {
     }
 
     /// Waits until the API server serves the new kinds: without that their objects are refused.
-    async fn wait_for_definitions(&self) {
+    async fn wait_for_crds(&self) {
         let all_established = async || {
             let crds = self.client.list("/apis/apiextensions.k8s.io/v1/customresourcedefinitions").await;
             let is_established = |crd: &Value| crd.condition("Established")["status"] == "True";
@@ -189,13 +189,13 @@ impl Loader<'_> {
                 ControlFlow::Continue(())
             }
         };
-        if kubeclient::wait(self.patience, POLL, all_established).await.is_err() {
+        if kubeclient::wait(self.timeout, POLL, all_established).await.is_err() {
             tracing::debug!("timed out waiting for CRDs to be established");
         }
     }
 
     /// Gives objects the owners and field managers that they had, and custom resources their status.
-    async fn relate(&mut self) {
+    async fn restore_metadata(&mut self) {
         let mut patches = Vec::new();
         for (resource, object) in
             self.view.snapshot().iter().filter(|(_, object)| self.new.contains(object.uid()))
@@ -241,7 +241,7 @@ impl Loader<'_> {
 
     /// Creates webhooks and API services whose Services answer. One that nobody answers would stop every request it is asked
     /// about.
-    async fn create_callers(&mut self, callers: Vec<(&GroupResource, &Value)>) {
+    async fn create_webhooks(&mut self, webhooks: Vec<(&GroupResource, &Value)>) {
         let slices = self.client.list("/apis/discovery.k8s.io/v1/endpointslices").await.unwrap_or_default();
         let answers = |namespace: &str, name: &str| {
             let own = slices.iter().filter(|slice| {
@@ -251,9 +251,9 @@ impl Loader<'_> {
                 .any(|endpoint| endpoint["conditions"]["ready"] != false)
         };
         let (mut answered, mut silent) = (Vec::new(), Vec::new());
-        for (resource, object) in callers {
-            let called = objects::called(object);
-            match called.iter().find(|(namespace, name)| !answers(namespace, name)) {
+        for (resource, object) in webhooks {
+            let called_services = objects::called_services(object);
+            match called_services.iter().find(|(namespace, name)| !answers(namespace, name)) {
                 None => answered.push((resource, object)),
                 Some((namespace, name)) => silent.push(format!(
                     "{} {}: left out, for nobody answers behind Service {namespace}/{name}",

@@ -5,11 +5,11 @@ use view::View;
 
 /// The steps in which objects are created.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Place {
-    Definitions,
+pub(super) enum CreationPhase {
+    Crds,
     Namespaces,
     /// What others name: classes, rights, settings.
-    Ground,
+    Configuration,
     Claims,
     Pods,
     /// Who adopts pods.
@@ -19,55 +19,55 @@ pub(super) enum Place {
     /// What would refuse the rest.
     Limits,
     /// Who calls a Service.
-    Callers,
+    Webhooks,
 }
 
-impl Place {
+impl CreationPhase {
     /// Says what is created then.
-    pub(super) fn word(self) -> &'static str {
+    pub(super) fn description(self) -> &'static str {
         match self {
-            Self::Definitions => "definitions",
+            Self::Crds => "definitions",
             Self::Namespaces => "namespaces",
-            Self::Ground => "classes, rights and settings",
+            Self::Configuration => "classes, rights and settings",
             Self::Claims => "claims",
             Self::Pods => "pods",
             Self::Sets | Self::Workloads => "workloads",
             Self::Others => "everything else",
             Self::Limits => "limits",
-            Self::Callers => "webhooks and API services",
+            Self::Webhooks => "webhooks and API services",
         }
     }
 }
 
 /// The resources that do not come with all others.
-const PLACES: &[(&str, Place)] = &[
-    ("customresourcedefinitions.apiextensions.k8s.io", Place::Definitions),
-    ("namespaces", Place::Namespaces),
-    ("clusterroles.rbac.authorization.k8s.io", Place::Ground),
-    ("configmaps", Place::Ground),
-    ("ingressclasses.networking.k8s.io", Place::Ground),
-    ("priorityclasses.scheduling.k8s.io", Place::Ground),
-    ("roles.rbac.authorization.k8s.io", Place::Ground),
-    ("runtimeclasses.node.k8s.io", Place::Ground),
-    ("secrets", Place::Ground),
-    ("serviceaccounts", Place::Ground),
-    ("storageclasses.storage.k8s.io", Place::Ground),
-    ("persistentvolumeclaims", Place::Claims),
-    ("pods", Place::Pods),
-    ("controllerrevisions.apps", Place::Sets),
-    ("replicasets.apps", Place::Sets),
-    ("daemonsets.apps", Place::Workloads),
-    ("deployments.apps", Place::Workloads),
-    ("statefulsets.apps", Place::Workloads),
-    ("limitranges", Place::Limits),
-    ("resourcequotas", Place::Limits),
-    ("apiservices.apiregistration.k8s.io", Place::Callers),
-    ("mutatingwebhookconfigurations.admissionregistration.k8s.io", Place::Callers),
-    ("validatingwebhookconfigurations.admissionregistration.k8s.io", Place::Callers),
+const PHASES: &[(&str, CreationPhase)] = &[
+    ("customresourcedefinitions.apiextensions.k8s.io", CreationPhase::Crds),
+    ("namespaces", CreationPhase::Namespaces),
+    ("clusterroles.rbac.authorization.k8s.io", CreationPhase::Configuration),
+    ("configmaps", CreationPhase::Configuration),
+    ("ingressclasses.networking.k8s.io", CreationPhase::Configuration),
+    ("priorityclasses.scheduling.k8s.io", CreationPhase::Configuration),
+    ("roles.rbac.authorization.k8s.io", CreationPhase::Configuration),
+    ("runtimeclasses.node.k8s.io", CreationPhase::Configuration),
+    ("secrets", CreationPhase::Configuration),
+    ("serviceaccounts", CreationPhase::Configuration),
+    ("storageclasses.storage.k8s.io", CreationPhase::Configuration),
+    ("persistentvolumeclaims", CreationPhase::Claims),
+    ("pods", CreationPhase::Pods),
+    ("controllerrevisions.apps", CreationPhase::Sets),
+    ("replicasets.apps", CreationPhase::Sets),
+    ("daemonsets.apps", CreationPhase::Workloads),
+    ("deployments.apps", CreationPhase::Workloads),
+    ("statefulsets.apps", CreationPhase::Workloads),
+    ("limitranges", CreationPhase::Limits),
+    ("resourcequotas", CreationPhase::Limits),
+    ("apiservices.apiregistration.k8s.io", CreationPhase::Webhooks),
+    ("mutatingwebhookconfigurations.admissionregistration.k8s.io", CreationPhase::Webhooks),
+    ("validatingwebhookconfigurations.admissionregistration.k8s.io", CreationPhase::Webhooks),
 ];
 
 /// Resources that every cluster makes for itself, with why they are not taken along.
-const MADE: &[(&str, &str)] = &[
+const SKIPPED: &[(&str, &str)] = &[
     ("certificatesigningrequests.certificates.k8s.io", "asked for by machines"),
     ("csinodes.storage.k8s.io", "about nodes"),
     ("csistoragecapacities.storage.k8s.io", "about nodes"),
@@ -89,7 +89,7 @@ const MADE: &[(&str, &str)] = &[
 
 /// Prefixes of the annotations by which an object would use the DNS names, cloud roles, load balancers or addresses of the cluster
 /// that was copied.
-const OUTSIDE: &[&str] = &[
+const EXTERNAL: &[&str] = &[
     "alb.ingress.kubernetes.io/",
     "appgw.ingress.kubernetes.io/",
     "azure.workload.identity/",
@@ -124,17 +124,17 @@ const OUTSIDE: &[&str] = &[
     "service.beta.kubernetes.io/",
 ];
 /// What is written by machines and means nothing in another cluster.
-const MACHINES: [&str; 4] = [
+const CLUSTER_SPECIFIC: [&str; 4] = [
     "volume.kubernetes.io/selected-node",
     "volume.kubernetes.io/storage-provisioner",
     "volume.beta.kubernetes.io/storage-provisioner",
     "kubectl.kubernetes.io/last-applied-configuration",
 ];
 /// Says what an object was before it was made harmless.
-const WAS: &str = "seaworthy.dev/was";
+const ORIGINAL: &str = "seaworthy.dev/was";
 
 /// Tells the namespaces that each cluster fills itself.
-pub(super) fn is_systems(namespace: &str) -> bool {
+pub(super) fn is_system_namespace(namespace: &str) -> bool {
     matches!(namespace, "kube-system" | "kube-public" | "kube-node-lease")
 }
 
@@ -145,15 +145,15 @@ pub(super) fn is_custom(resource: &GroupResource) -> bool {
 }
 
 /// Says when a resource is created.
-pub(super) fn order(resource: &GroupResource) -> Place {
+pub(super) fn phase_of(resource: &GroupResource) -> CreationPhase {
     let name = resource.to_string();
-    PLACES.iter().find(|(known, _)| *known == name).map_or(Place::Others, |(_, place)| *place)
+    PHASES.iter().find(|(known, _)| *known == name).map_or(CreationPhase::Others, |(_, place)| *place)
 }
 
 /// Says why an object is not created, if it is not.
-pub(super) fn left_out(view: &View, resource: &GroupResource, object: &Value) -> Option<&'static str> {
+pub(super) fn skipped(view: &View, resource: &GroupResource, object: &Value) -> Option<&'static str> {
     let name = resource.to_string();
-    if let Some((_, why)) = MADE.iter().find(|(known, _)| *known == name) {
+    if let Some((_, why)) = SKIPPED.iter().find(|(known, _)| *known == name) {
         return Some(why);
     }
     let label = |key: &str| object.label(key);
@@ -162,7 +162,7 @@ pub(super) fn left_out(view: &View, resource: &GroupResource, object: &Value) ->
     let is_local = object["spec"]["service"].is_empty();
     let namespace = if name == "namespaces" { object.name() } else { object.namespace() };
     match name.as_str() {
-        _ if is_systems(namespace) => Some("the system's own"),
+        _ if is_system_namespace(namespace) => Some("the system's own"),
         _ if label("kubernetes.io/bootstrapping").is_some() => Some("the system's own"),
         "apiservices.apiregistration.k8s.io" if is_local => Some("the system's own"),
         "flowschemas.flowcontrol.apiserver.k8s.io"
@@ -207,7 +207,7 @@ fn has_owner(view: &View, object: &Value) -> bool {
 }
 
 /// Gives an object as it is created: without what only the other cluster knows, and harmless to the world outside.
-pub(super) fn created(resource: &GroupResource, object: &Value) -> Value {
+pub(super) fn sanitize(resource: &GroupResource, object: &Value) -> Value {
     let mut new = object.clone();
     let metadata = ["name", "namespace", "labels", "annotations"];
     let kept = metadata.iter().filter(|field| !object["metadata"][**field].is_null());
@@ -218,14 +218,14 @@ pub(super) fn created(resource: &GroupResource, object: &Value) -> Value {
     let annotations: Vec<String> =
         object["metadata"]["annotations"].entries().map(|(key, _)| key.as_str().to_owned()).collect();
     for key in annotations {
-        if MACHINES.contains(&key.as_str()) || OUTSIDE.iter().any(|prefix| key.starts_with(prefix)) {
+        if CLUSTER_SPECIFIC.contains(&key.as_str()) || EXTERNAL.iter().any(|prefix| key.starts_with(prefix)) {
             new.remove(&["metadata", "annotations", &key]);
         }
     }
     if !is_custom(resource) {
         new.remove(&["status"]);
     }
-    let mut harmless = |was: &str| new.set(&["metadata", "annotations", WAS], was);
+    let mut harmless = |was: &str| new.set(&["metadata", "annotations", ORIGINAL], was);
     match resource.to_string().as_str() {
         "services" if object["spec"]["type"] == "LoadBalancer" => harmless("type: LoadBalancer"),
         "cronjobs.batch" if !object["spec"]["suspend"].bool() => harmless("suspend: false"),
@@ -331,7 +331,7 @@ fn service(service: &mut Value) {
 }
 
 /// Gives the Services that a webhook configuration or an API service calls.
-pub(super) fn called(object: &Value) -> Vec<(String, String)> {
+pub(super) fn called_services(object: &Value) -> Vec<(String, String)> {
     let webhooks = object["webhooks"].items().iter().map(|webhook| &webhook["clientConfig"]["service"]);
     let services = webhooks.chain([&object["spec"]["service"]]).filter(|service| !service.is_empty());
     services
@@ -348,7 +348,7 @@ mod tests {
         let object = yaml::parse_all(text).expect("YAML").remove(0);
         let view = View::from_objects([object], Time::from_unix_seconds(0));
         let (resource, object) = view.snapshot().iter().next().expect("an object");
-        left_out(&view, resource, object).is_none().then(|| created(resource, object))
+        skipped(&view, resource, object).is_none().then(|| sanitize(resource, object))
     }
 
     #[test]
@@ -357,7 +357,7 @@ mod tests {
             spec: {type: LoadBalancer, clusterIP: 10.0.0.1, clusterIPs: [10.0.0.1], loadBalancerIP: 1.2.3.4, externalTrafficPolicy: Local, ports: [{port: 80, nodePort: 30000}]}}").expect("it is created");
         let expected = value!({
             "apiVersion": "v1", "kind": "Service",
-            "metadata": {"name": "a", "namespace": "b", "annotations": {"team": "c", WAS: "type: LoadBalancer"}},
+            "metadata": {"name": "a", "namespace": "b", "annotations": {"team": "c", ORIGINAL: "type: LoadBalancer"}},
             "spec": {"type": "ClusterIP", "ports": [{"port": 80}]},
         });
         assert_eq!(service, expected);

@@ -1,7 +1,7 @@
 //! Waits until the workloads of a copy are as ready as they were in the cluster that was copied.
 
 use super::{POLL, collection_path, objects};
-use crate::workloads::{CONTROLLERS, is_ready, ready_of_wanted};
+use crate::workloads::{CONTROLLERS, is_ready, ready_and_desired};
 use kubeclient::{Client, RequestError, escape};
 use object::{GroupResource, ObjectExt, Selector, Value};
 use report::{Code, Finding, ObjectRef, Outcome};
@@ -27,7 +27,7 @@ pub struct Readiness {
 /// The objects of the target cluster, by resource and namespace.
 type Lists<'a> = BTreeMap<(&'a GroupResource, &'a str), Result<Value, RequestError>>;
 
-pub(super) async fn wait(client: &Client, copy: &View, patience: Duration) -> Readiness {
+pub(super) async fn wait(client: &Client, copy: &View, timeout: Duration) -> Readiness {
     let is_workload = |(resource, object): &(&GroupResource, &Value)| {
         let name = resource.to_string();
         // A controller answers for what it owns. Operators' pods stand for their custom resource.
@@ -35,7 +35,7 @@ pub(super) async fn wait(client: &Client, copy: &View, patience: Duration) -> Re
         (name == "pods" || CONTROLLERS.contains(&name.as_str()))
             && !is_owned
             && !object.is_deleting()
-            && objects::left_out(copy, resource, object).is_none()
+            && objects::skipped(copy, resource, object).is_none()
     };
     let workloads: Vec<(&GroupResource, &Value)> = copy.snapshot().iter().filter(is_workload).collect();
     let began = Instant::now();
@@ -68,7 +68,7 @@ pub(super) async fn wait(client: &Client, copy: &View, patience: Duration) -> Re
             ControlFlow::Continue(waiting.len())
         }
     };
-    if let Err(not_ready) = kubeclient::wait(patience, POLL, poll).await {
+    if let Err(not_ready) = kubeclient::wait(timeout, POLL, poll).await {
         tracing::debug!(not_ready, "timed out waiting for workloads");
     }
     let errors = lists.iter().filter_map(|((resource, namespace), list)| {
@@ -109,13 +109,13 @@ fn find<'a>(lists: &'a Lists<'a>, resource: &'a GroupResource, object: &'a Value
 
 /// Returns whether a DaemonSet had pods, and matches no node of the target cluster.
 fn has_lost_all_nodes(was: &Value, now: &Value) -> bool {
-    was.kind() == "DaemonSet" && ready_of_wanted(was).0 > 0 && ready_of_wanted(now).1 == 0
+    was.kind() == "DaemonSet" && ready_and_desired(was).0 > 0 && ready_and_desired(now).1 == 0
 }
 
 /// Returns whether a workload that is not ready is also less ready than in the copy.
 fn is_worse(was: &Value, now: Option<&Value>) -> bool {
-    let ready = now.map_or(0, |now| ready_of_wanted(now).0);
-    was["status"].is_empty() || is_ready(was) || ready < ready_of_wanted(was).0
+    let ready = now.map_or(0, |now| ready_and_desired(now).0);
+    was["status"].is_empty() || is_ready(was) || ready < ready_and_desired(was).0
 }
 
 fn finding(was: &Value, now: Option<&Value>, pods: &[Value]) -> Finding {
@@ -128,7 +128,7 @@ fn finding(was: &Value, now: Option<&Value>, pods: &[Value]) -> Finding {
         _ => selector.as_ref().is_some_and(|selector| selector.matches(pod.labels())),
     };
     let why = pods.iter().filter(is_own).find(|pod| !is_ready(pod)).map(why_not_ready);
-    let mut title = match now.map(|now| (now, ready_of_wanted(now))) {
+    let mut title = match now.map(|now| (now, ready_and_desired(now))) {
         None => "does not exist in the target cluster".to_owned(),
         Some((now, _)) if has_lost_all_nodes(was, now) => "matches no node of the target cluster".to_owned(),
         Some((_, (ready, wanted))) => {

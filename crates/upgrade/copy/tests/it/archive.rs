@@ -1,7 +1,7 @@
 //! What is written is read again, by our own reader and by Velero's rules.
 
 use base64ct::{Base64, Encoding};
-use copy::{LeftoverName, Names, rename, write};
+use copy::{LeftoverName, NameMap, rename, write};
 use flate2::Compression;
 use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
@@ -136,7 +136,7 @@ fn a_copy_has_the_form_of_veleros_backups() {
 #[test]
 fn names_change_in_every_text_also_in_helms_releases() {
     let map = "apiVersion: seaworthy.dev/v1alpha1\nkind: Names\nnames: [{from: shop, to: stage}, {from: shop.example, to: shop.test}, {from: farm, to: barn}]\n";
-    let names = Names::parse("names.yaml", map).expect("names");
+    let names = NameMap::parse("names.yaml", map).expect("names");
     let renamed = rename(&cluster(), &names).expect("no two have one name");
     assert_eq!(renamed.leftovers, []);
     let resources: Vec<String> = renamed.objects.iter().map(|(resource, _)| resource.to_string()).collect();
@@ -156,7 +156,7 @@ fn names_change_in_every_text_also_in_helms_releases() {
     let both = |name: &str| value!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": name, "namespace": "shop"}});
     let view = View::from_objects([both("web"), both("g")], cluster().now());
     let error =
-        rename(&view, &Names::parse("names.yaml", &map).expect("names")).expect_err("two of one name");
+        rename(&view, &NameMap::parse("names.yaml", &map).expect("names")).expect_err("two of one name");
     assert_eq!(error.to_string(), "configmaps: shop/g and shop/web would both be shop/g");
 }
 
@@ -172,7 +172,7 @@ fn a_certificate_keeps_its_names_and_that_is_told() {
     let map =
         "apiVersion: seaworthy.dev/v1alpha1\nkind: Names\nnames: [{from: shop.example, to: shop.test}]\n";
     let view = View::from_objects([secret.clone()], object::Time::from_unix_seconds(0));
-    let renamed = rename(&view, &Names::parse("names.yaml", map).expect("names")).expect("renamed");
+    let renamed = rename(&view, &NameMap::parse("names.yaml", map).expect("names")).expect("renamed");
     let expected = LeftoverName {
         object: "Secret web/tls".to_owned(),
         field: "data.tls.crt".to_owned(),

@@ -17,26 +17,26 @@ const EVERY: Duration = Duration::from_secs(1);
 const SHARE: u32 = 10;
 
 /// Follows the pods of a cluster.
-pub(super) struct Watch {
+pub(super) struct AvailabilityMonitor {
     answers: Answers,
     pods: BTreeMap<Text, Value>,
     silent_since: Option<Duration>,
-    away: Duration,
+    unavailable: Duration,
 }
 
 /// What was noticed.
-pub(super) struct Noticed {
+pub(super) struct Outages {
     /// The Services that did not answer.
     pub(super) silences: Vec<Silence>,
     /// The longest time without an answer of the API, if there was one.
-    pub(super) away: Option<Duration>,
+    pub(super) unavailable: Option<Duration>,
 }
 
-impl Watch {
+impl AvailabilityMonitor {
     pub(super) fn begin(view: &View) -> Self {
         let pods = view.list("pods").map(|pod| (pod.uid().into(), pod.clone())).collect();
         let answers = Answers::begin(view.snapshot());
-        Self { answers, pods, silent_since: None, away: Duration::ZERO }
+        Self { answers, pods, silent_since: None, unavailable: Duration::ZERO }
     }
 
     /// Follows the pods for as long as some work takes.
@@ -60,7 +60,7 @@ impl Watch {
                     self.note(&list, now);
                     let silent =
                         self.silent_since.take().map_or(Duration::ZERO, |since| now.saturating_sub(since));
-                    self.away = self.away.max(silent);
+                    self.unavailable = self.unavailable.max(silent);
                 }
                 Err(_) => {
                     self.silent_since.get_or_insert(asked);
@@ -82,9 +82,14 @@ impl Watch {
         self.pods = listed;
     }
 
-    pub(super) fn end(self, cluster: &impl Client) -> Noticed {
+    pub(super) fn end(self, cluster: &impl Client) -> Outages {
         let now = cluster.elapsed();
-        let away = self.silent_since.map_or(self.away, |since| self.away.max(now.saturating_sub(since)));
-        Noticed { silences: self.answers.finish(now), away: (away > EVERY).then_some(away) }
+        let unavailable = self
+            .silent_since
+            .map_or(self.unavailable, |since| self.unavailable.max(now.saturating_sub(since)));
+        Outages {
+            silences: self.answers.finish(now),
+            unavailable: (unavailable > EVERY).then_some(unavailable),
+        }
     }
 }

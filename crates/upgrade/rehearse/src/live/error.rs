@@ -23,7 +23,7 @@ pub enum UpgradeError {
     #[error("the plan forbids an eviction, so the node was not drained")]
     EvictionForbidden,
     #[error("the logs of {part} {node} cannot be read: {source}")]
-    Logs { part: String, node: String, source: ClientError },
+    KnownLogErrors { part: String, node: String, source: ClientError },
     #[error("the API server is to run {expected}, and says {}", reported.as_deref().unwrap_or("nothing"))]
     ApiServerVersion { expected: Release, reported: Option<String> },
     #[error("its kubelet is to run {expected}, and is {reported}")]

@@ -1,28 +1,28 @@
 //! Errors in logs that were not there before a step, and go on after it.
 
-use super::{Staging, UpgradeError};
-use crate::{Part, Plan, PlanStep};
+use super::{LiveClient, UpgradeError};
+use crate::{ClusterPart, Plan, PlanStep};
 use report::{Code, Evidence, Finding, ObjectRef, Outcome};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// So many kinds of errors are shown.
 const SHOWN_MAX: usize = 10;
 /// An error is known by so many of its letters.
-const LETTERS_MAX: usize = 120;
+const CHARACTERS_MAX: usize = 120;
 
 /// The errors of one part: what they say without numbers, how often, and one of them whole.
-type Errors = BTreeMap<String, (usize, String)>;
+type LogErrors = BTreeMap<String, (usize, String)>;
 
 /// The kinds of errors that are known.
-pub(super) struct Logs(BTreeSet<String>);
+pub(super) struct KnownLogErrors(BTreeSet<String>);
 
-impl Logs {
+impl KnownLogErrors {
     /// Reads the logs before the first step.
-    pub(super) async fn begin<C: Staging>(cluster: &C, plan: &Plan) -> Result<Self, UpgradeError> {
+    pub(super) async fn begin<C: LiveClient>(cluster: &C, plan: &Plan) -> Result<Self, UpgradeError> {
         let mut known = BTreeSet::new();
         let mut parts = BTreeSet::new();
         for step in &plan.steps {
-            for (part, node) in places(step) {
+            for (part, node) in log_sources(step) {
                 if parts.insert((part, node)) {
                     known.extend(read(cluster, plan, part, node).await?.into_keys());
                 }
@@ -32,14 +32,14 @@ impl Logs {
     }
 
     /// Reads the logs of what a step upgrades.
-    pub(super) async fn read<C: Staging>(
+    pub(super) async fn read<C: LiveClient>(
         &self,
         cluster: &C,
         plan: &Plan,
         step: &PlanStep,
-    ) -> Result<Errors, UpgradeError> {
-        let mut errors = Errors::new();
-        for (part, node) in places(step) {
+    ) -> Result<LogErrors, UpgradeError> {
+        let mut errors = LogErrors::new();
+        for (part, node) in log_sources(step) {
             for (kind, (count, line)) in read(cluster, plan, part, node).await? {
                 errors.entry(kind).or_insert((0, line)).0 += count;
             }
@@ -49,12 +49,12 @@ impl Logs {
 
     /// Says which new errors came again since `amid`, when the step was done: what an upgrade leads to for a moment only is
     /// no news.
-    pub(super) async fn new_errors<C: Staging>(
+    pub(super) async fn new_errors<C: LiveClient>(
         &mut self,
         cluster: &C,
         plan: &Plan,
         step: &PlanStep,
-        amid: Errors,
+        amid: LogErrors,
     ) -> Result<Option<Finding>, UpgradeError> {
         let mut late = self.read(cluster, plan, step).await?;
         late.retain(|kind, (count, _)| {
@@ -63,8 +63,10 @@ impl Logs {
         self.0.extend(late.keys().cloned());
         let Some((_, first)) = late.values().next().cloned() else { return Ok(None) };
         let object = match &step.part {
-            Part::Nodes(nodes) => ObjectRef::new("v1", "Node", "", nodes.first().map_or("", String::as_str)),
-            part => ObjectRef::new("", "Component", "", part.word()),
+            ClusterPart::Nodes(nodes) => {
+                ObjectRef::new("v1", "Node", "", nodes.first().map_or("", String::as_str))
+            }
+            part => ObjectRef::new("", "Component", "", part.name()),
         };
         let title = match late.len() {
             1 => format!("logs an error since {} that it did not log before: {first}", step.to),
@@ -81,19 +83,27 @@ impl Logs {
 }
 
 /// Gives whose logs a step is about.
-fn places(step: &PlanStep) -> Vec<(&'static str, &str)> {
+fn log_sources(step: &PlanStep) -> Vec<(&'static str, &str)> {
     match &step.part {
-        Part::Nodes(nodes) => nodes.iter().map(|node| (step.part.word(), node.as_str())).collect(),
-        part => vec![(part.word(), "")],
+        ClusterPart::Nodes(nodes) => nodes.iter().map(|node| (step.part.name(), node.as_str())).collect(),
+        part => vec![(part.name(), "")],
     }
 }
 
-async fn read<C: Staging>(cluster: &C, plan: &Plan, part: &str, node: &str) -> Result<Errors, UpgradeError> {
-    let Some(command) = &plan.logs else { return Ok(Errors::new()) };
-    let text = cluster.run(command, &[("PART", part), ("NODE", node)]).await;
-    let text =
-        text.map_err(|source| UpgradeError::Logs { part: part.to_owned(), node: node.to_owned(), source })?;
-    let mut errors = Errors::new();
+async fn read<C: LiveClient>(
+    cluster: &C,
+    plan: &Plan,
+    part: &str,
+    node: &str,
+) -> Result<LogErrors, UpgradeError> {
+    let Some(command) = &plan.logs else { return Ok(LogErrors::new()) };
+    let text = cluster.run_command(command, &[("PART", part), ("NODE", node)]).await;
+    let text = text.map_err(|source| UpgradeError::KnownLogErrors {
+        part: part.to_owned(),
+        node: node.to_owned(),
+        source,
+    })?;
+    let mut errors = LogErrors::new();
     for line in text.lines() {
         if let Some(kind) = kind_of(line) {
             errors.entry(kind).or_insert((0, line.trim().to_owned())).0 += 1;
@@ -112,17 +122,17 @@ fn kind_of(line: &str) -> Option<String> {
     // Of a structured message the first text in quotes says what went wrong, the others with what.
     let said = said.split('"').nth(1).filter(|_| said.starts_with('"')).unwrap_or(said);
     let mut kind = String::new();
-    for letter in redact::text(said).chars().take(LETTERS_MAX) {
-        match letter {
+    for character in redact::text(said).chars().take(CHARACTERS_MAX) {
+        match character {
             '0'..='9' if kind.ends_with('#') => {}
             '0'..='9' => kind.push('#'),
-            letter => kind.push(letter),
+            character => kind.push(character),
         }
     }
     Some(kind)
 }
 
-/// Gives the message of an error in klog's format: `E0131 09:30:00.000000   1234 file.go:56] message`.
+/// Gives the message of an error in klog's format: `E0131 09:30:00.000000   1234 file.run_step:56] message`.
 fn klog_error(line: &str) -> Option<&str> {
     let (header, said) = line.split_once("] ")?;
     let mut words = header.split_whitespace();

@@ -8,12 +8,12 @@ mod node;
 
 pub use error::UpgradeError;
 
-use crate::findings::{self, Blocked};
+use crate::findings::{self, BlockedDrains};
 use crate::simulated::upgrade::step_name;
-use crate::{Part, Plan, PlanStep, Say, format, smoke_tests};
-use availability::Watch;
+use crate::{ClusterPart, Plan, PlanStep, Progress, format, smoke_tests};
+use availability::AvailabilityMonitor;
 use futures_util::future::join_all;
-use logs::Logs;
+use logs::KnownLogErrors;
 use report::{Chapter, Finding, ObjectRef, Outcome, Table, duration};
 use scenario::simulation;
 use std::cell::RefCell;
@@ -23,12 +23,12 @@ use steps::Client;
 use view::View;
 
 /// How long a request is made again while the API server cannot be reached.
-const PATIENCE: Duration = Duration::from_secs(60);
+const RETRY_TIMEOUT: Duration = Duration::from_secs(60);
 /// How often is looked whether a machine has come back.
 const POLL: Duration = Duration::from_secs(1);
 
 /// A real cluster, with the machine on which its team works.
-pub trait Staging: Client {
+pub trait LiveClient: Client {
     /// Asks the API server for its release.
     fn version(&self) -> impl Future<Output = Option<String>>;
 }
@@ -49,7 +49,7 @@ pub enum Direction {
 }
 
 /// How the upgrade of a real cluster went.
-pub struct Upgraded {
+pub struct UpgradeResult {
     /// What there is to say of it.
     pub chapter: Chapter,
     /// The step of the plan at which it was stopped, counted from 1.
@@ -57,13 +57,13 @@ pub struct Upgraded {
 }
 
 /// Something that kept a step from being done.
-struct Failure {
+struct PlanStepFailure {
     node: Option<String>,
     error: UpgradeError,
 }
 
 /// What was seen of a step.
-struct Seen {
+struct StepObservation {
     /// In a few words.
     said: String,
     /// Whether the step itself succeeded.
@@ -74,7 +74,7 @@ struct Seen {
 }
 
 /// What is known of the cluster amid its upgrade.
-struct Upgrade<'a, C> {
+struct LiveUpgrade<'a, C> {
     cluster: &'a C,
     plan: &'a Plan,
     /// The cluster before the first step: before and after the plan's tests.
@@ -83,20 +83,20 @@ struct Upgrade<'a, C> {
     now: View,
     /// The Services that are silent without an upgrade, too.
     silent: BTreeSet<ObjectRef>,
-    logs: Logs,
-    told: BTreeSet<String>,
+    logs: KnownLogErrors,
+    reported: BTreeSet<String>,
 }
 
 /// Upgrades a cluster by a plan, or rolls it back.
 ///
 /// # Errors
 /// When the cluster cannot be looked at before the first step; nothing was changed then.
-pub async fn upgrade<C: Staging>(
+pub async fn upgrade<C: LiveClient>(
     cluster: &C,
     plan: &Plan,
     direction: Direction,
-    say: Say<'_>,
-) -> Result<Upgraded, UpgradeError> {
+    progress: Progress<'_>,
+) -> Result<UpgradeResult, UpgradeError> {
     let (whole, is_rollback) = (plan, matches!(direction, Direction::Back { .. }));
     // The steps keep the numbers that they have in the plan, so that either direction can be resumed.
     let (plan, skipped, numbers): (&Plan, usize, Vec<usize>) = match direction {
@@ -106,30 +106,30 @@ pub async fn upgrade<C: Staging>(
     let last = plan.steps.last().map_or(plan.from, |step| step.to);
     let way = if is_rollback { "The rollback" } else { "The upgrade" };
     let mut chapter = Chapter::new("upgrade", &format!("{way}, on the cluster itself"));
-    say("looking at the cluster as it is");
-    let start = cluster.look().await?;
+    progress("looking at the cluster as it is");
+    let start = cluster.snapshot().await?;
     let lossy = whole.lossy_evictions(&start, direction);
     chapter.findings.extend(lossy.iter().filter_map(|eviction| eviction.refused(plan)));
     if !chapter.findings.is_empty() {
         "nothing was changed: the plan forbids an eviction that a drain would need"
             .clone_into(&mut chapter.headline);
         chapter.judge();
-        return Ok(Upgraded { chapter, stopped: numbers.first().copied() });
+        return Ok(UpgradeResult { chapter, stopped: numbers.first().copied() });
     }
-    let mut watch = Watch::begin(&start);
-    let before = watch.during(cluster, smoke_tests::work(cluster, &plan.tests, plan.from.minor)).await;
-    let silent = watch.end(cluster).silences.iter().map(findings::service).collect();
-    let logs = Logs::begin(cluster, plan).await?;
-    let (now, told) = (start.clone(), BTreeSet::new());
-    let start = [cluster.look().await.unwrap_or_else(|_| start.clone()), start];
-    let mut upgrade = Upgrade { cluster, plan, start, now, silent, logs, told };
+    let mut monitor = AvailabilityMonitor::begin(&start);
+    let before = monitor.during(cluster, smoke_tests::run_live(cluster, &plan.tests, plan.from.minor)).await;
+    let silent = monitor.end(cluster).silences.iter().map(findings::service).collect();
+    let logs = KnownLogErrors::begin(cluster, plan).await?;
+    let (now, reported) = (start.clone(), BTreeSet::new());
+    let start = [cluster.snapshot().await.unwrap_or_else(|_| start.clone()), start];
+    let mut upgrade = LiveUpgrade { cluster, plan, start, now, silent, logs, reported };
     let mut table = Table::new("Steps", ["step", "took", "what was seen"]);
     let mut stopped = None;
     for (number, step) in numbers.into_iter().zip(&plan.steps[skipped..]) {
         let name = format!("{number}. {}", step_name(step, false));
-        say(&name);
+        progress(&name);
         let began = cluster.elapsed();
-        let Seen { said, is_done, findings, unread } = upgrade.go(step).await;
+        let StepObservation { said, is_done, findings, unread } = upgrade.run_step(step).await;
         let failed = findings.iter().any(|finding| finding.outcome == Outcome::Fail);
         chapter.findings.extend(findings);
         chapter.errors.extend(unread.iter().map(|why| format!("{name}: {why}")));
@@ -142,9 +142,9 @@ pub async fn upgrade<C: Staging>(
     chapter.tables.push(table);
     // A cluster that cannot be looked at cannot be tried either.
     if chapter.errors.is_empty() {
-        say("trying what people do each day");
-        let after = smoke_tests::work(cluster, &plan.tests, last.minor).await;
-        smoke_tests::tell(&mut chapter, &plan.tests, &before, &after);
+        progress("trying what people do each day");
+        let after = smoke_tests::run_live(cluster, &plan.tests, last.minor).await;
+        smoke_tests::report_results(&mut chapter, &plan.tests, &before, &after);
     }
     chapter.judge();
     chapter.headline = match (stopped, chapter.findings.len()) {
@@ -152,33 +152,33 @@ pub async fn upgrade<C: Staging>(
         (None, 0) if chapter.errors.is_empty() => "every step was done, and nothing went wrong".to_owned(),
         (None, _) => "every step was done, and something went wrong".to_owned(),
     };
-    Ok(Upgraded { chapter, stopped })
+    Ok(UpgradeResult { chapter, stopped })
 }
 
-impl<C: Staging> Upgrade<'_, C> {
+impl<C: LiveClient> LiveUpgrade<'_, C> {
     /// Does a step and watches the cluster for a while.
-    async fn go(&mut self, step: &PlanStep) -> Seen {
+    async fn run_step(&mut self, step: &PlanStep) -> StepObservation {
         let (cluster, plan) = (self.cluster, self.plan);
-        let mut watch = Watch::begin(&self.now);
+        let mut monitor = AvailabilityMonitor::begin(&self.now);
         let of_drains = RefCell::new(Vec::new());
         let work = async {
-            let failures = carry_out(cluster, plan, step, &of_drains).await;
+            let failures = apply_step(cluster, plan, step, &of_drains).await;
             let amid = self.logs.read(cluster, plan, step).await;
             cluster.sleep(plan.soak).await;
             (failures, amid)
         };
-        let (failures, amid) = watch.during(cluster, work).await;
-        let seen = watch.end(cluster);
+        let (failures, amid) = monitor.during(cluster, work).await;
+        let seen = monitor.end(cluster);
         let mut unread = Vec::new();
         // Where nobody answers any more, what was done is told all the same.
-        let after = again(cluster, async || Ok(cluster.look().await?)).await;
+        let after = retry(cluster, async || Ok(cluster.snapshot().await?)).await;
         let after = after.unwrap_or_else(|why| {
             unread.push(why);
             self.now.clone()
         });
         let (mut found, is_done) = (of_drains.into_inner(), failures.is_empty());
-        let mut blocked = Blocked::default();
-        for Failure { node, error } in failures {
+        let mut blocked = BlockedDrains::default();
+        for PlanStepFailure { node, error } in failures {
             match (node, error) {
                 (Some(node), UpgradeError::Drain(error)) => {
                     blocked.add(&error.to_string(), error.drain_blockers(), &after, &node)
@@ -187,7 +187,7 @@ impl<C: Staging> Upgrade<'_, C> {
             }
         }
         found.extend(blocked.findings());
-        let nodes: &[String] = if let Part::Nodes(nodes) = &step.part { nodes } else { &[] };
+        let nodes: &[String] = if let ClusterPart::Nodes(nodes) = &step.part { nodes } else { &[] };
         let restarted = findings::replaced(&self.now, &after, nodes, step.to);
         let what = format::workloads(restarted.len(), "restarted that nobody changed");
         found.extend(restarted);
@@ -207,59 +207,63 @@ impl<C: Staging> Upgrade<'_, C> {
             unread.push(why);
             None
         }));
-        found.retain(|finding| self.told.insert(finding.identity.clone()));
+        found.retain(|finding| self.reported.insert(finding.identity.clone()));
         self.now = after;
         let silence =
             longest.map(|longest| format!("a Service did not answer for {}", duration::rounded_up(longest)));
-        let away = seen.away.map(|away| format!("the API was away for {}", duration::rounded_up(away)));
-        let said: Vec<String> = [Some(what), silence, away].into_iter().flatten().collect();
-        Seen { said: said.join("; "), is_done, findings: found, unread }
+        let unavailable = seen
+            .unavailable
+            .map(|unavailable| format!("the API was away for {}", duration::rounded_up(unavailable)));
+        let said: Vec<String> = [Some(what), silence, unavailable].into_iter().flatten().collect();
+        StepObservation { said: said.join("; "), is_done, findings: found, unread }
     }
 }
 
 /// Does what a step says.
-async fn carry_out<C: Staging>(
+async fn apply_step<C: LiveClient>(
     cluster: &C,
     plan: &Plan,
     step: &PlanStep,
     findings: &RefCell<Vec<Finding>>,
-) -> Vec<Failure> {
+) -> Vec<PlanStepFailure> {
     let release = step.to.to_string();
-    if let Part::Nodes(nodes) = &step.part {
+    if let ClusterPart::Nodes(nodes) = &step.part {
         let machines = nodes.iter().map(|node| async move {
             let upgraded = node::upgrade(cluster, plan, step, node, findings).await;
-            upgraded.map_err(|error| Failure { node: Some(node.clone()), error })
+            upgraded.map_err(|error| PlanStepFailure { node: Some(node.clone()), error })
         });
         return join_all(machines).await.into_iter().filter_map(Result::err).collect();
     }
     let emulated = step.emulate.map(|emulated| emulated.to_string()).unwrap_or_default();
-    let variables = [("PART", step.part.word()), ("RELEASE", &release), ("EMULATE", &emulated)];
+    let variables = [("PART", step.part.name()), ("RELEASE", &release), ("EMULATE", &emulated)];
     let done = match &step.run {
-        Some(command) => cluster.run(command, &variables).await.map(|_| ()).map_err(UpgradeError::from),
-        None => smoke_tests::follow(cluster, &step.steps, plan.from.minor).await,
+        Some(command) => {
+            cluster.run_command(command, &variables).await.map(|_| ()).map_err(UpgradeError::from)
+        }
+        None => smoke_tests::run_steps(cluster, &step.steps, plan.from.minor).await,
     };
     let arrived = match done {
-        Ok(()) if step.part == Part::ApiServers => {
+        Ok(()) if step.part == ClusterPart::ApiServers => {
             let is_there = async || match cluster.version().await {
                 Some(version) if step.to.is(&version) => Ok(()),
                 reported => Err(UpgradeError::ApiServerVersion { expected: step.to, reported }),
             };
-            again_for(cluster, plan.drain_timeout, is_there).await
+            retry_for(cluster, plan.drain_timeout, is_there).await
         }
         other => other,
     };
-    arrived.err().map(|error| Failure { node: None, error }).into_iter().collect()
+    arrived.err().map(|error| PlanStepFailure { node: None, error }).into_iter().collect()
 }
 
-async fn again<T>(
+async fn retry<T>(
     cluster: &impl Client,
     ask: impl AsyncFn() -> Result<T, UpgradeError>,
 ) -> Result<T, UpgradeError> {
-    again_for(cluster, PATIENCE, ask).await
+    retry_for(cluster, RETRY_TIMEOUT, ask).await
 }
 
 /// Asks until there is an answer, for so long.
-async fn again_for<T>(
+async fn retry_for<T>(
     cluster: &impl Client,
     patience: Duration,
     ask: impl AsyncFn() -> Result<T, UpgradeError>,

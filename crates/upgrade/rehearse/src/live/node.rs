@@ -1,18 +1,18 @@
 //! The upgrade of one real node: drain, the team's command, and uncordon.
 
-use super::{PATIENCE, Staging, UpgradeError, again, again_for};
+use super::{LiveClient, RETRY_TIMEOUT, UpgradeError, retry, retry_for};
 use crate::{LossyEviction, Plan, PlanStep, Release};
 use apiserver::Request;
 use object::{GroupVersionResource, ObjectExt, Value, value};
 use report::Finding;
 use std::cell::RefCell;
-use steps::{Action, Target, act};
+use steps::{Action, Target, execute};
 
 /// Marks a node that a live run has cordoned, so that a resumed run can tell it from one that an administrator has.
 const CORDONED_BY: &str = "seaworthy.dev/cordoned-by";
 
 /// Upgrades a node, and adds to `findings` what its drain has lost or would lose.
-pub(super) async fn upgrade<C: Staging>(
+pub(super) async fn upgrade<C: LiveClient>(
     cluster: &C,
     plan: &Plan,
     step: &PlanStep,
@@ -21,7 +21,7 @@ pub(super) async fn upgrade<C: Staging>(
 ) -> Result<(), UpgradeError> {
     let nodes = GroupVersionResource::new("", "v1", "nodes");
     let look = async || cluster.request(Request::get(&nodes, "", node)).await.map_err(UpgradeError::Api);
-    let now = again(cluster, look).await?;
+    let now = retry(cluster, look).await?;
     let is_cordoned = now["spec"]["unschedulable"].bool();
     let stays_cordoned = is_cordoned && now.annotation(CORDONED_BY).is_none();
     // When a step is resumed, some of its nodes are done already.
@@ -38,16 +38,20 @@ pub(super) async fn upgrade<C: Staging>(
         let target = Target { resource: nodes.clone(), namespace: String::new(), name: node.to_owned() };
         let unschedulable = if is_cordoned { Value::from(true) } else { Value::Null };
         let merge = value!({"metadata": {"annotations": {CORDONED_BY: by}}, "spec": {"unschedulable": unschedulable}});
-        act(cluster, &Action::Patch { target, subresource: String::new(), merge }, PATIENCE, 0)
+        execute(cluster, &Action::Patch { target, subresource: String::new(), merge }, RETRY_TIMEOUT, 0)
             .await
             .map_err(UpgradeError::Step)
     };
     if !stays_cordoned {
         set(true, "rehearse".into()).await?;
     }
-    let drained =
-        act(cluster, &Action::Drain { node: node.to_owned(), timeout: plan.drain_timeout }, PATIENCE, 0)
-            .await;
+    let drained = execute(
+        cluster,
+        &Action::Drain { node: node.to_owned(), timeout: plan.drain_timeout },
+        RETRY_TIMEOUT,
+        0,
+    )
+    .await;
     // A drain that fails has evicted some pods all the same.
     let left =
         if drained.is_ok() { Vec::new() } else { lossy_evictions(cluster, node).await.unwrap_or_default() };
@@ -59,19 +63,19 @@ pub(super) async fn upgrade<C: Staging>(
         return Err(UpgradeError::Drain(why));
     }
     let release = step.to.to_string();
-    let variables = [("PART", step.part.word()), ("NODE", node), ("RELEASE", &release)];
-    cluster.run(step.run.as_deref().unwrap_or_default(), &variables).await?;
+    let variables = [("PART", step.part.name()), ("NODE", node), ("RELEASE", &release)];
+    cluster.run_command(step.run.as_deref().unwrap_or_default(), &variables).await?;
     let is_back = async || is_upgraded(&look().await?, step.to);
-    again_for(cluster, plan.drain_timeout, is_back).await?;
+    retry_for(cluster, plan.drain_timeout, is_back).await?;
     // The command may have uncordoned the node, or registered it again.
     set(stays_cordoned, Value::Null).await
 }
 
-async fn lossy_evictions(cluster: &impl Staging, node: &str) -> Result<Vec<LossyEviction>, UpgradeError> {
+async fn lossy_evictions(cluster: &impl LiveClient, node: &str) -> Result<Vec<LossyEviction>, UpgradeError> {
     let pods = Request::list(&GroupVersionResource::new("", "v1", "pods"), "")
         .with(|options| options.field_selector = format!("spec.nodeName={node}").into());
     let listed =
-        again(cluster, async || cluster.request(pods.clone()).await.map_err(UpgradeError::Api)).await?;
+        retry(cluster, async || cluster.request(pods.clone()).await.map_err(UpgradeError::Api)).await?;
     Ok(listed["items"].items().iter().filter_map(LossyEviction::of).collect())
 }
 

@@ -1,7 +1,7 @@
 //! Which objects a component does not bear: the run in which it ended is made again with fewer of them, until none can go.
 
-use crate::findings::{failures, last_words};
-use crate::simulated::runner::{ClusterCopy, Player};
+use crate::findings::{exit_reason, failures};
+use crate::simulated::runner::{ClusterCopy, Runner};
 use object::{ObjectExt, value};
 use report::ObjectRef;
 use std::collections::BTreeSet;
@@ -14,18 +14,18 @@ const CULPRITS_MAX: usize = 4;
 /// Kinds without which there is no cluster.
 const ALWAYS: [&str; 2] = ["Namespace", "Node"];
 
-impl Player<'_> {
+impl Runner<'_> {
     /// Gives the objects that a component needs to end by itself as it did; none if it does not do so soon.
     pub(crate) fn culprits(&self, copy: &ClusterCopy, failure: &scenario::Finding) -> Vec<ObjectRef> {
-        let why = last_words(&failure.message);
-        let objects = copy.ground.objects().iter().filter(|object| !ALWAYS.contains(&object.kind()));
+        let why = exit_reason(&failure.message);
+        let objects = copy.state.objects().iter().filter(|object| !ALWAYS.contains(&object.kind()));
         let objects: Vec<ObjectRef> = objects.map(ObjectRef::of).collect();
         let fails = |needed: &[ObjectRef], others: &[ObjectRef]| {
             let kept: BTreeSet<&ObjectRef> = needed.iter().chain(others).collect();
-            let ground =
-                copy.ground.only(|of| ALWAYS.contains(&of.kind()) || kept.contains(&ObjectRef::of(of)));
-            let run = self.play(&ClusterCopy { ground, ..*copy }, &value!([]), &value!([]), LENGTH);
-            run.is_ok_and(|run| failures(&run).any(|other| last_words(&other.message) == why))
+            let state =
+                copy.state.only(|of| ALWAYS.contains(&of.kind()) || kept.contains(&ObjectRef::of(of)));
+            let run = self.run(&ClusterCopy { state, ..*copy }, &value!([]), &value!([]), LENGTH);
+            run.is_ok_and(|run| failures(&run).any(|other| exit_reason(&other.message) == why))
         };
         let mut needed = Vec::new();
         // It fails with the first `enough` objects, and not with fewer: the last of them is needed.

@@ -9,11 +9,11 @@ mod rollback;
 pub(crate) mod runner;
 pub(crate) mod upgrade;
 
-use crate::{Part, Plan, PlanError, Release, Say};
+use crate::{ClusterPart, Plan, PlanError, Progress, Release};
 use report::{Chapter, Evidence};
-use runner::{ClusterCopy, Player};
-use scenario::simulation::{self, ground};
-use scenario::simulation::{Managers, RealManager};
+use runner::{ClusterCopy, Runner};
+use scenario::simulation::{self, initial_state};
+use scenario::simulation::{ControllerManagerLookup, RealControllerManager};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use upgrade::Rehearsal;
@@ -28,10 +28,10 @@ pub fn rehearse(
     view: &View,
     plan: &Plan,
     seeds: Range<u64>,
-    managers: Managers<'_>,
-    say: Say<'_>,
+    managers: ControllerManagerLookup<'_>,
+    progress: Progress<'_>,
 ) -> Result<Vec<Chapter>, PlanError> {
-    let copy = match ground(view, seeds.start) {
+    let copy = match initial_state(view, seeds.start) {
         Ok(copy) => copy,
         Err(why) => {
             let mut chapter = Chapter::new("rehearse", "The upgrade, rehearsed");
@@ -41,25 +41,26 @@ pub fn rehearse(
         }
     };
     plan.check(&copy.view())?;
-    let releases = plan.steps.iter().filter(|step| step.part == Part::Controllers).map(|step| step.to);
+    let releases = plan.steps.iter().filter(|step| step.part == ClusterPart::Controllers).map(|step| step.to);
     let releases: BTreeSet<Release> = releases.chain([plan.from]).collect();
-    let managers: BTreeMap<Release, RealManager> =
+    let managers: BTreeMap<Release, RealControllerManager> =
         releases.into_iter().filter_map(|release| Some((release, managers(release)?))).collect();
     let waves = plan.steps.iter().filter_map(|step| match &step.part {
-        Part::Nodes(nodes) => Some(nodes.as_slice()),
+        ClusterPart::Nodes(nodes) => Some(nodes.as_slice()),
         _ => None,
     });
-    let (ground, _) = copy.with_surge_nodes(&waves.collect::<Vec<_>>()).at(plan.from.minor);
-    let copy = ClusterCopy { ground, apis: plan.from, components: plan.from };
+    let (state, _) = copy.with_surge_nodes(&waves.collect::<Vec<_>>()).at(plan.from.minor);
+    let copy = ClusterCopy { state, apis: plan.from, components: plan.from };
     let seeds: Vec<u64> = seeds.collect();
     let settle = runner::settle(view);
     let runs = scenario::for_each(&seeds, |seed| {
-        let player = Player { plan, managers: &managers, seed: *seed, settle, is_alone: seeds.len() == 1 };
-        Rehearsal::new(view, player, say).run(copy.clone())
+        let runner =
+            Runner { plan, managers: &managers, seed: *seed, settle, may_use_all_cores: seeds.len() == 1 };
+        Rehearsal::new(view, runner, progress).run(copy.clone())
     });
     let mut chapters = merge(runs);
     if let Some(first) = chapters.first_mut() {
-        simulation::describe_stand_ins(first, &copy.ground);
+        simulation::describe_stand_ins(first, &copy.state);
         first.errors.extend(simulation::read_errors(view));
         first.judge();
     }

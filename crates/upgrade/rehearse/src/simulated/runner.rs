@@ -1,11 +1,11 @@
 //! A copy of the cluster amid an upgrade, and what is done to it.
 
-use crate::plan::written;
+use crate::plan::duration_text;
 use crate::{Plan, Release};
 use controlplane::{Component, Programs};
 use object::{Value, value};
 use rules::property::Violation;
-use scenario::simulation::RealManager;
+use scenario::simulation::RealControllerManager;
 use scenario::simulation::{self, SimulationError};
 use scenario::{InitialState, LeftOut, LostField, RecordOptions, Run, ScenarioBuilder, Settings};
 use std::collections::BTreeMap;
@@ -15,7 +15,7 @@ use view::View;
 /// The property that an upgrade breaks which restarts what nobody changed.
 pub(crate) const UNDISTURBED: &str = "pods-undisturbed";
 /// What else must hold whatever is upgraded.
-pub(crate) const KEPT: [&str; 2] = ["one-node-per-volume", "one-pod-per-statefulset-identity"];
+pub(crate) const INVARIANTS: [&str; 2] = ["one-node-per-volume", "one-pod-per-statefulset-identity"];
 /// The gate without which StatefulSets of older releases are restarted.
 const SEMANTIC: &str = "StatefulSetSemanticRevisionComparison";
 /// How long pods may take to start, without the initial delay of their readiness probes.
@@ -26,7 +26,7 @@ const DELAY_MAX: Duration = Duration::from_secs(3600);
 /// A copy at one point of the upgrade.
 #[derive(Clone)]
 pub(crate) struct ClusterCopy {
-    pub(crate) ground: InitialState,
+    pub(crate) state: InitialState,
     /// The release of its API servers.
     pub(crate) apis: Release,
     /// The release of its controllers.
@@ -34,53 +34,61 @@ pub(crate) struct ClusterCopy {
 }
 
 /// What API servers of another release cannot read.
-pub(crate) struct Unread {
+pub(crate) struct Unreadable {
     pub(crate) objects: Vec<LeftOut>,
     pub(crate) fields: Vec<LostField>,
 }
 
 /// What all copies of a rehearsal have in common.
-pub(crate) struct Player<'a> {
+pub(crate) struct Runner<'a> {
     pub(crate) plan: &'a Plan,
     /// The real controller managers that there are, by the release of the plan.
-    pub(crate) managers: &'a BTreeMap<Release, RealManager>,
+    pub(crate) managers: &'a BTreeMap<Release, RealControllerManager>,
     pub(crate) seed: u64,
     /// How long a run goes on after its last step.
     pub(crate) settle: Duration,
     /// Whether no other rehearsal runs at the same time, so that all cores are its own.
-    pub(crate) is_alone: bool,
+    pub(crate) may_use_all_cores: bool,
 }
 
 impl ClusterCopy {
     /// Gives the copy as a run left it.
     pub(crate) fn after(&self, run: &Run) -> Self {
-        Self { ground: self.ground.after(run), ..*self }
+        Self { state: self.state.after(run), ..*self }
     }
 
     /// Gives the copy with API servers of another release, with what those cannot read.
-    pub(crate) fn served_by(&self, apis: Release, components: Release) -> (Self, Unread) {
-        let (ground, objects) = self.ground.at(apis.minor);
-        let fields = self.ground.fields_lost_at(apis.minor);
-        let ground = ground.amid(&[apis.minor], components.minor);
-        (Self { ground, apis, components }, Unread { objects, fields })
+    pub(crate) fn served_by(&self, apis: Release, components: Release) -> (Self, Unreadable) {
+        let (state, objects) = self.state.at(apis.minor);
+        let fields = self.state.fields_lost_at(apis.minor);
+        let state = state.amid(&[apis.minor], components.minor);
+        (Self { state, apis, components }, Unreadable { objects, fields })
     }
 
     /// Gives the copy with kubelets of another release on some nodes.
     pub(crate) fn with_kubelets(&self, release: Release, nodes: &[String]) -> Self {
         let names: Vec<&str> = nodes.iter().map(String::as_str).collect();
-        Self { ground: self.ground.clone().with_kubelets(release.minor, &names), ..*self }
+        Self { state: self.state.clone().with_kubelets(release.minor, &names), ..*self }
     }
 }
 
-impl Player<'_> {
+impl Runner<'_> {
     /// Does something for each of several things, on as many cores as there are for it.
-    pub(crate) fn each<I: Sync, T: Send>(&self, items: &[I], work: impl Fn(&I) -> T + Sync) -> Vec<T> {
-        if self.is_alone { scenario::for_each(items, work) } else { items.iter().map(work).collect() }
+    pub(crate) fn map_parallel<I: Sync, T: Send>(
+        &self,
+        items: &[I],
+        work: impl Fn(&I) -> T + Sync,
+    ) -> Vec<T> {
+        if self.may_use_all_cores {
+            scenario::for_each(items, work)
+        } else {
+            items.iter().map(work).collect()
+        }
     }
 
     /// Watches a copy for as long as the plan says.
-    pub(crate) fn watch(&self, copy: &ClusterCopy, faults: &Value) -> Result<Run, SimulationError> {
-        self.play(copy, &value!([]), faults, self.plan.soak)
+    pub(crate) fn soak(&self, copy: &ClusterCopy, faults: &Value) -> Result<Run, SimulationError> {
+        self.run(copy, &value!([]), faults, self.plan.soak)
     }
 
     /// Empties nodes, all at the same time, and lets pods come back to them.
@@ -90,7 +98,7 @@ impl Player<'_> {
         nodes: &[String],
         faults: &Value,
     ) -> Result<Run, SimulationError> {
-        let timeout = written(self.plan.drain_timeout);
+        let timeout = duration_text(self.plan.drain_timeout);
         let steps = nodes.iter().flat_map(|node| {
             let node = node.as_str();
             let drain = value!({"node": node, "timeout": timeout.as_str()});
@@ -99,11 +107,11 @@ impl Player<'_> {
             [step("drain").with(&["drain"], drain), step("uncordon").with(&["uncordon"], node)]
         });
         let length = self.plan.drain_timeout + self.settle;
-        self.play(copy, &steps.collect(), faults, length)
+        self.run(copy, &steps.collect(), faults, length)
     }
 
     /// Does steps of a plan, and watches the copy; gives what failed, too.
-    pub(crate) fn work(
+    pub(crate) fn run_steps(
         &self,
         copy: &ClusterCopy,
         steps: &Value,
@@ -112,10 +120,12 @@ impl Player<'_> {
         let steps = steps.items().iter().filter(|step| step["run"].is_null());
         // Only beside a real cluster is there a machine for commands.
         let steps: Value = steps.cloned().collect();
-        let run = self.play(copy, &steps, faults, self.plan.soak)?;
+        let run = self.run(copy, &steps, faults, self.plan.soak)?;
         let failed = run.steps.iter().filter_map(|step| match (&step.failure, step.at) {
             (Some(why), _) => Some(why.clone()),
-            (None, None) => Some(format!("{} was not over after {}", step.name, written(self.plan.soak))),
+            (None, None) => {
+                Some(format!("{} was not over after {}", step.name, duration_text(self.plan.soak)))
+            }
             _ => None,
         });
         let failed = failed.collect();
@@ -123,7 +133,7 @@ impl Player<'_> {
     }
 
     /// Lets a copy run, with steps of users and faults.
-    pub(crate) fn play(
+    pub(crate) fn run(
         &self,
         copy: &ClusterCopy,
         steps: &Value,
@@ -132,7 +142,7 @@ impl Player<'_> {
     ) -> Result<Run, SimulationError> {
         let mut scenario =
             ScenarioBuilder::new("rehearsal", "A step of an upgrade").run_length(length).plan(steps, faults);
-        scenario = [UNDISTURBED].into_iter().chain(KEPT).fold(scenario, ScenarioBuilder::property);
+        scenario = [UNDISTURBED].into_iter().chain(INVARIANTS).fold(scenario, ScenarioBuilder::property);
         if faults.items().iter().any(|fault| fault["at"] == "step") {
             scenario = scenario.faults_stop(length);
         }
@@ -149,8 +159,8 @@ impl Player<'_> {
             None => {}
         }
         let after_steps = (!steps.is_empty()).then_some(self.settle);
-        let keep = RecordOptions { silences: true, after_steps, ..RecordOptions::default() };
-        simulation::play(&copy.ground, scenario, &settings, self.seed, &keep)
+        let record = RecordOptions { silences: true, after_steps, ..RecordOptions::default() };
+        simulation::run_scenario(&copy.state, scenario, &settings, self.seed, &record)
     }
 }
 

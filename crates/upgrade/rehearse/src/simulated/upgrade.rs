@@ -1,9 +1,9 @@
 //! The way forward: the steps of a plan, one after another.
 
-use super::rollback::{Walk, ledger};
-use crate::findings::{self, Baseline, Blocked};
-use crate::simulated::runner::{ClusterCopy, KEPT, Player, UNDISTURBED, took};
-use crate::{Part, PlanStep, Release, Say, format, smoke_tests};
+use super::rollback::{RollbackPoint, rollback_table};
+use crate::findings::{self, BlockedDrains, ControlBaseline};
+use crate::simulated::runner::{ClusterCopy, INVARIANTS, Runner, UNDISTURBED, took};
+use crate::{ClusterPart, PlanStep, Progress, Release, format, smoke_tests};
 use object::{ObjectExt, Value, value};
 use report::{Chapter, CheckResult, Code, Figure, Finding, Table, duration};
 use rules::Parameters;
@@ -31,15 +31,15 @@ pub const NODE_DRAIN: &str = "node-drain";
 /// One rehearsal with one seed.
 pub(crate) struct Rehearsal<'a> {
     view: &'a View,
-    player: Player<'a>,
-    say: Say<'a>,
+    runner: Runner<'a>,
+    progress: Progress<'a>,
     /// What stands in the way of one release stands in the way of the next, too: it is told once.
-    told: BTreeSet<String>,
+    reported: BTreeSet<String>,
 }
 
 /// The steps of one minor release, as far as they were done.
-struct Leap<'a> {
-    player: &'a Player<'a>,
+struct MinorUpgrade<'a> {
+    runner: &'a Runner<'a>,
     /// The copy before the first step.
     before: ClusterCopy,
     copy: ClusterCopy,
@@ -49,14 +49,14 @@ struct Leap<'a> {
     waves: Vec<(Vec<String>, Duration)>,
     /// The steps that upgraded add-ons.
     addons: Vec<PlanStep>,
-    blocked: Blocked,
+    blocked: BlockedDrains,
     silences: Vec<Silence>,
     findings: Vec<Finding>,
     errors: Vec<String>,
 }
 
 /// A step that was simulated, and is judged once the control run is known.
-struct Done<'a> {
+struct SimulatedStep<'a> {
     step: &'a PlanStep,
     name: String,
     run: Run,
@@ -65,20 +65,20 @@ struct Done<'a> {
 }
 
 /// The copy without the upgrade, after as much time as the upgrade took.
-struct Control {
+struct ControlRun {
     copy: ClusterCopy,
-    baseline: Baseline,
+    baseline: ControlBaseline,
 }
 
 impl<'a> Rehearsal<'a> {
-    pub(crate) fn new(view: &'a View, player: Player<'a>, say: Say<'a>) -> Self {
-        Self { view, player, say, told: BTreeSet::new() }
+    pub(crate) fn new(view: &'a View, runner: Runner<'a>, progress: Progress<'a>) -> Self {
+        Self { view, runner, progress, reported: BTreeSet::new() }
     }
 
     /// Goes through the whole plan; gives the chapters.
     pub(crate) fn run(mut self, mut copy: ClusterCopy) -> Vec<Chapter> {
         let mut chapters = Vec::new();
-        for steps in self.player.plan.steps.chunk_by(|one, next| one.to.minor == next.to.minor) {
+        for steps in self.runner.plan.steps.chunk_by(|one, next| one.to.minor == next.to.minor) {
             let (from, to) = (copy.apis, steps.iter().map(|step| step.to).max().unwrap_or(copy.apis));
             let is_idle = from.minor == to.minor && (from == to || to.patch.is_none());
             let title = match from.minor == to.minor {
@@ -92,12 +92,12 @@ impl<'a> Rehearsal<'a> {
             if !is_idle {
                 self.preflight(&mut forward, &copy, to);
             }
-            if !is_idle && !steps.iter().any(|step| matches!(step.part, Part::Nodes(_))) {
+            if !is_idle && !steps.iter().any(|step| matches!(step.part, ClusterPart::Nodes(_))) {
                 forward.checks.push(skipped_drain(self.view));
             }
-            let went = self.leap(&mut forward, &mut back, steps, &copy);
+            let went = self.upgrade_minor(&mut forward, &mut back, steps, &copy);
             for chapter in [&mut forward, &mut back] {
-                chapter.findings.retain(|finding| self.told.insert(finding.identity.clone()));
+                chapter.findings.retain(|finding| self.reported.insert(finding.identity.clone()));
             }
             if let Err(why) = &went {
                 forward.errors.push(why.to_string());
@@ -108,7 +108,7 @@ impl<'a> Rehearsal<'a> {
             let Ok(after) = went else { break };
             copy = after;
             if !back.tables.is_empty() {
-                back.prose.extend(only_in(to.minor, from.minor));
+                back.prose.extend(new_kinds_note(to.minor, from.minor));
                 back.judge();
                 back.headline = match back.findings.len() {
                     0 => "it was walked, and nothing is lost".to_owned(),
@@ -134,23 +134,23 @@ impl<'a> Rehearsal<'a> {
         target.expect("the parameter exists, and a release is a text");
         chapter.checks = rules::run_all(&view, None, &parameters, &PREFLIGHT);
         for check in &mut chapter.checks {
-            if check.name == PREFLIGHT[0] && from.minor != self.player.plan.from.minor {
+            if check.name == PREFLIGHT[0] && from.minor != self.runner.plan.from.minor {
                 // Earlier steps have upgraded the kubelets; a plan without node steps leaves that to the user.
                 check.findings.retain(|finding| finding.code != KUBELET_SKEW);
-                if self.player.plan.steps.iter().any(|step| matches!(step.part, Part::Nodes(_))) {
+                if self.runner.plan.steps.iter().any(|step| matches!(step.part, ClusterPart::Nodes(_))) {
                     let real =
-                        copy.ground.only(|of| !copy.ground.is_assumed(of.kind(), of.namespace(), of.name()));
+                        copy.state.only(|of| !copy.state.is_assumed(of.kind(), of.namespace(), of.name()));
                     let skew = rules::run_all(&real.view(), None, &parameters, &[KUBELET_SKEW.as_str()]);
                     check.findings.extend(skew.into_iter().flat_map(|result| result.findings));
                 }
             }
-            check.findings.retain(|finding| self.told.insert(finding.identity.clone()));
+            check.findings.retain(|finding| self.reported.insert(finding.identity.clone()));
         }
         chapter.checks.retain(|check| check.name == PREFLIGHT[0] || !check.findings.is_empty());
     }
 
     /// Goes through the steps of one release; gives the copy as it is after them.
-    fn leap(
+    fn upgrade_minor(
         &self,
         forward: &mut Chapter,
         back: &mut Chapter,
@@ -158,35 +158,35 @@ impl<'a> Rehearsal<'a> {
         copy: &ClusterCopy,
     ) -> Result<ClusterCopy, SimulationError> {
         let from = copy.apis;
-        (self.say)(&format!("watching {from} as it is"));
-        let mut leap = Leap::begin(&self.player, copy)?;
-        let (mut done, mut walks) = (Vec::new(), Vec::new());
+        (self.progress)(&format!("watching {from} as it is"));
+        let mut minor = MinorUpgrade::begin(&self.runner, copy)?;
+        let (mut done, mut rollback_points) = (Vec::new(), Vec::new());
         for (at, step) in steps.iter().enumerate() {
-            let name = step_name(step, leap.waves.is_empty());
-            (self.say)(&name);
-            let run = leap.go(step)?;
-            let (began_on, ended_on) = (leap.began_on.clone(), leap.copy.clone());
-            done.push(Done { step, name: name.clone(), run, began_on, ended_on });
+            let name = step_name(step, minor.waves.is_empty());
+            (self.progress)(&name);
+            let run = minor.run_step(step)?;
+            let (began_on, ended_on) = (minor.began_on.clone(), minor.copy.clone());
+            done.push(SimulatedStep { step, name: name.clone(), run, began_on, ended_on });
             // From one wave the way back is as long as the way there: it is walked from the first and from the last.
-            if from.minor != step.to.minor && (leap.waves.len() < 2 || at + 1 == steps.len()) {
-                let (copy, waves, addons) = (leap.copy.clone(), leap.waves.clone(), leap.addons.clone());
-                walks.push(Walk { step: name, copy, waves, addons, to: from });
+            if from.minor != step.to.minor && (minor.waves.len() < 2 || at + 1 == steps.len()) {
+                let (copy, waves, addons) = (minor.copy.clone(), minor.waves.clone(), minor.addons.clone());
+                rollback_points.push(RollbackPoint { step: name, copy, waves, addons, to: from });
             }
         }
-        (self.say)(&format!("running {from} without the upgrade"));
-        let control = leap.control()?;
+        (self.progress)(&format!("running {from} without the upgrade"));
+        let control = minor.control()?;
         let mut table = Table::new("Steps", ["step", "took", "what was seen"]);
         for done in done {
-            let seen = leap.judge(&done, &control.baseline);
-            let is_drain = matches!(done.step.part, Part::Nodes(_));
-            let time = if is_drain { took(&done.run) } else { self.player.plan.soak };
+            let seen = minor.judge(&done, &control.baseline);
+            let is_drain = matches!(done.step.part, ClusterPart::Nodes(_));
+            let time = if is_drain { took(&done.run) } else { self.runner.plan.soak };
             table.row([done.name, duration::rounded_up(time), seen]);
         }
         forward.tables.push(table);
-        forward.prose.extend(self.who_ran(from, steps));
-        if !leap.waves.is_empty() {
-            let emptied: Duration = leap.waves.iter().map(|(_, took)| *took).sum();
-            let minutes = (emptied.as_secs_f64() / 6.0).round() / 10.0;
+        forward.prose.extend(self.controller_notes(from, steps));
+        if !minor.waves.is_empty() {
+            let drained: Duration = minor.waves.iter().map(|(_, took)| *took).sum();
+            let minutes = (drained.as_secs_f64() / 6.0).round() / 10.0;
             let what = "emptying all nodes, without what their upgrade itself takes";
             forward.figures.push(Figure::new(what, minutes, "min"));
             forward.findings.extend(findings::last_replicas(self.view));
@@ -195,20 +195,20 @@ impl<'a> Rehearsal<'a> {
                 forward.prose.push(note.to_owned());
             }
         }
-        (self.say)("walking back, and trying what people do each day");
-        let returns = self.player.each(&walks, |walk| self.player.go_back(walk));
+        (self.progress)("walking back, and trying what people do each day");
+        let returns = self.runner.map_parallel(&rollback_points, |point| self.runner.roll_back(point));
         let returns: Vec<_> = returns.into_iter().collect::<Result<_, SimulationError>>()?;
-        if let Some((nodes, _)) = leap.waves.first().filter(|_| !returns.is_empty()) {
-            self.restore_etcd(back, &leap, &control, nodes)?;
+        if let Some((nodes, _)) = minor.waves.first().filter(|_| !returns.is_empty()) {
+            self.restore_etcd(back, &minor, &control, nodes)?;
         }
         if !returns.is_empty() {
-            back.tables.push(ledger(&returns));
+            back.tables.push(rollback_table(&returns));
             back.findings.extend(returns.into_iter().flat_map(|of| of.findings));
         }
-        let after = leap.copy.clone();
-        forward.errors.append(&mut leap.errors);
-        forward.findings.extend(leap.finish(&control));
-        smoke_tests::compare(&self.player, forward, &control.copy, &after)?;
+        let after = minor.copy.clone();
+        forward.errors.append(&mut minor.errors);
+        forward.findings.extend(minor.finish(&control));
+        smoke_tests::compare(&self.runner, forward, &control.copy, &after)?;
         Ok(after)
     }
 
@@ -216,12 +216,12 @@ impl<'a> Rehearsal<'a> {
     fn restore_etcd(
         &self,
         back: &mut Chapter,
-        leap: &Leap<'_>,
-        control: &Control,
+        minor: &MinorUpgrade<'_>,
+        control: &ControlRun,
         nodes: &[String],
     ) -> Result<(), SimulationError> {
-        (self.say)("restoring etcd from a snapshot");
-        let (after, silences) = self.player.restore_etcd(&leap.before, &control.baseline, nodes)?;
+        (self.progress)("restoring etcd from a snapshot");
+        let (after, silences) = self.runner.restore_etcd(&minor.before, &control.baseline, nodes)?;
         let longest = silences.iter().max_by_key(|silence| silence.lasted).map(|silence| {
             format!(
                 "{} does not answer for {}",
@@ -235,7 +235,7 @@ impl<'a> Rehearsal<'a> {
             nodes.join(", "),
             longest.as_deref().unwrap_or("every Service goes on answering"),
         ));
-        let broken = leap.new_failures(control, &after);
+        let broken = minor.new_failures(control, &after);
         back.findings.extend(
             broken.into_iter().map(|finding| finding.because("etcd was restored from a snapshot before")),
         );
@@ -243,11 +243,11 @@ impl<'a> Rehearsal<'a> {
     }
 
     /// Says whose controllers ran, and what that cannot show.
-    fn who_ran(&self, from: Release, steps: &[PlanStep]) -> Vec<String> {
-        let releases = steps.iter().filter(|step| step.part == Part::Controllers).map(|step| step.to);
+    fn controller_notes(&self, from: Release, steps: &[PlanStep]) -> Vec<String> {
+        let releases = steps.iter().filter(|step| step.part == ClusterPart::Controllers).map(|step| step.to);
         let releases: BTreeSet<Release> = releases.chain([from]).collect();
-        let say = |release: &Release| {
-            match self.player.managers.get(release) {
+        let note = |release: &Release| {
+            match self.runner.managers.get(release) {
             Some(manager) => format!(
                 "The controllers of {release} are those of Kubernetes {} itself; its API server, scheduler and kubelets are \
                  models.",
@@ -259,22 +259,22 @@ impl<'a> Rehearsal<'a> {
         }
         };
         let limits = "What only a real node shows was not rehearsed: kubelets, runtimes, kernels, the network, and what add-ons do.";
-        releases.iter().map(say).chain([limits.to_owned()]).collect()
+        releases.iter().map(note).chain([limits.to_owned()]).collect()
     }
 }
 
-impl<'a> Leap<'a> {
+impl<'a> MinorUpgrade<'a> {
     /// Lets the copy settle: its controllers first create what the input lacks.
-    fn begin(player: &'a Player<'a>, copy: &ClusterCopy) -> Result<Self, SimulationError> {
-        let before = copy.after(&player.watch(copy, &value!([]))?);
+    fn begin(runner: &'a Runner<'a>, copy: &ClusterCopy) -> Result<Self, SimulationError> {
+        let before = copy.after(&runner.soak(copy, &value!([]))?);
         Ok(Self {
-            player,
+            runner,
             copy: before.clone(),
             began_on: before.clone(),
             before,
             waves: Vec::new(),
             addons: Vec::new(),
-            blocked: Blocked::default(),
+            blocked: BlockedDrains::default(),
             silences: Vec::new(),
             findings: Vec::new(),
             errors: Vec::new(),
@@ -282,78 +282,78 @@ impl<'a> Leap<'a> {
     }
 
     /// Runs the copy from before the first step for as long as the steps took, without them.
-    fn control(&self) -> Result<Control, SimulationError> {
-        let length = self.copy.ground.now().since(self.before.ground.now());
-        let run = self.player.play(&self.before, &value!([]), &value!([]), length)?;
-        Ok(Control { copy: self.before.after(&run), baseline: Baseline::of(&run) })
+    fn control(&self) -> Result<ControlRun, SimulationError> {
+        let length = self.copy.state.now().since(self.before.state.now());
+        let run = self.runner.run(&self.before, &value!([]), &value!([]), length)?;
+        Ok(ControlRun { copy: self.before.after(&run), baseline: ControlBaseline::of(&run) })
     }
 
     /// Returns the failures of a copy that neither the control run nor the copy before the upgrade has.
-    fn new_failures(&self, control: &Control, after: &ClusterCopy) -> Vec<Finding> {
-        let unchanged = [&self.before.ground.view(), &control.copy.ground.view()];
-        let mut failures = simulation::new_failures(&unchanged, &after.ground.view());
-        failures.retain(|finding| !simulation::is_about_assumed(&after.ground, finding));
+    fn new_failures(&self, control: &ControlRun, after: &ClusterCopy) -> Vec<Finding> {
+        let unchanged = [&self.before.state.view(), &control.copy.state.view()];
+        let mut failures = simulation::new_failures(&unchanged, &after.state.view());
+        failures.retain(|finding| !simulation::is_about_assumed(&after.state, finding));
         failures
     }
 
     /// Does a step.
-    fn go(&mut self, step: &PlanStep) -> Result<Run, SimulationError> {
+    fn run_step(&mut self, step: &PlanStep) -> Result<Run, SimulationError> {
         let run = match &step.part {
             // What they serve is all that clients see of them.
-            Part::ApiServers if step.emulate.is_some() => {
+            ClusterPart::ApiServers if step.emulate.is_some() => {
                 self.began_on = self.copy.clone();
-                self.player.watch(&self.copy, &step.faults)?
+                self.runner.soak(&self.copy, &step.faults)?
             }
-            Part::ApiServers | Part::Apis => {
+            ClusterPart::ApiServers | ClusterPart::Apis => {
                 let old = self.copy.apis.minor;
                 let (next, unread) = self.copy.served_by(step.to, self.copy.components);
                 self.findings.extend(findings::lost(&unread));
                 // While one after the other is replaced, both releases serve.
                 let mut mixed = next.clone();
                 if old != step.to.minor {
-                    mixed.ground = mixed.ground.amid(&[step.to.minor, old], next.components.minor);
+                    mixed.state = mixed.state.amid(&[step.to.minor, old], next.components.minor);
                 }
                 self.copy = next;
                 self.began_on = mixed;
-                self.player.watch(&self.began_on, &step.faults)?
+                self.runner.soak(&self.began_on, &step.faults)?
             }
-            Part::Controllers => {
+            ClusterPart::Controllers => {
                 self.copy.components = step.to;
-                self.copy.ground = self.copy.ground.clone().amid(&[self.copy.apis.minor], step.to.minor);
+                self.copy.state = self.copy.state.clone().amid(&[self.copy.apis.minor], step.to.minor);
                 self.began_on = self.copy.clone();
-                self.player.watch(&self.copy, &step.faults)?
+                self.runner.soak(&self.copy, &step.faults)?
             }
-            Part::AddOns => {
+            ClusterPart::AddOns => {
                 self.began_on = self.copy.clone();
-                let (run, failed) = self.player.work(&self.copy, &step.steps, &step.faults)?;
+                let (run, failed) = self.runner.run_steps(&self.copy, &step.steps, &step.faults)?;
                 self.findings.extend(failed.iter().map(|why| findings::step_failed(step, None, why)));
                 self.addons.push(step.clone());
                 run
             }
-            Part::Nodes(nodes) => {
-                let run = self.player.drain(&self.copy, nodes, &step.faults)?;
+            ClusterPart::Nodes(nodes) => {
+                let run = self.runner.drain(&self.copy, nodes, &step.faults)?;
                 self.waves.push((nodes.clone(), took(&run)));
                 run
             }
         };
         self.copy = self.copy.after(&run);
-        if let Part::Nodes(nodes) = &step.part {
+        if let ClusterPart::Nodes(nodes) = &step.part {
             self.copy = self.copy.with_kubelets(step.to, nodes);
         }
         Ok(run)
     }
 
     /// Judges what a step led to; says it in a few words.
-    fn judge(&mut self, done: &Done<'_>, baseline: &Baseline) -> String {
-        let Done { step, name, run, ended_on, .. } = done;
+    fn judge(&mut self, done: &SimulatedStep<'_>, baseline: &ControlBaseline) -> String {
+        let SimulatedStep { step, name, run, ended_on, .. } = done;
         let idle = run.result.findings.iter().filter(|finding| finding.kind == FindingKind::NeverFired);
         self.errors.extend(idle.map(|finding| format!("{name}: {}", finding.message)));
-        for property in KEPT {
+        for property in INVARIANTS {
             let broken = baseline.new_violations(run, property);
             self.findings.extend(broken.iter().map(|of| findings::broken(property, of, name)));
         }
         let seen = match &step.part {
-            Part::Nodes(nodes) => match self.blocked.note(run, &ended_on.ground.view(), nodes) {
+            ClusterPart::Nodes(nodes) => match self.blocked.note(run, &ended_on.state.view(), nodes) {
                 0 => "drained and uncordoned".to_owned(),
                 _ if nodes.len() == 1 => "could not be drained".to_owned(),
                 stuck => format!("{stuck} of {} could not be drained", nodes.len()),
@@ -372,10 +372,10 @@ impl<'a> Leap<'a> {
     }
 
     /// Judges what a control plane did of itself.
-    fn judge_control_plane(&mut self, done: &Done<'_>, baseline: &Baseline) -> String {
+    fn judge_control_plane(&mut self, done: &SimulatedStep<'_>, baseline: &ControlBaseline) -> String {
         let (run, release) = (&done.run, done.step.to.to_string());
         let failed = baseline.new_failures(run).into_iter().map(|failure| {
-            findings::program_failed(failure, self.player.culprits(&done.began_on, failure), &release)
+            findings::program_failed(failure, self.runner.culprits(&done.began_on, failure), &release)
         });
         let failed: Vec<Finding> = failed.collect();
         let lost = baseline.new_violations(run, UNDISTURBED);
@@ -385,16 +385,16 @@ impl<'a> Leap<'a> {
         };
         self.findings.extend(failed);
         if !lost.is_empty() {
-            let view = self.before.ground.view();
+            let view = self.before.state.view();
             self.findings.extend(lost.iter().map(|lost| findings::restarted(lost, &view, run, &release)));
         }
         seen
     }
 
     /// Gives everything that was found.
-    fn finish(self, control: &Control) -> Vec<Finding> {
+    fn finish(self, control: &ControlRun) -> Vec<Finding> {
         let new = self.new_failures(control, &self.copy);
-        let silent = findings::silent(self.silences, &self.copy.ground.view());
+        let silent = findings::silent(self.silences, &self.copy.state.view());
         self.findings.into_iter().chain(self.blocked.findings()).chain(silent).chain(new).collect()
     }
 }
@@ -407,20 +407,20 @@ pub fn skipped_drain(view: &View) -> CheckResult {
         0 | 1 => "the cluster has fewer than two Ready nodes, so evicted pods could not run anywhere",
         _ => "the plan upgrades no node",
     };
-    simulation::part(NODE_DRAIN, "every node can be drained").with_skipped(why)
+    simulation::check_entry(NODE_DRAIN, "every node can be drained").with_skipped(why)
 }
 
 pub(crate) fn step_name(step: &PlanStep, is_first: bool) -> String {
     match &step.part {
-        Part::ApiServers => match step.emulate {
+        ClusterPart::ApiServers => match step.emulate {
             Some(emulated) => format!("API servers to {}, which serve the APIs of {emulated}", step.to),
             None => format!("API servers to {}", step.to),
         },
-        Part::Apis => format!("the APIs of {}", step.to),
-        Part::AddOns => format!("add-ons to {}", step.to),
-        Part::Controllers => format!("controllers to {}", step.to),
-        Part::Nodes(nodes) if is_first => format!("first node, {}", nodes.join(", ")),
-        Part::Nodes(nodes) => match nodes.as_slice() {
+        ClusterPart::Apis => format!("the APIs of {}", step.to),
+        ClusterPart::AddOns => format!("add-ons to {}", step.to),
+        ClusterPart::Controllers => format!("controllers to {}", step.to),
+        ClusterPart::Nodes(nodes) if is_first => format!("first node, {}", nodes.join(", ")),
+        ClusterPart::Nodes(nodes) => match nodes.as_slice() {
             [node] => format!("node {node}"),
             nodes => format!("{} nodes, {} to {}", nodes.len(), nodes[0], nodes[nodes.len() - 1]),
         },
@@ -428,7 +428,7 @@ pub(crate) fn step_name(step: &PlanStep, is_first: bool) -> String {
 }
 
 /// Says of which kinds nobody should make objects before it is clear that nobody goes back.
-fn only_in(new: KubernetesVersion, old: KubernetesVersion) -> Option<String> {
+fn new_kinds_note(new: KubernetesVersion, old: KubernetesVersion) -> Option<String> {
     let known = |of: &&Resource| {
         let mut kinds = Schema::for_version(old).resources_by_default();
         kinds.any(|known| known.group == of.group && known.kind == of.kind)

@@ -3,7 +3,7 @@
 use apiserver::{ApiError, PatchType, Request};
 use controlplane::{Cluster, ClusterConfig, NodeConfig, World, kinds};
 use object::{Time, Value, value};
-use rehearse::{Direction, Plan, Staging, Upgraded, upgrade};
+use rehearse::{Direction, LiveClient, Plan, UpgradeResult, upgrade};
 use report::Chapter;
 use scenario::User;
 use schema::KubernetesVersion;
@@ -31,7 +31,7 @@ tests:
 ";
 
 /// A team that works on a simulated cluster: its commands write the new release into the node.
-struct Team {
+struct FakeLiveCluster {
     user: User,
     world: Rc<World>,
     epoch: Time,
@@ -42,7 +42,7 @@ struct Team {
     broken: &'static str,
 }
 
-impl steps::Client for Team {
+impl steps::Client for FakeLiveCluster {
     async fn request(&self, request: Request) -> Result<Value, ApiError> {
         self.user.request(request).await
     }
@@ -55,7 +55,7 @@ impl steps::Client for Team {
         self.user.elapsed()
     }
 
-    async fn look(&self) -> Result<View, ClientError> {
+    async fn snapshot(&self) -> Result<View, ClientError> {
         let is_tried = self.commands.borrow().iter().any(|done| done.starts_with("replace apiServers"));
         if self.broken == "apiServers" && is_tried {
             return Err(ClientError::Snapshot(ApiError::Refused.into()));
@@ -63,7 +63,7 @@ impl steps::Client for Team {
         Ok(View::new(self.world.snapshot(), self.epoch + steps::Client::elapsed(self)))
     }
 
-    async fn run(&self, command: &str, variables: &[(&str, &str)]) -> Result<String, ClientError> {
+    async fn run_command(&self, command: &str, variables: &[(&str, &str)]) -> Result<String, ClientError> {
         let of = |name: &str| variables.iter().find(|(of, _)| *of == name).map_or("", |(_, value)| value);
         let (node, release) = (of("NODE"), of("RELEASE"));
         if command == "logs" {
@@ -94,7 +94,7 @@ impl steps::Client for Team {
     }
 }
 
-impl Staging for Team {
+impl LiveClient for FakeLiveCluster {
     async fn version(&self) -> Option<String> {
         let is_back = self.commands.borrow().iter().any(|done| done == "replace apiServers  1.35");
         Some(if is_back { "v1.35.3" } else { "v1.36.3" }.to_owned())
@@ -107,7 +107,7 @@ fn upgrade_one(
     budget: bool,
     broken: &'static str,
     logs: &'static str,
-) -> (Upgraded, Vec<String>, View) {
+) -> (UpgradeResult, Vec<String>, View) {
     upgrade_after("[]", Direction::Forward { from: 1 }, plan, budget, (broken, logs))
 }
 
@@ -118,7 +118,7 @@ fn upgrade_after(
     plan: &Plan,
     budget: bool,
     (broken, logs): (&'static str, &'static str),
-) -> (Upgraded, Vec<String>, View) {
+) -> (UpgradeResult, Vec<String>, View) {
     let (document, steps) = document::Document::parse("steps", steps).expect("YAML");
     let steps = steps::read_plain_steps(&document.root(&steps), KubernetesVersion::V1_36).expect("steps");
     let mut config = ClusterConfig::new(KubernetesVersion::V1_36, sim::Config::with_seed(1));
@@ -155,13 +155,13 @@ fn upgrade_after(
     cluster.user("team", move |ctx, client| {
         let (plan, world, create) = (plan.clone(), world.clone(), create.clone());
         let user = User::new(ctx, client, world.clone());
-        let team = Team { user, world, epoch, commands: done.clone(), logs, broken };
+        let team = FakeLiveCluster { user, world, epoch, commands: done.clone(), logs, broken };
         let (at_end, steps) = (at_end.clone(), steps.clone());
         async move {
-            steps::act(&team, &create, Duration::from_secs(60), 0).await.expect("the shop is made");
+            steps::execute(&team, &create, Duration::from_secs(60), 0).await.expect("the shop is made");
             steps::Client::sleep(&team, Duration::from_secs(60)).await;
             for step in steps {
-                steps::act(&team, &step.action, step.patience, 0).await.expect("the step is done");
+                steps::execute(&team, &step.action, step.patience, 0).await.expect("the step is done");
             }
             *at_end.borrow_mut() = Some(upgrade(&team, &plan, direction, &|_| {}).await);
         }
@@ -186,7 +186,7 @@ fn a_plan_is_carried_out_step_by_step_and_back() {
     let plan = Plan::parse("plan.yaml", PLAN).expect("a plan");
     plan.check_live(1, "v1.35.2").expect("each step has a command");
     let (upgraded, commands, after) = upgrade_one(&plan, false, "", "");
-    let Upgraded { chapter, stopped } = upgraded;
+    let UpgradeResult { chapter, stopped } = upgraded;
     assert_eq!((stopped, codes(&chapter), &chapter.errors), (None, vec![], &vec![]), "{}", chapter.headline);
     let nodes = ["replace nodes n1 1.36", "replace nodes n2 1.36", "replace nodes n3 1.36"];
     let mut of_nodes: Vec<&str> =
@@ -201,7 +201,7 @@ fn a_plan_is_carried_out_step_by_step_and_back() {
 
     let back = plan.back(2);
     let steps: Vec<String> =
-        back.steps.iter().map(|step| format!("{} {}", step.part.word(), step.to)).collect();
+        back.steps.iter().map(|step| format!("{} {}", step.part.name(), step.to)).collect();
     assert_eq!(steps, ["nodes 1.35", "apiServers 1.35"]);
 }
 
@@ -213,7 +213,7 @@ fn add_ons_are_upgraded_by_steps_and_by_commands() {
   steps:
   - {scale: {kind: Deployment, name: shop, replicas: 3}}
   - {check: {rules: [POD_NOT_READY, pod-health], timeout: 1m}}
-  - {run: tell}
+  - {run: report_results}
   back: [{scale: {kind: Deployment, name: shop, replicas: 2}}]
 - {upgrade: addOns, to: 1.35, run: helm}
 ";

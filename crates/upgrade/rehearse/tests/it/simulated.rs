@@ -1,9 +1,9 @@
 //! Upgrades, rehearsed: what the next release would restart, and which nodes cannot be emptied.
 
 use object::{Time, Value, value, yaml};
-use rehearse::{Part, Plan, PlanError, Release, rehearse};
+use rehearse::{ClusterPart, Plan, PlanError, Release, rehearse};
 use report::{Chapter, Finding, Outcome};
-use scenario::simulation::RealManager;
+use scenario::simulation::RealControllerManager;
 use std::pin::Pin;
 use std::sync::Arc;
 use view::View;
@@ -128,9 +128,9 @@ fn the_release_that_restarts_every_statefulset_is_told_from_the_next_one() {
 }
 
 /// A controller manager that ends by a Service from before dual stack, as that of 1.36.1 does (kubernetes#138735).
-struct Fragile;
+struct CrashingManager;
 
-impl controlplane::Program for Fragile {
+impl controlplane::Program for CrashingManager {
     fn run(&self, ctx: sim::Ctx, place: controlplane::Place) -> Pin<Box<dyn Future<Output = ()>>> {
         Box::pin(async move {
             let state = place.world.snapshot();
@@ -158,7 +158,10 @@ impl controlplane::Program for Fragile {
 fn a_component_that_does_not_bear_what_is_stored_is_named_with_its_log() {
     let managers = |release: Release| {
         let is_next = release.to_string() == "1.36.1";
-        is_next.then(|| RealManager { release: release.to_string(), program: Arc::new(Fragile) })
+        is_next.then(|| RealControllerManager {
+            release: release.to_string(),
+            program: Arc::new(CrashingManager),
+        })
     };
     let found = |families: Value| {
         let mut objects = cluster();
@@ -171,7 +174,7 @@ fn a_component_that_does_not_bear_what_is_stored_is_named_with_its_log() {
         let mut plan = Plan::new(&view, Some("1.36"), "1.36.1").unwrap();
         plan.tests.clear();
         // What else is missing without controllers is not asked here.
-        plan.steps.retain(|step| step.part == Part::Controllers);
+        plan.steps.retain(|step| step.part == ClusterPart::Controllers);
         let chapters = rehearse(&view, &plan, 1..2, &managers, &|_| {}).unwrap();
         chapters.into_iter().flat_map(|chapter| chapter.findings).collect::<Vec<_>>()
     };
@@ -248,8 +251,9 @@ fn what_only_the_new_release_knows_is_lost_on_the_way_back_unless_it_is_undone_b
         )
     };
     let lost = follow(cluster(), &upgrade(""));
-    let told: Vec<(&str, String)> = lost.iter().map(|of| (of.code.as_str(), of.object.to_string())).collect();
-    let [(field, driver), (kind, policies)] = &told[..] else { panic!("{told:?}") };
+    let reported: Vec<(&str, String)> =
+        lost.iter().map(|of| (of.code.as_str(), of.object.to_string())).collect();
+    let [(field, driver), (kind, policies)] = &reported[..] else { panic!("{reported:?}") };
     assert_eq!((*kind, *field), ("UPGRADE_NO_WAY_BACK", "UPGRADE_NO_WAY_BACK"));
     assert!(policies.starts_with("MutatingAdmissionPolicy (admissionregistration"), "{policies}");
     assert_eq!(driver, "CSIDriver new");
@@ -291,11 +295,11 @@ fn the_apis_of_the_old_release_may_be_served_up_to_the_last_step() {
     let view = view(cluster());
     let plan = Plan::new(&view, Some("1.34"), "1.36").unwrap().emulating();
     assert_eq!(Plan::parse("plan.yaml", &plan.to_yaml()).as_ref(), Ok(&plan));
-    let steps = plan.steps.iter().filter(|step| !matches!(step.part, Part::Nodes(_)));
+    let steps = plan.steps.iter().filter(|step| !matches!(step.part, ClusterPart::Nodes(_)));
     let steps: Vec<String> = steps
         .map(|step| {
             let emulated = step.emulate.map_or(String::new(), |emulated| format!(" as {emulated}"));
-            format!("{} {}{emulated}", step.part.word(), step.to)
+            format!("{} {}{emulated}", step.part.name(), step.to)
         })
         .collect();
     let of = |old, new| {
@@ -328,7 +332,8 @@ fn an_add_on_with_the_release_of_the_cluster_is_upgraded_with_it() {
     objects.push(daemons("kube-proxy", "registry.k8s.io/kube-proxy:v1.35.2"));
     objects.push(daemons("logs", "fluent/fluent-bit:1.35.2"));
     let plan = Plan::new(&view(objects), Some("1.35.2"), "1.36.3").unwrap();
-    let step = plan.steps.iter().find(|step| step.part == Part::AddOns).expect("a step for kube-proxy");
+    let step =
+        plan.steps.iter().find(|step| step.part == ClusterPart::AddOns).expect("a step for kube-proxy");
     let images = |steps: &Value| -> Vec<String> {
         let applied =
             steps.items().iter().map(|step| &step["apply"]["spec"]["template"]["spec"]["containers"]);
@@ -382,7 +387,7 @@ fn a_plan_is_printed_edited_and_read_again() {
     }
 
     let mut elsewhere = plan;
-    elsewhere.steps[2].part = Part::Nodes(vec!["n9".to_owned()]);
+    elsewhere.steps[2].part = ClusterPart::Nodes(vec!["n9".to_owned()]);
     let error = rehearse(&view, &elsewhere, 1..2, &|_| None, &|_| {}).unwrap_err();
     assert_eq!(error.to_string(), "the plan upgrades node n9, which the cluster does not have");
 }
@@ -425,7 +430,7 @@ fn a_fault_that_never_mattered_is_said() {
 fn an_old_cluster_is_upgraded_through_each_minor_version() {
     let view = view(cluster()).with_kubernetes_version("v1.30.14-eks-113cf36");
     let plan = Plan::new(&view, None, "1.33").unwrap().emulating();
-    let servers = plan.steps.iter().filter(|step| step.part == Part::ApiServers);
+    let servers = plan.steps.iter().filter(|step| step.part == ClusterPart::ApiServers);
     let steps: Vec<String> = servers.map(|step| format!("{} {}", step.to, step.emulate.is_some())).collect();
     assert_eq!(plan.from.to_string(), "1.30.14");
     assert_eq!(steps, ["1.31 false", "1.32 true", "1.33 true"]);

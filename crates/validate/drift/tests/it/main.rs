@@ -1,6 +1,6 @@
 //! What is drift, and what is not: declared manifests beside what runs.
 
-use drift::{Declaration, came_since, judge, known_earlier, known_to_cluster};
+use drift::{Declaration, added_since, compare, declared_by_snapshot, declared_in_cluster};
 use object::{Time, json, value, yaml};
 use report::CheckResult;
 use view::View;
@@ -10,7 +10,7 @@ fn view(objects: &str) -> View {
     View::from_objects(yaml::parse_all(objects).unwrap(), now).with_kubernetes_version("v1.36.3")
 }
 
-fn told(result: &CheckResult) -> String {
+fn summarize(result: &CheckResult) -> String {
     let line =
         |finding: &report::Finding| format!("{} {}: {}\n", finding.code, finding.object, finding.title);
     result.findings.iter().map(line).collect()
@@ -22,8 +22,8 @@ fn check(declared: &str, running: &str, expected: &str) {
         .into_iter()
         .map(|object| Declaration::new(object, "a file"))
         .collect();
-    let result = judge(&declared, &view(running));
-    assert_eq!(told(&result), expected);
+    let result = compare(&declared, &view(running));
+    assert_eq!(summarize(&result), expected);
     assert_eq!(result.errors, Vec::<String>::new());
 }
 
@@ -154,7 +154,7 @@ fn long_values_are_shown_where_they_differ() {
         )
     };
     let declared = Declaration::new(yaml::parse(&config("old")).unwrap(), "a file");
-    let title = judge(&[declared], &view(&config("new"))).findings[0].title.clone();
+    let title = compare(&[declared], &view(&config("new"))).findings[0].title.clone();
     assert!(title.contains("a lot of text, new") && title.contains("a lot of text, old"), "{title}");
     assert!(title.len() < 200, "{title}");
 }
@@ -239,10 +239,10 @@ fn a_cluster_knows_what_was_applied_and_what_helm_installed() {
         "release": {"name": "web", "revision": 4, "objects": [installed]},
     });
     let view = View::from_objects([running, release], Time::parse("2026-02-01T12:00:00Z").unwrap());
-    let (declared, unreadable) = known_to_cluster(&view);
+    let (declared, unreadable) = declared_in_cluster(&view);
     assert!(unreadable.is_empty(), "{unreadable:?}");
     assert_eq!(
-        told(&judge(&declared, &view)),
+        summarize(&compare(&declared, &view)),
         "\
 OBJECT_GONE ConfigMap shop/b: does not exist, declared by Helm release shop/web, revision 4
 OBJECT_CHANGED ConfigMap shop/a: data.level is \"debug\", declared \"info\"
@@ -266,9 +266,9 @@ subjects: [{kind: User, name: eve}]
 ";
     let before = view(&(config("info", "a") + &config("info", "b")));
     let after = view(&(config("debug", "a") + &config("info", "c") + binding));
-    let result = judge(&known_earlier(&before), &after).with_findings(came_since(&before, &after));
+    let result = compare(&declared_by_snapshot(&before), &after).with_findings(added_since(&before, &after));
     assert_eq!(
-        told(&result),
+        summarize(&result),
         "\
 RIGHTS_WIDENED ClusterRoleBinding all: is new: User eve now has the rights of ClusterRole cluster-admin
 OBJECT_GONE ConfigMap shop/b: does not exist any more: it is in the cluster as it was at 2026-02-01T12:00:00Z
@@ -284,7 +284,7 @@ fn what_cannot_be_looked_for_is_never_well() {
     let object = |kind: &str, group: &str| {
         Declaration::new(value!({"apiVersion": group, "kind": kind, "metadata": {"name": "a"}}), "a file")
     };
-    let result = judge(&[object("ConfigMap", "v1"), object("Widget", "example.com/v1")], &unread);
+    let result = compare(&[object("ConfigMap", "v1"), object("Widget", "example.com/v1")], &unread);
     assert_eq!(
         result.errors,
         [
