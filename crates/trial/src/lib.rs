@@ -1,23 +1,31 @@
-//! The main job: a trial of a cluster in chapters, each a [`report::Chapter`].
+//! The main job: validates a cluster, simulates failures and rehearses its next upgrade. Each function
+//! returns chapters of one report.
 //!
-//! - [`validate`]: what is wrong with it now.
-//! - [`test_resilience`]: what a failure that nobody tests for does to it, played on its own objects in the simulator.
-//! - [`try_manifests`]: what would become there of objects that are about to come.
-//! - [`rehearse_next`]: what the next releases of Kubernetes would do to it.
+//! - [`validate`] runs the checks.
+//! - [`test_resilience`] simulates a stalled watch (kubernetes#129795) and the loss of a node, a zone and a
+//!   webhook.
+//! - [`rehearse_next`] rehearses the upgrade to the next minor version, and its rollback.
+//! - [`try_manifests`] applies new manifests to a simulated copy.
 //!
-//! With no cluster at hand, [`run_demo`] makes one: a shop that runs in the simulator while faults make it sick the
-//! way real clusters get sick. Because everything that went wrong was planned, [`validate_demo`] can say whether
-//! the checks see all of it and nothing else.
+//! Without a cluster, [`run_demo`] simulates an online shop with injected faults. Because the faults are
+//! known, [`validate_demo`] can verify that the checks report all of them and nothing else.
 //!
 //! ```
-//! let shakedown = trial::run_demo(7, &Default::default())?;
-//! let chapter = trial::validate_shakedown(&shakedown);
+//! let demo = trial::run_demo(7, &Default::default())?;
+//! let chapter = trial::validate_demo(&demo);
 //! assert_eq!(chapter.outcome, report::Outcome::Pass, "{}", chapter.headline);
-//! # Ok::<(), trial::ShakedownError>(())
+//! # Ok::<(), trial::DemoError>(())
 //! ```
 //!
-//! This crate must never open a source, write a file or know a terminal, nor write a status into a simulated cluster:
-//! what is found there must have come about.
+//! # Invariants
+//!
+//! - This crate does no I/O: it takes views and returns chapters.
+//! - Nothing writes a status into the demo cluster. Its problems result from requests, misbehaving containers
+//!   and failed machines.
+//! - Faults are independent: leaving one out removes exactly its findings. A test compares the identities of
+//!   findings over 100 seeds.
+//! - A lookalike that does not look broken is an error of the chapter, because it proves nothing. So is a
+//!   route on which the check and the simulated data plane disagree.
 
 mod demo;
 mod losses;

@@ -1,5 +1,5 @@
-//! What does not recover when a node, a zone or a webhook's pods are lost. Each loss is simulated on a copy of its own, and
-//! compared with a control run.
+//! Finds the workloads that do not recover from the loss of a node, a zone or a webhook's pods. Each loss is
+//! simulated on its own copy, and compared with a control run.
 
 use object::{GroupVersionResource, ObjectExt, Selector, Value};
 use report::{Chapter, Code, Evidence, Finding, ObjectRef, Outcome, Table};
@@ -18,14 +18,14 @@ const BEGIN: Duration = Duration::from_secs(60);
 const LOSS_DURATION: Duration = Duration::from_secs(15 * 60);
 /// When a cloud controller manager deletes the Node of a machine that no longer exists.
 const NODE_DELETED: Duration = Duration::from_secs(180);
-/// How the `providerID` of a Node begins in clouds that do so.
+/// The `providerID` prefixes of the clouds that delete such Nodes.
 const CLOUDS: [&str; 9] =
     ["aws:", "azure:", "digitalocean:", "gce:", "hcloud:", "ibm:", "linode:", "ocid1.", "openstack:"];
 const ZONE: &str = "topology.kubernetes.io/zone";
-/// So many workloads are named; the finding lists all.
+/// The maximum number of workloads in a title. The finding lists all as affected.
 const NAMED_MAX: usize = 4;
 
-/// Something that is lost.
+/// One failure to simulate.
 struct Loss {
     what: String,
     object: ObjectRef,
@@ -96,10 +96,12 @@ pub(crate) fn judge(chapter: &mut Chapter, state: &InitialState, seed: u64) {
     chapter.tables.push(table);
 }
 
-/// Daemons and static pods belong to their node, and a Job's pods end: none of these should come back elsewhere.
+/// Owners whose pods are not expected to move: DaemonSet and static pods belong to their node, and a Job's
+/// pods terminate.
 const BOUND: [&str; 3] = ["DaemonSet", "Job", "Node"];
 
-/// Counts the ready pods of each workload, and all its pods, but for those that these kinds control.
+/// Counts the Ready pods and all pods of each workload. Pods whose controller has a kind in `without` are
+/// ignored.
 pub(crate) fn count(view: &View, without: &[&str]) -> BTreeMap<ObjectRef, (usize, usize)> {
     let mut counts: BTreeMap<ObjectRef, (usize, usize)> = BTreeMap::new();
     for pod in view.list("pods").filter(|pod| rules::property::is_live(pod, true)) {

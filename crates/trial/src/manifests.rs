@@ -14,10 +14,11 @@ use view::View;
 
 const CRDS: &str = "customresourcedefinitions.apiextensions.k8s.io";
 
-/// A message of the server is cut to this length; it may quote a whole pod template.
+/// The server's messages are truncated to this length, because they may quote a whole pod template.
 const MESSAGE_CHARS_MAX: usize = 1_000;
 
-/// What the server writes instead of the value of a Secret. What follows describes the masked value, not the real one.
+/// The server's placeholder for a Secret's value. The text after it describes the masked value, not the real
+/// one.
 const REDACTED: &str = "\"<secret contents redacted>\"";
 
 /// Why a manifest is not accepted.
@@ -32,7 +33,7 @@ enum Rejection {
     Invalid { message: String },
 }
 
-/// What became of a manifest.
+/// The result of validating one manifest.
 enum Validation {
     Accepted,
     /// It is accepted only by a server on which its alpha or beta API is enabled.
@@ -44,9 +45,10 @@ enum Validation {
     Skipped(&'static str),
 }
 
-/// Validates manifests, each with its place in the files, for the cluster of a view; gives nothing if there are none.
+/// Validates manifests, each with its source location, for the cluster of a view. Returns `None` if there are
+/// none.
 ///
-/// Objects with a status are ignored. The values of Secrets must be masked already.
+/// Objects with a status are ignored. The values of Secrets must already be masked.
 pub fn validate_manifests<'a>(
     manifests: impl IntoIterator<Item = (&'a Value, &'a str)>,
     view: &View,
@@ -229,7 +231,7 @@ impl<'a> Validator<'a> {
         Err(Rejection::Invalid { message })
     }
 
-    /// Tells whether the input says which Kubernetes version the cluster runs.
+    /// Returns whether the input reports the cluster's Kubernetes version.
     fn has_version(&self) -> bool {
         let is_told = |node: &Value| !node["status"]["nodeInfo"]["kubeletVersion"].is_empty();
         self.view.kubernetes_version().is_some() || self.view.list("nodes").any(is_told)
@@ -286,7 +288,7 @@ fn not_served(object: &Value, instead: Vec<String>) -> Rejection {
     }
 }
 
-/// Tells a removed or misspelt built-in API from a custom resource whose CRD is not in the input.
+/// Distinguishes a removed or misspelt built-in API from a custom resource whose CRD is not in the input.
 fn is_meant_as_built_in(group: &str, kind: &str) -> bool {
     let schema = Schema::for_version(KubernetesVersion::OLDEST);
     if group == "extensions" || schema.group_versions().any(|(built_in, ..)| built_in == group) {
@@ -300,7 +302,7 @@ fn is_meant_as_built_in(group: &str, kind: &str) -> bool {
     })
 }
 
-/// Removes the valid settings of a Service that depend on the cluster's service CIDRs, which manifests do not tell.
+/// Removes the valid settings of a Service that depend on the cluster's service CIDRs, which are unknown.
 fn ignore_service_network(service: &mut Value) {
     if service["spec"]["type"] == "ExternalName" {
         return;

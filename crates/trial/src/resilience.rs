@@ -1,7 +1,8 @@
-//! Chapter 2: how the cluster withstands kubernetes#129795, played on its own objects.
+//! Chapter 2: simulates kubernetes#129795 on the cluster's own objects.
 //!
-//! The largest ReplicaSet is doubled while the controller manager's watch of pods stands still: once with KEP-5647's
-//! gate off, as every release before 1.36 has it, once with it on. Of a user's cluster more is taken away: `losses`.
+//! The largest ReplicaSet is doubled while the controller manager's pod watch is stalled: once with the
+//! feature gate of KEP-5647 off, as in every version before 1.36, and once with it on. For a user's cluster,
+//! the chapter also includes [`crate::losses`].
 
 use crate::losses;
 use controlplane::{Component, Programs};
@@ -19,42 +20,43 @@ use view::View;
 
 const ID: &str = "withstand";
 const TITLE: &str = "Chapter 2: Withstand";
-/// The gate that bounds what a stale cache can do (KEP-5647).
+/// The feature gate that limits the effect of a stale cache (KEP-5647).
 const GATE: &str = "StaleControllerConsistencyReplicaSet";
 const SCENARIO: &str = include_str!("withstand.yaml");
 /// The first version that has the gate on by default.
 const FIXED_IN: &str = "1.36";
-/// The property that the failure breaks.
+/// The property that the failure violates.
 const BOUNDED: &str = "replicaset-pods-bounded";
-/// When the watch stands still, and for how long, as the scenario has it.
+/// The start and end of the stall in `withstand.yaml`, in minutes.
 const STALL_FROM_MIN: f64 = 1.0;
 const STALL_TO_MIN: f64 = 13.0;
-/// So many kinds that were left out, and reasons for it, are named.
+/// The maximum number of omitted kinds, and of reasons, that the chapter lists.
 const LEFT_OUT_MAX: usize = 5;
 
-/// Whose cluster it is: what an expected failure says of it.
+/// Where a cluster comes from, which decides how a reproduced failure is reported.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ClusterOrigin {
-    /// The shakedown's: that the failure is reproduced is the proof.
+    /// The demo cluster, on which the failure is reproduced on purpose.
     Demo,
-    /// A user's: what its own version does by default counts.
+    /// A user's cluster, for which only its version's default of the feature gate counts.
     User,
 }
 
-/// What is scaled, and the ReplicaSet that follows.
+/// The object that is scaled, and its ReplicaSet.
 struct ScaleTarget<'a> {
     set: &'a Value,
     scaled: ObjectRef,
     replicas: i64,
 }
 
-/// One run, as far as it is shown.
+/// One run, with the feature gate on or off.
 struct GateRun {
     result: RunResult,
     courses: Vec<Course>,
 }
 
-/// Plays the failure on a cluster's objects, with the real controller manager where there is one.
+/// Simulates failures on a copy of a cluster. The stalled watch uses the real controller manager if it is
+/// available.
 pub fn test_resilience(
     view: &View,
     origin: ClusterOrigin,
@@ -177,8 +179,8 @@ fn stall_watch(
     Ok(None)
 }
 
-/// Finds the largest ReplicaSet that has all its pods, and what a person would scale to scale it. One that a quota, an HPA or
-/// a paused Deployment may keep from doubling is the last choice.
+/// Finds the largest ReplicaSet that has all its pods, and the Deployment that owns it, if any. One that a
+/// quota, an HPA or a paused Deployment may keep from doubling is the last choice.
 fn subject(objects: &[Value]) -> Option<ScaleTarget<'_>> {
     let of_kind = |kind: &'static str| objects.iter().filter(move |object| object.kind() == kind);
     let deployments: BTreeMap<&str, &Value> = of_kind("Deployment").map(|of| (of.uid(), of)).collect();
@@ -202,7 +204,7 @@ fn subject(objects: &[Value]) -> Option<ScaleTarget<'_>> {
     best.map(|(_, subject)| subject)
 }
 
-/// Plays it with the gate off, then on.
+/// Runs the scenario with the feature gate off and on.
 fn play(
     state: &InitialState,
     subject: &ScaleTarget<'_>,
@@ -238,7 +240,7 @@ fn play(
     Ok([next()?, next()?])
 }
 
-/// Says what was not simulated, and why: one sentence for each reason.
+/// Adds one sentence for each reason why objects were not simulated.
 fn report_left_out(chapter: &mut Chapter, left: &[LeftOut]) {
     let mut reasons: BTreeMap<&str, (usize, BTreeSet<&str>)> = BTreeMap::new();
     for left in left {
@@ -294,7 +296,7 @@ fn compare(chapter: &mut Chapter, subject: &ScaleTarget<'_>, runs: &[GateRun; 2]
     chapter.charts.push(chart);
 }
 
-/// Gives the course of the number of pods, to the end of the run.
+/// Returns the number of pods over time, in minutes, up to the end of the run.
 fn points(run: &GateRun) -> Vec<(f64, f64)> {
     let course = run.courses.iter().find(|course| course.figure == "pods");
     let points = course.map_or(&[][..], |course| course.points.as_slice());

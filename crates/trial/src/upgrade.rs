@@ -1,4 +1,4 @@
-//! Chapters 3 and 4: the next release of Kubernetes, rehearsed on the cluster, and the way back.
+//! Chapters 3 and 4: the upgrade to the next minor version, and its rollback.
 
 use crate::demo::run::DemoCluster;
 use object::{Selector, Value};
@@ -13,7 +13,7 @@ use view::View;
 const TITLE: &str = "Chapter 3: Upgrade";
 const IDS: [&str; 2] = ["rehearse", "way-back"];
 
-/// Rehearses the next release on a copy of a cluster, and walks back.
+/// Rehearses the next minor version and the rollback on a copy of a cluster.
 pub fn rehearse_next(
     view: &View,
     seed: u64,
@@ -36,7 +36,7 @@ pub fn rehearse_next(
     let titles = [format!("Chapter 3: Upgrade to {to}"), format!("Chapter 4: The way back to {from}")];
     for ((chapter, id), title) in chapters.iter_mut().zip(IDS).zip(titles) {
         (chapter.id, chapter.title) = (id.to_owned(), title);
-        // What is wrong with the cluster today stands in chapter 1.
+        // Chapter 1 already reports the cluster's current problems.
         chapter.checks.retain(|check| check.name == "upgrade-readiness" || check.name == NODE_DRAIN);
         chapter.judge();
     }
@@ -125,8 +125,8 @@ pub fn merge_repeats(view: &View, chapters: &mut [Chapter]) {
     }
 }
 
-/// Does the same on the shakedown's cluster. What follows there from a fault that was planted, or from the shop's running one
-/// pod of something, is no surprise; whatever else is found counts.
+/// Rehearses the next minor version on the demo cluster. Findings that follow from an injected fault or a
+/// single replica are marked as expected.
 pub fn rehearse_demo(
     demo: &DemoCluster,
     seed: u64,

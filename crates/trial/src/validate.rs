@@ -1,4 +1,4 @@
-//! Chapter 1: what is wrong with the cluster, and of a planned one: whether all of it was seen, and nothing else.
+//! Chapter 1: runs the checks. For the demo cluster, also compares their findings with the injected faults.
 
 use crate::demo::run::{DemoCluster, RouteResponse};
 use crate::demo::{Defect, Lookalike, names};
@@ -7,7 +7,6 @@ use report::{Chapter, CheckResult, Code, Finding, ObjectRef, Outcome, Standing, 
 use rules::Parameters;
 use view::View;
 
-/// The chapter's name and title.
 const ID: &str = "validate";
 const TITLE: &str = "Chapter 1: Validate";
 
@@ -16,10 +15,9 @@ pub fn validate(view: &View, parameters: &Parameters, manifests: Option<CheckRes
     Chapter::of_checks(ID, TITLE, rules::run_all(view, None, parameters, &[]).into_iter().chain(manifests))
 }
 
-/// Runs the layer checks over the shakedown's cluster and compares what they find with what was planned.
+/// Runs the checks on the demo cluster, and compares the findings with the expected ones.
 ///
-/// A finding that a fault was to lead to does not count against the cluster: it is the proof that the checks see. What
-/// counts is a planned finding that is missing, and any other that is there.
+/// Expected findings do not fail the chapter. A missing expected finding does, and so does any other finding.
 pub fn validate_demo(demo: &DemoCluster) -> Chapter {
     let mut chapter = validate(&demo.view, &Parameters::default(), None);
     let flagged: Vec<Vec<String>> =
@@ -51,7 +49,7 @@ pub fn validate_demo(demo: &DemoCluster) -> Chapter {
     chapter
 }
 
-/// Marks the findings of a fault as expected; gives a finding for each that is missing.
+/// Marks the findings of a fault as expected. Returns a finding for each one that is missing.
 fn expect(chapter: &mut Chapter, defect: &Defect) -> Vec<Finding> {
     let mut missed = Vec::new();
     for expected in &defect.expected {
@@ -78,7 +76,7 @@ fn expect(chapter: &mut Chapter, defect: &Defect) -> Vec<Finding> {
     missed
 }
 
-/// Gives the codes of the findings that name an object.
+/// Returns the codes of the findings that name an object.
 fn flags(chapter: &Chapter, object: &ObjectRef) -> Vec<String> {
     let is_it = |named: &ObjectRef| {
         named.kind == object.kind && named.namespace == object.namespace && named.name == object.name
@@ -123,7 +121,7 @@ fn lookalikes(demo: &DemoCluster, flagged: &[Vec<String>], chapter: &mut Chapter
     table
 }
 
-/// Compares what the routes of the shop were answered with what the checks say of them.
+/// Compares the simulated responses of the routes with the findings about them.
 fn routes(responses: &[RouteResponse], chapter: &mut Chapter) -> Table {
     let mut table = Table::new("What customers are answered", ["request", "answer", "the check says"]);
     for request in responses {

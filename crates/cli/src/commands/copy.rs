@@ -1,4 +1,4 @@
-//! `seaworthy copy`: a cluster's objects, kept, put under other names, compared.
+//! `seaworthy copy`: takes, shows, renames, anonymises, loads and compares copies of clusters.
 
 use super::Answer;
 use crate::args::EXIT_CODES;
@@ -17,7 +17,7 @@ use source::{Loaded, Options, Record, SourceError};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-/// The largest file of names that is read.
+/// The size limit of the `--map`, `--key` and `--data` files.
 const NAMES_BYTES_MAX: u64 = 16 << 20;
 /// The shortest key for pseudonyms.
 const KEY_BYTES_MIN: usize = 16;
@@ -176,7 +176,6 @@ impl CopyArgs {
     }
 }
 
-/// Runs the command.
 pub(super) fn run(args: &CopyArgs, console: &Console) -> Result<Answer, Failure> {
     let report = match &args.what {
         CopyCommand::Take(args) => take(args, console),
@@ -277,7 +276,7 @@ fn anonymise(args: &AnonymiseArgs, console: &Console) -> Result<Report, Failure>
     }
     let objects = new.objects.iter().map(|(resource, object)| (resource, object));
     let written = write(&args.to.output, objects, &new.record, console)?;
-    // What the source is called is nobody's business either.
+    // The name of the source must not appear in the report either.
     let mut draft = Draft::new("copy", report::Source::new("copy", "anonymised").objects(written.objects));
     let chapter = new.chapter(&written);
     draft.next = next(&written.archive);
@@ -328,7 +327,7 @@ fn diff(args: &DiffArgs, console: &Console) -> Result<Report, Failure> {
     let (one, other) = (read(&sources[0])?, read(&sources[1])?);
     let source = report::Source::new("clusters", format!("{}, {}", args.one, args.other));
     let mut draft = Draft::new("copy", source);
-    // The last part of a path says which copy it is.
+    // A copy is named after the last component of its path.
     let names = names.map(|name| name.rsplit('/').find(|part| !part.is_empty()).unwrap_or(name));
     let clusters = [(names[0], &one), (names[1], &other)];
     let mut chapter = copy::compare(clusters);
@@ -341,7 +340,7 @@ fn diff(args: &DiffArgs, console: &Console) -> Result<Report, Failure> {
     Ok(draft.conclude())
 }
 
-/// Gives a report where something of a source could not be read: half of a cluster is no copy.
+/// Returns a report if part of the source could not be read. A partial copy would look like a complete one.
 fn damaged(loaded: &Loaded, source: &SourceArgs) -> Option<Report> {
     let mut draft = draft("copy", loaded, source, &[]);
     draft.notes = vec!["nothing was done: a copy of what is left would look like a whole one".to_owned()];
@@ -361,7 +360,7 @@ fn write<'a>(
     written.map_err(|error| Failure::usage(format!("{} could not be written: {error}", path.display())))
 }
 
-/// Says what can be done with a copy.
+/// Returns the commands to suggest for a new archive.
 fn next(archive: &Path) -> Vec<String> {
     let archive = files::quoted(archive);
     vec![format!("seaworthy check -f {archive}"), format!("seaworthy rehearse --to RELEASE -f {archive}")]

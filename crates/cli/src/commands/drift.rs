@@ -1,4 +1,4 @@
-//! `seaworthy drift`: what was declared against what runs.
+//! `seaworthy drift`: compares declared objects with those in a cluster.
 
 use super::Answer;
 use crate::args::EXIT_CODES;
@@ -42,13 +42,12 @@ pub(crate) struct DriftArgs {
     pub output: OutputArgs,
 }
 
-/// Runs the command.
 pub(super) fn run(args: &DriftArgs, console: &Console) -> Result<Answer, Failure> {
     let declared = read(&args.declared)?;
     let earlier = args.since.as_deref().map(|path| earlier(path, &args.source)).transpose()?;
     let running = args.source.load_with_releases(console, None)?;
     let mut draft = draft("drift", &running, &args.source, &[]);
-    // Drift is what the command is for: it is never a mere warning.
+    // Finding drift is the purpose of this command, so warnings fail it too.
     draft.strict = true;
     let mut declared = match &earlier {
         Some(earlier) => declared_by_snapshot(&earlier.view),
@@ -77,7 +76,7 @@ pub(super) fn run(args: &DriftArgs, console: &Console) -> Result<Answer, Failure
     Ok(Answer::Report(Box::new(draft.conclude())))
 }
 
-/// Reads what was declared; a file that cannot be read would look like nothing having drifted.
+/// Reads the declared manifests. An unreadable file is an error, because skipping it would hide drift.
 fn read(paths: &[PathBuf]) -> Result<Vec<Declaration>, Failure> {
     if paths.is_empty() {
         return Ok(Vec::new());
@@ -104,7 +103,7 @@ fn earlier(path: &Path, source: &SourceArgs) -> Result<Loaded, Failure> {
     }
 }
 
-/// Lets the cluster's own API server apply what was declared, without storing it, as far as it lets us.
+/// Sends the declarations to the cluster as server-side dry-run applies. Failures become a note.
 fn merge(
     config: &ClientConfig,
     declared: &mut [Declaration],

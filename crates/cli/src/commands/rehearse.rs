@@ -1,4 +1,4 @@
-//! `seaworthy rehearse`: an upgrade, before the night of the upgrade.
+//! `seaworthy rehearse`: simulates an upgrade, or applies it to a live cluster.
 
 use super::Answer;
 use super::programs::{self, Controllers};
@@ -21,9 +21,8 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 use view::View;
 
-/// The most seeds of one call.
+/// The maximum number of seeds.
 const REHEARSALS_MAX: u64 = 1000;
-/// The largest plan that is read.
 const PLAN_BYTES_MAX: u64 = 4 << 20;
 
 /// Rehearse an upgrade of Kubernetes on a copy of a cluster.
@@ -100,7 +99,6 @@ pub(crate) struct RehearseArgs {
     pub output: OutputArgs,
 }
 
-/// Runs the command.
 pub(super) fn run(args: &RehearseArgs, console: &Console) -> Result<Answer, Failure> {
     sim::quiet_panics();
     if !args.source.is_given() {
@@ -116,7 +114,7 @@ pub(super) fn run(args: &RehearseArgs, console: &Console) -> Result<Answer, Fail
     let reads: Vec<&str> = reads.into_iter().collect();
     let mut draft = draft("rehearse", &loaded, &args.source, &reads);
     if loaded.objects == 0 && !loaded.troubles.is_empty() {
-        // Nothing of what was given could be used: that is all there is to say.
+        // No input could be read, so the report has only those problems.
         draft.unread.clear();
         return Ok(Answer::Report(Box::new(draft.conclude())));
     }
@@ -143,7 +141,7 @@ pub(super) fn run(args: &RehearseArgs, console: &Console) -> Result<Answer, Fail
         return Ok(Answer::Report(Box::new(draft.conclude())));
     }
     if let Some(runs) = rules::cluster_version(&loaded.view).filter(|runs| runs.supported().is_none()) {
-        // The plan starts at a version that the user named, and says nothing about the way there.
+        // The user chose the plan's starting version, so the upgrade to that version is not covered.
         let from = plan.from;
         draft.notes.push(format!(
             "the cluster runs Kubernetes {runs} and was simulated as {from}: no upgrade from {runs} was rehearsed"
@@ -179,7 +177,7 @@ fn refuse(error: rehearse::PlanError) -> Failure {
     }
 }
 
-/// Upgrades the cluster itself, and says how to go on.
+/// Upgrades or rolls back the live cluster. If it stops early, adds the commands that resume it to `next`.
 fn live(
     args: &RehearseArgs,
     plan: &Plan,
@@ -202,7 +200,7 @@ fn live(
         confirm(&lossy, args.yes)?;
     }
     let bar = console.progress("upgrade");
-    // It may take hours: without a terminal a log shows how far it is.
+    // An upgrade may take hours, so progress is logged if there is no terminal.
     let is_logged = bar.is_hidden() && !console.quiet;
     let progress = |what: &str| if is_logged { complain(what) } else { bar.set_message(what.to_owned()) };
     let upgraded = block_on(live_cluster::upgrade(&access, reads, plan, direction, &progress));

@@ -1,4 +1,4 @@
-//! `seaworthy steps`: steps of a file, carried out on a live cluster.
+//! `seaworthy steps`: runs a file of steps against a live cluster.
 
 use super::Answer;
 use super::probe::fetch;
@@ -20,7 +20,6 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use steps::{Action, Step, StepOutcome, StepsFile};
 
-/// The largest file.
 const FILE_BYTES_MAX: u64 = 16 << 20;
 
 /// Do something to a cluster, step by step, and say what did not come about.

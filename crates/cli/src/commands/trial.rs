@@ -1,4 +1,4 @@
-//! `seaworthy trial`: the main job, on a cluster or on a planned one.
+//! `seaworthy trial`: the main job, on the user's cluster or on the demo cluster.
 
 use super::{Answer, programs};
 use crate::args::EXIT_CODES;
@@ -52,13 +52,11 @@ pub(crate) struct TrialArgs {
 }
 
 impl TrialArgs {
-    /// Says where the report goes.
     pub(crate) fn output(&self) -> Output {
         Output::to_folder(self.format, &self.output)
     }
 }
 
-/// Runs the command.
 pub(super) fn run(args: &TrialArgs, console: &Console) -> Result<Answer, Failure> {
     sim::quiet_panics();
     let mut draft = if args.source.is_given() { of_source(args, console)? } else { of_demo(args, console)? };
@@ -66,7 +64,7 @@ pub(super) fn run(args: &TrialArgs, console: &Console) -> Result<Answer, Failure
     Ok(Answer::Report(Box::new(draft.conclude())))
 }
 
-/// Tries a cluster.
+/// Runs the trial on the user's cluster.
 fn of_source(args: &TrialArgs, console: &Console) -> Result<Draft, Failure> {
     if !args.without.is_empty() {
         return Err(Failure::usage("--without: nothing is planted in a cluster that is there")
@@ -78,7 +76,7 @@ fn of_source(args: &TrialArgs, console: &Console) -> Result<Draft, Failure> {
     let reads: Vec<&str> = reads.into_iter().collect();
     let mut draft = draft("trial", &loaded, &args.source, &reads);
     if loaded.objects == 0 && !loaded.troubles.is_empty() {
-        // Nothing of what was given could be used: that is all there is to say.
+        // No input could be read, so the report has only those problems.
         draft.unread.clear();
         return Ok(draft);
     }
@@ -111,7 +109,7 @@ fn of_source(args: &TrialArgs, console: &Console) -> Result<Draft, Failure> {
     Ok(draft)
 }
 
-/// Reads what is about to come; half of it would say nothing of the whole.
+/// Reads the manifests of `--with`. An unreadable file is an error, because a partial result would mislead.
 fn new_manifests(paths: &[PathBuf]) -> Result<Vec<Value>, Failure> {
     if paths.is_empty() {
         return Ok(Vec::new());
@@ -126,7 +124,7 @@ fn new_manifests(paths: &[PathBuf]) -> Result<Vec<Value>, Failure> {
     Ok(objects)
 }
 
-/// Tries a cluster that is made for it.
+/// Runs the trial on the demo cluster.
 fn of_demo(args: &TrialArgs, console: &Console) -> Result<Draft, Failure> {
     if let Some(option) = args.source.narrows().or((!args.with.is_empty()).then_some("--with")) {
         return Err(Failure::usage(format!("{option} is about a source, and none was given"))

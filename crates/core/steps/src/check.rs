@@ -1,17 +1,13 @@
-//! Asking the catalogue's rules whether a cluster is well.
+//! The `check` step: waits until the selected checks pass.
 
 use crate::{Client, StepError};
 use report::{CheckResult, Outcome};
 use rules::Parameters;
 use std::time::Duration;
 
-/// The pause before the cluster is looked at again.
 const POLL: Duration = Duration::from_secs(5);
 
-/// Waits until none of the rules has anything against the cluster.
-///
-/// # Errors
-/// With what they find in the end, or what could not be read: what is not known is not well.
+/// Waits until the rules report no failure. A check that cannot be evaluated does not count as passed.
 pub(crate) async fn check(
     client: &impl Client,
     wanted: &[String],
@@ -37,7 +33,7 @@ pub(crate) async fn check(
     }
 }
 
-/// Says what a check has against a cluster: what fails, and what could not be judged. Advice is not against it.
+/// Returns the failures, errors and skip reason of a check. Warnings are ignored.
 fn problems(result: &CheckResult) -> Vec<String> {
     let fails = result.findings.iter().filter(|finding| finding.outcome == Outcome::Fail);
     let fails = fails.map(|finding| format!("{} {}", finding.object, finding.title));

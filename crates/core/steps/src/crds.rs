@@ -1,10 +1,10 @@
-//! Kinds that definitions of custom resources bring, wherever a file speaks of them.
+//! Finds CRDs in a file, and the resources that they define.
 
 use crate::Loader;
 use object::{ObjectExt, Value, yaml};
 use schema::{Resource, Verbs};
 
-/// Gives the resources that a definition brings, those of the version in which it is stored first.
+/// Returns one resource for each served version of a CRD, the storage version first.
 pub fn crd_resources(definition: &Value) -> Vec<Resource> {
     let (spec, names) = (&definition["spec"], &definition["spec"]["names"]);
     let kind = names["kind"].str();
@@ -27,8 +27,8 @@ pub fn crd_resources(definition: &Value) -> Vec<Resource> {
     served.into_iter().map(resource).collect()
 }
 
-/// Finds the definitions in a file, and in the files that it names as `{file: PATH}`. A file that cannot be read is told by whoever
-/// needs it.
+/// Finds the CRDs in a document and in the files that it references as `{file: PATH}`. Unreadable files are
+/// ignored here; the step that needs one reports the error.
 pub fn find_crds(value: &Value, load: Loader<'_>) -> Vec<Value> {
     let mut found = Vec::new();
     collect(value, load, &mut found);

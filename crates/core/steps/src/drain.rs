@@ -1,5 +1,5 @@
-//! Emptying a node as kubectl does (`k8s.io/kubectl/pkg/drain`): it is cordoned, its pods are evicted one by one, and budgets
-//! are asked again until they allow it.
+//! Drains a node as kubectl does (`k8s.io/kubectl/pkg/drain`): cordons it, evicts its pods one by one, and
+//! retries evictions until the PDBs allow them.
 
 use crate::execute::eviction;
 use crate::{Client, DrainBlocker, StepError};
@@ -8,17 +8,13 @@ use object::{GroupVersionResource, ObjectExt, Value, value};
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-/// How long kubectl waits before it asks again for an eviction that a budget refused.
+/// The delay before kubectl retries an eviction that a PDB rejected.
 const RETRY: Duration = Duration::from_secs(5);
-/// How often it looks whether pods are gone.
+/// How often to check whether the pods are gone.
 const POLL: Duration = Duration::from_secs(1);
-/// The annotation of a pod that a file on its node stands for.
+/// The annotation that marks the mirror pod of a static pod.
 const MIRROR: &str = "kubernetes.io/config.mirror";
 
-/// Empties a node.
-///
-/// # Errors
-/// With the pods that are still there after the timeout, and why.
 pub(crate) async fn drain(client: &impl Client, node: &str, timeout: Duration) -> Result<(), StepError> {
     let deadline = client.elapsed() + timeout;
     let pods = GroupVersionResource::new("", "v1", "pods");
@@ -37,7 +33,7 @@ pub(crate) async fn drain(client: &impl Client, node: &str, timeout: Duration) -
         let left = match left {
             Ok(left) if left.is_empty() => return Ok(()),
             Ok(left) => left,
-            // The API may be away for a while.
+            // The API server may be unavailable for a while.
             Err(_) if client.elapsed() < deadline => {
                 client.sleep(POLL).await;
                 continue;
@@ -67,7 +63,7 @@ fn blocker(pod: &Value, eviction_error: Option<String>) -> DrainBlocker {
     DrainBlocker { namespace: pod.namespace().to_owned(), name: pod.name().to_owned(), eviction_error }
 }
 
-/// Returns the pods that have to leave.
+/// Returns the pods on a node that a drain evicts.
 async fn pods_on(
     client: &impl Client,
     pods: &GroupVersionResource,

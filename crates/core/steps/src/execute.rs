@@ -1,4 +1,4 @@
-//! Doing a step.
+//! Executes the action of a step.
 
 use crate::check::check;
 use crate::drain::drain;
@@ -8,18 +8,15 @@ use object::{GroupVersionResource, Key, Map, ObjectExt, Value, value};
 use std::cell::Cell;
 use std::time::Duration;
 
-/// Who manages the fields that are applied.
+/// The field manager for server-side apply.
 const MANAGER: &str = "seaworthy";
-/// The pause before a request is sent again.
+/// The delay before a request is retried.
 const RETRY: Duration = Duration::from_secs(1);
-/// How often is looked whether what is waited for has come.
+/// The polling interval of `waitFor`.
 const POLL: Duration = Duration::from_millis(500);
 
-/// Does something; `count` says how often it was done before. For as long as `patience` lasts, what fails is tried again while the
-/// answer may be another next time.
-///
-/// # Errors
-/// With the object and the last answer.
+/// Executes an action, and retries transient failures for up to `patience`. `count` is the number of earlier
+/// repetitions.
 pub async fn execute(
     client: &impl Client,
     action: &Action,
@@ -105,7 +102,7 @@ pub async fn execute(
             (target, request.with(|options| options.label_selector = selector.as_str().into()))
         }
     };
-    // What is gone already need not go.
+    // An object that is already gone counts as deleted.
     let is_delete = matches!(action, Action::Delete { .. } | Action::Evict(_));
     let send = async || match client.request(request.clone()).await {
         Err(error) if is_delete && error.is_not_found() => Ok(Value::Null),
@@ -122,7 +119,7 @@ async fn create(
 ) -> Result<(), StepError> {
     let in_doubt = Cell::new(false);
     let send = async || match client.request(Request::create(resource, object.clone())).await {
-        // An earlier try whose answer was lost has done it.
+        // An earlier attempt created it, but its response was lost.
         Err(error) if error.is_already_exists() && in_doubt.get() => Ok(Value::Null),
         Err(error) => {
             in_doubt.set(in_doubt.get() || error.is_outcome_unknown());
@@ -139,7 +136,7 @@ fn target_of(resource: &GroupVersionResource, object: &Value) -> Target {
     Target { resource: resource.clone(), namespace, name }
 }
 
-/// Asks for a pod to leave, which its budgets may refuse.
+/// Returns the Eviction request for a pod.
 pub(crate) fn eviction(pods: &GroupVersionResource, namespace: &str, name: &str) -> Request {
     let body = value!({
         "apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": name, "namespace": namespace},
@@ -147,7 +144,7 @@ pub(crate) fn eviction(pods: &GroupVersionResource, namespace: &str, name: &str)
     Request::create(pods, body).named(name).with_subresource("eviction")
 }
 
-/// Sends a request again and again while its failure may pass by itself.
+/// Retries a request after transient failures, for up to `patience`.
 async fn retry(
     client: &impl Client,
     patience: Duration,
@@ -162,7 +159,6 @@ async fn retry(
     }
 }
 
-/// Tells whether a failure may pass by itself.
 fn is_transient(error: &ApiError) -> bool {
     match error {
         ApiError::Refused | ApiError::Disconnected | ApiError::TimedOut => true,
@@ -174,10 +170,8 @@ fn at<'a>(object: &'a Value, path: &[String]) -> &'a Value {
     path.iter().fold(object, |node, step| &node[step.as_str()])
 }
 
-/// Notes what is there before the steps begin, for those that wait until it has changed.
-///
-/// # Errors
-/// When it cannot be read.
+/// Stores the current value of each field that a `waitFor` step with `changes: true` watches. Call it before
+/// the first step.
 pub async fn record_initial_values(client: &impl Client, steps: &mut [Step]) -> Result<(), StepError> {
     for step in steps {
         let Action::WaitFor { target, condition: Condition::Changes(path, before), .. } = &mut step.action
@@ -193,7 +187,7 @@ pub async fn record_initial_values(client: &impl Client, steps: &mut [Step]) -> 
     Ok(())
 }
 
-/// Asks the server whether it would take an object.
+/// Sends a dry-run create. With `rejection`, it must fail with a message that contains this text.
 async fn dry_run(
     client: &impl Client,
     (resource, object): &(GroupVersionResource, Value),
@@ -251,7 +245,7 @@ async fn wait_for(
     }
 }
 
-/// Puts the number of a repetition where a patch says `$(count)`.
+/// Replaces `$(count)` in the strings of a patch.
 fn substitute_count(patch: &Value, count: u64) -> Value {
     match patch {
         Value::Str(text) if text.contains("$(count)") => {

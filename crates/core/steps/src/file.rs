@@ -1,4 +1,4 @@
-//! Files of kind Steps.
+//! Files of kind `Steps`.
 
 use crate::{Loader, Step, StepContext, read_steps};
 use document::{Document, DocumentError};
@@ -7,22 +7,18 @@ use schema::{KubernetesVersion, Resource, Schema};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// A file of steps.
+/// An unparsed file of kind `Steps`.
 #[derive(Clone, Copy)]
 pub struct StepsFile<'a> {
-    /// What messages call it.
+    /// The file name for error messages.
     pub name: &'a str,
-    /// What it holds.
     pub text: &'a str,
-    /// Gives the files that it names.
+    /// Reads the files that the steps reference.
     pub load: Loader<'a>,
 }
 
 impl StepsFile<'_> {
-    /// Gives the steps, with the kinds that definitions have brought.
-    ///
-    /// # Errors
-    /// With the place of what is wrong.
+    /// Parses the steps. They may use built-in kinds and `custom_resources`.
     pub fn read(&self, custom_resources: &[Resource]) -> Result<Vec<Step>, DocumentError> {
         let (document, value) = Document::parse(self.name, self.text)?;
         let root = document.root(&value);
@@ -43,13 +39,13 @@ impl StepsFile<'_> {
         Ok(steps)
     }
 
-    /// Gives the custom kinds that it speaks of, with the names that they most often have: no cluster is asked.
+    /// Guesses the custom resources that the file uses, without contacting a cluster. Plurals follow the
+    /// usual English rules.
     pub fn custom_resources(&self) -> Vec<Resource> {
         guess_custom_resources(self.text)
     }
 }
 
-/// Gives the kinds of a text that Kubernetes does not bring.
 fn guess_custom_resources(text: &str) -> Vec<Resource> {
     let mut found = BTreeMap::new();
     for value in yaml::parse_all(text).unwrap_or_default() {

@@ -1,9 +1,14 @@
-//! What is done to a cluster, one step after the other: objects created, changed and deleted, nodes emptied, things waited for.
+//! The step language: create, patch and delete objects, drain nodes, and wait for conditions.
 //!
-//! Steps are read from files, and carried out through a [`Client`]: of a simulated cluster, or of a live one. So what a
-//! scenario does in the simulation, a rehearsal does on a real cluster in the same way.
+//! [`read_steps`] and [`StepsFile`] parse steps, and [`execute`] runs an [`Action`] through a [`Client`]. The
+//! `scenario` crate implements the client for a simulated cluster and `live-cluster` for a real one, so a
+//! drain is the same code in both. [`roles`] computes the RBAC permissions that steps need.
 //!
-//! This crate must never know which of the two it is.
+//! # Invariants
+//!
+//! - This crate does no I/O, and does not know whether the cluster is real.
+//! - A request whose response was lost is safe to retry: the effect of the first attempt is not reported as a
+//!   failure.
 
 mod check;
 mod crds;
@@ -35,18 +40,18 @@ use object::Value;
 use std::time::Duration;
 use view::View;
 
-/// Gives the text of a file that a step names, by its path relative to the file with the steps.
+/// Reads a file that a step references. The path is relative to the file that contains the step.
 pub type Loader<'a> = &'a dyn Fn(&str) -> Result<String, String>;
 
-/// A client of the Kubernetes API, with a clock, and what else there is where it works.
+/// The environment in which steps run: a Kubernetes API client, a clock, and optionally a shell or a fault
+/// injector.
 pub trait Client {
-    /// Sends a request, and gives the object or the list that it is answered with.
+    /// Sends one request, and returns the object or list in the response.
     fn request(&self, request: Request) -> impl Future<Output = Result<Value, ApiError>>;
 
-    /// Waits.
     fn sleep(&self, time: Duration) -> impl Future<Output = ()>;
 
-    /// Gives how much time has passed since some beginning.
+    /// Returns the time since a fixed starting point.
     fn elapsed(&self) -> Duration;
 
     /// Returns whether a drain also waits for pods that are scheduled to the cordoned node. kubectl does not; scenario files
@@ -55,11 +60,11 @@ pub trait Client {
         false
     }
 
-    /// Reads the objects of the cluster that the catalogue's rules are about.
+    /// Reads the objects that the checks need.
     fn snapshot(&self) -> impl Future<Output = Result<View, ClientError>>;
 
-    /// Runs a command of the team, with some variables in its environment; gives what it writes. Beside a simulated cluster
-    /// there is no machine for that.
+    /// Runs a shell command with additional environment variables, and returns its stdout. Only a live
+    /// cluster supports this.
     fn run_command(
         &self,
         command: &str,
@@ -69,7 +74,7 @@ pub trait Client {
         std::future::ready(Err(ClientError::CommandsUnsupported { command: command.to_owned() }))
     }
 
-    /// Has a fault begin that is described elsewhere. Nobody does that to a real cluster.
+    /// Injects the scenario's fault with this name. Only a simulated cluster supports this.
     fn begin_fault(&self, name: &str) -> impl Future<Output = Result<(), ClientError>> {
         std::future::ready(Err(ClientError::FaultsUnsupported { name: name.to_owned() }))
     }

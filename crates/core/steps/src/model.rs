@@ -1,30 +1,29 @@
-//! Steps: who does what, when, and how often.
+//! Steps and their actions.
 
 use apiserver::Request;
 use object::{GroupVersionResource, Value, value};
 use std::time::Duration;
 
-/// What one user does at one time.
+/// One action of a user, with its schedule.
 #[derive(Clone, Debug)]
 pub struct Step {
-    /// What to call it in messages.
+    /// The name in messages.
     pub name: String,
-    /// The process that does it; the steps of one process come one after the other.
+    /// The process that runs the step. The steps of one process run in order.
     pub actor: String,
-    /// Not before this time.
+    /// The earliest start, measured from the start of the run.
     pub at: Option<Duration>,
-    /// How often it is done; nothing means once.
+    /// `None` for a step that runs once.
     pub repeat: Option<Repeat>,
-    /// How long it is tried again when the API cannot be reached or is too busy.
+    /// How long to retry while the API server is unreachable or overloaded.
     pub patience: Duration,
-    /// What is done.
     pub action: Action,
     /// The step is skipped unless this run has created that object.
     pub if_created: Option<Target>,
 }
 
 impl Step {
-    /// How long a step is retried unless it says otherwise.
+    /// The default of `patience`.
     pub const PATIENCE: Duration = Duration::from_secs(60);
 
     /// Returns a step that the default user does once, after that user's previous step.
@@ -40,105 +39,90 @@ impl Step {
     }
 }
 
-/// How often a step is done. The next step of the process does not wait for the repetitions.
+/// The schedule of a repeated step. The next step of the process does not wait for the repetitions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Repeat {
-    /// The pause between two times.
+    /// The interval between repetitions.
     pub every: Duration,
-    /// Not after this time.
+    /// No repetition starts after this time.
     pub until: Duration,
 }
 
-/// What a step does.
 #[derive(Clone, Debug)]
 pub enum Action {
     /// Creates objects.
     Create(Vec<(GroupVersionResource, Value)>),
-    /// Applies objects on the server's side, against other managers if need be.
+    /// Applies objects with server-side apply, forcing conflicts.
     Apply(Vec<(GroupVersionResource, Value)>),
-    /// Sends a request as it is; only programs create this step. It fails with the API server's message alone.
+    /// Sends a prepared request. Files cannot express this action. Its error is the API server's message
+    /// alone.
     Send(Box<Request>),
-    /// Evicts a pod, as soon as its budgets allow it.
+    /// Evicts a pod, retrying while a PDB rejects it.
     Evict(Target),
-    /// Changes an object by a merge patch. `$(count)` in a text of the patch stands for the number of the repetition.
+    /// Sends a merge patch. `$(count)` in its strings is replaced with the number of the repetition.
     Patch {
-        /// The object.
         target: Target,
-        /// The sub-resource; mostly empty.
+        /// Empty for the object itself.
         subresource: String,
-        /// The patch.
         merge: Value,
     },
     /// Sets one condition of an object's status, and keeps the others.
     SetCondition {
-        /// The object.
         target: Target,
         /// The condition, with its `type`.
         condition: Value,
     },
     /// Sets the number of replicas.
     Scale {
-        /// The object.
         target: Target,
-        /// The number.
         replicas: i64,
     },
-    /// Deletes an object; one that is gone is no failure.
+    /// Deletes an object. It is not an error if the object does not exist.
     Delete {
-        /// The object.
         target: Target,
-        /// `Orphan`, `Background` or `Foreground`; nothing for the kind's default.
+        /// `Orphan`, `Background` or `Foreground`; `None` for the kind's default.
         propagation: Option<&'static str>,
-        /// Seconds of grace; nothing for the object's own.
+        /// The grace period in seconds; `None` for the object's own.
         grace_s: Option<i64>,
     },
-    /// Deletes all objects that a selector matches.
+    /// Deletes all objects that match a label selector.
     DeleteAll {
         /// The resource and namespace; the name is empty.
         target: Target,
-        /// A label selector.
         selector: String,
     },
-    /// Waits until an object is as described.
+    /// Waits until an object meets a condition.
     WaitFor {
-        /// The object.
         target: Target,
-        /// What is waited for.
         condition: Condition,
-        /// How long at most.
         timeout: Duration,
     },
-    /// Asks the server whether it would take an object, and has nothing stored.
+    /// Sends a dry-run create to test admission.
     DryRun {
-        /// The object.
         object: Box<(GroupVersionResource, Value)>,
-        /// What it must say when it refuses; nothing if it must take the object.
+        /// Text that the rejection must contain; `None` if the object must be admitted.
         rejection: Option<String>,
     },
-    /// Waits for a while.
     Sleep(Duration),
-    /// Empties a node, as `kubectl drain --ignore-daemonsets --delete-emptydir-data --force` does.
+    /// Drains a node, as `kubectl drain --ignore-daemonsets --delete-emptydir-data --force` does.
     Drain {
-        /// The node.
         node: String,
-        /// How long at most.
         timeout: Duration,
     },
-    /// Waits until none of these rules of the catalogue has anything against the cluster.
+    /// Waits until these rules or checks report no failure.
     Check {
         /// The codes of the rules, or the names of checks.
         rules: Vec<String>,
-        /// How long at most.
         timeout: Duration,
     },
-    /// Runs a command of the team.
+    /// Runs a shell command.
     Run(String),
-    /// Has a fault of the scenario begin, by its name.
+    /// Injects the scenario's fault with this name.
     Fault(String),
 }
 
 impl Action {
-    /// Says whether new pods may come to a node.
+    /// Returns the action that cordons or uncordons a node.
     pub fn cordon(node: &str, is_cordoned: bool) -> Self {
         let resource = GroupVersionResource::new("", "v1", "nodes");
         let target = Target { resource, namespace: String::new(), name: node.to_owned() };
@@ -148,14 +132,12 @@ impl Action {
     }
 }
 
-/// Names an object.
+/// A reference to an object.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Target {
-    /// The resource.
     pub resource: GroupVersionResource,
-    /// The namespace; empty for a cluster-scoped one.
+    /// Empty for a cluster-scoped object.
     pub namespace: String,
-    /// The name.
     pub name: String,
 }
 
@@ -173,17 +155,15 @@ impl std::fmt::Display for Target {
 /// What a step waits for.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Condition {
-    /// The object exists.
     Exists,
-    /// The object is gone.
     Gone,
-    /// A condition of its status is True.
+    /// The status condition of this type is `True`.
     True(String),
-    /// The value at a path of fields is this.
+    /// The field at this path has this value.
     Field(Vec<String>, Value),
-    /// The number at a path of fields is at least this.
+    /// The field at this path is a number of at least this value.
     AtLeast(Vec<String>, i64),
-    /// The value at a path of fields is another than this, which [`crate::record_initial_values`] puts there.
+    /// The field at this path differs from this value, which [`crate::record_initial_values`] sets.
     Changes(Vec<String>, Value),
 }
 
@@ -193,7 +173,7 @@ impl std::fmt::Display for Condition {
             Self::Exists => out.write_str("there"),
             Self::Gone => out.write_str("gone"),
             Self::True(kind) => out.write_str(kind),
-            // Values may be nobody's business.
+            // The value is omitted, because it may be secret.
             Self::Field(path, _) => write!(out, "as wanted in {}", path.join(".")),
             Self::AtLeast(path, minimum) => write!(out, "at least {minimum} in {}", path.join(".")),
             Self::Changes(path, _) => write!(out, "another than before in {}", path.join(".")),

@@ -1,4 +1,4 @@
-//! Steps as files say them.
+//! Parses steps from YAML.
 
 use crate::{Action, Condition, Loader, Repeat, Step, Target};
 use document::{Fields, Node, Read};
@@ -6,44 +6,37 @@ use object::{GroupVersionResource, ObjectExt, Selector, Value};
 use schema::{KubernetesVersion, Resource, Schema};
 use std::time::Duration;
 
-/// How long a step waits for something unless it says otherwise.
+/// The default timeout of steps that wait.
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(300);
-/// The most objects that one step creates.
+/// The maximum number of objects in one step.
 const OBJECTS_MAX: usize = 10_000;
-/// The most replicas a step may ask for.
 const REPLICAS_MAX: i64 = 1_000_000;
 
-/// What to do about a kind that nobody brings.
+/// The hint for an unknown kind.
 const CRD_HINT: &str = "; a custom one needs its definition, under crds or objects";
 
-/// What a step refers to.
+/// What steps may refer to while they are parsed.
 pub struct StepContext<'a> {
-    /// The kinds that there are.
+    /// The built-in kinds.
     pub schema: &'a Schema,
-    /// Kinds that definitions have brought.
+    /// The kinds that CRDs define.
     pub custom_resources: &'a [Resource],
-    /// When a repetition ends that says nothing about it.
+    /// The default of `until` for repeated steps.
     pub faults_stop: Duration,
-    /// Where files of objects come from.
+    /// Reads files that are referenced as `{file: PATH}`.
     pub load: Loader<'a>,
-    /// The faults that a step may have begin; there are none outside of scenarios.
+    /// The names of the faults that a step may inject. Empty outside scenarios.
     pub faults: &'a [&'a str],
-    /// Whether a real cluster may be meant, beside which commands run.
+    /// Whether the steps may run on a live cluster, which allows `run` and `ifCreated`.
     pub is_live: bool,
 }
 
-/// Reads the list of steps.
-///
-/// # Errors
-/// With the place of what is wrong.
+/// Parses a list of steps.
 pub fn read_steps(node: &Node<'_>, context: &StepContext<'_>) -> Read<Vec<Step>> {
     node.items()?.iter().enumerate().map(|(at, item)| read_step(item, at, context)).collect()
 }
 
-/// Reads the steps of a file whose objects stand in the file itself, and which has no faults.
-///
-/// # Errors
-/// With the place of what is wrong.
+/// Parses steps that use only inline objects of built-in kinds, and no faults.
 pub fn read_plain_steps(node: &Node<'_>, version: KubernetesVersion) -> Read<Vec<Step>> {
     let load: Loader<'_> = &|_| Err("objects stand in this file itself".to_owned());
     let schema = Schema::for_version(version);
@@ -101,7 +94,7 @@ fn positive(node: &Node<'_>) -> Read<Duration> {
 
 type ReadAction = fn(&Node<'_>, &StepContext<'_>) -> Read<Action>;
 
-/// The actions by the field that holds their details, with the form and the meaning that the manual gives.
+/// For each action: its YAML key, its syntax and description for the manual, and its parser.
 const ACTIONS: &[(&str, &str, &str, ReadAction)] = &[
     (
         "create",
@@ -262,7 +255,7 @@ const ACTIONS: &[(&str, &str, &str, ReadAction)] = &[
     }),
 ];
 
-/// Says what steps can do: the name of each, how it goes on, and what it does.
+/// Returns the name, syntax and description of each action.
 pub fn actions() -> impl Iterator<Item = (&'static str, &'static str, &'static str)> {
     ACTIONS.iter().map(|(name, form, meaning, _)| (*name, *form, *meaning))
 }
@@ -378,10 +371,8 @@ fn read_target(fields: &mut Fields<'_>, context: &StepContext<'_>) -> Read<Targe
     Ok(Target { resource: resource.group_version_resource(), namespace, name })
 }
 
-/// Reads an object, a list of objects, or files of objects, with the resource of each.
-///
-/// # Errors
-/// With the place of what is wrong.
+/// Parses an object, a list of objects or `{file: PATH}` references, and returns each object with its
+/// resource.
 pub fn read_objects<'s>(node: &Node<'_>, context: &StepContext<'s>) -> Read<Vec<(&'s Resource, Value)>> {
     let mut objects = Vec::new();
     let items = if node.value.as_list().is_some() { node.items()? } else { vec![node.clone()] };
@@ -407,7 +398,7 @@ pub fn read_objects<'s>(node: &Node<'_>, context: &StepContext<'s>) -> Read<Vec<
     Ok(objects)
 }
 
-/// Finds the resource of an object, and puts one without a namespace that needs one into `default`.
+/// Finds the resource of an object. A namespaced object without a namespace is put into `default`.
 fn resolve_object<'s>(
     node: &Node<'_>,
     mut object: Value,

@@ -1,20 +1,19 @@
-//! What steps must be allowed to do.
+//! The RBAC permissions that steps need.
 
 use crate::{Action, Step, Target};
 use api::rbac::{PolicyRule, Role};
 use object::{GroupResource, GroupVersionResource, ObjectExt, Value};
 use std::collections::BTreeSet;
 
-/// A verb on a resource: in a namespace, or everywhere if that is empty; on one object, or on all if it has no name.
+/// One verb on one resource.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Permission {
-    /// The namespace.
+    /// Empty for all namespaces.
     namespace: String,
-    /// The resource, with its sub-resource after a slash.
+    /// The resource, followed by `/SUBRESOURCE` if there is one.
     resource: GroupResource,
-    /// The object's name.
+    /// Empty for all objects.
     name: String,
-    /// The verb.
     verb: &'static str,
 }
 
@@ -41,7 +40,7 @@ pub fn roles(name: &str, steps: &[Step], secret: Option<(&str, &str)>) -> Vec<Ro
     permissions.chunk_by(|a, b| a.namespace == b.namespace).map(role).collect()
 }
 
-/// Gives the rights without which steps cannot be done, and no others.
+/// Returns exactly the permissions that the steps need.
 fn permissions(steps: &[Step]) -> BTreeSet<Permission> {
     let guards = steps.iter().flat_map(|step| &step.if_created).map(|target| on(target, "", "get"));
     let created = steps
@@ -64,7 +63,7 @@ fn on(target: &Target, subresource: &str, verb: &'static str) -> Permission {
     let slash = if subresource.is_empty() { "" } else { "/" };
     let resource = format!("{}{slash}{subresource}", target.resource.resource);
     let resource = GroupResource::new(&target.resource.group, &resource);
-    // A name is not known yet to whoever decides about a creation.
+    // RBAC cannot restrict `create` by name.
     let name = if verb == "create" { String::new() } else { target.name.clone() };
     Permission { namespace: target.namespace.clone(), resource, name, verb }
 }

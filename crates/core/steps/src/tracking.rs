@@ -1,4 +1,4 @@
-//! What a run has created, so that its cleanup deletes nothing else.
+//! Tracks the objects that a run creates, so that its cleanup deletes nothing else.
 
 use crate::{Client, ClientError, Step, StepError, Target, execute};
 use apiserver::{ApiError, Request, Verb};
@@ -39,15 +39,11 @@ impl<'a, C: Client> TrackingClient<'a, C> {
         Self { client, created: RefCell::new(created), protects_others: true, on_create }
     }
 
-    /// Returns what has been created.
     pub fn into_created(self) -> CreatedObjects {
         self.created.into_inner()
     }
 
-    /// Does a step, unless its `ifCreated` names an object that this run has not created.
-    ///
-    /// # Errors
-    /// As [`execute`].
+    /// Executes a step, unless its `ifCreated` names an object that this run has not created.
     pub async fn step(&self, step: &Step) -> Result<(), StepError> {
         if let Some(target) = &step.if_created
             && !self.has_created(target).await.map_err(|error| StepError::request(target, error))?

@@ -1,6 +1,6 @@
-//! What is done to a simulated cluster, and when: by its users through the API, or by fate to machines and programs.
+//! Timed actions on the demo cluster: API requests of users, and failures of machines and containers.
 //!
-//! Nothing here writes a status: what an act leads to is up to controllers and kubelets.
+//! No action writes a status. Controllers and kubelets produce all effects.
 
 use controlplane::behaviour::{self, Behaviour};
 use controlplane::{Cluster, NodeConfig};
@@ -13,48 +13,44 @@ use std::rc::Rc;
 use std::time::Duration;
 use steps::{Action, StepError, Target};
 
-/// How long a user tries again.
+/// How long a user retries a failed request.
 const TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Something that is done.
 #[derive(Clone, Debug)]
 pub(crate) struct ScheduledAction {
-    /// When, since the cluster began.
+    /// The time since the start of the cluster.
     pub(crate) at: Duration,
-    /// What.
     pub(crate) action: PlannedAction,
 }
 
-/// What can be done.
 #[derive(Clone, Debug)]
 pub(crate) enum PlannedAction {
     /// A user creates objects.
     Create(Vec<Value>),
-    /// A user does something else.
+    /// A user performs any other action.
     User(Action),
-    /// From now on, programs that are started do this.
+    /// Matching containers that start from now on have this behaviour.
     Behave { target: behaviour::Target, behaviour: Behaviour },
-    /// The machine of a node dies and stays dead.
+    /// The machine of a node fails permanently.
     LoseMachine { node: String },
-    /// The machine that a pod is on dies; its Node is deleted, and another machine takes its place.
+    /// The machine of a pod fails, its Node is deleted, and a new node joins.
     ReplaceMachine { namespace: String, pod: String, next: NodeConfig },
 }
 
 impl ScheduledAction {
-    /// Lets something be done at a time.
     pub(crate) fn at(at: Duration, action: PlannedAction) -> Self {
         Self { at, action }
     }
 }
 
 impl PlannedAction {
-    /// Lets a user change an object.
+    /// Returns the action that sends a merge patch.
     pub(crate) fn patch(resource: &GroupVersionResource, namespace: &str, name: &str, merge: Value) -> Self {
         let target = Target { resource: resource.clone(), namespace: namespace.into(), name: name.into() };
         Self::User(Action::Patch { target, subresource: String::new(), merge })
     }
 
-    /// Lets a user delete an object.
+    /// Returns the action that deletes an object.
     pub(crate) fn delete(resource: &GroupVersionResource, namespace: &str, name: &str) -> Self {
         let target = Target { resource: resource.clone(), namespace: namespace.into(), name: name.into() };
         Self::User(Action::Delete { target, propagation: None, grace_s: None })
@@ -72,7 +68,7 @@ pub enum ActionError {
     Step(#[from] StepError),
 }
 
-/// Does acts, and remembers what went wrong.
+/// Runs actions and collects their failures.
 pub(crate) struct ActionRunner {
     failures: Rc<RefCell<Vec<ActionError>>>,
     users: usize,
@@ -83,12 +79,10 @@ impl ActionRunner {
         Self { failures: Rc::default(), users: 0 }
     }
 
-    /// Gives what could not be done.
     pub(crate) fn take_failures(&self) -> Vec<ActionError> {
         self.failures.take()
     }
 
-    /// Does something now.
     pub(crate) fn run(&mut self, cluster: &mut Cluster, schema: &Schema, action: &PlannedAction) {
         match action {
             PlannedAction::Create(objects) => {
@@ -124,7 +118,7 @@ impl ActionRunner {
         }
     }
 
-    /// Starts a user that does one thing.
+    /// Starts a simulated user that performs one action.
     fn user(&mut self, cluster: &mut Cluster, action: Action) {
         self.users += 1;
         let (failures, action) = (self.failures.clone(), Rc::new(action));
@@ -142,10 +136,7 @@ impl ActionRunner {
     }
 }
 
-/// Finds the resource of an object.
-///
-/// # Panics
-/// If there is none: the shop's objects are our own.
+/// Returns the resource of an object. Panics for an unknown kind, which is a bug in the demo's manifests.
 fn resource_of(schema: &Schema, object: &Value) -> GroupVersionResource {
     let (group, version) = schema::split_api_version(object.api_version());
     let resource = schema.resource_for_kind(group, version, object.kind());

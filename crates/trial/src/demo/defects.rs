@@ -1,4 +1,4 @@
-//! What goes wrong in the shop: faults that make it sick the way real clusters get sick, and what must be found.
+//! The faults that are injected into the demo cluster, and the findings that each must cause.
 
 use super::objects::{self, Pool, container, of_app};
 use super::{ExpectedFinding, PLATFORM, RELEASES, Shop, minutes};
@@ -9,25 +9,23 @@ use object::{Value, value};
 use report::Code;
 use std::time::Duration;
 
-/// A fault with the findings that it must lead to.
+/// An injected fault with the findings that it must cause.
 #[derive(Clone, Debug)]
 pub struct Defect {
-    /// Its name, by which it is left out.
+    /// The name that `--without` takes.
     pub name: &'static str,
-    /// What happened, in one sentence.
+    /// What happens, in one sentence.
     pub description: String,
-    /// What must be found.
     pub expected: Vec<ExpectedFinding>,
     pub(crate) actions: Vec<ScheduledAction>,
 }
 
-/// What makes a defect in a shop.
 type Constructor = fn(&Shop) -> Defect;
 
-/// The faults that every shop has.
+/// The faults of every seed.
 pub(super) const ALWAYS: [Constructor; 3] = [memory_leak, node_replaced, readiness_lost];
 
-/// The faults of which each shop has some.
+/// The faults of which each seed selects a random subset.
 pub(super) const SOMETIMES: [Constructor; 13] = [
     image_misspelt,
     crash_loop,
@@ -44,7 +42,7 @@ pub(super) const SOMETIMES: [Constructor; 13] = [
     plugin_missing,
 ];
 
-/// Releases a version of a Deployment.
+/// Rolls out a new version of a Deployment.
 fn release(namespace: &str, name: &str, container: Value) -> PlannedAction {
     let merge = value!({"spec": {"template": {"spec": {"containers": [container]}}}});
     PlannedAction::patch(&kinds::DEPLOYMENTS, namespace, name, merge)
@@ -58,7 +56,7 @@ fn behave(target: Target, behaviour: Behaviour) -> PlannedAction {
     PlannedAction::Behave { target, behaviour }
 }
 
-/// A release leaks memory: killed again and again, and between kills it runs and is ready.
+/// A new version leaks memory. It is OOMKilled repeatedly, and is Running and Ready in between.
 fn memory_leak(shop: &Shop) -> Defect {
     let name = shop.cart;
     let leaks =
@@ -76,7 +74,7 @@ fn memory_leak(shop: &Shop) -> Defect {
     }
 }
 
-/// A node is replaced, and with it went the disk of one replica.
+/// A node is replaced, and the local volume of one replica is lost with it.
 fn node_replaced(shop: &Shop) -> Defect {
     let pod = format!("{}-{}", shop.database, shop.replica_lost);
     let claim = format!("data-{pod}");
@@ -251,7 +249,7 @@ fn job_fails(shop: &Shop) -> Defect {
     }
 }
 
-/// Names an object of the shop that a finding must name.
+/// Expects one finding about an object in the shop's namespace.
 fn expected(code: Code, kind: &'static str, shop: &Shop, name: &str) -> Vec<ExpectedFinding> {
     vec![ExpectedFinding { code, kind, namespace: shop.namespace.to_owned(), name: name.to_owned() }]
 }
@@ -328,7 +326,7 @@ fn webhook_left(_: &Shop) -> Defect {
     }
 }
 
-/// Labels a node as node feature discovery labels one with a GPU.
+/// Sets the labels that Node Feature Discovery sets on a node with a GPU.
 pub(super) fn discover(node: &str, labels: Value) -> PlannedAction {
     PlannedAction::patch(&kinds::NODES, "", node, value!({"metadata": {"labels": labels}}))
 }

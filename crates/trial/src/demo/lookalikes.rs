@@ -1,4 +1,4 @@
-//! What only looks sick in the shop: a tool that cries wolf here is worth nothing.
+//! False-positive tests: healthy objects in the demo cluster that look broken.
 
 use super::defects::discover;
 use super::objects::{self, Pool, of_app};
@@ -12,25 +12,24 @@ use std::rc::Rc;
 use std::time::Duration;
 use view::View;
 
-/// Tells what looks sick in a view, if anything does.
+/// Returns the symptom that an object shows in a view, if any.
 type SymptomCheck = Rc<dyn Fn(&View) -> Option<String>>;
 
-/// Something harmless that looks sick.
+/// A healthy object that looks broken.
 #[derive(Clone)]
 pub struct Lookalike {
-    /// What it is, as in `restarts-long-ago`.
+    /// A name such as `restarts-long-ago`.
     pub name: &'static str,
     /// The object that no finding may name.
     pub object: ObjectRef,
     /// Why it is harmless.
     pub why: &'static str,
     pub(crate) actions: Vec<ScheduledAction>,
-    /// Tells what it shows that looks sick; nothing if it does not, which would make it no test.
     shows: SymptomCheck,
 }
 
 impl Lookalike {
-    /// Says in a few words what looks sick about it; nothing if it did not come out as planned.
+    /// Describes the misleading symptom. `None` if it did not appear, in which case the test proves nothing.
     pub fn shows(&self, view: &View) -> Option<String> {
         (self.shows)(view)
     }
@@ -38,7 +37,7 @@ impl Lookalike {
 
 type Constructor = fn(&Shop) -> Lookalike;
 
-/// The lookalikes of every shop.
+/// The lookalikes of every seed.
 pub(super) const ALL: [Constructor; 13] = [
     restarts_long_ago,
     job_tried_again,
@@ -69,7 +68,6 @@ fn lookalike(
     Lookalike { name, object, why, actions, shows: Rc::new(shows) }
 }
 
-/// Gives the pods of an app.
 fn pods<'a>(view: &'a View, namespace: &'a str, app: &'a str) -> impl Iterator<Item = &'a Value> {
     view.list_in("pods", namespace).filter(move |pod| pod.label("app") == Some(app))
 }
@@ -190,7 +188,7 @@ fn scaled_to_zero(shop: &Shop) -> Lookalike {
     )
 }
 
-/// A StatefulSet whose name begins with another's: names alone do not tell whose claim is whose.
+/// A StatefulSet whose name starts with another's, so the name of a PVC does not identify its owner.
 fn claim_of_no_replica(shop: &Shop) -> Lookalike {
     let (namespace, name) = (shop.namespace, format!("{}-archive", shop.database));
     let set = objects::stateful_set(namespace, &name, 1, Pool::Files);

@@ -1,7 +1,7 @@
-//! A shop: an ordinary cluster of which everything is known, because it was planned.
+//! The demo cluster: a simulated online shop with known problems.
 //!
-//! The plan follows from a seed: names, sizes, which faults strike and what only looks sick. It must never say what a
-//! status shows; that comes of running it.
+//! The seed determines its names, its sizes and the injected faults. The plan never sets a status; running
+//! the simulation produces it.
 
 pub(crate) mod actions;
 mod choices;
@@ -21,13 +21,13 @@ use objects::Pool;
 use report::{Code, Finding, ObjectRef};
 use std::time::Duration;
 
-/// The namespace of what the platform team runs.
+/// The namespace of the platform team's workloads.
 pub(crate) const PLATFORM: &str = "platform";
-/// When new versions are released.
+/// When new application versions are rolled out.
 pub(crate) const RELEASES: Duration = minutes(26);
-/// When the look at the cluster is taken, at the earliest.
+/// The earliest time of the snapshot that is checked.
 pub(crate) const SNAPSHOT_AT: Duration = minutes(88);
-/// The longest pause before a container is started again; kubelets may be configured so since Kubernetes 1.32
+/// The maximum restart back-off, which is configurable since Kubernetes 1.32
 /// (`crashLoopBackOff.maxContainerRestartPeriod`, KEP-4603).
 const RESTART_PAUSE_MAX: Duration = Duration::from_secs(60);
 
@@ -35,16 +35,14 @@ const fn minutes(count: u64) -> Duration {
     Duration::from_secs(count * 60)
 }
 
-/// A finding that must be made.
+/// A finding that the checks must report.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ExpectedFinding {
-    /// The finding's code.
     pub code: Code,
-    /// The kind of an object that it must name.
+    /// The kind of an object that the finding must name.
     pub kind: &'static str,
-    /// That object's namespace, empty for none.
+    /// Empty for a cluster-scoped object.
     pub namespace: String,
-    /// That object's name.
     pub name: String,
 }
 
@@ -57,7 +55,7 @@ impl ExpectedFinding {
         Self { code, kind: "Service", namespace: shop.namespace.to_owned(), name: name.to_owned() }
     }
 
-    /// Tells whether a finding is the one.
+    /// Returns whether a finding matches this expectation.
     pub fn is(&self, finding: &Finding) -> bool {
         let is_it = |object: &ObjectRef| {
             object.kind == self.kind && object.namespace == self.namespace && object.name == self.name
@@ -66,12 +64,12 @@ impl ExpectedFinding {
     }
 }
 
-/// Gives every object that a finding names.
+/// Returns the object, the owner and the affected objects of a finding.
 pub(crate) fn names(finding: &Finding) -> impl Iterator<Item = &ObjectRef> {
     [&finding.object].into_iter().chain(&finding.owner).chain(&finding.affected)
 }
 
-/// The plan of a shop.
+/// The plan of the demo cluster.
 pub(crate) struct Shop {
     pub(crate) namespace: &'static str,
     pub(crate) host: String,
@@ -103,7 +101,7 @@ pub(crate) struct Shop {
     replicas: i64,
     general_nodes: i64,
     node_lost: String,
-    /// How often the leaking container must have been killed before the look.
+    /// How often the leaking container must have been OOMKilled before the snapshot.
     pub(crate) kills: i64,
     pub(crate) version: String,
     pub(crate) defects: Vec<Defect>,
@@ -111,7 +109,7 @@ pub(crate) struct Shop {
 }
 
 impl Shop {
-    /// Draws the plan of a seed for a Kubernetes version, such as `v1.36.3`.
+    /// Generates the plan for a seed and a Kubernetes version such as `v1.36.3`.
     pub(crate) fn draw(seed: u64, version: &str) -> Self {
         let draw = SeededChoices::new(seed);
         let namespace = draw.pick("namespace", &["shop", "store", "market", "bazaar"]);
@@ -165,7 +163,7 @@ impl Shop {
         NodeConfig { restart_pause_max: RESTART_PAUSE_MAX, ..NodeConfig::new(name, &self.version) }
     }
 
-    /// Gives the machines of the beginning.
+    /// Returns the initial nodes.
     pub(crate) fn machines(&self) -> Vec<NodeConfig> {
         let pools =
             [(Pool::General, self.general_nodes), (Pool::Data, self.database_replicas), (Pool::Files, 2)];
@@ -178,7 +176,7 @@ impl Shop {
             .collect()
     }
 
-    /// Gives what every shop does, whatever goes wrong.
+    /// Returns the actions that do not depend on any fault.
     pub(crate) fn actions(&self) -> Vec<ScheduledAction> {
         let mut made = vec![objects::namespace(self.namespace), objects::namespace(PLATFORM)];
         made.extend(objects::classes());
@@ -209,7 +207,7 @@ impl Shop {
         ]
     }
 
-    /// Gives the Deployments that serve, their Services and the routes to them.
+    /// Returns the Deployments that serve traffic, with their Services and the Ingress.
     fn serving(&self) -> Vec<Value> {
         let mut made = Vec::new();
         let mut serve = |name: &str, replicas: i64| {
@@ -234,14 +232,14 @@ impl Shop {
         made
     }
 
-    /// Gives the paths of the Ingress with the Services that they lead to.
+    /// Returns each path of the Ingress with its backend Service.
     pub(crate) fn routes(&self) -> Vec<(String, String)> {
         let named = [self.cart, self.checkout, self.search, self.returns, self.api, self.erp];
         let of_path = |name: &str| (format!("/{name}"), name.to_owned());
         [("/".to_owned(), self.web.to_owned())].into_iter().chain(named.map(of_path)).collect()
     }
 
-    /// Gives the name of the Deployment that leaks when it does.
+    /// Returns the name of the Deployment that the `memory-leak` fault affects.
     pub(crate) fn cart(&self) -> &'static str {
         self.cart
     }

@@ -1,32 +1,32 @@
-//! Manifests of the shop's objects, as a person would write them.
+//! The manifests of the demo cluster.
 
 use controlplane::behaviour::Target;
 use object::{Value, value};
 
-/// The driver whose volumes lie on the disks of nodes.
+/// The CSI driver of node-local volumes.
 pub(crate) const DISK_DRIVER: &str = "disk.csi.example";
-/// The driver of the archive.
+/// The CSI driver of archive volumes.
 pub(crate) const ARCHIVE_DRIVER: &str = "archive.csi.example";
-/// The class of volumes on the disks of nodes.
+/// The StorageClass of node-local volumes.
 pub(crate) const DISK_CLASS: &str = "node-disk";
-/// The class of the archive's volumes.
+/// The StorageClass of archive volumes.
 pub(crate) const ARCHIVE_CLASS: &str = "archive";
-/// The label by which nodes are told apart.
+/// The label that holds a node's pool.
 const POOL: &str = "pool";
 
-/// Where pods may run.
+/// A node pool.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Pool {
-    /// Nodes for what keeps no data.
+    /// For stateless workloads.
     General,
-    /// Nodes for the database, one replica each.
+    /// For the database, one replica per node.
     Data,
-    /// Nodes for everything else that keeps data or a record.
+    /// For all other stateful workloads.
     Files,
 }
 
 impl Pool {
-    /// Gives the value of the label.
+    /// Returns the value of the pool label.
     pub(crate) fn name(self) -> &'static str {
         match self {
             Self::General => "general",
@@ -35,34 +35,32 @@ impl Pool {
         }
     }
 
-    /// Gives the labels of its nodes.
     pub(crate) fn labels(self) -> Value {
         value!({POOL: self.name()})
     }
 }
 
-/// Gives a namespace.
 pub(crate) fn namespace(name: &str) -> Value {
     value!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}})
 }
 
-/// Gives the first version of a workload's image.
 pub(crate) fn image(name: &str, version: &str) -> String {
     format!("registry.example/{name}:{version}")
 }
 
-/// Gives the container of a workload's template under another version: merge patches replace lists whole.
+/// Returns a workload's complete container with another image version, because a merge patch replaces whole
+/// lists.
 pub(crate) fn container(name: &str, version: &str) -> Value {
     let template = template(name, Pool::General);
     template["spec"]["containers"].items()[0].clone().with(&["image"], image(name, version))
 }
 
-/// Names the containers of an app, whatever their version.
+/// Selects the containers of an app, in any version.
 pub(crate) fn of_app(name: &str) -> Target {
     Target { label: Some(("app".into(), name.into())), ..Target::default() }
 }
 
-/// Gives a pod template with one container that is probed.
+/// Returns a pod template with one probed container.
 pub(crate) fn template(name: &str, pool: Pool) -> Value {
     value!({
         "metadata": {"labels": {"app": name}},
@@ -82,7 +80,7 @@ pub(crate) fn template(name: &str, pool: Pool) -> Value {
     })
 }
 
-/// Gives the tolerations that the API server's admission adds to every pod (`DefaultTolerationSeconds`).
+/// Returns the tolerations that the `DefaultTolerationSeconds` admission plugin adds to every pod.
 fn default_tolerations() -> Value {
     ["not-ready", "unreachable"]
         .iter()
@@ -93,7 +91,6 @@ fn default_tolerations() -> Value {
         .collect()
 }
 
-/// Gives a Deployment.
 pub(crate) fn deployment(namespace: &str, name: &str, replicas: i64, template: Value) -> Value {
     value!({
         "apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": name, "namespace": namespace},
@@ -101,7 +98,7 @@ pub(crate) fn deployment(namespace: &str, name: &str, replicas: i64, template: V
     })
 }
 
-/// Gives a StatefulSet with a claim for each replica, no two replicas on one node.
+/// Returns a StatefulSet with one PVC per replica and at most one replica per node.
 pub(crate) fn stateful_set(namespace: &str, name: &str, replicas: i64, pool: Pool) -> Value {
     let apart = value!({"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [
         {"labelSelector": {"matchLabels": {"app": name}}, "topologyKey": "kubernetes.io/hostname"},
@@ -118,7 +115,6 @@ pub(crate) fn stateful_set(namespace: &str, name: &str, replicas: i64, pool: Poo
     })
 }
 
-/// Gives a claim.
 pub(crate) fn claim(namespace: &str, name: &str, class: &str) -> Value {
     value!({
         "apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": name, "namespace": namespace},
@@ -129,13 +125,13 @@ pub(crate) fn claim(namespace: &str, name: &str, class: &str) -> Value {
     })
 }
 
-/// Lets a template mount a claim.
+/// Adds a volume for a PVC to a pod template.
 pub(crate) fn mounting(template: Value, claim: &str) -> Value {
     template
         .with(&["spec", "volumes"], value!([{"name": "data", "persistentVolumeClaim": {"claimName": claim}}]))
 }
 
-/// Gives a Service for the pods of a workload; `http` leads to the container's port.
+/// Returns a Service for a workload, which targets the container port `http`.
 pub(crate) fn service(namespace: &str, name: &str) -> Value {
     value!({
         "apiVersion": "v1", "kind": "Service", "metadata": {"name": name, "namespace": namespace},
@@ -143,7 +139,6 @@ pub(crate) fn service(namespace: &str, name: &str) -> Value {
     })
 }
 
-/// Gives a Service that only stands for a name elsewhere.
 pub(crate) fn external_name_service(namespace: &str, name: &str, host: &str) -> Value {
     value!({
         "apiVersion": "v1", "kind": "Service", "metadata": {"name": name, "namespace": namespace},
@@ -151,7 +146,7 @@ pub(crate) fn external_name_service(namespace: &str, name: &str, host: &str) -> 
     })
 }
 
-/// Gives an Ingress with one path for each Service.
+/// Returns an Ingress with one path per Service.
 pub(crate) fn ingress(namespace: &str, host: &str, paths: &[(String, String)]) -> Value {
     let paths: Value = paths
         .iter()
@@ -167,7 +162,7 @@ pub(crate) fn ingress(namespace: &str, host: &str, paths: &[(String, String)]) -
     })
 }
 
-/// Gives a Job of one pod.
+/// Returns a Job with one pod.
 pub(crate) fn job(namespace: &str, name: &str, retries: i64, mut template: Value) -> Value {
     template.set(&["spec", "restartPolicy"], "Never");
     value!({
@@ -176,7 +171,7 @@ pub(crate) fn job(namespace: &str, name: &str, retries: i64, mut template: Value
     })
 }
 
-/// Gives an agent for every node.
+/// Returns a DaemonSet.
 pub(crate) fn agent(namespace: &str, name: &str) -> Value {
     let mut template = template(name, Pool::General);
     template.remove(&["spec", "nodeSelector"]);
@@ -186,7 +181,7 @@ pub(crate) fn agent(namespace: &str, name: &str) -> Value {
     })
 }
 
-/// Gives a budget for the pods of a workload.
+/// Returns a PDB for a workload.
 pub(crate) fn budget(namespace: &str, name: &str, available_min: i64) -> Value {
     value!({
         "apiVersion": "policy/v1", "kind": "PodDisruptionBudget", "metadata": {"name": name, "namespace": namespace},
@@ -194,7 +189,7 @@ pub(crate) fn budget(namespace: &str, name: &str, available_min: i64) -> Value {
     })
 }
 
-/// Gives the objects that make volumes and routes possible.
+/// Returns the cluster-scoped objects that PVCs and Ingresses need.
 pub(crate) fn classes() -> Vec<Value> {
     let class = |name: &str, driver: &str| {
         value!({

@@ -1,4 +1,4 @@
-//! The shakedown: a shop is run in the simulator until it is sick in known ways.
+//! Runs the demo cluster in the simulator until its injected problems are visible.
 
 use crate::demo::actions::{ActionError, ActionRunner, ScheduledAction};
 use crate::demo::{Defect, Lookalike, SNAPSHOT_AT, Shop};
@@ -11,72 +11,62 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 use view::View;
 
-/// The version that the shop runs.
 const VERSION: KubernetesVersion = KubernetesVersion::V1_36;
 /// The kubelets' version.
 const PATCH_RELEASE: &str = "v1.36.3";
-/// How long the look may be put off until the leaking container shows what it is to show.
+/// How long the snapshot may be delayed until the leaking container looks healthy.
 const TIMEOUT: Duration = Duration::from_secs(3600);
-/// How young the leaking container is at the look: long before it is killed again.
+/// The maximum uptime of the leaking container at the snapshot, which is long before its next OOM kill.
 const CONTAINER_AGE_MAX: Duration = Duration::from_secs(60);
-/// From the last act to the look.
+/// The time between the last action and the snapshot.
 const SNAPSHOT_DELAY: Duration = Duration::from_secs(3);
 
-/// What a request to a route of the shop was answered.
+/// The response to a simulated request through the Ingress.
 #[derive(Clone, Debug)]
 pub struct RouteResponse {
     /// Host and path.
     pub url: String,
-    /// The Service that the route leads to.
+    /// The backend Service of the route.
     pub service: String,
-    /// The answer.
     pub answer: Answer,
 }
 
-/// A cluster that came to be sick in known ways.
+/// A simulated cluster with known problems.
 pub struct DemoCluster {
-    /// The cluster at the moment of the look.
+    /// The snapshot that is checked.
     pub view: View,
-    /// What went wrong, with what must be found.
+    /// The injected faults.
     pub defects: Vec<Defect>,
-    /// What only looks sick.
+    /// The healthy objects that look broken.
     pub lookalikes: Vec<Lookalike>,
-    /// What requests to the shop were answered at that moment.
+    /// The response of each route at the time of the snapshot.
     pub responses: Vec<RouteResponse>,
-    /// How long the cluster had run.
+    /// How long the cluster ran.
     pub virtual_time: Duration,
-    /// The hash over everything that happened in it.
+    /// The hash of the run's trace.
     pub trace_hash: u64,
 }
 
-/// Why there is no shakedown.
 #[derive(Debug, thiserror::Error)]
 pub enum DemoError {
-    /// A fault that is to be left out is not among the seed's.
+    /// A fault to leave out is not one of this seed's faults.
     #[error("seed {seed} has no fault {name:?}; it has {}", known.join(", "))]
     UnknownFault {
-        /// The seed.
         seed: u64,
-        /// The name that was given.
         name: String,
-        /// The names that exist.
+        /// The faults of this seed.
         known: Vec<&'static str>,
     },
-    /// The cluster could not be made.
     #[error(transparent)]
     Cluster(#[from] ClusterError),
-    /// The simulation did not come to its end.
     #[error("the simulation was broken off: {outcome}")]
     Aborted { outcome: String },
-    /// Something that was to be done to the cluster could not be done.
     #[error("the shop could not be played: {}", failures.iter().map(ToString::to_string).collect::<Vec<_>>().join("; "))]
     ActionsFailed { failures: Vec<ActionError> },
 }
 
-/// Runs the shop of a seed, leaving out the faults that are named.
-///
-/// # Errors
-/// [`DemoError`] when a fault to be left out is unknown, or the simulation fails, which is a fault of ours.
+/// Runs the demo cluster of a seed, without the named faults. Any error except [`DemoError::UnknownFault`] is
+/// a bug.
 pub fn run_demo(seed: u64, without: &BTreeSet<String>) -> Result<DemoCluster, DemoError> {
     let mut shop = Shop::draw(seed, PATCH_RELEASE);
     let known: Vec<&'static str> = shop.defects.iter().map(|defect| defect.name).collect();
@@ -113,7 +103,7 @@ pub fn run_demo(seed: u64, without: &BTreeSet<String>) -> Result<DemoCluster, De
 }
 
 struct DemoRun {
-    /// The time of day at which the cluster began.
+    /// The wall-clock time at the start of the cluster.
     epoch: Time,
     cluster: Cluster,
     runner: ActionRunner,
@@ -121,7 +111,7 @@ struct DemoRun {
 }
 
 impl DemoRun {
-    /// Does everything in its order, and waits for the moment of the look.
+    /// Runs all actions in order, up to the time of the snapshot.
     fn play(&mut self, shop: &Shop) -> Result<(), DemoError> {
         let of_defects = shop.defects.iter().flat_map(|defect| defect.actions.clone());
         let of_lookalikes = shop.lookalikes.iter().flat_map(|lookalike| lookalike.actions.clone());
@@ -157,7 +147,8 @@ impl DemoRun {
         }
     }
 
-    /// A leak shows itself to who looks while the container runs: the moment at which people look, and see nothing.
+    /// Waits until the leaking container is Running and Ready, the state in which `kubectl get pods` hides
+    /// the problem.
     fn wait_for_leak_to_look_healthy(&mut self, shop: &Shop) -> Result<(), DemoError> {
         let leaks = shop.defects.iter().any(|defect| defect.name == "memory-leak");
         let end = self.cluster.sim.now() + TIMEOUT;

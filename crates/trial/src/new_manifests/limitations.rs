@@ -4,7 +4,7 @@ use super::requests::CRD;
 use object::{ObjectExt, Value};
 use report::{Code, Finding, ObjectRef};
 
-/// What lacks an object that a program may create, such as a certificate.
+/// Findings about a missing object that a controller or Job may create, such as a certificate.
 const OBJECT_MISSING: [Code; 5] = [
     Code::CONFIG_MAP_MISSING,
     Code::POD_CONFIG_MISSING,
@@ -12,14 +12,14 @@ const OBJECT_MISSING: [Code; 5] = [
     Code::ROUTE_TLS_SECRET_MISSING,
     Code::SECRET_MISSING,
 ];
-/// What lacks pods.
+/// Findings about missing pods.
 pub(super) const PODS_MISSING: [Code; 4] = [
     Code::POLICY_SELECTS_NOTHING,
     Code::ROUTE_NO_ENDPOINTS,
     Code::SERVICE_SELECTS_NOTHING,
     Code::WEBHOOK_IDLE,
 ];
-/// What lacks a status that only a controller outside of Kubernetes writes.
+/// Findings about a missing status that only a third-party controller writes.
 const STATUS_MISSING: [Code; 6] = [
     Code::GATEWAY_CLASS_REFUSED,
     Code::GATEWAY_LISTENER_BROKEN,

@@ -30,11 +30,11 @@ const WITH_PODS: [&str; 5] = ["DaemonSet", "Deployment", "Pod", "ReplicaSet", "S
 /// The manifests, by what happens to them.
 #[derive(Default)]
 struct Installation {
-    /// What is sent, in this order.
+    /// The objects to send, in order.
     sent: Vec<(GroupVersionResource, Value)>,
     /// The objects that are rejected, by the message and the remedy.
     rejected: BTreeMap<(String, String), Vec<ObjectRef>>,
-    /// The objects about which nothing can be said, by the reason.
+    /// The objects that could not be verified, by the reason.
     unverified: BTreeMap<String, BTreeSet<ObjectRef>>,
     findings: Vec<Finding>,
 }

@@ -14,7 +14,7 @@ pub(super) enum Disposition {
     Send(GroupVersionResource),
     /// The API server does not serve its kind; the message is kubectl's, with a remedy.
     Unserved { message: String, remedy: String },
-    /// Nothing can be said about it, for this reason.
+    /// It cannot be verified, for this reason.
     NotTried(String),
 }
 
@@ -113,8 +113,8 @@ impl<'a> Kinds<'a> {
     }
 }
 
-/// Returns the place of a kind in the order of an installation: each object comes after what it needs. Webhooks are last, as
-/// with Helm, because their pods do not run yet.
+/// Returns the rank of a kind in the installation order, in which each object follows its dependencies.
+/// Webhooks are last, as with Helm, because their pods do not run yet.
 pub(super) fn rank(object: &Value, schema: &Schema) -> u8 {
     let (group, version) = split_api_version(object.api_version());
     match object.kind() {
@@ -126,7 +126,8 @@ pub(super) fn rank(object: &Value, schema: &Schema) -> u8 {
     }
 }
 
-/// Returns the request that creates an object, or patches the one that exists. Unknown fields are rejected, as kubectl has it.
+/// Returns the request that creates an object, or patches an existing one. Unknown fields are rejected, as
+/// with kubectl.
 pub(super) fn request(resource: &GroupVersionResource, object: &Value, exists: bool) -> Request {
     let mut object = object.clone();
     for field in ["uid", "resourceVersion", "creationTimestamp", "managedFields", "generation"] {

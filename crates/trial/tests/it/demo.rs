@@ -1,4 +1,4 @@
-//! The shakedown proves itself: every planted defect is found, nothing else is, and each finding is the doing of its
+//! Tests that the checks find every injected fault and nothing else, and that each finding is caused by its
 //! fault.
 
 use object::{ObjectExt, Value, value};
@@ -14,13 +14,13 @@ fn run(seed: u64, without: &[&str]) -> (DemoCluster, Chapter) {
     (demo, chapter)
 }
 
-/// Gives what was found, by identity.
+/// Returns the findings by identity.
 fn findings(chapter: &Chapter) -> BTreeMap<String, String> {
     let told = chapter.all_findings().into_iter();
     told.map(|finding| (finding.identity.clone(), format!("{} {}", finding.code, finding.subject))).collect()
 }
 
-/// Fails unless all that was planted was found and nothing else, and nothing went unseen.
+/// Asserts that exactly the expected findings were reported, and that every check ran.
 #[track_caller]
 fn check(seed: u64, chapter: &Chapter) {
     let unexpected: Vec<String> = chapter
@@ -34,7 +34,7 @@ fn check(seed: u64, chapter: &Chapter) {
     assert_eq!(chapter.outcome, Outcome::Pass, "seed {seed}");
 }
 
-/// Over a range of seeds, all is found; and once for each fault, leaving it out removes exactly its findings.
+/// Checks a range of seeds, and once for each fault, that leaving it out removes exactly its findings.
 fn each_fault_makes_exactly_its_findings(seeds: std::ops::Range<u64>) -> BTreeSet<&'static str> {
     let mut left_out = BTreeSet::new();
     for seed in seeds {
@@ -60,10 +60,10 @@ fn each_fault_makes_exactly_its_findings(seeds: std::ops::Range<u64>) -> BTreeSe
     left_out
 }
 
-/// The faults that there are.
+/// The number of different faults.
 const FAULTS: usize = 16;
 
-// Two halves, so that two cores have something to do.
+// The seeds are split into two tests so that they run in parallel.
 #[test]
 fn leaving_out_one_fault_removes_exactly_its_findings_over_the_first_fifty_seeds() {
     let left_out = each_fault_makes_exactly_its_findings(1..51);
@@ -76,7 +76,7 @@ fn leaving_out_one_fault_removes_exactly_its_findings_over_the_next_fifty_seeds(
     assert_eq!(left_out.len(), FAULTS, "every fault was left out once: {left_out:?}");
 }
 
-/// Makes the whole report of a seed.
+/// Returns the whole report for a seed.
 fn report(seed: u64) -> Report {
     let (demo, chapter) = run(seed, &[]);
     let mut draft = Draft::new("trial", Source::new("simulation", "shakedown"));
@@ -100,7 +100,8 @@ fn both_chapters_are_proven_and_the_failure_grows_with_the_gate_off_only() {
         assert_eq!(report.verdict.result, Verdict::Proven, "seed {seed}: {:?}", report.verdict.reasons);
         let withstand = &report.chapters[1];
         let value = |at: usize| withstand.figures[at].value;
-        // Half of the wanted pods were there; the other half is made at once and again every five minutes of twelve.
+        // Half of the desired pods exist. The other half is created at once, and again every 5 of the 12
+        // minutes.
         let wanted = value(1);
         assert_eq!(value(0), wanted / 2.0 + 3.0 * (wanted / 2.0), "seed {seed}");
         let expected: Vec<&str> = withstand.findings.iter().map(|finding| finding.code.as_str()).collect();
@@ -113,13 +114,13 @@ fn both_chapters_are_proven_and_the_failure_grows_with_the_gate_off_only() {
 fn what_is_missed_and_what_is_wrongly_flagged_fail_the_trial() {
     let (mut demo, _) = run(1, &["memory-leak"]);
     let (whole, _) = run(1, &[]);
-    // The plan says that there was a leak, and there was none.
+    // The plan expects a leak that was not injected.
     demo.defects = whole.defects.clone();
     let chapter = validate_demo(&demo);
     let codes: Vec<&str> = chapter.findings.iter().map(|finding| finding.code.as_str()).collect();
     assert_eq!((codes, chapter.outcome), (vec!["PLANTED_DEFECT_MISSED"], Outcome::Fail));
 
-    // The plan says that what leaks only looks sick.
+    // The plan declares the leaking workload to be healthy.
     let mut demo = whole;
     let leak = demo.defects.remove(0);
     assert_eq!(leak.name, "memory-leak");
@@ -138,7 +139,7 @@ fn a_fault_that_the_seed_does_not_have_cannot_be_left_out() {
     );
 }
 
-/// Rehearses the next release on a shakedown; gives the chapter of the way there.
+/// Rehearses the next version on the demo cluster, and returns the upgrade chapter.
 fn rehearsed(demo: &DemoCluster) -> Chapter {
     let mut chapters = trial::rehearse_demo(demo, 1, &|_| None, &|_| {});
     let titles: Vec<&str> = chapters.iter().map(|chapter| chapter.title.as_str()).collect();

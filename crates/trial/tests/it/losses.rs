@@ -1,4 +1,4 @@
-//! What a copy of a cluster loses for good, and what does not come back.
+//! Tests the simulated loss of nodes, zones and webhooks.
 
 use object::{Time, Value};
 use report::Chapter;
@@ -14,7 +14,7 @@ fn objects(manifests: &str) -> Vec<Value> {
     object::yaml::parse_all(manifests).expect("manifests")
 }
 
-/// Brings manifests up, adds others to what there is then, and plays the second chapter on it.
+/// Starts `manifests`, adds `late` to the resulting objects, and returns the resilience chapter.
 fn lose(manifests: &str, late: &str) -> Chapter {
     let view = View::from_objects(objects(manifests), Time::parse("2026-03-02T12:00:00Z").expect("a time"));
     let state = InitialState::of(&view, KubernetesVersion::V1_36).0;
@@ -37,7 +37,7 @@ fn said(chapter: &Chapter) -> Vec<(&str, &str)> {
     losses.map(|finding| (finding.object.name.as_str(), finding.title.as_str())).collect()
 }
 
-/// Two nodes in each of two zones, with so many processors each, and a Deployment of four pods with one each.
+/// Two zones of two nodes with this many CPUs each, and a Deployment of four pods that request one CPU each.
 fn cluster(processors: u32) -> String {
     let node = |name: &str| {
         let zone = &name[..1];

@@ -1,4 +1,4 @@
-//! What is about to come: would it be admitted, scheduled, bound and ready?
+//! Tests whether new manifests are admitted, scheduled, bound and Ready.
 
 use object::{Time, Value, yaml};
 use report::Outcome;
@@ -51,7 +51,7 @@ fn view(text: &str) -> View {
     View::from_objects(objects(text), Time::parse("2026-02-01T12:00:00Z").unwrap())
 }
 
-/// Lets objects come; what is said of them is what became of them, and the codes of what was found.
+/// Applies manifests, and asserts their reported state and the codes of the findings.
 fn check(new_manifests: &str, became: &str, codes: &[&str]) {
     let chapter = try_manifests(&view(CLUSTER), &objects(new_manifests), 1);
     let found: Vec<&str> = chapter.findings.iter().map(|finding| finding.code.as_str()).collect();

@@ -1,4 +1,4 @@
-//! Writing an archive, as Velero writes its backups (`pkg/backup/item_backupper.go`, format 1.1.0).
+//! Writes archives in Velero's backup format 1.1.0 (`pkg/backup/item_backupper.go`).
 
 use flate2::Compression;
 use flate2::write::GzEncoder;
@@ -11,7 +11,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use tar::{Builder, Header};
 
-/// The format's own number, in a file of its own.
+/// The content of `metadata/version`.
 const FORMAT: &str = "1.1.0";
 /// Velero must not restore these, because they point at the disks and snapshots of the cluster that was copied. They are kept
 /// below `withheld/`, which it does not read.
@@ -21,24 +21,18 @@ const WITHHELD: [&str; 3] = [
     "volumesnapshotcontents.snapshot.storage.k8s.io",
 ];
 
-/// What was written.
+/// The path and size of an archive that was written.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct WrittenArchive {
-    /// The archive.
     pub archive: PathBuf,
-    /// How many objects it holds.
     pub objects: usize,
-    /// Its size.
     pub bytes: u64,
 }
 
-/// Writes a copy. To a folder goes what Velero keeps of a backup below `backups/`, by the folder's name: with it Velero finds the
-/// copy and restores it.
+/// Writes a copy. If `path` is a directory, writes the files that Velero keeps for one backup below
+/// `backups/`, named after the directory, so that Velero can find and restore it.
 ///
-/// The file takes its name when it is whole, and only its owner may read it.
-///
-/// # Errors
-/// When it cannot be written.
+/// Each file is written atomically, and only its owner can read it.
 pub fn write<'a>(
     path: &Path,
     objects: impl Iterator<Item = (&'a GroupResource, &'a Value)>,
@@ -78,7 +72,7 @@ fn pack_archive<'a>(
         header.set_mtime(u64::try_from(time).unwrap_or_default());
         archive.append_data(&mut header, path, text.as_bytes())
     };
-    // First, so that who only wants to know what this is need not read it all.
+    // The record comes first, so that it can be read without decompressing the rest.
     add(RECORD_PATH, &serde_json::to_string(record)?)?;
     add("metadata/version", &format!("{FORMAT}\n"))?;
     for (resource, object) in objects {

@@ -1,14 +1,14 @@
-//! Names that follow from others by a hash: under other names they are others.
+//! VolumeAttachment names, which are hashes of other names and so change when those are replaced.
 
 use object::{GroupResource, ObjectExt, Value};
 use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;
 
-/// How long the name of an attachment is: `csi-` and 32 bytes.
+/// The length of a VolumeAttachment's name: `csi-` and 32 bytes in hexadecimal.
 const ATTACHMENT_BYTES: usize = 4 + 64;
 
-/// Gives attachments of volumes the names by which their controller finds them (`getAttachmentName` in `pkg/volume/csi`); it would
-/// make others, and a volume would be on two nodes.
+/// Gives VolumeAttachments the names that their controller expects (`getAttachmentName` in `pkg/volume/csi`).
+/// Otherwise it would create new ones, and a volume would be attached to two nodes.
 pub(crate) fn recompute_attachment_names(objects: &mut [(GroupResource, Value)]) {
     let volumes = objects.iter().filter(|(_, object)| object.kind() == "PersistentVolume");
     let handles = volumes.map(|(_, volume)| {

@@ -1,5 +1,4 @@
-//! Is one cluster a photocopy of the other, or a sketch? What differs, and what a rehearsal on the one then does not say
-//! of the other.
+//! Compares two clusters, and explains what a rehearsal on one does not show about the other.
 
 use crate::workloads::{is_ready, ready_and_desired};
 use object::diff::changes;
@@ -8,23 +7,23 @@ use report::{Chapter, Code, Finding, ObjectRef, Outcome, Table, plural};
 use source::Loaded;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// So many differences of one aspect are named.
+/// The maximum number of differences that are listed per aspect.
 const NAMED_MAX: usize = 8;
 const VALUE_CHARS_MAX: usize = 60;
 
-/// Things by their names, each with what is compared of it.
+/// Maps the name of each item to the text that is compared.
 type Inventory = BTreeMap<String, String>;
 
-/// Something in which clusters may differ.
+/// One respect in which clusters are compared.
 struct Aspect {
     name: &'static str,
-    /// Gives them; nothing where the source does not say.
+    /// Returns `None` if the source lacks this information.
     inventory: fn(&Loaded) -> Option<Inventory>,
-    /// What a rehearsal does not show where it differs.
+    /// What a rehearsal cannot show if this aspect differs.
     not_covered: &'static str,
 }
 
-/// The kinds of workloads with templates.
+/// The resources that have pod templates.
 const WORKLOADS: [&str; 4] = ["daemonsets.apps", "deployments.apps", "statefulsets.apps", "cronjobs.batch"];
 const WEBHOOKS: [&str; 2] = [
     "mutatingwebhookconfigurations.admissionregistration.k8s.io",
@@ -37,7 +36,7 @@ const POLICIES: [&str; 2] = [
 
 const NOT_READY: &str = "workloads that are not ready";
 
-/// What is compared, what matters most first.
+/// The aspects, most important first.
 const ASPECTS: &[Aspect] = &[
     Aspect {
         name: "release",
@@ -122,7 +121,7 @@ const ASPECTS: &[Aspect] = &[
     },
 ];
 
-/// Compares two clusters, each with the name by which it is spoken of.
+/// Compares two clusters, each with its display name.
 pub fn compare([one, other]: [(&str, &Loaded); 2]) -> Chapter {
     let mut chapter = Chapter::new("copy-diff", &format!("{} beside {}", other.0, one.0));
     let (mut alike, mut unknown) = (Vec::new(), Vec::new());
@@ -158,11 +157,11 @@ pub fn compare([one, other]: [(&str, &Loaded); 2]) -> Chapter {
     chapter
 }
 
-/// Says what only one cluster has, and how the things differ that both have.
+/// Describes the items that only one cluster has, and the first differing field of the others.
 fn differences([one, other]: [(&str, &Inventory); 2]) -> String {
     let only = |(cluster, own): (&str, &Inventory), others: &Inventory| {
         let alone = own.iter().filter(|(name, _)| !others.contains_key(*name));
-        // A whole object is compared and not shown.
+        // JSON content is compared, but too long to show.
         let named = alone.map(|(name, of)| {
             if of.is_empty() || of.starts_with(['{', '[']) { name.clone() } else { format!("{name} ({of})") }
         });
@@ -224,7 +223,7 @@ fn not_ready(of: &Loaded) -> Option<Inventory> {
     Some(workloads.filter(|workload| !is_ready(workload)).map(named).collect())
 }
 
-/// Shows how large the clusters are.
+/// Returns a table of object counts and allocatable resources.
 fn sizes(clusters: [(&str, &Loaded); 2]) -> Table {
     let mut table = Table::new("Sizes", ["", clusters[0].0, clusters[1].0]);
     let count = |resource: &'static str| clusters.map(|(_, of)| of.view.count(resource).to_string());
@@ -254,14 +253,14 @@ fn served(of: &Loaded) -> Option<Inventory> {
     (!served.is_empty()).then(|| served.iter().map(|version| (version.clone(), String::new())).collect())
 }
 
-/// Gives what nodes say of themselves; how many say it is no difference in kind.
+/// Returns the distinct values of a `nodeInfo` field. The number of nodes with each value is ignored.
 fn nodes(of: &Loaded, field: &str) -> Option<Inventory> {
     let said = of.view.list("nodes").map(|node| node["status"]["nodeInfo"][field].str().to_owned());
     let said: Inventory = said.filter(|said| !said.is_empty()).map(|said| (said, String::new())).collect();
     (!said.is_empty()).then_some(said)
 }
 
-/// Gives the settings that kubelets have, each with its values.
+/// Returns each kubelet setting with its distinct values.
 fn settings(of: &Loaded) -> Option<Inventory> {
     let mut settings: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
     for config in of.record.as_ref()?.kubelets.keys() {
@@ -275,7 +274,7 @@ fn settings(of: &Loaded) -> Option<Inventory> {
     (!settings.is_empty()).then(|| settings.into_iter().map(all).collect())
 }
 
-/// Gives something of each object of some resources; nothing if one could not be read.
+/// Returns a text for each object of the resources, or `None` if one of them could not be read.
 fn each(of: &Loaded, resources: &[&str], said: fn(&Value) -> String) -> Option<Inventory> {
     if resources.iter().any(|resource| of.view.readable(*resource).is_err()) {
         return None;
@@ -284,7 +283,7 @@ fn each(of: &Loaded, resources: &[&str], said: fn(&Value) -> String) -> Option<I
     Some(objects.map(|object| (object.full_name(), said(object))).collect())
 }
 
-/// Writes a field of an object, without what is different in every cluster: certificates.
+/// Formats a value as JSON without `caBundle` fields, which differ in every cluster.
 fn written(value: &Value) -> String {
     fn without_identity(value: &Value) -> Value {
         match value {
@@ -299,7 +298,7 @@ fn written(value: &Value) -> String {
     json::to_string(&without_identity(value))
 }
 
-/// Gives the images of add-ons.
+/// Returns the images of the workloads in `kube-system`.
 fn add_ons(of: &Loaded) -> Option<Inventory> {
     let workloads = WORKLOADS.iter().flat_map(|kind| of.view.list_in(*kind, "kube-system"));
     let images = workloads.flat_map(|workload| workload["spec"]["template"]["spec"]["containers"].items());

@@ -1,4 +1,4 @@
-//! What is encoded or compressed within a text.
+//! Base64, gzip and PEM content within strings.
 
 use base64ct::{Base64, Encoding};
 use flate2::Compression;
@@ -6,19 +6,19 @@ use flate2::read::MultiGzDecoder;
 use flate2::write::GzEncoder;
 use std::io::{Read, Write};
 
-/// The largest text that is unpacked: 64 MiB.
+/// The limit on decompressed size: 64 MiB.
 const UNPACKED_BYTES_MAX: u64 = 64 << 20;
-/// The shortest text that is taken for something encoded.
+/// Shorter strings are not decoded, because many ordinary words are valid base64.
 const ENCODED_BYTES_MIN: usize = 16;
 
-/// Decodes what is base64 by its form; a word that happens to be is longer than most.
+/// Decodes a string if it looks like base64.
 pub(crate) fn decode(text: &str) -> Option<Vec<u8>> {
     (text.len() >= ENCODED_BYTES_MIN && text.len().is_multiple_of(4))
         .then(|| Base64::decode_vec(text).ok())
         .flatten()
 }
 
-/// Opens what is compressed by gzip.
+/// Decompresses bytes if they are gzip.
 pub(crate) fn gunzip(bytes: &[u8]) -> Option<Vec<u8>> {
     let mut unpacked = Vec::new();
     let is_packed = bytes.starts_with(b"\x1f\x8b\x08");
@@ -27,14 +27,13 @@ pub(crate) fn gunzip(bytes: &[u8]) -> Option<Vec<u8>> {
     read?.ok().map(|_| unpacked)
 }
 
-/// Compresses by gzip.
 pub(crate) fn gzip(bytes: &[u8]) -> Option<Vec<u8>> {
     let mut packed = GzEncoder::new(Vec::new(), Compression::default());
     packed.write_all(bytes).ok()?;
     packed.finish().ok()
 }
 
-/// Gives the bytes of the first PEM block of a text.
+/// Returns the content of the first PEM block in a text.
 pub(crate) fn pem(text: &str) -> Option<Vec<u8>> {
     let (_, body) = text.split_once("-----BEGIN ")?;
     let (body, _) = body.split_once("-----")?.1.split_once("-----END")?;

@@ -1,9 +1,18 @@
-//! Copies of clusters: taken from a live one, kept in an archive, put under other names, and compared.
+//! Copies of clusters: [`take()`] reads a live cluster, [`write()`] archives it, [`rename()`] and
+//! [`anonymise()`] replace its names, [`load()`] creates it in another cluster, and [`compare`] reports how
+//! two clusters differ.
 //!
-//! An archive is a backup as Velero makes them (format 1.1.0), so Velero can restore it; beside the objects lies what Velero
-//! passes over, a [`source::Record`] of when and how the copy was taken. The reader is that of all files, [`source`].
+//! An archive is a Velero backup (format 1.1.0), so Velero can restore it. It also contains a
+//! [`source::Record`] of when and how it was taken, which Velero ignores. The [`source`] crate reads archives
+//! like any other input.
 //!
-//! This crate must never run a simulation, or judge whether a cluster is well.
+//! # Invariants
+//!
+//! - An archive is written atomically: it is complete, or it does not exist.
+//! - Nothing is loaded that would act outside the target cluster. The lists are in `load/objects.rs`.
+//! - Anonymization keeps only what is known to be harmless. Names that are hashes of other names are
+//!   recomputed, so that controllers still find their objects.
+//! - This crate runs no simulation and no health checks.
 
 mod anonymise;
 mod archive;

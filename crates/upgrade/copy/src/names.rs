@@ -1,27 +1,23 @@
-//! The names that a copy gets, as a file says them.
+//! The document of kind `Names`, which maps old names to new ones.
 
 use aho_corasick::{AhoCorasick, BuildError};
 use document::{Document, Node, Read};
 use std::borrow::Cow;
 
-/// The kind of such a document.
 const KIND: &str = "Names";
-/// The most names of one file.
 const NAMES_MAX: usize = 10_000;
 
-/// A name of so many bytes does not come about by chance.
+/// The minimum length of a name that is unlikely to occur in binary data by coincidence.
 const DISTINCTIVE_BYTES_MIN: usize = 6;
 
-/// One name, and what it becomes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Replacement {
-    /// What stands in the cluster: a host, a registry, a class, a region, a word of many names.
+    /// The text to replace: a host, a registry, a class, a region, or a word that occurs in many names.
     pub from: String,
-    /// What stands there in the copy.
     pub to: String,
 }
 
-/// All names, ready to be looked for at once.
+/// A list of replacements, compiled for a single search.
 #[derive(Clone, Debug)]
 pub struct NameMap {
     names: Vec<Replacement>,
@@ -29,10 +25,7 @@ pub struct NameMap {
 }
 
 impl NameMap {
-    /// Reads them; `file` is what messages call it.
-    ///
-    /// # Errors
-    /// With the place of what is wrong.
+    /// Parses a document. `file` is its name in error messages.
     pub fn parse(file: &str, text: &str) -> Read<Self> {
         let (document, value) = Document::parse(file, text)?;
         let mut fields = document.root(&value).fields()?;
@@ -59,13 +52,12 @@ impl NameMap {
         Ok(Self { names, search })
     }
 
-    /// Gives the names.
     pub fn names(&self) -> &[Replacement] {
         &self.names
     }
 
-    /// Puts the new names into a text, the longest first, and counts each. A name stands by itself: `shop` is none in
-    /// `workshop`, and one in `shop-db.example`.
+    /// Replaces whole-word matches, longest first, and adds them to `counts`. `shop` matches in
+    /// `shop-db.example`, but not in `workshop`.
     pub fn replace<'t>(&self, text: &'t str, counts: &mut [usize]) -> Cow<'t, str> {
         let mut found: Vec<_> = self
             .search
@@ -91,8 +83,7 @@ impl NameMap {
         Cow::Owned(replaced)
     }
 
-    /// Gives a name that stands in some bytes, whatever they are. There nothing tells where a name ends, and short ones
-    /// come about by chance.
+    /// Finds a name in binary data. There are no word boundaries there, so short names are ignored.
     pub(crate) fn within(&self, bytes: &[u8]) -> Option<&Replacement> {
         let found = self.search.find_overlapping_iter(bytes);
         found

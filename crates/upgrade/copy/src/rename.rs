@@ -1,4 +1,4 @@
-//! The same cluster under other names: in every text of every object, also in what is encoded or compressed there.
+//! Replaces names in every key and string of every object, including base64 and gzip content.
 
 use crate::NameMap;
 use crate::attachments::recompute_attachment_names;
@@ -9,17 +9,16 @@ use source::Record;
 use std::collections::BTreeMap;
 use view::View;
 
-/// Texts lie in each other no deeper than this: Helm's releases are base64 in base64, compressed, with JSON in them.
+/// The maximum nesting depth of encodings. A Helm release is JSON in gzip in base64 in base64.
 const DEPTH_MAX: usize = 6;
 
-/// A copy under other names.
+/// A copy with replaced names.
 #[derive(Clone, Debug, Default)]
 pub struct Renamed {
-    /// The objects, with their resources.
     pub objects: Vec<(GroupResource, Value)>,
-    /// How often each name was found, in the order of the names.
+    /// The number of matches of each name, in the order of [`NameMap::names`].
     pub counts: Vec<usize>,
-    /// Where a name still stands, because it is signed or in a form that is not understood: object, field and name.
+    /// The old names that remain, because they are in a signed certificate or an unknown binary format.
     pub leftovers: Vec<LeftoverName>,
 }
 
@@ -42,16 +41,13 @@ pub struct NameCollision {
     pub new_name: String,
 }
 
-/// Gives the objects of a view under other names.
-///
-/// # Errors
-/// When two objects would have the same name then.
+/// Replaces the names in all objects of a view.
 pub fn rename(view: &View, names: &NameMap) -> Result<Renamed, NameCollision> {
     let mut renamed = Renamed { counts: vec![0; names.names().len()], ..Renamed::default() };
     let mut places: BTreeMap<(GroupResource, String), String> = BTreeMap::new();
     for (resource, object) in view.snapshot().iter() {
         let new = Renamer { names, counts: &mut renamed.counts }.value(object);
-        // Custom resources have a group that somebody named.
+        // The group and plural of a custom resource may contain a name too.
         let mut part = |text: &str| names.replace(text, &mut renamed.counts).into_owned();
         let resource = GroupResource::new(&part(&resource.group), &part(&resource.resource));
         let (old_name, name) = (object.full_name(), new.full_name());
@@ -77,7 +73,7 @@ pub fn rename(view: &View, names: &NameMap) -> Result<Renamed, NameCollision> {
 }
 
 impl NameMap {
-    /// Puts the new names into what a copy says of itself.
+    /// Replaces the names in the metadata of a copy.
     pub fn rename_record(&self, record: &Record) -> Record {
         let mut counts = vec![0; self.names().len()];
         let mut new = |text: &str| self.replace(text, &mut counts).into_owned();
@@ -121,7 +117,7 @@ impl Renamer<'_> {
         }
     }
 
-    /// Gives a text under other names; nothing if it has none of them.
+    /// Returns the string with replaced names, or `None` if it contains none.
     fn text(&mut self, text: &str, depth: usize) -> Option<String> {
         if let Some(bytes) = decode(text).filter(|_| depth > 0)
             && let Some(renamed) = self.bytes(&bytes, depth - 1)
@@ -141,7 +137,7 @@ impl Renamer<'_> {
     }
 }
 
-/// Looks for names that are left, also where they cannot be replaced: within certificates, and in other bytes.
+/// Reports the old names that remain in certificates and other binary data.
 fn find_leftovers(
     value: &Value,
     names: &NameMap,
@@ -175,7 +171,7 @@ fn rest(bytes: &[u8], names: &NameMap) -> Option<String> {
     }
 }
 
-/// Looks into the certificates of a text.
+/// Finds an old name in the PEM certificates of a text.
 fn rest_of_pem(text: &str, names: &NameMap) -> Option<String> {
     let certificates = text.split_inclusive("-----END").filter(|text| text.contains("BEGIN CERTIFICATE"));
     certificates.filter_map(pem).find_map(|bytes| names.within(&bytes).map(|name| name.from.clone()))

@@ -85,7 +85,7 @@ impl Anonymised {
 }
 
 impl LoadResult {
-    /// Says what became of a copy in another cluster.
+    /// Returns the chapter that reports what was loaded into the cluster of a kubeconfig context.
     pub fn chapter(&self, context: &str) -> Chapter {
         let mut chapter = Chapter::new("copy-load", &format!("The copy in {context}"));
         let mut table = Table::new("Objects", ["resource", "created", "there already"]);
@@ -138,7 +138,7 @@ impl LoadResult {
     }
 }
 
-/// Says what a copy lacks.
+/// Returns one message for each list that could not be read when the copy was taken.
 pub fn missing_lists(record: &Record) -> Vec<String> {
     let place = |namespace: &Option<String>| match namespace {
         Some(namespace) => format!(" of namespace {namespace}"),
@@ -148,7 +148,7 @@ pub fn missing_lists(record: &Record) -> Vec<String> {
     unread.map(|lack| format!("{}{}: {}", lack.resource, place(&lack.namespace), lack.reason)).collect()
 }
 
-/// Says what a copy says of itself.
+/// Describes when and how a copy was taken.
 fn about(record: &Record) -> Vec<String> {
     let version = &record.kubernetes_version;
     let secrets = if record.secrets { "with the values of Secrets" } else { "without the values of Secrets" };

@@ -1,4 +1,4 @@
-//! Taking a copy: every list of a live cluster, and what its kubelets are set to.
+//! Takes a copy of a live cluster: all its objects, and the configuration of its kubelets.
 
 use futures_util::{StreamExt, stream};
 use kubeclient::{Client, ClientConfig, RequestError, escape};
@@ -6,15 +6,14 @@ use object::{ObjectExt, json};
 use source::{Loaded, Options, Record, SourceError, UnreadList};
 use std::collections::BTreeMap;
 
-/// How many kubelets are asked at the same time.
+/// The maximum number of concurrent kubelet requests.
 const CONCURRENCY: usize = 6;
-/// What the right to ask a kubelet is for.
+/// The subresource that RBAC must allow for reading a kubelet's configuration.
 const PROXY: &str = "nodes/proxy";
 
-/// Reads the objects of a cluster as they are stored, and the settings of its kubelets where the right is there.
+/// Reads the objects of a cluster in their stored form, and its kubelets' configurations if RBAC allows it.
 ///
-/// # Errors
-/// When the cluster cannot be reached. What could not be read is in the view and in the record.
+/// Lists that could not be read are noted in the view and the record, and are not an error.
 pub async fn take(config: &ClientConfig, options: &Options<'_>) -> Result<Loaded, SourceError> {
     let client = Client::open(config).await?;
     let mut loaded = source::read_cluster(&client, &Options { stored_form: true, ..*options }).await?;
@@ -26,7 +25,7 @@ pub async fn take(config: &ClientConfig, options: &Options<'_>) -> Result<Loaded
     Ok(loaded)
 }
 
-/// The settings of kubelets, each with the nodes that have it, and why others did not tell theirs.
+/// Each distinct kubelet configuration with the nodes that have it, or the 403 error.
 type Settings = Result<BTreeMap<String, Vec<String>>, RequestError>;
 
 async fn settings(client: &Client, nodes: &[String]) -> Settings {
@@ -35,7 +34,7 @@ async fn settings(client: &Client, nodes: &[String]) -> Settings {
         let answer = client.get(&path).await;
         answer.map(|answer| (node.clone(), json::to_string(&answer["kubeletconfig"])))
     };
-    // Who may not ask one may ask none.
+    // If the first request is forbidden, all are.
     let Some((first, others)) = nodes.split_first() else { return Ok(BTreeMap::new()) };
     let first = ask(first).await;
     if let Err(error) = &first
@@ -45,7 +44,7 @@ async fn settings(client: &Client, nodes: &[String]) -> Settings {
     }
     let others: Vec<_> = stream::iter(others).map(ask).buffered(CONCURRENCY).collect().await;
     let mut settings: BTreeMap<String, Vec<String>> = BTreeMap::new();
-    // A node that is silent tells nothing, which its status says already.
+    // Unreachable nodes are skipped. Their status already shows the problem.
     for (node, config) in [first].into_iter().chain(others).flatten() {
         settings.entry(config).or_default().push(node);
     }
@@ -65,7 +64,7 @@ fn complete_record(record: &mut Record, view: &view::View, settings: Settings) {
     }
 }
 
-/// Gives what a copy says of itself; files that say nothing are taken for one that was taken when they were written.
+/// Returns the metadata of a copy. For plain manifests, it is derived from the view.
 pub fn record_of(loaded: &Loaded) -> Record {
     let not_covered = || Record {
         format: source::RECORD_FORMAT,

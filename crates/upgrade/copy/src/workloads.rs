@@ -11,12 +11,12 @@ pub(crate) const CONTROLLERS: [&str; 5] = [
     "statefulsets.apps",
 ];
 
-/// Returns how many pods of a workload are ready, and how many it wants. A pod counts as a workload of one.
+/// Returns the numbers of ready and desired pods of a workload. A pod counts as a workload of one.
 pub(crate) fn ready_and_desired(workload: &Value) -> (i64, i64) {
     let status = &workload["status"];
     match workload.kind() {
         "Pod" => (i64::from(workload.condition("Ready")["status"] == "True"), 1),
-        // A DaemonSet that its controller has never handled wants no pods, by its status.
+        // The status of a DaemonSet that its controller has never synced shows zero desired pods.
         "DaemonSet"
             if status["observedGeneration"].int() == 0 && status["desiredNumberScheduled"].int() == 0 =>
         {
@@ -27,7 +27,7 @@ pub(crate) fn ready_and_desired(workload: &Value) -> (i64, i64) {
     }
 }
 
-/// Returns whether all pods that a workload wants are ready.
+/// Returns whether all desired pods of a workload are ready.
 pub(crate) fn is_ready(workload: &Value) -> bool {
     let (ready, wanted) = ready_and_desired(workload);
     ready >= wanted

@@ -1,4 +1,4 @@
-//! Requests as a real API server takes them, and its refusals.
+//! Converts between the API types that steps use and HTTP requests and errors.
 
 use apiserver::{ApiError, PatchType, Request, Verb};
 use kubeclient::{
@@ -6,7 +6,7 @@ use kubeclient::{
 };
 use object::{GroupVersionResource, Value, value};
 
-/// Gives method, path with query, and body with its media type.
+/// Returns the method, the path with its query, and the body with its content type.
 pub(crate) fn to_http(request: &Request) -> (Method, String, Option<(&'static str, Value)>) {
     let Request { verb, group, version, resource, namespace, name, subresource, options, body, .. } = request;
     let resource = GroupVersionResource::new(group, version, resource);
@@ -55,7 +55,7 @@ pub(crate) fn to_http(request: &Request) -> (Method, String, Option<(&'static st
     }
 }
 
-/// Reads a refusal as clients of the simulation read theirs.
+/// Converts an error to the type that a simulated cluster returns.
 pub(crate) fn to_api_error(error: RequestError) -> ApiError {
     // Without a response it is unknown whether the server processed the request.
     let Some(code) = error.code() else { return ApiError::Disconnected };

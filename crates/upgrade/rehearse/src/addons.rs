@@ -1,14 +1,15 @@
-//! Add-ons that carry the release of the cluster they belong to, such as kube-proxy.
+//! Add-ons whose version follows the cluster's, such as kube-proxy.
 
 use crate::{ClusterPart, PlanStep, Release};
 use object::{ObjectExt, Value, value};
 use schema::Schema;
 use view::View;
 
-/// The kinds whose pods they are.
+/// The resources in `kube-system` that are searched for add-ons.
 const KINDS: [&str; 2] = ["daemonsets.apps", "deployments.apps"];
 
-/// Gives the step that upgrades them, if there are any; `from` is the release that a step before has given them.
+/// Returns the step that upgrades the add-ons, if there are any. `from` is the version that an earlier step
+/// has set.
 pub(crate) fn step(view: &View, from: Option<Release>, to: Release) -> Option<PlanStep> {
     let tag = |release: Release| match release.patch {
         Some(_) => format!("v{release}"),
@@ -23,13 +24,14 @@ pub(crate) fn step(view: &View, from: Option<Release>, to: Release) -> Option<Pl
     (!changes.is_empty()).then(|| PlanStep { steps, back, ..PlanStep::new(ClusterPart::AddOns, to) })
 }
 
-/// Gives what makes a workload one of the new release, and what undoes it; nothing if it has no release of Kubernetes.
+/// Returns the objects to apply for the upgrade and for the rollback. `None` if the workload has no
+/// Kubernetes image.
 fn change(workload: &Value, old: Option<&str>, new: &str) -> Option<[Value; 2]> {
     let containers = workload["spec"]["template"]["spec"]["containers"].items();
     let changed = containers.iter().filter_map(|container| {
         let image = container["image"].str();
         let (name, tag) = image.rsplit_once(':')?;
-        // `registry.k8s.io/kube-proxy:v1.35.12`: an image of Kubernetes itself has its version.
+        // Kubernetes's own images are tagged with its version: `registry.k8s.io/kube-proxy:v1.35.12`.
         let is_release = name.rsplit('/').next()?.starts_with("kube-") && Release::parse(tag).is_ok();
         let images = [new, old.unwrap_or(tag)].map(|tag| format!("{name}:{tag}"));
         is_release.then(|| images.map(|image| value!({"name": container["name"].str(), "image": image})))

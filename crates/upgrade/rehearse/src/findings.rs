@@ -1,4 +1,4 @@
-//! What a rehearsal says of what it saw.
+//! Builds the findings of simulated and live upgrades.
 
 use crate::simulated::runner::{INVARIANTS, UNDISTURBED, Unreadable, violations};
 use crate::{PlanStep, Release, format};
@@ -11,14 +11,14 @@ use std::time::Duration;
 use steps::DrainBlocker;
 use view::{Plurals, View};
 
-/// A client notices a silence that is longer.
+/// Shorter outages of a Service are ignored.
 const SILENCE: Duration = Duration::from_secs(1);
-/// So many Services are named; the finding lists all.
+/// The maximum number of Services in a title. The finding lists all as affected.
 const NAMED_MAX: usize = 4;
-/// So many lines of what a command said are repeated.
+/// The maximum number of lines of command output in a finding.
 const LINES_MAX: usize = 20;
 
-/// What happens in the control run, without an upgrade.
+/// The violations, outages and failures of the control run, which has no upgrade.
 pub(crate) struct ControlBaseline(BTreeSet<String>);
 
 impl ControlBaseline {
@@ -32,20 +32,20 @@ impl ControlBaseline {
         Self(broken.chain(silent).chain(failed).collect())
     }
 
-    /// Gives what broke a property, and did not before.
+    /// Returns the violations of a property that the control run does not have.
     pub(crate) fn new_violations(&self, run: &Run, property: &str) -> Vec<Violation> {
         let mut broken = violations(run, property);
         broken.retain(|of| !self.0.contains(&format!("{property} {}", of.object)));
         broken
     }
 
-    /// Gives the programs that ended, and did not before.
+    /// Returns the component crashes that the control run does not have.
     pub(crate) fn new_failures<'r>(&self, run: &'r Run) -> Vec<&'r scenario::Finding> {
         let is_new = |of: &&scenario::Finding| !self.0.contains(&format!("{:?} {}", of.kind, of.subject));
         failures(run).filter(is_new).collect()
     }
 
-    /// Gives the silences that a client notices, and that were not there before.
+    /// Returns the noticeable Service outages that the control run does not have.
     pub(crate) fn new_silences(&self, run: &Run) -> Vec<Silence> {
         let is_new = |of: &&Silence| of.lasted > SILENCE && !self.0.contains(&service(of).to_string());
         run.silences.iter().filter(is_new).cloned().collect()
@@ -56,12 +56,12 @@ pub(crate) fn service(silence: &Silence) -> ObjectRef {
     ObjectRef::new("v1", "Service", &silence.namespace, &silence.service)
 }
 
-/// Gives the programs that ended by themselves in a run.
+/// Returns the component crashes of a run.
 pub(crate) fn failures(run: &Run) -> impl Iterator<Item = &scenario::Finding> {
     run.result.findings.iter().filter(|finding| finding.kind == FindingKind::ProgramFailed)
 }
 
-/// Gives what a program said of its end: the panic in its log, or how it ended.
+/// Returns the panic line of a crash message, or else its first line.
 pub(crate) fn exit_reason(message: &str) -> &str {
     let mut lines = message.lines().map(|line| line.trim_start_matches(['|', ' ']));
     let panic = lines.clone().find(|line| line.starts_with("panic: "));
@@ -69,7 +69,7 @@ pub(crate) fn exit_reason(message: &str) -> &str {
     said.split(" [recovered").next().unwrap_or(said)
 }
 
-/// Says that a program of the new release does not bear what is there.
+/// Returns the finding for a component of the new version that crashes on the cluster's objects.
 pub(crate) fn program_failed(
     failure: &scenario::Finding,
     culprits: Vec<ObjectRef>,
@@ -91,7 +91,7 @@ pub(crate) fn program_failed(
         .because(why)
         .remedy("take a patch release in which that is mended, or change the objects before the upgrade");
     let log: Vec<&str> = failure.message.lines().map(|line| line.trim_start_matches(['|', ' '])).collect();
-    // Before a panic stands what other threads did; without one all of it may matter.
+    // Lines before a panic come from other threads. Without a panic, any line may matter.
     let first = log.iter().position(|line| line.starts_with("panic: ")).unwrap_or(1);
     for line in log.into_iter().skip(first).filter(|line| !line.is_empty()) {
         finding = finding.evidence(Evidence::new("log", line));
@@ -99,7 +99,7 @@ pub(crate) fn program_failed(
     finding
 }
 
-/// Says of a workload that the upgrade restarts it: how many of its pods are gone after a run, and who wrote the first.
+/// Returns the finding for a workload that a simulated upgrade restarts, with the write that caused it.
 pub(crate) fn restarted(lost: &Violation, before: &View, run: &Run, release: &str) -> Finding {
     let Subject { kind, namespace, name, .. } = &lost.object;
     let is_it = |of: &ObjectRef| of.kind == **kind && of.namespace == **namespace && of.name == **name;
@@ -131,13 +131,14 @@ fn restarts(object: ObjectRef, gone: Vec<ObjectRef>, of: usize, release: &str, w
     )
 }
 
-/// Gives the workloads of which pods are gone though nobody changed them and their nodes were not emptied.
+/// Returns a finding for each workload that lost pods although its spec is unchanged and their nodes were not
+/// drained.
 pub(crate) fn replaced(before: &View, after: &View, drained: &[String], release: Release) -> Vec<Finding> {
     let there: BTreeSet<&str> = after.list("pods").map(ObjectExt::uid).collect();
     let mut workloads: BTreeMap<ObjectRef, (Vec<ObjectRef>, usize)> = BTreeMap::new();
     for pod in before.list("pods").filter(|pod| !pod.is_deleting()) {
         let workload = rules::workload_of(before, pod);
-        // Pods that end by themselves go sooner or later.
+        // These pods terminate and are deleted without any upgrade.
         if matches!(workload.kind.as_str(), "Pod" | "Job" | "CronJob") {
             continue;
         }
@@ -161,7 +162,7 @@ pub(crate) fn replaced(before: &View, after: &View, drained: &[String], release:
     workloads.into_iter().map(of).collect()
 }
 
-/// Says of something that must always hold that it did not.
+/// Returns the finding for a violated invariant.
 pub(crate) fn broken(property: &str, of: &Violation, step: &str) -> Finding {
     let Subject { kind, namespace, name, .. } = &of.object;
     let object = ObjectRef::new("", kind, namespace, name);
@@ -175,12 +176,12 @@ pub(crate) fn broken(property: &str, of: &Violation, step: &str) -> Finding {
     finding
 }
 
-/// What keeps nodes from being emptied: who and why, with the nodes.
+/// The nodes that could not be drained, by the blocking workload and the reason.
 #[derive(Default)]
 pub(crate) struct BlockedDrains(BTreeMap<(ObjectRef, String), Vec<ObjectRef>>);
 
 impl BlockedDrains {
-    /// Takes in the drains of a run; gives how many nodes were not emptied.
+    /// Records the failed drains of a run, and returns their number.
     pub(crate) fn note(&mut self, run: &Run, end: &View, nodes: &[String]) -> usize {
         let mut stuck = 0;
         for node in nodes {
@@ -194,7 +195,7 @@ impl BlockedDrains {
         stuck
     }
 
-    /// Takes in why a node was not emptied.
+    /// Records one failed drain. `why` is its error message.
     pub(crate) fn add(&mut self, why: &str, blockers: &[DrainBlocker], end: &View, node: &str) {
         let node = ObjectRef::new("v1", "Node", "", node);
         for (subject, why) in blocking_workloads(why, blockers, end, &node) {
@@ -210,7 +211,8 @@ impl BlockedDrains {
     }
 }
 
-/// Gives the workloads that keep a node from being emptied, each with the reason; the node itself where none is named.
+/// Returns the workloads that block a drain, each with the reason. Without blocking pods, returns the node
+/// itself.
 fn blocking_workloads<'a>(
     why: &'a str,
     blockers: &'a [DrainBlocker],
@@ -264,8 +266,8 @@ pub(crate) fn last_replicas(view: &View) -> Option<Finding> {
     Some(finding.affecting(volumes))
 }
 
-/// Says which Services had nobody to answer during the upgrade: one finding for those that answer in the end, one for the
-/// others.
+/// Returns the findings for Services that had no ready endpoints during the upgrade: one for those that
+/// recovered, and one for those that did not.
 pub(crate) fn silent(silences: Vec<Silence>, end: &View) -> Vec<Finding> {
     let mut longest: BTreeMap<ObjectRef, Duration> = BTreeMap::new();
     for silence in silences {
@@ -303,7 +305,8 @@ pub(crate) fn silent(silences: Vec<Silence>, end: &View) -> Vec<Finding> {
     back.into_iter().chain(of(unavailable, Outcome::Fail, "does not answer any more")).collect()
 }
 
-/// Says what the new release cannot read, as `upgrade-readiness` does for the kinds that it knows to go.
+/// Returns the findings for objects and fields that the new version cannot read. `upgrade-readiness` reports
+/// the same for known removals.
 pub(crate) fn lost(unread: &Unreadable) -> Vec<Finding> {
     let objects = unread.objects.iter().map(|left| {
         let title = format!("{} cannot be read any more: {}", format::objects(left.count), left.why);
@@ -319,7 +322,7 @@ pub(crate) fn lost(unread: &Unreadable) -> Vec<Finding> {
     objects.chain(fields).collect()
 }
 
-/// Says what the old release cannot read of what the new one holds.
+/// Returns the findings for objects and fields that a rollback loses.
 pub(crate) fn rollback_losses(unread: &Unreadable, step: &str) -> Vec<Finding> {
     let objects = unread.objects.iter().map(|left| {
         let count = format::objects(left.count);
@@ -345,7 +348,7 @@ fn of_field(lost: &LostField, code: Code, who_drops: &str) -> Finding {
     Finding::new(code, Outcome::Warn, object, title).about([&*lost.kind, &*lost.field]).affecting(objects)
 }
 
-/// Says that what the plan has for a step did not do what it should.
+/// Returns the finding for a failed step of the plan. Lines of `why` after the first become evidence.
 pub(crate) fn step_failed(step: &PlanStep, node: Option<&str>, why: &str) -> Finding {
     let object = match node {
         Some(node) => ObjectRef::new("v1", "Node", "", node),
@@ -362,7 +365,7 @@ pub(crate) fn step_failed(step: &PlanStep, node: Option<&str>, why: &str) -> Fin
     finding
 }
 
-/// Says that add-ons do not go back as the plan says it.
+/// Returns the finding for add-ons whose `back` steps failed.
 pub(crate) fn undo_failed(addon: &PlanStep, step: &str, why: &str) -> Finding {
     let object = ObjectRef::new("", "Component", "", addon.part.name());
     let title = format!("do not go back after {step}: {why}");

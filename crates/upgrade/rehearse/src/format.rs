@@ -1,6 +1,6 @@
-//! Words for people: times and counts.
+//! Formats counts for reports.
 
-/// Says how many workloads something happened to.
+/// Formats a count such as `2 workloads restarted`.
 pub(crate) fn workloads(count: usize, what: &str) -> String {
     match count {
         0 => format!("no workload {what}"),
@@ -9,7 +9,6 @@ pub(crate) fn workloads(count: usize, what: &str) -> String {
     }
 }
 
-/// Counts objects.
 pub(crate) fn objects(count: usize) -> String {
     if count == 1 { "1 object".to_owned() } else { format!("{count} objects") }
 }

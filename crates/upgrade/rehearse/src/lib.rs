@@ -1,4 +1,14 @@
 //! Upgrade plans, rehearsed in the simulator or applied to a live cluster.
+//!
+//! A [`Plan`] is generated from two versions or parsed from YAML. [`rehearse()`] simulates it on a copy of
+//! the cluster: the upgrade, the rollback, and the upgrade again. [`upgrade`] applies the same plan through a
+//! [`LiveClient`], which the `live-cluster` crate implements. Both return report chapters.
+//!
+//! # Invariants
+//!
+//! - This crate is deterministic: it does no I/O and reads no clock.
+//! - An upgrade is only blamed for what does not also happen without it. A simulation is compared with a
+//!   control run, and a live upgrade with the cluster before the first step.
 
 mod addons;
 mod findings;
@@ -16,5 +26,5 @@ pub use scenario::simulation::Release;
 pub use simulated::rehearse;
 pub use simulated::upgrade::{NODE_DRAIN, skipped_drain};
 
-/// Is told what is done next.
+/// A callback that receives a description of the next phase.
 pub type Progress<'a> = &'a (dyn Fn(&str) + Sync);

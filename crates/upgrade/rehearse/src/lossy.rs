@@ -5,7 +5,7 @@ use object::{ObjectExt, Value};
 use report::{Code, Finding, ObjectRef, Outcome};
 use view::View;
 
-/// A pod that a drain destroys for good, or whose data it deletes.
+/// A pod that nothing recreates after an eviction, or whose emptyDir data an eviction deletes.
 #[derive(Clone, Debug)]
 pub struct LossyEviction {
     pub(crate) pod: Value,
@@ -42,7 +42,7 @@ impl LossyEviction {
         unmanaged.or((!self.volumes.is_empty() && plan.stops_for_empty_dir_data).then_some("emptyDirData"))
     }
 
-    /// Says what the eviction loses.
+    /// Describes what the eviction loses.
     fn loss(&self) -> String {
         let unmanaged =
             self.is_unmanaged().then(|| "it has no controller, so nothing recreates it".to_owned());
@@ -97,7 +97,7 @@ impl Plan {
     }
 }
 
-/// Lists what the drains destroy; nothing if they destroy nothing.
+/// Returns the notice that lists the evictions. It is empty if there are none.
 pub fn lossy_eviction_notice(lossy: &[LossyEviction]) -> String {
     if lossy.is_empty() {
         return String::new();

@@ -1,6 +1,6 @@
-//! The plan of an upgrade: which part of a cluster gets which release, step by step.
+//! Upgrade plans: which part of a cluster gets which version, in which order.
 //!
-//! It is made from two releases, printed for people to edit, and read again.
+//! A plan is generated from two versions. Users can print it as YAML, edit it and pass it back.
 
 use crate::{Release, addons};
 use document::{Document, DocumentError, Node, Read};
@@ -11,137 +11,120 @@ use std::time::Duration;
 use view::View;
 use view::operated::is_virtual_node;
 
-/// The kind of such a document.
 const KIND: &str = "UpgradePlan";
-/// How long a cluster is watched after a step.
+/// The default of `soak`.
 const SOAK: Duration = Duration::from_secs(600);
-/// How long a node may take to be emptied.
+/// The default of `drainTimeout`.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(300);
-/// The longest time that a plan may ask for.
+/// The maximum of any duration in a plan.
 const SPAN_MAX: Duration = Duration::from_secs(24 * 3600);
-/// Nodes are emptied in so many waves, after the first one.
+/// The maximum number of waves of nodes after the canary node.
 const WAVES: usize = 10;
 /// The oldest value of `--emulated-version` (KEP-4330).
 const EMULATED_MIN: KubernetesVersion = KubernetesVersion::V1_31;
 const ZONE: &str = "topology.kubernetes.io/zone";
 
-/// How a cluster is upgraded.
+/// A document of kind `UpgradePlan`.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Plan {
-    /// The release that runs.
+    /// The version before the upgrade.
     pub from: Release,
-    /// How long the cluster is watched after each step.
+    /// How long the cluster is monitored after each step.
     pub soak: Duration,
-    /// How long a node may take to be emptied.
+    /// The timeout of one drain.
     pub drain_timeout: Duration,
-    /// How long one of the team's commands may take.
+    /// The timeout of one shell command.
     pub command_timeout: Duration,
     /// Whether a live run stops before it evicts a pod that has no controller.
     pub stops_for_unmanaged_pods: bool,
     /// Whether a live run stops before it evicts a pod that has an emptyDir volume.
     pub stops_for_empty_dir_data: bool,
-    /// What is done, in this order.
     pub steps: Vec<PlanStep>,
-    /// What must work before and after.
+    /// The smoke tests that run before and after the upgrade.
     pub tests: Vec<SmokeTest>,
-    /// The team's command that writes the logs of a part of the real cluster.
+    /// The shell command that prints the logs of a part of a live cluster.
     pub logs: Option<String>,
 }
 
-/// One step: a part gets a release.
+/// Upgrades one part of the cluster.
 #[derive(Clone, Debug, PartialEq)]
 pub struct PlanStep {
-    /// The part.
     pub part: ClusterPart,
-    /// Its new release.
+    /// The target version.
     pub to: Release,
-    /// The release whose APIs new API servers still serve.
+    /// The `--emulated-version` of the upgraded API servers.
     pub emulate: Option<KubernetesVersion>,
-    /// What is done to add-ons, as scenarios say it.
+    /// The steps that upgrade add-ons, in the syntax of scenarios.
     pub steps: Value,
-    /// What undoes that.
+    /// The steps that roll the add-ons back.
     pub back: Value,
-    /// What goes wrong meanwhile, as scenarios say it.
+    /// The faults to inject during a simulated step, in the syntax of scenarios.
     pub faults: Value,
-    /// The team's command that does it on a real cluster.
+    /// The shell command that performs the step on a live cluster.
     pub run: Option<String>,
 }
 
-/// A part of a cluster that is upgraded at once.
+/// A part of a cluster that one step upgrades.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ClusterPart {
     /// The API servers, one by one.
     ApiServers,
-    /// The APIs that they serve, where they emulated an older release.
+    /// The served APIs, which ends the emulation of an older version.
     Apis,
     /// The controller manager and the scheduler.
     Controllers,
-    /// What runs on the cluster and belongs to it.
+    /// System workloads such as kube-proxy.
     AddOns,
     /// These nodes, all at the same time.
     Nodes(Vec<String>),
 }
 
-/// Something that must work before an upgrade and after it.
+/// A test that must pass after the upgrade if it passed before.
 #[derive(Clone, Debug, PartialEq)]
 pub struct SmokeTest {
-    /// What works.
     pub name: String,
-    /// What a user does to see it, as scenarios say it.
+    /// The steps of the test, in the syntax of scenarios.
     pub steps: Value,
-    /// The team's command that sees it on a real cluster, instead of steps.
+    /// A shell command to run instead of steps. It only runs on a live cluster.
     pub run: Option<String>,
 }
 
-/// An upgrade cannot be planned.
+/// Why a plan cannot be created or does not fit the cluster.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum PlanError {
-    /// A release is not one that can be simulated.
     #[error(transparent)]
     Version(#[from] schema::VersionError),
-    /// The cluster runs a version that cannot be simulated.
     #[error(
         "the cluster runs Kubernetes {0}, and only upgrades between {oldest} and {latest} can be rehearsed",
         oldest = KubernetesVersion::OLDEST_SUPPORTED, latest = KubernetesVersion::LATEST
     )]
     Unsupported(ClusterVersion),
-    /// Nothing says which version the cluster runs.
     #[error("the cluster's version is not known: neither the API server nor a Node reports it")]
     UnknownVersion,
-    /// It leads back.
     #[error("the cluster runs {from}, which is newer than {to}: an upgrade leads forward")]
-    Downgrade {
-        /// What runs.
-        from: Release,
-        /// What was asked for.
-        to: Release,
-    },
-    /// A step cannot be done on a real cluster.
+    Downgrade { from: Release, to: Release },
+    /// The step with this number needs a command to run on a live cluster.
     #[error(
         "step {0} of the plan has no command: run: COMMAND says how that part of the real cluster is upgraded"
     )]
     MissingCommand(usize),
-    /// There is no such step.
     #[error("the plan has {steps} steps, and none with the number {number}")]
     NoSuchStep {
-        /// What was asked for.
         number: usize,
-        /// How many there are.
+        /// The number of steps in the plan.
         steps: usize,
     },
-    /// The real cluster is elsewhere on its way.
+    /// The live cluster does not run the version that the plan expects at this step.
     #[error(
         "before step {step} of the plan the API servers run {before}, and those of this cluster say {runs}"
     )]
     VersionMismatch {
-        /// The step.
         step: usize,
-        /// What the cluster says.
+        /// The version that the API server reports.
         runs: String,
-        /// What the plan expects.
+        /// The version that the plan expects.
         before: Release,
     },
-    /// A node of the plan is not there.
     #[error("the plan upgrades node {0}, which the cluster does not have")]
     NoSuchNode(String),
 }
@@ -164,11 +147,8 @@ impl Plan {
         }
     }
 
-    /// Plans the way from one release to another, each minor by itself; `from` is what the cluster says of itself if nobody
-    /// says it.
-    ///
-    /// # Errors
-    /// [`PlanError`] when there is no way.
+    /// Plans an upgrade, one minor version at a time. `from` defaults to the version that the cluster
+    /// reports.
     pub fn new(view: &View, from: Option<&str>, to: &str) -> Result<Self, PlanError> {
         let from = match from {
             Some(from) => Release::parse(from)?,
@@ -190,7 +170,7 @@ impl Plan {
             Some(last) => *last = to,
             None => targets.push(to),
         }
-        // Nothing changes with the same release on both sides, so no node has to go.
+        // Without a version change, no node needs to be drained.
         let is_idle = from == to || from.minor == to.minor && to.patch.is_none();
         let waves = if is_idle { Vec::new() } else { waves(view) };
         let mut steps = Vec::new();
@@ -216,8 +196,8 @@ impl Plan {
         Self::with_defaults(from, steps, Vec::new())
     }
 
-    /// Has new API servers serve the APIs of the release before until all else is upgraded: up to then the way back is open.
-    /// Steps from a version that cannot be emulated stay as they are.
+    /// Makes upgraded API servers emulate the previous version until everything else is upgraded, which keeps
+    /// a rollback possible. Steps from a version that cannot be emulated are unchanged.
     #[must_use]
     pub fn emulating(mut self) -> Self {
         let mut serve = self.from.minor;
@@ -236,7 +216,7 @@ impl Plan {
         self
     }
 
-    /// Writes the plan for people.
+    /// Formats the plan as YAML that [`Self::parse`] accepts.
     pub fn to_yaml(&self) -> String {
         let step = |step: &PlanStep| {
             let mut written = value!({"upgrade": step.part.name(), "to": step.to.to_string()});
@@ -276,7 +256,7 @@ impl Plan {
         yaml::to_string(&plan)
     }
 
-    /// Has each step done by a command on a real cluster, but for what its own steps say.
+    /// Sets the shell command of every step that has no `steps` of its own.
     #[must_use]
     pub fn run_by(mut self, command: &str) -> Self {
         for step in self.steps.iter_mut().filter(|step| step.steps.is_empty()) {
@@ -285,7 +265,7 @@ impl Plan {
         self
     }
 
-    /// Gives the plan that undoes the first `count` steps, the last of them first.
+    /// Returns the plan that rolls back the first `count` steps, in reverse order.
     #[must_use]
     pub fn back(&self, count: usize) -> Self {
         let before = |at: usize| {
@@ -308,10 +288,7 @@ impl Plan {
         Self { from, steps: (0..count).rev().map(undo).collect(), ..self.clone() }
     }
 
-    /// Reads a plan; `file` is what messages call it.
-    ///
-    /// # Errors
-    /// With the place of what is wrong.
+    /// Parses a plan. `file` is its name in error messages.
     pub fn parse(file: &str, text: &str) -> Read<Self> {
         let (document, value) = Document::parse(file, text)?;
         let mut fields = document.root(&value).fields()?;
@@ -348,10 +325,7 @@ impl Plan {
         })
     }
 
-    /// Checks that the cluster has what the plan names.
-    ///
-    /// # Errors
-    /// [`PlanError::NoSuchNode`]
+    /// Checks that every node in the plan exists.
     pub fn check(&self, view: &View) -> Result<(), PlanError> {
         let known: BTreeSet<&str> = view.list("nodes").map(ObjectExt::name).collect();
         let named = self.steps.iter().flat_map(|step| match &step.part {
@@ -364,11 +338,8 @@ impl Plan {
         }
     }
 
-    /// Checks that the plan can be carried out on a real cluster that stands before a step, or amid it; steps are counted
-    /// from 1, and `runs` is the release that its API server tells.
-    ///
-    /// # Errors
-    /// [`PlanError::MissingCommand`], [`PlanError::NoSuchStep`], [`PlanError::VersionMismatch`]
+    /// Checks that a live cluster can start or resume the plan at `step`, numbered from 1. `runs` is the
+    /// version that its API server reports.
     pub fn check_live(&self, step: usize, runs: &str) -> Result<(), PlanError> {
         if !(1..=self.steps.len()).contains(&step) {
             return Err(PlanError::NoSuchStep { number: step, steps: self.steps.len() });
@@ -390,7 +361,7 @@ impl Plan {
 }
 
 impl PlanStep {
-    /// Gives a step that nothing disturbs.
+    /// Returns a step without faults or commands.
     pub(crate) fn new(part: ClusterPart, to: Release) -> Self {
         let none = || value!([]);
         Self { part, to, emulate: None, steps: none(), back: none(), faults: none(), run: None }
@@ -398,7 +369,7 @@ impl PlanStep {
 }
 
 impl ClusterPart {
-    /// Gives the word for it in plans.
+    /// Returns its name in plans, which commands receive as `PART`.
     pub fn name(&self) -> &'static str {
         match self {
             Self::ApiServers => "apiServers",
@@ -410,14 +381,14 @@ impl ClusterPart {
     }
 }
 
-/// Gives the release that a cluster runs, with the patch version if its API server reported it.
+/// Returns the version of a cluster, with the patch number if its API server reported it.
 fn running(view: &View) -> Result<Release, PlanError> {
     let version = rules::cluster_version(view).ok_or(PlanError::UnknownVersion)?;
     let minor = version.supported().ok_or(PlanError::Unsupported(version))?;
     Ok(view.kubernetes_version().and_then(|text| Release::parse(text).ok()).unwrap_or(minor.into()))
 }
 
-/// Reads the steps, and checks that no part runs ahead of what it needs (kubernetes.io, Version Skew Policy).
+/// Parses the steps, and checks their order against the Version Skew Policy (kubernetes.io).
 fn read_steps(node: &Node<'_>, from: Release) -> Read<Vec<PlanStep>> {
     let (mut apis, mut served, mut controllers) = (from.minor, from.minor, from.minor);
     let read = |node: &Node<'_>| {
@@ -521,7 +492,7 @@ fn read_test(node: &Node<'_>, version: KubernetesVersion) -> Read<SmokeTest> {
     Ok(SmokeTest { name, steps, run })
 }
 
-/// Reads a command of the team, which a shell runs.
+/// Parses a non-empty shell command.
 fn command(node: &Node<'_>) -> Read<String> {
     match node.text()?.trim() {
         "" => Err(node.error("which command?")),
@@ -529,21 +500,22 @@ fn command(node: &Node<'_>) -> Read<String> {
     }
 }
 
-/// Reads a release; YAML takes `1.30` for the number 1.3.
+/// Parses a version. YAML reads an unquoted `1.30` as the number 1.3.
 fn release(node: &Node<'_>) -> Result<Release, DocumentError> {
     let text = node.value.as_str().map_or_else(|| object::json::to_string(node.value), str::to_owned);
     let text = if text == "1.3" && node.value.as_str().is_none() { "1.30".to_owned() } else { text };
     Release::parse(&text).map_err(|error| node.error(error.to_string()))
 }
 
-/// Reads how long something lasts that is simulated to its end.
+/// Parses a duration between 1s and [`SPAN_MAX`].
 fn span(node: &Node<'_>) -> Read<Duration> {
     let span = node.duration()?;
     let may = Duration::from_secs(1)..=SPAN_MAX;
     if may.contains(&span) { Ok(span) } else { Err(node.error("it lasts from 1s to 24h")) }
 }
 
-/// Writes a duration as plans have it.
+/// Formats a duration for a plan or a scenario: `5m`, `90s`. Unlike Go's `5m0s`, this form is part of printed
+/// plans.
 pub(crate) fn duration_text(duration: Duration) -> String {
     match duration.as_secs() {
         seconds if seconds > 0 && seconds % 60 == 0 => format!("{}m", seconds / 60),
@@ -551,14 +523,15 @@ pub(crate) fn duration_text(duration: Duration) -> String {
     }
 }
 
-/// Counts the pods of a node that have to move when it is emptied.
+/// Counts the pods that a drain of the node moves.
 fn movable(view: &View, node: &Value) -> usize {
     let is_daemon = |pod: &&Value| pod.controller_of().is_some_and(|owner| owner.kind == "DaemonSet");
     view.pods_on_node(node.name()).filter(|pod| !is_daemon(pod)).count()
 }
 
-/// Says which nodes are emptied together: first the one with the most pods that move, as the canary, then the others, zone by
-/// zone. A lone node cannot be emptied, for its pods have nowhere to go, and a silent one cannot be upgraded.
+/// Groups nodes into waves: first the node with the most movable pods as a canary, then the others by zone.
+/// NotReady nodes cannot be upgraded and are skipped. A single node gets no wave, because its pods could not
+/// move.
 fn waves(view: &View) -> Vec<Vec<String>> {
     let is_lost = |node: &&Value| matches!(node.condition("Ready")["status"].str(), "False" | "Unknown");
     let mut nodes: Vec<&Value> =

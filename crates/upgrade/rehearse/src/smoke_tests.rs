@@ -1,4 +1,4 @@
-//! What people do each day: it must work after an upgrade as it did before.
+//! Smoke tests, which must pass after an upgrade if they passed before it.
 
 use crate::simulated::runner::{ClusterCopy, Runner};
 use crate::{LiveClient, SmokeTest, UpgradeError};
@@ -11,12 +11,12 @@ use std::time::Duration;
 use steps::{Action, Step, Target, TrackingClient};
 use view::View;
 
-/// The largest Deployment that is rolled out anew.
+/// The maximum size of the Deployment that the default tests use.
 const REPLICAS_MAX: i64 = 20;
-/// How long each test may take.
+/// The timeout of each test.
 const TEST_MAX: Duration = Duration::from_secs(900);
 
-/// Does what the plan's tests say on the copies without and with the upgrade; what fails only after it is a finding.
+/// Runs the plan's tests on the copies without and with the upgrade, and reports the results.
 pub(crate) fn compare(
     runner: &Runner<'_>,
     chapter: &mut Chapter,
@@ -43,7 +43,7 @@ pub(crate) enum SmokeTestResult {
     Skipped,
 }
 
-/// Writes down what works before and after; what fails only after is a finding.
+/// Adds the table of results, and a finding for each test that fails only after the upgrade.
 pub(crate) fn report_results(
     chapter: &mut Chapter,
     tests: &[SmokeTest],
@@ -71,7 +71,7 @@ pub(crate) fn report_results(
     chapter.tables.push(table);
 }
 
-/// Does what tests say on a real cluster, one after the other, and takes away what they made.
+/// Runs tests in order on a live cluster, and deletes the objects that they created.
 pub(crate) async fn run_live<C: LiveClient>(
     cluster: &C,
     tests: &[SmokeTest],
@@ -91,12 +91,12 @@ pub(crate) async fn run_live<C: LiveClient>(
     results
 }
 
-/// Reads steps that a plan holds.
+/// Parses steps that are embedded in a plan.
 fn read(steps: &Value, version: KubernetesVersion) -> Result<Vec<Step>, DocumentError> {
     steps::read_plain_steps(&Document::without_text("steps").root(steps), version)
 }
 
-/// Does steps of a plan on a real cluster.
+/// Runs steps that are embedded in a plan on a live cluster.
 pub(crate) async fn run_steps<C: LiveClient>(
     cluster: &C,
     steps: &Value,
@@ -136,7 +136,7 @@ async fn run_and_clean_up<C: LiveClient>(
     Ok(result?)
 }
 
-/// Does what the plan's tests say on a copy.
+/// Runs the plan's tests on a copy.
 fn run_simulated(runner: &Runner<'_>, copy: &ClusterCopy) -> Result<Vec<SmokeTestResult>, SimulationError> {
     let tests = &runner.plan.tests;
     let is_possible =
@@ -164,7 +164,7 @@ fn run_simulated(runner: &Runner<'_>, copy: &ClusterCopy) -> Result<Vec<SmokeTes
     Ok(tests.iter().enumerate().map(result).collect())
 }
 
-/// Makes the tests of a plan of a Deployment that is well: it is rolled out anew and scaled, and a Job runs.
+/// Returns the default tests: roll out and scale a healthy Deployment, and run a Job.
 pub(crate) fn tests(view: &View) -> Vec<SmokeTest> {
     let replicas = |of: &Value| of["spec"]["replicas"].as_i64().unwrap_or(1);
     let is_well = |of: &&Value| {

@@ -1,4 +1,4 @@
-//! Objects that came since an earlier moment.
+//! Finds objects that were created after an earlier snapshot.
 
 use object::{ObjectExt, Value};
 use report::Finding;
@@ -8,7 +8,7 @@ use crate::compare::{OBJECT_NEW, RIGHTS_WIDENED, finding};
 use crate::managers::creator;
 use crate::rbac;
 
-/// Resources whose objects come and go while nobody changes the cluster: what happens in it, and what controllers keep.
+/// Resources whose objects appear and disappear without any user's change.
 const TRANSIENT: [&str; 16] = [
     "certificatesigningrequests.certificates.k8s.io",
     "componentstatuses",
@@ -28,7 +28,7 @@ const TRANSIENT: [&str; 16] = [
     "volumeattachments.storage.k8s.io",
 ];
 
-/// Tells whether somebody may have wanted an object: it belongs to no other, and is none that every namespace has.
+/// Returns whether a user may have declared an object: it has no owner, and is not created automatically.
 pub(crate) fn is_declarable(resource: &str, object: &Value) -> bool {
     let is_of_namespace = matches!(
         (object.kind(), object.name()),
@@ -42,7 +42,7 @@ pub(crate) fn is_declarable(resource: &str, object: &Value) -> bool {
     !TRANSIENT.contains(&resource) && !is_of_namespace && !is_token && object.owners().next().is_none()
 }
 
-/// Finds the objects that came since an earlier view, as far as that view could have held them.
+/// Returns a finding for each new object. Resources and namespaces that the earlier view lacks are ignored.
 pub fn added_since(earlier: &View, running: &View) -> Vec<Finding> {
     let mut found = Vec::new();
     for (resource, object) in running.snapshot().iter() {

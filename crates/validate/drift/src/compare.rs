@@ -1,4 +1,4 @@
-//! The findings: one for each object that is not as it was declared.
+//! Compares declarations with running objects, and reports one finding per object that differs.
 
 use std::collections::BTreeMap;
 
@@ -35,15 +35,15 @@ const OBJECT_CHANGED: Rule = Rule::new(Code::OBJECT_CHANGED).matters(
 pub(crate) const OBJECT_NEW: Rule = Rule::new(Code::OBJECT_NEW)
     .matters("what nobody declared is lost with the cluster", &["declare it, or delete it"]);
 
-/// How many fields a title names.
+/// The maximum number of fields in a title.
 const NAMED_MAX: usize = 3;
 
-/// Compares declarations with what runs.
+/// Compares declarations with the objects of a cluster.
 pub fn compare(declared: &[Declaration], running: &View) -> CheckResult {
     let normalizer = Normalizer::of(running);
     let mut findings = Vec::new();
     let mut looked_at: BTreeMap<String, usize> = BTreeMap::new();
-    // By the reason, the objects that could not be looked for, and those that no server would store.
+    // The objects that could not be looked up, and those that could not be normalized.
     let (mut unknown, mut as_written) = (ByReason::new(), ByReason::new());
     for declaration in declared {
         let object = &declaration.object;
@@ -85,10 +85,10 @@ pub fn compare(declared: &[Declaration], running: &View) -> CheckResult {
         .with_findings(findings)
 }
 
-/// Names of objects by what is said of them.
+/// Object names, grouped by a message.
 type ByReason = BTreeMap<String, Vec<String>>;
 
-/// Gives who it is, the others counted, and the reason.
+/// Returns, for each message, the first name with a count of the others, and the message.
 fn summarize(reasons: &ByReason) -> impl Iterator<Item = (String, &str)> {
     reasons.iter().map(|(why, names)| {
         let more = names.len() - 1;
@@ -101,7 +101,7 @@ fn is_elsewhere(object: &Value, only: &str) -> bool {
     !object.namespace().is_empty() && object.namespace() != only
 }
 
-/// Gives a declared object as it would be stored.
+/// Returns a declared object in its stored form.
 fn stored(
     normalizer: &Normalizer,
     declaration: &Declaration,
@@ -116,7 +116,7 @@ fn stored(
     }
 }
 
-/// Begins a finding with what its rule says.
+/// Creates a finding of the drift stage.
 pub(crate) fn finding(rule: &Rule, object: &Value, title: String) -> Finding {
     let mut finding = rule.finding(ObjectRef::of(object), title);
     finding.stages = vec!["drift".to_owned()];
@@ -124,7 +124,7 @@ pub(crate) fn finding(rule: &Rule, object: &Value, title: String) -> Finding {
 }
 
 fn gone(declaration: &Declaration, object: &Value) -> Option<Finding> {
-    // A Job that may be deleted when it has ended is missed by nobody.
+    // A Job with a TTL is expected to be deleted.
     if object.kind() == "Job" && !object["spec"]["ttlSecondsAfterFinished"].is_null() {
         return None;
     }
@@ -157,7 +157,7 @@ fn changed(
     if differences.len() > NAMED_MAX {
         parts.push(format!("{} more fields", differences.len() - NAMED_MAX));
     }
-    // Nobody needs the fields of a rule to know what it allows.
+    // A new permission is clearer than the list of changed fields.
     let mut title = right.unwrap_or_else(|| parts.join("; "));
     let mut writers: Vec<&str> = differences.iter().filter_map(|of| of.by.as_deref()).collect();
     writers.sort_unstable();

@@ -1,4 +1,4 @@
-//! What was declared, and by whom.
+//! Declarations and their sources.
 
 use object::{GroupVersionResource, Key, ObjectExt, Value, json};
 use std::collections::BTreeMap;
@@ -10,28 +10,27 @@ use crate::normalizer::{ResourceInfo, resource_of};
 
 const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
 
-/// An object as somebody wanted it.
+/// The desired state of one object.
 #[derive(Clone, Debug)]
 pub struct Declaration {
-    /// The object.
     pub object: Value,
-    /// Where it was declared, in words.
+    /// A description of where it was declared.
     pub location: String,
-    /// Whether it is the whole object of an earlier moment, so that nothing is left to defaults or controllers.
+    /// Whether it is a complete object from an earlier snapshot, which already has its defaults.
     pub is_snapshot: bool,
-    /// What the cluster's own API server makes of it when it is applied to what runs, if it was asked.
+    /// The result of a server-side dry-run apply on the live cluster, if one was sent.
     pub merged: Option<Value>,
 }
 
 impl Declaration {
-    /// Declares an object by a manifest.
+    /// Returns the declaration of a manifest.
     pub fn new(object: Value, location: impl Into<String>) -> Self {
         Self { object, location: location.into(), is_snapshot: false, merged: None }
     }
 }
 
-/// Gives what a cluster itself knows of what was declared: the manifests of its Helm releases, and what `kubectl apply`
-/// last sent. What of it cannot be read is told in words.
+/// Returns the declarations that a cluster stores, which are Helm release manifests and last-applied
+/// configurations, and a message for each that is unreadable.
 pub fn declared_in_cluster(view: &View) -> (Vec<Declaration>, Vec<String>) {
     let (mut declared, mut unreadable) = (Vec::new(), Vec::new());
     for secret in view.list("secrets") {
@@ -60,7 +59,7 @@ pub fn declared_in_cluster(view: &View) -> (Vec<Declaration>, Vec<String>) {
             continue;
         }
         match json::parse(text.as_bytes()) {
-            // Controllers copy annotations to what they make.
+            // Controllers copy annotations to the objects that they create.
             Ok(applied) if applied.kind() != object.kind() || applied.name() != object.name() => {}
             Ok(applied) => declared.push(Declaration::new(applied, "what was last applied")),
             Err(error) => unreadable.push(format!(
@@ -73,7 +72,7 @@ pub fn declared_in_cluster(view: &View) -> (Vec<Declaration>, Vec<String>) {
     (declared, unreadable)
 }
 
-/// Gives what an earlier view holds and somebody may have wanted.
+/// Returns the user-created objects of an earlier snapshot as declarations.
 pub fn declared_by_snapshot(view: &View) -> Vec<Declaration> {
     let location = format!("the cluster as it was at {}", view.now());
     let wanted =
@@ -85,8 +84,8 @@ pub fn declared_by_snapshot(view: &View) -> Vec<Declaration> {
     wanted.map(whole).collect()
 }
 
-/// Gives what the cluster's own API server can be asked to merge into what runs: the place in the list, the resource and
-/// the object. Secrets are not among it, for their values are not known here.
+/// Returns the dry-run applies to send to a live cluster: the index of the declaration, the resource and the
+/// object. Secrets are excluded, because their values are redacted.
 pub fn dry_run_requests(declared: &[Declaration], view: &View) -> Vec<(usize, GroupVersionResource, Value)> {
     let of = |(at, declaration): (usize, &Declaration)| {
         let object = &declaration.object;
@@ -120,7 +119,8 @@ pub fn record_dry_runs<E: Display>(
     ))
 }
 
-/// Gives an object as it lies in the cluster: in the namespace that is looked at where it names none.
+/// Sets the namespace as kubectl would: none for a cluster-scoped object, and the view's namespace or
+/// `default` if it is missing.
 pub(crate) fn in_namespace(view: &View, kind: &ResourceInfo, object: &Value) -> Value {
     let mut object = object.clone();
     if !kind.is_namespaced {
@@ -131,7 +131,7 @@ pub(crate) fn in_namespace(view: &View, kind: &ResourceInfo, object: &Value) -> 
     object
 }
 
-/// What the API server and its clients write into metadata, whoever declares the object.
+/// The metadata fields that the API server and controllers manage.
 const METADATA: [&str; 10] = [
     "creationTimestamp",
     "deletionGracePeriodSeconds",
@@ -145,7 +145,7 @@ const METADATA: [&str; 10] = [
     "uid",
 ];
 
-/// Annotations and labels that say what happened to an object and who looks after it, and change nothing about it.
+/// Prefixes of annotations and labels that record history or tool ownership, and do not affect behaviour.
 const BOOKKEEPING: [&str; 14] = [
     LAST_APPLIED,
     "argocd.argoproj.io/",
@@ -163,7 +163,7 @@ const BOOKKEEPING: [&str; 14] = [
     "pv.kubernetes.io/",
 ];
 
-/// Gives an object without what is nobody's wish: its status, and what records its history.
+/// Returns an object without its status and bookkeeping metadata.
 pub(crate) fn desired_state(object: &Value) -> Value {
     let mut object = object.clone();
     object.remove(&["status"]);

@@ -1,4 +1,5 @@
-//! In which fields a running object differs from its declaration, and whether that is anybody's doing.
+//! Finds the fields in which a running object differs from its declaration, and decides which of them are
+//! drift.
 
 use object::diff::{Change, Step, changes};
 use object::{ObjectExt, Value};
@@ -9,12 +10,12 @@ use crate::Declaration;
 use crate::declared::desired_state;
 use crate::managers::{FieldManager, last_manager};
 
-/// One field that is not as it was declared.
+/// One field that differs from its declaration.
 #[derive(Clone, Debug)]
 pub(crate) struct Difference {
-    /// The names of the fields that lead to it, without the items of lists.
+    /// The field names on its path, without list items.
     pub(crate) fields: Vec<String>,
-    /// The same for people: `spec.containers[name=web].image`.
+    /// Its path for display: `spec.containers[name=web].image`.
     pub(crate) location: String,
     /// The two values, with their secrets masked.
     pub(crate) declared: Option<Value>,
@@ -23,21 +24,21 @@ pub(crate) struct Difference {
     pub(crate) evidence: Evidence,
 }
 
-/// The longest a value is shown, in letters.
+/// Values are truncated to this length.
 const VALUE_CHARACTERS_MAX: usize = 60;
 
 fn short(value: &Value) -> String {
     part(&value.to_string(), 0)
 }
 
-/// Gives a part of a text, from a letter on.
+/// Returns an excerpt of a text that starts at a character index.
 fn part(text: &str, from: usize) -> String {
     let shown: String = text.chars().skip(from).take(VALUE_CHARACTERS_MAX).collect();
     let more = if text.chars().count() > from + VALUE_CHARACTERS_MAX { "…" } else { "" };
     format!("{}{shown}{more}", if from > 0 { "…" } else { "" })
 }
 
-/// Shows two values where they begin to differ.
+/// Returns excerpts of two values around their first difference.
 fn short_both(one: &Value, other: &Value) -> (String, String) {
     let (one, other) = (one.to_string(), other.to_string());
     let alike = one.chars().zip(other.chars()).take_while(|(a, b)| a == b).count();
@@ -68,7 +69,7 @@ impl Difference {
         }
     }
 
-    /// Says what differs, in words that fit a declaration or an earlier moment: `spec.replicas is 0, declared 3`.
+    /// Describes the difference: `spec.replicas is 0, declared 3`.
     pub(crate) fn sentence(&self, is_snapshot: bool) -> String {
         let (location, declared) = (&self.location, if is_snapshot { "before" } else { "declared" });
         match (&self.declared, &self.runs) {
@@ -83,7 +84,7 @@ impl Difference {
     }
 }
 
-/// Compares a running object with its declaration, given as it would be `stored`.
+/// Compares a running object with its declaration, whose normalized form is `stored`.
 pub(crate) fn differences(
     declaration: &Declaration,
     stored: &Value,
@@ -106,14 +107,14 @@ pub(crate) fn differences(
     if declaration.is_snapshot {
         return compare(stored, &|change, by| match by {
             Some(by) => !by.is_kubernetes(),
-            // What nobody wrote was given when the object was admitted; who takes away leaves no name.
+            // A field without a manager was set by admission. A removed field has no manager either.
             None => change.new.is_none() || !knows_writers || is_replicas(change),
         });
     }
     let is_declared = |change: &Change<'_>| declares(&declaration.object, &change.path);
     let declared = compare(declaration.merged.as_ref().unwrap_or(stored), &|change, _| is_declared(change));
-    // What nobody declared is drift where somebody added it; controllers complete objects all the time, and Argo CD
-    // knows its own by a label. Who scales to nothing leaves no name, either.
+    // An undeclared field is drift only if a user added it: controllers add fields all the time, and Argo CD
+    // adds its tracking label. Scaling to zero records no manager.
     let is_tracking =
         |change: &Change<'_>| change.path.last() == Some(&Step::Field("app.kubernetes.io/instance"));
     let added = compare(stored, &|change, by| {
@@ -122,7 +123,7 @@ pub(crate) fn differences(
     declared.into_iter().chain(added).collect()
 }
 
-/// Takes a map that was added apart into its fields, for each may have another writer.
+/// Splits an added map into one change per field, because each may have a different manager.
 fn split_added_map(change: Change<'_>) -> Vec<Change<'_>> {
     match (change.old, change.new) {
         (None, Some(Value::Map(added))) if !added.is_empty() => {
@@ -136,7 +137,8 @@ fn split_added_map(change: Change<'_>) -> Vec<Change<'_>> {
     }
 }
 
-/// Tells whether a declaration names a field. An item that is known by nothing belongs to a list that is declared whole.
+/// Returns whether a declaration sets a field. A list item without a key belongs to a list that is declared
+/// as a whole.
 fn declares(declared: &Value, path: &[Step<'_>]) -> bool {
     let Some((step, rest)) = path.split_first() else { return !declared.is_null() };
     match step {
@@ -152,8 +154,8 @@ fn is_replicas(change: &Change<'_>) -> bool {
     matches!(change.path.as_slice(), [Step::Field("spec"), Step::Field("replicas")])
 }
 
-/// Tells whether a field belongs to a controller whatever was declared: replicas that are scaled automatically, and
-/// authorities of certificates, which are filled in.
+/// Returns whether a controller manages a field regardless of the declaration: replicas under an HPA, and
+/// injected CA bundles.
 fn is_controller_managed(view: &View, object: &Value, change: &Change<'_>) -> bool {
     let is_target = |scaler: &Value| {
         let target = &scaler["spec"]["scaleTargetRef"];

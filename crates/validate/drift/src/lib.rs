@@ -1,13 +1,14 @@
-//! What was declared against what runs: which fields differ, who wrote them, and what weakens the cluster.
+//! Detects drift: which fields differ from their declaration, who changed them, and whether that weakens the
+//! cluster.
 //!
-//! A [`Declaration`] is an object as somebody wanted it: a manifest, what `kubectl apply` last sent, a Helm release's
-//! manifest, or the object as an earlier dump shows it. [`compare`] compares each with the object that runs.
+//! A [`Declaration`] is a manifest, a last-applied configuration, a Helm release's manifest, or an object
+//! from an earlier snapshot. [`compare()`] compares each with the running object.
 //!
-//! A declared manifest lacks the defaults, and writes amounts as people do. So it is first given the form in which an API
-//! server stores it, by one of our own, and by the cluster's own where the caller asks it ([`dry_run_requests`]).
+//! A manifest lacks defaults and may spell quantities differently, so it is first normalized by an in-memory
+//! API server. The caller may also supply the live server's result (see [`dry_run_requests`]).
 //!
 //! ```
-//! use drift::{Declaration, judge};
+//! use drift::{Declaration, compare};
 //! use object::{Time, value};
 //! use view::View;
 //!
@@ -16,11 +17,14 @@
 //! });
 //! let running = View::from_objects([config("debug")], Time::parse("2026-01-31T09:30:00Z").unwrap());
 //! let declared = Declaration::new(config("info"), "web.yaml");
-//! let found = judge(&[declared], &running);
+//! let found = compare(&[declared], &running);
 //! assert_eq!(found.findings[0].title, "data.level is \"debug\", declared \"info\"");
 //! ```
 //!
-//! This crate must never know where objects came from, or talk to a cluster.
+//! # Invariants
+//!
+//! - A declaration that was applied and never modified shows no drift, whichever server normalizes it.
+//! - This crate does no I/O, and does not know where objects come from.
 
 mod added;
 mod compare;

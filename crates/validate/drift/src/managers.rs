@@ -1,21 +1,21 @@
-//! Who wrote a field, as managed fields tell it.
+//! Finds the manager of a field in `metadata.managedFields`.
 
 use object::diff::Step;
 use object::{ObjectExt, Value, json};
 use schema::{Field, Form, KubernetesVersion, ListType, Schema, TypeRef, split_api_version};
 use std::fmt;
 
-/// Who wrote a field last.
+/// One entry of `managedFields`.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct FieldManager<'a> {
     manager: &'a str,
     time: &'a str,
-    /// Whether it applied the field, and so declared it.
+    /// Whether its operation is `Apply`.
     applies: bool,
 }
 
-/// How the names begin of programs by which people and pipelines write. All others are taken for controllers where
-/// nothing was declared.
+/// Name prefixes of the tools that users and pipelines use. For undeclared fields, all other managers count
+/// as controllers.
 const USER_TOOLS: [&str; 22] = [
     "Ansible",
     "argocd",
@@ -41,7 +41,7 @@ const USER_TOOLS: [&str; 22] = [
     "Terraform",
 ];
 
-/// Kubernetes's own programs: what they write is no change of anybody's.
+/// Kubernetes components, whose writes are never drift.
 const KUBERNETES_COMPONENTS: [&str; 8] = [
     "cloud-controller-manager",
     "cluster-autoscaler",
@@ -59,7 +59,7 @@ impl<'a> FieldManager<'a> {
         Self { manager: entry["manager"].str(), time: entry["time"].str(), applies }
     }
 
-    /// Tells whether somebody meant it: a person, a pipeline, or whoever applies a declaration of their own.
+    /// Returns whether the manager is a user, a pipeline, or any client that uses server-side apply.
     pub(crate) fn is_user(&self) -> bool {
         self.applies || self.manager == "oc" || USER_TOOLS.iter().any(|name| self.manager.starts_with(name))
     }
@@ -76,7 +76,7 @@ impl fmt::Display for FieldManager<'_> {
     }
 }
 
-/// Gives who wrote an object first, if its managed fields say so.
+/// Returns the earliest manager of an object.
 pub(crate) fn creator(object: &Value) -> Option<FieldManager<'_>> {
     let entries = object["metadata"]["managedFields"].items().iter();
     entries
@@ -85,20 +85,20 @@ pub(crate) fn creator(object: &Value) -> Option<FieldManager<'_>> {
         .map(FieldManager::of)
 }
 
-/// Gives who wrote a field of an object last, if its managed fields say so.
+/// Returns the latest manager of a field.
 pub(crate) fn last_manager<'a>(object: &'a Value, path: &[Step<'_>]) -> Option<FieldManager<'a>> {
     let (group, version) = split_api_version(object.api_version());
     let ty = Schema::for_version(KubernetesVersion::LATEST).type_for_kind(group, version, object.kind());
     let entries = object["metadata"]["managedFields"].items().iter();
     let owners = entries.filter(|entry| owns(&entry["fieldsV1"], ty, object, path));
-    // Times are written alike, so their texts compare as they do.
+    // The timestamps have one format, so they can be compared as text.
     owners.max_by_key(|entry| entry["time"].str()).map(FieldManager::of)
 }
 
-/// Follows a path through a set of fields and the object side by side.
+/// Returns whether a `fieldsV1` set includes a path of the object.
 fn owns(fields: &Value, ty: Option<TypeRef<'_>>, object: &Value, path: &[Step<'_>]) -> bool {
     let Some((step, rest)) = path.split_first() else { return true };
-    // Of what is written whole the set names nothing below; of other fields it names what is there.
+    // An empty set includes everything below an atomic value, and nothing below any other.
     if fields.is_empty() {
         return is_atomic(ty, object);
     }
@@ -124,7 +124,7 @@ fn owns(fields: &Value, ty: Option<TypeRef<'_>>, object: &Value, path: &[Step<'_
     }
 }
 
-/// Tells whether a value is replaced as a whole: what no schema describes is if it is a list.
+/// Returns whether a value is replaced as a whole. Without a schema, only lists are.
 fn is_atomic(ty: Option<TypeRef<'_>>, value: &Value) -> bool {
     match ty {
         Some(ty) if matches!(ty.form(), Form::List(_)) => ty.list_type() == ListType::Atomic,
@@ -167,7 +167,7 @@ mod tests {
             None,
         );
         check(&["spec", "other"], value!(1), None);
-        // Who wrote an empty map did not write what came into it.
+        // The manager of an empty map does not own fields that are added to it later.
         let emptied =
             |fields: Value| value!({"metadata": {"managedFields": [entry("a", "", fields)]}, "x": {"y": 1}});
         let change = diff::Change { path: vec![Step::Field("x"), Step::Field("y")], old: None, new: None };

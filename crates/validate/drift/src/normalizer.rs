@@ -1,5 +1,5 @@
-//! An API server of our own, which gives declared objects the form in which a cluster stores them: with defaults, with
-//! amounts written in one way, in the version in which the object is read.
+//! Converts declared objects to their stored form with an in-memory API server: with defaults, with canonical
+//! quantities, and in the API version of the running object.
 
 use apiserver::{
     AdmissionPlugin, Driver, MemoryDriver, PatchType, Request, Server, ServerOptions, was_stored,
@@ -15,7 +15,7 @@ use crate::declared::desired_state;
 
 const CRDS: &str = "customresourcedefinitions.apiextensions.k8s.io";
 
-/// A server that knows the kinds of a cluster and holds none of its objects.
+/// An API server that has the CRDs of a cluster, and none of its other objects.
 #[derive(Debug)]
 pub(crate) struct Normalizer {
     server: Server,
@@ -33,14 +33,14 @@ pub(crate) enum NormalizeError {
     NotConvertible { api_version: String },
 }
 
-/// Where the objects of a kind are found.
+/// The resource and scope of a kind.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct ResourceInfo {
     pub(crate) resource: GroupVersionResource,
     pub(crate) is_namespaced: bool,
 }
 
-/// Finds the kind of an object among those of Kubernetes and those that the cluster defines.
+/// Finds the resource of an object among the built-in kinds and the cluster's CRDs.
 pub(crate) fn resource_of(view: &View, object: &Value) -> Option<ResourceInfo> {
     let (group, version) = split_api_version(object.api_version());
     let schema = Schema::for_version(version_of(view));
@@ -56,16 +56,16 @@ pub(crate) fn resource_of(view: &View, object: &Value) -> Option<ResourceInfo> {
     Some(ResourceInfo { resource, is_namespaced: spec["scope"] == "Namespaced" })
 }
 
-/// Gives the release whose kinds and defaults hold for a cluster: the nearest to its own, or the latest if that is unknown.
+/// Returns the supported version nearest to the cluster's, or the latest if the cluster's is unknown.
 fn version_of(view: &View) -> KubernetesVersion {
     let version = ClusterVersion::of(view.kubernetes_version(), view.list("nodes"));
     version.map_or(KubernetesVersion::LATEST, ClusterVersion::nearest_supported)
 }
 
 impl Normalizer {
-    /// Makes a server with the version and the definitions of a cluster.
+    /// Creates a server with the version and the CRDs of a cluster.
     pub(crate) fn of(view: &View) -> Self {
-        // What admission adds depends on the cluster's other objects, and is nobody's wish.
+        // Fields that admission adds depend on other objects in the cluster, and are not declared.
         let options = ServerOptions {
             without_plugins: AdmissionPlugin::ALL.into_iter().collect(),
             ..ServerOptions::default()
@@ -80,17 +80,14 @@ impl Normalizer {
         Self { server, driver, namespaces: RefCell::default() }
     }
 
-    /// Gives an object that runs as a cluster holds it, should it come from a manifest that never was in one.
+    /// Normalizes a running object if it comes from a manifest and was never stored in a cluster.
     pub(crate) fn normalize_running<'a>(&self, running: &'a Value) -> Cow<'a, Value> {
         let normalize_running =
             (!was_stored(running)).then(|| self.server.restored(running.clone(), self.driver.now()));
         normalize_running.and_then(Result::ok).map_or(Cow::Borrowed(running), Cow::Owned)
     }
 
-    /// Gives a declared object as it would be stored, in the version of one that runs.
-    ///
-    /// # Errors
-    /// Why the server would refuse it.
+    /// Returns a declared object in its stored form, in the API version of the running one.
     pub(crate) fn stored(
         &self,
         declared: &Value,

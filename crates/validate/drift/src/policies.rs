@@ -1,24 +1,23 @@
-//! What guards a cluster, and which change makes it weaker.
+//! Classifies changes that weaken a policy or change a cluster-wide default.
 
 use object::{Quantity, Value};
 
 use crate::fields::Difference;
 
-/// Which change of a field makes a guard weaker.
+/// The kind of change to a field that weakens a policy.
 enum Weakening {
-    /// From an earlier one of these values to a later one; an absent value counts as the last.
+    /// A change to a later value in this list. An absent or unknown value ranks last.
     Later(&'static [&'static str]),
-    /// If something goes.
+    /// A removal.
     Less,
-    /// If something is added.
+    /// An addition.
     More,
-    /// A larger amount, or none.
+    /// An increase or removal of a quantity.
     Larger,
-    /// Any.
     Any,
 }
 
-/// Kind, field and what makes it weaker.
+/// The kind, the field and the weakening change of each policy.
 const GUARDS: [(&str, &[&str], Weakening); 13] = [
     ("LimitRange", &["spec", "limits"], Weakening::Any),
     ("MutatingWebhookConfiguration", &["webhooks", "failurePolicy"], Weakening::Later(&["Fail", "Ignore"])),
@@ -37,7 +36,7 @@ const GUARDS: [(&str, &[&str], Weakening); 13] = [
 
 const LEVELS: Weakening = Weakening::Later(&["restricted", "baseline", "privileged"]);
 
-/// Kinds and fields that say what holds where nobody says anything.
+/// The kinds and fields that select a cluster-wide default.
 const DEFAULTS: [(&str, &[&str]); 4] = [
     ("IngressClass", &["metadata", "annotations", "ingressclass.kubernetes.io/is-default-class"]),
     ("PriorityClass", &["globalDefault"]),
@@ -45,22 +44,22 @@ const DEFAULTS: [(&str, &[&str]); 4] = [
     ("VolumeSnapshotClass", &["metadata", "annotations", "snapshot.storage.kubernetes.io/is-default-class"]),
 ];
 
-/// Tells whether something is less guarded without an object of a kind.
+/// Returns whether deleting an object of this kind weakens the cluster.
 pub(crate) fn is_guard(kind: &str) -> bool {
     kind == "PodDisruptionBudget" || kind != "Namespace" && GUARDS.iter().any(|(of, ..)| *of == kind)
 }
 
-/// Tells whether a change makes a guard weaker.
+/// Returns whether a change weakens a policy.
 pub(crate) fn is_weaker(kind: &str, change: &Difference) -> bool {
     GUARDS.iter().any(|(of, field, weaker)| *of == kind && leads(field, change) && weaker.applies(change))
 }
 
-/// Tells whether a change is one of a default.
+/// Returns whether a change affects a cluster-wide default.
 pub(crate) fn is_default(kind: &str, change: &Difference) -> bool {
     DEFAULTS.iter().any(|(of, field)| *of == kind && leads(field, change))
 }
 
-/// Tells whether a change lies at a field, below it, or took the field away with what holds it.
+/// Returns whether a change is at a field, below it, or at one of its parents.
 fn leads(field: &[&str], change: &Difference) -> bool {
     field.iter().zip(&change.fields).all(|(wanted, name)| wanted == name)
 }

@@ -1,14 +1,14 @@
-//! Whether somebody may do more than was declared.
+//! Detects RBAC permissions that exceed their declaration.
 
 use object::{ObjectExt, Value};
 
-/// The kinds that give rights.
+/// The kinds that grant permissions.
 pub(crate) const KINDS: [&str; 4] = ["ClusterRole", "ClusterRoleBinding", "Role", "RoleBinding"];
 
-/// Says what may be done that the declaration does not allow, if anything.
+/// Describes one permission that the running object grants and the declared one does not, if there is any.
 pub(crate) fn widened(declared: &Value, running: &Value) -> Option<String> {
     match running.kind() {
-        // Its rules are collected from other roles.
+        // Its rules are aggregated from other ClusterRoles.
         "ClusterRole" if !running["aggregationRule"].is_null() => None,
         "ClusterRole" | "Role" => {
             running["rules"].items().iter().find_map(|rule| first_extra_permission(declared, rule))
@@ -29,7 +29,7 @@ pub(crate) fn widened(declared: &Value, running: &Value) -> Option<String> {
     }
 }
 
-/// Finds something that a rule allows and no rule of the declaration does.
+/// Describes the first permission of a rule that no declared rule grants.
 fn first_extra_permission(declared: &Value, rule: &Value) -> Option<String> {
     let all = |field: &str| -> Vec<String> {
         rule[field].items().iter().map(|item| item.str().to_owned()).collect()

@@ -1,4 +1,5 @@
-//! What every simulated part of a trial shares: the copy, its runs, and the comparison with a control run.
+//! Runs a simulated copy of a user's cluster, and compares it with a control run. Shared by `trial` and
+//! `rehearse`.
 
 mod release;
 
@@ -14,7 +15,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use view::View;
 
-/// How long manifests get to become pods.
+/// How long controllers get to create the pods of plain manifests.
 const BRING_UP: Duration = Duration::from_secs(300);
 /// The most names in one cell of a table.
 const NAMES_MAX: usize = 3;
@@ -31,18 +32,17 @@ const ESSENTIAL: [&str; 9] = [
     "statefulsets.apps",
 ];
 
-/// A controller manager that is Kubernetes's own and no model.
+/// The upstream kube-controller-manager, compiled to run in the simulator.
 pub struct RealControllerManager {
-    /// Its release, such as `1.36.3`.
+    /// Its version, such as `1.36.3`.
     pub release: String,
-    /// The program.
     pub program: Arc<dyn controlplane::Program>,
 }
 
-/// Gives the real controller manager of a release, if there is one.
+/// Returns the real kube-controller-manager of a version, if it is available.
 pub type ControllerManagerLookup<'a> = &'a dyn Fn(Release) -> Option<RealControllerManager>;
 
-/// A simulation did not run to its end.
+/// Why a simulation did not finish.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SimulationError {
     /// The scenario is invalid.
@@ -74,10 +74,7 @@ pub fn version_of(view: &View) -> (KubernetesVersion, Option<String>) {
     (simulated, note)
 }
 
-/// Returns a running copy of a cluster.
-///
-/// # Errors
-/// [`SimulationError`] if the input is manifests, and they could not be brought up.
+/// Returns a copy of a cluster with its workloads running.
 pub fn initial_state(view: &View, seed: u64) -> Result<InitialState, SimulationError> {
     start_workloads(InitialState::of(view, version_of(view).0).0, seed)
 }
@@ -106,10 +103,7 @@ pub fn run_scenario(
     run.result.broken_off.take().map_or(Ok(run), |reason| Err(SimulationError::Aborted { reason }))
 }
 
-/// Returns a copy after a run in which nothing is changed.
-///
-/// # Errors
-/// [`SimulationError`] if the run is aborted.
+/// Returns the state of a copy after a control run, in which no user changes anything.
 pub fn run_idle(state: &InitialState, length: Duration, seed: u64) -> Result<InitialState, SimulationError> {
     let scenario = ScenarioBuilder::new("control", "Nothing is changed").run_length(length);
     Ok(state.after(&run_scenario(state, scenario, &Settings::default(), seed, &RecordOptions::default())?))
@@ -146,7 +140,8 @@ pub fn is_about_assumed(state: &InitialState, finding: &Finding) -> bool {
     state.is_assumed(&finding.object.kind, &finding.object.namespace, &finding.object.name)
 }
 
-/// Gives what a finding is about: the objects that it names, and of pods their workloads, for pods come and go.
+/// Returns the objects that a finding names. Pods are replaced with their workloads, because pod names change
+/// between runs.
 pub fn affected_objects(view: &View, finding: &Finding) -> BTreeSet<ObjectRef> {
     let named = finding.affected.iter().chain([&finding.object]).chain(&finding.owner);
     let lasting = named.map(|object| {

@@ -1,22 +1,19 @@
-//! A release of Kubernetes, by its minor or by its patch, too.
+//! A Kubernetes version with an optional patch number.
 
 use schema::{KubernetesVersion, VersionError};
 use std::fmt;
 
-/// A release as people name it: `1.36`, `1.36.3`.
+/// A version such as `1.36` or `1.36.3`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Release {
-    /// The minor release.
     pub minor: KubernetesVersion,
-    /// The patch, if it matters.
+    /// `None` matches any patch version.
     pub patch: Option<u32>,
 }
 
 impl Release {
-    /// Parses `1.36`, `1.36.3` and what vendors make of them, such as `v1.36.3-gke.100`.
-    ///
-    /// # Errors
-    /// When it is no version, or none that can be simulated.
+    /// Parses `1.36`, `1.36.3` and vendor forms such as `v1.36.3-gke.100`. Fails for versions that cannot be
+    /// simulated.
     pub fn parse(text: &str) -> Result<Self, VersionError> {
         let minor = KubernetesVersion::parse(text)?;
         let patch = text.splitn(3, '.').nth(2).unwrap_or_default();
@@ -24,7 +21,7 @@ impl Release {
         Ok(Self { minor, patch: digits.parse().ok() })
     }
 
-    /// Tells whether a program that says `version` of itself is of this release.
+    /// Returns whether the version that a component reports matches this one.
     pub fn is(self, version: &str) -> bool {
         let other = Self::parse(version);
         other.is_ok_and(|other| {

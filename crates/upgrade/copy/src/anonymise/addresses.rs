@@ -1,13 +1,12 @@
-//! IP addresses under a key: who lay in one network does so afterwards, and private addresses stay private
-//! (Xu, Fan, Ammar, Moon: Prefix-preserving IP address anonymization, 2002).
+//! Prefix-preserving anonymization of IP addresses: addresses in one subnet stay in one subnet, and private
+//! addresses stay private (Xu, Fan, Ammar, Moon: Prefix-preserving IP address anonymization, 2002).
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
-/// No address is written longer, so no more of a text is looked at.
+/// The maximum length of an address in text.
 const ADDRESS_BYTES_MAX: usize = 45;
 
-/// Gives the length of an address at the beginning of a text, with its network's length behind a slash. In names of nodes its
-/// numbers have lines between them.
+/// Returns the length of the address or CIDR at the start of a text. Node names write addresses with dashes.
 pub(super) fn length(text: &str) -> Option<usize> {
     let end = |is_part: fn(u8) -> bool| {
         text.bytes().take(ADDRESS_BYTES_MAX).take_while(|byte| is_part(*byte)).count()
@@ -23,7 +22,7 @@ pub(super) fn length(text: &str) -> Option<usize> {
         (address.matches('-').count() == 3 && address.replace('-', ".").parse::<Ipv4Addr>().is_ok())
             .then_some(address.len())
     };
-    // A port behind it is none of it.
+    // A trailing port is not part of the address.
     let long = || {
         (2..=long).rev().find(|at| {
             text[..*at].contains("::") && text[..*at].parse::<Ipv6Addr>().is_ok()
@@ -38,7 +37,8 @@ pub(super) fn length(text: &str) -> Option<usize> {
     Some(address + network)
 }
 
-/// Gives an address as it is under a key, in the same form; `bit` decides a bit by those before it.
+/// Returns the anonymized address in the same notation. `bit` decides from the preceding bits whether to flip
+/// a bit.
 pub(super) fn replace(text: &str, bit: &dyn Fn(&[u8]) -> bool) -> String {
     let (address, network) =
         text.split_once('/').map_or((text, None), |(address, network)| (address, Some(network)));
@@ -53,7 +53,7 @@ pub(super) fn replace(text: &str, bit: &dyn Fn(&[u8]) -> bool) -> String {
     };
     let mut new = value;
     for at in kept..network_bits {
-        // What stands behind decides nothing, so the same beginning gives the same beginning.
+        // Later bits have no influence, so equal prefixes map to equal prefixes.
         let before = if at == 0 { 0 } else { value >> (128 - at) << (128 - at) };
         let mut known = before.to_be_bytes().to_vec();
         known.push(at as u8);
@@ -70,7 +70,7 @@ pub(super) fn replace(text: &str, bit: &dyn Fn(&[u8]) -> bool) -> String {
     network.map_or(new.clone(), |network| format!("{new}/{network}"))
 }
 
-/// Gives how many bits say which kind of address it is.
+/// Returns the number of leading bits that identify the kind of address, and are kept.
 fn well_known(address: Ipv4Addr) -> u32 {
     match address.octets() {
         [127 | 0 | 255, ..] => 32,

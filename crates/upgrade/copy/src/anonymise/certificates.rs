@@ -1,16 +1,15 @@
-//! Certificates of the same shape, for other names.
+//! Replaces certificates with self-signed ones for the anonymized names.
 
 use rcgen::{BasicConstraints, CertificateParams, DistinguishedName, DnType, IsCa, KeyPair, SanType};
 use std::net::IpAddr;
 use x509_cert::der::{Decode, asn1::OctetString};
 use x509_cert::ext::pkix::{BasicConstraints as Constraints, SubjectAltName, name::GeneralName};
 
-/// With what a certificate begins in PEM.
 pub(super) const BEGIN: &str = "-----BEGIN CERTIFICATE-----";
 const END: &str = "-----END CERTIFICATE-----";
 
-/// Gives a text in which each certificate is one that we made: for other names, valid for as long. Nothing if one of them is
-/// none.
+/// Replaces each PEM certificate in a text with one for the renamed SANs and the same validity period.
+/// Returns `None` if one cannot be parsed.
 pub(super) fn renew(text: &str, rename: &mut dyn FnMut(&str) -> String) -> Option<String> {
     let (mut new, mut rest) = (String::new(), text);
     while let Some(begin) = rest.find(BEGIN) {

@@ -1,8 +1,9 @@
-//! A copy without anybody's names: every word that is not Kubernetes's own gets a pseudonym, the same wherever it stands, so that
-//! all references hold.
+//! Anonymizes a copy. Every word that is not Kubernetes vocabulary gets one pseudonym everywhere, so
+//! references stay valid.
 //!
-//! Nothing is looked for that would have to go: what is not known to be harmless goes. Words that stand where people name
-//! things go everywhere, also in texts; of the other words in texts, those stay that Kubernetes's own documents use.
+//! This works by allowlist: a word is replaced unless it is known to be harmless. A word that occurs in a
+//! name is replaced everywhere, including free text. Other words in free text are kept if Kubernetes's API
+//! documentation uses them.
 
 mod addresses;
 mod certificates;
@@ -22,9 +23,9 @@ use text::{Token, tokens};
 use view::View;
 use vocabulary::Vocabulary;
 
-/// Texts lie in each other no deeper than this.
+/// The maximum nesting depth of encodings.
 const DEPTH_MAX: usize = 6;
-/// Fields in which people name things, or write what is theirs.
+/// Fields that contain user-chosen names or values.
 const NAMING: &[&str] = &[
     "accountName",
     "bucket",
@@ -55,34 +56,34 @@ const NAMING: &[&str] = &[
     "volumeHandle",
     "volumeName",
 ];
-/// Maps whose keys and values people choose.
+/// Maps whose keys and values are user-chosen.
 const CHOSEN: &[&str] = &["labels", "matchLabels", "nodeSelector", "selector"];
-/// Fields of Kubernetes's own words, such as `CrashLoopBackOff`.
+/// Fields that contain Kubernetes constants, such as `CrashLoopBackOff`.
 const OWN_WORDS: &[&str] = &["phase", "reason", "type"];
-/// Fields whose texts may be amounts of any length: memory in bytes, and revisions.
+/// Fields whose strings may be numbers of any length, such as bytes of memory and resource versions.
 const AMOUNTS: &[&str] = &["cpu", "ephemeral-storage", "memory", "resourceVersion", "sizeLimit", "storage"];
 /// The validation rules of CRDs, which pseudonyms would not satisfy.
 const RULES_OF_TEXTS: &[&str] = &["pattern", "x-kubernetes-validations"];
 
-/// A copy without names.
+/// An anonymized copy.
 #[derive(Clone, Debug, Default)]
 pub struct Anonymised {
-    /// The objects, with their resources.
     pub objects: Vec<(GroupResource, Value)>,
-    /// What the copy says of itself.
+    /// The anonymized metadata of the copy.
     pub record: Record,
     /// How many words have a pseudonym.
     pub replaced: usize,
-    /// Names of objects in which every word is Kubernetes's own, so that they stay.
+    /// The object names that are unchanged, because they consist of Kubernetes vocabulary.
     pub kept_names: Vec<String>,
     /// How many `pattern` and `x-kubernetes-validations` fields were removed from CRDs.
     pub dropped_rules: usize,
-    /// Words that should have gone and are still there: there must be none.
+    /// Words that should have been replaced but still occur. The copy must not be written unless this is
+    /// empty.
     pub leaked: Vec<String>,
 }
 
-/// Gives a copy without names. The same key gives the same pseudonyms; `known` are words that stay beside Kubernetes's own,
-/// such as the groups and gates that checks know.
+/// Anonymizes a copy. The same key yields the same pseudonyms. `known` lists further words to keep, such as
+/// the API groups and feature gates that checks rely on.
 pub fn anonymise<'a>(
     view: &View,
     record: &Record,
@@ -130,10 +131,7 @@ pub fn anonymise<'a>(
     new
 }
 
-/// Gives a key that nobody can know.
-///
-/// # Panics
-/// When the system has no randomness.
+/// Returns a random key. Panics if the operating system provides no randomness.
 pub fn random_key() -> Vec<u8> {
     let mut key = vec![0; 32];
     SystemRandom::new().fill(&mut key).expect("the system gives random bytes");
@@ -143,34 +141,34 @@ pub fn random_key() -> Vec<u8> {
 /// The words of a copy.
 #[derive(Default)]
 struct CollectedWords {
-    /// All of them, in small letters.
+    /// All candidates for a pseudonym, in lowercase.
     words: BTreeSet<String>,
-    /// Those that stand where people name things.
+    /// The words that occur in names.
     named: BTreeSet<String>,
-    /// Those that stand where Kubernetes's own words do; of people's names they are none.
+    /// The words that occur in fields of Kubernetes constants.
     own: BTreeSet<String>,
 }
 
-/// What is done with words.
+/// The first pass collects the words, and the second replaces them.
 enum Pass<'a> {
     Collect(&'a mut CollectedWords),
     Replace(&'a Pseudonyms),
 }
 
-/// Where a text stands.
+/// The kind of field in which a string occurs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 enum TextRole {
-    /// Where people name things.
+    /// A user-chosen name.
     Name,
     Text,
-    /// Where a single word is Kubernetes's own.
+    /// A field in which a single word is a Kubernetes constant.
     OwnWord,
 }
 
-/// What is known about the surroundings of a value.
+/// Properties that a value inherits from the fields around it.
 #[derive(Clone, Copy, Default)]
 struct FieldContext {
-    /// People chose the keys and the values, as in labels.
+    /// Users choose the keys and values, as in labels.
     is_chosen: bool,
     /// Kubernetes does not define these fields, so their names say nothing about their values.
     is_free: bool,
@@ -182,7 +180,7 @@ struct Walker<'a> {
     dropped_rules: usize,
     vocabulary: &'a Vocabulary,
     words: Pass<'a>,
-    /// Most texts come often.
+    /// Most strings occur many times.
     cache: HashMap<(String, TextRole), String>,
 }
 
@@ -209,7 +207,7 @@ impl Walker<'_> {
         object.entries().map(part).collect()
     }
 
-    /// Goes through a value that stands in a field.
+    /// Processes the value of a field.
     fn value(&mut self, value: &Value, field: &str, context: FieldContext) -> Value {
         match value {
             Value::Str(text)
@@ -266,14 +264,14 @@ impl Walker<'_> {
         new
     }
 
-    /// Opens what is encoded or compressed.
+    /// Processes a string, including any base64, gzip, JSON or PEM content.
     fn deep(&mut self, text: &str, role: TextRole, depth: usize) -> String {
         if depth > 0
             && let Some(new) = decode(text).and_then(|bytes| self.bytes(&bytes, role, depth - 1))
         {
             return Base64::encode_string(&new);
         }
-        // Within JSON it is known who names things.
+        // The field names of embedded JSON show which values are names.
         if text.starts_with(['{', '['])
             && let Ok(value) = json::parse(text.as_bytes())
         {
@@ -335,7 +333,7 @@ impl Walker<'_> {
         new
     }
 
-    /// Goes through what a copy says of itself.
+    /// Processes the metadata of the copy.
     fn record(&mut self, record: &Record) -> Record {
         let mut new = record.clone();
         new.secrets = false;
@@ -365,12 +363,12 @@ impl Walker<'_> {
     }
 }
 
-/// Tells a field that holds an amount, also as quotas name it: `requests.memory`.
+/// Returns whether a field holds a quantity, also in the form that quotas use: `requests.memory`.
 fn is_amount(field: &str) -> bool {
     AMOUNTS.contains(&field.rsplit('.').next().unwrap_or_default())
 }
 
-/// Looks for words that have a pseudonym and still stand somewhere, decoded or not.
+/// Returns the words that have a pseudonym and still occur, in plain or encoded form.
 fn leaks(new: &Anonymised, pseudonyms: &Pseudonyms) -> Vec<String> {
     let mut leaked = BTreeSet::new();
     let mut look = |text: &str| {
@@ -387,7 +385,7 @@ fn leaks(new: &Anonymised, pseudonyms: &Pseudonyms) -> Vec<String> {
     leaked.into_iter().collect()
 }
 
-/// Gives every text of a value, and what is encoded or compressed in it.
+/// Visits every key and string of a value, and their decoded and decompressed content.
 fn every_text(value: &Value, look: &mut dyn FnMut(&str)) {
     fn visit(bytes: &[u8], depth: usize, look: &mut dyn FnMut(&str)) {
         if let Some(unpacked) = gunzip(bytes).filter(|_| depth > 0) {

@@ -1,4 +1,4 @@
-//! Words under a key.
+//! Derives pseudonyms from a key with HMAC-SHA256.
 
 use super::vocabulary::Vocabulary;
 use super::{CollectedWords, addresses};
@@ -9,12 +9,13 @@ use std::collections::{BTreeSet, HashMap, HashSet};
 /// The pseudonyms of a copy.
 pub(super) struct Pseudonyms {
     key: hmac::Key,
-    /// By word, both in small letters.
+    /// Maps each word to its pseudonym, both in lowercase.
     words: HashMap<String, String>,
 }
 
 impl Pseudonyms {
-    /// Gives each word its pseudonym that may not stay: those that name things, and those that Kubernetes's documents do not use.
+    /// Assigns a pseudonym to each word that occurs in a name, or that Kubernetes's documentation does not
+    /// use.
     pub(super) fn new(key: &[u8], vocabulary: &Vocabulary, collected: &CollectedWords) -> Self {
         let CollectedWords { words, named, own } = collected;
         let key = hmac::Key::new(hmac::HMAC_SHA256, key);
@@ -25,7 +26,7 @@ impl Pseudonyms {
         for word in all.into_iter().filter(|word| named.contains(*word) || !may_stay(word)) {
             let is_free =
                 |new: &String| !taken.contains(new) && !vocabulary.is_own(new) && !vocabulary.is_common(new);
-            // Of two letters there may be too few; then one that means something here has to do.
+            // Very short words may have no unused pseudonym left; a collision is then accepted.
             let mut tries = (0..TRIES_MAX).map(|count| pseudonyms.candidate(word, count));
             let new = tries.find(is_free).unwrap_or_else(|| pseudonyms.candidate(word, TRIES_MAX));
             taken.insert(new.clone());
@@ -34,7 +35,7 @@ impl Pseudonyms {
         pseudonyms
     }
 
-    /// Gives a word of the same length and form: digits for digits, and of hexadecimal digits such ones.
+    /// Returns a word of the same length and shape: digits stay digits, and hexadecimal stays hexadecimal.
     fn candidate(&self, word: &str, count: u32) -> String {
         let mut context = hmac::Context::with_key(&self.key);
         context.update(b"word");
@@ -60,7 +61,7 @@ impl Pseudonyms {
         new
     }
 
-    /// Gives what stands for a word, in its letters' size.
+    /// Returns the pseudonym with the capitalization of the word, or the word itself if it has none.
     pub(super) fn word<'w>(&self, word: &'w str) -> Cow<'w, str> {
         let Some(new) = self.words.get(&word.to_lowercase()) else { return Cow::Borrowed(word) };
         if !word.contains(char::is_uppercase) {
@@ -73,25 +74,23 @@ impl Pseudonyms {
         Cow::Owned(sized.collect())
     }
 
-    /// Gives what stands for an address.
     pub(super) fn address(&self, address: &str) -> String {
         addresses::replace(address, &|known| hmac::sign(&self.key, known).as_ref()[0] & 1 == 1)
     }
 
-    /// Tells whether a word may stand nowhere any more.
+    /// Returns whether an occurrence of a word in the output is a leak.
     pub(super) fn is_replaced(&self, word: &str) -> bool {
         word.len() >= DISTINCTIVE_BYTES_MIN && self.words.contains_key(&word.to_lowercase())
     }
 
-    /// Gives how many words have a pseudonym.
     pub(super) fn len(&self) -> usize {
         self.words.len()
     }
 }
 
-/// So many pseudonyms are tried for a word.
+/// The maximum number of candidates for one word.
 const TRIES_MAX: u32 = 100;
-/// Shorter words are not taken for hexadecimal numbers.
+/// Shorter words are not treated as hexadecimal numbers.
 const HEX_BYTES_MIN: usize = 8;
-/// Shorter words come about by chance.
+/// Shorter words may occur by coincidence, so they do not count as leaks.
 const DISTINCTIVE_BYTES_MIN: usize = 4;

@@ -1,27 +1,25 @@
-//! A text in parts: words, addresses, and what says nothing about anybody.
+//! Splits text into words, IP addresses, and parts that identify nothing.
 
 use super::addresses;
 
-/// A part of a text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Token<'t> {
-    /// Letters and digits between other characters.
+    /// A run of alphanumeric characters, a UID, or a long grouped number.
     Word(&'t str),
-    /// An IP address, with the length of its network if it has one.
+    /// An IP address or a CIDR.
     Address(&'t str),
     /// Anything else: punctuation, times, amounts, versions.
     Verbatim(&'t str),
 }
 
-/// So many digits in a row are an amount or a port; more may be somebody's number.
+/// Numbers up to this length are quantities or ports. Longer ones may be account or telephone numbers.
 const DIGITS_MAX: usize = 8;
-/// The units of amounts and times, which stand behind digits.
+/// The unit suffixes of quantities and durations.
 const UNITS: &[&str] = &[
     "d", "e", "ei", "g", "gi", "h", "k", "ki", "m", "mi", "ms", "n", "ns", "p", "pi", "s", "t", "ti", "u",
     "us",
 ];
 
-/// Takes a text apart.
 pub(super) fn tokens(text: &str) -> impl Iterator<Item = Token<'_>> {
     let mut rest = text;
     std::iter::from_fn(move || {
@@ -32,14 +30,14 @@ pub(super) fn tokens(text: &str) -> impl Iterator<Item = Token<'_>> {
     })
 }
 
-/// Gives the part with which a text begins, and its length. It begins where a word may.
+/// Returns the first token of a text, and its length. The text must start at a word boundary.
 fn next(text: &str, first: char) -> (Token<'_>, usize) {
     if !first.is_alphanumeric() {
         if let Some(length) = addresses::length(text) {
             return (Token::Address(&text[..length]), length);
         }
         let length = text.find(char::is_alphanumeric).unwrap_or(text.len());
-        // `::1` begins with what is no letter.
+        // An address such as `::1` may start with a colon.
         let begin = first.len_utf8();
         let length = text[begin..length].find(':').map_or(length, |at| begin + at);
         return (Token::Verbatim(&text[..length]), length);
@@ -58,7 +56,7 @@ fn next(text: &str, first: char) -> (Token<'_>, usize) {
     (if is_harmless(word) { Token::Verbatim(word) } else { Token::Word(word) }, length)
 }
 
-/// Gives the length of a time as in `2026-02-01T12:00:00Z` at the beginning of a text.
+/// Returns the length of a leading timestamp such as `2026-02-01T12:00:00Z`.
 fn time(text: &str) -> Option<usize> {
     let form = b"dddd-dd-ddTdd:dd:dd";
     let bytes = text.as_bytes();
@@ -70,7 +68,8 @@ fn time(text: &str) -> Option<usize> {
     is_time.then(|| end(form.len())).map(|at| if bytes.get(at) == Some(&b'Z') { at + 1 } else { at })
 }
 
-/// Gives the length of a uid: its groups by themselves are so short that each of them would come about again.
+/// Returns the length of a leading UID. It is one word, because its groups are so short that they would recur
+/// by coincidence.
 fn uid(text: &str) -> Option<usize> {
     let form = b"xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
     let fits = |(byte, form): (&u8, &u8)| if *form == b'x' { byte.is_ascii_hexdigit() } else { byte == form };
@@ -78,10 +77,10 @@ fn uid(text: &str) -> Option<usize> {
     (is_uid && !text[form.len()..].starts_with(char::is_alphanumeric)).then_some(form.len())
 }
 
-/// Gives the length of a number in groups, as those of telephones and cards are written.
+/// Returns the length of a leading number in groups, such as a telephone or card number.
 fn number(text: &str) -> Option<usize> {
     let length = text.find(|c: char| !c.is_ascii_digit() && !matches!(c, ' ' | '-')).unwrap_or(text.len());
-    // Digits before letters belong to these.
+    // Digits that are followed by letters belong to the next word.
     let is_cut = text[length..].starts_with(char::is_alphanumeric);
     let length = if is_cut { text[..length].rfind([' ', '-'])? } else { length };
     let number = text[..length].trim_end_matches([' ', '-']);
@@ -89,7 +88,7 @@ fn number(text: &str) -> Option<usize> {
     (digits > DIGITS_MAX && number.split([' ', '-']).count() > 2).then_some(number.len())
 }
 
-/// Tells a word that is nobody's: single letters, short numbers, amounts with units, versions.
+/// Returns whether a word identifies nothing: a single character, a short number, a quantity or a version.
 fn is_harmless(word: &str) -> bool {
     let digits = word.bytes().take_while(u8::is_ascii_digit).count();
     let rest = &word[digits..];
@@ -98,7 +97,7 @@ fn is_harmless(word: &str) -> bool {
     }
     let lowercase = rest.to_lowercase();
     if digits > 0 {
-        // `1h30m` is an amount, too.
+        // This also accepts durations such as `1h30m`.
         return lowercase
             .split(|c: char| c.is_ascii_digit())
             .all(|unit| unit.is_empty() || UNITS.contains(&unit));

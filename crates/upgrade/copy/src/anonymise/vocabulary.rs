@@ -1,11 +1,12 @@
-//! The words that tell nothing of anybody: those of Kubernetes's API, which stay everywhere, and those of its documents.
+//! The allowlist: words of the Kubernetes API, which are kept everywhere, and words of its documentation,
+//! which are kept in free text.
 
 use object::{ObjectExt, Value};
 use schema::{Form, KubernetesVersion, Schema, TypeRef};
 use std::collections::{BTreeSet, HashSet};
 use view::View;
 
-/// Words of Kubernetes and of the systems around it that its API does not name.
+/// Words of Kubernetes and its ecosystem that do not occur in the API schema.
 const OWN: &str = "addon admin agent all amazonaws amd64 api apiserver app arch arm64 auth authenticated authorization azure ca canary \
     catch cgroup client cloud cluster cni com component conf config containerd control controller core coredns cpu cri crt csi daemon \
     debian default dns docker edit election etcd etcdctl eth0 example exempt exporter extension false fast feature gates github global \
@@ -15,19 +16,18 @@ const OWN: &str = "addon admin agent all amazonaws amd64 api apiserver app arch 
     scheduler server slow ssl standard static storage svc sys system systemd tcp template test tls token true ubuntu udp uid unauthenticated unix \
     degraded healthy progressing stalled synced unhealthy usr var view webhook worker workload x86 yaml json yml zone";
 
-/// Images that everybody may pull: a copy with others could not run.
+/// The names of public images, which must be kept so that the copy can run.
 const IMAGES: &str = "alpine busybox cassandra consul couchdb elasticsearch envoyproxy fluent fluentd golang grafana haproxy httpd influxdb \
     kafka kibana logstash mariadb memcached mongo mysql nats nginx openjdk perl php postgres prometheus python rabbitmq redis ruby \
     traefik vault zookeeper";
 
-/// What may stay.
 pub(super) struct Vocabulary {
     own: HashSet<String>,
     common: HashSet<String>,
 }
 
 impl Vocabulary {
-    /// Gathers the words of the API, of the roles that every cluster has, and of what is known beside them.
+    /// Collects the words of the API schema, of the default ClusterRoles, and of `known`.
     pub(super) fn new<'a>(view: &View, known: impl IntoIterator<Item = &'a str>) -> Self {
         let mut own = HashSet::new();
         let mut common = HashSet::new();
@@ -60,7 +60,7 @@ impl Vocabulary {
         {
             add(&mut own, role.name());
         }
-        // Labels and annotations of Kubernetes's own domains are known to its programs.
+        // Kubernetes components rely on the labels and annotations in its own domains.
         for (_, object) in view.snapshot().iter() {
             let metadata = &object["metadata"];
             let keys = metadata["labels"]
@@ -73,7 +73,7 @@ impl Vocabulary {
             };
             keys.filter(is_known).for_each(|key| add(&mut own, key));
         }
-        // Of products that are known, their fields are, too.
+        // The field names of the CRDs of known products are public too.
         for definition in view.list("customresourcedefinitions.apiextensions.k8s.io") {
             if products.contains(definition["spec"]["group"].str()) {
                 add(&mut own, definition.name());
@@ -86,7 +86,7 @@ impl Vocabulary {
         Self { own, common }
     }
 
-    /// Tells a word that stays wherever it stands; it comes in small letters.
+    /// Returns whether a lowercase word is kept everywhere.
     pub(super) fn is_own(&self, word: &str) -> bool {
         self.own.contains(word)
     }
@@ -101,7 +101,7 @@ impl Vocabulary {
         tokens.all(|part| part.len() > 1 && (self.is_own(&part) || self.is_common(&part)))
     }
 
-    /// Tells a word that may stay in texts.
+    /// Returns whether a lowercase word is kept in free text.
     pub(super) fn is_common(&self, word: &str) -> bool {
         self.common.contains(word)
     }
@@ -113,7 +113,7 @@ fn add(words: &mut HashSet<String>, text: &str) {
     words.extend(tokens.map(str::to_lowercase));
 }
 
-/// Adds the fields of a type, of all types in it, their values as far as they are listed, and what is said of them.
+/// Adds the field names, enum values and descriptions of a type and of all types in it.
 fn add_type(
     ty: TypeRef<'_>,
     schema: &Schema,
@@ -140,7 +140,7 @@ fn add_type(
     }
 }
 
-/// Adds the fields and values of a schema of custom resources.
+/// Adds the field names and enum values of a CRD's schema.
 fn add_schema(schema: &Value, own: &mut HashSet<String>) {
     for (field, value) in schema.entries() {
         match field.as_str() {

@@ -1,4 +1,4 @@
-//! The data of claims: copied by the team's own commands, and compared.
+//! Copies the data of PVCs with the user's commands, and verifies the result.
 
 use document::{Document, Node, Read};
 use host::process::Child;
@@ -7,34 +7,32 @@ use std::io;
 use std::process::{Command, ExitStatus, Stdio};
 use std::time::{Duration, Instant};
 
-/// The kind of such a document.
 const KIND: &str = "Data";
 
-/// How long the commands of one claim may take, unless it has a `timeout`.
+/// The default of a PVC's `timeout`.
 const TIMEOUT: Duration = Duration::from_hours(24);
 
-/// The signal that ends who writes to nobody.
 const SIGPIPE: i32 = 13;
 
-/// How data come into a copy.
+/// A document of kind `Data`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct DataPlan {
-    /// The claims, in the order in which they are filled.
+    /// The PVCs, in the order in which they are copied.
     pub claims: Vec<VolumeCopy>,
 }
 
-/// How the data of one claim come into a copy.
+/// The commands that copy the data of one PVC.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct VolumeCopy {
-    /// The claim, as in `shop/data-db-0`.
+    /// The PVC, such as `shop/data-db-0`.
     pub name: String,
-    /// Writes the data of the cluster that was copied.
+    /// Writes the source cluster's data to stdout.
     dump: String,
-    /// Makes them harmless, if anything has to.
+    /// Filters sensitive data between `dump` and `load`.
     mask: Option<String>,
-    /// Reads them into the copy.
+    /// Reads the data from stdin into the target cluster.
     load: String,
-    /// Count and sum, in the cluster that was copied and in the copy: both must say the same.
+    /// Commands for the source and the target that print a count or checksum. Their output must be equal.
     check: [String; 2],
     /// The time limit for copying, and for each check.
     timeout: Duration,
@@ -64,10 +62,7 @@ impl DataError {
 }
 
 impl DataPlan {
-    /// Reads a file; `file` is what messages call it.
-    ///
-    /// # Errors
-    /// With the place of what is wrong.
+    /// Parses a document. `file` is its name in error messages.
     pub fn parse(file: &str, text: &str) -> Read<Self> {
         let (document, value) = Document::parse(file, text)?;
         let mut fields = document.root(&value).fields()?;
@@ -101,7 +96,7 @@ fn read(node: &Node<'_>) -> Read<VolumeCopy> {
 }
 
 impl VolumeCopy {
-    /// Copies the data, and gives what both clusters say of them.
+    /// Copies the data, and returns the output on which both check commands agree.
     pub(super) fn copy(&self, config: &ClientConfig) -> Result<String, DataError> {
         let steps = [
             Some(("dump", &self.dump)),
@@ -152,7 +147,7 @@ impl VolumeCopy {
         }
     }
 
-    /// Makes a command that finds out what it is about in its environment.
+    /// Returns a shell command with `NAMESPACE`, `CLAIM` and `CONTEXT` in its environment.
     fn shell(&self, command: &str, config: &ClientConfig) -> Command {
         let (namespace, claim) = self.name.split_once('/').unwrap_or_default();
         let mut shell = Command::new("/bin/sh");

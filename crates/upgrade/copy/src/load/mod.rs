@@ -1,8 +1,9 @@
-//! Loading a copy into another cluster, whose controllers run.
+//! Loads a copy into another cluster whose controllers are running.
 //!
-//! First everything is created, without owners: pods before the ReplicaSets and StatefulSets that adopt them, so that no
-//! controller makes others. Then owners that nobody adopts for get their new uids, and custom resources their status. What
-//! calls a Service comes last, once somebody answers there.
+//! Objects are first created without owner references. Pods come before the ReplicaSets and StatefulSets that
+//! adopt them, so that no controller creates duplicates. Other owner references are then restored with the
+//! new UIDs, along with the status of custom resources. Webhooks and APIServices come last, and only if their
+//! Services have ready endpoints.
 
 mod data;
 mod objects;
@@ -22,62 +23,59 @@ use std::ops::ControlFlow;
 use std::time::Duration;
 use view::View;
 
-/// How many objects are created at the same time.
+/// The maximum number of concurrent writes.
 const CONCURRENCY: usize = 16;
-/// A request that may succeed another time is made again so often.
+/// Each write is attempted up to five times.
 const RETRY: Retry = Retry::transient(4);
-/// The pause before that, and between two looks at what is waited for.
+/// The polling interval while waiting for CRDs and workloads.
 const POLL: Duration = Duration::from_secs(1);
-/// Who adopts what they select, so that nobody need give them their owner.
+/// The kinds that adopt objects by selector, so their owner references need not be restored.
 const ADOPTERS: [&str; 4] = ["ReplicaSet", "StatefulSet", "Deployment", "ReplicationController"];
 
-/// Is told what is done next.
+/// A callback that receives a description of the next phase.
 pub type Progress<'a> = &'a dyn Fn(&str);
 
-/// What became of a copy.
+/// The result of loading a copy.
 #[derive(Debug, Default)]
 pub struct LoadResult {
     /// How many objects were created, by resource.
     pub created: BTreeMap<String, usize>,
-    /// How many were there already, by resource; they are as they were.
+    /// How many objects already existed, by resource. They were not modified.
     pub existing: BTreeMap<String, usize>,
-    /// How many were left out, by the reason.
+    /// How many objects were skipped, by reason.
     pub skipped: BTreeMap<&'static str, usize>,
-    /// What the cluster refused, and why.
+    /// One message for each object that could not be created or patched.
     pub refused: Vec<String>,
-    /// How the workloads are doing.
     pub readiness: Readiness,
     /// The Secrets that were created with a placeholder instead of a value.
     pub redacted_secrets: Vec<report::ObjectRef>,
-    /// What came of the data of each claim.
+    /// For each PVC, the output of its check commands, or the error.
     pub data: Vec<(String, Result<String, DataError>)>,
 }
 
-/// A copy cannot be loaded.
+/// Why loading did not start.
 #[derive(Debug, thiserror::Error)]
 pub enum LoadError {
-    /// The cluster cannot be reached.
     #[error(transparent)]
     Open(#[from] OpenError),
-    /// Nobody knows which cluster it is.
+    /// The copy has no UID for `kube-system`, which identifies a cluster.
     #[error(
         "the copy does not say which cluster it is of, for it lacks the namespace kube-system: take one without --namespace"
     )]
     UnknownSource,
-    /// Nobody knows which cluster the other is.
+    /// The UID of the target's `kube-system` could not be read.
     #[error(
         "whether this is another cluster is told by its namespace kube-system, which could not be read: {0}"
     )]
     UnknownTarget(#[source] Box<RequestError>),
-    /// It is the cluster that was copied.
+    /// The target is the cluster from which the copy was taken.
     #[error("this is the cluster that the copy was taken from: a copy goes into another one")]
     SameCluster,
 }
 
-/// Loads a copy into a cluster; waits so long for what needs others.
+/// Loads a copy into a cluster. `timeout` applies to each wait, for CRDs and for workloads.
 ///
-/// # Errors
-/// [`LoadError`] before anything is created. What is refused later is told in the outcome.
+/// An error means that nothing was created. Later failures are in the result.
 pub async fn load(
     view: &View,
     config: &ClientConfig,
@@ -103,14 +101,13 @@ struct ClusterLoader<'a> {
     client: Client,
     timeout: Duration,
     progress: Progress<'a>,
-    /// The uids that objects have now, by those in the copy.
+    /// Maps each UID in the copy to the object's UID in the target cluster.
     uids: BTreeMap<String, String>,
-    /// The uids in the copy of those that were created: what was there stays as it is.
+    /// The UIDs, in the copy, of the objects that were created. Existing objects are never patched.
     new: BTreeSet<String>,
     outcome: LoadResult,
 }
 
-/// What came of creating an object.
 enum CreateOutcome {
     Created(Value),
     Existing(Value),
@@ -178,7 +175,7 @@ impl ClusterLoader<'_> {
         }
     }
 
-    /// Waits until the API server serves the new kinds: without that their objects are refused.
+    /// Waits until all CRDs are established, because the API server rejects their objects until then.
     async fn wait_for_crds(&self) {
         let all_established = async || {
             let crds = self.client.list("/apis/apiextensions.k8s.io/v1/customresourcedefinitions").await;
@@ -194,7 +191,8 @@ impl ClusterLoader<'_> {
         }
     }
 
-    /// Gives objects the owners and field managers that they had, and custom resources their status.
+    /// Restores the owner references and field managers of created objects, and the status of custom
+    /// resources.
     async fn restore_metadata(&mut self) {
         let mut patches = Vec::new();
         for (resource, object) in
@@ -231,7 +229,7 @@ impl ClusterLoader<'_> {
             let path = format!("{}{subresource}", object_path(resource, object));
             let request = Request::new(Method::PATCH, &path).body(MERGE_PATCH, &patch);
             let response = client.request(request.idempotent().retry(RETRY)).await;
-            // A kind without that part has it in the object.
+            // A kind without a status subresource got its status when it was created.
             let error = response.err().filter(|error| error.code() != Some(404) || subresource.is_empty())?;
             Some(format!("{} {}: {error}", object.kind(), object.full_name()))
         };
@@ -239,8 +237,8 @@ impl ClusterLoader<'_> {
         self.outcome.refused.extend(refused.into_iter().flatten());
     }
 
-    /// Creates webhooks and API services whose Services answer. One that nobody answers would stop every request it is asked
-    /// about.
+    /// Creates the webhook configurations and APIServices whose Services have ready endpoints. Any other
+    /// would fail every request that it matches.
     async fn create_webhooks(&mut self, webhooks: Vec<(&GroupResource, &Value)>) {
         let slices = self.client.list("/apis/discovery.k8s.io/v1/endpointslices").await.unwrap_or_default();
         let answers = |namespace: &str, name: &str| {

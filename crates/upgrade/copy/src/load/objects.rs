@@ -1,29 +1,29 @@
-//! What of a copy is created in another cluster, in which order, and with what taken from it.
+//! Decides which objects of a copy are loaded, in which order, and which of their fields are removed.
 
 use object::{GroupResource, Key, ObjectExt, Value};
 use view::View;
 
-/// The steps in which objects are created.
+/// The phases in which objects are created, in order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum CreationPhase {
     Crds,
     Namespaces,
-    /// What others name: classes, rights, settings.
+    /// Objects that others reference: classes, roles, ServiceAccounts, ConfigMaps and Secrets.
     Configuration,
     Claims,
     Pods,
-    /// Who adopts pods.
+    /// ReplicaSets and ControllerRevisions.
     Sets,
     Workloads,
     Others,
-    /// What would refuse the rest.
+    /// LimitRanges and ResourceQuotas, which could reject objects of earlier phases.
     Limits,
-    /// Who calls a Service.
+    /// Webhook configurations and APIServices, which call a Service.
     Webhooks,
 }
 
 impl CreationPhase {
-    /// Says what is created then.
+    /// Returns the progress message of the phase.
     pub(super) fn description(self) -> &'static str {
         match self {
             Self::Crds => "definitions",
@@ -39,7 +39,7 @@ impl CreationPhase {
     }
 }
 
-/// The resources that do not come with all others.
+/// The phase of each resource that is not in [`CreationPhase::Others`].
 const PHASES: &[(&str, CreationPhase)] = &[
     ("customresourcedefinitions.apiextensions.k8s.io", CreationPhase::Crds),
     ("namespaces", CreationPhase::Namespaces),
@@ -66,7 +66,7 @@ const PHASES: &[(&str, CreationPhase)] = &[
     ("validatingwebhookconfigurations.admissionregistration.k8s.io", CreationPhase::Webhooks),
 ];
 
-/// Resources that every cluster makes for itself, with why they are not taken along.
+/// Resources that are specific to one cluster, each with the reason why it is skipped.
 const SKIPPED: &[(&str, &str)] = &[
     ("certificatesigningrequests.certificates.k8s.io", "asked for by machines"),
     ("csinodes.storage.k8s.io", "about nodes"),
@@ -123,34 +123,33 @@ const EXTERNAL: &[&str] = &[
     "pv.kubernetes.io/",
     "service.beta.kubernetes.io/",
 ];
-/// What is written by machines and means nothing in another cluster.
+/// Annotations that tools write, and that have no meaning in another cluster.
 const CLUSTER_SPECIFIC: [&str; 4] = [
     "volume.kubernetes.io/selected-node",
     "volume.kubernetes.io/storage-provisioner",
     "volume.beta.kubernetes.io/storage-provisioner",
     "kubectl.kubernetes.io/last-applied-configuration",
 ];
-/// Says what an object was before it was made harmless.
+/// The annotation that records a setting that was changed to make an object harmless.
 const ORIGINAL: &str = "seaworthy.dev/was";
 
-/// Tells the namespaces that each cluster fills itself.
+/// Returns whether each cluster populates a namespace itself.
 pub(super) fn is_system_namespace(namespace: &str) -> bool {
     matches!(namespace, "kube-system" | "kube-public" | "kube-node-lease")
 }
 
-/// Tells resources that definitions make, by the dot of their group that no built-in one has beside those of `k8s.io`.
+/// Returns whether a resource is custom. Built-in groups have no dot, or end in `.k8s.io`.
 pub(super) fn is_custom(resource: &GroupResource) -> bool {
     let group = &*resource.group;
     group.contains('.') && !group.ends_with(".k8s.io")
 }
 
-/// Says when a resource is created.
 pub(super) fn phase_of(resource: &GroupResource) -> CreationPhase {
     let name = resource.to_string();
     PHASES.iter().find(|(known, _)| *known == name).map_or(CreationPhase::Others, |(_, place)| *place)
 }
 
-/// Says why an object is not created, if it is not.
+/// Returns the reason to skip an object, if there is one.
 pub(super) fn skipped(view: &View, resource: &GroupResource, object: &Value) -> Option<&'static str> {
     let name = resource.to_string();
     if let Some((_, why)) = SKIPPED.iter().find(|(known, _)| *known == name) {
@@ -188,7 +187,7 @@ pub(super) fn skipped(view: &View, resource: &GroupResource, object: &Value) -> 
         {
             Some("Jobs, which must not run twice")
         }
-        // Their controllers make others at once, for the nodes that there are.
+        // Their controllers immediately create new pods for the target's nodes.
         "pods" if matches!(owner, Some("DaemonSet" | "Job" | "Node")) => Some("made by controllers"),
         "pods" | "replicasets.apps" if owner.is_some_and(|_| !has_owner(view, object)) => {
             Some("owner not copied")
@@ -206,7 +205,7 @@ fn has_owner(view: &View, object: &Value) -> bool {
     })
 }
 
-/// Gives an object as it is created: without what only the other cluster knows, and harmless to the world outside.
+/// Returns the object to create: without cluster-specific fields, and without effects outside the cluster.
 pub(super) fn sanitize(resource: &GroupResource, object: &Value) -> Value {
     let mut new = object.clone();
     let metadata = ["name", "namespace", "labels", "annotations"];
@@ -248,7 +247,7 @@ pub(super) fn sanitize(resource: &GroupResource, object: &Value) -> Value {
                 new.remove(&["spec", "template", "metadata", "labels", label]);
             }
         }
-        // Without its values this is no JSON, which an API server refuses.
+        // The placeholder is not JSON, so the API server would reject it.
         "secrets"
             if object["type"] == "kubernetes.io/dockerconfigjson"
                 && object["data"][DOCKER] == source::redact::REDACTED_DATA =>
@@ -271,10 +270,9 @@ pub(super) fn sanitize(resource: &GroupResource, object: &Value) -> Value {
     new
 }
 
-/// Where a Secret has what a registry wants.
 const DOCKER: &str = ".dockerconfigjson";
 
-/// Takes from a pod what the scheduler and admission give it.
+/// Removes the fields that the scheduler and admission plugins set.
 fn pod(pod: &mut Value) {
     for field in ["nodeName", "priority", "ephemeralContainers"] {
         pod.remove(&["spec", field]);
@@ -297,7 +295,7 @@ fn pod(pod: &mut Value) {
     }
 }
 
-/// Takes addresses from a Service, also those outside of the cluster.
+/// Removes the cluster IPs, node ports and external addresses of a Service.
 fn service(service: &mut Value) {
     if service["spec"]["clusterIP"] != "None" {
         service.remove(&["spec", "clusterIP"]);
@@ -330,7 +328,7 @@ fn service(service: &mut Value) {
     }
 }
 
-/// Gives the Services that a webhook configuration or an API service calls.
+/// Returns the namespace and name of each Service that a webhook configuration or APIService calls.
 pub(super) fn called_services(object: &Value) -> Vec<(String, String)> {
     let webhooks = object["webhooks"].items().iter().map(|webhook| &webhook["clientConfig"]["service"]);
     let services = webhooks.chain([&object["spec"]["service"]]).filter(|service| !service.is_empty());

@@ -10,17 +10,17 @@ use std::ops::ControlFlow;
 use std::time::{Duration, Instant};
 use view::View;
 
-/// A workload that is not ready in the copy may only have been starting.
+/// How long to wait for a workload that was not ready in the copy either, and may only have been starting.
 const NOT_READY_IN_COPY_WAIT: Duration = Duration::from_secs(30);
 
-/// How the workloads of a copy are doing.
+/// The readiness of the loaded workloads.
 #[derive(Clone, Debug, Default)]
 pub struct Readiness {
     /// How many workloads were loaded.
     pub workloads: usize,
     /// One finding for each that is not ready.
     pub findings: Vec<Finding>,
-    /// What could not be listed.
+    /// One message for each list request that failed.
     pub errors: Vec<String>,
 }
 
@@ -30,7 +30,8 @@ type Lists<'a> = BTreeMap<(&'a GroupResource, &'a str), Result<Value, RequestErr
 pub(super) async fn wait(client: &Client, copy: &View, timeout: Duration) -> Readiness {
     let is_workload = |(resource, object): &(&GroupResource, &Value)| {
         let name = resource.to_string();
-        // A controller answers for what it owns. Operators' pods stand for their custom resource.
+        // A built-in controller represents the objects that it owns. An operator's pods represent their
+        // custom resource.
         let is_owned = object.controller_of().is_some_and(|owner| super::ADOPTERS.contains(&owner.kind));
         (name == "pods" || CONTROLLERS.contains(&name.as_str()))
             && !is_owned

@@ -1,4 +1,4 @@
-//! A copy without names: nothing of what was planted is found again, and what belongs together still does.
+//! Tests that anonymization removes every injected secret and keeps references valid.
 
 use base64ct::{Base64, Encoding};
 use copy::anonymise;
@@ -46,7 +46,7 @@ const FIRMS: [&str; 10] = [
     "jurahof",
 ];
 
-/// Two hundred things that nobody outside may read.
+/// Returns 200 strings that must not leak.
 fn planted() -> Vec<String> {
     let people = PEOPLE
         .iter()
@@ -65,7 +65,7 @@ fn gzip(text: &str) -> String {
     Base64::encode_string(&packed.finish().expect("memory"))
 }
 
-/// Puts each secret where such things stand: in names, labels, settings, commands, messages, encoded, compressed, and in
+/// Puts the secrets into names, labels, settings, commands, messages, encoded and compressed data, and
 /// objects of unknown kinds.
 fn cluster(planted: &[String]) -> Vec<Value> {
     let plain = |text: &str| text.replace(|c: char| !c.is_ascii_alphanumeric(), "-");
@@ -115,7 +115,7 @@ fn yaml_list(secret: &str) -> String {
     format!("# whom to ask\ncontacts:\n- name: \"{secret}\"\n  since: 2026-01-01T00:00:00Z\n")
 }
 
-/// Gives everything that stands in some bytes, also decoded and unpacked.
+/// Collects all text in some bytes, including decoded and decompressed content.
 fn all_within(bytes: &[u8], depth: usize, found: &mut Vec<String>) {
     let text = String::from_utf8_lossy(bytes).to_lowercase();
     found.push(text);
@@ -204,7 +204,7 @@ fn what_belongs_together_still_does() {
     );
     assert_eq!(pod["status"]["startTime"], "2026-01-01T00:00:00Z");
     assert!(service["spec"]["clusterIP"].str().starts_with("10."));
-    // The same key gives the same names, another one others.
+    // The same key yields the same names, and another key different ones.
     let names = |view: &View| {
         view.snapshot().iter().map(|(_, object)| object.name().to_owned()).collect::<BTreeSet<_>>()
     };

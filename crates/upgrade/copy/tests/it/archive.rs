@@ -1,4 +1,4 @@
-//! What is written is read again, by our own reader and by Velero's rules.
+//! Tests that archives can be read by `source` and follow Velero's layout.
 
 use base64ct::{Base64, Encoding};
 use copy::{LeftoverName, NameMap, rename, write};
@@ -90,7 +90,7 @@ fn a_copy_is_read_again_with_all_that_it_says_of_itself() {
     assert_eq!(loaded.record.as_ref(), Some(&record()));
     assert_eq!(loaded.view.now().rfc3339(), "2026-02-01T12:00:00Z");
     assert_eq!(loaded.view.kubernetes_version(), Some("v1.36.3"));
-    // What was listed and is not there does not exist; what could not be read may.
+    // A resource that was listed is known to be empty; one that could not be read is not.
     assert!(loaded.view.readable("pods").is_ok() && loaded.view.readable("nodes").is_err());
     assert_eq!((loaded.troubles.len(), loaded.notes.len()), (0, 0), "{:?}", loaded.notes);
     let left: Vec<_> = std::fs::read_dir(path.parent().expect("a folder")).expect("it").collect();

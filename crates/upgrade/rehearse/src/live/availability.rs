@@ -1,4 +1,4 @@
-//! What clients notice while something is done: Services without a ready pod, and an API that does not answer.
+//! Detects outages during a step: Services without a ready pod, and an unavailable API server.
 
 use futures_util::future::{Either, select};
 use object::{GroupVersionResource, ObjectExt, Text, Value};
@@ -11,12 +11,12 @@ use std::time::Duration;
 use steps::Client;
 use view::View;
 
-/// How often the pods are looked at.
+/// The minimum interval between pod lists.
 const EVERY: Duration = Duration::from_secs(1);
-/// A list may take so much of the time, so that a large cluster is not kept busy by it.
+/// The interval is at least this multiple of the last list's duration, to limit the load on a large cluster.
 const SHARE: u32 = 10;
 
-/// Follows the pods of a cluster.
+/// Polls the pods of a cluster.
 pub(super) struct AvailabilityMonitor {
     answers: Answers,
     pods: BTreeMap<Text, Value>,
@@ -24,11 +24,10 @@ pub(super) struct AvailabilityMonitor {
     unavailable: Duration,
 }
 
-/// What was noticed.
 pub(super) struct Outages {
-    /// The Services that did not answer.
+    /// The periods in which a Service had no ready pod.
     pub(super) silences: Vec<Silence>,
-    /// The longest time without an answer of the API, if there was one.
+    /// The longest outage of the API server, if there was one.
     pub(super) unavailable: Option<Duration>,
 }
 
@@ -39,7 +38,7 @@ impl AvailabilityMonitor {
         Self { answers, pods, silent_since: None, unavailable: Duration::ZERO }
     }
 
-    /// Follows the pods for as long as some work takes.
+    /// Polls the pods until `work` completes.
     pub(super) async fn during<T>(&mut self, cluster: &impl Client, work: impl Future<Output = T>) -> T {
         match select(pin!(work), pin!(self.follow(cluster))).await {
             Either::Left((done, _)) => done,

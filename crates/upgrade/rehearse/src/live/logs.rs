@@ -1,19 +1,19 @@
-//! Errors in logs that were not there before a step, and go on after it.
+//! Finds errors in component logs that are new since a step and keep occurring after it.
 
 use super::{LiveClient, UpgradeError};
 use crate::{ClusterPart, Plan, PlanStep};
 use report::{Code, Evidence, Finding, ObjectRef, Outcome};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// So many kinds of errors are shown.
+/// The maximum number of kinds of errors in a finding.
 const SHOWN_MAX: usize = 10;
-/// An error is known by so many of its letters.
+/// The length of the prefix that identifies a kind of error.
 const CHARACTERS_MAX: usize = 120;
 
-/// The errors of one part: what they say without numbers, how often, and one of them whole.
+/// For each kind of error, its count and one complete line.
 type LogErrors = BTreeMap<String, (usize, String)>;
 
-/// The kinds of errors that are known.
+/// The kinds of errors that were logged before the upgrade, or have been reported.
 pub(super) struct KnownLogErrors(BTreeSet<String>);
 
 impl KnownLogErrors {
@@ -31,7 +31,7 @@ impl KnownLogErrors {
         Ok(Self(known))
     }
 
-    /// Reads the logs of what a step upgrades.
+    /// Reads the logs of the components that a step upgrades.
     pub(super) async fn read<C: LiveClient>(
         &self,
         cluster: &C,
@@ -47,8 +47,8 @@ impl KnownLogErrors {
         Ok(errors)
     }
 
-    /// Says which new errors came again since `amid`, when the step was done: what an upgrade leads to for a moment only is
-    /// no news.
+    /// Returns a finding for new errors whose count has grown since `amid`, the logs at the end of the step.
+    /// Errors that only occur during the step are ignored.
     pub(super) async fn new_errors<C: LiveClient>(
         &mut self,
         cluster: &C,
@@ -82,7 +82,7 @@ impl KnownLogErrors {
     }
 }
 
-/// Gives whose logs a step is about.
+/// Returns the `PART` and `NODE` of each log that a step affects.
 fn log_sources(step: &PlanStep) -> Vec<(&'static str, &str)> {
     match &step.part {
         ClusterPart::Nodes(nodes) => nodes.iter().map(|node| (step.part.name(), node.as_str())).collect(),
@@ -112,14 +112,14 @@ async fn read<C: LiveClient>(
     Ok(errors)
 }
 
-/// Gives what kind of error a line tells, if it tells one: its words without what changes from one time to the next.
+/// Returns the kind of error in a log line, if any: its redacted message with each number replaced by `#`.
 fn kind_of(line: &str) -> Option<String> {
     let said = klog_error(line).or_else(|| {
         const WORDS: [&str; 6] =
             ["level=error", "level=fatal", "\"level\":\"error\"", "panic: ", " ERROR ", " FATAL "];
         WORDS.iter().find_map(|word| line.find(word)).map(|at| &line[at..])
     })?;
-    // Of a structured message the first text in quotes says what went wrong, the others with what.
+    // In a structured log line the first quoted string is the message, and the others are its arguments.
     let said = said.split('"').nth(1).filter(|_| said.starts_with('"')).unwrap_or(said);
     let mut kind = String::new();
     for character in redact::text(said).chars().take(CHARACTERS_MAX) {
@@ -132,7 +132,7 @@ fn kind_of(line: &str) -> Option<String> {
     Some(kind)
 }
 
-/// Gives the message of an error in klog's format: `E0131 09:30:00.000000   1234 file.run_step:56] message`.
+/// Returns the message of an error in klog's format: `E0131 09:30:00.000000   1234 file.go:56] message`.
 fn klog_error(line: &str) -> Option<&str> {
     let (header, said) = line.split_once("] ")?;
     let mut words = header.split_whitespace();

@@ -1,5 +1,4 @@
-//! The upgrade of a real cluster, by the commands of its team: the same plan, step by step, stopped as soon as something is
-//! wrong.
+//! Applies a plan to a live cluster with the user's commands, and stops at the first new failure.
 
 mod availability;
 mod error;
@@ -22,18 +21,18 @@ use std::time::Duration;
 use steps::Client;
 use view::View;
 
-/// How long a request is made again while the API server cannot be reached.
+/// How long to retry a request while the API server is unreachable.
 const RETRY_TIMEOUT: Duration = Duration::from_secs(60);
-/// How often is looked whether a machine has come back.
+/// The delay between retries.
 const POLL: Duration = Duration::from_secs(1);
 
-/// A real cluster, with the machine on which its team works.
+/// The client of a live cluster. It must support [`Client::run_command`].
 pub trait LiveClient: Client {
-    /// Asks the API server for its release.
+    /// Returns the API server's `gitVersion`, or `None` if the request fails.
     fn version(&self) -> impl Future<Output = Option<String>>;
 }
 
-/// Which steps of a plan are carried out, counted from 1.
+/// Which steps of a plan to apply. Steps are numbered from 1.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Direction {
     /// An upgrade, which stops at the first new failure.
@@ -41,56 +40,54 @@ pub enum Direction {
         /// The first step.
         from: usize,
     },
-    /// A rollback, which stops only at a step that cannot be undone: half a rollback is worse than any finding.
+    /// A rollback, which stops only at a step that fails: a partial rollback is worse than any finding.
     Back {
         /// The step that is undone first; all earlier ones follow.
         from: usize,
     },
 }
 
-/// How the upgrade of a real cluster went.
+/// The result of a live upgrade or rollback.
 pub struct UpgradeResult {
-    /// What there is to say of it.
     pub chapter: Chapter,
-    /// The step of the plan at which it was stopped, counted from 1.
+    /// The number of the step at which it stopped, if it did not complete.
     pub stopped: Option<usize>,
 }
 
-/// Something that kept a step from being done.
 struct PlanStepFailure {
     node: Option<String>,
     error: UpgradeError,
 }
 
-/// What was seen of a step.
+/// What happened during one step and its soak time.
 struct StepObservation {
-    /// In a few words.
+    /// The summary for the table of steps.
     said: String,
     /// Whether the step itself succeeded.
     is_done: bool,
     findings: Vec<Finding>,
-    /// Why something could not be looked at.
+    /// The failures to read the cluster or its logs.
     unread: Vec<UpgradeError>,
 }
 
-/// What is known of the cluster amid its upgrade.
+/// The state that is carried from step to step.
 struct LiveUpgrade<'a, C> {
     cluster: &'a C,
     plan: &'a Plan,
-    /// The cluster before the first step: before and after the plan's tests.
+    /// Two snapshots from before the first step: after and before the smoke tests.
     start: [View; 2],
-    /// The cluster as it was last looked at.
+    /// The latest snapshot.
     now: View,
-    /// The Services that are silent without an upgrade, too.
+    /// The Services that already had outages before the upgrade.
     silent: BTreeSet<ObjectRef>,
     logs: KnownLogErrors,
     reported: BTreeSet<String>,
 }
 
-/// Upgrades a cluster by a plan, or rolls it back.
+/// Applies a plan to a cluster, or rolls it back.
 ///
-/// # Errors
-/// When the cluster cannot be looked at before the first step; nothing was changed then.
+/// Fails only if the cluster or its logs cannot be read before the first step. Later failures are in the
+/// result.
 pub async fn upgrade<C: LiveClient>(
     cluster: &C,
     plan: &Plan,
@@ -140,7 +137,7 @@ pub async fn upgrade<C: LiveClient>(
         }
     }
     chapter.tables.push(table);
-    // A cluster that cannot be looked at cannot be tried either.
+    // Smoke tests are pointless if the cluster cannot be read.
     if chapter.errors.is_empty() {
         progress("trying what people do each day");
         let after = smoke_tests::run_live(cluster, &plan.tests, last.minor).await;
@@ -156,7 +153,7 @@ pub async fn upgrade<C: LiveClient>(
 }
 
 impl<C: LiveClient> LiveUpgrade<'_, C> {
-    /// Does a step and watches the cluster for a while.
+    /// Applies a step, and monitors the cluster for the plan's soak time.
     async fn run_step(&mut self, step: &PlanStep) -> StepObservation {
         let (cluster, plan) = (self.cluster, self.plan);
         let mut monitor = AvailabilityMonitor::begin(&self.now);
@@ -170,7 +167,7 @@ impl<C: LiveClient> LiveUpgrade<'_, C> {
         let (failures, amid) = monitor.during(cluster, work).await;
         let seen = monitor.end(cluster);
         let mut unread = Vec::new();
-        // Where nobody answers any more, what was done is told all the same.
+        // Report the step even if the API server no longer responds.
         let after = retry(cluster, async || Ok(cluster.snapshot().await?)).await;
         let after = after.unwrap_or_else(|why| {
             unread.push(why);
@@ -219,7 +216,6 @@ impl<C: LiveClient> LiveUpgrade<'_, C> {
     }
 }
 
-/// Does what a step says.
 async fn apply_step<C: LiveClient>(
     cluster: &C,
     plan: &Plan,
@@ -262,7 +258,7 @@ async fn retry<T>(
     retry_for(cluster, RETRY_TIMEOUT, ask).await
 }
 
-/// Asks until there is an answer, for so long.
+/// Retries after any error, until the timeout.
 async fn retry_for<T>(
     cluster: &impl Client,
     patience: Duration,

@@ -1,4 +1,4 @@
-//! The upgrade of one real node: drain, the team's command, and uncordon.
+//! Upgrades one live node: drains it, runs the user's command, and uncordons it.
 
 use super::{LiveClient, RETRY_TIMEOUT, UpgradeError, retry, retry_for};
 use crate::{LossyEviction, Plan, PlanStep, Release};
@@ -52,7 +52,7 @@ pub(super) async fn upgrade<C: LiveClient>(
         0,
     )
     .await;
-    // A drain that fails has evicted some pods all the same.
+    // A failed drain may still have evicted some pods.
     let left =
         if drained.is_ok() { Vec::new() } else { lossy_evictions(cluster, node).await.unwrap_or_default() };
     let evicted =

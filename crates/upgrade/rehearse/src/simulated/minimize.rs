@@ -1,4 +1,4 @@
-//! Which objects a component does not bear: the run in which it ended is made again with fewer of them, until none can go.
+//! Finds the objects that crash a component, by repeating the run with fewer and fewer objects.
 
 use crate::findings::{exit_reason, failures};
 use crate::simulated::runner::{ClusterCopy, Runner};
@@ -7,15 +7,16 @@ use report::ObjectRef;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-/// How long is waited for the component to end again.
+/// How long each run waits for the crash.
 const LENGTH: Duration = Duration::from_secs(60);
-/// So many objects are looked for; where more are needed together, these are some of them.
+/// The search stops at this many objects, even if the crash needs more.
 const CULPRITS_MAX: usize = 4;
-/// Kinds without which there is no cluster.
+/// The kinds that every run keeps.
 const ALWAYS: [&str; 2] = ["Namespace", "Node"];
 
 impl Runner<'_> {
-    /// Gives the objects that a component needs to end by itself as it did; none if it does not do so soon.
+    /// Returns the objects that are needed to reproduce a crash. Empty if it does not recur within
+    /// [`LENGTH`].
     pub(crate) fn culprits(&self, copy: &ClusterCopy, failure: &scenario::Finding) -> Vec<ObjectRef> {
         let why = exit_reason(&failure.message);
         let objects = copy.state.objects().iter().filter(|object| !ALWAYS.contains(&object.kind()));
@@ -28,7 +29,7 @@ impl Runner<'_> {
             run.is_ok_and(|run| failures(&run).any(|other| exit_reason(&other.message) == why))
         };
         let mut needed = Vec::new();
-        // It fails with the first `enough` objects, and not with fewer: the last of them is needed.
+        // If it crashes with the first `enough` objects and not with fewer, the last of them is needed.
         let mut enough = objects.len();
         while needed.len() < CULPRITS_MAX && !fails(&needed, &[]) {
             if !fails(&needed, &objects[..enough]) {

@@ -1,8 +1,7 @@
-//! An upgrade, rehearsed on a copy: each minor release by itself, step by step, with the way back.
+//! Rehearses an upgrade and its rollback on a simulated copy, one minor version at a time.
 //!
-//! The steps are compared with a control run of the same length: an upgrade is only blamed for what does not happen without it.
-//! With the same
-//! release on both sides nothing is found. [`crate::upgrade`] goes by the same plan on a real cluster.
+//! The steps are compared with a control run of the same length, so a plan that changes no version produces
+//! no findings.
 
 mod minimize;
 mod rollback;
@@ -19,11 +18,8 @@ use std::ops::Range;
 use upgrade::Rehearsal;
 use view::View;
 
-/// Rehearses an upgrade once for each seed: two chapters for each minor release, one for the way there and one for the way
-/// back.
-///
-/// # Errors
-/// [`PlanError`] when the plan does not fit the cluster.
+/// Rehearses an upgrade once per seed. Returns up to two chapters per minor version: the upgrade and the
+/// rollback.
 pub fn rehearse(
     view: &View,
     plan: &Plan,
@@ -67,7 +63,8 @@ pub fn rehearse(
     Ok(chapters)
 }
 
-/// Makes one report of several rehearsals: everything that any of them found, with how often it came about.
+/// Merges the rehearsals of several seeds into all their findings, each with the number of seeds that
+/// produced it.
 fn merge(rehearsals: Vec<Vec<Chapter>>) -> Vec<Chapter> {
     let count = rehearsals.len();
     let mut merged: Vec<Chapter> = Vec::new();

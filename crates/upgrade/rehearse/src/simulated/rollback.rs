@@ -1,4 +1,4 @@
-//! The way back: from a step it is walked, timed, and walked forward again.
+//! Simulates and times a rollback from a step, followed by a second upgrade.
 
 use crate::findings::{ControlBaseline, rollback_losses, undo_failed};
 use crate::plan::duration_text;
@@ -10,28 +10,29 @@ use scenario::Silence;
 use scenario::simulation::SimulationError;
 use std::time::Duration;
 
-/// How long etcd is away while it is restored.
+/// How long etcd is down during a restore.
 const ETCD_DOWN: Duration = Duration::from_secs(30);
 
-/// What is stopped meanwhile, as Kubernetes's own instructions say it: these would go on with what they remember.
+/// The components that Kubernetes's documentation says to stop during a restore, because their caches would
+/// be stale.
 const STOPPED: [&str; 3] = ["kube-apiserver-0", "kube-controller-manager-0", "kube-scheduler-0"];
 
-/// A step that is to be undone.
+/// The state from which a rollback starts.
 pub(crate) struct RollbackPoint {
-    /// The step.
+    /// The name of the last completed step.
     pub(crate) step: String,
-    /// The copy after it.
+    /// The copy after that step.
     pub(crate) copy: ClusterCopy,
-    /// The nodes that were upgraded so far, wave by wave, each with how long it took to empty them. No kubelet may be newer
-    /// than its API server, so they go first.
+    /// The waves of nodes that were upgraded so far, each with its drain time. They are rolled back first,
+    /// because a kubelet must not be newer than the API server.
     pub(crate) waves: Vec<(Vec<String>, Duration)>,
     /// The steps that upgraded add-ons so far.
     pub(crate) addons: Vec<PlanStep>,
-    /// The release to go back to.
+    /// The version to roll back to.
     pub(crate) to: Release,
 }
 
-/// What a walk showed: a row of the ledger.
+/// One row of the rollback table.
 pub(crate) struct RollbackResult {
     step: String,
     drained: Option<Duration>,
@@ -40,12 +41,12 @@ pub(crate) struct RollbackResult {
 }
 
 impl Runner<'_> {
-    /// Undoes a step and all before it, watches the cluster, and does them again.
+    /// Rolls back a step and all earlier ones, monitors the cluster, and upgrades it again.
     pub(crate) fn roll_back(&self, point: &RollbackPoint) -> Result<RollbackResult, SimulationError> {
         let RollbackPoint { step, copy, waves, addons, to } = point;
         let (mut present, mut drained) = (copy.clone(), Duration::ZERO);
         for (at, (nodes, there)) in waves.iter().enumerate() {
-            // The other waves go back as they came.
+            // Only the first wave is simulated. The others are assumed to take as long as their upgrade did.
             if at == 0 {
                 let run = self.drain(&present, nodes, &value!([]))?;
                 drained += took(&run);
@@ -56,7 +57,7 @@ impl Runner<'_> {
             present = present.with_kubelets(*to, nodes);
         }
         let mut findings = Vec::new();
-        // The new API servers still know what the add-ons have, so these go first.
+        // Add-ons are rolled back while the new API servers still serve all their fields.
         for addon in addons.iter().rev().filter(|addon| !addon.back.is_empty()) {
             let (run, failed) = self.run_steps(&present, &addon.back, &value!([]))?;
             findings.extend(failed.iter().map(|why| undo_failed(addon, step, why)));
@@ -75,8 +76,8 @@ impl Runner<'_> {
             findings,
         })
     }
-    /// Restores etcd from a snapshot of before the upgrade, once nodes were upgraded; gives the cluster after it, and the
-    /// Services that do not answer then and did before.
+    /// Upgrades `nodes`, then restores etcd from a snapshot taken before the upgrade. Returns the resulting
+    /// copy and the new Service outages.
     pub(crate) fn restore_etcd(
         &self,
         before: &ClusterCopy,
@@ -91,7 +92,7 @@ impl Runner<'_> {
         let begin = |fault: &str| value!({"fault": fault});
         let steps = steps.chain([value!({"sleep": duration_text(self.settle)})]);
         let steps = steps.chain(STOPPED.into_iter().chain(["restore"]).map(begin));
-        // As etcdutl snapshot restore --bump-revision 1000000000 --mark-compacted does it.
+        // This corresponds to `etcdutl snapshot restore --bump-revision 1000000000 --mark-compacted`.
         let restore = value!({"takenAt": "0s", "bump": 1_000_000_000, "down": duration_text(ETCD_DOWN)});
         let restore = value!({"name": "restore", "at": "step", "restoreEtcd": restore});
         let stop = |process: &str| {
@@ -106,7 +107,7 @@ impl Runner<'_> {
     }
 }
 
-/// Writes the ledger: what it costs to go back.
+/// Returns the table that shows the cost of a rollback from each step.
 pub(crate) fn rollback_table(rows: &[RollbackResult]) -> Table {
     let columns = ["after", "nodes emptied again", "on the way back", "and forward again", "what is lost"];
     let mut table = Table::new("The way back", columns);

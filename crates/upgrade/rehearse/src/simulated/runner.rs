@@ -1,4 +1,4 @@
-//! A copy of the cluster amid an upgrade, and what is done to it.
+//! Runs scenarios on the simulated copy of a cluster during an upgrade.
 
 use crate::plan::duration_text;
 use crate::{Plan, Release};
@@ -12,11 +12,11 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 use view::View;
 
-/// The property that an upgrade breaks which restarts what nobody changed.
+/// The property that is violated if pods of an unchanged workload restart.
 pub(crate) const UNDISTURBED: &str = "pods-undisturbed";
-/// What else must hold whatever is upgraded.
+/// The properties that must hold during every step.
 pub(crate) const INVARIANTS: [&str; 2] = ["one-node-per-volume", "one-pod-per-statefulset-identity"];
-/// The gate without which StatefulSets of older releases are restarted.
+/// Without this feature gate, StatefulSets that an older version created are restarted.
 const SEMANTIC: &str = "StatefulSetSemanticRevisionComparison";
 /// How long pods may take to start, without the initial delay of their readiness probes.
 const SETTLE: Duration = Duration::from_secs(120);
@@ -27,37 +27,37 @@ const DELAY_MAX: Duration = Duration::from_secs(3600);
 #[derive(Clone)]
 pub(crate) struct ClusterCopy {
     pub(crate) state: InitialState,
-    /// The release of its API servers.
+    /// The version of its API servers.
     pub(crate) apis: Release,
-    /// The release of its controllers.
+    /// The version of its controllers.
     pub(crate) components: Release,
 }
 
-/// What API servers of another release cannot read.
+/// The objects and fields that API servers of another version cannot read.
 pub(crate) struct Unreadable {
     pub(crate) objects: Vec<LeftOut>,
     pub(crate) fields: Vec<LostField>,
 }
 
-/// What all copies of a rehearsal have in common.
+/// The settings that all runs of one rehearsal share.
 pub(crate) struct Runner<'a> {
     pub(crate) plan: &'a Plan,
-    /// The real controller managers that there are, by the release of the plan.
+    /// The available real controller managers, by the version in the plan.
     pub(crate) managers: &'a BTreeMap<Release, RealControllerManager>,
     pub(crate) seed: u64,
-    /// How long a run goes on after its last step.
+    /// How long a run continues after its last step.
     pub(crate) settle: Duration,
-    /// Whether no other rehearsal runs at the same time, so that all cores are its own.
+    /// False if rehearsals with other seeds run in parallel.
     pub(crate) may_use_all_cores: bool,
 }
 
 impl ClusterCopy {
-    /// Gives the copy as a run left it.
+    /// Returns the copy in the final state of a run.
     pub(crate) fn after(&self, run: &Run) -> Self {
         Self { state: self.state.after(run), ..*self }
     }
 
-    /// Gives the copy with API servers of another release, with what those cannot read.
+    /// Returns the copy with API servers of another version, and what they cannot read.
     pub(crate) fn served_by(&self, apis: Release, components: Release) -> (Self, Unreadable) {
         let (state, objects) = self.state.at(apis.minor);
         let fields = self.state.fields_lost_at(apis.minor);
@@ -65,7 +65,7 @@ impl ClusterCopy {
         (Self { state, apis, components }, Unreadable { objects, fields })
     }
 
-    /// Gives the copy with kubelets of another release on some nodes.
+    /// Returns the copy with another kubelet version on some nodes.
     pub(crate) fn with_kubelets(&self, release: Release, nodes: &[String]) -> Self {
         let names: Vec<&str> = nodes.iter().map(String::as_str).collect();
         Self { state: self.state.clone().with_kubelets(release.minor, &names), ..*self }
@@ -73,7 +73,7 @@ impl ClusterCopy {
 }
 
 impl Runner<'_> {
-    /// Does something for each of several things, on as many cores as there are for it.
+    /// Maps items, in parallel if this rehearsal may use all cores.
     pub(crate) fn map_parallel<I: Sync, T: Send>(
         &self,
         items: &[I],
@@ -86,12 +86,12 @@ impl Runner<'_> {
         }
     }
 
-    /// Watches a copy for as long as the plan says.
+    /// Runs a copy for the plan's soak time.
     pub(crate) fn soak(&self, copy: &ClusterCopy, faults: &Value) -> Result<Run, SimulationError> {
         self.run(copy, &value!([]), faults, self.plan.soak)
     }
 
-    /// Empties nodes, all at the same time, and lets pods come back to them.
+    /// Drains nodes concurrently, then uncordons them.
     pub(crate) fn drain(
         &self,
         copy: &ClusterCopy,
@@ -110,7 +110,8 @@ impl Runner<'_> {
         self.run(copy, &steps.collect(), faults, length)
     }
 
-    /// Does steps of a plan, and watches the copy; gives what failed, too.
+    /// Runs steps of the plan for the soak time. Also returns a message for each step that failed or did not
+    /// finish.
     pub(crate) fn run_steps(
         &self,
         copy: &ClusterCopy,
@@ -118,7 +119,7 @@ impl Runner<'_> {
         faults: &Value,
     ) -> Result<(Run, Vec<String>), SimulationError> {
         let steps = steps.items().iter().filter(|step| step["run"].is_null());
-        // Only beside a real cluster is there a machine for commands.
+        // Shell commands only run on a live cluster.
         let steps: Value = steps.cloned().collect();
         let run = self.run(copy, &steps, faults, self.plan.soak)?;
         let failed = run.steps.iter().filter_map(|step| match (&step.failure, step.at) {
@@ -132,7 +133,7 @@ impl Runner<'_> {
         Ok((run, failed))
     }
 
-    /// Lets a copy run, with steps of users and faults.
+    /// Runs a copy with steps and faults.
     pub(crate) fn run(
         &self,
         copy: &ClusterCopy,
@@ -171,18 +172,17 @@ pub(crate) fn settle(view: &View) -> Duration {
     SETTLE + Duration::from_secs(delay.unwrap_or(0).unsigned_abs()).min(DELAY_MAX)
 }
 
-/// Tells whether a release is one of those that restart StatefulSets which an older one made (kubernetes#134773).
+/// Returns whether a version restarts StatefulSets that an older version created (kubernetes#134773).
 fn lacks_semantic_comparison(release: Release) -> bool {
     matches!(release.to_string().as_str(), "1.34.0" | "1.34.1")
 }
 
-/// Gives what broke a property in a run.
 pub(crate) fn violations(run: &Run, property: &str) -> Vec<Violation> {
     let Some(verdict) = run.result.verdict(property) else { return Vec::new() };
     verdict.violation.iter().chain(&verdict.others).cloned().collect()
 }
 
-/// Gives when the last step of a run was over.
+/// Returns when the last step of a run finished.
 pub(crate) fn took(run: &Run) -> Duration {
     run.steps.iter().filter_map(|step| step.at).max().unwrap_or_default()
 }

@@ -1,4 +1,4 @@
-//! The way forward: the steps of a plan, one after another.
+//! Simulates the steps of a plan in order, and builds the chapters.
 
 use super::rollback::{RollbackPoint, rollback_table};
 use crate::findings::{self, BlockedDrains, ControlBaseline};
@@ -15,7 +15,7 @@ use std::time::Duration;
 use view::View;
 use view::operated::is_virtual_node;
 
-/// What is looked at before the first step, beside the readiness of the cluster itself.
+/// The checks and rules that run before the first step. `upgrade-readiness` must be first.
 const PREFLIGHT: [&str; 5] = [
     "upgrade-readiness",
     Code::DEFINITION_VERSION_LOST.as_str(),
@@ -33,19 +33,19 @@ pub(crate) struct Rehearsal<'a> {
     view: &'a View,
     runner: Runner<'a>,
     progress: Progress<'a>,
-    /// What stands in the way of one release stands in the way of the next, too: it is told once.
+    /// The identities of reported findings. A problem that affects several versions is reported once.
     reported: BTreeSet<String>,
 }
 
-/// The steps of one minor release, as far as they were done.
+/// The progress of the upgrade to one minor version.
 struct MinorUpgrade<'a> {
     runner: &'a Runner<'a>,
     /// The copy before the first step.
     before: ClusterCopy,
     copy: ClusterCopy,
-    /// The copy on which the last step of the control plane began.
+    /// The copy at the start of the latest control plane step.
     began_on: ClusterCopy,
-    /// The nodes that were upgraded, wave by wave, each with how long it took to empty them.
+    /// The upgraded waves of nodes, each with its drain time.
     waves: Vec<(Vec<String>, Duration)>,
     /// The steps that upgraded add-ons.
     addons: Vec<PlanStep>,
@@ -55,7 +55,7 @@ struct MinorUpgrade<'a> {
     errors: Vec<String>,
 }
 
-/// A step that was simulated, and is judged once the control run is known.
+/// A simulated step, which is evaluated once the control run is known.
 struct SimulatedStep<'a> {
     step: &'a PlanStep,
     name: String,
@@ -75,7 +75,7 @@ impl<'a> Rehearsal<'a> {
         Self { view, runner, progress, reported: BTreeSet::new() }
     }
 
-    /// Goes through the whole plan; gives the chapters.
+    /// Simulates the whole plan.
     pub(crate) fn run(mut self, mut copy: ClusterCopy) -> Vec<Chapter> {
         let mut chapters = Vec::new();
         for steps in self.runner.plan.steps.chunk_by(|one, next| one.to.minor == next.to.minor) {
@@ -125,7 +125,7 @@ impl<'a> Rehearsal<'a> {
         chapters
     }
 
-    /// Looks for what would go wrong, before anything is touched.
+    /// Runs the preflight checks for an upgrade to `to`.
     fn preflight(&mut self, chapter: &mut Chapter, copy: &ClusterCopy, to: Release) {
         let from = copy.apis;
         let view = self.view.clone().with_kubernetes_version(&from.minor.to_string());
@@ -149,7 +149,7 @@ impl<'a> Rehearsal<'a> {
         chapter.checks.retain(|check| check.name == PREFLIGHT[0] || !check.findings.is_empty());
     }
 
-    /// Goes through the steps of one release; gives the copy as it is after them.
+    /// Simulates the steps of one minor version, and returns the resulting copy.
     fn upgrade_minor(
         &self,
         forward: &mut Chapter,
@@ -167,7 +167,8 @@ impl<'a> Rehearsal<'a> {
             let run = minor.run_step(step)?;
             let (began_on, ended_on) = (minor.began_on.clone(), minor.copy.clone());
             done.push(SimulatedStep { step, name: name.clone(), run, began_on, ended_on });
-            // From one wave the way back is as long as the way there: it is walked from the first and from the last.
+            // A rollback is simulated after the first wave and after the last. Those in between would add
+            // nothing.
             if from.minor != step.to.minor && (minor.waves.len() < 2 || at + 1 == steps.len()) {
                 let (copy, waves, addons) = (minor.copy.clone(), minor.waves.clone(), minor.addons.clone());
                 rollback_points.push(RollbackPoint { step: name, copy, waves, addons, to: from });
@@ -212,7 +213,8 @@ impl<'a> Rehearsal<'a> {
         Ok(after)
     }
 
-    /// Goes back by a snapshot of etcd, the way that is left where the old release cannot read what there is.
+    /// Simulates a rollback by an etcd restore, the only option if the old version cannot read the stored
+    /// objects.
     fn restore_etcd(
         &self,
         back: &mut Chapter,
@@ -242,7 +244,7 @@ impl<'a> Rehearsal<'a> {
         Ok(())
     }
 
-    /// Says whose controllers ran, and what that cannot show.
+    /// Returns notes on whether real or simulated controllers ran, and on the limits of the simulation.
     fn controller_notes(&self, from: Release, steps: &[PlanStep]) -> Vec<String> {
         let releases = steps.iter().filter(|step| step.part == ClusterPart::Controllers).map(|step| step.to);
         let releases: BTreeSet<Release> = releases.chain([from]).collect();
@@ -296,10 +298,9 @@ impl<'a> MinorUpgrade<'a> {
         failures
     }
 
-    /// Does a step.
     fn run_step(&mut self, step: &PlanStep) -> Result<Run, SimulationError> {
         let run = match &step.part {
-            // What they serve is all that clients see of them.
+            // Clients only see the served APIs, which emulation leaves unchanged.
             ClusterPart::ApiServers if step.emulate.is_some() => {
                 self.began_on = self.copy.clone();
                 self.runner.soak(&self.copy, &step.faults)?
@@ -308,7 +309,7 @@ impl<'a> MinorUpgrade<'a> {
                 let old = self.copy.apis.minor;
                 let (next, unread) = self.copy.served_by(step.to, self.copy.components);
                 self.findings.extend(findings::lost(&unread));
-                // While one after the other is replaced, both releases serve.
+                // During the rolling replacement, both versions serve requests.
                 let mut mixed = next.clone();
                 if old != step.to.minor {
                     mixed.state = mixed.state.amid(&[step.to.minor, old], next.components.minor);
@@ -343,7 +344,7 @@ impl<'a> MinorUpgrade<'a> {
         Ok(run)
     }
 
-    /// Judges what a step led to; says it in a few words.
+    /// Collects the findings of a step, and returns its summary for the table.
     fn judge(&mut self, done: &SimulatedStep<'_>, baseline: &ControlBaseline) -> String {
         let SimulatedStep { step, name, run, ended_on, .. } = done;
         let idle = run.result.findings.iter().filter(|finding| finding.kind == FindingKind::NeverFired);
@@ -371,7 +372,7 @@ impl<'a> MinorUpgrade<'a> {
         }
     }
 
-    /// Judges what a control plane did of itself.
+    /// Collects the crashes and restarts of a control plane step, and returns their summary.
     fn judge_control_plane(&mut self, done: &SimulatedStep<'_>, baseline: &ControlBaseline) -> String {
         let (run, release) = (&done.run, done.step.to.to_string());
         let failed = baseline.new_failures(run).into_iter().map(|failure| {
@@ -391,7 +392,7 @@ impl<'a> MinorUpgrade<'a> {
         seen
     }
 
-    /// Gives everything that was found.
+    /// Returns all findings.
     fn finish(self, control: &ControlRun) -> Vec<Finding> {
         let new = self.new_failures(control, &self.copy);
         let silent = findings::silent(self.silences, &self.copy.state.view());
@@ -427,7 +428,7 @@ pub(crate) fn step_name(step: &PlanStep, is_first: bool) -> String {
     }
 }
 
-/// Says of which kinds nobody should make objects before it is clear that nobody goes back.
+/// Returns a note on the kinds that only the new version serves, whose objects a rollback makes inaccessible.
 fn new_kinds_note(new: KubernetesVersion, old: KubernetesVersion) -> Option<String> {
     let known = |of: &&Resource| {
         let mut kinds = Schema::for_version(old).resources_by_default();

@@ -1,4 +1,4 @@
-//! The upgrade of a real cluster, with a simulated one in its place: the steps, the gates, and the way on and back.
+//! Tests live upgrades and rollbacks against a simulated cluster.
 
 use apiserver::{ApiError, PatchType, Request};
 use controlplane::{Cluster, ClusterConfig, NodeConfig, World, kinds};
@@ -30,15 +30,15 @@ tests:
   steps: [{create: {apiVersion: v1, kind: ConfigMap, metadata: {name: made}}}, {waitFor: {kind: ConfigMap, name: made}}]
 ";
 
-/// A team that works on a simulated cluster: its commands write the new release into the node.
+/// A simulated cluster with fake shell commands, which write the new version into the Node.
 struct FakeLiveCluster {
     user: User,
     world: Rc<World>,
     epoch: Time,
     commands: Rc<RefCell<Vec<String>>>,
-    /// What the machine of `n2` logs after its upgrade.
+    /// What node `n2` logs after its upgrade.
     logs: &'static str,
-    /// The part whose upgrade fails, or the node. Without API servers nothing can be looked at any more.
+    /// The part or node whose upgrade fails. If it is `apiServers`, snapshots fail afterwards.
     broken: &'static str,
 }
 
@@ -101,7 +101,7 @@ impl LiveClient for FakeLiveCluster {
     }
 }
 
-/// Upgrades a cluster of three nodes with a Deployment of two pods; a budget may keep them where they are.
+/// Upgrades three nodes that run a Deployment of two pods. With `budget`, a PDB blocks their eviction.
 fn upgrade_one(
     plan: &Plan,
     budget: bool,

@@ -1,4 +1,4 @@
-//! Upgrades, rehearsed: what the next release would restart, and which nodes cannot be emptied.
+//! Tests simulated upgrades: restarts, blocked drains, rollbacks and plans.
 
 use object::{Time, Value, value, yaml};
 use rehearse::{ClusterPart, Plan, PlanError, Release, rehearse};
@@ -8,8 +8,8 @@ use std::pin::Pin;
 use std::sync::Arc;
 use view::View;
 
-/// Two nodes, and a StatefulSet of two pods as a controller manager of 1.33 left it: what is not set stands as null in its
-/// revision.
+/// Two nodes and a StatefulSet of two pods, as kube-controller-manager 1.33 leaves it: its ControllerRevision
+/// has `null` for unset fields.
 fn cluster() -> Vec<Value> {
     let template = value!({
         "metadata": {"labels": {"app": "db"}},
@@ -108,7 +108,7 @@ fn play(objects: Vec<Value>, from: &str, to: &str) -> Result<Vec<Chapter>, PlanE
     rehearse(&view, &plan, 1..2, &|_| None, &|_| {})
 }
 
-/// Rehearses an upgrade; gives the codes that were found at a severity, and the objects they are about.
+/// Rehearses an upgrade, and returns the code and object of each finding with this outcome.
 fn found(objects: Vec<Value>, from: &str, to: &str, outcome: Outcome) -> Vec<(String, String)> {
     let chapters = play(objects, from, to).unwrap();
     assert!(chapters.iter().all(|chapter| chapter.errors.is_empty()), "{chapters:?}");
@@ -127,7 +127,7 @@ fn the_release_that_restarts_every_statefulset_is_told_from_the_next_one() {
     assert_eq!(idle[0].all_findings().len(), 0, "the same release on both sides: {idle:?}");
 }
 
-/// A controller manager that ends by a Service from before dual stack, as that of 1.36.1 does (kubernetes#138735).
+/// A controller manager that crashes on a Service from before dual-stack, as 1.36.1 does (kubernetes#138735).
 struct CrashingManager;
 
 impl controlplane::Program for CrashingManager {
@@ -173,7 +173,7 @@ fn a_component_that_does_not_bear_what_is_stored_is_named_with_its_log() {
         let view = view(objects);
         let mut plan = Plan::new(&view, Some("1.36"), "1.36.1").unwrap();
         plan.tests.clear();
-        // What else is missing without controllers is not asked here.
+        // Other steps would fail without controllers, which this test is not about.
         plan.steps.retain(|step| step.part == ClusterPart::Controllers);
         let chapters = rehearse(&view, &plan, 1..2, &managers, &|_| {}).unwrap();
         chapters.into_iter().flat_map(|chapter| chapter.findings).collect::<Vec<_>>()
@@ -230,7 +230,7 @@ fn an_upgrade_leads_forward_one_minor_at_a_time() {
     );
 }
 
-/// Reads a plan whose steps stand in a text, and rehearses it; gives the findings.
+/// Rehearses a plan with these steps, and returns the findings.
 fn follow(objects: Vec<Value>, steps: &str) -> Vec<Finding> {
     let head = "apiVersion: seaworthy.dev/v1alpha1\nkind: UpgradePlan\nfrom: 1.35\nsoak: 2m\nsteps:\n";
     let plan = Plan::parse("plan.yaml", &format!("{head}{steps}")).unwrap();
@@ -278,7 +278,7 @@ fn a_step_of_an_add_on_that_fails_is_told() {
 
 #[test]
 fn two_pods_of_one_name_break_a_rule() {
-    // The node of db-0 is cut off, and somebody has it made anew elsewhere.
+    // The node of db-0 is partitioned, and a user forces the pod to be recreated elsewhere.
     let step = "- upgrade: addOns
   to: 1.35
   faults: [{name: n1 is cut off, at: 1s, for: 1m, isolate: {process: kubelet-n1}}]

@@ -1,4 +1,4 @@
-//! What is drift, and what is not: declared manifests beside what runs.
+//! Tests which differences between manifests and running objects count as drift.
 
 use drift::{Declaration, added_since, compare, declared_by_snapshot, declared_in_cluster};
 use object::{Time, json, value, yaml};
@@ -39,7 +39,7 @@ spec:
     spec: {containers: [{name: web, image: 'web:1', resources: {requests: {cpu: 1000m}}}]}
 ";
 
-/// The same as a cluster stores it, with defaults, and with what was changed.
+/// The same object as a cluster stores it: with defaults, and with the given changes.
 fn stored(replicas: usize, container: &str, fields: &str) -> String {
     format!(
         "\
