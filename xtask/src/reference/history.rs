@@ -4,22 +4,12 @@
 //! A scenario is `{name, nodes, kubelet, steps}`, as recordings hold it. What kubelets do, and by which rules runs are
 //! compared, is the models' own test's: there it is written once.
 
-#[path = "../../../crates/simulate/controlplane/tests/histories/canonical.rs"]
-mod canonical;
-#[path = "../../../crates/simulate/controlplane/tests/histories/compare.rs"]
-mod compare;
-#[path = "../../../crates/simulate/controlplane/tests/histories/kubelets.rs"]
-mod kubelets;
-#[path = "../../../crates/simulate/controlplane/tests/histories/names.rs"]
-mod names;
-#[path = "../../../crates/simulate/controlplane/tests/histories/summary.rs"]
-mod summary;
-
 use super::https::{Asked, Endpoint};
 use super::plane::Plane;
 use crate::Failure;
-use compare::{KINDS, Merged, Run};
-use kubelets::{Deed, Kubelets};
+use conformance::compare::{self, KINDS, Merged, Run};
+use conformance::kubelets::{self, Deed, Kubelets};
+use conformance::summary::{NAMESPACE, Played, RECORDED, summarise};
 use object::{GroupResource, ObjectExt, Time, Value, json, value};
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -28,7 +18,6 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread::sleep;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use store::{Event, EventKind, ObjectKey};
-use summary::{NAMESPACE, Played, RECORDED, summarise};
 
 const MERGE: &str = "application/merge-patch+json";
 const STRATEGIC: &str = "application/strategic-merge-patch+json";

@@ -3,22 +3,8 @@
 //!
 //! `SEAWORTHY_HISTORIES=name,name` plays some of them and shows every difference.
 
-#[path = "../../controlplane/tests/histories/canonical.rs"]
-mod canonical;
-#[path = "../../controlplane/tests/histories/compare.rs"]
-mod compare;
-#[path = "../../controlplane/tests/histories/kubelets.rs"]
-mod kubelets;
-#[path = "../../controlplane/tests/histories/names.rs"]
-mod names;
-#[path = "../../controlplane/tests/histories/play.rs"]
-mod play;
-#[path = "../../controlplane/tests/histories/recordings.rs"]
-mod recordings;
-#[path = "../../controlplane/tests/histories/summary.rs"]
-mod summary;
-
-use compare::Merged;
+use conformance::compare::{self, Merged};
+use conformance::{play, recordings};
 use controlplane::{Component, Programs};
 use guest::Library;
 use std::path::{Path, PathBuf};

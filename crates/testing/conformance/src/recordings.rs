@@ -3,13 +3,13 @@
 use object::Value;
 use std::path::{Path, PathBuf};
 
-fn fixtures() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures")
+fn root() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("recordings")
 }
 
 /// Reads all recordings of a folder, by name.
 pub fn recordings(folder: &str) -> Vec<(String, Value)> {
-    let mut files: Vec<PathBuf> = std::fs::read_dir(fixtures().join(folder))
+    let mut files: Vec<PathBuf> = std::fs::read_dir(root().join(folder))
         .expect("the recordings are there")
         .map(|entry| entry.expect("a readable folder").path())
         .filter(|path| path.extension().is_some_and(|e| e == "json"))

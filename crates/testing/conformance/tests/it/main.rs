@@ -1,26 +1,13 @@
 //! The models against the real controllers: 35 recorded scenarios of Kubernetes 1.36.3, each played over five seeds
 //! with the same kubelets, and compared by the recording's own rules.
 //!
-//! `SEAWORTHY_HISTORIES=name,name cargo test -p seaworthy-controlplane --test histories -- --nocapture` plays some and
+//! `SEAWORTHY_HISTORIES=name,name cargo test -p seaworthy-conformance -- --nocapture` plays some and
 //! shows every difference.
 
-#![expect(
-    clippy::disallowed_methods,
-    clippy::print_stdout,
-    reason = "a test reads its fixtures, chooses among them by the environment, and shows its table"
-)]
-
-mod canonical;
-mod compare;
-mod kubelets;
-mod names;
-mod play;
-mod recordings;
-mod summary;
-
-use compare::{Merged, Outcome};
+use conformance::compare::{self, Merged, Outcome};
+use conformance::play;
+use conformance::recordings::recordings;
 use controlplane::Programs;
-use recordings::recordings;
 
 /// The seeds over which each scenario is played.
 const SEEDS: std::ops::Range<u64> = 1..6;
@@ -29,6 +16,7 @@ const SEEDS: std::ops::Range<u64> = 1..6;
 const NOT_WHOLE: &[&str] = &[];
 const OWN_NOT_WHOLE: &[&str] = &[];
 
+#[expect(clippy::print_stdout, reason = "the test shows its table of results")]
 fn play_all(folder: &str) -> Vec<Outcome> {
     let wanted = std::env::var("SEAWORTHY_HISTORIES").ok();
     let is_wanted = |name: &str| wanted.as_ref().is_none_or(|list| list.split(',').any(|one| one == name));

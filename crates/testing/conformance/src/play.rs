@@ -1,9 +1,9 @@
 //! Plays one scenario in the simulation, itself being the kubelets and the volume provisioner, as the recordings were
 //! made.
 
-use super::compare::Run;
-use super::kubelets::{self, Deed, Kubelets};
-use super::summary::{NAMESPACE, Played, RECORDED, summarise};
+use crate::compare::Run;
+use crate::kubelets::{self, Deed, Kubelets};
+use crate::summary::{NAMESPACE, Played, RECORDED, summarise};
 use apiserver::{PatchType, Request, Verb};
 use controlplane::machinery::{ApiError, Client, DeleteOptions};
 use controlplane::{Cluster, ClusterConfig, Programs, World, kinds};

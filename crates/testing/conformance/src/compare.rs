@@ -1,6 +1,6 @@
 //! The comparison of a recording with our runs, by the recording's rules.
 
-use super::canonical::Final;
+use crate::canonical::Final;
 use object::Value;
 use std::collections::{BTreeMap, BTreeSet};
 

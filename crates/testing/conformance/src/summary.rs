@@ -1,8 +1,8 @@
 //! What is left of a run for the comparison: who wrote how often, and what there is in the end.
 
-use super::canonical::{Final, canonical};
-use super::compare::Run;
-use super::names::Names;
+use crate::canonical::{Final, canonical};
+use crate::compare::Run;
+use crate::names::Names;
 use object::{GroupResource, ObjectExt, Value};
 use std::collections::{BTreeMap, BTreeSet};
 use store::{Event, EventKind};
