@@ -3,7 +3,7 @@
 //! This is given by the scenario, as the weather is: kubelets ask it, nobody else does.
 
 use crate::command::{Script, words};
-use crate::web::Page;
+use crate::pod_http::Page;
 use object::{ObjectExt, Text, Time, Value};
 use std::time::Duration;
 

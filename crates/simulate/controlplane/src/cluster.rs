@@ -9,13 +9,13 @@ use crate::controllers::{CONTROLLERS, ControllerContext};
 use crate::dataplane::{self, DataPlaneConfig, Role};
 use crate::etcd::{self, EtcdTimes};
 use crate::faults::{Fault, FaultId};
-use crate::gates::Gates;
+use crate::feature_gates::Gates;
 use crate::gateway::Gateway;
-use crate::habits::habits;
 use crate::http_client::HttpClient;
 use crate::kinds::NAMESPACES;
 use crate::kubelet::{self, NodeConfig};
 use crate::machinery::{Client, Election, LeaderElector, Transport};
+use crate::observed_behaviour::habits;
 use crate::program::{Component, Hosting, Orders, Place, Program, Programs};
 use crate::provisioner::{self, StorageConfig};
 use crate::scheduler;
@@ -177,7 +177,7 @@ pub struct Cluster {
 pub enum ClusterError {
     /// A feature gate does not exist.
     #[error(transparent)]
-    Gate(#[from] crate::gates::UnknownGate),
+    Gate(#[from] crate::feature_gates::UnknownGate),
     /// A controller does not exist.
     #[error("there is no controller {name:?}; known are {}", known.join(", "))]
     Controller {

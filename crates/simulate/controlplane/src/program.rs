@@ -3,7 +3,7 @@
 //! This module must never know what such a program is made of, nor how it runs.
 
 use crate::constants::{CONTAINER_BACKOFF_MAX, CONTAINER_BACKOFF_MIN, CONTAINER_BACKOFF_RESET};
-use crate::gates::is_known_gate;
+use crate::feature_gates::is_known_gate;
 use crate::http_client::HttpClient;
 use crate::world::World;
 use schema::KubernetesVersion;

@@ -7,7 +7,7 @@
 
 #![expect(clippy::print_stdout, reason = "a bench prints what it measured")]
 
-#[path = "../tests/suite/client.rs"]
+#[path = "../tests/it/client.rs"]
 #[expect(dead_code, reason = "the tests use the rest of it")]
 mod client;
 

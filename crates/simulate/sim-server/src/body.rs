@@ -2,7 +2,7 @@
 
 use crate::engine::Order;
 use crate::events::EventReceiver;
-use crate::front::Front;
+use crate::frontend::Front;
 use apiserver::HttpBody;
 use bytes::{Bytes, BytesMut};
 use controlplane::EVENTS_UNREAD_MAX;

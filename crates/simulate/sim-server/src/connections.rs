@@ -2,7 +2,7 @@
 
 use crate::authority::user_of;
 use crate::body::Answered;
-use crate::front::Front;
+use crate::frontend::Front;
 use apiserver::User;
 use bytes::Bytes;
 use hyper::body::{Body, Frame, SizeHint};

@@ -1,6 +1,6 @@
 //! Objects that are created through the API when the cluster is up, as an administrator would.
 
-use crate::front::Front;
+use crate::frontend::Front;
 use apiserver::{HttpBody, HttpRequest, User};
 use object::{GroupVersionKind, ObjectExt, Value, json, value};
 use schema::Schema;

@@ -5,7 +5,7 @@
 //! machine may cost the last moments. `objects` is written anew when `changes` has grown.
 
 use crate::authority::Authority;
-use crate::served::Stopper;
+use crate::server::Stopper;
 use controlplane::World;
 use object::json::{self, Limits};
 use object::{GroupResource, ObjectExt, Text, Value, value};

@@ -2,7 +2,7 @@
 
 use crate::cluster::Mutants;
 use crate::constants::{KCM_BURST, KCM_QPS};
-use crate::gates::Gates;
+use crate::feature_gates::Gates;
 use crate::machinery::{
     Client, ConsistencyError, ConsistencyStore, Expectations, Informer, ListScope, Lister, ObjectKey,
     ReadRevision, Transport, WorkQueue,

@@ -4,8 +4,8 @@
 //! A Job's name is made of its CronJob's and of the scheduled time, so that a controller that crashed after making a
 //! Job, or sees old things, does not make it again.
 
-mod due;
 mod history;
+mod schedule;
 
 use super::start::Start;
 use super::{ControllerContext, controller_reference};
@@ -143,7 +143,7 @@ impl CronJobController {
         }
         // The next time may come sooner now. One that cannot be read waits for the next change.
         if let Ok(schedule) = Schedule::parse(&schedule_of(new)) {
-            self.queue.add_after(key, due::until_next(new, self.times(), &schedule));
+            self.queue.add_after(key, schedule::until_next(new, self.times(), &schedule));
         }
     }
 
@@ -177,11 +177,11 @@ impl CronJobController {
         // What cannot be read, or is never due, waits for a change.
         let Ok(schedule) = Schedule::parse(&schedule_of(work.cronjob())) else { return Ok(None) };
         if self.context.has_bug("k8s-42649")
-            && due::has_missed_too_many(work.cronjob(), self.times(), &schedule)
+            && schedule::has_missed_too_many(work.cronjob(), self.times(), &schedule)
         {
             return Ok(None);
         }
-        let Ok(due) = due::due(work.cronjob(), self.times(), &schedule) else { return Ok(None) };
+        let Ok(due) = schedule::due(work.cronjob(), self.times(), &schedule) else { return Ok(None) };
         if let Some(scheduled) = due.filter(|scheduled| self.may_start(work, *scheduled, now)) {
             if spec["concurrencyPolicy"] == "Replace" {
                 self.replace(work).await?;
@@ -190,7 +190,7 @@ impl CronJobController {
                 return Ok(None);
             }
         }
-        Ok(Some(due::until_next(work.cronjob(), self.times(), &schedule)))
+        Ok(Some(schedule::until_next(work.cronjob(), self.times(), &schedule)))
     }
 
     /// Notes which Jobs have ended or are gone.
@@ -255,7 +255,7 @@ impl CronJobController {
             self.client.record(cronjob, "", Severity::Warning, "MissSchedule", missed);
             return false;
         }
-        let name = due::job_name(cronjob, scheduled);
+        let name = schedule::job_name(cronjob, scheduled);
         let is_made = work.active().iter().any(|job| job["name"] == *name)
             || Time::parse(cronjob["status"]["lastScheduleTime"].str()) == Ok(scheduled);
         let is_forbidden = cronjob["spec"]["concurrencyPolicy"] == "Forbid" && !work.active().is_empty();
@@ -312,7 +312,7 @@ fn job_of(cronjob: &Value, scheduled: Time) -> Value {
     let mut job = value!({
         "apiVersion": "batch/v1", "kind": "Job",
         "metadata": {
-            "name": due::job_name(cronjob, scheduled), "namespace": cronjob.namespace(),
+            "name": schedule::job_name(cronjob, scheduled), "namespace": cronjob.namespace(),
             "ownerReferences": [controller_reference(cronjob)],
         },
         "spec": &template["spec"],

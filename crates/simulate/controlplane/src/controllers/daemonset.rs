@@ -6,7 +6,7 @@
 mod backoff;
 mod history;
 mod manage;
-mod place;
+mod placement;
 mod rolling;
 
 use super::start::Start;
@@ -19,7 +19,7 @@ use crate::machinery::{
 };
 use backoff::FailedPods;
 use object::{ObjectExt, Selector, Value, value};
-use place::{is_updated, placement, target_node};
+use placement::{is_updated, placement, target_node};
 use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;

@@ -3,7 +3,6 @@
 //! Each is an `async fn run(context)` that lives in one process and dies with it. It knows what its informers show and
 //! what its client is answered, and nothing else.
 
-mod claim;
 mod clusterroleaggregation;
 mod context;
 mod cronjob;
@@ -20,6 +19,7 @@ mod namespace;
 mod node;
 mod pod_control;
 mod podautoscaler;
+mod ref_manager;
 mod replicaset;
 mod resourcequota;
 mod revisions;
@@ -29,9 +29,9 @@ mod statefulset;
 mod ttlafterfinished;
 mod volume;
 
-pub use claim::RefManager;
 pub use context::ControllerContext;
 pub use pod_control::{PodControl, controller_reference, pod_from_template};
+pub use ref_manager::RefManager;
 
 pub(crate) use volume::MANAGED_ATTACH;
 

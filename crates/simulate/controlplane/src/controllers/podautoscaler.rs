@@ -4,7 +4,7 @@
 //! for external ones, as in most clusters.
 
 mod behavior;
-mod measure;
+mod metrics;
 mod replicas;
 
 use super::ControllerContext;
@@ -200,18 +200,18 @@ impl Autoscaler {
         })?;
         let pods = self.pods.select(autoscaler.namespace(), &selector);
         let (world, now) = (self.context.sim().world::<crate::World>(), self.context.now());
-        let source = measure::Source {
+        let source = metrics::Source {
             pods: &pods,
             uses: &|metric| {
                 world.used(&pods, metric, now).or_else(|| world.stand_ins()?.idle_usage(&pods, metric))
             },
             now,
             replicas: scale["spec"]["replicas"].int(),
-            tolerance: measure::Tolerance::of(&autoscaler["spec"]["behavior"]),
+            tolerance: metrics::Tolerance::of(&autoscaler["spec"]["behavior"]),
         };
         let metrics = autoscaler["spec"]["metrics"].items().to_vec();
-        let mut best: Option<measure::Proposal> = None;
-        let mut first_failure: Option<measure::Failure> = None;
+        let mut best: Option<metrics::Proposal> = None;
+        let mut first_failure: Option<metrics::Failure> = None;
         let (mut failures, mut shown) = (0, Vec::new());
         for metric in &metrics {
             match source.propose(metric) {

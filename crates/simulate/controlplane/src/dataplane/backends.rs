@@ -1,6 +1,6 @@
 //! From a Service's port to the endpoints behind it.
 
-use super::answer::{Backend, Hop, Reach};
+use super::response::{Backend, Hop, Reach};
 use super::table::Table;
 use crate::machinery::ObjectKey;
 use imbl::OrdMap;

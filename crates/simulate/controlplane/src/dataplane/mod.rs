@@ -9,17 +9,17 @@
 //! It must never look into etcd: what it knows arrived in a message, or lies on a node.
 
 mod agent;
-mod answer;
-mod ask;
 mod backends;
+mod query;
 mod reach;
 mod resolve;
+mod response;
 mod route;
 mod sockets;
 mod table;
 
-pub use answer::{Answer, Backend, Hop, Reach, Status};
 pub use resolve::Resolution;
+pub use response::{Answer, Backend, Hop, Reach, Status};
 pub use sockets::{Listener, Socket, Sockets};
 
 pub(crate) use agent::{Role, run};

@@ -1,7 +1,7 @@
 //! Whether a connection to an address comes about.
 
 use super::DataPlane;
-use super::answer::Reach;
+use super::response::Reach;
 use super::sockets::Socket;
 use sim::{Control, Instant, ProcessId};
 

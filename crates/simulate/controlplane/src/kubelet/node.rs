@@ -1,13 +1,13 @@
 //! The Node object and the lease by which a node shows that it lives (`pkg/kubelet/kubelet_node_status.go`).
 
 use super::eviction::Pressure;
-use super::machine::Machine;
+use super::node_info::Machine;
 use super::{Kubelet, NodeConfig};
 use crate::constants::{NODE_LEASE_DURATION, NODE_LEASE_RENEW, NODE_STATUS_REPORT, NODE_STATUS_UPDATE};
 use crate::controllers::MANAGED_ATTACH;
+use crate::idle::Renewing;
 use crate::kinds::{LEASES, NODES};
 use crate::machinery::{ApiError, Client};
-use crate::rest::Renewing;
 use crate::world::World;
 use object::{Key, ObjectExt, Text, Time, Value, value};
 use sim::Ctx;

@@ -4,9 +4,9 @@
 //! in use may be waited for, so that nobody detaches it meanwhile.
 
 use super::Kubelet;
+use crate::idle::NodeRest;
 use crate::kinds::{ATTACHMENTS, CLAIMS, CSIDRIVERS, NODES, VOLUMES};
 use crate::machinery::ApiError;
-use crate::rest::NodeRest;
 use crate::scheduler::claim_names;
 use crate::volumes::{attachment_name, needs_attach, unique_name};
 use object::{ObjectExt, Text, Value};

@@ -1,15 +1,15 @@
 //! The API server's processes: watch caches over one etcd watch, and the request machine of [`apiserver`] driven by
 //! messages.
 
-mod admit;
+mod active_checks;
 mod cache;
-mod canary;
+mod container_output;
 #[cfg(test)]
 mod conversion_tests;
-mod definitions;
+mod crds;
 mod driver;
-mod output;
-mod outside;
+mod external;
+mod gating;
 mod process;
 mod watcher;
 mod webhook;

@@ -1,16 +1,16 @@
 //! The process of one API server: its link to etcd, its caches, and its clients' connections.
 
-use super::admit::{Asked, injected};
 use super::cache::{Cache, Entry, Past};
-use super::definitions::{Tending, is_definition};
+use super::crds::{Tending, is_definition};
 use super::driver::RequestDriver;
+use super::gating::{Asked, injected};
 use super::watcher::{Watcher, WatcherConfig, Window};
 use crate::constants::{
     BOOKMARK_TICK, CACHE_RESTART_PAUSE, COMPACTION_PERIOD, PROGRESS_REQUEST_PERIOD, READ_WAIT,
     REQUEST_TIMEOUT, WATCHER_CHANNEL_MAX, WATCHER_CHANNEL_MAX_INDEXED, WATCHER_CHANNEL_MIN,
 };
 use crate::costs::{Backlog, Queue};
-use crate::gates::Gates;
+use crate::feature_gates::Gates;
 use crate::machinery::SERVER_PORT;
 use crate::wire::{ClientFrame, EtcdCall, EtcdFrame, EtcdReply, EtcdRequest, ServerFrame};
 use crate::world::World;

@@ -10,8 +10,8 @@ mod leases;
 mod roles;
 
 use crate::behaviour::{Behaviour, Behaviours, Target};
-use crate::habits::habits;
 use crate::machinery::{ObjectKey, Transport};
+use crate::observed_behaviour::habits;
 use crate::{Cluster, ClusterConfig, World};
 use object::{ObjectExt, Text, Time, Value};
 use roles::Roles;

@@ -3,11 +3,11 @@
 //! Nothing is asked that no configuration in the cluster names. The simulation's thread hands out what is to be asked and
 //! goes on; the answer comes back as an order.
 
-mod trust;
+mod tls;
 
 use crate::engine::Order;
-use crate::front::Front;
-use apiserver::{WebhookCall, WebhookError};
+use crate::frontend::Front;
+use apiserver::WebhookCall;
 use controlplane::refusal;
 use http_body_util::{BodyExt, Full, LengthLimitError, Limited};
 use hyper::body::{Bytes, Incoming};
@@ -85,10 +85,10 @@ async fn post(call: &WebhookCall) -> Result<Value, Failure> {
 
 /// Connects as Go's HTTP client does, and says in its words why not.
 async fn connect(call: &WebhookCall, url: &Uri) -> Result<TlsStream<TcpStream>, String> {
-    let name = trust::name(unbracketed(url.host().unwrap_or_default()))?;
-    let connector = TlsConnector::from(trust::client(&call.ca_bundle)?);
+    let name = tls::name(unbracketed(url.host().unwrap_or_default()))?;
+    let connector = TlsConnector::from(tls::client(&call.ca_bundle)?);
     let stream = dial(&call.address).await?;
-    connector.connect(name, stream).await.map_err(|error| trust::word(&error))
+    connector.connect(name, stream).await.map_err(|error| tls::word(&error))
 }
 
 /// Gives the host as names and addresses are written elsewhere than in URLs.

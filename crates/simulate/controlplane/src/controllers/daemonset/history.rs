@@ -1,6 +1,6 @@
 //! The revisions of a DaemonSet (`pkg/controller/daemon/update.go`).
 
-use super::place::HASH;
+use super::placement::HASH;
 use super::{DaemonSetController, SyncError};
 use crate::controllers::{controller_reference, hash, revisions};
 use crate::kinds::{DAEMONSETS, PODS, REVISIONS};

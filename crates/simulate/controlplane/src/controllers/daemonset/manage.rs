@@ -1,6 +1,6 @@
 //! One pod to each node: which are missing, which are too many (`pkg/controller/daemon/daemon_controller.go`).
 
-use super::place::{HASH, placement, pod_for};
+use super::placement::{HASH, placement, pod_for};
 use super::rolling::max_surge;
 use super::{DaemonSetController, Sync, SyncError, oldest_first};
 use crate::constants::DAEMONSET_BURST;

@@ -1,7 +1,7 @@
 //! A rolling update: pods of old revisions go within the unavailability, or new ones come within the surge
 //! (`pkg/controller/daemon/update.go`).
 
-use super::place::{is_updated, placement};
+use super::placement::{is_updated, placement};
 use super::{ByNode, DaemonSetController, Sync, SyncError};
 use crate::machinery::is_pod_available;
 use object::{ObjectExt, Time, Value, int_or_percent};

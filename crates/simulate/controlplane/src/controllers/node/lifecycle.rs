@@ -9,11 +9,11 @@ use crate::constants::{
 };
 use crate::controllers::ControllerContext;
 use crate::controllers::start::Start;
+use crate::idle::whole;
 use crate::kinds::{LEASES, NODES, PODS};
 use crate::machinery::{
     ApiError, Client, ConsistencyError, ConsistencyStore, Lister, Notification, ObjectKey, WorkQueue,
 };
-use crate::rest::whole;
 use object::{ObjectExt, Time, Value, value};
 use sim::Instant;
 use std::cell::{Cell, RefCell};

@@ -1,14 +1,14 @@
 //! The controllers that look after nodes and what is left on them.
 
 mod eviction;
-mod garbage;
 mod lifecycle;
+mod podgc;
 mod ttl;
 mod zones;
 
 pub(super) use eviction::run as run_taint_eviction;
-pub(super) use garbage::run as run_pod_garbage;
 pub(super) use lifecycle::run as run_lifecycle;
+pub(super) use podgc::run as run_pod_garbage;
 pub(super) use ttl::run as run_ttl;
 
 use crate::kinds::PODS;

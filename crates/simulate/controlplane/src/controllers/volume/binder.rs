@@ -6,7 +6,7 @@
 
 mod claims;
 mod matching;
-mod newest;
+mod object_cache;
 mod operations;
 mod reclaim;
 mod volumes;
@@ -16,7 +16,7 @@ use crate::constants::VOLUME_RESYNC;
 use crate::controllers::ControllerContext;
 use crate::kinds::{CLAIMS, STORAGECLASSES, VOLUMES};
 use crate::machinery::{ApiError, Client, Lister, ObjectKey, WorkQueue};
-use newest::Newest;
+use object_cache::Newest;
 use operations::Operations;
 use std::rc::Rc;
 

@@ -1,7 +1,7 @@
 //! Requests from outside the simulation: they come as they came over HTTP, and meet the same faults as all others.
 
-use super::admit::injected;
 use super::driver::RequestDriver;
+use super::gating::injected;
 use super::process::ApiServer;
 use super::watcher::Window;
 use crate::wire::ServerFrame;

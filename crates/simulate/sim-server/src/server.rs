@@ -4,7 +4,7 @@ use crate::authority::{Authority, AuthorityError};
 use crate::connections::accept;
 use crate::create::{NotCreated, create};
 use crate::engine::{Engine, Order};
-use crate::front::Front;
+use crate::frontend::Front;
 use crate::pace::Speed;
 use crate::state::{StateError, StateFolder, Writer};
 use crate::webhooks;

@@ -1,9 +1,9 @@
 //! The questions that can be asked of a cluster at any moment, without disturbing it.
 
 use super::agent::Role;
-use super::answer::{Answer, Hop, Reach, Status};
 use super::backends::{Fallback, behind, port, port_text};
 use super::resolve::{Resolution, resolve};
+use super::response::{Answer, Hop, Reach, Status};
 use super::route;
 use super::table::Table;
 use crate::cluster::Cluster;

@@ -1,0 +1,23 @@
+//! Integration tests of the simulated control plane.
+
+mod aggregation;
+mod attach;
+mod autoscaling;
+mod cronjobs;
+mod dataplane;
+mod definitions;
+mod events;
+mod eviction;
+mod faults;
+mod garbage_collection;
+mod gateway;
+mod hot_loop;
+mod idle;
+mod kubelet;
+mod main;
+mod namespaces;
+mod preemption;
+mod quotas;
+mod replicaset;
+mod volumes;
+mod webhooks;
