@@ -3,7 +3,6 @@
 //! This is given by the scenario, as the weather is: kubelets ask it, nobody else does.
 
 use crate::command::{Script, words};
-use crate::pod_http::Page;
 use object::{ObjectExt, Text, Time, Value};
 use std::time::Duration;
 
@@ -113,6 +112,17 @@ pub struct Reply {
     pub output: Text,
     /// Its exit code.
     pub code: u8,
+}
+
+/// What a program answers over HTTP.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Page {
+    /// What the path begins with.
+    pub path: Text,
+    /// The status.
+    pub code: u16,
+    /// The body.
+    pub output: Text,
 }
 
 /// What containers do that a rule matches.

@@ -2,6 +2,7 @@
 
 use crate::world::World;
 use sim::Ctx;
+use std::time::Duration;
 
 const MANAGER: &str = "kube-controller-manager";
 const SCHEDULER: &str = "kube-scheduler";
@@ -36,6 +37,22 @@ pub const BUGS: &[(&str, &str, &str)] = &[
     ("k8s-120649", MANAGER, "A CronJob does not list a Job that exists already as active."),
     ("k8s-130103", MANAGER, "A Job that has ended is synced again from an older state."),
 ];
+
+/// Changes to the models that make them wrong on purpose: what a test must notice.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Mutants {
+    /// Expectations are held for ever, so that a controller that misses an event never acts again.
+    pub expectations_never_expire: bool,
+    /// A fault on one watch of a client holds back all its watches, as if informers shared one stream.
+    pub one_lag_for_all_informers: bool,
+    /// The Job controller counts an end when it sees it, not once the pod has lost its finalizer.
+    pub jobs_count_at_once: bool,
+    /// The Deployment controller names ReplicaSets by chance, not by their template.
+    pub deployments_name_at_random: bool,
+    /// What KEP-5647 keeps from being synced is tried again after this long, as in Cluster API, and not with a back-off that
+    /// doubles each time.
+    pub stale_syncs_wait: Option<Duration>,
+}
 
 /// Tells whether the models of a run have a bug.
 pub(crate) fn has(ctx: &Ctx, name: &str) -> bool {

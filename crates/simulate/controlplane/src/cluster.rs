@@ -1,6 +1,7 @@
 //! A whole cluster: which processes there are, how they start, and the handle a scenario or a test holds.
 
 use crate::attacher;
+use crate::bugs::Mutants;
 use crate::constants::{
     CONTROLLER_MANAGER_PORT, KCM_BURST, KCM_QPS, MIN_REQUEST_TIMEOUT, RENEW_DEADLINE, SCHEDULER_PORT,
     SERVER_POLL,
@@ -30,22 +31,6 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 use store::{Indexes, Snapshot, Store};
-
-/// Changes to the models that make them wrong on purpose: what a test must notice.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Mutants {
-    /// Expectations are held for ever, so that a controller that misses an event never acts again.
-    pub expectations_never_expire: bool,
-    /// A fault on one watch of a client holds back all its watches, as if informers shared one stream.
-    pub one_lag_for_all_informers: bool,
-    /// The Job controller counts an end when it sees it, not once the pod has lost its finalizer.
-    pub jobs_count_at_once: bool,
-    /// The Deployment controller names ReplicaSets by chance, not by their template.
-    pub deployments_name_at_random: bool,
-    /// What KEP-5647 keeps from being synced is tried again after this long, as in Cluster API, and not with a back-off that
-    /// doubles each time.
-    pub stale_syncs_wait: Option<Duration>,
-}
 
 /// How a cluster is made.
 #[derive(Clone)]

@@ -9,7 +9,6 @@
 //! all that time finds nothing in the next turn. Its loops stand still ([`Rest::sleep`]) until the next write.
 
 use crate::constants::NODE_LEASE_RENEW;
-use crate::world::World;
 use object::Text;
 use sim::sync::Notify;
 use sim::{Ctx, Instant};
@@ -176,14 +175,14 @@ impl Turn {
 pub(crate) struct Renewing {
     node: Rc<NodeRest>,
     ctx: Ctx,
-    world: Rc<World>,
+    tracker: Rc<Rest>,
 }
 
 impl Renewing {
-    pub(crate) fn begin(ctx: &Ctx, world: &Rc<World>, node: &Rc<NodeRest>) -> Option<Self> {
-        world.rest.allows().then(|| {
+    pub(crate) fn begin(ctx: &Ctx, tracker: &Rc<Rest>, node: &Rc<NodeRest>) -> Option<Self> {
+        tracker.allows().then(|| {
             node.renewals.set(Some((ctx.now(), None)));
-            Self { node: node.clone(), ctx: ctx.clone(), world: world.clone() }
+            Self { node: node.clone(), ctx: ctx.clone(), tracker: tracker.clone() }
         })
     }
 }
@@ -193,6 +192,6 @@ impl Drop for Renewing {
         let since = self.node.renewals.get().map(|(since, _)| since);
         self.node.renewals.set(since.map(|since| (since, Some(self.ctx.now()))));
         // A machine that dies tells nobody, and is missed all the same.
-        self.world.rest.stir_cluster(self.ctx.now());
+        self.tracker.stir_cluster(self.ctx.now());
     }
 }

@@ -2,22 +2,12 @@
 //!
 //! A name is looked up and a Service passes on as in a cluster at rest: what of that is late elsewhere is not late here.
 
+use crate::behaviour::Page;
 use crate::dataplane::{Reach, of_service};
 use crate::world::World;
-use object::{Text, Value};
+use object::Value;
 use sim::{ConnectError, Ctx};
 use std::future::pending;
-
-/// What a program answers over HTTP.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Page {
-    /// What the path begins with.
-    pub path: Text,
-    /// The status.
-    pub code: u16,
-    /// The body.
-    pub output: Text,
-}
 
 /// The port on which machines are asked whether they are there.
 const MACHINE_PORT: &str = "pod";

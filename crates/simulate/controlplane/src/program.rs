@@ -5,7 +5,7 @@
 use crate::constants::{CONTAINER_BACKOFF_MAX, CONTAINER_BACKOFF_MIN, CONTAINER_BACKOFF_RESET};
 use crate::feature_gates::is_known_gate;
 use crate::http_client::HttpClient;
-use crate::world::World;
+use crate::world::{Failure, World};
 use schema::KubernetesVersion;
 use sim::{Ctx, Instant};
 use std::collections::BTreeMap;
@@ -243,19 +243,4 @@ impl fmt::Debug for Programs {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         out.debug_set().entries(self.0.keys()).finish()
     }
-}
-
-/// A program ended as none should.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Failure {
-    /// The process.
-    pub process: String,
-    /// When.
-    pub at: Instant,
-    /// How it ended.
-    pub why: String,
-    /// The last lines of its log.
-    pub log: Vec<String>,
-    /// Whether it came to grief, and did not end itself in good order.
-    pub is_crash: bool,
 }

@@ -1,10 +1,8 @@
 //! What reaches clients, for whoever follows a run from outside. Following changes nothing about the run.
 
-use crate::wire::ServerFrame;
-use crate::world::World;
 use apiserver::{Verb, WatchEvent, WatchFilter};
 use object::Text;
-use sim::{Ctx, Instant};
+use sim::Instant;
 
 /// Something that has reached a client.
 #[derive(Clone, Debug)]
@@ -42,23 +40,3 @@ pub enum Received {
 
 /// Something that wants to see each receipt.
 pub type ReceiptObserver = Box<dyn FnMut(Instant, &Receipt)>;
-
-impl ServerFrame {
-    /// Has the arrival of a frame reported, if anybody follows.
-    pub(crate) fn with_receipt(self, world: &World, receipt: impl FnOnce() -> Receipt) -> Self {
-        if world.receipt_observers.borrow().is_empty() {
-            self
-        } else {
-            Self::Followed(Box::new((receipt(), self)))
-        }
-    }
-
-    /// Reports that a frame has arrived, and gives it as the client reads it.
-    pub(crate) fn receive(self, ctx: &Ctx) -> Self {
-        let Self::Followed(both) = self else { return self };
-        for observer in ctx.world::<World>().receipt_observers.borrow_mut().iter_mut() {
-            observer(ctx.now(), &both.0);
-        }
-        both.1
-    }
-}

@@ -1,7 +1,10 @@
 //! The messages between processes: to etcd, and to an API server.
 
+use crate::receipt::Receipt;
+use crate::world::World;
 use apiserver::{HttpRequest, HttpResponse, Request, Response, WatchEvent};
 use object::{GroupResource, Text, Value};
+use sim::Ctx;
 use std::rc::Rc;
 use store::{CommitError, Committed, Event, Snapshot, Transaction};
 
@@ -161,7 +164,27 @@ pub enum ServerFrame {
         id: u64,
     },
     /// A frame whose arrival somebody follows.
-    Followed(Box<(crate::Receipt, ServerFrame)>),
+    Followed(Box<(Receipt, ServerFrame)>),
     /// I am here.
     Pong,
+}
+
+impl ServerFrame {
+    /// Has the arrival of a frame reported, if anybody follows.
+    pub(crate) fn with_receipt(self, world: &World, receipt: impl FnOnce() -> Receipt) -> Self {
+        if world.receipt_observers.borrow().is_empty() {
+            self
+        } else {
+            Self::Followed(Box::new((receipt(), self)))
+        }
+    }
+
+    /// Reports that a frame has arrived, and gives it as the client reads it.
+    pub(crate) fn receive(self, ctx: &Ctx) -> Self {
+        let Self::Followed(both) = self else { return self };
+        for observer in ctx.world::<World>().receipt_observers.borrow_mut().iter_mut() {
+            observer(ctx.now(), &both.0);
+        }
+        both.1
+    }
 }

@@ -10,7 +10,6 @@ use crate::faults::Faults;
 use crate::holds::Holds;
 use crate::idle::Rest;
 use crate::metrics::Metrics;
-use crate::program::Failure;
 use crate::receipt::ReceiptObserver;
 use crate::stand_ins::StandIns;
 use crate::webhooks::Outside;
@@ -95,7 +94,7 @@ pub struct World {
     /// What the programs in containers do.
     pub behaviours: RefCell<Behaviours>,
     /// Which nodes rest, and send no heartbeats.
-    pub rest: Rest,
+    pub rest: Rc<Rest>,
     /// What the metrics pipeline tells of pods.
     pub metrics: RefCell<Metrics>,
     /// What requests meet: what is programmed, and what listens.
@@ -132,6 +131,21 @@ pub struct World {
     pub(crate) stand_ins: OnceCell<Arc<StandIns>>,
     /// What ails etcd.
     pub etcd: EtcdTroubles,
+}
+
+/// A program ended as none should.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Failure {
+    /// The process.
+    pub process: String,
+    /// When.
+    pub at: sim::Instant,
+    /// How it ended.
+    pub why: String,
+    /// The last lines of its log.
+    pub log: Vec<String>,
+    /// Whether it came to grief, and did not end itself in good order.
+    pub is_crash: bool,
 }
 
 /// What ails etcd.
@@ -264,6 +278,11 @@ impl World {
     pub fn behave(&self, target: Target, behaviour: Behaviour) {
         self.behaviours.borrow_mut().add(target, behaviour);
         self.rest.stir_nodes();
+    }
+
+    /// Returns the stand-ins, if this cluster is a copy of a real one.
+    pub fn stand_ins(&self) -> Option<&StandIns> {
+        self.stand_ins.get().map(Arc::as_ref)
     }
 
     /// Gives the present state.

@@ -1,6 +1,6 @@
 //! What the controller manager hands to each of its controllers.
 
-use crate::cluster::Mutants;
+use crate::bugs::Mutants;
 use crate::constants::{KCM_BURST, KCM_QPS};
 use crate::feature_gates::Gates;
 use crate::machinery::{

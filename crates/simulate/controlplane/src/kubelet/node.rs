@@ -207,7 +207,7 @@ pub(super) async fn renew_lease(ctx: Ctx, world: Rc<World>, client: Rc<Client>, 
         {
             ctx.trace("lease-failed", &config.name, || error.to_string());
         }
-        let _renewing = if is_renewed { Renewing::begin(&ctx, &world, &rest) } else { None };
+        let _renewing = if is_renewed { Renewing::begin(&ctx, &world.rest, &rest) } else { None };
         turn.end(&ctx, &world.rest, is_renewed, NODE_LEASE_RENEW).await;
     }
 }

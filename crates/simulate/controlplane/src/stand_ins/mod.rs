@@ -8,15 +8,13 @@ mod controller;
 mod learn;
 mod leases;
 mod roles;
+mod start;
 
-use crate::behaviour::{Behaviour, Behaviours, Target};
-use crate::machinery::{ObjectKey, Transport};
-use crate::observed_behaviour::habits;
-use crate::{Cluster, ClusterConfig, World};
+use crate::behaviour::Target;
+use crate::machinery::ObjectKey;
 use object::{ObjectExt, Text, Time, Value};
 use roles::Roles;
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 
 /// The name of the process that acts for all stand-ins.
 const PROCESS: &str = "stand-ins";
@@ -112,16 +110,6 @@ impl StandIns {
         &self.used
     }
 
-    /// Adapts the configuration of the cluster that the stand-ins will run in.
-    pub fn configure(&self, config: &mut ClusterConfig) {
-        config.api.assumes_service_accounts |= self.assumes_service_accounts;
-        config.storage.installed.extend(self.drivers.iter().cloned());
-        if !config.programs.is_empty() && self.used.contains_key(&StandIn::Metrics) {
-            // The real controller cannot be given the metrics of the dump; without it, HPAs keep their status.
-            config.without_controllers.push("horizontal-pod-autoscaler-controller".to_owned());
-        }
-    }
-
     /// Returns an object as it is at `now`. Renewals of Leases are a function of time, so that an idle copy writes nothing.
     pub fn at(&self, object: &Value, now: Time) -> Value {
         if object.kind() == "Lease" && self.leases.contains_key(&ObjectKey::of(object)) {
@@ -153,54 +141,6 @@ impl StandIns {
 
     fn note(&mut self, stand_in: StandIn, subject: impl Into<String>) {
         self.used.entry(stand_in).or_default().insert(subject.into());
-    }
-}
-
-impl World {
-    /// Returns the stand-ins, if this cluster is a copy of a real one.
-    pub fn stand_ins(&self) -> Option<&StandIns> {
-        self.stand_ins.get().map(Arc::as_ref)
-    }
-}
-
-impl Cluster {
-    /// Starts the stand-ins of a copy, before the simulation runs.
-    ///
-    /// # Panics
-    /// If the cluster already has stand-ins.
-    pub fn start_stand_ins(&self, stand_ins: Arc<StandIns>) {
-        self.world.stand_ins.set(stand_ins.clone()).expect("a cluster has one set of stand-ins");
-        // Habits go by image. A completed init container must not make a container with the same image exit, too.
-        let state = self.world.snapshot();
-        let initialized = |pod: &Value| {
-            let mut pod = pod.clone();
-            if pod.phase() == "Running" {
-                pod.remove(&["status", "initContainerStatuses"]);
-            }
-            pod
-        };
-        let pods: Vec<Value> = state.list("pods", None).map(initialized).collect();
-        let running = stand_ins.running.iter().map(|target| (target.clone(), Behaviour::default()));
-        let mut behaviours = Behaviours::default();
-        for (target, behaviour) in running.chain(habits(pods.iter())) {
-            behaviours.add(target, behaviour);
-        }
-        self.world.behaviours.replace(behaviours);
-        let servers: std::rc::Rc<[String]> = self.servers().into();
-        if stand_ins.is_served && stand_ins.used.contains_key(&StandIn::LeaseHolder) {
-            let (servers, stand_ins) = (servers.clone(), stand_ins.clone());
-            self.sim.spawn_process(leases::PROCESS, move |ctx| {
-                let transport = Transport::new(&ctx, &servers);
-                leases::renew(ctx, transport, stand_ins.clone())
-            });
-        }
-        if stand_ins.namespaces.is_empty() && stand_ins.readiness_gates.is_empty() {
-            return;
-        }
-        self.sim.spawn_process(PROCESS, move |ctx| {
-            let transport = Transport::new(&ctx, &servers);
-            controller::run(ctx, transport, stand_ins.clone())
-        });
     }
 }
 

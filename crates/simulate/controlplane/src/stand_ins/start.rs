@@ -1,0 +1,62 @@
+//! Installs stand-ins in a cluster.
+
+use super::{PROCESS, StandIn, StandIns, controller, leases};
+use crate::behaviour::{Behaviour, Behaviours};
+use crate::cluster::{Cluster, ClusterConfig};
+use crate::machinery::Transport;
+use crate::observed_behaviour::habits;
+use object::{ObjectExt, Value};
+use std::sync::Arc;
+
+impl StandIns {
+    /// Adapts the configuration of the cluster that the stand-ins will run in.
+    pub fn configure(&self, config: &mut ClusterConfig) {
+        config.api.assumes_service_accounts |= self.assumes_service_accounts;
+        config.storage.installed.extend(self.drivers.iter().cloned());
+        if !config.programs.is_empty() && self.used.contains_key(&StandIn::Metrics) {
+            // The real controller cannot be given the metrics of the dump; without it, HPAs keep their status.
+            config.without_controllers.push("horizontal-pod-autoscaler-controller".to_owned());
+        }
+    }
+}
+
+impl Cluster {
+    /// Starts the stand-ins of a copy, before the simulation runs.
+    ///
+    /// # Panics
+    /// If the cluster already has stand-ins.
+    pub fn start_stand_ins(&self, stand_ins: Arc<StandIns>) {
+        self.world.stand_ins.set(stand_ins.clone()).expect("a cluster has one set of stand-ins");
+        // Habits go by image. A completed init container must not make a container with the same image exit, too.
+        let state = self.world.snapshot();
+        let initialized = |pod: &Value| {
+            let mut pod = pod.clone();
+            if pod.phase() == "Running" {
+                pod.remove(&["status", "initContainerStatuses"]);
+            }
+            pod
+        };
+        let pods: Vec<Value> = state.list("pods", None).map(initialized).collect();
+        let running = stand_ins.running.iter().map(|target| (target.clone(), Behaviour::default()));
+        let mut behaviours = Behaviours::default();
+        for (target, behaviour) in running.chain(habits(pods.iter())) {
+            behaviours.add(target, behaviour);
+        }
+        self.world.behaviours.replace(behaviours);
+        let servers: std::rc::Rc<[String]> = self.servers().into();
+        if stand_ins.is_served && stand_ins.used.contains_key(&StandIn::LeaseHolder) {
+            let (servers, stand_ins) = (servers.clone(), stand_ins.clone());
+            self.sim.spawn_process(leases::PROCESS, move |ctx| {
+                let transport = Transport::new(&ctx, &servers);
+                leases::renew(ctx, transport, stand_ins.clone())
+            });
+        }
+        if stand_ins.namespaces.is_empty() && stand_ins.readiness_gates.is_empty() {
+            return;
+        }
+        self.sim.spawn_process(PROCESS, move |ctx| {
+            let transport = Transport::new(&ctx, &servers);
+            controller::run(ctx, transport, stand_ins.clone())
+        });
+    }
+}
