@@ -1,8 +1,8 @@
-//! Plays scenarios on a control plane, itself being the kubelets and the volume provisioner, and compares what the
-//! controllers made of them.
+//! Runs scenarios against a control plane over HTTPS, acting as its kubelets and volume provisioner, and
+//! records or compares the results.
 //!
-//! A scenario is `{name, nodes, kubelet, steps}`, as recordings hold it. What kubelets do, and by which rules runs are
-//! compared, is the models' own test's: there it is written once.
+//! A scenario is `{name, nodes, kubelet, steps}`. The fake kubelets and the comparison are in the crate
+//! `conformance`.
 
 use super::https::{Asked, Endpoint};
 use super::plane::Plane;
@@ -22,10 +22,10 @@ use store::{Event, EventKind, ObjectKey};
 const MERGE: &str = "application/merge-patch+json";
 const STRATEGIC: &str = "application/strategic-merge-patch+json";
 const HEARTBEAT: Duration = Duration::from_secs(4);
-/// How often the kubelets look for something to do, and a waiting step at what it waits for.
+/// The polling interval of the fake kubelets and of wait steps.
 const POLL: Duration = Duration::from_millis(50);
 
-/// Reads the recording or scenario in a file; a recording has what the real controllers made of it.
+/// Reads a scenario, or a recording that contains one.
 pub(super) fn read(path: &Path) -> Result<Value, Failure> {
     let refuse = |why: String| {
         let mend = "a history is an object with a scenario, or a scenario with name, nodes and steps";
@@ -40,7 +40,7 @@ pub(super) fn read(path: &Path) -> Result<Value, Failure> {
     }
 }
 
-/// Plays a scenario several times, each on a control plane of its own; gives the recording.
+/// Plays a scenario several times, each on a control plane of its own; returns the recording.
 pub(super) fn record(
     scenario: &Value,
     times: usize,
@@ -49,7 +49,7 @@ pub(super) fn record(
     Ok(recording(scenario, &play_all(scenario, times, start)?))
 }
 
-/// Compares our runs of a scenario with its recording; prints how, and gives whether all is equal.
+/// Compares our runs of a scenario with its recording; prints how, and returns whether all is equal.
 pub(super) fn compare(
     recorded: &Value,
     times: usize,
@@ -75,7 +75,7 @@ fn play_all(
     Ok(Merged::of(runs?))
 }
 
-/// Writes runs down as recordings hold them.
+/// Converts runs to the format of a recording.
 fn recording(scenario: &Value, merged: &Merged) -> Value {
     let first = &merged.runs[0];
     let answers = |run: &Run| -> Value {
@@ -112,7 +112,7 @@ fn recording(scenario: &Value, merged: &Merged) -> Value {
     })
 }
 
-/// Creates a Deployment of so many pods on ten nodes; gives how many of them became ready in a second.
+/// Creates a Deployment of so many pods on ten nodes; returns how many of them became ready in a second.
 pub(super) fn ready_a_second(plane: &Plane, pods: i32) -> Result<f64, Failure> {
     let mut nodes = Value::map();
     (0..10).for_each(|n| nodes.set(&[&format!("n{n}")], value!({"zone": "a"})));
@@ -142,7 +142,7 @@ pub(super) fn ready_a_second(plane: &Plane, pods: i32) -> Result<f64, Failure> {
     }
 }
 
-/// What was seen of the recorded resources.
+/// The observed objects and events of the recorded resources.
 #[derive(Default)]
 struct Seen {
     live: BTreeMap<(GroupResource, ObjectKey), Value>,
@@ -178,7 +178,7 @@ impl Player {
         Ok(summarise(scenario, played?))
     }
 
-    /// Makes what scenarios begin with, and starts the kubelets.
+    /// Creates what scenarios begin with, and starts the kubelets.
     fn begin(self: &Arc<Self>) -> Result<(), Failure> {
         self.prepare()?;
         let kubelets = self.clone();
@@ -220,7 +220,7 @@ impl Player {
         Ok((answer.status, json::parse(&answer.body).unwrap_or_default()))
     }
 
-    /// Asks for what has to work.
+    /// Sends a request that must succeed.
     fn must(&self, method: &str, path: &str, kind: &str, body: &Value) -> Result<Value, Failure> {
         match self.ask(method, path, kind, Some(body))? {
             (200..=299, answer) => Ok(answer),
@@ -325,7 +325,7 @@ impl Player {
         }
     }
 
-    /// What became impossible meanwhile, because a pod went, need not be done.
+    /// Sends the request for an action. Errors are ignored, because the pod may be gone.
     fn carry_out(&self, deed: Option<Deed>) {
         let path = |pod: &str| format!("/api/v1/namespaces/{NAMESPACE}/pods/{pod}");
         let _ = match deed {
@@ -398,7 +398,7 @@ fn path_of(resource: &GroupResource) -> String {
     }
 }
 
-/// Gives where objects are created that scenarios begin with.
+/// Returns where objects are created that scenarios begin with.
 fn collection(kind: &str) -> &'static str {
     match kind {
         "StorageClass" => "/apis/storage.k8s.io/v1/storageclasses",

@@ -1,8 +1,8 @@
-//! The attacher of volumes, a process of its own, as the external attachers of CSI drivers are
-//! (`kubernetes-csi/external-attacher`, `pkg/controller/csi_handler.go`).
+//! The CSI external-attacher, as a separate process (`kubernetes-csi/external-attacher`,
+//! `pkg/controller/csi_handler.go`).
 //!
-//! It knows the attachments, volumes and drivers that its watches show; how long the storage behind it takes, and
-//! whether it fails, is drawn.
+//! It watches VolumeAttachments, PVs and CSIDrivers. The latency and failures of the storage backend are
+//! drawn from the seed.
 
 use crate::behaviour::Span;
 use crate::constants::{
@@ -21,7 +21,7 @@ use std::rc::Rc;
 
 /// The name of the process.
 pub(crate) const NAME: &str = "csi-attacher";
-/// On an attachment: by what name the driver knows the node.
+/// The VolumeAttachment annotation that contains the driver's ID for the node.
 const NODE_ID: &str = "csi.alpha.kubernetes.io/node-id";
 const WORKERS: usize = 10;
 const PPM: u64 = 1_000_000;
@@ -48,12 +48,11 @@ struct Attacher {
     attachments: Lister,
     volumes: Lister,
     drivers: Lister,
-    /// The uids of the attachments that had failed before this cluster took them over: why is the storage's to know, and
-    /// they go on failing.
+    /// UIDs of the VolumeAttachments that had already failed in the restored state. The cause is unknown, so
+    /// they keep failing.
     lost: RefCell<BTreeSet<Text>>,
 }
 
-/// Runs the attacher in its process.
 pub(crate) async fn run(ctx: Ctx, transport: Rc<Transport>, config: StorageConfig) {
     let client = Client::new(&ctx, &transport, NAME, ATTACHER_QPS, ATTACHER_BURST);
     let lister = |resource| Informer::start(&ctx, &client, resource, ListScope::default()).lister();
@@ -94,18 +93,19 @@ fn volume_of(attachment: &Value) -> &str {
     attachment["spec"]["source"]["persistentVolumeName"].str()
 }
 
-/// Tells whether the last that was heard of an attachment is that it failed.
+/// Returns whether the status of a VolumeAttachment reports an error.
 fn has_failed(attachment: &Value) -> bool {
     let error = if attachment.is_deleting() { "detachError" } else { "attachError" };
     !attachment["status"][error].is_null()
 }
 
-/// Gives the finalizer by which a driver's attacher holds attachments and volumes.
+/// Returns the finalizer that a driver's attacher puts on VolumeAttachments and PVs.
 fn finalizer(driver: &str) -> String {
     format!("external-attacher/{}", driver.replace('/', "-"))
 }
 
-/// Tells whether anything but the attacher's own note of an error changed (`shouldEnqueueVAChange`).
+/// Returns whether anything changed other than the error that the attacher itself recorded
+/// (`shouldEnqueueVAChange`).
 fn is_news(old: &Value, new: &Value) -> bool {
     let without = |attachment: &Value| {
         let mut rest = attachment.clone();
@@ -202,7 +202,8 @@ impl Attacher {
         }
     }
 
-    /// Lets go of a volume that is being deleted once no attachment names it (`SyncNewOrUpdatedPersistentVolume`).
+    /// Removes the finalizer from a terminating PV once no VolumeAttachment refers to it
+    /// (`SyncNewOrUpdatedPersistentVolume`).
     async fn free(&self, name: &str) -> Result<(), ApiError> {
         let Some(volume) = self.volumes.get("", name).filter(ObjectExt::is_deleting) else { return Ok(()) };
         let finalizer = finalizer(volume["spec"]["csi"]["driver"].str());
@@ -222,7 +223,7 @@ impl Attacher {
         self.volumes.get("", name).ok_or_else(|| AttachError::NoVolume(name.to_owned()))
     }
 
-    /// Asks the storage, which takes its time and may fail.
+    /// Simulates a call to the storage backend, which takes time and may fail.
     async fn ask(
         &self,
         what: &'static str,

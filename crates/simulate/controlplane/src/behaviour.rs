@@ -1,86 +1,77 @@
-//! What the programs inside containers do: how long they take, when they are ready, how they end.
+//! Simulated behaviour of the programs in containers: readiness, run time, exit code, resource usage and
+//! output.
 //!
-//! This is given by the scenario, as the weather is: kubelets ask it, nobody else does.
+//! The scenario configures it. Controllers never read it.
 
 use crate::command::{Script, words};
 use object::{ObjectExt, Text, Time, Value};
 use std::time::Duration;
 
-/// A span of time that is drawn anew for each occurrence.
+/// A range from which a duration is drawn at each use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Span {
-    /// The least.
     pub min: Duration,
-    /// The most.
     pub max: Duration,
 }
 
 impl Span {
-    /// Makes a span.
+    /// Creates a span.
     pub const fn new(min: Duration, max: Duration) -> Self {
         Self { min, max }
     }
 
-    /// Makes a span in milliseconds.
     pub const fn millis(min: u64, max: u64) -> Self {
         Self::new(Duration::from_millis(min), Duration::from_millis(max))
     }
 
-    /// Makes a span in seconds.
     pub const fn secs(min: u64, max: u64) -> Self {
         Self::new(Duration::from_secs(min), Duration::from_secs(max))
     }
 }
 
-/// How a container's program runs once it is started.
+/// Whether and how a started container exits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Course {
     /// It runs until it is stopped.
     Forever,
-    /// It ends by itself.
+    /// It exits by itself.
     Exits {
-        /// After this long.
         after: Span,
-        /// With this exit code.
         code: i32,
     },
-    /// It grows until the kernel kills it.
+    /// Its memory grows until it is OOMKilled.
     OomKilled {
-        /// After this long.
         after: Span,
     },
-    /// It stops answering; a liveness probe finds out, if there is one.
+    /// It stops responding, which a liveness probe detects if there is one.
     Hangs {
-        /// After this long.
         after: Span,
     },
 }
 
-/// How much of something a program uses.
+/// Memory or disk usage that grows linearly up to a maximum.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Use {
-    /// In bytes, when the program starts.
+    /// Usage when the program starts.
     pub start_bytes: i64,
-    /// By how many bytes it grows in a second.
     pub growth_bytes_per_s: i64,
-    /// How many bytes it grows to.
     pub bytes_max: i64,
 }
 
 impl Use {
-    /// Gives an amount that does not change.
+    /// Returns a constant usage.
     pub const fn steady(bytes: i64) -> Self {
         Self { start_bytes: bytes, growth_bytes_per_s: 0, bytes_max: bytes }
     }
 
-    /// Gives how many bytes are used so long after the start.
+    /// Returns the usage in bytes after running for the given time.
     pub fn after(&self, running: Duration) -> i64 {
         let seconds = i64::try_from(running.as_secs()).unwrap_or(i64::MAX);
         let grown = self.start_bytes.saturating_add(self.growth_bytes_per_s.saturating_mul(seconds));
         grown.min(self.bytes_max.max(self.start_bytes))
     }
 
-    /// Gives how long after the start so many bytes are used, if ever.
+    /// Returns how long after the start the usage reaches `bytes`, if it ever does.
     pub fn reaches(&self, bytes: i64) -> Option<Duration> {
         if self.start_bytes >= bytes {
             return Some(Duration::ZERO);
@@ -92,57 +83,52 @@ impl Use {
     }
 }
 
-/// What of its node a program uses; nothing unless a scenario says so.
+/// The node resources that a container uses. Zero unless the scenario sets them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Usage {
-    /// Processor time, in thousandths of a core.
+    /// CPU usage in millicores.
     pub cpu_milli: i64,
     /// Memory. A container that reaches its limit is killed.
     pub memory: Use,
-    /// The node's disk: the container's own layer, its logs and its `emptyDir` volumes.
+    /// Ephemeral storage: the container's writable layer, its logs and its `emptyDir` volumes.
     pub disk: Use,
 }
 
-/// What a command answers that is run in a container.
+/// A canned result for a command run with `kubectl exec`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Reply {
-    /// What the command begins with, its words joined by spaces.
+    /// The prefix to match against the command's arguments, joined by spaces.
     pub command: Text,
-    /// What it writes.
     pub output: Text,
-    /// Its exit code.
     pub code: u8,
 }
 
-/// What a program answers over HTTP.
+/// A canned HTTP response of a container.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Page {
-    /// What the path begins with.
+    /// The prefix to match against the request path.
     pub path: Text,
-    /// The status.
+    /// The HTTP status code.
     pub code: u16,
-    /// The body.
     pub output: Text,
 }
 
-/// What containers do that a rule matches.
+/// The behaviour of the containers that a rule matches.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Behaviour {
     /// Whether the image does not exist.
     pub image_missing: bool,
-    /// From start to the first successful readiness probe; none if it never succeeds.
+    /// From start to the first successful readiness probe; `None` if it never succeeds.
     pub ready_after: Option<Span>,
-    /// How it runs.
     pub course: Course,
-    /// From the order to stop to the end.
+    /// The time from SIGTERM to exit.
     pub stop: Span,
-    /// What of its node it uses.
     pub usage: Usage,
-    /// What it writes to its log when it starts; nothing said is what its command plainly says.
+    /// The log output at startup. If empty, it is derived from the container's command.
     pub log: Text,
-    /// What commands answer that are run beside it.
+    /// Results of `kubectl exec` commands.
     pub replies: Vec<Reply>,
-    /// What it answers over HTTP, by the beginning of the path; the last that fits.
+    /// HTTP responses by path prefix. The last match wins.
     pub pages: Vec<Page>,
 }
 
@@ -161,22 +147,21 @@ impl Default for Behaviour {
     }
 }
 
-/// Which containers a rule is about; what is empty matches all.
+/// Selects the containers that a rule applies to. Empty fields match everything.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Target {
-    /// The namespace.
     pub namespace: Text,
     /// A label that the pod must have, as key and value.
     pub label: Option<(Text, Text)>,
-    /// What the pod's name must begin with.
+    /// A prefix of the pod's name.
     pub name_prefix: Text,
-    /// What the image must be; without one, containers that `kubectl debug` adds are not meant.
+    /// The exact image. Without one, ephemeral containers (`kubectl debug`) do not match.
     pub image: Text,
 }
 
 impl Target {
     fn covers(&self, pod: &Value, container: &Value) -> bool {
-        // What is added to look into a pod is none of its programs.
+        // Ephemeral containers are debugging tools and not part of the workload.
         let is_added = || {
             let mut added = pod["spec"]["ephemeralContainers"].items().iter();
             added.any(|added| added["name"] == container["name"])
@@ -188,31 +173,32 @@ impl Target {
     }
 }
 
-/// The rules in force; the last that matches holds.
+/// The configured rules. The last match wins.
 #[derive(Clone, Debug, Default)]
 pub struct Behaviours {
     rules: Vec<(Target, Behaviour)>,
     are_measured: bool,
 }
 
-/// The most rules.
+/// The maximum number of rules.
 pub const RULES_MAX: usize = 10_000;
 
 impl Behaviours {
-    /// Adds a rule, before which older ones give way.
+    /// Adds a rule that takes precedence over earlier ones.
     pub fn add(&mut self, target: Target, behaviour: Behaviour) {
         assert!(self.rules.len() < RULES_MAX, "more than {RULES_MAX} rules of behaviour");
         self.are_measured |= behaviour.usage != Usage::default();
         self.rules.push((target, behaviour));
     }
 
-    /// Tells whether anything was said about what programs use.
+    /// Returns whether any rule sets resource usage.
     pub(crate) fn are_measured(&self) -> bool {
         self.are_measured
     }
 
-    /// Gives what a container does. Without a rule, one whose command only sleeps and exits does that; a container of a
-    /// pod that is to end (`restartPolicy` other than Always) ends well after a few seconds, and any other runs for ever.
+    /// Returns the behaviour of a container. Without a matching rule, a command that only sleeps and exits is
+    /// interpreted. Otherwise the container succeeds after a few seconds if the pod's `restartPolicy` is not
+    /// Always, and runs forever if it is.
     pub fn of(&self, pod: &Value, container: &Value, is_init: bool) -> Behaviour {
         if let Some(behaviour) = self.rule(pod, container) {
             return behaviour.clone();
@@ -227,13 +213,14 @@ impl Behaviours {
         Behaviour { course: told.unwrap_or(course), image_missing, ..Behaviour::default() }
     }
 
-    /// Gives the rule that holds for a container.
+    /// Returns the rule that applies to a container.
     fn rule(&self, pod: &Value, container: &Value) -> Option<&Behaviour> {
         let found = self.rules.iter().rev().find(|(target, _)| target.covers(pod, container));
         found.map(|(_, behaviour)| behaviour)
     }
 
-    /// Gives how much of a resource a container uses that has run for so long, in thousandths; none if nobody said so.
+    /// Returns a container's usage of a resource after the given run time, in milli-units; `None` if no rule
+    /// sets it.
     pub(crate) fn used(
         &self,
         pod: &Value,
@@ -250,7 +237,7 @@ impl Behaviours {
         }
     }
 
-    /// Gives what a container writes to its log that started at a moment, each text with how long after that.
+    /// Returns the log output of a container, each piece with its offset from the start time.
     pub(crate) fn log(&self, pod: &Value, container: &Value, started: Time) -> Vec<(Duration, String)> {
         match self.rule(pod, container).filter(|behaviour| !behaviour.log.is_empty()) {
             Some(behaviour) => vec![(Duration::ZERO, behaviour.log.to_string())],
@@ -258,7 +245,7 @@ impl Behaviours {
         }
     }
 
-    /// Gives what a command does that is run in a container; none if nobody said so.
+    /// Returns the result of an exec command in a container; `None` if it is not configured.
     pub(crate) fn answer(
         &self,
         pod: &Value,
@@ -275,14 +262,14 @@ impl Behaviours {
     }
 }
 
-/// Tells whether an image is the one that does nothing but wait, `registry.k8s.io/pause:3.10`.
+/// Returns whether an image is the pause image, such as `registry.k8s.io/pause:3.10`.
 fn is_pause(image: &str) -> bool {
     let name = image.rsplit('/').next().unwrap_or_default();
     name.split([':', '@']).next() == Some("pause")
 }
 
-/// Tells whether an image's name says itself that there is no such image: `registry.invalid/web`, which no name server
-/// knows (RFC 2606), or a word such as `does-not-exist`.
+/// Returns whether an image name is obviously nonexistent: `registry.invalid/web` (RFC 2606), or one
+/// containing a word such as `does-not-exist`.
 fn is_plainly_missing(image: &str) -> bool {
     let parts = image.split(['/', ':', '.']).map(|part| part.replace(['-', '_'], "").to_ascii_lowercase());
     parts.into_iter().any(|part| {

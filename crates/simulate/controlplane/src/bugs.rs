@@ -1,4 +1,5 @@
-//! Bugs that Kubernetes once had, as switches of the models. A scenario turns one on by its name; all are off otherwise.
+//! Historical Kubernetes bugs and deliberate mutations that can be enabled in the simulated components. All
+//! are off by default; a scenario enables a bug by name.
 
 use crate::world::World;
 use sim::Ctx;
@@ -6,10 +7,10 @@ use std::time::Duration;
 
 const MANAGER: &str = "kube-controller-manager";
 const SCHEDULER: &str = "kube-scheduler";
-/// The machinery that all models share.
+/// The client machinery that all simulated components share.
 const CLIENT: &str = "client-go";
 
-/// The bugs: the name, the process whose model has it, and what that does wrong.
+/// Each bug's name, the affected component, and a description.
 pub const BUGS: &[(&str, &str, &str)] = &[
     ("k8s-10147", MANAGER, "ReplicaSets are synced before the pods are listed."),
     ("k8s-24200", MANAGER, "Pods are evicted even when no node at all is ready."),
@@ -38,23 +39,23 @@ pub const BUGS: &[(&str, &str, &str)] = &[
     ("k8s-130103", MANAGER, "A Job that has ended is synced again from an older state."),
 ];
 
-/// Changes to the models that make them wrong on purpose: what a test must notice.
+/// Deliberate defects in the simulated controllers, used to verify that tests detect them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Mutants {
-    /// Expectations are held for ever, so that a controller that misses an event never acts again.
+    /// Expectations never expire, so a controller that misses an event never acts again.
     pub expectations_never_expire: bool,
-    /// A fault on one watch of a client holds back all its watches, as if informers shared one stream.
+    /// A fault on one watch of a client delays all its watches, as if informers shared one stream.
     pub one_lag_for_all_informers: bool,
-    /// The Job controller counts an end when it sees it, not once the pod has lost its finalizer.
+    /// The Job controller counts a finished pod immediately instead of after removing its finalizer.
     pub jobs_count_at_once: bool,
-    /// The Deployment controller names ReplicaSets by chance, not by their template.
+    /// The Deployment controller names ReplicaSets randomly instead of by template hash.
     pub deployments_name_at_random: bool,
-    /// What KEP-5647 keeps from being synced is tried again after this long, as in Cluster API, and not with a back-off that
-    /// doubles each time.
+    /// A sync that KEP-5647 skips is retried after this fixed delay, as in Cluster API, instead of with
+    /// exponential backoff.
     pub stale_syncs_wait: Option<Duration>,
 }
 
-/// Tells whether the models of a run have a bug.
+/// Returns whether a bug is enabled in this run.
 pub(crate) fn has(ctx: &Ctx, name: &str) -> bool {
     debug_assert!(BUGS.iter().any(|bug| bug.0 == name), "there is no bug {name}");
     ctx.world::<World>().bugs.borrow().contains(name)

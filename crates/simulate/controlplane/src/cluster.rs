@@ -1,4 +1,4 @@
-//! A whole cluster: which processes there are, how they start, and the handle a scenario or a test holds.
+//! Cluster configuration, the startup of its processes, and the handle that scenarios and tests use.
 
 use crate::attacher;
 use crate::bugs::Mutants;
@@ -32,81 +32,82 @@ use std::sync::Arc;
 use std::time::Duration;
 use store::{Indexes, Snapshot, Store};
 
-/// How a cluster is made.
+/// The configuration of a simulated cluster.
 #[derive(Clone)]
 pub struct ClusterConfig {
-    /// The kernel's settings; the seed is among them.
+    /// The simulation kernel's settings, including the seed.
     pub sim: sim::Config,
     /// The Kubernetes version of all components.
     pub version: KubernetesVersion,
-    /// How the API servers are started.
+    /// The flags of the API servers.
     pub api: ServerOptions,
-    /// Whether watches may begin as far back as the start of the API servers, as with real ones. Models do not need it:
-    /// they list first.
+    /// Whether watches can start from any resourceVersion since the API servers started, as on real ones.
+    /// Simulated controllers do not need this because they list first.
     pub keeps_past: bool,
-    /// How long a watch lasts that names no timeout, at least; at most twice as long (`--min-request-timeout`).
+    /// The minimum duration of a watch without a timeout; the maximum is twice this
+    /// (`--min-request-timeout`).
     pub min_request_timeout: Duration,
     /// Feature gates that differ from the version's defaults.
     pub gates: BTreeMap<String, bool>,
-    /// API servers.
+    /// The number of API servers.
     pub apiservers: usize,
-    /// Whether there is one more, which only those clients use who are sent there.
+    /// Whether to run an extra API server, which only clients that are redirected to it use.
     pub spare_apiserver: bool,
-    /// What work costs; nothing if it takes no time.
+    /// The CPU cost of operations; `None` if they take no time.
     pub costs: Option<crate::Costs>,
-    /// The bugs that the models have, see [`crate::BUGS`].
+    /// The enabled bugs, see [`crate::BUGS`].
     pub bugs: BTreeSet<String>,
-    /// The versions of the first API servers, where they are others than that of all components: in the middle of an
-    /// upgrade.
+    /// Overrides `version` for the first API servers, as in the middle of an upgrade.
     pub api_versions: Vec<KubernetesVersion>,
-    /// Controller managers; with more than one, or when it is set, they elect a leader.
+    /// The number of controller managers. They use leader election if there are several or `leader_elect` is
+    /// set.
     pub controller_managers: usize,
-    /// Schedulers; with more than one they elect a leader.
+    /// The number of schedulers. They use leader election if there are several.
     pub schedulers: usize,
-    /// Whether a lone controller manager takes part in an election all the same.
+    /// Whether a single controller manager uses leader election.
     pub leader_elect: bool,
-    /// The controllers that run, by name; none for all.
+    /// The controllers that run, by name; `None` for all.
     pub controllers: Option<Vec<String>>,
     /// Controllers that do not run, by name.
     pub without_controllers: Vec<String>,
-    /// Nodes to be made, each with its kubelet.
+    /// The nodes to create, each with a kubelet.
     pub nodes: Vec<NodeConfig>,
-    /// Whether the Nodes among the objects, and those to be made, get kubelets.
+    /// Whether kubelets run, both for `nodes` and for the Nodes in `objects`.
     pub kubelets: bool,
-    /// Whether claims get volumes made for them.
+    /// Whether PVCs are provisioned dynamically.
     pub provisioner: bool,
-    /// Whether volumes that have to be attached are: whether the drivers' attachers run.
+    /// Whether the CSI attachers run.
     pub attacher: bool,
-    /// How volumes are made and attached.
+    /// How volumes are provisioned and attached.
     pub storage: StorageConfig,
-    /// Whether a volume is taken from an unready node that still uses it after six minutes
+    /// Whether a volume that an unready node still uses is force-detached after six minutes
     /// (`--disable-force-detach-on-timeout` turns it off).
     pub force_detach: bool,
-    /// Whether components record Events, which costs writes that only people read.
+    /// Whether components record Events. This adds writes that no controller reads.
     pub records_events: bool,
-    /// The certificate that is published to every namespace, in PEM; without one none is.
+    /// The CA certificate, in PEM, to publish in every namespace, if any.
     pub root_ca: Option<Text>,
-    /// How long etcd takes.
+    /// The latency of etcd.
     pub etcd: EtcdTimes,
-    /// What etcd's disk holds from the beginning, as when the same cluster is started again.
+    /// The initial contents of etcd, as when a cluster is restarted.
     pub state: Option<Snapshot>,
-    /// Objects that are there from the beginning, as after a restore.
+    /// Objects that exist from the start, as after a restore.
     pub objects: Vec<Value>,
-    /// The uids of owners that are known to be elsewhere, as when only a part of a cluster was restored: what they own is
-    /// no garbage.
+    /// UIDs of owners that are missing because only part of a cluster was restored. Their dependents are not
+    /// garbage-collected.
     pub owners_elsewhere: BTreeSet<Text>,
-    /// Which parts of the data plane there are.
+    /// Which data plane components run.
     pub data_plane: DataPlaneConfig,
-    /// Which processes are programs and no models.
+    /// The processes that are real programs instead of simulated components.
     pub programs: Programs,
-    /// Whether nodes that nothing disturbs send no heartbeats: for clusters at which nobody looks from outside.
+    /// Whether idle nodes skip their heartbeats. Only for clusters without external clients.
     pub nodes_rest: bool,
-    /// Deliberate errors of the models.
+    /// Deliberate defects in the simulated controllers.
     pub mutants: Mutants,
 }
 
 impl ClusterConfig {
-    /// Gives a cluster of one of everything with the defaults of a version.
+    /// Returns a configuration with one instance of each component and the defaults of a version.
     pub fn new(version: KubernetesVersion, sim: sim::Config) -> Self {
         Self {
             sim,
@@ -147,17 +148,17 @@ impl ClusterConfig {
 
 /// A running cluster.
 pub struct Cluster {
-    /// The kernel.
+    /// The simulation kernel.
     pub sim: Sim,
-    /// What lies outside the processes.
+    /// The state outside the simulated processes.
     pub world: Rc<World>,
     servers: Rc<[String]>,
     has_node_proxies: bool,
-    /// The nodes that have kubelets; the number of each says which addresses its pods have.
+    /// The nodes that have kubelets. A node's index determines its pod addresses.
     nodes: Vec<Text>,
 }
 
-/// A cluster could not be made.
+/// Why a cluster could not be created.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ClusterError {
     /// A feature gate does not exist.
@@ -166,34 +167,27 @@ pub enum ClusterError {
     /// A controller does not exist.
     #[error("there is no controller {name:?}; known are {}", known.join(", "))]
     Controller {
-        /// The name that was given.
         name: String,
-        /// The names that exist.
         known: Vec<&'static str>,
     },
-    /// A program is called like a process that every cluster has.
+    /// A program has the name of a built-in process.
     #[error("a process of the cluster itself is called {0}; give the program another name")]
     Taken(String),
     /// An initial object cannot be stored.
     #[error("{object} cannot be loaded: {why}")]
     Object {
-        /// The object.
         object: String,
-        /// What is wrong with it.
         why: String,
     },
 }
 
-/// How often a user looks whether the API answers.
+/// How often a simulated user polls for the API server to be up.
 const READY_POLL: Duration = Duration::from_millis(100);
-/// The namespaces that a real API server makes at its start.
+/// The namespaces that a real API server creates at startup.
 pub const SYSTEM_NAMESPACES: &[&str] = &["default", "kube-node-lease", "kube-public", "kube-system"];
 
 impl Cluster {
-    /// Makes the processes; nothing runs until the kernel does.
-    ///
-    /// # Errors
-    /// [`ClusterError`] when the configuration names what does not exist.
+    /// Creates the cluster's processes. Nothing runs until the kernel does.
     pub fn new(config: ClusterConfig) -> Result<Self, ClusterError> {
         let mut gates = Gates::of(config.version);
         for (name, on) in &config.gates {
@@ -259,7 +253,7 @@ impl Cluster {
         let given = config.objects.iter().filter(|o| o.kind() == "Node");
         let is_to_be_made = |node: &Value| config.nodes.iter().any(|made| *made.name == *node.name());
         let given = known_nodes.iter().chain(given).filter(|node| !is_to_be_made(node));
-        // A node that had fallen silent in a dump stays silent.
+        // A node that is unreachable in the dump stays unreachable.
         let is_alive = |node: &&Value| matches!(node.condition("Ready")["status"].str(), "True" | "False");
         let living = given.filter(is_alive).map(adopt_node);
         let living: Vec<NodeConfig> = living.collect();
@@ -298,7 +292,7 @@ impl Cluster {
             keeps_volumes: !config.force_detach,
         };
         if config.root_ca.is_none() {
-            // A cluster without a certificate has none to publish, and the flag that names it is missing.
+            // Without a CA certificate there is nothing to publish, and `--root-ca-file` is not set.
             orders.without_controllers.push("root-ca-certificate-publisher-controller".to_owned());
         }
         for i in 0..config.controller_managers {
@@ -370,10 +364,10 @@ impl Cluster {
         });
     }
 
-    /// Adds a machine, whose kubelet registers its Node.
+    /// Adds a node, whose kubelet registers the Node object.
     ///
     /// # Panics
-    /// If there is, or was, a machine of that name.
+    /// If a node of that name exists or has existed.
     pub fn add_node(&mut self, node: NodeConfig) {
         let (world, servers) = (self.world.clone(), self.servers.clone());
         let number = u32::try_from(self.nodes.len()).expect("fewer nodes than addresses");
@@ -387,13 +381,13 @@ impl Cluster {
         });
     }
 
-    /// Puts a fault at the API in force.
+    /// Activates an API fault.
     pub fn fault(&self, fault: Fault) -> FaultId {
         let state = self.world.snapshot();
         self.world.faults.borrow_mut().add(fault, state)
     }
 
-    /// Starts a process that talks to the API as a user does.
+    /// Starts a process that acts as a user of the API.
     pub fn user<F, Fut>(&mut self, name: &str, script: F)
     where
         F: Fn(Ctx, Rc<Client>) -> Fut + 'static,
@@ -416,7 +410,8 @@ impl Cluster {
         });
     }
 
-    /// Has a cluster without latencies hold a recorded state, with a clock that stands still; it takes no more writes.
+    /// Replaces the state of a zero-latency cluster with a recorded one, freezes its clock and makes it
+    /// read-only.
     pub fn show(&mut self, state: Snapshot, now: Time) {
         let control = self.sim.control().clone();
         self.world.is_recording.set(true);
@@ -425,21 +420,21 @@ impl Cluster {
             control.jump_wall(server, now.as_nanos() - control.wall(server));
         }
         etcd::show(&control, state);
-        // What ends the simulation is met again by whoever drives it.
+        // The caller sees a fatal outcome again when it next runs the simulation.
         let _ = self.sim.run_until(control.now());
     }
 
-    /// Makes a way in for clients outside of the simulation.
+    /// Creates an entry point for clients outside the simulation.
     pub fn gateway(&self) -> Gateway {
         Gateway::new(self.sim.control().clone(), self.servers.clone())
     }
 
-    /// Gives the names of the nodes that have kubelets.
+    /// Returns the names of the nodes that have kubelets.
     pub fn nodes(&self) -> &[Text] {
         &self.nodes
     }
 
-    /// Gives the names of the API servers' processes.
+    /// Returns the names of the API servers' processes.
     pub fn servers(&self) -> &[String] {
         &self.servers
     }
@@ -453,10 +448,10 @@ fn spawn_agent(sim: &Sim, world: &Rc<World>, servers: &Rc<[String]>, role: Role)
     });
 }
 
-/// Gives the kubelet of a Node that is there.
+/// Returns the kubelet configuration for an existing Node.
 fn adopt_node(node: &Value) -> NodeConfig {
     let version = node["status"]["nodeInfo"]["kubeletVersion"].str();
-    // Why it is short of something, or not ready, is not known, so it stays so.
+    // The cause of a pressure or NotReady condition is unknown, so the condition persists.
     let troubles =
         [("MemoryPressure", "True"), ("DiskPressure", "True"), ("PIDPressure", "True"), ("Ready", "False")];
     let troubles = troubles.into_iter().filter(|(kind, status)| node.condition(kind)["status"] == *status);
@@ -503,7 +498,7 @@ fn load(world: &World, api: &apiserver::Server, objects: &[Value], now: Time) ->
     Ok(())
 }
 
-/// Waits until this process leads, if it is to take part in an election.
+/// Waits until this process is the leader, if leader election is enabled.
 async fn lead(ctx: &Ctx, transport: &Rc<Transport>, lease: &str, elect: bool) -> Option<LeaderElector> {
     if !elect {
         return None;
@@ -528,14 +523,14 @@ async fn run_scheduler(
     let watch_list = gates.enabled("WatchListClient");
     ctx.spawn("scheduler", scheduler::run(ctx.clone(), transport, version, watch_list));
     match elector {
-        // A leader that lost its lease ends its process at once, and whatever it was doing with it.
+        // A leader that loses its lease exits immediately, abandoning its work.
         Some(mut elector) => elector.renew().await,
         None => std::future::pending().await,
     }
 }
 
-/// Waits until the API answers (`app.WaitForAPIServer` of `k8s.io/controller-manager`): controllers that began before
-/// would find their first lists refused and sit out a back-off.
+/// Waits until the API server responds (`app.WaitForAPIServer` of `k8s.io/controller-manager`). Otherwise the
+/// first lists of controllers would fail and trigger a backoff.
 async fn wait_for_server(ctx: &Ctx, transport: &Rc<Transport>) {
     let agent = format!("{}/shared-informers", ctx.process_name());
     let client = Client::new(ctx, transport, &agent, KCM_QPS, KCM_BURST);
@@ -576,7 +571,7 @@ impl ControllerManager {
         }
         context.start_informers().await;
         match elector {
-            // A leader that lost its lease ends its process at once, and whatever it was doing with it.
+            // A leader that loses its lease exits immediately, abandoning its work.
             Some(mut elector) => elector.renew().await,
             None => std::future::pending().await,
         }

@@ -1,33 +1,33 @@
-//! What a command plainly says that a program does: `sleep 5`, `exit 3`, `echo hello`, or a script of nothing else.
+//! Interprets trivial container commands: `sleep 5`, `exit 3`, `echo hello`, or a shell script made only of
+//! those.
 
 use crate::behaviour::{Course, Span};
 use object::{Time, Value};
 use std::time::Duration;
 
-/// Programs that take no time, and tell nothing of how a container is meant to go on.
+/// Commands that take no time and do not indicate whether the container should keep running.
 const IDLE: [&str; 4] = ["true", ":", "echo", "date"];
-/// What makes a script more than its words.
+/// Shell metacharacters that the interpreter does not support.
 const SYNTAX: [char; 8] = ['|', '&', '$', '`', '(', '{', '<', '\\'];
 
-/// All that a command does.
+/// The interpreted effect of a command.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Script {
-    /// What it writes, with how long after its start.
+    /// The output, each piece with its offset from the start.
     pub output: Vec<(Duration, String)>,
-    /// How long it takes; none if it goes on for ever.
+    /// The run time; `None` if it never exits.
     pub lasts: Option<Duration>,
-    /// The exit code.
     pub code: u8,
-    /// Whether it says more than what takes no time.
+    /// Whether it contains more than instantaneous commands.
     is_told: bool,
 }
 
-/// A script as far as it has got.
+/// The state of the interpreter.
 struct Shell {
     began: Time,
     now: Duration,
     script: Script,
-    /// Whether it ends at the first statement that fails, as `set -e` has it.
+    /// Whether `set -e` is in effect.
     ends_at_failure: bool,
 }
 
@@ -41,13 +41,13 @@ enum Token {
     Next,
 }
 
-/// Gives the words of a container's command.
+/// Returns a container's command and arguments.
 pub(crate) fn words(container: &Value) -> Vec<&str> {
     container["command"].items().iter().chain(container["args"].items()).map(Value::str).collect()
 }
 
 impl Script {
-    /// Reads what a command does that begins at a moment; none if that is not plain.
+    /// Interprets a command that starts at the given time; `None` if it is not trivial.
     pub(crate) fn of(words: &[&str], began: Time) -> Option<Self> {
         let (path, arguments) = words.split_first()?;
         let program = path.rsplit('/').next()?;
@@ -64,13 +64,13 @@ impl Script {
         }
     }
 
-    /// Makes what writes a text and ends.
+    /// Returns a script that prints a text and exits.
     pub(crate) fn replying(text: &str, code: u8) -> Self {
         let output = vec![(Duration::ZERO, text.to_owned())];
         Self { output, lasts: Some(Duration::ZERO), code, is_told: true }
     }
 
-    /// Gives the course of a container whose program this is, if it says anything about that.
+    /// Returns how a container that runs this script exits, if the script determines that.
     pub(crate) fn course(&self) -> Option<Course> {
         let exits = |after| Course::Exits { after: Span::new(after, after), code: self.code.into() };
         self.is_told.then(|| self.lasts.map_or(Course::Forever, exits))
@@ -96,7 +96,7 @@ impl Shell {
                     if self.ends_at_failure && statements.peek().is_none() {
                         break 'script;
                     }
-                    // What stands behind `&&` is not done.
+                    // The rest of an `&&` chain is skipped.
                     break;
                 }
             }
@@ -105,7 +105,7 @@ impl Shell {
         Some(self.script)
     }
 
-    /// Does one statement; false if nothing follows it.
+    /// Runs one statement. Returns false if the script cannot continue.
     fn does(&mut self, program: &str, arguments: &[&str]) -> Option<bool> {
         let mut code = 0;
         match program {
@@ -118,7 +118,8 @@ impl Shell {
                     self.now = self.now.checked_add(seconds(argument)?)?;
                 }
             }
-            // This program itself, in the pods of active checks (`server::canary`): one serves for ever, all others end.
+            // Seaworthy itself, in the pods of active checks (`server::active_checks`): the server runs
+            // forever, all others exit.
             "seaworthy" if arguments.starts_with(&["canary", "serve"]) => {
                 self.script.lasts = None;
                 return Some(false);
@@ -151,7 +152,7 @@ impl Shell {
         Some(true)
     }
 
-    /// Writes a text, unless it goes to a file.
+    /// Prints a text, unless it is redirected to a file.
     fn write(&mut self, arguments: &[&str], text: impl Fn(&[&str]) -> String) {
         let text =
             if arguments.iter().any(|word| word.starts_with('>')) { String::new() } else { text(arguments) };
@@ -161,7 +162,7 @@ impl Shell {
     }
 }
 
-/// Takes a script apart; none if it has more than words, quotes, `&&` and `;`.
+/// Tokenizes a script; `None` if it contains anything but words, quotes, `&&` and `;`.
 fn tokens(text: &str) -> Option<Vec<Token>> {
     let (mut tokens, mut word) = (Vec::new(), None::<String>);
     let mut letters = text.chars().peekable();
@@ -193,7 +194,7 @@ fn tokens(text: &str) -> Option<Vec<Token>> {
     Some(tokens)
 }
 
-/// Reads a time as `sleep` does: `5`, `0.5`, `2m`.
+/// Parses a duration as `sleep` does: `5`, `0.5`, `2m`.
 fn seconds(text: &str) -> Option<Duration> {
     let (number, unit) = text.split_at(text.trim_end_matches(char::is_alphabetic).len());
     let factor = [("", 1.0), ("s", 1.0), ("m", 60.0), ("h", 3600.0), ("d", 86400.0)];
@@ -201,7 +202,7 @@ fn seconds(text: &str) -> Option<Duration> {
     Duration::try_from_secs_f64(number.parse::<f64>().ok()? * factor).ok()
 }
 
-/// Writes a moment as `date` does: `Mon Dec 21 13:12:38 UTC 2026`.
+/// Formats a time as `date` does: `Mon Dec 21 13:12:38 UTC 2026`.
 fn date(now: Time) -> String {
     let text = now.rfc1123();
     let words: Vec<&str> = text.split([',', ' ']).filter(|word| !word.is_empty()).collect();

@@ -1,22 +1,23 @@
-//! What work costs, and the queues in which it waits. Without costs nothing here is used, and work takes no time.
+//! The processing cost of operations, and the queues that form under load. Without [`Costs`], processing
+//! takes no time.
 
 use sim::Instant;
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-/// A queue that holds more work than this is overloaded: Kubernetes's objective for the latency of a call
+/// A queue that holds more work than this is overloaded: Kubernetes's SLO for API call latency
 /// (kubernetes/community, `sig-scalability/slos/api_call_latency.md`).
 pub const OVERLOADED: Duration = Duration::from_secs(1);
 
-/// How long work takes.
+/// The processing time of each kind of operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Costs {
     /// The cores of an API server.
     pub cores: u32,
-    /// A request, on one of them.
+    /// Handling a request, on one core.
     pub request: Duration,
-    /// An object of a list, or an event for one watcher, on one of them.
+    /// Encoding an object of a list, or an event for one watcher, on one core.
     pub object: Duration,
     /// A write in etcd.
     pub commit: Duration,
@@ -24,7 +25,7 @@ pub struct Costs {
     pub cache_event: Duration,
     /// An event in a client.
     pub client_event: Duration,
-    /// A custom object while its watch cache is filled, as a conversion webhook takes it.
+    /// Converting a custom object by webhook while its watch cache is filled.
     pub conversion: Duration,
 }
 
@@ -36,7 +37,7 @@ impl Default for Costs {
     }
 }
 
-/// Where work waits.
+/// A kind of queue in which work waits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Queue {
     /// For the cores of an API server.
@@ -49,10 +50,10 @@ pub enum Queue {
     Client,
 }
 
-/// What was seen of all queues of one kind.
+/// Statistics over all queues of one kind.
 #[derive(Clone, Debug, Default)]
 pub struct Meter {
-    /// The most requests or events in one of them.
+    /// The maximum number of requests or events in one of them.
     pub length_max: usize,
     /// The longest wait in each second of the run that had one.
     pub waits: BTreeMap<u64, Duration>,
@@ -60,7 +61,7 @@ pub struct Meter {
     pub overloaded_until: Duration,
 }
 
-/// One queue: when all its work is done, and when each piece is.
+/// One queue, with the completion time of each item and of all.
 #[derive(Default)]
 pub(crate) struct Backlog {
     until: Duration,
@@ -68,29 +69,27 @@ pub(crate) struct Backlog {
 }
 
 impl Backlog {
-    /// Adds work that nobody waits for.
+    /// Adds background work.
     pub(crate) fn add(&mut self, now: Instant, cost: Duration) {
         self.until = self.until.max(now.elapsed()) + cost;
     }
 
-    /// Gives how many pieces wait.
+    /// Returns the number of waiting items.
     pub(crate) fn length(&mut self, now: Instant) -> usize {
         self.ends.drain(..self.ends.partition_point(|end| *end <= now.elapsed()));
         self.ends.len()
     }
 }
 
-/// The costs of a run, and what came of them.
+/// The costs of a run and the resulting queue statistics.
 #[derive(Default)]
 pub struct Work {
-    /// The costs.
     pub costs: Cell<Option<Costs>>,
-    /// What was measured.
     pub meters: RefCell<BTreeMap<Queue, Meter>>,
 }
 
 impl Work {
-    /// Puts work into a queue, and gives how long it takes until it is done.
+    /// Enqueues work and returns the time until it completes.
     pub(crate) fn enter(
         &self,
         queue: Queue,
@@ -105,14 +104,15 @@ impl Work {
         wait
     }
 
-    /// Takes note that a server is at its limit: that is overload, however short its queue keeps the wait.
+    /// Records that a server rejected a request at its limit. That counts as overload, however short the
+    /// queue is.
     pub(crate) fn refuse(&self, now: Instant) {
         if let Some(meter) = self.meters.borrow_mut().get_mut(&Queue::Server) {
             meter.overloaded_until = meter.overloaded_until.max(now.elapsed());
         }
     }
 
-    /// Takes note of how long a queue is.
+    /// Records the length of a queue.
     pub(crate) fn measure(&self, queue: Queue, now: Instant, length: usize, wait: Duration) {
         let mut meters = self.meters.borrow_mut();
         let meter = meters.entry(queue).or_default();

@@ -1,4 +1,4 @@
-//! The etcd process: it owns the disk, answers reads and writes, and streams events.
+//! The etcd process: it owns the disk, serves reads and writes, and streams events.
 
 use crate::constants::PROGRESS_NOTIFY_PERIOD;
 use crate::costs::{Backlog, Queue};
@@ -11,12 +11,12 @@ use std::rc::Rc;
 use std::time::Duration;
 use store::{Event, EventKind, ObjectKey, Snapshot, Transaction};
 
-/// How long etcd takes over what it is asked.
+/// The latency of etcd.
 #[derive(Clone, Copy, Debug)]
 pub struct EtcdTimes {
     /// The least time a write takes to reach the disk.
     pub write_min: Duration,
-    /// The most time a write takes to reach the disk.
+    /// The maximum number of time a write takes to reach the disk.
     pub write_max: Duration,
 }
 
@@ -30,7 +30,7 @@ impl Default for EtcdTimes {
 pub const NAME: &str = "etcd";
 /// The port it listens on.
 pub const PORT: &str = "client";
-/// How often a stalled etcd looks whether the stall is over.
+/// How often a stalled etcd checks whether the stall is over.
 const STALL_POLL: Duration = Duration::from_millis(20);
 
 struct Watcher {
@@ -48,12 +48,12 @@ struct Etcd {
     backlog: RefCell<Backlog>,
 }
 
-/// Writes to etcd past the API servers, as a process that is there for this alone.
+/// Writes to etcd directly, bypassing the API servers, from a one-off process.
 pub fn write(control: &Control, process: &str, transaction: Transaction) {
     ask(control, process, EtcdRequest::Commit { transaction, user_agent: process.into() });
 }
 
-/// Has etcd hold a recorded state; its objects keep their revisions.
+/// Replaces etcd's contents with a recorded state, keeping its revisions.
 pub(crate) fn show(control: &Control, state: Snapshot) {
     ask(control, &format!("recording-{}", control.processes().len()), EtcdRequest::Show(state));
 }
@@ -64,7 +64,7 @@ fn ask(control: &Control, process: &str, request: EtcdRequest) {
         let request = request.take();
         async move {
             if let (Some(request), Ok(connection)) = (request, ctx.connect(NAME, PORT).await) {
-                // Whether it was done shows in what etcd holds.
+                // The outcome is visible in etcd's contents.
                 let _ = connection.send(EtcdCall { id: 0, request }, "etcd-call");
                 let _ = connection.recv().await;
             }
@@ -72,7 +72,6 @@ fn ask(control: &Control, process: &str, request: EtcdRequest) {
     });
 }
 
-/// Runs the process.
 pub async fn run(ctx: Ctx, world: Rc<World>, times: EtcdTimes) {
     let etcd = Rc::new(Etcd {
         ctx: ctx.clone(),
@@ -93,7 +92,7 @@ impl Etcd {
     async fn serve(self: Rc<Self>, connection: Rc<Connection>) {
         while let Ok(message) = connection.recv().await {
             let EtcdCall { id, request } = message.take::<EtcdCall>();
-            // Calls are carried out side by side: a slow write holds up no read.
+            // Calls run concurrently, so a slow write does not block a read.
             self.ctx.spawn("call", self.clone().call(connection.clone(), id, request));
         }
         self.watchers.borrow_mut().retain(|watcher| !Rc::ptr_eq(&watcher.connection, &connection));
@@ -105,7 +104,7 @@ impl Etcd {
             EtcdRequest::Watch { after } => self.watch(&connection, after),
             EtcdRequest::Show(state) => self.show(state),
             EtcdRequest::Progress => {
-                // Progress stands behind every event sent so far, because one connection keeps its order.
+                // The connection is ordered, so the progress notification follows all events sent so far.
                 self.pump();
                 let _ = connection.send(EtcdFrame::Progress(self.world.snapshot()), "progress");
                 EtcdReply::Done
@@ -141,12 +140,12 @@ impl Etcd {
                 EtcdReply::Get(disk.current().get(&resource, &namespace, &name).cloned())
             }
             EtcdRequest::Compact { revision } => {
-                // Compacting what is compacted already changes nothing, as with several API servers it happens.
+                // With several API servers a revision may already be compacted, which is harmless.
                 let _ = self.world.disk.borrow_mut().compact(revision);
                 EtcdReply::Done
             }
         };
-        // A connection that closed meanwhile has nobody to tell.
+        // The connection may have closed in the meantime.
         let _ = connection.send(EtcdFrame::Reply { id, reply }, "reply");
     }
 
@@ -226,14 +225,14 @@ impl Etcd {
         EtcdReply::Commit(result)
     }
 
-    /// Sends every watcher what it has not been sent, one frame for each commit.
+    /// Sends each watcher its pending events, one frame per commit.
     fn pump(&self) {
         let disk = self.world.disk.borrow();
         self.watchers.borrow_mut().retain_mut(|watcher| {
             if watcher.sent >= disk.revision() {
                 return true;
             }
-            // A watcher that fell behind what is kept is cut off and must begin anew.
+            // A watcher that fell behind the retained history is cancelled and must restart.
             let Ok(events) = disk.events_after(watcher.sent) else {
                 watcher.connection.close();
                 return false;

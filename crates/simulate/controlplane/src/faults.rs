@@ -1,13 +1,13 @@
-//! The Kubernetes API as the fault surface: what goes wrong between one client and one resource.
+//! API faults: failures between one client and one resource.
 //!
-//! Faults below the API (partitions, pauses, crashes, clocks) belong to [`sim`]; these are the ones that only make
-//! sense above it. They are switched by the scenario through [`Faults`], and asked by the API server's processes.
+//! Lower-level faults (partitions, pauses, crashes, clocks) belong to [`sim`]. A scenario activates API
+//! faults through [`Faults`], and the API server processes consult them.
 
 use object::Text;
 use std::time::Duration;
 use store::Snapshot;
 
-/// Names one client's view of one resource; `*` stands for any.
+/// One client's view of one resource; `*` matches any.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Target {
     /// The process the client lives in, such as `kube-controller-manager-0`; `*` for all.
@@ -17,7 +17,6 @@ pub struct Target {
 }
 
 impl Target {
-    /// Names the target.
     pub fn new(client: &str, resource: &str) -> Self {
         Self { client: client.into(), resource: resource.into() }
     }
@@ -28,76 +27,67 @@ impl Target {
     }
 }
 
-/// What a client whose watch is paused sees when its reflector lists again; what else it asks is answered as ever.
+/// What a client with a paused watch sees when its reflector relists. Its other requests are unaffected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Relist {
-    /// The state at which the watch was paused, as from a cache that stands still.
+    /// The state at which the watch was paused, as from a stalled cache.
     Frozen,
-    /// The present state: the relist heals what the pause hid.
+    /// The current state, so the relist recovers what the pause hid.
     Fresh,
 }
 
-/// One fault at the API, in force from when it is added until it is removed.
+/// An API fault, active from when it is added until it is removed.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Fault {
     /// Events and bookmarks are held back, across reconnects, below the connection's health check.
     PauseWatch {
-        /// Whose watch.
         target: Target,
-        /// What a relist shows meanwhile.
+        /// What a relist shows in the meantime.
         relist: Relist,
     },
     /// Each event arrives this much later.
     DelayWatch {
-        /// Whose watch.
         target: Target,
-        /// The delay.
         delay: Duration,
     },
     /// Bookmarks do not arrive.
     DropBookmarks {
-        /// Whose watch.
         target: Target,
     },
-    /// Every watch that is open when the fault begins ends, within a second or so, with all that was on its way.
+    /// Every watch that is open when the fault begins is closed within about a second, losing events in
+    /// flight.
     CloseWatch {
-        /// Whose watch.
         target: Target,
     },
-    /// Watches from a revision are answered 410.
+    /// Watches from a resourceVersion fail with 410 Gone.
     ExpireWatch {
-        /// Whose watch.
         target: Target,
     },
     /// An API server's own cache of a resource lags behind etcd; the target's client is the server's process.
     LagCache {
         /// Which server, and which resource.
         target: Target,
-        /// The lag.
         lag: Duration,
     },
-    /// A write is carried out and its answer lost.
+    /// A write succeeds but its response is lost.
     LoseResponse {
-        /// Whose write.
         target: Target,
-        /// Out of a million.
+        /// The probability, in parts per million.
         ppm: u64,
     },
-    /// A request is answered with an error and not carried out.
+    /// A request is rejected with an error and has no effect.
     Refuse {
-        /// Whose request.
         target: Target,
         /// Which verb, `*` for any.
         verb: Text,
         /// The HTTP status: 409, 429, 500, 503, 504.
         code: u16,
-        /// Out of a million.
+        /// The probability, in parts per million.
         ppm: u64,
     },
 }
 
 impl Fault {
-    /// Gives the target.
     pub fn target(&self) -> &Target {
         match self {
             Self::PauseWatch { target, .. }
@@ -112,7 +102,7 @@ impl Fault {
     }
 }
 
-/// Names a fault in force.
+/// Identifies an active fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct FaultId(u64);
 
@@ -124,21 +114,21 @@ struct Active {
     fired: u64,
 }
 
-/// The faults in force, and how often each one mattered.
+/// The active faults, and how often each has fired.
 #[derive(Default)]
 pub struct Faults {
     active: Vec<Active>,
     finished: Vec<(FaultId, u64)>,
     next: u64,
-    /// A deliberate error: faults on one watch of a client hold for all of them.
+    /// A deliberate defect: a fault on one watch of a client applies to all its watches.
     pub(crate) one_lag_for_all: bool,
 }
 
-/// The most faults that may be in force at once.
+/// The maximum number of faults that may be active at the same time.
 pub const FAULTS_MAX: usize = 1024;
 
 impl Faults {
-    /// Puts a fault in force.
+    /// Activates a fault.
     pub fn add(&mut self, fault: Fault, state: Snapshot) -> FaultId {
         assert!(self.active.len() < FAULTS_MAX, "more than {FAULTS_MAX} faults at once");
         self.next += 1;
@@ -162,13 +152,13 @@ impl Faults {
         }
     }
 
-    /// Tells how often a fault mattered, while in force or after: a fault that never fired proves nothing.
+    /// Returns how often a fault has fired, even after it ended. A fault that never fired proves nothing.
     pub fn fired(&self, id: FaultId) -> u64 {
         let active = self.active.iter().find(|a| a.id == id).map(|a| a.fired);
         active.or_else(|| self.finished.iter().find(|f| f.0 == id).map(|f| f.1)).unwrap_or(0)
     }
 
-    /// Tells whether no fault is in force.
+    /// Returns whether no fault is active.
     pub(crate) fn are_over(&self) -> bool {
         self.active.is_empty()
     }
@@ -189,7 +179,7 @@ impl Faults {
         })
     }
 
-    /// Tells whether a watch is paused, without counting it as fired.
+    /// Returns whether a watch is paused, without counting it as fired.
     pub fn is_paused(&self, client: &str, resource: &str) -> bool {
         self.active
             .iter()
@@ -201,7 +191,7 @@ impl Faults {
         self.find(client, resource, |a| matches!(a.fault, Fault::PauseWatch { .. }).then_some(()));
     }
 
-    /// Gives the state that a relist of a paused watch is frozen at.
+    /// Returns the state that a relist of a paused watch is frozen at.
     pub fn frozen(&mut self, client: &str, resource: &str) -> Option<Snapshot> {
         self.find(client, resource, |a| match a.fault {
             Fault::PauseWatch { relist: Relist::Frozen, .. } => Some(a.since.clone()),
@@ -209,7 +199,7 @@ impl Faults {
         })
     }
 
-    /// Gives the delay of a watch's events.
+    /// Returns the delay of a watch's events.
     pub fn delay(&mut self, client: &str, resource: &str) -> Option<Duration> {
         self.find(client, resource, |a| match a.fault {
             Fault::DelayWatch { delay, .. } => Some(delay),
@@ -217,7 +207,7 @@ impl Faults {
         })
     }
 
-    /// Gives the lag of an API server's cache.
+    /// Returns the lag of an API server's cache.
     pub fn cache_lag(&mut self, server: &str, resource: &str) -> Option<Duration> {
         self.find(server, resource, |a| match a.fault {
             Fault::LagCache { lag, .. } => Some(lag),
@@ -225,29 +215,29 @@ impl Faults {
         })
     }
 
-    /// Tells whether a bookmark is to be dropped.
+    /// Returns whether a bookmark is to be dropped.
     pub fn drops_bookmark(&mut self, client: &str, resource: &str) -> bool {
         self.find(client, resource, |a| matches!(a.fault, Fault::DropBookmarks { .. }).then_some(()))
             .is_some()
     }
 
-    /// Gives the newest fault, in force or not: what came before a watch does not close it.
+    /// Returns the ID of the newest fault, active or not. Faults older than a watch do not close it.
     pub(crate) fn newest(&self) -> FaultId {
         FaultId(self.next)
     }
 
-    /// Tells whether a watch that was opened when `born` was the newest fault is to end.
+    /// Returns whether to close a watch that was opened when `born` was the newest fault.
     pub(crate) fn closes_watch(&mut self, client: &str, resource: &str, born: FaultId) -> bool {
         let closes = |a: &Active| matches!(a.fault, Fault::CloseWatch { .. }) && a.id > born;
         self.find(client, resource, |a| closes(a).then_some(())).is_some()
     }
 
-    /// Tells whether a watch from a revision is to be answered 410.
+    /// Returns whether to fail a watch from a resourceVersion with 410.
     pub fn expires_watch(&mut self, client: &str, resource: &str) -> bool {
         self.find(client, resource, |a| matches!(a.fault, Fault::ExpireWatch { .. }).then_some(())).is_some()
     }
 
-    /// Tells whether a write's answer is to be lost; `draw` gives a number below its argument.
+    /// Returns whether to lose a write's response. `draw` returns a random number below its argument.
     pub fn loses_response(&mut self, client: &str, resource: &str, draw: impl Fn(u64) -> u64) -> bool {
         self.find(client, resource, |a| match a.fault {
             Fault::LoseResponse { ppm, .. } => (draw(1_000_000) < ppm).then_some(()),
@@ -256,7 +246,7 @@ impl Faults {
         .is_some()
     }
 
-    /// Gives the status with which a request is to be refused; `draw` gives a number below its argument.
+    /// Returns the status with which to reject a request. `draw` returns a random number below its argument.
     pub fn refuses(
         &mut self,
         client: &str,

@@ -1,9 +1,10 @@
-//! The way in from outside the simulation: clients that are no part of it ask its API servers.
+//! The entry point for clients outside the simulation.
 //!
-//! Each program outside is a process inside, named after it, so that faults can hold up, refuse and cut it as any other
-//! client. Its requests and what it hears travel over the simulated network.
+//! Each external program is represented by a simulated process of the same name, so that faults can delay,
+//! reject and disconnect it like any other client. Its requests and responses travel over the simulated
+//! network.
 //!
-//! This module must never know how a request came in, nor what time it is there.
+//! This module must never know how a request arrived, nor the real time.
 
 use crate::http_client::{HttpClient, Listener};
 use crate::webhooks::{Question, Replied, SERVING};
@@ -15,45 +16,46 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-/// The most programs that are told apart; those beyond share one process.
+/// The maximum number of programs that get their own process; further ones share one.
 const PROGRAMS_MAX: usize = 256;
 /// The longest name of a process, in bytes.
 const NAME_BYTES_MAX: usize = 63;
-/// What programs are called that do not say what they are.
+/// The name of programs without a `User-Agent`.
 const NAMELESS: &str = "outside";
 
-/// Answers a webhook's question, now or later. It must not wait.
+/// Handles a webhook request, responding now or later. It must not block.
 pub type Answerer = Rc<dyn Fn(Question, oneshot::Sender<Replied>)>;
 
-/// What is known of a program.
+/// The state of an external program.
 #[derive(Clone)]
 struct Known {
     client: Rc<HttpClient>,
     process: ProcessId,
     answerer: Rc<RefCell<Option<Answerer>>>,
-    /// Told when it begins to answer.
+    /// Notified when the program starts to serve webhooks.
     answers: Rc<Notify>,
 }
 
-/// The way in. It may be used between runs of the kernel, and from calls at an instant.
+/// Sends external requests into the simulation. It may be used between runs of the kernel and from scheduled
+/// callbacks.
 pub struct Gateway {
     control: Control,
     servers: Rc<[String]>,
     programs: RefCell<BTreeMap<String, Known>>,
-    /// Who asked what, by the number that the caller gave it.
+    /// The client of each open request, by request ID.
     asked: Rc<RefCell<BTreeMap<u64, Rc<HttpClient>>>>,
 }
 
 impl Gateway {
-    /// Makes a way in to API servers.
     pub(crate) fn new(control: Control, servers: Rc<[String]>) -> Self {
         Self { control, servers, programs: RefCell::default(), asked: Rc::default() }
     }
 
-    /// Sends a request of a program; `id` names it until the listener has heard the last.
+    /// Sends a request on behalf of a program. `id` identifies it until the listener has received its last
+    /// event.
     ///
     /// # Panics
-    /// If the number is in use.
+    /// If the ID is in use.
     pub fn ask(&self, id: u64, program: &str, request: HttpRequest, mut listener: Listener) {
         let client = self.known(program).client;
         self.asked.borrow_mut().insert(id, client.clone());
@@ -67,14 +69,14 @@ impl Gateway {
         client.ask(id, request, Box::new(listen));
     }
 
-    /// Says that whoever watches has taken events; see [`crate::EVENTS_UNREAD_MAX`].
+    /// Acknowledges that the client has consumed watch events; see [`crate::EVENTS_UNREAD_MAX`].
     pub fn grant(&self, id: u64, events: u64) {
         if let Some(client) = self.asked.borrow().get(&id) {
             client.grant(id, events);
         }
     }
 
-    /// Says that nobody waits any more; the listener hears nothing from now on.
+    /// Cancels a request. Its listener is not called again.
     pub fn cancel(&self, id: u64) {
         let client = self.asked.borrow_mut().remove(&id);
         if let Some(client) = client {
@@ -82,7 +84,8 @@ impl Gateway {
         }
     }
 
-    /// Has a program answer the webhooks of a Service, by its namespace and name, for as long as its process runs.
+    /// Registers a program as the webhook server behind a Service, given by namespace and name, while its
+    /// process runs.
     pub fn serve(&self, world: &World, program: &str, service: (&str, &str), answerer: Answerer) {
         let known = self.known(program);
         let process = self.control.name(known.process).to_string();
@@ -91,7 +94,7 @@ impl Gateway {
         known.answers.notify_one();
     }
 
-    /// Gives the process that stands for a program inside, for what befalls the program as a whole.
+    /// Returns the process that represents a program, for faults that affect the whole program.
     pub fn process(&self, program: &str) -> ProcessId {
         self.known(program).process
     }
@@ -107,13 +110,13 @@ impl Gateway {
         let client = HttpClient::new(self.servers.clone());
         let (answerer, answers) =
             (Rc::<RefCell<Option<Answerer>>>::default(), Rc::new(Notify::named("webhooks")));
-        // A program may be called like a process of the simulation.
+        // A program may have the same name as a simulated process.
         let taken = self.control.find(&name).is_some();
         let process = if taken { format!("{NAMELESS}-{name}") } else { name.clone() };
         let (inner, answering, told) = (client.clone(), answerer.clone(), answers.clone());
         let process = self.control.spawn_process(&process, move |ctx| {
             if ctx.incarnation() > 1 {
-                // What an earlier incarnation waited for is gone with it.
+                // The open requests of an earlier incarnation are lost.
                 inner.lose_all();
             }
             ctx.spawn("serving", take_questions(ctx.clone(), answering.clone(), told.clone()));
@@ -125,7 +128,7 @@ impl Gateway {
     }
 }
 
-/// Takes the questions of webhooks to a program, once it answers any.
+/// Forwards webhook requests to a program, once it serves any.
 async fn take_questions(ctx: Ctx, answerer: Rc<RefCell<Option<Answerer>>>, answers: Rc<Notify>) {
     let answer = loop {
         if let Some(answer) = answerer.borrow().clone() {
@@ -141,14 +144,14 @@ async fn take_questions(ctx: Ctx, answerer: Rc<RefCell<Option<Answerer>>>, answe
             let (sender, replied) = oneshot::channel();
             answer(question.take(), sender);
             if let Ok(replied) = replied.await {
-                // Whoever asked may have given up.
+                // The caller may have given up.
                 let _ = connection.send::<Replied>(replied, "webhook");
             }
         });
     }
 }
 
-/// Gives the name of a program from its `User-Agent`: what stands before the first slash, as far as names may.
+/// Derives a process name from a `User-Agent`: the part before the first slash, reduced to a valid name.
 fn name_of(user_agent: &str) -> String {
     let program = user_agent.split(['/', ' ']).next().unwrap_or_default();
     let allowed = |c: &char| c.is_ascii_alphanumeric() || matches!(c, '-' | '_' | '.');

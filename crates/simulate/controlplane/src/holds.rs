@@ -1,4 +1,4 @@
-//! Faults that hold single things back: an object, a request, an answer, or an API server's cache.
+//! Faults that hold back individual things: an object, a request, a response, or an API server's cache.
 
 use crate::faults::Target;
 use crate::reorder::{Gate, Reorder};
@@ -9,30 +9,32 @@ use std::rc::Rc;
 use std::time::Duration;
 use store::Event;
 
-/// The API server that only those clients use who are sent there.
+/// The extra API server, which only clients that are redirected to it use.
 pub const SPARE_SERVER: &str = "kube-apiserver-spare";
 
 /// What is held back from a [`Target`].
 #[derive(Clone, Debug, PartialEq)]
 pub enum Hold {
-    /// The changes of an object. At the end the client's watch expires, so it never sees them one by one.
+    /// The changes of an object. When the hold ends, the client's watch expires, so it never sees them
+    /// individually.
     Object {
         /// Its namespace; empty for all.
         namespace: String,
         /// Its name, which may end in `*`; empty for all.
         name: String,
     },
-    /// All that etcd tells an API server's cache after the present revision; the target's client is the server.
+    /// All etcd events for an API server's cache after the current revision. The target's client is the
+    /// server.
     Cache,
-    /// Requests with a verb, `*` for any, before they are carried out.
+    /// Requests with a verb, `*` for any, before they are handled.
     Request(String, Duration),
-    /// The answers to such requests.
+    /// The responses to such requests.
     Response(String, Duration),
-    /// Writes and events, until it is their turn.
+    /// Writes and events, which are reordered.
     Order(Reorder),
 }
 
-/// A hold that has begun.
+/// An active hold.
 pub struct Holding {
     target: Target,
     hold: Hold,
@@ -49,12 +51,12 @@ impl Holding {
         self.is_over.set(true);
     }
 
-    /// Tells how often it mattered.
+    /// Returns how often it has fired.
     pub fn fired(&self) -> u64 {
         self.fired.get()
     }
 
-    /// Gives the keys of the messages that waited for their turn.
+    /// Returns the keys of the messages that waited for their turn.
     pub fn waited(&self) -> Vec<String> {
         self.gate.borrow().waited.clone()
     }
@@ -68,16 +70,17 @@ impl Holding {
 #[derive(Default)]
 pub struct Holds {
     all: RefCell<Vec<Rc<Holding>>>,
-    /// The clients that have missed a change of a resource, and were not yet made to list it again.
+    /// The clients that missed a change of a resource and have not yet been forced to relist.
     missed: RefCell<BTreeSet<(Text, Text)>>,
-    /// The API server that a process connects to, for as long as that one can be reached.
+    /// The API server that each process connects to, as long as it is reachable.
     pub routes: RefCell<BTreeMap<String, String>>,
-    /// Whether API servers have a cache of what nobody has asked them for yet, so that it can fall behind.
+    /// Whether API servers also cache resources that no client has requested yet, so that those caches can
+    /// lag.
     pub caches_everything: Cell<bool>,
 }
 
 impl Holds {
-    /// Puts a hold in force at a revision of etcd.
+    /// Activates a hold at an etcd revision.
     pub fn add(&self, target: Target, hold: Hold, since: u64) -> Rc<Holding> {
         self.caches_everything.set(self.caches_everything.get() || hold == Hold::Cache);
         let (fired, is_over, gate) = Default::default();
@@ -92,7 +95,7 @@ impl Holds {
         self.all.borrow().iter().for_each(|holding| holding.end());
     }
 
-    /// Tells whether there never was one.
+    /// Returns whether no hold was ever added.
     pub(crate) fn are_unused(&self) -> bool {
         self.all.borrow().is_empty()
     }
@@ -111,7 +114,7 @@ impl Holds {
         self.find(client, resource, is_it).inspect(|holding| holding.fired.update(|fired| fired + 1))
     }
 
-    /// Tells whether a change is kept from a client.
+    /// Returns whether a change is hidden from a client.
     pub(crate) fn hides(&self, client: &Text, resource: &Text, event: &Event) -> bool {
         let is_it = |it: &Holding| match &it.hold {
             Hold::Object { namespace, name } => {
@@ -124,24 +127,25 @@ impl Holds {
         hides
     }
 
-    /// Tells whether changes of a resource may be kept from a client.
+    /// Returns whether changes of a resource may be hidden from a client.
     pub(crate) fn is_hiding(&self, client: &str, resource: &str) -> bool {
         self.find(client, resource, &|it| matches!(it.hold, Hold::Object { .. })).is_some()
     }
 
-    /// Tells, once, that a client has missed a change.
+    /// Returns whether a client has missed a change, and resets that flag.
     pub(crate) fn take_missed(&self, client: &Text, resource: &Text) -> bool {
         self.missed.borrow_mut().remove(&(client.clone(), resource.clone()))
     }
 
-    /// Tells whether a server's cache stands still before a revision; `counts` if a change is what has to wait.
+    /// Returns whether a server's cache is stalled before a revision. With `counts`, the hold is recorded as
+    /// fired.
     pub(crate) fn stalls(&self, server: &str, resource: &str, revision: u64, counts: bool) -> bool {
         let is_it = |it: &Holding| it.hold == Hold::Cache && revision > it.since;
         if counts { self.strike(server, resource, &is_it) } else { self.find(server, resource, &is_it) }
             .is_some()
     }
 
-    /// Gives how long a request is held, or its answer.
+    /// Returns how long a request is held, or its answer.
     pub(crate) fn delay(
         &self,
         client: &str,

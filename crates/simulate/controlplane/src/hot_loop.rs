@@ -1,6 +1,6 @@
-//! Finding a component that writes one object again and again though nobody changes what is wanted of it.
+//! Detects hot loops: a component that keeps writing one object although its desired state does not change.
 //!
-//! It answers its own writes, so a run with it goes on for ever and gets nowhere.
+//! Such a component reacts to its own writes, so the run never settles.
 
 use crate::world::Commit;
 use object::{GroupResource, Text, Value};
@@ -10,40 +10,39 @@ use std::fmt;
 use std::time::Duration;
 use store::{EventKind, ObjectKey, Snapshot};
 
-/// So many writes in a row are nobody's concern.
+/// This many consecutive writes are always acceptable.
 const WRITES_MIN: u64 = 1_000;
-/// What a pod may add in its life: that it is there, ready, available, in use and gone, each a few times.
+/// The extra writes allowed per pod: for becoming present, ready, available, in use and deleted, each a few
+/// times.
 const WRITES_PER_POD: u64 = 20;
-/// How often a pod that ends and is started again may change, at its back-off of ten seconds.
+/// The period at which a crash-looping pod may change, given its backoff of ten seconds.
 const PERIOD_PER_POD_S: u64 = 20;
-/// What is written no more often than heartbeats are is no loop.
+/// Writes that are no more frequent than heartbeats are not a loop.
 const PAUSE: Duration = Duration::from_secs(10);
-/// How many writes pass between two looks at how many pods there are.
+/// The number of writes between two counts of the pods.
 const LOOK_WRITES: u64 = 128;
 
-/// The writes of one component to one object since what is wanted of that changed last.
+/// One component's writes to one object since its desired state last changed.
 #[derive(Debug)]
 struct Streak {
     writer: Text,
     since: Instant,
     last: Instant,
     writes: u64,
-    /// The most pods that the object could tell of.
+    /// The maximum number of pods that the object's status could reflect.
     pods: u64,
 }
 
-/// What a component did that does not come to an end.
+/// A detected hot loop.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HotLoop {
     /// The user agent, such as `kube-controller-manager-0/deployment-controller`.
     pub component: Text,
-    /// The object's resource.
     pub resource: GroupResource,
-    /// The object.
     pub object: ObjectKey,
     /// How often it was written.
     pub writes: u64,
-    /// In which time.
+    /// The period in which those writes happened.
     pub within: Duration,
 }
 
@@ -59,15 +58,15 @@ impl fmt::Display for HotLoop {
     }
 }
 
-/// Follows the commits of a run.
+/// Detects hot loops in the commits of a run.
 #[derive(Debug, Default)]
 pub struct HotLoops {
-    /// By the objects' uids.
+    /// By the objects' UIDs.
     streaks: BTreeMap<Text, Vec<Streak>>,
 }
 
 impl HotLoops {
-    /// Takes note of a commit; tells of a loop that it belongs to.
+    /// Records a commit. Returns the hot loop that it is part of, if any.
     pub fn observe(&mut self, commit: &Commit) -> Option<HotLoop> {
         commit.events.iter().find_map(|event| {
             let uid = event.object["metadata"]["uid"].as_text()?;
@@ -100,7 +99,7 @@ impl Streak {
         Self { writer: commit.user_agent.clone(), since: commit.at, last: commit.at, writes: 0, pods: 0 }
     }
 
-    /// Counts a write; gives how long the streak has lasted once it is more than a controller has reason for.
+    /// Counts a write. Returns the streak's duration once it exceeds what a controller could need.
     fn count(&mut self, commit: &Commit, namespace: &str) -> Option<Duration> {
         if commit.at.elapsed().saturating_sub(self.last.elapsed()) >= PAUSE {
             *self = Self::new(commit);
@@ -124,7 +123,7 @@ fn count_pods(state: &Snapshot, namespace: &str) -> u64 {
     pods.count() as u64
 }
 
-/// Tells whether an update changed anything beside metadata and status.
+/// Returns whether an update changed anything beside metadata and status.
 fn is_wanted_anew(before: &Value, after: &Value) -> bool {
     let counts = |key: &str| !matches!(key, "metadata" | "status");
     let is_new = |key: &str, field: &Value| !before[key].same(field) && before[key] != *field;

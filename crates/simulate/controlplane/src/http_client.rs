@@ -1,7 +1,7 @@
-//! The connection of one process that speaks HTTP to the API servers: a program outside of the simulation, or one that
-//! runs in it as it runs anywhere else.
+//! The HTTP connection of one process to the API servers, for external programs and for real programs that
+//! run inside the simulation.
 //!
-//! This module must never know what the requests are about, nor what becomes of the answers.
+//! This module must never interpret requests or responses.
 
 use crate::constants::{HTTP2_PING_TIMEOUT, HTTP2_READ_IDLE};
 use crate::machinery::dial;
@@ -13,21 +13,21 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-/// What whoever asked gets to hear.
+/// What a listener receives for a request.
 #[derive(Debug)]
 pub enum Heard {
-    /// The answer; of a watch, its beginning.
+    /// The response; for a watch, its headers.
     Answer(Box<HttpResponse>),
     /// An event of the watch.
     Event(WatchEvent),
     /// The watch is over.
     End,
-    /// The connection ended without an answer; the request may have been carried out.
+    /// The connection closed without a response. The request may have been executed.
     Lost,
 }
 
 impl Heard {
-    /// Tells whether nothing follows.
+    /// Returns whether this is the last event of its request.
     pub(crate) fn is_last(&self) -> bool {
         match self {
             Self::Answer(response) => response.body.events().is_none(),
@@ -37,22 +37,22 @@ impl Heard {
     }
 }
 
-/// Whoever asked, called with all that concerns the request; it must not call the client back.
+/// Receives all events of a request. It must not call back into the client.
 pub type Listener = Box<dyn FnMut(Heard)>;
 
-/// An HTTP client with one connection, made when it is first needed and again after it broke.
+/// An HTTP client with one connection, opened on first use and again after it breaks.
 pub struct HttpClient {
     servers: Rc<[String]>,
     connection: RefCell<Option<Rc<Connection>>>,
-    /// What is to be sent once there is a connection.
+    /// Frames to send once connected.
     waiting: RefCell<Vec<ClientFrame>>,
     wanted: Notify,
-    /// What is being asked, by the number that the caller gave it.
+    /// The listeners of open requests, by request ID.
     listeners: RefCell<BTreeMap<u64, Listener>>,
 }
 
 impl HttpClient {
-    /// Names the API servers that may be connected to. Nothing is sent until [`Self::keep_connected`] runs.
+    /// Creates a client for the given API servers. Nothing is sent until [`Self::keep_connected`] runs.
     pub fn new(servers: Rc<[String]>) -> Rc<Self> {
         Rc::new(Self {
             servers,
@@ -63,24 +63,24 @@ impl HttpClient {
         })
     }
 
-    /// Sends a request; `id` names it until the listener has heard the last.
+    /// Sends a request. `id` identifies it until the listener has received its last event.
     ///
     /// # Panics
-    /// If the number is in use.
+    /// If the ID is in use.
     pub fn ask(&self, id: u64, request: HttpRequest, listener: Listener) {
         let before = self.listeners.borrow_mut().insert(id, listener);
         assert!(before.is_none(), "request {id} is asked twice");
         self.send(ClientFrame::Http { id, request: Box::new(request) });
     }
 
-    /// Says that whoever watches has taken events; see [`crate::EVENTS_UNREAD_MAX`].
+    /// Acknowledges that the client has consumed watch events; see [`crate::EVENTS_UNREAD_MAX`].
     pub fn grant(&self, id: u64, events: u64) {
         if self.listeners.borrow().contains_key(&id) {
             self.send(ClientFrame::Grant { id, events });
         }
     }
 
-    /// Says that nobody waits any more; the listener hears nothing from now on.
+    /// Cancels a request. Its listener is not called again.
     pub fn cancel(&self, id: u64) {
         let listener = self.listeners.borrow_mut().remove(&id);
         if listener.is_some() {
@@ -91,7 +91,7 @@ impl HttpClient {
     fn send(&self, frame: ClientFrame) {
         let connection = self.connection.borrow().clone();
         match connection {
-            // One that broke is noticed by the process, which tells everyone.
+            // `keep_connected` notices a broken connection and notifies all listeners.
             Some(connection) => drop(connection.send(frame, "over-http")),
             None => {
                 self.waiting.borrow_mut().push(frame);
@@ -100,7 +100,7 @@ impl HttpClient {
         }
     }
 
-    /// Connects when there is something to send, and hands out what it receives, for as long as the process lives.
+    /// Connects when there is something to send and dispatches incoming frames, for the life of the process.
     pub async fn keep_connected(self: Rc<Self>, ctx: Ctx) {
         loop {
             while self.waiting.borrow().is_empty() {
@@ -121,7 +121,7 @@ impl HttpClient {
         }
     }
 
-    /// Tells everyone who waits that no answer comes.
+    /// Fails all open requests.
     pub(crate) fn lose_all(&self) {
         *self.connection.borrow_mut() = None;
         self.waiting.borrow_mut().clear();
@@ -137,7 +137,7 @@ impl HttpClient {
             ServerFrame::Event { id, event } => (id, Heard::Event(event)),
             ServerFrame::End { id } => (id, Heard::End),
             ServerFrame::Reset { id } => (id, Heard::Lost),
-            // Answers in the form that models read are for them alone.
+            // These frames are only for simulated controllers.
             ServerFrame::Response { .. } | ServerFrame::Pong | ServerFrame::Followed(_) => return,
         };
         let mut listeners = self.listeners.borrow_mut();
@@ -153,7 +153,7 @@ impl HttpClient {
     }
 }
 
-/// Waits for the next frame; none when the connection is over, or dead without a word.
+/// Waits for the next frame; `None` if the connection is closed or has timed out.
 async fn next(ctx: &Ctx, connection: &Connection) -> Option<ServerFrame> {
     let heard = match ctx.timeout(HTTP2_READ_IDLE, connection.recv()).await {
         Ok(heard) => heard,

@@ -1,12 +1,14 @@
-//! Nodes at rest: what a healthy node does every few seconds, and nobody learns anything by, is not done.
+//! Skips the periodic work of idle nodes and idle clusters, so that a day without writes costs nothing to
+//! simulate.
 //!
-//! A kubelet renews its lease and looks at its Node every ten seconds. While nothing disturbs it, that is a function of
-//! time: it sends nothing, and who asks when it last did is told when it would have ([`Rest::last_renewal`]). A fault that
-//! its requests could meet ends the rest of all nodes, and so does whoever else writes a node's Node or lease for that one;
-//! they go on at the moments at which they would have.
+//! A kubelet renews its Lease and checks its Node every ten seconds. While nothing disturbs it, that is a
+//! pure function of time: it sends nothing, and [`Rest::last_renewal`] computes when it would have. A fault
+//! that could affect kubelet requests wakes all nodes, and a write to a Node or its Lease by another client
+//! wakes that node. They resume on their original schedule.
 //!
-//! A cluster in which nothing was written for longer than its loops remember is at rest as a whole: what found nothing to do in
-//! all that time finds nothing in the next turn. Its loops stand still ([`Rest::sleep`]) until the next write.
+//! The whole cluster is idle once nothing has been written for several periods of its slowest loop, because
+//! those loops will find nothing to do in the next period either. They are suspended in [`Rest::sleep`] until
+//! the next write.
 
 use crate::constants::NODE_LEASE_RENEW;
 use object::Text;
@@ -18,48 +20,48 @@ use std::rc::Rc;
 use std::time::Duration;
 use store::Event;
 
-/// So long must nothing have been written for a whole cluster to be at rest: longer than any loop that then stands still
-/// takes for several turns.
+/// How long nothing must be written before the cluster is idle: more than several periods of any loop that is
+/// then suspended.
 const QUIET_AFTER: Duration = Duration::from_secs(20 * 60);
 
-/// Which nodes may rest, and since when they do; and the rest of the whole cluster.
+/// Tracks which nodes are idle and whether the whole cluster is.
 #[derive(Default)]
 pub struct Rest {
     is_allowed: Cell<bool>,
     /// When something was last written, or a fault last began or ended.
     last_stir: Cell<Option<Instant>>,
-    /// Notified at the end of the whole cluster's rest.
+    /// Notified when the cluster stops being idle.
     stirred: Notify,
-    /// The faults in force, and those of them that a node's requests could meet.
+    /// The number of active faults, and of those that could affect kubelet requests.
     faults: Cell<usize>,
     disturbances: Cell<usize>,
     nodes: RefCell<BTreeMap<Text, Rc<NodeRest>>>,
 }
 
-/// The rest of one node.
+/// The idle state of one node.
 #[derive(Default)]
 pub(crate) struct NodeRest {
-    /// Since when, and until when, its lease is renewed without a request.
+    /// The period during which its Lease counts as renewed without requests.
     renewals: Cell<Option<(Instant, Option<Instant>)>>,
-    /// How often something happened that its kubelet has to look at.
+    /// The number of wakeups so far.
     stirs: Cell<u64>,
     stirred: Notify,
 }
 
 impl Rest {
-    /// Lets nodes rest: nobody from outside looks at their leases.
+    /// Enables idling. Only safe if no external client reads the Leases.
     pub(crate) fn allow(&self) {
         self.is_allowed.set(true);
     }
 
-    /// Waits for a while before the next turn of a loop; while the whole cluster is at rest, for as many turns as pass.
+    /// Waits for the next tick of a periodic loop, skipping ticks while the cluster is idle.
     pub(crate) async fn sleep(&self, ctx: &Ctx, period: Duration) {
         let began = ctx.now();
         self.over(ctx.now()).await;
         ctx.sleep_until(next_turn(began, ctx.now(), period)).await;
     }
 
-    /// Waits until the whole cluster is not at rest; gives whether it was.
+    /// Waits until the cluster is not idle. Returns whether it was.
     pub(crate) async fn over(&self, now: Instant) -> bool {
         let is_quiet = self.last_stir.get().is_some_and(|last| now.since(last) >= QUIET_AFTER);
         let rests = self.allows() && self.faults.get() == 0 && is_quiet;
@@ -69,13 +71,13 @@ impl Rest {
         rests
     }
 
-    /// Notes that something happened, which ends the rest of the whole cluster.
+    /// Records activity, which wakes an idle cluster.
     pub(crate) fn stir_cluster(&self, now: Instant) {
         self.last_stir.set(Some(now));
         self.stirred.notify_all();
     }
 
-    /// Begins a fault; nodes go on if their requests could meet it.
+    /// Records the start of a fault, and wakes the nodes if it could affect their requests.
     pub fn begin_fault(&self, now: Instant, meets_nodes: bool) {
         self.faults.set(self.faults.get() + 1);
         self.stir_cluster(now);
@@ -85,24 +87,24 @@ impl Rest {
         }
     }
 
-    /// Ends such a fault.
+    /// Records the end of a fault.
     pub fn end_fault(&self, now: Instant, meets_nodes: bool) {
         self.faults.set(self.faults.get() - 1);
         self.stir_cluster(now);
         self.disturbances.set(self.disturbances.get() - usize::from(meets_nodes));
     }
 
-    /// Gives a node's rest.
+    /// Returns a node's idle state.
     pub(crate) fn of(&self, node: &str) -> Rc<NodeRest> {
         self.nodes.borrow_mut().entry(node.into()).or_default().clone()
     }
 
-    /// Has all kubelets look at everything once.
+    /// Wakes all kubelets for one full check.
     pub(crate) fn stir_nodes(&self) {
         self.nodes.borrow().values().for_each(|node| node.stir());
     }
 
-    /// Ends a node's rest if somebody else has written its Node or its lease.
+    /// Wakes a node if another client wrote its Node or its Lease.
     pub(crate) fn written(&self, by: &str, event: &Event) {
         let is_of_node = match &*event.resource.resource {
             "nodes" => event.resource.group.is_empty(),
@@ -117,10 +119,10 @@ impl Rest {
         }
     }
 
-    /// Gives when a node that rests, or rested last, would have renewed its lease last.
+    /// Returns the time of the last renewal that a node skipped in its current or latest idle period.
     pub(crate) fn last_renewal(&self, node: &str, now: Instant) -> Option<Instant> {
         let (since, until) = self.nodes.borrow().get(node)?.renewals.get()?;
-        // At the moment at which it goes on, a request is sent.
+        // At the moment it resumes, it sends a real request.
         let passed = until.unwrap_or(now).since(since).saturating_sub(Duration::from_nanos(1));
         Some(since + NODE_LEASE_RENEW * whole(passed, NODE_LEASE_RENEW))
     }
@@ -130,38 +132,37 @@ impl Rest {
     }
 }
 
-/// Gives the first moment after now at which a loop turns that last turned at a moment.
+/// Returns the first tick after `now` of a loop that last ticked at `last`.
 pub(crate) fn next_turn(last: Instant, now: Instant, period: Duration) -> Instant {
     last + period * (whole(now.since(last), period) + 1)
 }
 
-/// Gives how many whole periods a time has.
+/// Returns the number of whole periods in a duration.
 pub(crate) fn whole(time: Duration, period: Duration) -> u32 {
     u32::try_from(time.as_nanos() / period.as_nanos()).expect("a run does not last for centuries")
 }
 
 impl NodeRest {
-    /// Has the node's kubelet look at everything once.
+    /// Wakes the node's kubelet for one full check.
     pub(crate) fn stir(&self) {
         self.stirs.set(self.stirs.get() + 1);
         self.stirred.notify_all();
     }
 
-    /// Begins a turn of what is done every so often.
+    /// Begins an iteration of a periodic kubelet loop.
     pub(crate) fn turn(self: &Rc<Self>) -> Turn {
         Turn { node: self.clone(), stirs: self.stirs.get() }
     }
 }
 
-/// One turn of what a kubelet does every so often.
+/// One iteration of a periodic kubelet loop.
 pub(crate) struct Turn {
     node: Rc<NodeRest>,
     stirs: u64,
 }
 
 impl Turn {
-    /// Waits until the next turn is due. If this one found nothing to do, that is the first after something happened that the
-    /// node's kubelet has to look at.
+    /// Waits for the next tick. If this iteration found nothing to do, that is the first tick after a wakeup.
     pub(crate) async fn end(self, ctx: &Ctx, rest: &Rest, found_nothing: bool, period: Duration) {
         let ended = ctx.now();
         while found_nothing && rest.allows() && self.node.stirs.get() == self.stirs {
@@ -171,7 +172,7 @@ impl Turn {
     }
 }
 
-/// While it is there, the node's lease counts as renewed every ten seconds, from now on.
+/// While this guard exists, the node's Lease counts as renewed every ten seconds.
 pub(crate) struct Renewing {
     node: Rc<NodeRest>,
     ctx: Ctx,
@@ -191,7 +192,7 @@ impl Drop for Renewing {
     fn drop(&mut self) {
         let since = self.node.renewals.get().map(|(since, _)| since);
         self.node.renewals.set(since.map(|since| (since, Some(self.ctx.now()))));
-        // A machine that dies tells nobody, and is missed all the same.
+        // A node that dies writes nothing, but the cluster must still wake up to notice it.
         self.tracker.stir_cluster(self.ctx.now());
     }
 }

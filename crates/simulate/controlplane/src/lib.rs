@@ -1,12 +1,29 @@
-//! Kubernetes's control plane on the deterministic kernel.
+//! A simulated Kubernetes control plane on the deterministic kernel.
 //!
-//! etcd, API servers with watch caches, the client machinery, controllers, the scheduler, kubelets and the data plane
-//! are processes of [`sim`], made of `async fn`s that read like the upstream components, and speak to each other only
-//! in messages. [`Cluster`] makes them; [`World`] is what lies outside them: etcd's disk, the faults in force at the
-//! API, and who is told of each commit.
+//! etcd, API servers with watch caches, controllers, the scheduler, kubelets and the data plane are processes
+//! of [`sim`] that communicate only by messages. Each is an `async fn` that reads like its upstream
+//! counterpart.
 //!
-//! This crate must never know a scenario, a property or a report, nor anything ambient: time, chance and names come
-//! from the kernel.
+//! - [`Cluster`] creates the processes. [`World`] holds the state outside them: etcd's disk, active API
+//!   faults and commit observers.
+//! - [`machinery`] is the equivalent of client-go: connections with health checks, rate limits, reflectors,
+//!   informers, work queues, expectations, the KEP-5647 consistency store and leader election.
+//! - [`constants`] lists the real timers, limits and channel sizes, and [`BUGS`] the historical bugs that a
+//!   scenario can enable.
+//! - A [`Trigger`] waits for an event, a [`Receipt`] reports what reached a client, and [`Costs`] make work
+//!   queue up.
+//! - A process can also be a real [`Program`], which uses [`HttpClient`] like an external client.
+//! - [`Rest`] skips the periodic work of an idle cluster while that cannot be observed.
+//! - In a copy of a real cluster, [`StandIns`] replace what does not run here: operators, metrics and other
+//!   schedulers. They are learned once from the dump (`docs/COPIES.md`).
+//!
+//! # Invariants
+//!
+//! A simulated component learns cluster state only from messages. Only the etcd process touches the disk, and
+//! only tests, properties and scenarios read cluster state from [`World`].
+//!
+//! This crate knows nothing of scenarios, properties or reports. Time, randomness and names come from the
+//! kernel, never from the operating system.
 
 mod attacher;
 pub mod behaviour;

@@ -1,31 +1,31 @@
-//! What a metrics pipeline tells of pods: how much of something each of them uses.
+//! The simulated metrics pipeline, used by the HPA and `kubectl top`.
 //!
-//! This is given by the scenario, as the weather is, or by annotations of the pods themselves. Where nothing is given
-//! there is no pipeline, as in a cluster without a metrics server. The horizontal autoscaler asks, and `kubectl top`.
+//! Values come from the scenario or from pod annotations. Without either there is no pipeline, as in a
+//! cluster without metrics-server.
 
 use object::{ObjectExt, Quantity, Text, Value};
 use std::collections::BTreeMap;
 
-/// What an annotation of a pod begins with that says how much it uses: `metrics.seaworthy.dev/cpu: 250m`.
+/// The prefix of pod annotations that set a metric: `metrics.seaworthy.dev/cpu: 250m`.
 pub const ANNOTATION_PREFIX: &str = "metrics.seaworthy.dev/";
 
-/// The most loads.
+/// The maximum number of loads.
 const LOADS_MAX: usize = 10_000;
 
-/// Work that pods share: the more there are, the less each of them uses.
+/// A total load that is shared equally among the matching pods.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Load {
     /// The namespace of the pods.
     pub namespace: Text,
     /// A label that the pods have, as key and value.
     pub label: (Text, Text),
-    /// What is used: `cpu`, `memory`, or the name of a metric of pods.
+    /// `cpu`, `memory`, or the name of a Pods metric.
     pub metric: Text,
-    /// How much of it all pods use together, in thousandths.
+    /// The total over all pods, in milli-units.
     pub total_milli: i64,
 }
 
-/// All that the pipeline knows.
+/// The configured loads.
 #[derive(Clone, Debug, Default)]
 pub struct Metrics(Vec<Load>);
 
@@ -40,7 +40,7 @@ impl Metrics {
         self.0.push(load);
     }
 
-    /// Gives how much each running pod uses, in thousandths, by name; none if nothing is known of the metric.
+    /// Returns each running pod's value in milli-units, by name; `None` if the metric is unknown.
     pub fn of(&self, pods: &[Value], metric: &str) -> Option<BTreeMap<Text, i64>> {
         let annotation = format!("{ANNOTATION_PREFIX}{metric}");
         let given = |pod: &Value| {

@@ -5,7 +5,7 @@ use object::{Format, ObjectExt, Quantity, Text, Time, Value, value};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// Gives how long a container has run; nothing if it does not.
+/// Returns how long a container has run; `None` if it does not.
 fn running(pod: &Value, container: &Value, now: Time) -> Option<Duration> {
     let mut statuses = pod["status"]["containerStatuses"].items().iter();
     let status = statuses.find(|status| status["name"] == container["name"])?;
@@ -13,7 +13,7 @@ fn running(pod: &Value, container: &Value, now: Time) -> Option<Duration> {
 }
 
 impl World {
-    /// Gives how much of a resource each container of a pod uses, in thousandths, as far as the scenario says it.
+    /// Returns each container's usage of a resource in milli-units, where the scenario sets it.
     fn used_by_containers(&self, pod: &Value, resource: &str, now: Time) -> Vec<Option<i64>> {
         let behaviours = self.behaviours.borrow();
         let used = |container: &Value| {
@@ -23,8 +23,7 @@ impl World {
         pod["spec"]["containers"].items().iter().map(used).collect()
     }
 
-    /// Gives how much of something each running pod of a namespace uses, in thousandths, by name; none if nothing is known
-    /// of it.
+    /// Returns each running pod's value of a metric in milli-units, by name; `None` if the metric is unknown.
     pub(crate) fn used(&self, pods: &[Value], metric: &str, now: Time) -> Option<BTreeMap<Text, i64>> {
         let told = self.metrics.borrow().of(pods, metric);
         if !self.behaviours.borrow().are_measured() {
@@ -41,8 +40,7 @@ impl World {
         is_known.then_some(uses)
     }
 
-    /// Gives what the metrics API shows of the containers of running pods, by the places of the pods; nothing where there
-    /// is no pipeline.
+    /// Returns the container metrics of running pods, each with the pod's index. Empty without a pipeline.
     pub(crate) fn measure(&self, pods: &[Value], now: Time) -> Vec<(usize, Value)> {
         let mut measured = Vec::new();
         let mut begin = 0;
@@ -67,7 +65,7 @@ impl World {
         measured
     }
 
-    /// Gives how much of what a pod uses falls to each of its containers: what is known of them, or like parts.
+    /// Splits a pod's usage among its containers: by their known usage, or else equally.
     fn shares(&self, pod: &Value, resource: &str, total: Option<i64>, now: Time) -> Vec<i64> {
         let own = self.used_by_containers(pod, resource, now);
         let total = total.unwrap_or_default();

@@ -1,26 +1,27 @@
-//! What containers did in a cluster that was taken over: they, and those that replace them, go on doing it.
+//! Infers container behaviour from a dump, so that failing containers and their replacements keep failing in
+//! the copy.
 //!
-//! A dump does not hold programs, but it shows what became of them: an image that could not be pulled, a program that
-//! ended again and again, one that never became ready.
+//! A dump contains no programs, but statuses show the outcome: ImagePullBackOff, CrashLoopBackOff, or a
+//! container that never became ready.
 
 use crate::behaviour::{Behaviour, Course, Span, Target};
 use object::{ObjectExt, Value};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// The most habits that are remembered, far below what a world takes.
+/// The maximum number of rules to infer, far below the limit of the world.
 const HABITS_MAX: usize = 5_000;
 
-/// Why an image was not there (`pkg/kubelet/images/types.go`).
+/// The waiting reasons of failed image pulls (`pkg/kubelet/images/types.go`).
 const PULL_FAILURES: [&str; 5] =
     ["ErrImagePull", "ImagePullBackOff", "InvalidImageName", "ErrImageNeverPull", "ImageInspectError"];
 
-/// The label by which a StatefulSet's pod is known, whose successor gets the same name.
+/// The label that identifies a StatefulSet pod, whose replacement gets the same name.
 const POD_NAME: &str = "statefulset.kubernetes.io/pod-name";
 
-/// Gives how the containers of pods behave that did not do well, as rules for kubelets.
+/// Returns behaviour rules for the containers of unhealthy pods.
 ///
-/// Where none of the pods did well that one owner made from one template, those that replace them will not either.
+/// If all pods of one owner and template are unhealthy, their replacements will be too.
 pub(crate) fn habits<'a>(pods: impl Iterator<Item = &'a Value>) -> Vec<(Target, Behaviour)> {
     let mut known: BTreeMap<Target, Vec<(&'a Value, Option<Behaviour>)>> = BTreeMap::new();
     for pod in pods.filter(|pod| !pod["status"]["startTime"].is_null()) {
@@ -40,7 +41,7 @@ pub(crate) fn habits<'a>(pods: impl Iterator<Item = &'a Value>) -> Vec<(Target, 
     for (target, pods) in known {
         let all_fail = pods.iter().all(|(_, habit)| habit.is_some());
         let shared = pods.first().and_then(|(_, habit)| habit.clone()).filter(|_| all_fail);
-        // One rule stands for all that are alike.
+        // One rule covers all equivalent pods.
         let others = pods.into_iter().filter(|(_, habit)| *habit != shared);
         let own = others.filter_map(|(pod, habit)| {
             Some((Target { name_prefix: pod.name().into(), ..target.clone() }, habit?))
@@ -52,7 +53,7 @@ pub(crate) fn habits<'a>(pods: impl Iterator<Item = &'a Value>) -> Vec<(Target, 
     rules
 }
 
-/// Gives the containers of a pod that have a status, with it.
+/// Returns the containers of a pod that have a status, with it.
 fn containers<'a>(pod: &'a Value) -> impl Iterator<Item = (&'a Value, &'a Value)> {
     let parts = [("initContainers", "initContainerStatuses"), ("containers", "containerStatuses")];
     parts.into_iter().flat_map(|(specs, statuses)| {

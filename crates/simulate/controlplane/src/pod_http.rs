@@ -1,6 +1,6 @@
-//! HTTP from programs to pods: operators of databases ask them how they are.
+//! HTTP requests from programs to pods, such as the health checks of database operators.
 //!
-//! A name is looked up and a Service passes on as in a cluster at rest: what of that is late elsewhere is not late here.
+//! DNS and Services are resolved from the current state, without data plane lag.
 
 use crate::behaviour::Page;
 use crate::dataplane::{Reach, of_service};
@@ -9,12 +9,12 @@ use object::Value;
 use sim::{ConnectError, Ctx};
 use std::future::pending;
 
-/// The port on which machines are asked whether they are there.
+/// The port used to check that a node is reachable.
 const MACHINE_PORT: &str = "pod";
 
 impl World {
-    /// Gives what a program is answered that asks a host and a port for a path, or the error in the words of Go's dialer. Never
-    /// ends if nothing comes back.
+    /// Sends a GET request to a pod or Service and returns the status code and body. Never returns if the
+    /// target is unreachable.
     pub async fn browse(
         &self,
         ctx: &Ctx,
@@ -27,7 +27,7 @@ impl World {
         let refused = || format!("dial tcp {address}: connect: connection refused");
         let machine = self.data_plane.borrow().machine(&ctx.control(), ip);
         let Some(machine) = machine else { return pending().await };
-        // A machine refuses connections to a port on which nobody listens, and that shows that both ways are open.
+        // A refused connection to an unused port shows that the node is reachable in both directions.
         while let Err(ConnectError::TimedOut) = ctx.connect(machine, MACHINE_PORT).await {}
         let reach = self.data_plane.borrow().reach(&ctx.control(), ip, port.parse().unwrap_or_default());
         match reach {
@@ -44,7 +44,7 @@ impl World {
         }
     }
 
-    /// Finds the address and the port that a name stands for.
+    /// Resolves a host and port to `IP:PORT`.
     fn address(&self, ctx: &Ctx, host: &str, port: i64) -> Result<String, String> {
         if host.parse::<std::net::IpAddr>().is_ok() {
             return Ok(format!("{host}:{port}"));
@@ -53,7 +53,7 @@ impl World {
         let unknown = || format!("dial tcp: lookup {host}: no such host");
         let inside = host.trim_end_matches('.').trim_end_matches(".cluster.local").trim_end_matches(".svc");
         match inside.split('.').collect::<Vec<_>>()[..] {
-            // A pod of a StatefulSet, by the name that its Service gives it.
+            // A StatefulSet pod, by its name in the headless Service.
             [pod, service, namespace] => {
                 let pod =
                     state.get("pods", namespace, pod).filter(|pod| pod["spec"]["subdomain"] == *service);

@@ -1,6 +1,6 @@
-//! Programs that run as processes of the simulation in the place of a model.
+//! Real programs that run as simulated processes, beside or instead of the simulated components.
 //!
-//! This module must never know what such a program is made of, nor how it runs.
+//! This module must never know how such a program is built or executed.
 
 use crate::constants::{CONTAINER_BACKOFF_MAX, CONTAINER_BACKOFF_MIN, CONTAINER_BACKOFF_RESET};
 use crate::feature_gates::is_known_gate;
@@ -15,10 +15,10 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// How long a program must run until an orderly end before that is forgotten: it was no use yet, and a new start mended it.
+/// How long a restarted program must run before an earlier orderly exit no longer counts as a failure.
 const SETTLED: Duration = Duration::from_secs(60);
 
-/// What names Kubernetes's own programs, before the release.
+/// The prefix of Kubernetes's own programs, followed by the version.
 pub const KUBERNETES: &str = "kubernetes@";
 
 /// A program that can be a process of the simulation.
@@ -26,12 +26,12 @@ pub trait Program: Send + Sync {
     /// Runs one incarnation of its process, until it ends.
     fn run(&self, ctx: Ctx, place: Place) -> Pin<Box<dyn Future<Output = ()>>>;
 
-    /// Gives the same program for runs that have their past in common up to a time: what one of them found out about it the
-    /// others need not do again. None if it has no such way.
+    /// Returns a variant of the program for runs that share their history up to `until`, so that they can
+    /// reuse each other's work. `None` if that is not supported.
     fn remembering(&self, until: Instant) -> Option<Arc<dyn Program>>;
 }
 
-/// A program that does nothing: it stands for one that is not loaded yet.
+/// A program that does nothing, in place of one that is not loaded yet.
 #[derive(Debug)]
 pub struct Placeholder;
 
@@ -45,20 +45,20 @@ impl Program for Placeholder {
     }
 }
 
-/// What a program finds where it runs.
+/// The environment in which a program runs.
 pub struct Place {
-    /// The way to the API servers.
+    /// The connection to the API servers.
     pub client: Rc<HttpClient>,
-    /// What lies outside the processes: here a program says how it ended.
+    /// The state outside the processes, where a program reports how it exited.
     pub world: Rc<World>,
-    /// What it is told to do.
+    /// Its configuration.
     pub orders: Orders,
-    /// How it is kept running.
+    /// How it is supervised.
     pub hosting: Hosting,
 }
 
 impl Place {
-    /// Takes note that an incarnation begins: if it lasts, it makes good how earlier ones ended.
+    /// Records the start of an incarnation. If it keeps running, earlier orderly exits are forgiven.
     pub fn begin(&self, ctx: &Ctx) {
         ctx.control().supervise(ctx.process(), None);
         if self.hosting.must_end {
@@ -77,7 +77,7 @@ impl Place {
         });
     }
 
-    /// Takes note that an incarnation ended, and has the next one started when it is its turn.
+    /// Records the end of an incarnation and schedules the restart.
     pub fn end(&self, ctx: &Ctx, failure: Option<Failure>) {
         self.world.failures.borrow_mut().extend(failure);
         self.world.unfinished.borrow_mut().remove(&*ctx.process_name());
@@ -86,7 +86,7 @@ impl Place {
         }
         let mut restarts = self.world.restarts.borrow_mut();
         let count = restarts.entry(ctx.process_name().to_string()).or_default();
-        // The first start comes at once.
+        // The first restart is immediate.
         let doubled = count.checked_sub(1).map(|doubled| CONTAINER_BACKOFF_MIN * 2_u32.pow(doubled.min(8)));
         let wait = doubled.unwrap_or(Duration::from_secs(1)).min(CONTAINER_BACKOFF_MAX);
         *count += 1;
@@ -94,42 +94,39 @@ impl Place {
     }
 }
 
-/// What a component is told to do, which upstream's take as flags.
+/// The settings of a component, which upstream takes as flags.
 #[derive(Clone, Debug, Default)]
 pub struct Orders {
-    /// Which component of Kubernetes it is; none for a program of the user's own.
+    /// Which component of Kubernetes it is; `None` for a program of the user's own.
     pub component: Option<Component>,
-    /// Feature gates that were set, whatever their defaults.
+    /// The feature gates that were set explicitly.
     pub gates: BTreeMap<String, bool>,
-    /// Whether it takes part in an election.
+    /// Whether it uses leader election.
     pub elect: bool,
-    /// The controllers that run, by name; none for all.
+    /// The controllers that run, by name; `None` for all.
     pub controllers: Option<Vec<String>>,
     /// Controllers that do not run.
     pub without_controllers: Vec<String>,
-    /// Whether volumes are never taken by force from nodes that still use them.
+    /// Whether force detach is disabled.
     pub keeps_volumes: bool,
 }
 
-/// A component of Kubernetes that may be a program.
+/// A Kubernetes component that can be a real program.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Component {
-    /// The controller manager.
     ControllerManager,
-    /// The scheduler.
     Scheduler,
 }
 
 impl Component {
-    /// All of them.
     pub const ALL: [Self; 2] = [Self::ControllerManager, Self::Scheduler];
 
-    /// Gives the component that a process is, by its name.
+    /// Returns the component of a process, by its name.
     pub fn of(process: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|component| process.starts_with(component.name()))
     }
 
-    /// Gives the component's name, which its processes begin with.
+    /// Returns the component's name, which its processes begin with.
     pub fn name(self) -> &'static str {
         match self {
             Self::ControllerManager => "kube-controller-manager",
@@ -139,11 +136,11 @@ impl Component {
 }
 
 impl Orders {
-    /// Gives upstream's flags for a release. Where releases are mixed, each is told of the gates that it has.
+    /// Returns the upstream flags for a version, omitting feature gates that the version lacks.
     pub fn flags(&self, version: KubernetesVersion) -> Vec<String> {
         let gates = self.gates.iter().filter(|(name, _)| is_known_gate(name, version));
         let gates: Vec<String> = gates.map(|(name, on)| format!("{name}={on}")).collect();
-        // Nobody asks a program how it is: it serves nothing.
+        // Health endpoints are never queried, so none are served.
         let mut flags = vec![
             "--master=http://kubernetes.default.svc".to_owned(),
             "--secure-port=0".to_owned(),
@@ -163,51 +160,50 @@ impl Orders {
     }
 }
 
-/// How a program of a user's own is kept running, as its Deployment would, and where it is found.
+/// How a user's program is supervised, as by its Deployment, and how it is reached.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Hosting {
     /// When it is started for the first time.
     pub start_at: Duration,
-    /// Whether it is started again each time it ends, with the kubelet's back-off.
+    /// Whether it is restarted after each exit, with the kubelet's backoff.
     pub is_restarted: bool,
-    /// Whether it has failed unless it ends before the run does, as tests have.
+    /// Whether it fails unless it exits before the run ends, as a test does.
     pub must_end: bool,
-    /// The Service by which webhooks reach it, by namespace and name. Without one a lone program is behind every Service that has
-    /// no endpoints.
+    /// The namespace and name of the Service through which webhook calls reach it. Without one, a sole
+    /// program serves every Service that has no endpoints.
     pub service: Option<(String, String)>,
 }
 
-/// Programs by the process that they are, or by the component that all its processes are.
+/// Real programs by process name or component name.
 #[derive(Clone, Default)]
 pub struct Programs(BTreeMap<String, Option<Arc<dyn Program>>>, BTreeMap<String, Hosting>);
 
 impl Programs {
-    /// Says how a program is kept running.
+    /// Sets how a program is supervised.
     pub fn host(&mut self, name: &str, hosting: Hosting) {
         self.1.insert(name.to_owned(), hosting);
     }
 
-    /// Gives how a program is kept running.
     pub(crate) fn hosting(&self, name: &str) -> Hosting {
         self.1.get(name).cloned().unwrap_or_default()
     }
 
-    /// Says which program a process or a component is; none for a model.
+    /// Sets the program of a process or component; `None` for the simulated one.
     pub fn set(&mut self, name: &str, program: Option<Arc<dyn Program>>) {
         self.0.insert(name.to_owned(), program);
     }
 
-    /// Tells whether all processes are models.
+    /// Returns whether all processes are simulated.
     pub fn is_empty(&self) -> bool {
         self.0.values().all(Option::is_none)
     }
 
-    /// Tells whether it was said what a process or a component is.
+    /// Returns whether a process or component has an entry.
     pub fn names(&self, name: &str) -> bool {
         self.0.contains_key(name)
     }
 
-    /// Gives the same programs for runs that have their past in common up to a time.
+    /// Applies [`Program::remembering`] to each program.
     #[must_use]
     pub fn remembering(&self, until: Instant) -> Self {
         let each = self.0.iter().map(|(name, program)| {
@@ -220,19 +216,19 @@ impl Programs {
         Self(each.collect(), self.1.clone())
     }
 
-    /// Gives the program of one process of a component; none if it is a model.
+    /// Returns the program of one process of a component; `None` if it is simulated.
     pub(crate) fn of(&self, component: Component, process: &str) -> Option<Arc<dyn Program>> {
         self.0.get(process).or_else(|| self.0.get(component.name())).cloned().flatten()
     }
 
-    /// Gives the programs that are no component of Kubernetes.
+    /// Returns the programs that are not Kubernetes components.
     pub fn others(&self) -> impl Iterator<Item = (&str, &Arc<dyn Program>)> {
         let programs = self.0.iter().filter_map(|(name, program)| Some((&**name, program.as_ref()?)));
         programs.filter(|(name, _)| Component::of(name).is_none())
     }
 }
 
-/// Two are equal if they name the same: which program that is follows from what else a run is made with.
+/// Compares only the names, because the other settings of a run determine the programs.
 impl PartialEq for Programs {
     fn eq(&self, other: &Self) -> bool {
         self.0.keys().eq(other.0.keys())

@@ -1,8 +1,7 @@
-//! The provisioner of volumes, a process of its own, as the external provisioners of CSI drivers are
-//! (`sigs.k8s.io/sig-storage-lib-external-provisioner`).
+//! The CSI external-provisioner, as a separate process (`sigs.k8s.io/sig-storage-lib-external-provisioner`).
 //!
-//! It knows the claims, volumes and drivers that its watches show; how long the storage behind it takes is drawn. It
-//! makes a volume under a name that follows from the claim's uid, so that a crash between two steps makes no second one.
+//! It watches PVCs, PVs and CSIDrivers; the latency of the storage backend is drawn from the seed. A PV's
+//! name derives from the PVC's UID, so a crash between two steps cannot create a duplicate.
 
 use crate::behaviour::Span;
 use crate::constants::{PROVISIONER_BURST, PROVISIONER_QPS, PROVISIONER_RETRY_MAX, PROVISIONER_RETRY_MIN};
@@ -21,13 +20,13 @@ use std::time::Duration;
 
 /// The name of the process.
 pub(crate) const NAME: &str = "csi-provisioner";
-/// Keeps a volume that is to be deleted until the storage behind it is gone (KEP-2644).
+/// Keeps a deleted PV until its backing storage is gone (KEP-2644).
 const FINALIZER: &str = "external-provisioner.volume.kubernetes.io/finalizer";
 const WORKERS: usize = 10;
-/// A claim that had no volume for longer than this when a cluster was taken over waits for something else than time.
+/// A PVC that had been Pending for longer than this when the dump was taken is assumed to be stuck.
 const MAKING_MAX: Duration = Duration::from_secs(120);
 
-/// From where volumes can be reached that are made.
+/// The topology of provisioned volumes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Reach {
     /// From every node.
@@ -39,20 +38,20 @@ pub enum Reach {
     Node,
 }
 
-/// How volumes are made and attached.
+/// How volumes are provisioned and attached.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StorageConfig {
-    /// Drivers that are installed although no CSIDriver object says so.
+    /// Drivers that are installed without a CSIDriver object.
     pub installed: Vec<String>,
-    /// From where the volumes can be reached.
+    /// The topology of provisioned volumes.
     pub reach: Reach,
-    /// How long the making of a volume takes.
+    /// How long provisioning takes.
     pub create: Span,
     /// How long the deletion of a volume takes.
     pub delete: Span,
-    /// How long a volume's attachment to a node takes; what takes over 15 s fails.
+    /// How long attaching takes. More than 15 s is a failure.
     pub attach: Span,
-    /// How long a volume's detachment from a node takes; what takes over 15 s fails.
+    /// How long detaching takes. More than 15 s is a failure.
     pub detach: Span,
     /// How many attachments fail, out of a million.
     pub attach_failure_ppm: u64,
@@ -61,7 +60,7 @@ pub struct StorageConfig {
 }
 
 impl StorageConfig {
-    /// Tells whether a driver's provisioner and attacher run, given the CSIDriver objects that they see.
+    /// Returns whether a driver's provisioner and attacher run, given the CSIDriver objects that they see.
     pub(crate) fn serves(&self, driver: &str, drivers: &Lister) -> bool {
         self.installed.iter().any(|name| name == driver) || drivers.get("", driver).is_some()
     }
@@ -82,7 +81,7 @@ impl Default for StorageConfig {
     }
 }
 
-/// The name of the volume that is made for a claim.
+/// The name of the volume that is made for a PVC.
 fn volume_name(claim: &Value) -> String {
     format!("pvc-{}", claim.uid())
 }
@@ -101,7 +100,7 @@ struct Provisioner {
     drivers: Lister,
     nodes: Lister,
     attachments: Lister,
-    /// The uids of claims that get no volume, see [`Provisioner::note_lost`].
+    /// The UIDs of PVCs that get no volume, see [`Provisioner::note_lost`].
     lost: RefCell<BTreeSet<Text>>,
 }
 
@@ -114,7 +113,6 @@ enum DeleteError {
     Attached { volume: String, node: String },
 }
 
-/// Runs the provisioner in its process.
 pub(crate) async fn run(ctx: Ctx, transport: Rc<Transport>, config: StorageConfig) {
     let client = Client::new(&ctx, &transport, NAME, PROVISIONER_QPS, PROVISIONER_BURST);
     let lister = |resource| Informer::start(&ctx, &client, resource, ListScope::default()).lister();
@@ -176,9 +174,9 @@ impl Provisioner {
         self.ctx.sleep(self.ctx.choose_duration(site, entity, span.min, span.max)).await;
     }
 
-    // ----- making -----
+    // ----- provisioning -----
 
-    /// Gives the driver and the class by which a claim is to get a volume now, if it is.
+    /// Returns the driver and StorageClass with which to provision a PVC now, if any.
     fn asked<'a>(&self, claim: &'a Value) -> Option<(&'a str, Value)> {
         let asked = claim.annotation(PROVISIONER).or_else(|| claim.annotation(PROVISIONER_BETA));
         let driver = asked.filter(|driver| self.is_installed(driver))?;
@@ -189,8 +187,8 @@ impl Provisioner {
         (!has_one && !claim.is_deleting() && !waits).then_some((driver, class))
     }
 
-    /// Notes the claims that had been waiting in vain before this cluster took them over: why is the storage's to know,
-    /// and they go on waiting.
+    /// Records the PVCs that were already stuck in the restored state. The cause is unknown, so they stay
+    /// Pending.
     fn note_lost(&self) {
         let now = Time::from_nanos(self.ctx.wall());
         let is_old = |claim: &Value| {
@@ -201,7 +199,7 @@ impl Provisioner {
         self.lost.borrow_mut().extend(lost.map(|claim| Text::from(claim.uid())));
     }
 
-    /// Makes the volume of a claim that asks one of the installed drivers for it.
+    /// Provisions a PV for a PVC that requests an installed driver.
     async fn provision(&self, key: &ObjectKey) -> Result<(), ApiError> {
         let Some(claim) = self.claims.get_key(key) else { return Ok(()) };
         let is_lost = self.lost.borrow().contains(claim.uid());
@@ -222,7 +220,7 @@ impl Provisioner {
         }
     }
 
-    /// Gives a node for a volume that is bound before any pod has one.
+    /// Picks a node for a volume that is bound before any pod is scheduled.
     fn any_node(&self, volume: &str) -> Option<Value> {
         let nodes = self.nodes.list();
         if nodes.is_empty() {
@@ -232,7 +230,7 @@ impl Provisioner {
         usize::try_from(at).ok().and_then(|at| nodes.get(at).cloned())
     }
 
-    /// Lets the scheduler choose anew when the node it chose is gone.
+    /// Makes the scheduler choose again when the selected node is gone.
     async fn ask_for_another_node(&self, claim: &Value) -> Result<(), ApiError> {
         let mut next = claim.clone();
         next.remove(&["metadata", "annotations", SELECTED_NODE]);
@@ -275,7 +273,7 @@ impl Provisioner {
 
     // ----- deleting -----
 
-    /// Deletes a volume that its claim has left, if that is its policy and one of our drivers made it.
+    /// Deletes a released PV if its reclaim policy says so and an installed driver provisioned it.
     async fn delete(&self, name: &str) -> Result<(), DeleteError> {
         let Some(volume) = self.volumes.get("", name) else { return Ok(()) };
         let is_ours = volume.annotation(PROVISIONED_BY).is_some_and(|driver| self.is_installed(driver));

@@ -1,35 +1,33 @@
-//! What reaches clients, for whoever follows a run from outside. Following changes nothing about the run.
+//! Reports what reaches clients to observers of a run. Observing does not affect the run.
 
 use apiserver::{Verb, WatchEvent, WatchFilter};
 use object::Text;
 use sim::Instant;
 
-/// Something that has reached a client.
+/// A message that has reached a client.
 #[derive(Clone, Debug)]
 pub struct Receipt {
     /// The process of the client.
     pub client: Text,
     /// The resource with its group.
     pub resource: Text,
-    /// What it is.
     pub what: Received,
 }
 
-/// What reaches clients.
+/// The content of a [`Receipt`].
 #[derive(Clone, Debug)]
 pub enum Received {
     /// A watch begins.
     Watch {
-        /// What it is about.
+        /// The objects that it watches.
         filter: Box<WatchFilter>,
-        /// The revision that the client has; nothing if the watch begins with all objects.
+        /// The revision that the client has; `None` if the watch begins with all objects.
         after: Option<u64>,
     },
     /// An event of a watch.
     Event(WatchEvent),
-    /// The answer to another request.
+    /// The response to another request.
     Answer {
-        /// The verb.
         verb: Verb,
         /// The name in the request's path.
         name: Text,
@@ -38,5 +36,5 @@ pub enum Received {
     },
 }
 
-/// Something that wants to see each receipt.
+/// Called for each receipt.
 pub type ReceiptObserver = Box<dyn FnMut(Instant, &Receipt)>;

@@ -1,7 +1,7 @@
-//! Orders of writes and watch events: they wait at a gate, and pass one at a time as a strategy says.
+//! Reorders writes and watch events: they wait at a gate and pass one at a time, as a strategy decides.
 //!
-//! The kernel's strategies order what is due in one instant. These reach further: a message waits until what the others
-//! cause has died down.
+//! The kernel's strategies only order events that are due at the same instant. Here a message can wait until
+//! the effects of the others have settled.
 
 use crate::holds::{Holding, Holds};
 use sim::sync::oneshot;
@@ -10,22 +10,22 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
 
-/// How many messages may pass while one waits as long as it may.
+/// How many messages may pass during the longest wait of one.
 const TURNS: u32 = 100;
 /// Ranks are drawn below this; the lowest passes first.
 const RANKS: u64 = 1 << 32;
-/// Change points lie among so many of the first messages.
+/// Change points are drawn among this many initial messages.
 const HORIZON: u64 = 200;
-/// The most keys that are remembered.
+/// The maximum number of keys that are remembered.
 const WAITED_MAX: usize = 10_000;
 
-/// Who passes next.
+/// The strategy that picks the next message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Ordering {
-    /// Any of those who wait.
+    /// Any waiting message.
     Random,
-    /// Each stream has a priority, and at so many points the one that passed drops to the lowest (PCT: Burckhardt and others,
-    /// ASPLOS 2010).
+    /// Each stream has a priority, and at this many change points the one that passed drops to the lowest
+    /// (PCT: Burckhardt and others, ASPLOS 2010).
     Priority(u32),
     /// Each message has a priority, which is drawn again when one about the same resource passes (POS: Yuan, Yang and Gu,
     /// CAV 2018).
@@ -39,9 +39,9 @@ pub struct Reorder {
     pub ordering: Ordering,
     /// How long a message waits at most.
     pub within: Duration,
-    /// Gives another order under the same seed of the run.
+    /// Varies the order without changing the seed of the run.
     pub seed: u64,
-    /// The keys of the messages that wait; nothing for all.
+    /// The keys of the messages to reorder; `None` for all.
     pub only: Option<Vec<String>>,
 }
 
@@ -74,14 +74,14 @@ pub(crate) struct Gate {
 }
 
 impl Holds {
-    /// Waits until it is the turn of a message: a client `writes` a resource, or `sees` it.
+    /// Waits for the turn of a message: a client `writes` or `sees` a resource.
     pub(crate) async fn turn(&self, ctx: &Ctx, client: &str, does: &str, resource: &str) {
         let Some(holding) = self.find(client, resource, &|it| it.order().is_some()) else { return };
         if resource.starts_with("leases") || resource.starts_with("events") {
             return;
         }
         if let Some(turn) = enter(&holding, &ctx.control(), format!("{client} {does} {resource}"), resource) {
-            // A gate that is gone holds nobody.
+            // A dropped gate releases its messages.
             let _ = turn.await;
         }
     }

@@ -1,4 +1,4 @@
-//! Load: a client that sends requests at a fixed rate, however slow the answers are.
+//! A load generator: a client that sends requests at a fixed rate, regardless of response times.
 
 use crate::machinery::{Purpose, Transport};
 use crate::world::World;
@@ -11,9 +11,9 @@ use std::time::Duration;
 
 /// The user agent of load.
 pub const LOAD_AGENT: &str = "(load)";
-/// What an update changes.
+/// The annotation that updates change.
 const ANNOTATION: &str = "seaworthy.dev/load";
-/// The pause before a request is tried again, which is what a server at its limit asks for.
+/// The delay before a retry, as an overloaded server requests it.
 const RETRY_AFTER: Duration = Duration::from_secs(1);
 
 /// Requests at a fixed rate.
@@ -23,20 +23,20 @@ pub struct Traffic {
     pub verb: Verb,
     /// The resource with its group.
     pub resource: String,
-    /// How many a second.
+    /// Requests per second.
     pub per_second: u32,
-    /// When the client gives up a request.
+    /// The timeout of a request.
     pub timeout: Duration,
-    /// How often it tries again.
+    /// The number of retries.
     pub retries: u32,
 }
 
-/// Load that has begun.
+/// A running load generator.
 #[derive(Default)]
 pub struct Sending {
-    /// How many requests it wanted to make.
+    /// The number of requests that it has initiated.
     pub wanted: Cell<u64>,
-    /// Whether it makes no new ones; those that it made are still tried again.
+    /// Whether it has stopped initiating requests. Pending ones are still retried.
     pub is_over: Cell<bool>,
 }
 
@@ -52,7 +52,7 @@ impl Traffic {
     async fn run(self, ctx: Ctx, sending: Rc<Sending>) {
         let Some(pause) = Duration::from_secs(1).checked_div(self.per_second) else { return };
         let world = ctx.world::<World>();
-        // Many clients are meant, and a load balancer spreads them evenly.
+        // It represents many clients, which a load balancer spreads evenly.
         let transports: Vec<_> =
             world.servers.borrow().chunks(1).map(|one| Transport::new(&ctx, one)).collect();
         let mut round: Vec<Value> = Vec::new();

@@ -1,4 +1,5 @@
-//! Events that something waits for: a change of an object as it is committed, answered, or seen by a client.
+//! Triggers, which wait for a change of an object to be committed, acknowledged to its writer, or observed by
+//! a client.
 
 use crate::receipt::{Receipt, Received};
 use crate::world::{Commit, World};
@@ -10,10 +11,10 @@ use std::collections::VecDeque;
 use std::rc::Rc;
 use store::{Event, EventKind};
 
-/// The most changes that are remembered until they reach the client; older ones it has missed.
+/// The maximum number of changes tracked until they reach the client; older ones count as missed.
 const ON_THEIR_WAY_MAX: usize = 100_000;
 
-/// Describes an event. What is left empty matches all.
+/// Describes an event. Empty fields match everything.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Trigger {
     /// The object's kind.
@@ -32,15 +33,15 @@ pub struct Trigger {
     pub to: Option<Value>,
     /// The process that writes.
     pub by: String,
-    /// Whether the event is the arrival of the writer's answer, and not the commit.
+    /// Whether to fire when the writer receives its response, instead of at the commit.
     pub answered: bool,
-    /// The process at whose watch the change arrives, if that is the event.
+    /// If set, fires when the change reaches this process's watch.
     pub seen_by: String,
-    /// Which of these events, from 1.
+    /// Which matching event to fire on, counted from 1.
     pub nth: u64,
 }
 
-/// A trigger that waits, until this is dropped.
+/// An armed trigger, which is disarmed when dropped.
 #[must_use]
 pub struct Armed(Rc<RefCell<Waiting>>);
 
@@ -60,7 +61,7 @@ impl Trigger {
         Self { kind: kind.to_owned(), name: name.to_owned(), ..Self::default() }
     }
 
-    /// Tells whether a change by a process is one of those described.
+    /// Returns whether a change by a process is one of those described.
     pub fn matches(&self, event: &Event, writer: &str) -> bool {
         let changes = |field: &FieldPath| {
             let before = field.get(event.previous.as_ref().unwrap_or(&Value::Null));
@@ -77,7 +78,7 @@ impl Trigger {
             && self.field.as_ref().is_none_or(changes)
     }
 
-    /// Calls a function in the instant of the event, before anybody can act on it.
+    /// Calls a function at the instant of the event, before any process can react to it.
     pub fn arm(&self, world: &World, control: &Control, then: Action) -> Armed {
         let (trigger, control) = (self.clone(), control.clone());
         let waiting = Waiting { trigger, count: 0, on_their_way: VecDeque::new(), control, then: Some(then) };

@@ -1,41 +1,42 @@
-//! What webhooks answer: programs in pods, which here are as good as their annotations; programs that are processes of the
-//! simulation, over its network; and programs outside of it, which whoever drives it asks.
+//! Webhook backends: pods, whose behaviour their annotations define; simulated processes, reached over the
+//! simulated network; and external servers, which the driver of the simulation calls.
 //!
-//! A pod's program allows everything, changes nothing and is quick, unless its pod says otherwise.
+//! Without annotations, a pod quickly allows everything and mutates nothing.
 
 use apiserver::{ANSWER_ANNOTATION, WebhookCall, WebhookError};
 use object::{GoDuration, ObjectExt, Value, value};
 use sim::sync::oneshot;
 use std::time::Duration;
 
-/// The annotation of a pod that says how long its program takes over that, such as `3s`.
+/// The pod annotation that sets its webhook latency, such as `3s`.
 pub const DELAY_ANNOTATION: &str = "webhook.seaworthy.dev/delay";
 
-/// Where the answer of a webhook outside goes; the error is worded as Go's HTTP client words it.
-pub type Asked = oneshot::Sender<Result<Value, WebhookError>>;
+/// Receives the response of an external webhook.
+pub type Asked = oneshot::Sender<Result<Value, String>>;
 
-/// Asks webhooks outside of the simulation. It is called while the kernel runs and must not wait.
+/// Calls webhooks outside the simulation. It is called while the kernel runs and must not block.
 pub type Outside = Box<dyn Fn(WebhookCall, Asked)>;
 
-/// The port on which programs that are processes take questions, whatever the ports of their own servers.
+/// The simulated port on which processes receive webhook requests, whatever ports their own servers use.
 pub const SERVING: &str = "serving";
 
-/// What a process is asked over [`SERVING`]; it answers with a [`Replied`].
+/// A request to a process on [`SERVING`], which responds with a [`Replied`].
 #[derive(Clone, Debug)]
 pub struct Question {
     /// The port of its server.
     pub port: u16,
-    /// The path, with its parameters.
+    /// The path and query.
     pub target: String,
-    /// What is asked, as JSON.
+    /// The JSON body.
     pub body: String,
 }
 
-/// What a server answers: an HTTP status and the body; status 0 is no answer, with the reason.
+/// An HTTP status code and body. Status 0 means that there was no response, and the body is the reason.
 #[derive(Clone, Debug)]
 pub struct Replied(pub u16, pub String);
 
-/// Words an HTTP status that is no success (`NewGenericServerResponse` of `k8s.io/apimachinery/pkg/api/errors`).
+/// Returns client-go's error text for an unsuccessful HTTP status (`NewGenericServerResponse` of
+/// `k8s.io/apimachinery/pkg/api/errors`).
 pub fn refusal(code: u16, said: &str) -> String {
     let text = match code {
         400 => "the server rejected our request for an unknown reason",
@@ -66,17 +67,17 @@ pub fn refusal(code: u16, said: &str) -> String {
     text.to_owned()
 }
 
-/// What the program in a pod does with a review.
+/// How a webhook pod handles a review.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Program {
-    /// What it answers, if it does.
+    /// Whether it allows the request; `None` if it hangs.
     allows: Option<bool>,
-    /// How long it takes; drawn where the pod does not say.
+    /// Its latency; random unless the pod sets it.
     pub(crate) delay: Option<Duration>,
 }
 
 impl Program {
-    /// Reads what a pod says.
+    /// Reads a pod's annotations.
     pub(crate) fn of(pod: &Value) -> Self {
         let allows = match pod.annotation(ANSWER_ANNOTATION) {
             Some("hang") => None,
@@ -86,7 +87,7 @@ impl Program {
         Self { allows, delay: delay.map(GoDuration::to_std) }
     }
 
-    /// Answers a review; none if it hangs.
+    /// Responds to a review; `None` if it hangs.
     pub(crate) fn answer(self, review: &Value) -> Option<Value> {
         let mut response = value!({"uid": &review["request"]["uid"], "allowed": self.allows?});
         let denial = (self.allows == Some(false)).then(|| {

@@ -1,7 +1,7 @@
-//! What lies outside the processes: etcd's disk, the faults in force, the log of writes, and who is told of commits.
+//! The state outside the simulated processes: etcd's disk, active faults, write counts and commit observers.
 //!
-//! Processes of the simulation never look in here, the etcd process aside, which owns the disk: they know only what
-//! messages told them. Tests, properties and scenarios look here freely.
+//! Simulated processes never read cluster state from here, except etcd, which owns the disk. Tests,
+//! properties and scenarios may read it freely.
 
 use crate::behaviour::{Behaviour, Behaviours, Target};
 use crate::costs::Work;
@@ -21,14 +21,14 @@ use std::sync::Arc;
 use std::time::Duration;
 use store::{Event, Snapshot, Store};
 
-/// One committed write, as properties and figures see it.
+/// One committed write, as properties and statistics see it.
 #[derive(Clone, Debug)]
 pub struct Commit {
     /// When, on the simulation's monotonic clock.
     pub at: sim::Instant,
     /// The API server's wall clock at that moment.
     pub wall: object::Time,
-    /// The user agent that asked for it, such as `kube-controller-manager/replicaset-controller`.
+    /// The user agent of the writer, such as `kube-controller-manager/replicaset-controller`.
     pub user_agent: Text,
     /// What changed.
     pub events: Vec<Event>,
@@ -37,7 +37,7 @@ pub struct Commit {
 }
 
 impl Commit {
-    /// Gives the process that asked for it.
+    /// Returns the writer's process.
     pub fn process(&self) -> std::borrow::Cow<'_, str> {
         match self.user_agent.split_once('/') {
             Some(("kubelet", node)) => format!("kubelet-{node}").into(),
@@ -47,7 +47,7 @@ impl Commit {
     }
 }
 
-/// A program that listens on a port; it ends with its process.
+/// Marks a port as listening until it is dropped with its process.
 pub(crate) struct Listening(Rc<World>, u16);
 
 impl Drop for Listening {
@@ -58,120 +58,116 @@ impl Drop for Listening {
     }
 }
 
-/// Something that wants to see each commit, in order, at once.
+/// Called synchronously for each commit, in order.
 pub type Observer = Box<dyn FnMut(&Commit)>;
 
-/// Something that wants to know of each create whose outcome its client never learnt.
+/// Called for each create whose outcome its client never learned.
 pub type UnknownCreateObserver = Box<dyn FnMut(sim::Instant, &GroupVersionResource, &Value)>;
 
-/// Asks a program for its metrics, in the text form of Prometheus; nothing if it is gone.
+/// Returns a program's metrics in the Prometheus text format; `None` if the program is gone.
 pub type MetricsOfProgram = Box<dyn Fn() -> Option<String>>;
 
-/// The most user agents and resources whose writes are counted apart: enough for 5,000 kubelets, the largest cluster that
-/// Kubernetes supports, which write a few kinds each.
+/// The maximum number of pairs of user agent and resource whose writes are counted: enough for 5,000
+/// kubelets, the largest cluster that Kubernetes supports, which write a few kinds each.
 const WRITERS_MAX: usize = 1 << 16;
 const _: () =
     assert!(WRITERS_MAX >= 8 * 5_000, "each kubelet writes leases, nodes, pods and what its pods need");
 
-/// What lies outside the simulated processes.
+/// The state outside the simulated processes.
 #[derive(Default)]
 pub struct World {
     /// etcd's disk. It survives the crash of the etcd process.
     pub disk: RefCell<Store>,
-    /// The faults in force at the API.
+    /// The faults active at the API.
     pub faults: RefCell<Faults>,
-    /// What faults hold back.
+    /// The active holds.
     pub holds: Holds,
-    /// What work costs.
+    /// Processing costs and queue statistics.
     pub work: Work,
-    /// Whether the cluster shows a recorded run, and takes no writes.
+    /// Whether the cluster shows a recorded run and rejects writes.
     pub is_recording: Cell<bool>,
     /// The API servers behind the load balancer.
     pub(crate) servers: RefCell<Vec<String>>,
     pub(crate) receipt_observers: RefCell<Vec<ReceiptObserver>>,
-    /// The bugs that the models have, see [`crate::BUGS`].
+    /// The enabled bugs, see [`crate::BUGS`].
     pub bugs: RefCell<BTreeSet<String>>,
-    /// What the programs in containers do.
+    /// The behaviour of containers.
     pub behaviours: RefCell<Behaviours>,
-    /// Which nodes rest, and send no heartbeats.
+    /// Which nodes are idle and skip their heartbeats.
     pub rest: Rc<Rest>,
-    /// What the metrics pipeline tells of pods.
+    /// The loads that the metrics pipeline reports.
     pub metrics: RefCell<Metrics>,
-    /// What requests meet: what is programmed, and what listens.
+    /// The programmed data plane state and the listening containers.
     pub data_plane: RefCell<DataPlane>,
-    /// How many programs of the control plane listen on each port, to say that they are well.
+    /// How many control plane components listen on each health port.
     ports: RefCell<BTreeMap<u16, usize>>,
-    /// When the objects that were there from the beginning were taken over.
+    /// When the initial objects were restored.
     pub taken_over_at: Cell<object::Time>,
-    /// The uids of owners that are not here and exist all the same.
+    /// UIDs of owners that are missing only because the cluster was partly restored.
     pub owners_elsewhere: RefCell<BTreeSet<Text>>,
-    /// Asks webhooks outside of the simulation; without it nobody listens there.
+    /// Calls webhooks outside the simulation. Without it, those connections are refused.
     pub outside: RefCell<Option<Outside>>,
     observers: RefCell<Vec<Observer>>,
     unknown_creates: RefCell<Vec<UnknownCreateObserver>>,
     writes: RefCell<BTreeMap<(Text, GroupResource), u64>>,
     counters: RefCell<BTreeMap<(Text, &'static str), u64>>,
-    /// The metrics of programs that are no models.
+    /// The metrics of real programs.
     pub metrics_of_programs: RefCell<Vec<MetricsOfProgram>>,
-    /// The programs that ended as none should.
+    /// The programs that exited unexpectedly.
     pub failures: RefCell<Vec<Failure>>,
-    /// The programs that must end, and have not yet.
+    /// The programs that must exit and have not yet.
     pub unfinished: RefCell<BTreeSet<String>>,
-    /// What programs asked of the API servers, and how often, by process and request without names of objects.
+    /// Request counts of real programs, by process and by request without object names.
     pub asked: RefCell<BTreeMap<(Text, Text), u64>>,
     /// The last lines that programs logged, by process.
     pub logged: RefCell<BTreeMap<Text, VecDeque<String>>>,
     /// How often programs were started again in a row, by process.
     pub(crate) restarts: RefCell<BTreeMap<String, u32>>,
-    /// The programs of users' own, which serve webhooks, each with its Service if one was named.
+    /// Users' programs that serve webhooks, each with its Service if one was named.
     pub(crate) serving: RefCell<BTreeMap<String, Option<(String, String)>>>,
     /// Whether components record Events.
     pub records_events: Cell<bool>,
     /// The stand-ins, if this cluster is a copy of a real one.
     pub(crate) stand_ins: OnceCell<Arc<StandIns>>,
-    /// What ails etcd.
     pub etcd: EtcdTroubles,
 }
 
-/// A program ended as none should.
+/// An unexpected exit of a program.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Failure {
-    /// The process.
     pub process: String,
-    /// When.
     pub at: sim::Instant,
     /// How it ended.
     pub why: String,
     /// The last lines of its log.
     pub log: Vec<String>,
-    /// Whether it came to grief, and did not end itself in good order.
+    /// Whether it crashed instead of exiting in an orderly way.
     pub is_crash: bool,
 }
 
-/// What ails etcd.
+/// The active etcd faults.
 #[derive(Default)]
 pub struct EtcdTroubles {
-    /// While set, it answers nothing.
+    /// While set, etcd does not respond.
     pub stalled: Cell<bool>,
-    /// While set, a write takes this much longer: from the least to the most.
+    /// While set, the minimum and maximum extra latency of a write.
     pub slowness: Cell<Option<(Duration, Duration)>>,
     /// How many calls a stall has held up, and how many writes were slowed down.
     pub held_up: Cell<u64>,
 }
 
 impl World {
-    /// Makes an empty world.
     pub fn new() -> Rc<Self> {
         Rc::new(Self::default())
     }
 
-    /// Has a program listen on a port of the control plane's machine, until what is given is dropped.
+    /// Marks a control plane port as listening until the guard is dropped.
     pub(crate) fn listen(self: &Rc<Self>, port: u16) -> Listening {
         *self.ports.borrow_mut().entry(port).or_default() += 1;
         Listening(self.clone(), port)
     }
 
-    /// Tells whether a program of the control plane listens on a port.
+    /// Returns whether a program of the control plane listens on a port.
     pub(crate) fn is_listening(&self, port: u16) -> bool {
         self.ports.borrow().get(&port).is_some_and(|programs| *programs > 0)
     }
@@ -181,7 +177,7 @@ impl World {
         self.observers.borrow_mut().push(observer);
     }
 
-    /// Registers an observer of all that is sent to clients from now on, when it arrives.
+    /// Registers an observer of every later message to a client, called on arrival.
     pub fn observe_receipts(&self, observer: ReceiptObserver) {
         self.receipt_observers.borrow_mut().push(observer);
     }
@@ -191,7 +187,7 @@ impl World {
         self.unknown_creates.borrow_mut().push(observer);
     }
 
-    /// Tells everyone of a create whose outcome its client never learnt.
+    /// Notifies observers of a create whose outcome its client never learned.
     pub(crate) fn create_outcome_unknown(
         &self,
         at: sim::Instant,
@@ -203,7 +199,7 @@ impl World {
         }
     }
 
-    /// Tells everyone of a commit.
+    /// Notifies observers of a commit.
     pub(crate) fn committed(&self, commit: &Commit) {
         self.rest.stir_cluster(commit.at);
         for event in &commit.events {
@@ -218,13 +214,14 @@ impl World {
         }
     }
 
-    /// Gives the number of writes by user agent and resource.
+    /// Returns the number of writes by user agent and resource.
     pub fn writes(&self) -> BTreeMap<(Text, Text), u64> {
         let writes = self.writes.borrow();
         writes.iter().map(|((by, of), count)| ((by.clone(), of.to_string().into()), *count)).collect()
     }
 
-    /// Gives how often a process has changed something beside leases and events, which even one that gets nowhere writes.
+    /// Returns the number of a process's writes, except to Leases and Events, which even a stuck process
+    /// writes.
     pub fn writes_of(&self, process: &str) -> u64 {
         let counts = |(by, of): &(Text, GroupResource)| {
             by.split('/').next() == Some(process) && !matches!(&*of.resource, "leases" | "events")
@@ -232,18 +229,18 @@ impl World {
         self.writes.borrow().iter().filter(|(key, _)| counts(key)).map(|(_, count)| *count).sum()
     }
 
-    /// Counts something that a metric of the real component counts, such as `stale_sync_skips_total`.
+    /// Increments a counter that the real component exports, such as `stale_sync_skips_total`.
     pub fn count(&self, component: &str, what: &'static str) {
         *self.counters.borrow_mut().entry((component.into(), what)).or_default() += 1;
     }
 
-    /// Gives all such counts.
+    /// Returns all such counts.
     pub fn counters(&self) -> BTreeMap<(Text, &'static str), u64> {
         self.counters.borrow().clone()
     }
 
-    /// Sums the counters whose names end like this, over all components. It asks programs, which run on for that: it is
-    /// a question for the end of a run.
+    /// Sums the counters with this name suffix over all components. Querying real programs makes them run, so
+    /// call it only at the end of a run.
     pub fn sum_of_counters(&self, suffix: &str) -> f64 {
         let own = self.counters.borrow();
         let own = own.iter().filter(|((_, name), _)| name.ends_with(suffix)).map(|(_, count)| *count as f64);
@@ -258,7 +255,7 @@ impl World {
         own.chain(of_programs).sum::<f64>() + 0.0
     }
 
-    /// Says what programs are busy with: the most frequent requests, and the last lines of their logs.
+    /// Describes what real programs are doing: their most frequent requests and their last log lines.
     pub fn describe_programs(&self) -> String {
         const REQUESTS: usize = 5;
         let asked = self.asked.borrow();
@@ -274,7 +271,7 @@ impl World {
         out
     }
 
-    /// Has containers do something else from now on.
+    /// Adds a behaviour rule for containers.
     pub fn behave(&self, target: Target, behaviour: Behaviour) {
         self.behaviours.borrow_mut().add(target, behaviour);
         self.rest.stir_nodes();
@@ -285,7 +282,7 @@ impl World {
         self.stand_ins.get().map(Arc::as_ref)
     }
 
-    /// Gives the present state.
+    /// Returns the current state.
     pub fn snapshot(&self) -> Snapshot {
         self.disk.borrow().snapshot()
     }

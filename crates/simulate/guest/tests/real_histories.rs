@@ -1,7 +1,7 @@
-//! What the real controllers did on a real cluster, done again by the same code in the simulation: 35 recorded scenarios of
-//! Kubernetes 1.36.3, compared as the models are. `cargo xtask guests` builds that release and runs this.
+//! Runs the real controllers in the simulation and compares them with 35 scenarios recorded from the same
+//! code on Kubernetes 1.36.3. `cargo xtask guests` builds that version and runs this test.
 //!
-//! `SEAWORTHY_HISTORIES=name,name` plays some of them and shows every difference.
+//! `SEAWORTHY_HISTORIES=name,name` runs only some scenarios and shows every difference.
 
 use conformance::compare::{self, Merged};
 use conformance::{play, recordings};
@@ -12,7 +12,7 @@ use std::sync::Arc;
 
 const RELEASE: &str = "1.36.3";
 
-/// The scenarios that do not hold yet; `docs/DIVERGENCE.md` says why for each.
+/// The scenarios that do not match yet; `docs/DIVERGENCE.md` explains each.
 const NOT_WHOLE: &[&str] = &[];
 
 #[test]

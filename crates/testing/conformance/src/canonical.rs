@@ -1,5 +1,5 @@
-//! The final state with interchangeable things made equal: where a pod landed, which of several like pods survived,
-//! and in which order endpoints stand.
+//! Normalizes the interchangeable parts of a final state: which node a pod is on, which of several equivalent
+//! pods survived, and the order of endpoints.
 
 use object::{Key, Value};
 use regex::{Captures, Regex};
@@ -70,7 +70,7 @@ fn strip(value: &Value, key: &str, nodes: &BTreeSet<String>, pods: &BTreeSet<Str
     }
 }
 
-/// Writes a value as the recordings' sorting did: keys sorted, with spaces after commas and colons.
+/// Formats a value as the recordings did for sorting: keys sorted, with spaces after commas and colons.
 fn text(value: &Value) -> String {
     match value {
         Value::Map(map) => {

@@ -1,10 +1,10 @@
-//! The comparison of a recording with our runs, by the recording's rules.
+//! Compares runs with a recording.
 
 use crate::canonical::Final;
 use object::Value;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What one run of ours gave.
+/// The normalized result of one run.
 pub struct Run {
     pub answers: Vec<(String, String, u16)>,
     pub late: Vec<String>,
@@ -15,7 +15,7 @@ pub struct Run {
     pub broken: Option<String>,
 }
 
-/// Our runs together: what they agree on, and on which paths they do not.
+/// Several runs of a scenario, with the paths on which they disagree.
 pub struct Merged {
     pub runs: Vec<Run>,
     flat: BTreeMap<String, Value>,
@@ -72,7 +72,7 @@ impl Merged {
     }
 }
 
-/// How one scenario compares.
+/// The differences between the runs of a scenario and its recording.
 pub struct Outcome {
     pub name: String,
     fields: usize,

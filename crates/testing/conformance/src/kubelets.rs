@@ -1,27 +1,29 @@
-//! What the kubelets and the volume provisioner of a recorded scenario do, decided without doing it.
+//! The fake kubelets and volume provisioner of a recorded scenario.
 //!
-//! The models' test and `cargo xtask reference` both play scenarios with it, so that both are played alike.
+//! They only decide; the caller sends the requests. So the simulator and `cargo xtask reference` run
+//! scenarios identically.
 
 use object::{ObjectExt, Value, value};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// What is to be done next.
+/// A request that the caller should send.
 pub enum Deed {
-    /// A pod is reported, by a strategic merge patch of its status.
+    /// Applies a strategic merge patch to a pod's status.
     Report { pod: String, patch: Value },
-    /// A pod that has stopped is removed at once.
+    /// Deletes a stopped pod without a grace period.
     Remove { pod: String, uid: String },
-    /// A volume is made.
+    /// Creates a PV.
     Provision(Value),
 }
 
-/// All kubelets and the provisioner. A pod on a living node starts after a while and does what its label `act` says.
+/// All fake kubelets and the provisioner. A pod on a live node starts after a delay and behaves as its label
+/// `act` says.
 pub struct Kubelets {
     start: Duration,
     stop: Duration,
     run: Duration,
-    /// When pods and claims were first seen, by uid.
+    /// When pods and PVCs were first seen, by UID.
     seen: BTreeMap<String, Duration>,
     /// How far pods have come: 1 is started, 2 is ended.
     stages: BTreeMap<String, u8>,
@@ -45,7 +47,8 @@ impl Kubelets {
         }
     }
 
-    /// Decides about a pod on a living node, `at` so long after the start; `now` is the time as objects hold it.
+    /// Returns the next action for a pod on a live node. `at` is the time since the start, and `now` the
+    /// timestamp to write.
     pub fn tend(&mut self, at: Duration, now: &Value, pod: &Value) -> Option<Deed> {
         let uid = pod.uid().to_owned();
         let name = pod.name().to_owned();
@@ -82,7 +85,7 @@ impl Kubelets {
         Some(Deed::Report { pod: name, patch: value!({"metadata": {"uid": uid}, "status": status}) })
     }
 
-    /// Decides about a claim.
+    /// Returns the next action for a PVC.
     pub fn provision(&mut self, at: Duration, claim: &Value) -> Option<Deed> {
         let is_open = claim["status"]["phase"] == "Pending" && claim["spec"]["volumeName"].is_empty();
         let picked =
@@ -140,7 +143,7 @@ fn status(pod: &Value, phase: &str, ready: bool, state: &Value, number: usize, n
     })
 }
 
-/// What is there before a scenario begins.
+/// Returns the objects to create before a scenario begins.
 pub fn furniture() -> Vec<Value> {
     let class = |name: &str, mode: &str| {
         value!({
@@ -189,7 +192,7 @@ pub fn node(name: &str, spec: &Value, now: &Value) -> [Value; 3] {
     ]
 }
 
-/// The lease of a node that lives; `now` has microseconds.
+/// Returns the Lease of a live node; `now` has microseconds.
 pub fn lease(node: &str, now: &str) -> Value {
     value!({
         "apiVersion": "coordination.k8s.io/v1", "kind": "Lease",
@@ -198,7 +201,7 @@ pub fn lease(node: &str, now: &str) -> Value {
     })
 }
 
-/// Gives what stands at a JSON pointer, null where nothing does.
+/// Returns the value at a JSON pointer, or null.
 pub fn point(document: &Value, pointer: &str) -> Value {
     let mut at = document.clone();
     for part in pointer.split('/').filter(|part| !part.is_empty()) {
@@ -211,7 +214,7 @@ pub fn point(document: &Value, pointer: &str) -> Value {
     at
 }
 
-/// Tells whether a step that waits has what it waits for; `status` is the answer's, the document null without one.
+/// Returns whether the condition of a wait step holds for a response. `document` is null without a body.
 pub fn is_reached(step: &Value, status: u16, document: &Value) -> bool {
     let pointer = step["pointer"].str();
     let got = if pointer == "status" { i64::from(status).into() } else { point(document, pointer) };

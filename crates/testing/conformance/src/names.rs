@@ -1,4 +1,5 @@
-//! Invented names, in order of creation, become `<base>#<k>`; what differs from run to run is dropped or replaced.
+//! Normalizes objects: generated names become `<base>#<k>` in order of creation, and fields that vary between
+//! runs are dropped or replaced.
 
 use object::{ObjectExt, Value};
 use regex::Regex;

@@ -1,5 +1,4 @@
-//! Plays one scenario in the simulation, itself being the kubelets and the volume provisioner, as the recordings were
-//! made.
+//! Runs one scenario in the simulator, with the same fake kubelets and provisioner as the recordings.
 
 use crate::compare::Run;
 use crate::kubelets::{self, Deed, Kubelets};
@@ -15,11 +14,11 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
 
-/// Virtual time after which a scenario that has not ended is broken off.
+/// The virtual time after which a scenario is aborted.
 const LIMIT: Duration = Duration::from_secs(600);
 
-/// What it takes to open a connection, as whoever made the recordings did for each request. By it, pods that are started
-/// together are reported one after the other, and controllers see some of them before others.
+/// The time to open a connection, which the recorder did for each request. It staggers the status updates of
+/// pods that start together, so controllers observe some before others.
 const CONNECT: Duration = Duration::from_millis(5);
 
 struct Player {
@@ -39,11 +38,11 @@ struct Record {
     done: Cell<bool>,
 }
 
-/// Plays a scenario; `programs` says which components are no models.
+/// Runs a scenario. `programs` selects the components that are real.
 pub fn run(scenario: &Value, seed: u64, programs: &Programs) -> Run {
     let version = KubernetesVersion::parse("1.36").expect("known");
     let mut config = ClusterConfig::new(version, sim::Config::with_seed(seed));
-    // The kubelets and the provisioner are played.
+    // The fake kubelets and provisioner replace them.
     config.kubelets = false;
     config.provisioner = false;
     config.programs = programs.clone();
@@ -102,7 +101,8 @@ impl Player {
         for object in kubelets::furniture() {
             self.make(object).await;
         }
-        // What the controllers of service accounts give a namespace; a simulated cluster runs them only if asked to.
+        // The ServiceAccount controller and the root CA publisher would create these, but do not run by
+        // default.
         self.make(value!({
             "apiVersion": "v1", "kind": "ServiceAccount", "metadata": {"name": "default", "namespace": NAMESPACE},
         }))
@@ -152,7 +152,7 @@ impl Player {
         }
     }
 
-    /// Runs the played kubelets and the provisioner: one serial loop.
+    /// Runs the fake kubelets and the provisioner in one serial loop.
     async fn kubelets(&self) {
         let mut all = Kubelets::of(&self.scenario);
         loop {
@@ -174,7 +174,7 @@ impl Player {
         }
     }
 
-    /// What became impossible meanwhile, because a pod went, need not be done.
+    /// Sends the request for an action. Errors are ignored, because the pod may be gone.
     async fn carry_out(&self, deed: Option<Deed>) {
         if deed.is_some() {
             self.ctx.sleep(CONNECT).await;
@@ -239,7 +239,7 @@ impl Player {
     }
 }
 
-/// Gives the resource of an object that scenarios begin with.
+/// Returns the resource of an object that scenarios begin with.
 fn resource_of(object: &Value) -> GroupVersionResource {
     let (group, version) = object.api_version().split_once('/').unwrap_or(("", object.api_version()));
     let plural = match object.kind() {

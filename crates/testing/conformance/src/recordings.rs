@@ -1,4 +1,4 @@
-//! The recordings of real controllers. The tests of `guest` play them, too.
+//! Loads the recordings of real controllers.
 
 use object::Value;
 use std::path::{Path, PathBuf};
@@ -7,7 +7,7 @@ fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("recordings")
 }
 
-/// Reads all recordings of a folder, by name.
+/// Reads all recordings of a directory, by name.
 pub fn recordings(folder: &str) -> Vec<(String, Value)> {
     let mut files: Vec<PathBuf> = std::fs::read_dir(root().join(folder))
         .expect("the recordings are there")

@@ -1,4 +1,4 @@
-//! What is left of a run for the comparison: who wrote how often, and what there is in the end.
+//! Reduces a run to what is compared: write counts and the final objects.
 
 use crate::canonical::{Final, canonical};
 use crate::compare::Run;
@@ -31,16 +31,16 @@ pub const RECORDED: &[&str] = &[
     "serviceaccounts",
 ];
 
-/// A run as it was played.
+/// The raw result of a run.
 #[derive(Default)]
 pub struct Played {
     /// Method, path and status of each request of the scenario.
     pub answers: Vec<(String, String, u16)>,
-    /// What was waited for in vain.
+    /// The wait steps that timed out.
     pub late: Vec<String>,
     /// The writes of recorded resources in the order of their revisions.
     pub events: Vec<Event>,
-    /// What is there in the end.
+    /// The final objects.
     pub objects: Vec<(GroupResource, Value)>,
     /// Why the run ended early, if it did.
     pub broken: Option<String>,

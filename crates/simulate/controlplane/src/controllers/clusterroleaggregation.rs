@@ -1,5 +1,5 @@
-//! The aggregation of ClusterRoles: one with an `aggregationRule` has the rules of all that its selectors choose
-//! (`pkg/controller/clusterroleaggregation/clusterroleaggregation_controller.go`).
+//! The ClusterRole aggregation controller: a role with an `aggregationRule` gets the rules of all roles that
+//! its selectors match (`pkg/controller/clusterroleaggregation/clusterroleaggregation_controller.go`).
 
 use super::ControllerContext;
 use super::start::Start;
@@ -10,7 +10,7 @@ use apiserver::{PatchType, Request};
 use object::{ObjectExt, Selector, Text, Value, value};
 use std::rc::Rc;
 
-/// Who manages the rules of aggregated roles.
+/// The field manager of aggregated rules.
 const MANAGER: &str = "clusterrole-aggregation-controller";
 
 struct Aggregator {
@@ -19,7 +19,6 @@ struct Aggregator {
     queue: Rc<WorkQueue<Text>>,
 }
 
-/// Runs the controller.
 pub(super) async fn run(context: ControllerContext) {
     let ctx = context.sim().clone();
     let aggregator = Rc::new(Aggregator {
@@ -28,7 +27,7 @@ pub(super) async fn run(context: ControllerContext) {
         queue: WorkQueue::new(&ctx, "ClusterRoleAggregator"),
     });
     Start::of(&ctx, &aggregator)
-        // Which roles a change reaches is not known beforehand, and there are few of them: all are looked at.
+        // A change can affect any aggregated role, and there are few, so all are enqueued.
         .hears(&aggregator.roles, |aggregator, _| {
             for role in aggregator.roles.list().iter().filter(|role| !role["aggregationRule"].is_null()) {
                 aggregator.queue.add(role.name().into());
@@ -61,11 +60,11 @@ impl Aggregator {
         self.client.request(request).await.map(drop)
     }
 
-    /// Gathers the rules of the chosen roles, selector by selector and then by name, each rule once.
+    /// Collects the distinct rules of the matching roles, ordered by selector and then by name.
     fn rules_for(&self, role: &Value) -> Vec<Value> {
         let mut rules: Vec<Value> = Vec::new();
         for selector in role["aggregationRule"]["clusterRoleSelectors"].items() {
-            // The API server lets no selector pass that cannot be read.
+            // The API server rejects invalid selectors.
             let selector = Selector::from_label_selector(selector).unwrap_or_else(|_| Selector::nothing());
             let mut chosen = self.roles.select("", &selector);
             chosen.sort_by(|a, b| a.name().cmp(b.name()));

@@ -1,4 +1,4 @@
-//! What the controller manager hands to each of its controllers.
+//! The context that the controller manager passes to each controller.
 
 use crate::bugs::Mutants;
 use crate::constants::{KCM_BURST, KCM_QPS};
@@ -16,13 +16,12 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-/// The handle of one controller on its process: clock, choices, clients and shared informers; nothing ambient.
+/// A controller's only access to its process: clock, seeded choices, clients and shared informers.
 #[derive(Clone)]
 pub struct ControllerContext {
     ctx: Ctx,
-    /// The feature gates.
     pub gates: Rc<Gates>,
-    /// What the release that this process is of serves.
+    /// The schema of this process's Kubernetes version.
     pub schema: &'static Schema,
     transport: Rc<Transport>,
     informers: Rc<RefCell<BTreeMap<GroupVersionResource, Rc<Informer>>>>,
@@ -30,14 +29,14 @@ pub struct ControllerContext {
     informers_started: Rc<Latch>,
     pub(super) world: Rc<World>,
     mutants: Mutants,
-    /// Whether attach/detach may take volumes from nodes that still use them.
+    /// Whether the attach/detach controller may force-detach volumes.
     pub force_detach: bool,
-    /// The certificate by which pods know the API server, if there is one.
+    /// The CA certificate with which pods verify the API server, if any.
     pub root_ca: Option<Text>,
 }
 
 impl ControllerContext {
-    /// Makes the context of a process.
+    /// Creates the context of a process.
     pub fn new(
         ctx: &Ctx,
         world: &Rc<World>,
@@ -63,45 +62,42 @@ impl ControllerContext {
         }
     }
 
-    /// Chooses whether attach/detach may take volumes from nodes that still use them.
     #[must_use]
     pub fn with_force_detach(self, force_detach: bool) -> Self {
         Self { force_detach, ..self }
     }
 
-    /// Sets the certificate by which pods know the API server.
     #[must_use]
     pub fn with_root_ca(self, root_ca: Option<Text>) -> Self {
         Self { root_ca, ..self }
     }
 
-    /// Gives the kernel's handle.
     pub fn sim(&self) -> &Ctx {
         &self.ctx
     }
 
-    /// Waits before the next turn of a loop that looks at everything; a cluster at rest leaves turns out.
+    /// Waits for the next iteration of a periodic loop. An idle cluster skips iterations.
     pub async fn pause(&self, period: std::time::Duration) {
         self.world.rest.sleep(&self.ctx, period).await;
     }
 
-    /// Gives what this process's wall clock shows.
+    /// Returns this process's wall-clock time.
     pub fn now(&self) -> Time {
         Time::from_nanos(self.ctx.wall())
     }
 
-    /// Makes a client for a controller, with a rate limit of its own, as `ClientBuilder` does.
+    /// Creates a client for a controller, with a rate limit of its own, as `ClientBuilder` does.
     pub fn client(&self, controller: &str) -> Rc<Client> {
         self.client_with(controller, KCM_QPS, KCM_BURST)
     }
 
-    /// Makes a client for a controller that is allowed another rate than most.
+    /// Creates a client with a custom rate limit.
     pub fn client_with(&self, controller: &str, qps: f64, burst: f64) -> Rc<Client> {
         let agent = format!("{}/{controller}", self.ctx.process_name());
         Client::new(&self.ctx, &self.transport, &agent, qps, burst)
     }
 
-    /// Gives the process's shared informer of a resource, starting it when it is the first to ask.
+    /// Returns the process's shared informer for a resource, starting it on first use.
     pub fn informer(&self, resource: &GroupVersionResource) -> Rc<Informer> {
         let known = self.informers.borrow().get(resource).cloned();
         known.unwrap_or_else(|| {
@@ -111,25 +107,25 @@ impl ControllerContext {
         })
     }
 
-    /// Waits until all controllers have asked for their informers and these have begun to list: whoever watches
-    /// everything must not have the others wait for it.
+    /// Waits until all controllers have requested their informers and those have begun to list, so that a
+    /// controller that watches every resource does not delay the others.
     pub async fn informers_started(&self) {
         self.informers_started.wait().await;
     }
 
-    /// Says that all controllers are made.
+    /// Signals that all controllers have been constructed.
     pub(crate) async fn start_informers(&self) {
-        // The clock stands still until every controller has gone as far as it can.
+        // Virtual time does not advance until every controller is blocked.
         self.ctx.sleep(std::time::Duration::from_nanos(1)).await;
         self.informers_started.set();
     }
 
-    /// Gives the lister of a resource.
+    /// Returns the lister of a resource.
     pub fn lister(&self, resource: &GroupVersionResource) -> Lister {
         self.informer(resource).lister()
     }
 
-    /// Makes expectations, of the mutant kind if this run is to have them.
+    /// Creates expectations, honouring [`Mutants::expectations_never_expire`].
     pub fn expectations(&self) -> Expectations {
         if self.mutants.expectations_never_expire {
             Expectations::with_timeout(None)
@@ -138,7 +134,7 @@ impl ControllerContext {
         }
     }
 
-    /// Makes KEP-5647's store over what the informers behind some listers have seen; `gate` turns it on.
+    /// Creates the KEP-5647 consistency store for the informers of some listers; `gate` enables it.
     pub fn consistency(&self, gate: &str, listers: &[&Lister]) -> Rc<ConsistencyStore> {
         let reads = listers.iter().map(|lister| {
             let informer = lister.informer().clone();
@@ -149,11 +145,8 @@ impl ControllerContext {
         Rc::new(ConsistencyStore::new(self.gates.enabled(gate), reads))
     }
 
-    /// Has an object that a stale cache kept from being synced tried again: by an error, whose back-off doubles, or after
-    /// the time that this run says.
-    ///
-    /// # Errors
-    /// With the reason, if it is upstream's way.
+    /// Schedules a retry of a sync that was skipped because the cache is stale. By default this returns the
+    /// error, which causes exponential backoff as upstream; a mutant requeues after a fixed delay instead.
     pub fn put_off(
         &self,
         queue: &Rc<WorkQueue<ObjectKey>>,
@@ -165,27 +158,27 @@ impl ControllerContext {
         Ok(())
     }
 
-    /// Tells whether an owner that is not here exists all the same.
+    /// Returns whether an owner is missing only because the cluster was partly restored.
     pub fn is_elsewhere(&self, uid: &str) -> bool {
         self.world.owners_elsewhere.borrow().contains(uid)
     }
 
-    /// Gives when this cluster took over the objects that were there from the beginning; 1970 if it made all itself.
+    /// Returns when this cluster took over its initial objects, or the Unix epoch if it had none.
     pub fn taken_over_at(&self) -> Time {
         self.world.taken_over_at.get()
     }
 
-    /// Gives the deliberate errors of this run.
+    /// Returns the deliberate defects enabled in this run.
     pub fn mutants(&self) -> Mutants {
         self.mutants
     }
 
-    /// Tells whether this run has one of [`crate::BUGS`].
+    /// Returns whether this run has one of [`crate::BUGS`].
     pub(super) fn has_bug(&self, name: &str) -> bool {
         crate::bugs::has(&self.ctx, name)
     }
 
-    /// Counts what a metric of the real component counts.
+    /// Increments a counter that the real component exports as a metric.
     pub fn count(&self, metric: &'static str) {
         self.world.count(&self.ctx.process_name(), metric);
     }

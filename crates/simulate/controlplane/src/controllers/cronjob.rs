@@ -1,8 +1,7 @@
-//! The CronJob controller (`pkg/controller/cronjob/cronjob_controllerv2.go`): a Job for each time at which a schedule
-//! is due.
+//! The CronJob controller (`pkg/controller/cronjob/cronjob_controllerv2.go`).
 //!
-//! A Job's name is made of its CronJob's and of the scheduled time, so that a controller that crashed after making a
-//! Job, or sees old things, does not make it again.
+//! A Job's name is derived from the CronJob's name and the scheduled time, so a crash or a stale cache cannot
+//! cause a duplicate.
 
 mod history;
 mod schedule;
@@ -17,10 +16,10 @@ use object::{ObjectExt, OwnerReference, Schedule, Time, Value, Zone, value};
 use std::rc::Rc;
 use std::time::Duration;
 
-/// The annotation that tells for which time a Job was made.
+/// The annotation with a Job's scheduled time.
 const SCHEDULED: &str = "batch.kubernetes.io/cronjob-scheduled-timestamp";
 
-/// Why a sync did not succeed; the key comes back after its back-off.
+/// Why a sync failed. The key is requeued with backoff.
 #[derive(Debug, thiserror::Error)]
 enum SyncError {
     #[error(transparent)]
@@ -37,7 +36,6 @@ struct CronJobController {
     queue: Rc<WorkQueue<ObjectKey>>,
 }
 
-/// Runs the controller.
 pub(super) async fn run(context: ControllerContext) {
     let ctx = context.sim().clone();
     let controller = Rc::new(CronJobController {
@@ -57,11 +55,12 @@ pub(super) async fn run(context: ControllerContext) {
         .await;
 }
 
-/// A CronJob as it is being changed, and whether its status is to be written.
+/// The CronJob being synced, and whether its status needs to be written.
 struct Work {
-    /// What is written in the end.
+    /// The object that is written at the end of the sync.
     written: Value,
-    /// What a read from the API put in its place; what is noted here is not written, and not upstream either.
+    /// The result of a live read, which replaces it for the rest of the sync. Changes to it are not written,
+    /// as upstream.
     reread: Option<Value>,
     is_dirty: bool,
 }
@@ -94,7 +93,7 @@ fn is_active(cronjob: &Value, uid: &str) -> bool {
     cronjob["status"]["active"].items().iter().any(|job| job["uid"] == uid)
 }
 
-/// Gives the text of a CronJob's schedule with its zone (`formatSchedule`).
+/// Returns the text of a CronJob's schedule with its zone (`formatSchedule`).
 fn schedule_of(cronjob: &Value) -> String {
     let (text, zone) = (cronjob["spec"]["schedule"].str(), cronjob["spec"]["timeZone"].str());
     if text.contains("TZ") || zone.is_empty() || Zone::named(zone).is_none() {
@@ -104,7 +103,7 @@ fn schedule_of(cronjob: &Value) -> String {
 }
 
 impl CronJobController {
-    /// Gives since when this cluster makes the Jobs that are due, and the present.
+    /// Returns the time since which this cluster is responsible for scheduled Jobs, and the current time.
     fn times(&self) -> (Time, Time) {
         (self.context.taken_over_at(), self.context.now())
     }
@@ -141,7 +140,7 @@ impl CronJobController {
         if was["schedule"] == is["schedule"] && was["timeZone"] == is["timeZone"] {
             return self.queue.add(key);
         }
-        // The next time may come sooner now. One that cannot be read waits for the next change.
+        // The next run may now be earlier. An invalid schedule waits for the next update.
         if let Ok(schedule) = Schedule::parse(&schedule_of(new)) {
             self.queue.add_after(key, schedule::until_next(new, self.times(), &schedule));
         }
@@ -165,7 +164,7 @@ impl CronJobController {
         Ok(())
     }
 
-    /// Makes the Job that is due; gives when to look again, none if only a change will tell.
+    /// Creates the Job that is due. Returns when to requeue, or `None` to wait for an update.
     async fn sync_cronjob(&self, work: &mut Work, jobs: &[Value]) -> Result<Option<Duration>, SyncError> {
         let now = self.context.now();
         self.note_jobs(work, jobs).await?;
@@ -174,7 +173,7 @@ impl CronJobController {
         if work.cronjob().is_deleting() || is_unknown_zone || spec["suspend"].bool() {
             return Ok(None);
         }
-        // What cannot be read, or is never due, waits for a change.
+        // A schedule that is invalid or never due waits for an update.
         let Ok(schedule) = Schedule::parse(&schedule_of(work.cronjob())) else { return Ok(None) };
         if self.context.has_bug("k8s-42649")
             && schedule::has_missed_too_many(work.cronjob(), self.times(), &schedule)
@@ -193,7 +192,7 @@ impl CronJobController {
         Ok(Some(schedule::until_next(work.cronjob(), self.times(), &schedule)))
     }
 
-    /// Notes which Jobs have ended or are gone.
+    /// Records which Jobs have finished or been deleted.
     async fn note_jobs(&self, work: &mut Work, jobs: &[Value]) -> Result<(), SyncError> {
         for job in jobs {
             let is_active_now = work.is_active(job.uid());
@@ -243,7 +242,7 @@ impl CronJobController {
         Ok(())
     }
 
-    /// Tells whether a Job for a scheduled time may be made now.
+    /// Returns whether a Job for a scheduled time may be made now.
     fn may_start(&self, work: &Work, scheduled: Time, now: Time) -> bool {
         let cronjob = work.cronjob();
         let deadline_s = cronjob["spec"]["startingDeadlineSeconds"].as_i64();
@@ -277,7 +276,7 @@ impl CronJobController {
         Ok(())
     }
 
-    /// Makes the Job of a scheduled time and notes it; tells whether there is something to wait for.
+    /// Creates and records the Job for a scheduled time. Returns whether to requeue.
     async fn start(&self, work: &mut Work, scheduled: Time) -> Result<bool, SyncError> {
         let wanted = job_of(work.cronjob(), scheduled);
         let job = match self.client.create(&JOBS, &wanted).await {
@@ -288,7 +287,7 @@ impl CronJobController {
                 if !is_ours || work.is_active(job.uid()) {
                     return Ok(false);
                 }
-                // We made it and crashed, or failed, before it was noted.
+                // An earlier sync created it and crashed or failed before recording it.
                 job
             }
             other => other?,
@@ -306,7 +305,7 @@ impl CronJobController {
     }
 }
 
-/// Makes the Job of a scheduled time.
+/// Creates the Job of a scheduled time.
 fn job_of(cronjob: &Value, scheduled: Time) -> Value {
     let template = &cronjob["spec"]["jobTemplate"];
     let mut job = value!({

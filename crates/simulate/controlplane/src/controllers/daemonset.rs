@@ -1,7 +1,7 @@
 //! The DaemonSet controller (`pkg/controller/daemon`).
 //!
-//! Its hole is kept as it is upstream: an expectation older than five minutes counts as met, so a pod informer that
-//! stands still makes it create a second pod for a node (kubernetes#134937), unless KEP-5647's gate holds it back.
+//! It keeps an upstream weakness: expectations expire after five minutes, so a stalled pod informer causes a
+//! second pod on a node (kubernetes#134937) unless the KEP-5647 gate prevents it.
 
 mod backoff;
 mod history;
@@ -24,7 +24,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
 
-/// Why a sync did not succeed; the key comes back after its back-off.
+/// Why a sync failed. The key is requeued with backoff.
 #[derive(Debug, thiserror::Error)]
 enum SyncError {
     #[error(transparent)]
@@ -35,7 +35,7 @@ enum SyncError {
     StaleCollisionCount,
 }
 
-/// Pods by the node that they are or will be on.
+/// Pods by the node that they are bound to or target.
 type ByNode = BTreeMap<String, Vec<Value>>;
 
 /// What one sync works on.
@@ -43,7 +43,7 @@ struct Sync<'a> {
     ds: &'a Value,
     selector: &'a Selector,
     nodes: &'a [Value],
-    /// The hash of the present template.
+    /// The hash of the current template.
     hash: &'a str,
 }
 
@@ -64,7 +64,6 @@ struct DaemonSetController {
     consistency: Rc<ConsistencyStore>,
 }
 
-/// Runs the controller.
 pub(super) async fn run(context: ControllerContext) {
     let ctx = context.sim().clone();
     let client = context.client("daemon-set-controller");
@@ -144,7 +143,7 @@ impl DaemonSetController {
 
     fn pod_changed(&self, notification: &Notification) {
         match notification {
-            // After a restart a pod may first be seen when it is already being deleted.
+            // After a restart, a pod may already be terminating when it is first observed.
             Notification::Add(pod) if pod.is_deleting() => self.pod_deleted(pod),
             Notification::Add(pod) if pod.controller_of().is_none() => self.enqueue_matching(pod),
             Notification::Add(pod) => {
@@ -164,7 +163,7 @@ impl DaemonSetController {
         }
     }
 
-    /// Wakes the owners, old and new, of an object that changed.
+    /// Enqueues the old and new owners of a changed object.
     fn owned_updated(&self, old: &Value, new: &Value) {
         if old.revision() == new.revision() {
             return;
@@ -184,7 +183,7 @@ impl DaemonSetController {
         let Some(ds) = self.owner_of(new) else { return };
         let wait_s = ds["spec"]["minReadySeconds"].int().unsigned_abs();
         if !is_pod_ready(old) && is_pod_ready(new) && wait_s > 0 {
-            // One second more, because the times that are compared have no fractions.
+            // One extra second, because the compared timestamps have no fractions.
             self.queue.add_after(ObjectKey::of(&ds), Duration::from_secs(wait_s + 1));
         }
     }
@@ -226,7 +225,7 @@ impl DaemonSetController {
         }
     }
 
-    /// Wakes the DaemonSets for which a node that changed matters.
+    /// Enqueues the DaemonSets affected by a node change.
     fn sync_node(&self, name: &str) {
         let Some(node) = self.nodes.get("", name) else { return };
         let pods = self.pods.on_node(name);
@@ -257,9 +256,9 @@ impl DaemonSetController {
             return Ok(());
         };
         let nodes = self.nodes.list();
-        // Trying again would not mend a selector.
+        // A retry cannot fix an invalid selector.
         let Ok(selector) = Selector::from_label_selector(&ds["spec"]["selector"]) else { return Ok(()) };
-        // What a DaemonSet that is deleted still owns is not certain, so its status stays as it is.
+        // It is uncertain which pods a terminating DaemonSet still owns, so its status is left unchanged.
         if selector.is_everything() || ds.is_deleting() {
             return Ok(());
         }
@@ -292,7 +291,7 @@ impl DaemonSetController {
         self.refs.claim(self.pods.owned_or_orphaned(ds), ds, selector).await
     }
 
-    /// Gives the pods by their nodes, without those that have ended and are only waiting to be removed, unless `all`.
+    /// Returns the pods by node. Unless `all` is set, terminal pods that are being deleted are omitted.
     async fn pods_by_node(&self, ds: &Value, selector: &Selector, all: bool) -> Result<ByNode, ApiError> {
         let mut by_node = ByNode::new();
         for pod in self.pods_of(ds, selector).await? {
@@ -371,7 +370,7 @@ impl DaemonSetController {
     }
 }
 
-/// The numbers of a status.
+/// The numeric fields of the status.
 const NUMBERS: [&str; 7] = [
     "desiredNumberScheduled",
     "currentNumberScheduled",

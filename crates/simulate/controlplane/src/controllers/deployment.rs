@@ -24,7 +24,6 @@ struct DeploymentController {
     queue: Rc<WorkQueue<ObjectKey>>,
 }
 
-/// Runs the controller.
 pub(super) async fn run(context: ControllerContext) {
     let ctx = context.sim().clone();
     let controller = Rc::new(DeploymentController {
@@ -54,7 +53,7 @@ pub(super) async fn run(context: ControllerContext) {
 /// What one sync works on: the Deployment as this sync has changed it, and its ReplicaSets.
 struct Rollout {
     deployment: Value,
-    /// The ReplicaSet of the present template, if there is one.
+    /// The ReplicaSet of the current template, if there is one.
     new: Option<Value>,
     /// All others.
     old: Vec<Value>,
@@ -65,7 +64,7 @@ impl Rollout {
         self.old.iter().chain(&self.new).cloned().collect()
     }
 
-    /// Puts a ReplicaSet's newer state in the place of the older.
+    /// Replaces a ReplicaSet with its updated version.
     fn put(&mut self, fresh: Value) {
         let slot = self.old.iter_mut().chain(&mut self.new).find(|rs| rs.uid() == fresh.uid());
         if let Some(slot) = slot {
@@ -78,7 +77,7 @@ fn replicas(object: &Value) -> i64 {
     object["spec"]["replicas"].as_i64().unwrap_or(1)
 }
 
-/// Gives the ReplicaSets that want pods.
+/// Returns the ReplicaSets with more than zero desired replicas.
 fn active(sets: &[Value]) -> Vec<Value> {
     sets.iter().filter(|rs| replicas(rs) > 0).cloned().collect()
 }
@@ -96,7 +95,7 @@ impl DeploymentController {
             let key = self.queue.get().await;
             match self.sync(&key).await {
                 Ok(()) => self.queue.forget(&key),
-                // Nothing can be made in a namespace that goes away; trying again would not change that.
+                // A terminating namespace rejects creates, so a retry is pointless.
                 Err(error) if error.is_namespace_terminating() => self.queue.forget(&key),
                 Err(error) if self.queue.requeues(&key) < DEPLOYMENT_RETRIES_MAX => {
                     self.context.sim().trace("sync-failed", "deployment", || format!("{key}: {error}"));
@@ -195,7 +194,7 @@ impl DeploymentController {
         }
     }
 
-    /// Brings sizes in line while nothing is rolled out: when paused, and when the Deployment was scaled.
+    /// Scales the ReplicaSets without progressing a rollout: when paused, or after a scaling event.
     async fn sync_sizes(&self, deployment: Value, sets: &[Value]) -> Result<(), ApiError> {
         let mut rollout = self.split(deployment, sets, false).await?;
         self.scale(&mut rollout).await?;
@@ -245,7 +244,7 @@ impl DeploymentController {
         })
     }
 
-    /// Removes the oldest ReplicaSets beyond the history limit that have nothing left.
+    /// Deletes the oldest empty ReplicaSets beyond the history limit.
     async fn clean_up(&self, rollout: &Rollout) -> Result<(), ApiError> {
         let Some(limit) = rollout.deployment["spec"]["revisionHistoryLimit"].as_i64() else { return Ok(()) };
         let mut sets: Vec<Value> = rollout.old.iter().filter(|rs| !rs.is_deleting()).cloned().collect();
@@ -300,7 +299,8 @@ impl DeploymentController {
         self.client.update_status(&DEPLOYMENTS, &next).await.map(|_| ())
     }
 
-    /// Notes in the conditions that the rollout was paused or resumed, so that time spent paused does not count.
+    /// Records a pause or resume in the conditions, so that paused time does not count towards the progress
+    /// deadline.
     async fn check_paused(&self, deployment: Value) -> Result<Value, ApiError> {
         if !progress::has_deadline(&deployment) {
             return Ok(deployment);

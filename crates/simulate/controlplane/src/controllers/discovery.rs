@@ -1,14 +1,14 @@
-//! Which resources there are, as a controller learns it from discovery.
+//! API discovery for controllers.
 //!
-//! A controller manager knows the resources of its own release, and learns of others from their definitions: it does
-//! not ask the API server (`controllers-discovery` in `docs/DIVERGENCE.md`).
+//! A controller manager knows the built-in resources of its own version and learns custom ones from CRDs. It
+//! does not query the API server (`controllers-discovery` in `docs/DIVERGENCE.md`).
 
 use object::{GroupVersionResource, ObjectExt, Text, Value};
 use schema::{Resource, Schema, Verb, Verbs};
 use std::collections::BTreeSet;
 
-/// Lists each resource once, in the version that clients prefer (`ServerPreferredResources`), if it knows all these
-/// verbs.
+/// Lists the resources that support all these verbs, each in its preferred version
+/// (`ServerPreferredResources`).
 pub(super) fn preferred(schema: &'static Schema, verbs: &[Verb]) -> Vec<&'static Resource> {
     let mut seen = BTreeSet::new();
     let mut found: Vec<&'static Resource> =
@@ -28,7 +28,7 @@ pub(super) fn mapping(
     schema.served_by_default(group, version).then(|| (found.group_version_resource(), found.namespaced))
 }
 
-/// Gives the resource that a definition adds, in the version that clients prefer; none before it is established.
+/// Returns the resource of a CRD in its preferred version; `None` until it is established.
 pub(super) fn defined(definition: &Value) -> Option<Resource> {
     let served = served_versions(definition);
     let version = served.max_by_key(|version| schema::version_rank(version))?;
@@ -49,7 +49,7 @@ pub(super) fn defined(definition: &Value) -> Option<Resource> {
     })
 }
 
-/// Finds the resource of a kind among definitions, like [`mapping`].
+/// Like [`mapping`], for CRDs.
 pub(super) fn defined_mapping(
     definitions: &[Value],
     api_version: &str,
@@ -65,7 +65,7 @@ pub(super) fn defined_mapping(
     Some((GroupVersionResource::new(group, version, plural), found["spec"]["scope"] == "Namespaced"))
 }
 
-/// Lists the versions in which an established definition is served.
+/// Lists the served versions of an established CRD.
 fn served_versions(definition: &Value) -> impl Iterator<Item = &str> {
     let is_established = definition.condition("Established")["status"] == "True";
     let versions = definition["spec"]["versions"].items().iter();

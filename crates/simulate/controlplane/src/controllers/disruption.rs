@@ -1,4 +1,5 @@
-//! The disruption controller: what PodDisruptionBudgets allow at the moment (`pkg/controller/disruption/disruption.go`).
+//! The disruption controller, which computes the status of PodDisruptionBudgets
+//! (`pkg/controller/disruption/disruption.go`).
 
 use super::ControllerContext;
 use super::start::Start;
@@ -12,7 +13,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
 
-/// Why a budget's status cannot be known; it then allows nothing.
+/// Why a PDB's status cannot be computed. It then allows no disruptions.
 #[derive(Debug, thiserror::Error)]
 enum SyncError {
     #[error(transparent)]
@@ -36,7 +37,6 @@ struct DisruptionController {
     stale: Rc<WorkQueue<ObjectKey>>,
 }
 
-/// Runs the controller.
 pub(super) async fn run(context: ControllerContext) {
     let ctx = context.sim().clone();
     let controller = Rc::new(DisruptionController {
@@ -68,7 +68,7 @@ pub(super) async fn run(context: ControllerContext) {
         .await;
 }
 
-/// What a budget allows, in pods.
+/// The pod counts from which a PDB's status is computed.
 struct Numbers {
     expected: i64,
     desired: i64,
@@ -120,7 +120,7 @@ impl DisruptionController {
         Ok(())
     }
 
-    /// Gives how many pods there should be, and how many must be healthy.
+    /// Returns the expected and the desired healthy pod counts.
     fn numbers(&self, budget: &Value, pods: &[Value]) -> Result<Numbers, SyncError> {
         let spec = &budget["spec"];
         if !spec["maxUnavailable"].is_null() {
@@ -148,7 +148,7 @@ impl DisruptionController {
         Ok(scales.values().sum())
     }
 
-    /// Gives the object whose size says how many such pods there should be.
+    /// Returns the owner whose scale determines the expected pod count.
     fn scaled_owner(&self, pod: &Value) -> Option<Value> {
         let owner = pod.controller_of()?;
         let lister = match owner.kind {
@@ -170,7 +170,8 @@ impl DisruptionController {
         healthy: i64,
         disrupted: Value,
     ) -> Result<(), ApiError> {
-        // A budget without pods allows nothing, so that its first pods are safe before it is looked at again.
+        // A PDB without pods allows no disruptions, so that its first pods are protected before the next
+        // sync.
         let allowed = if numbers.expected > 0 { (healthy - numbers.desired).max(0) } else { 0 };
         let mut next = budget.clone();
         next.set(&["status"], value!({
@@ -186,7 +187,7 @@ impl DisruptionController {
         self.update(budget, &next).await
     }
 
-    /// When a budget's status cannot be known, nothing may be disrupted.
+    /// Sets `disruptionsAllowed` to zero when the status cannot be computed.
     async fn fail_safe(&self, budget: &Value, error: &SyncError) -> Result<(), ApiError> {
         let mut next = budget.clone();
         next.set(&["status", "disruptionsAllowed"], 0);
@@ -218,7 +219,7 @@ impl DisruptionController {
 
     // ----- stale conditions -----
 
-    /// Gives after how long a pod's condition `DisruptionTarget` is stale, none when it has none that can be.
+    /// Returns when a pod's `DisruptionTarget` condition becomes stale; `None` if it has none that can.
     fn stale_after(&self, pod: &Value) -> Option<Duration> {
         let condition = pod.condition("DisruptionTarget");
         let by_kubelet = condition["reason"] == "TerminationByKubelet";
@@ -229,7 +230,7 @@ impl DisruptionController {
         Some(STALE_DISRUPTION_TIMEOUT.saturating_sub(self.context.now().since(since)))
     }
 
-    /// Takes back a condition that announced a disruption which did not come.
+    /// Resets a `DisruptionTarget` condition whose disruption never happened.
     async fn clear_stale(&self, key: ObjectKey) -> Result<(), ApiError> {
         let Some(pod) = self.pods.get_key(&key) else { return Ok(()) };
         let Some(wait) = self.stale_after(&pod) else { return Ok(()) };
@@ -251,7 +252,7 @@ impl DisruptionController {
     }
 }
 
-/// Gives the pods whose eviction was granted and that are still to be deleted, and when to look again.
+/// Returns the pods whose eviction was granted but that are not yet deleted, and when to recheck.
 fn still_disrupted(budget: &Value, pods: &[Value], now: Time) -> (Value, Option<Duration>) {
     let mut kept = Value::map();
     let mut recheck: Option<Duration> = None;

@@ -1,4 +1,4 @@
-//! The endpoints controller: one Endpoints object a service, which old clients read (`pkg/controller/endpoint`).
+//! The endpoints controller, which keeps one legacy Endpoints object per Service (`pkg/controller/endpoint`).
 
 use super::ControllerContext;
 use super::endpointslice::{TriggerTimes, serving_ports};
@@ -27,7 +27,6 @@ struct EndpointsController {
     triggers: TriggerTimes,
 }
 
-/// Runs the controller.
 pub(super) async fn run(context: ControllerContext) {
     let ctx = context.sim().clone();
     let controller = Rc::new(EndpointsController {
@@ -101,7 +100,7 @@ impl EndpointsController {
     }
 }
 
-/// Makes the object that a service must have.
+/// Builds the desired Endpoints object of a Service.
 fn wanted(service: &Value, pods: &[Value], held: Option<&Value>, trigger: Option<Time>) -> Value {
     let (subsets, is_cut) = subsets(service, pods);
     let mut endpoints = held.cloned().unwrap_or_else(|| {
@@ -125,10 +124,10 @@ fn wanted(service: &Value, pods: &[Value], held: Option<&Value>, trigger: Option
     endpoints
 }
 
-/// Pods by their address and uid, which is how addresses are told apart.
+/// Pods by IP address and UID, which together identify an address.
 type Addresses<'a> = BTreeMap<(Text, Text), &'a Value>;
 
-/// Groups the addresses by the ports at which they serve (`RepackSubsets`), and tells whether some had to be left out.
+/// Groups addresses by their ports (`RepackSubsets`). Also returns whether the list was truncated.
 fn subsets(service: &Value, pods: &[Value]) -> (Vec<Value>, bool) {
     let publishes = service["spec"]["publishNotReadyAddresses"].bool();
     let counts = |pod: &&Value| {

@@ -18,7 +18,7 @@ use tracker::SliceTracker;
 pub(super) use reconcile::serving_ports;
 pub(super) use tracker::TriggerTimes;
 
-/// Names the controller on its slices.
+/// The value of the managed-by label on this controller's slices.
 const MANAGED_BY: &str = "endpointslice-controller.k8s.io";
 const SERVICE_LABEL: &str = "kubernetes.io/service-name";
 const MANAGER_LABEL: &str = "endpointslice.kubernetes.io/managed-by";
@@ -44,7 +44,6 @@ struct EndpointSliceController {
     triggers: TriggerTimes,
 }
 
-/// Runs the controller.
 pub(super) async fn run(context: ControllerContext) {
     let ctx = context.sim().clone();
     let queue =
@@ -128,7 +127,7 @@ impl EndpointSliceController {
         let is_news = match notification {
             Notification::Add(slice) => self.tracker.is_newer(slice),
             Notification::Update(_, slice) => self.tracker.is_newer(slice) || slice.is_deleting(),
-            // A deletion that we did not ask for must be made good.
+            // A slice that something else deleted must be recreated.
             Notification::Delete(slice) => !self.tracker.forget(slice),
         };
         if is_news {
@@ -136,7 +135,7 @@ impl EndpointSliceController {
         }
     }
 
-    /// A node's zone stands in its pods' endpoints.
+    /// Endpoints contain the zone of their node.
     fn node_changed(&self, notification: &Notification) {
         let zone = |node: &Value| node.label("topology.kubernetes.io/zone").map(str::to_owned);
         let node = notification.object();

@@ -1,8 +1,8 @@
-//! The garbage collector (`pkg/controller/garbagecollector`): objects go when all their owners are gone.
+//! The garbage collector (`pkg/controller/garbagecollector`). It deletes objects whose owners are all gone.
 //!
-//! It keeps a graph of all objects and their owners, made of what the informers of all resources show. Before it
-//! deletes anything it asks the API about the object and each of its owners, and it deletes under preconditions: a
-//! cache that is old must not cost an object whose owner was created anew or added meanwhile.
+//! It builds an ownership graph from the informers of all resources. Before deleting an object it reads the
+//! object and each owner from the API, and it deletes with preconditions, so that a stale cache cannot delete
+//! an object whose owner was recreated or added.
 
 mod builder;
 mod collect;
@@ -26,12 +26,12 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-/// The finalizer of an object whose dependents are to be let go before it ends.
+/// The finalizer for orphaning dependents before the owner is deleted.
 const ORPHAN: &str = "orphan";
-/// The finalizer of an object whose dependents are to be deleted before it ends.
+/// The finalizer for deleting dependents before the owner is deleted.
 const FOREGROUND: &str = "foregroundDeletion";
 
-/// Why a node could not be dealt with.
+/// Why a graph node could not be processed.
 #[derive(Debug, thiserror::Error)]
 enum GcError {
     #[error(transparent)]
@@ -51,13 +51,12 @@ struct GarbageCollector {
     client: Rc<Client>,
     builder: GraphBuilder,
     monitors: BTreeMap<GroupVersionResource, Lister>,
-    /// What is watched because a definition says so.
+    /// The informers of custom resources.
     custom_monitors: CustomMonitors,
 }
 
 type CustomMonitors = Rc<RefCell<BTreeMap<GroupVersionResource, Lister>>>;
 
-/// Runs the controller.
 pub(super) async fn run(context: ControllerContext) {
     let ctx = context.sim().clone();
     context.informers_started().await;
@@ -89,7 +88,7 @@ pub(super) async fn run(context: ControllerContext) {
         .await;
 }
 
-/// Watches all that can be deleted, events aside (`GetDeletableResources`, `DefaultIgnoredResources`).
+/// Watches all deletable resources except Events (`GetDeletableResources`, `DefaultIgnoredResources`).
 fn watch_everything(
     context: &ControllerContext,
     changes: &UnboundedSender<GraphEvent>,
@@ -102,7 +101,7 @@ fn watch_everything(
     monitors
 }
 
-/// Watches the objects of custom resources from when these are established.
+/// Starts watching each custom resource once its CRD is established.
 fn watch_definitions(context: &ControllerContext, changes: &UnboundedSender<GraphEvent>) -> CustomMonitors {
     let monitors = CustomMonitors::default();
     let (known, context, changes) = (monitors.clone(), context.clone(), changes.clone());
@@ -119,7 +118,7 @@ fn watch_definitions(context: &ControllerContext, changes: &UnboundedSender<Grap
     monitors
 }
 
-/// Brings the objects of a resource into the graph.
+/// Feeds the objects of a resource into the graph.
 fn watch(context: &ControllerContext, resource: &Resource, changes: &UnboundedSender<GraphEvent>) -> Lister {
     let lister = context.lister(&resource.group_version_resource());
     let (api_version, kind) = (Text::from(resource.api_version()), resource.kind.clone());

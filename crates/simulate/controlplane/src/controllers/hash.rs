@@ -12,7 +12,7 @@ fn fnv1a(bytes: impl IntoIterator<Item = u8>) -> u32 {
     bytes.into_iter().fold(0x811c_9dc5, |hash, byte| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193))
 }
 
-/// The older form of the same hash, which multiplies first.
+/// FNV-1, the older variant that multiplies first.
 fn fnv1(bytes: impl IntoIterator<Item = u8>) -> u32 {
     bytes.into_iter().fold(0x811c_9dc5, |hash, byte| hash.wrapping_mul(0x0100_0193) ^ u32::from(byte))
 }
@@ -22,20 +22,21 @@ fn safe(hash: u32) -> String {
     hash.to_string().bytes().map(|digit| char::from(ALPHABET[usize::from(digit) % ALPHABET.len()])).collect()
 }
 
-/// Gives the hash of a pod template, another one for each collision.
+/// Returns the hash of a pod template, which varies with the collision count.
 pub fn of_template(template: &Value, collisions: Option<i64>) -> String {
     let text = object::json::to_string(template);
     let suffix = collisions.map(|n| n.to_string()).unwrap_or_default();
     safe(fnv1a(text.bytes().chain(suffix.bytes())))
 }
 
-/// Gives the hash of what a revision holds (`HashControllerRevision`, `pkg/controller/history/controller_history.go`).
+/// Returns the hash of a ControllerRevision's data (`HashControllerRevision`,
+/// `pkg/controller/history/controller_history.go`).
 pub fn of_revision(data: &Value, collisions: i64) -> String {
     let text = go_json(data);
     safe(fnv1(text.bytes().chain(collisions.to_string().bytes())))
 }
 
-/// Writes JSON as Go does: keys in order, and what could mean something in HTML escaped.
+/// Encodes JSON as Go does: sorted keys, and HTML characters escaped.
 fn go_json(data: &Value) -> String {
     let mut text = String::new();
     for letter in object::json::to_string(data).chars() {

@@ -1,7 +1,7 @@
 //! The Job controller (`pkg/controller/job`).
 //!
-//! Each end of a pod is counted once, whatever crashes in between: see [`track`]. Pod events are answered after a
-//! second, together, so that a Job of many pods does not write its status for each of them.
+//! Each finished pod is counted exactly once, even across crashes: see [`track`]. Pod events are batched for
+//! one second, so that a large Job does not write its status for every pod.
 
 mod backoff;
 mod intervals;
@@ -30,7 +30,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use std::time::Duration;
 
-/// Why a sync did not succeed; the key comes back after its back-off.
+/// Why a sync failed. The key is requeued with backoff.
 #[derive(Debug, thiserror::Error)]
 enum SyncError {
     #[error(transparent)]
@@ -51,15 +51,14 @@ struct JobController {
     queue: Rc<WorkQueue<ObjectKey>>,
     orphans: Rc<WorkQueue<OrphanKey>>,
     expectations: Expectations,
-    /// The uids of pods whose finalizers we removed and have not seen removed.
+    /// The UIDs of pods whose finalizers we removed and have not seen removed.
     removing: RefCell<BTreeMap<ObjectKey, BTreeSet<Text>>>,
     backoffs: RefCell<BTreeMap<ObjectKey, Backoff>>,
-    /// The uids of Jobs that we ended and have not seen ended.
+    /// UIDs of Jobs that we marked finished and have not yet observed as finished.
     ended: RefCell<BTreeSet<Text>>,
     consistency: Rc<ConsistencyStore>,
 }
 
-/// Runs the controller.
 pub(super) async fn run(context: ControllerContext) {
     let ctx = context.sim().clone();
     let client = context.client("job-controller");
@@ -92,7 +91,7 @@ pub(super) async fn run(context: ControllerContext) {
         .await;
 }
 
-/// Tells whether another controller than this one looks after a Job.
+/// Returns whether another controller manages a Job.
 fn is_managed_elsewhere(job: &Value) -> bool {
     job["spec"]["managedBy"].as_str().is_some_and(|name| name != "kubernetes.io/job-controller")
 }
@@ -141,7 +140,7 @@ impl JobController {
 
     fn pod_changed(&self, notification: &Notification) {
         match notification {
-            // After a restart a pod may first be seen when it is already being deleted.
+            // After a restart, a pod may already be terminating when it is first observed.
             Notification::Add(pod) if pod.is_deleting() => self.pod_deleted(pod, false),
             Notification::Add(pod) => match (pod.controller_of(), self.job_of(pod)) {
                 (Some(_), Some(job)) => {
@@ -178,7 +177,7 @@ impl JobController {
         }
     }
 
-    /// Notes that a pod is going, or, if `is_gone`, has gone.
+    /// Handles a pod that is terminating or, if `is_gone`, deleted.
     fn pod_deleted(&self, pod: &Value, is_gone: bool) {
         let job = self.job_of(pod).filter(|job| !state::is_finished(job));
         let Some(job) = job else {

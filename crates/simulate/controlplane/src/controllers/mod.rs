@@ -1,7 +1,7 @@
 //! The controllers of kube-controller-manager, written to read like the upstream ones.
 //!
-//! Each is an `async fn run(context)` that lives in one process and dies with it. It knows what its informers show and
-//! what its client is answered, and nothing else.
+//! Each is an `async fn run(context)` that lives and dies with its process. It knows only its informer caches
+//! and the responses to its requests.
 
 mod clusterroleaggregation;
 mod context;
@@ -42,9 +42,7 @@ type Running = Pin<Box<dyn Future<Output = ()>>>;
 
 /// One controller: its name as `--controllers` spells it, and how it is started.
 pub struct Controller {
-    /// The name.
     pub name: &'static str,
-    /// Starts it.
     pub run: fn(ControllerContext) -> Running,
 }
 
@@ -120,7 +118,9 @@ pub const REPLICATION: &str = "replicationcontroller-controller";
 mod tests {
     use super::CONTROLLERS;
 
-    /// The others of `cmd/kube-controller-manager/names/controller_names.go`: `controllers-missing` tells of them.
+    /// The upstream controllers that are not simulated
+    /// (`cmd/kube-controller-manager/names/controller_names.go`); see `controllers-missing` in
+    /// `docs/DIVERGENCE.md`.
     const MISSING: &[&str] = &[
         "bootstrap-signer-controller",
         "certificatesigningrequest-approving-controller",

@@ -1,4 +1,4 @@
-//! The namespace controller: a namespace that is being deleted is emptied and then let go
+//! The namespace controller: deletes the contents of a terminating namespace, then finalizes it
 //! (`pkg/controller/namespace`).
 
 mod conditions;
@@ -17,9 +17,9 @@ use object::{ObjectExt, Value};
 use std::rc::Rc;
 use std::time::Duration;
 
-/// What the controller takes off a namespace once it is empty.
+/// The finalizer that is removed once the namespace is empty.
 const FINALIZER: &str = "kubernetes";
-/// How often a write to a namespace is tried that others change meanwhile; upstream never gives up.
+/// Maximum attempts to update a namespace on conflicts; upstream retries forever.
 const CONFLICTS_MAX: usize = 1_000;
 
 /// Why a namespace could not be dealt with.
@@ -27,7 +27,7 @@ const CONFLICTS_MAX: usize = 1_000;
 enum NamespaceError {
     #[error(transparent)]
     Api(#[from] ApiError),
-    /// Something is left; it will take about this long.
+    /// Objects remain; contains the estimated seconds until they are gone.
     #[error("some content remains in the namespace, estimate {0} seconds before it is removed")]
     ContentRemains(u64),
     #[error("{}", .0.join(", "))]
@@ -38,7 +38,7 @@ enum NamespaceError {
 
 struct NamespaceController {
     context: ControllerContext,
-    /// The client of namespaces, and of pods whose grace is looked at.
+    /// The client for namespaces, and for listing pods to estimate their grace periods.
     client: Rc<Client>,
     /// The client of everything else, which has a rate limit of its own.
     content_client: Rc<Client>,
@@ -46,7 +46,6 @@ struct NamespaceController {
     queue: Rc<WorkQueue<ObjectKey>>,
 }
 
-/// Runs the controller.
 pub(super) async fn run(context: ControllerContext) {
     let ctx = context.sim().clone();
     let client = || {
@@ -80,8 +79,8 @@ pub(super) async fn run(context: ControllerContext) {
 }
 
 impl NamespaceController {
-    /// Looks at a namespace that is being deleted a little later, when all API servers know of its deletion and
-    /// nothing new appears in it.
+    /// Enqueues a terminating namespace with a delay, so that all API servers have seen the deletion and
+    /// reject new objects.
     fn enqueue(&self, namespace: &Value) {
         if namespace.is_deleting() {
             self.queue.add_after(ObjectKey::of(namespace), NAMESPACE_DELETION_GRACE);
@@ -110,13 +109,13 @@ impl NamespaceController {
             return Ok(());
         }
         match self.delete(&key.name).await {
-            // Somebody else took its last finalizer.
+            // Another client removed its last finalizer.
             Err(NamespaceError::Api(error)) if error.is_not_found() => Ok(()),
             other => other,
         }
     }
 
-    /// Empties a namespace that is being deleted; once it is empty, takes the finalizer off it.
+    /// Deletes the contents of a terminating namespace and finalizes it once it is empty.
     async fn delete(&self, name: &str) -> Result<(), NamespaceError> {
         let namespace = self.client.get(&NAMESPACES, "", name).await?;
         if !namespace.is_deleting() {
@@ -177,11 +176,11 @@ impl NamespaceController {
     }
 }
 
-/// A write to a namespace that is tried again when another came first.
+/// A namespace update that is retried on conflict.
 #[derive(Clone, Copy)]
 enum Step {
-    /// Showing that it is being deleted.
+    /// Sets the phase to Terminating.
     Phase,
-    /// Taking the finalizer off it.
+    /// Removes the finalizer.
     Finalize,
 }

@@ -5,7 +5,7 @@ use crate::machinery::{ApiError, Client, DeleteOptions, Severity};
 use object::{ObjectExt, Value, value};
 use std::rc::Rc;
 
-/// Gives the reference by which an owner controls an object (`metav1.NewControllerRef`).
+/// Returns the reference by which an owner controls an object (`metav1.NewControllerRef`).
 pub fn controller_reference(owner: &Value) -> Value {
     value!({
         "apiVersion": owner.api_version(), "kind": owner.kind(), "name": owner.name(), "uid": owner.uid(),
@@ -13,7 +13,7 @@ pub fn controller_reference(owner: &Value) -> Value {
     })
 }
 
-/// Makes a pod from a template, controlled by `owner` (`GetPodFromTemplate`).
+/// Creates a pod from a template, controlled by `owner` (`GetPodFromTemplate`).
 pub fn pod_from_template(template: &Value, owner: &Value) -> Value {
     let mut pod = value!({"apiVersion": "v1", "kind": "Pod", "metadata": {
         "generateName": format!("{}-", owner.name()), "namespace": owner.namespace(),
@@ -26,7 +26,7 @@ pub fn pod_from_template(template: &Value, owner: &Value) -> Value {
     pod
 }
 
-/// Gives as much of a pod's controller as the pod says of it.
+/// Returns a stub of a pod's controller, built from its owner reference.
 fn owner_of(pod: &Value) -> Option<Value> {
     let mut owners = pod["metadata"]["ownerReferences"].items().iter();
     let owner = owners.find(|owner| owner["controller"].bool())?;
@@ -36,25 +36,20 @@ fn owner_of(pod: &Value) -> Option<Value> {
     }))
 }
 
-/// Is told the owner and the revision of each successful write (KEP-5647's `OnWrite`).
+/// Called with the owner and the revision of each successful write (KEP-5647's `OnWrite`).
 pub(super) type OnWrite = Box<dyn Fn(&Value, u64)>;
 
-/// Writes pods for one controller, telling what each write's revision was.
+/// Writes pods for one controller and reports the revision of each write.
 pub struct PodControl {
     client: Rc<Client>,
     on_write: OnWrite,
 }
 
 impl PodControl {
-    /// Makes the control; `on_write` gets the owner and the revision of each successful write (KEP-5647's `OnWrite`).
     pub fn new(client: &Rc<Client>, on_write: impl Fn(&Value, u64) + 'static) -> Self {
         Self { client: client.clone(), on_write: Box::new(on_write) }
     }
 
-    /// Creates a pod.
-    ///
-    /// # Errors
-    /// [`ApiError`] as the API answers.
     pub async fn create(&self, pod: &Value, owner: &Value) -> Result<Value, ApiError> {
         let created = self.client.create(&PODS, pod).await;
         match &created {
@@ -72,11 +67,7 @@ impl PodControl {
         created
     }
 
-    /// Deletes a pod; one that is gone already is no error of the caller's concern but is told. Its revision is not
-    /// noted, as upstream does not.
-    ///
-    /// # Errors
-    /// [`ApiError`] as the API answers.
+    /// Deletes a pod. NotFound is returned like any other error. As upstream, the revision is not recorded.
     pub async fn delete(&self, pod: &Value) -> Result<(), ApiError> {
         let options = DeleteOptions::default();
         self.client.delete(&PODS, pod.namespace(), pod.name(), &options).await?;
@@ -87,20 +78,14 @@ impl PodControl {
         Ok(())
     }
 
-    /// Replaces a pod.
-    ///
-    /// # Errors
-    /// [`ApiError`] as the API answers.
     pub async fn update(&self, pod: &Value, owner: &Value) -> Result<Value, ApiError> {
         let updated = self.client.update(&PODS, pod).await?;
         (self.on_write)(owner, updated.revision());
         Ok(updated)
     }
 
-    /// Removes a finalizer from a pod that has it, leaving those that others added meanwhile.
-    ///
-    /// # Errors
-    /// [`ApiError`] as the API answers; invalid when the pod's finalizers are not those that we know.
+    /// Removes a finalizer from a pod, keeping those that others added. Fails as Invalid if the pod's
+    /// finalizers differ from the cached ones.
     pub async fn remove_finalizer(
         &self,
         pod: &Value,

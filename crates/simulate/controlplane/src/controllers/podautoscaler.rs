@@ -1,7 +1,7 @@
-//! The horizontal pod autoscaler: as many pods as their work needs (`pkg/controller/podautoscaler/horizontal.go`).
+//! The HorizontalPodAutoscaler (HPA) controller (`pkg/controller/podautoscaler/horizontal.go`).
 //!
-//! Metrics of resources and of pods come from [`crate::metrics`]; there is no pipeline for metrics of other objects and
-//! for external ones, as in most clusters.
+//! Resource and Pods metrics come from [`crate::metrics`]. As in most clusters, there is no adapter for
+//! Object and External metrics.
 
 mod behavior;
 mod metrics;
@@ -19,7 +19,7 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-/// Why an autoscaler could not do its work.
+/// Why an HPA could not be synced.
 #[derive(Debug, thiserror::Error)]
 enum ScaleError {
     #[error(transparent)]
@@ -38,11 +38,10 @@ struct Autoscaler {
     autoscalers: Lister,
     pods: Lister,
     queue: Rc<WorkQueue<ObjectKey>>,
-    /// What was recommended and done lately.
+    /// Recent recommendations and scale events.
     memories: RefCell<BTreeMap<ObjectKey, Memory>>,
 }
 
-/// Runs the controller.
 pub(super) async fn run(context: ControllerContext) {
     let ctx = context.sim().clone();
     let controller = Rc::new(Autoscaler {
@@ -56,7 +55,7 @@ pub(super) async fn run(context: ControllerContext) {
     Start::of(&ctx, &controller)
         .hears(&controller.autoscalers, |controller, notification| {
             if !matches!(notification, Notification::Delete(_)) {
-                // Whatever happens, each is looked at once a period.
+                // Regardless of events, each HPA is synced once per period.
                 controller.queue.add_after(ObjectKey::of(notification.object()), HPA_SYNC_PERIOD);
             }
         })
@@ -157,7 +156,7 @@ impl Autoscaler {
         self.write_status(stored, &autoscaler).await
     }
 
-    /// Finds the target and how it is scaled.
+    /// Returns the resource and the scale subresource of the target.
     async fn scale_of(&self, autoscaler: &Value) -> Result<(GroupVersionResource, Value), ScaleError> {
         let target = &autoscaler["spec"]["scaleTargetRef"];
         let version = GroupVersion::parse(target["apiVersion"].str())
@@ -187,7 +186,7 @@ impl Autoscaler {
         Ok(GroupVersionResource::new(&version.group, &version.version, plural))
     }
 
-    /// Gives how many pods the metrics ask for.
+    /// Computes the replica count that the metrics recommend.
     fn recommend(&self, autoscaler: &mut Value, scale: &Value, statuses: &mut Value) -> Result<i64, String> {
         let text = scale["status"]["selector"].str();
         if text.is_empty() {
@@ -229,7 +228,7 @@ impl Autoscaler {
             }
         }
         *statuses = shown.into();
-        // With one metric missing only growth is safe.
+        // With a metric missing, only scaling up is safe.
         let proposed = best.filter(|best| first_failure.is_none() || best.replicas >= source.replicas);
         match (proposed, first_failure) {
             (Some(best), _) => {
@@ -275,7 +274,7 @@ impl Autoscaler {
         unreachable!("the loop ends by returning")
     }
 
-    /// Words why a target is scaled.
+    /// Returns the reason for a rescale event.
     fn reason(&self, autoscaler: &Value, current: i64, desired: i64) -> String {
         let spec = &autoscaler["spec"];
         if current > spec["maxReplicas"].int() {
@@ -305,7 +304,7 @@ impl Autoscaler {
     }
 }
 
-/// Writes a status anew; what it does not know of stays out of it.
+/// Rebuilds the status, dropping fields that it does not know.
 fn show(autoscaler: &mut Value, current: i64, desired: i64, metrics: Value) {
     let old = autoscaler["status"].clone();
     let mut status = value!({"desiredReplicas": desired});
@@ -332,5 +331,5 @@ fn set_condition(autoscaler: &mut Value, kind: &str, on: bool, (reason, why): (&
     autoscaler.set(&["status", "conditions"], conditions);
 }
 
-/// Names a pod in a set of names.
+/// A set of pod names.
 type Names = std::collections::BTreeSet<Text>;

@@ -15,7 +15,6 @@ pub struct RefManager {
 }
 
 impl RefManager {
-    /// Makes the manager; `on_write` gets the owner and the revision of each successful write.
     pub fn new(
         client: &Rc<Client>,
         resource: &GroupVersionResource,
@@ -38,11 +37,11 @@ impl RefManager {
         self
     }
 
-    /// Gives the objects that belong to an owner: owned ones that match, and matching orphans, which it adopts; owned
-    /// ones that no longer match are released.
+    /// Returns the objects that belong to an owner. Adopts matching orphans and releases owned objects that
+    /// no longer match.
     ///
-    /// # Errors
-    /// The first [`ApiError`] of an adoption or a release; an object that is gone or changed hands is no error.
+    /// Fails with the first error of an adoption or release. An object that is gone or has a new owner is not
+    /// an error.
     pub async fn claim(
         &self,
         candidates: Vec<Value>,
@@ -52,10 +51,7 @@ impl RefManager {
         self.claim_if(candidates, owner, |object| selector.matches(object.labels())).await
     }
 
-    /// Gives the objects that belong to an owner, which are its own if `is_member` says so of them.
-    ///
-    /// # Errors
-    /// As [`Self::claim`].
+    /// Like [`Self::claim`], but an object must also satisfy `is_member`.
     pub async fn claim_if(
         &self,
         candidates: Vec<Value>,
@@ -82,7 +78,8 @@ impl RefManager {
                     if owner.is_deleting() || !matches || object.is_deleting() {
                         continue;
                     }
-                    // The owner may be gone, or be another of the same name: only a live read tells (`canAdopt`).
+                    // The owner may have been deleted or recreated, which only a live read shows
+                    // (`canAdopt`).
                     let may = match may_adopt {
                         Some(may) => may,
                         None => self.may_adopt(owner).await?,
@@ -104,10 +101,7 @@ impl RefManager {
         first_error.map_or(Ok(claimed), Err)
     }
 
-    /// Gives the pods among the candidates that are active and belong to an owner.
-    ///
-    /// # Errors
-    /// As [`Self::claim`].
+    /// Like [`Self::claim`], for the active pods among the candidates.
     pub async fn claim_active_pods(
         &self,
         mut candidates: Vec<Value>,
@@ -130,7 +124,7 @@ impl RefManager {
         self.patch(object, change, owner).await
     }
 
-    /// Changes the metadata of an object, if it still has the uid that we know.
+    /// Patches an object's metadata with a precondition on its UID.
     async fn patch(&self, object: &Value, change: Value, owner: &Value) -> Result<(), ApiError> {
         let patch = value!({"metadata": change.with(&["uid"], object.uid())});
         let patched =
@@ -152,14 +146,14 @@ impl RefManager {
             change.set(&["finalizers"], without(&metadata["finalizers"], |present| *present == finalizer));
         }
         match self.patch(object, change, owner).await {
-            // Gone, or somebody else's already: nothing is left to release.
+            // Deleted, or already owned by another controller: nothing to release.
             Err(error) if error.is_not_found() || error.is_invalid() => Ok(()),
             other => other,
         }
     }
 }
 
-/// Gives a list without some of its items, null when nothing is left, as a merge patch wants it.
+/// Returns a list without some items, or null if it becomes empty, as a merge patch requires.
 fn without(list: &Value, is_dropped: impl Fn(&Value) -> bool) -> Value {
     let kept: Vec<Value> = list.items().iter().filter(|item| !is_dropped(item)).cloned().collect();
     if kept.is_empty() { Value::Null } else { kept.into() }

@@ -1,8 +1,8 @@
-//! The ReplicaSet controller (`pkg/controller/replicaset/replica_set.go`), and that of ReplicationControllers, which is the same
-//! with another kind (`pkg/controller/replication/replication_controller.go`).
+//! The ReplicaSet controller (`pkg/controller/replicaset/replica_set.go`), which also handles
+//! ReplicationControllers (`pkg/controller/replication/replication_controller.go`).
 //!
-//! Its hole is kept as it is upstream: an expectation older than five minutes counts as met, so a pod informer that
-//! stands still makes it create again and again (kubernetes#129795), unless KEP-5647's gate holds it back.
+//! It keeps an upstream weakness: expectations expire after five minutes, so a stalled pod informer causes
+//! repeated creates (kubernetes#129795) unless the KEP-5647 gate prevents it.
 
 mod rank;
 mod status;
@@ -21,7 +21,7 @@ use std::cmp::Ordering;
 use std::rc::Rc;
 use std::sync::LazyLock;
 
-/// Why a sync did not succeed; the key comes back after its back-off.
+/// Why a sync failed. The key is requeued with backoff.
 #[derive(Debug, thiserror::Error)]
 enum SyncError {
     #[error(transparent)]
@@ -32,7 +32,7 @@ enum SyncError {
     Selector(#[from] object::SelectorError),
 }
 
-/// A kind whose objects keep a number of pods.
+/// ReplicaSet or ReplicationController.
 struct Kind {
     name: &'static str,
     resource: &'static LazyLock<GroupVersionResource>,
@@ -108,7 +108,7 @@ impl ReplicaSetController {
     fn replicaset_changed(&self, notification: &Notification) {
         match notification {
             Notification::Update(old, new) if old.uid() != new.uid() => {
-                // Another object of the same name: what was expected of the old one must not hold back the new
+                // Recreated under the same name: the old object's expectations must not block the new one
                 // (kubernetes#69376).
                 self.replicaset_deleted(old);
                 self.queue.add(ObjectKey::of(new));
@@ -131,7 +131,7 @@ impl ReplicaSetController {
 
     fn pod_changed(&self, notification: &Notification) {
         match notification {
-            // After a restart a pod may first be seen when it is already being deleted.
+            // After a restart, a pod may already be terminating when it is first observed.
             Notification::Add(pod) if pod.is_deleting() => self.pod_deleted(pod),
             Notification::Add(pod) => match self.owner_key(pod) {
                 Some(key) => {
@@ -169,7 +169,7 @@ impl ReplicaSetController {
                 let wait_s =
                     self.replicasets.get_key(&key).map_or(0, |rs| rs["spec"]["minReadySeconds"].int());
                 if became_ready && wait_s > 0 {
-                    // One second more, because the times that are compared have no fractions.
+                    // One extra second, because the compared timestamps have no fractions.
                     self.queue.add_after(key, std::time::Duration::from_secs(wait_s.unsigned_abs() + 1));
                 }
             }
@@ -259,14 +259,14 @@ impl ReplicaSetController {
         let pod = pod_from_template(&rs["spec"]["template"], rs);
         let (successes, error) = slow_start(count, |_| async {
             match self.control.create(&pod, rs).await {
-                // Nothing can be created in a namespace that is going away, and nothing is missing.
+                // A terminating namespace rejects creates; that is not an error.
                 Err(error) if error.is_namespace_terminating() => Ok(()),
                 Err(error) if error.code() == 504 && self.context.has_bug("k8s-67662") => Ok(()),
                 other => other.map(|_| ()),
             }
         })
         .await;
-        // What was not tried, or failed, will not be seen either.
+        // Skipped and failed creates will never be observed.
         for _ in successes..count {
             self.expectations.creation_observed(key);
         }
@@ -288,7 +288,7 @@ impl ReplicaSetController {
         let mut first_error = None;
         for (pod, result) in doomed.iter().zip(results) {
             if let Err(error) = result {
-                // A delete that failed will not be seen; one of a pod that is gone is no failure.
+                // A failed delete will never be observed. NotFound is not a failure.
                 self.expectations.named_deletion_observed(key, &pod.full_name());
                 if !error.is_not_found() {
                     first_error.get_or_insert(error);
@@ -298,7 +298,7 @@ impl ReplicaSetController {
         first_error.map_or(Ok(()), |error| Err(status::Failure { creating: false, error }))
     }
 
-    /// Gives the pods of all ReplicaSets that share this one's owner: they count when nodes are compared.
+    /// Returns the pods of all ReplicaSets with the same owner, which count when ranking pods by node.
     fn related_pods(&self, rs: &Value) -> Vec<Value> {
         let Some(owner) = rs.controller_of() else { return self.pods.controlled_by(rs.uid()) };
         let siblings = self.replicasets.controlled_by(owner.uid);

@@ -1,9 +1,8 @@
-//! The resource quota controller (`pkg/controller/resourcequota`): what the quotas of a namespace limit, and what of it
-//! is used.
+//! The ResourceQuota controller (`pkg/controller/resourcequota`).
 //!
-//! The API server charges new objects to a quota's status. This controller says what is limited, computes what is used
-//! from what its informers show, and does so again when something goes: if they are old, so is the usage, and more is
-//! admitted than the quota allows.
+//! Admission adds new objects to a quota's status. This controller publishes the hard limits and recomputes
+//! usage from its informers when objects are deleted. If the informers are stale, so is the usage, and more
+//! is admitted than the quota allows.
 
 mod usage;
 
@@ -19,7 +18,7 @@ use sim::sync::{Receiver, UnboundedSender, unbounded};
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-/// Something went, or became less: quotas of this namespace that count this resource are computed anew.
+/// A request to recompute the quotas of a namespace that count a resource, because usage may have dropped.
 struct Replenishment {
     resource: GroupResource,
     namespace: Text,
@@ -31,11 +30,10 @@ struct QuotaController {
     quotas: Lister,
     monitors: BTreeMap<GroupResource, Lister>,
     queue: Rc<WorkQueue<ObjectKey>>,
-    /// Quotas that say nothing yet come first: as long as they do, nothing is admitted.
+    /// Quotas without a status come first, because they block admission.
     priority_queue: Rc<WorkQueue<ObjectKey>>,
 }
 
-/// Runs the controller.
 pub(super) async fn run(context: ControllerContext) {
     let ctx = context.sim().clone();
     context.informers_started().await;
@@ -64,7 +62,7 @@ pub(super) async fn run(context: ControllerContext) {
     }
 }
 
-/// Watches all that can be counted (`GetQuotableResources`, `DefaultIgnoredResources`).
+/// Watches all resources that a quota can count (`GetQuotableResources`, `DefaultIgnoredResources`).
 fn watch_quotable(
     context: &ControllerContext,
     changes: &UnboundedSender<Replenishment>,
@@ -99,7 +97,7 @@ impl QuotaController {
     fn quota_changed(&self, notification: &Notification) {
         match notification {
             Notification::Add(quota) => self.add(quota),
-            // The status is written by this controller and by admission, and is no reason to compute it.
+            // This controller and admission write the status; that is no reason to recompute it.
             Notification::Update(old, new) if is_same(&old["spec"]["hard"], &new["spec"]["hard"]) => {}
             Notification::Update(_, quota) => self.add(quota),
             Notification::Delete(quota) => self.queue.add(ObjectKey::of(quota)),
@@ -128,7 +126,7 @@ impl QuotaController {
         }
     }
 
-    /// Says what a quota limits and what of it is used, if that differs from what its status says.
+    /// Updates `status.hard` and `status.used` if they changed.
     async fn sync(&self, key: ObjectKey) -> Result<(), ApiError> {
         let Some(quota) = self.quotas.get_key(&key) else { return Ok(()) };
         let (hard, status) = (&quota["spec"]["hard"], &quota["status"]);
@@ -152,7 +150,7 @@ impl QuotaController {
     }
 }
 
-/// Tells whether two maps hold the same amounts, however they are written.
+/// Returns whether two maps contain equal quantities, regardless of notation.
 fn is_same(one: &Value, other: &Value) -> bool {
     amounts(one) == amounts(other)
 }

@@ -1,23 +1,24 @@
-//! ControllerRevisions: what a StatefulSet's or DaemonSet's template was (`pkg/controller/history/controller_history.go`).
+//! ControllerRevisions: past templates of a StatefulSet or DaemonSet
+//! (`pkg/controller/history/controller_history.go`).
 
 use crate::kinds::REVISIONS;
 use crate::machinery::{ApiError, Client, DeleteOptions};
 use object::{ObjectExt, Value, value};
 
-/// Gives what a revision keeps of its owner: a patch that puts the template back.
+/// Returns a revision's data: a patch that restores the owner's template.
 pub(super) fn data_of(owner: &Value) -> Value {
     value!({"spec": {"template": owner["spec"]["template"].clone().with(&["$patch"], "replace")}})
 }
 
-/// Gives an owner with the template that a revision kept.
+/// Returns an owner with the template of a revision.
 pub(super) fn restored(owner: &Value, revision: &Value) -> Value {
     let mut template = revision["data"]["spec"]["template"].clone();
     template.remove(&["$patch"]);
     owner.clone().with(&["spec", "template"], template)
 }
 
-/// Tells whether two revisions keep the same. Releases before 1.34 wrote fields that are not set as null, later ones leave
-/// them out (kubernetes#134773).
+/// Returns whether two revisions have the same data. Versions before 1.34 wrote unset fields as null; later
+/// ones omit them (kubernetes#134773).
 pub(super) fn is_same(a: &Value, b: &Value) -> bool {
     a == b || without_nulls(a) == without_nulls(b)
 }
@@ -33,7 +34,7 @@ fn without_nulls(value: &Value) -> Value {
     }
 }
 
-/// Gives the number of a revision.
+/// Returns the number of a revision.
 pub(super) fn number_of(revision: &Value) -> i64 {
     revision["revision"].int()
 }
@@ -49,7 +50,7 @@ pub(super) fn sort(revisions: &mut [Value]) {
     });
 }
 
-/// Gives a revision another number, once.
+/// Sets a revision's number, without retrying.
 pub(super) async fn renumber(client: &Client, revision: &Value, number: i64) -> Result<Value, ApiError> {
     if number_of(revision) == number {
         return Ok(revision.clone());

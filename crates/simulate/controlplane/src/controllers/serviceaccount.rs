@@ -1,8 +1,9 @@
-//! What every namespace gets: the service account `default`, and the certificate by which its pods know the API server
+//! Keeps the `default` ServiceAccount and the root CA ConfigMap in every namespace
 //! (`pkg/controller/serviceaccount/serviceaccounts_controller.go` and
 //! `pkg/controller/certificates/rootcacertpublisher/publisher.go`).
 //!
-//! Both controllers do the same with another object: a namespace that lacks it gets it, also when somebody deletes it.
+//! Both controllers work the same way: they create their object wherever it is missing, including after a
+//! deletion.
 
 use super::ControllerContext;
 use super::start::Start;
@@ -33,7 +34,7 @@ pub(super) async fn run(context: ControllerContext) {
     keep(&context, "service-account-controller", &SERVICEACCOUNTS, account).await;
 }
 
-/// Runs the publisher of the root certificate; without one there is nothing to publish.
+/// Runs the root CA publisher, which does nothing without a certificate.
 pub(super) async fn run_root_ca(context: ControllerContext) {
     let Some(certificate) = context.root_ca.clone() else { return };
     let description = "Contains a CA bundle that can be used to verify the kube-apiserver when using internal endpoints \

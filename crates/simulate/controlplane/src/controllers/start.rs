@@ -1,4 +1,4 @@
-//! How a controller starts: it hears of changes, waits until its caches are filled, and works on what its queues hold.
+//! The common startup of a controller: register event handlers, wait for caches to sync, and start workers.
 
 use crate::machinery::{Lister, Notification, WorkQueue, run_workers};
 use sim::Ctx;
@@ -12,19 +12,18 @@ pub(super) struct Start<'a, C> {
 }
 
 impl<'a, C: 'static> Start<'a, C> {
-    /// Begins with a controller that is made.
     pub(super) fn of(ctx: &'a Ctx, controller: &'a Rc<C>) -> Self {
         Self { ctx, controller }
     }
 
-    /// Has it hear of each change that a lister is told.
+    /// Registers an event handler on a lister.
     pub(super) fn hears(self, lister: &Lister, handle: impl Fn(&C, &Notification) + 'static) -> Self {
         let controller = self.controller.clone();
         lister.informer().handle(move |notification| handle(&controller, notification));
         self
     }
 
-    /// Waits until listers show all that there is.
+    /// Waits until the listers have synced.
     pub(super) async fn once_filled(self, listers: impl IntoIterator<Item = &Lister>) -> Self {
         for lister in listers {
             lister.informer().wait_for_sync().await;
@@ -32,7 +31,7 @@ impl<'a, C: 'static> Start<'a, C> {
         self
     }
 
-    /// Has so many workers sync what a queue holds.
+    /// Starts workers that process a queue.
     pub(super) fn works<K, E>(
         self,
         queue: &Rc<WorkQueue<K>>,
@@ -51,7 +50,7 @@ impl<'a, C: 'static> Start<'a, C> {
         self
     }
 
-    /// Goes on as long as its process.
+    /// Runs until the process ends.
     pub(super) async fn for_ever(self) {
         std::future::pending::<()>().await;
     }

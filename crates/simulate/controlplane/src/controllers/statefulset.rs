@@ -1,7 +1,7 @@
 //! The StatefulSet controller (`pkg/controller/statefulset`).
 //!
-//! It has no expectations: that a pod's name is fixed keeps it from making a pod twice, and KEP-5647's gate keeps it
-//! from acting on what it wrote itself before it sees it.
+//! It has no expectations. Fixed pod names prevent duplicates, and the KEP-5647 gate keeps it from acting
+//! before its cache shows its own writes.
 
 mod claims;
 mod history;
@@ -23,11 +23,11 @@ use status::Status;
 use std::rc::Rc;
 use std::time::Duration;
 
-/// How often a status is written while the set changes under our hands, and the pause (client-go `util/retry`).
+/// The attempts and the delay for a status update on conflicts (client-go `util/retry`).
 const STATUS_TRIES: u32 = 5;
 const STATUS_PAUSE: Duration = Duration::from_millis(10);
 
-/// Why a sync did not succeed; the key comes back after its back-off.
+/// Why a sync failed. The key is requeued with backoff.
 #[derive(Debug, thiserror::Error)]
 enum SyncError {
     #[error(transparent)]
@@ -51,7 +51,6 @@ struct StatefulSetController {
     consistency: Rc<ConsistencyStore>,
 }
 
-/// Runs the controller.
 pub(super) async fn run(context: ControllerContext) {
     let ctx = context.sim().clone();
     let client = context.client("statefulset-controller");
@@ -143,7 +142,7 @@ impl StatefulSetController {
             self.consistency.clear(&key, "");
             return Ok(());
         };
-        // Trying again would not mend a selector.
+        // A retry cannot fix an invalid selector.
         let Ok(selector) = Selector::from_label_selector(&set["spec"]["selector"]) else { return Ok(()) };
         self.adopt_revisions(&set, &selector).await?;
         let candidates = self.pods.owned_or_orphaned(&set);
@@ -160,7 +159,7 @@ impl StatefulSetController {
         Ok(())
     }
 
-    /// Does one step and shows it in the status; whatever happens, old revisions are removed.
+    /// Performs one step and updates the status. Old revisions are truncated even if that fails.
     async fn update(
         &self,
         set: &Value,

@@ -1,4 +1,4 @@
-//! The TTL-after-finished controller: a Job that has ended goes when its time is over
+//! The TTL-after-finished controller: deletes a finished Job when its TTL expires
 //! (`pkg/controller/ttlafterfinished/ttlafterfinished_controller.go`).
 
 use super::ControllerContext;
@@ -10,7 +10,7 @@ use object::{ObjectExt, Time, Value};
 use std::rc::Rc;
 use std::time::Duration;
 
-/// Why a Job could not be dealt with.
+/// Why a Job could not be processed.
 #[derive(Debug, thiserror::Error)]
 enum TtlError {
     #[error(transparent)]
@@ -26,7 +26,6 @@ struct TtlController {
     queue: Rc<WorkQueue<ObjectKey>>,
 }
 
-/// Runs the controller.
 pub(super) async fn run(context: ControllerContext) {
     let ctx = context.sim().clone();
     let controller = Rc::new(TtlController {
@@ -49,14 +48,14 @@ pub(super) async fn run(context: ControllerContext) {
         .await;
 }
 
-/// Gives the condition by which a Job has ended.
+/// Returns a Job's terminal condition.
 fn finish_of(job: &Value) -> Option<&Value> {
     let conditions = job.conditions().iter();
     let mut ended = conditions.filter(|c| c["type"] == "Complete" || c["type"] == "Failed");
     ended.find(|condition| condition["status"] == "True")
 }
 
-/// Tells whether a Job is to go some time: it has ended, has a time to live, and is not going already.
+/// Returns whether a Job is finished, has a TTL, and is not already being deleted.
 fn needs_cleanup(job: &Value) -> bool {
     !job.is_deleting()
         && job["spec"]["ttlSecondsAfterFinished"].as_i64().is_some()
@@ -69,7 +68,7 @@ impl TtlController {
         if !self.is_expired(&job)? {
             return Ok(());
         }
-        // What the cache shows may be old: the time to live may have been made longer.
+        // The cache may be stale: the TTL may have been extended.
         let fresh = match self.client.get(&JOBS, &key.namespace, &key.name).await {
             Err(error) if error.is_not_found() => return Ok(()),
             other => other?,
@@ -86,7 +85,7 @@ impl TtlController {
         Ok(())
     }
 
-    /// Tells whether a Job's time is over; one whose time will come is looked at again then.
+    /// Returns whether a Job's TTL has expired. If not, requeues it for that time.
     fn is_expired(&self, job: &Value) -> Result<bool, TtlError> {
         if !needs_cleanup(job) {
             return Ok(false);

@@ -1,4 +1,5 @@
-//! The agents: processes that watch, and program what they see no more often than their real models do.
+//! Data plane agents: processes that watch objects and program them at the sync rate of their real
+//! counterparts.
 
 use super::table::Table;
 use crate::constants::{
@@ -14,19 +15,19 @@ use sim::sync::Notify;
 use std::rc::Rc;
 use std::time::Duration;
 
-/// What an agent is.
+/// The kind of an agent.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Role {
     /// Serves Ingresses.
     Ingress(usize),
     /// Programs Services on a node.
     Proxy(Text),
-    /// Answers names.
+    /// Serves cluster DNS.
     Dns(usize),
 }
 
 impl Role {
-    /// Gives the name of the agent's process.
+    /// Returns the name of the agent's process.
     pub(crate) fn process(&self) -> String {
         match self {
             Self::Ingress(number) => format!("ingress-controller-{number}"),
@@ -35,12 +36,12 @@ impl Role {
         }
     }
 
-    /// Gives the least time between two rounds of programming.
+    /// Returns the minimum interval between two syncs.
     fn period(&self) -> Duration {
         match self {
             Self::Ingress(_) => INGRESS_SYNC_PERIOD,
             Self::Proxy(_) => PROXY_SYNC_PERIOD,
-            // Names are answered from the caches themselves; what clients keep of them is theirs.
+            // DNS is served directly from the caches; client-side caching is not simulated.
             Self::Dns(_) => Duration::ZERO,
         }
     }
@@ -94,7 +95,7 @@ pub(crate) async fn run(ctx: Ctx, world: Rc<World>, transport: Rc<Transport>, ro
     loop {
         let began = ctx.now();
         let table = listers.table();
-        // Writing rules, or reloading, takes a moment in which the old ones still hold.
+        // The old rules stay in effect while new ones are written or reloaded.
         ctx.sleep(ctx.choose_duration("program", &process, DATA_PLANE_PROGRAM_MIN, DATA_PLANE_PROGRAM_MAX))
             .await;
         world.data_plane.borrow_mut().tables.insert(process.as_str().into(), table);

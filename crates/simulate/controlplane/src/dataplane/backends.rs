@@ -7,16 +7,16 @@ use imbl::OrdMap;
 use object::{ObjectExt, Value, value};
 use store::Snapshot;
 
-/// Who may be given connections.
+/// Which endpoints may receive connections.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Fallback {
     /// Ready endpoints only, as Ingress controllers do.
     None,
-    /// If none is ready, those that still serve while they end (KEP-1669), as node proxies do.
+    /// If none is ready, terminating endpoints that are still serving (KEP-1669), as kube-proxy does.
     Terminating,
 }
 
-/// Finds the port of a Service that is asked for by number or name.
+/// Finds a Service port by number or name.
 pub(super) fn port<'a>(service: &'a Value, wanted: &Value) -> Option<&'a Value> {
     service["spec"]["ports"].items().iter().find(|port| match wanted["name"].as_str() {
         Some(name) => port["name"] == name,
@@ -24,12 +24,13 @@ pub(super) fn port<'a>(service: &'a Value, wanted: &Value) -> Option<&'a Value> 
     })
 }
 
-/// Writes a backend's port as people do.
+/// Formats a backend's port for messages.
 pub(super) fn port_text(wanted: &Value) -> String {
     wanted["name"].as_str().map_or_else(|| wanted["number"].int().to_string(), str::to_owned)
 }
 
-/// Gives the endpoints that a node proxy would choose from for a Service's port, if it had programmed this state.
+/// Returns the endpoints that a node proxy would choose from for a Service's port, if it had programmed this
+/// state.
 pub(crate) fn of_service(
     state: &Snapshot,
     (namespace, name): (&str, &str),
@@ -51,7 +52,7 @@ fn keyed<'a>(objects: impl IntoIterator<Item = &'a Value>) -> OrdMap<ObjectKey, 
     objects.into_iter().map(|object| (key(object), object.clone())).collect()
 }
 
-/// Gives the endpoints behind a port, or the last hop with the reason why there is none.
+/// Returns the endpoints behind a port, or the last hop with the reason why there is none.
 pub(super) fn behind(
     table: &Table,
     service: &Value,
@@ -67,7 +68,7 @@ pub(super) fn behind(
         for endpoint in slice["endpoints"].items() {
             known += 1;
             let conditions = &endpoint["conditions"];
-            // What a condition does not say counts as ready (`discovery/v1.EndpointConditions`).
+            // An unset condition counts as ready (`discovery/v1.EndpointConditions`).
             let is_ready = conditions["ready"] != false;
             let Some(number) = number else {
                 elsewhere += usize::from(is_ready);

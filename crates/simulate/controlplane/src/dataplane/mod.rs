@@ -1,12 +1,12 @@
-//! The data plane: what stands between a request and a container.
+//! The data plane: everything between a request and a container.
 //!
-//! Ingress controllers, node proxies and the cluster's DNS learn of Ingresses, Services and EndpointSlices by watches
-//! of their own and program them with a lag of their own. A request meets what was programmed, not what etcd holds, and
-//! in the end a container, which answers or does not: that only the kubelets know. So one can ask, at any moment, what
-//! a request would be answered and why: [`Cluster::get`](crate::Cluster::get),
-//! [`Cluster::connect`](crate::Cluster::connect), [`Cluster::resolve`](crate::Cluster::resolve).
+//! Ingress controllers, node proxies and cluster DNS each watch Ingresses, Services and EndpointSlices, and
+//! program them with their own lag. A request is routed by the programmed state, not by etcd, and ends at a
+//! container whose state only its kubelet knows. [`Cluster::get`](crate::Cluster::get),
+//! [`Cluster::connect`](crate::Cluster::connect) and [`Cluster::resolve`](crate::Cluster::resolve) report at
+//! any time how a request would end, and why.
 //!
-//! It must never look into etcd: what it knows arrived in a message, or lies on a node.
+//! It must never read etcd: all it knows arrived in a message or is local to a node.
 
 mod agent;
 mod backends;
@@ -29,7 +29,7 @@ use object::Text;
 use std::collections::BTreeMap;
 use table::Table;
 
-/// Which parts of the data plane a cluster has; none of them unless asked for, for most questions need none.
+/// Which data plane components run. None do by default, because most scenarios need none.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct DataPlaneConfig {
     /// Ingress controllers behind one load balancer.
@@ -41,16 +41,15 @@ pub struct DataPlaneConfig {
 }
 
 impl DataPlaneConfig {
-    /// Gives one Ingress controller, a proxy on each node and one DNS server.
+    /// Returns one Ingress controller, a proxy on each node and one DNS server.
     pub fn whole() -> Self {
         Self { ingress_controllers: 1, node_proxies: true, dns_servers: 1 }
     }
 }
 
-/// What is programmed and what listens: the part of the world that requests meet.
+/// The programmed state of all agents, and the listening containers.
 #[derive(Default)]
 pub struct DataPlane {
-    /// What containers listen on.
     pub sockets: Sockets,
     /// What each agent programmed last, by the name of its process.
     tables: BTreeMap<Text, Table>,

@@ -1,4 +1,4 @@
-//! The questions that can be asked of a cluster at any moment, without disturbing it.
+//! Data plane queries, which can be made at any time without affecting the run.
 
 use super::agent::Role;
 use super::backends::{Fallback, behind, port, port_text};
@@ -11,9 +11,9 @@ use crate::machinery::ObjectKey;
 use object::{ObjectExt, Value, value};
 
 impl Cluster {
-    /// Tells what `GET https://HOST/PATH` from outside would be answered now, and why.
+    /// Returns the response that an external `GET https://HOST/PATH` would get now, and why.
     ///
-    /// An Ingress controller tries another endpoint when one fails, so one that answers is enough.
+    /// An Ingress controller retries with another endpoint, so one working endpoint is enough.
     pub fn get(&self, host: &str, path: &str) -> Answer {
         let Some(table) = self.table(Role::Ingress) else {
             return Answer::new(Status::Refused, vec![no_agent("an Ingress controller")]);
@@ -42,27 +42,27 @@ impl Cluster {
         Answer { status, certificate, ..answer }
     }
 
-    /// Tells what a connection from a pod on a node to a Service's port would meet now, and why.
+    /// Returns how a connection from a pod on a node to a Service port would end now, and why.
     ///
-    /// A node's proxy draws one endpoint and does not try again: where only some of them answer, so do only as many of
-    /// the connections as [`Answer::answering`] says.
+    /// A node proxy picks one endpoint and does not retry. If only some endpoints work, [`Answer::answering`]
+    /// gives the share of connections that succeed.
     pub fn connect(&self, node: &str, namespace: &str, service: &str, number: i64) -> Answer {
         let Some(table) = self.table(|_| Role::Proxy(node.into())) else {
             return Answer::new(Status::TimedOut, vec![no_agent(&format!("a proxy on node {node}"))]);
         };
         let wanted = value!({"number": number});
         let answer = self.pass_on(&table, namespace, service, &wanted, Fallback::Terminating, Vec::new());
-        // A proxy rejects what it has no endpoint for.
+        // A proxy rejects connections to a Service without endpoints.
         let status = if answer.status == Status::NoEndpoint { Status::Refused } else { answer.status };
         Answer { status, ..answer }
     }
 
-    /// Tells what the cluster's DNS would answer now for a full name, such as `web.shop.svc.cluster.local`.
+    /// Resolves a fully qualified name, such as `web.shop.svc.cluster.local`, as cluster DNS would now.
     pub fn resolve(&self, name: &str) -> Option<Resolution> {
         self.table(Role::Dns).map(|table| resolve(&table, name))
     }
 
-    /// Gives what the first agent of a role that runs has programmed.
+    /// Returns the programmed state of the first running agent of a role.
     fn table(&self, role: impl Fn(usize) -> Role) -> Option<Table> {
         let plane = self.world.data_plane.borrow();
         let control = self.sim.control();
@@ -123,7 +123,7 @@ fn no_agent(what: &str) -> Hop {
     Hop::new("DataPlane", "", "", format!("{what} does not run"))
 }
 
-/// Says why a host is shown the controller's own certificate instead of the one its Ingress names.
+/// Explains why a host gets the controller's default certificate instead of the one that its Ingress names.
 fn certificate(table: &Table, ingress: &Value, host: &str) -> Option<String> {
     let of_host = |tls: &&Value| {
         let hosts = tls["hosts"].items();

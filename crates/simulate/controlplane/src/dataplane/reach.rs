@@ -1,4 +1,4 @@
-//! Whether a connection to an address comes about.
+//! Decides whether a connection to an address succeeds.
 
 use super::DataPlane;
 use super::response::Reach;
@@ -6,12 +6,12 @@ use super::sockets::Socket;
 use sim::{Control, Instant, ProcessId};
 
 impl DataPlane {
-    /// Gives the process that stands for the machine on which an address is; none if no pod has it.
+    /// Returns the process that represents the node of a pod address; `None` if no pod has it.
     pub(crate) fn machine(&self, control: &Control, address: &str) -> Option<ProcessId> {
         control.find(&format!("kubelet-{}", self.sockets.get(address)?.node))
     }
 
-    /// Tells what a connection to an address meets, as far as machine and containers decide it.
+    /// Returns the outcome of a connection to an address, as far as the node and the containers determine it.
     pub(crate) fn reach(&self, control: &Control, address: &str, port: i64) -> Reach {
         let Some(socket) = self.sockets.get(address) else {
             return Reach::Silent("no pod has this address".to_owned());

@@ -3,12 +3,12 @@
 use super::table::Table;
 use object::Value;
 
-/// What a name leads to.
+/// The result of a DNS lookup.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Resolution {
     /// The addresses, in order.
     pub addresses: Vec<String>,
-    /// Another name, which is to be asked for instead.
+    /// The CNAME target, if any.
     pub alias: Option<String>,
     /// Whether the name exists; one that does may have no address.
     pub exists: bool,
@@ -44,7 +44,7 @@ fn of_service(table: &Table, namespace: &str, name: &str) -> Resolution {
     Resolution { addresses, alias: None, exists }
 }
 
-/// A pod of a headless Service, by its host name.
+/// Resolves a pod of a headless Service by its hostname.
 fn of_host(table: &Table, namespace: &str, service: &str, host: &str) -> Resolution {
     let headless = table.service(namespace, service).filter(|s| s["spec"]["clusterIP"] == "None");
     let Some(service) = headless else { return Resolution::default() };

@@ -1,4 +1,4 @@
-//! What a request met.
+//! The result of a data plane query.
 
 use crate::machinery::ObjectKey;
 use object::{ObjectExt, Text, Value};
@@ -7,26 +7,26 @@ use std::fmt;
 /// How a request ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Status {
-    /// A container answers: 200, or the connection stands.
+    /// A container responds: 200, or the connection is established.
     Answered,
     /// No rule of any Ingress matches: 404.
     NoRule,
-    /// There is nobody to pass it on to: 503.
+    /// There is no endpoint: 503.
     NoEndpoint,
-    /// Whoever it was passed on to refused: 502.
+    /// The endpoint refused the connection: 502.
     BadGateway,
-    /// Whoever it was passed on to is silent: 504.
+    /// The endpoint timed out: 504.
     GatewayTimeout,
     /// The connection is refused.
     Refused,
-    /// Nobody answers.
+    /// The connection times out.
     TimedOut,
-    /// It leaves the cluster, where nothing is known.
+    /// The request leaves the cluster, so its outcome is unknown.
     Outside,
 }
 
 impl Status {
-    /// Gives the HTTP status; none where there is no HTTP answer, or none that is known.
+    /// Returns the HTTP status code; `None` if there is no known HTTP response.
     pub fn code(self) -> Option<u16> {
         match self {
             Self::Answered => Some(200),
@@ -50,14 +50,12 @@ impl fmt::Display for Status {
     }
 }
 
-/// One object on a request's way, and what it did with it.
+/// One object on a request's path, and its routing decision.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Hop {
-    /// The object's kind.
     pub kind: Text,
-    /// The object.
     pub object: ObjectKey,
-    /// What it said, as in `shop.example.com/checkout → Service checkout:http`.
+    /// The decision, such as `shop.example.com/checkout → Service checkout:http`.
     pub said: String,
 }
 
@@ -77,38 +75,37 @@ impl fmt::Display for Hop {
     }
 }
 
-/// Whether a connection to an endpoint comes about.
+/// The outcome of a connection to an endpoint.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Reach {
     /// A container accepts it.
     Answers,
-    /// The machine is there and refuses, for this reason.
+    /// The node is up and refuses the connection, for this reason.
     Refuses(String),
-    /// Nothing comes back, for this reason.
+    /// The connection times out, for this reason.
     Silent(String),
 }
 
-/// One endpoint that the request may be passed on to.
+/// An endpoint that the request may be forwarded to.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Backend {
     /// The pod, empty if the endpoint names none.
     pub pod: ObjectKey,
     /// Address and port.
     pub address: String,
-    /// What a connection meets.
+    /// The outcome of connecting to it.
     pub reach: Reach,
 }
 
-/// What a request met, and why.
+/// The outcome of a request, and the path that led to it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Answer {
-    /// How it ends.
     pub status: Status,
-    /// The objects on its way, from the outermost to the last that was reached.
+    /// The objects on its path, from the outermost to the last one reached.
     pub chain: Vec<Hop>,
-    /// The endpoints that it may have been passed on to.
+    /// The endpoints that it may have been forwarded to.
     pub backends: Vec<Backend>,
-    /// Why no certificate of the host's own is shown, where its Ingress asks for one.
+    /// Why the certificate that the Ingress names is not served, if it is not.
     pub certificate: Option<String>,
 }
 
@@ -117,12 +114,12 @@ impl Answer {
         Self { status, chain, backends: Vec::new(), certificate: None }
     }
 
-    /// Counts the endpoints that answer.
+    /// Counts the endpoints that accept connections.
     pub fn answering(&self) -> usize {
         self.backends.iter().filter(|backend| backend.reach == Reach::Answers).count()
     }
 
-    /// Says in one line where the request came to its end.
+    /// Describes in one line where the request ended.
     pub fn why(&self) -> String {
         let last = self.chain.last().map_or_else(|| "nothing is there".to_owned(), ToString::to_string);
         let broken = self.backends.iter().find_map(|backend| match &backend.reach {

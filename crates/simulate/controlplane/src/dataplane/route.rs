@@ -1,8 +1,8 @@
-//! Which rule of which Ingress a request falls under (`networking/v1.IngressSpec`).
+//! Matches a request with an Ingress rule (`networking/v1.IngressSpec`).
 
 use object::Value;
 
-/// The rule that a request falls under.
+/// The rule that matches a request.
 pub(super) struct Match<'a> {
     pub(super) ingress: &'a Value,
     pub(super) backend: &'a Value,
@@ -10,7 +10,7 @@ pub(super) struct Match<'a> {
     pub(super) rule: String,
 }
 
-/// How well a rule fits; the greatest is taken. Hosts count before paths, then length, then exactness.
+/// How well a rule matches; the greatest wins. The host counts first, then the path length, then exactness.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Rank {
     host: u8,
@@ -18,7 +18,7 @@ struct Rank {
     is_exact: bool,
 }
 
-/// Finds the rule for a host and path; of rules that fit equally well, that of the older Ingress.
+/// Finds the rule for a host and path. On a tie, the older Ingress wins.
 pub(super) fn find<'a>(
     ingresses: impl Iterator<Item = &'a Value>,
     host: &str,
@@ -44,7 +44,7 @@ pub(super) fn find<'a>(
                 let wanted = of_path["path"].as_str().unwrap_or("/");
                 let is_exact = of_path["pathType"] == "Exact";
                 if if is_exact { wanted == path } else { has_prefix(path, wanted) } {
-                    // Every fitting path counts before any default backend.
+                    // Any matching path takes precedence over a default backend.
                     let rank = Rank { host: fit, length: wanted.len() + 1, is_exact };
                     let shown = if of_rule.is_empty() { "*" } else { of_rule };
                     let rule = format!("{shown}{wanted}");
@@ -61,7 +61,7 @@ pub(super) fn find<'a>(
     best.map(|(.., found)| found)
 }
 
-/// Tells how well a rule's host fits: itself, a wildcard for one label, any.
+/// Ranks how a rule's host matches: exactly, by a one-label wildcard, or as a catch-all.
 fn host_fits(rule: &str, host: &str) -> Option<u8> {
     if rule.is_empty() {
         return Some(1);
@@ -74,7 +74,8 @@ fn host_fits(rule: &str, host: &str) -> Option<u8> {
     (!label.is_empty() && rest.eq_ignore_ascii_case(parent)).then_some(2)
 }
 
-/// Tells whether a path begins with another, element by element: `/foo` covers `/foo/bar` and not `/foobar`.
+/// Returns whether a path begins with another, element by element: `/foo` covers `/foo/bar` and not
+/// `/foobar`.
 fn has_prefix(path: &str, prefix: &str) -> bool {
     let prefix = prefix.trim_end_matches('/');
     path.strip_prefix(prefix).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))

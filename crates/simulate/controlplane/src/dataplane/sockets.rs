@@ -1,29 +1,27 @@
-//! What listens on the pods' addresses. Kubelets write it, for they start and stop the containers.
+//! The containers that listen on each pod address. Kubelets maintain this as they start and stop containers.
 
 use crate::machinery::ObjectKey;
 use object::Text;
 use sim::Instant;
 use std::collections::BTreeMap;
 
-/// One container that runs.
+/// A running container.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Listener {
-    /// The container's name.
     pub container: Text,
     /// The ports it declares; one that declares none is taken to listen on all.
     pub ports: Vec<i64>,
-    /// From when it answers; none if it never will.
+    /// When it starts to accept connections; `None` if it never does.
     pub from: Option<Instant>,
 }
 
-/// What is behind one address.
+/// The pod behind an address.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Socket {
-    /// The pod.
     pub pod: ObjectKey,
     /// The node the pod runs on.
     pub node: Text,
-    /// Its containers that run.
+    /// Its running containers.
     pub listeners: Vec<Listener>,
 }
 
@@ -32,7 +30,7 @@ pub struct Socket {
 pub struct Sockets(BTreeMap<Text, Socket>);
 
 impl Sockets {
-    /// Says what is behind an address from now on.
+    /// Sets the pod behind an address.
     pub fn put(&mut self, address: &str, socket: Socket) {
         match self.0.get_mut(address) {
             Some(known) if *known == socket => {}
@@ -43,14 +41,13 @@ impl Sockets {
         }
     }
 
-    /// Says that nothing is behind an address any more, unless another pod has it by now.
+    /// Removes the pod behind an address, unless another pod has the address by now.
     pub fn remove(&mut self, address: &str, pod: &ObjectKey) {
         if self.0.get(address).is_some_and(|socket| socket.pod == *pod) {
             self.0.remove(address);
         }
     }
 
-    /// Gives what is behind an address.
     pub fn get(&self, address: &str) -> Option<&Socket> {
         self.0.get(address)
     }

@@ -1,4 +1,4 @@
-//! What an agent of the data plane has programmed: the objects as its caches showed them at that moment.
+//! The state that a data plane agent has programmed: a snapshot of its caches at its last sync.
 
 use crate::machinery::ObjectKey;
 use imbl::OrdMap;
@@ -10,7 +10,7 @@ const SERVICE_LABEL: &str = "kubernetes.io/service-name";
 const CLASS_ANNOTATION: &str = "kubernetes.io/ingress.class";
 const DEFAULT_CLASS: &str = "ingressclass.kubernetes.io/is-default-class";
 
-/// The objects by which requests are answered. What a role does not watch stays empty.
+/// The objects used for routing. Resources that a role does not watch stay empty.
 #[derive(Clone, Default)]
 pub(super) struct Table {
     pub(super) services: Objects,
@@ -25,7 +25,7 @@ impl Table {
         self.services.get(&ObjectKey::new(namespace, name))
     }
 
-    /// Gives the slices of a Service.
+    /// Returns the slices of a Service.
     pub(super) fn slices_of(&self, service: &Value) -> impl Iterator<Item = &Value> {
         let (namespace, name) = (service.namespace().to_owned(), service.name().to_owned());
         self.slices
@@ -35,7 +35,7 @@ impl Table {
             .filter(move |slice| slice.label(SERVICE_LABEL) == Some(&name))
     }
 
-    /// Gives the Ingresses that a controller takes for its own: those of a class that exists.
+    /// Returns the Ingresses that a controller serves: those whose IngressClass exists.
     pub(super) fn served(&self) -> impl Iterator<Item = &Value> {
         self.ingresses.values().filter(|ingress| {
             let named = ingress["spec"]["ingressClassName"].as_str();

@@ -1,4 +1,4 @@
-//! One container: from waiting to running to its end, and again.
+//! The lifecycle of one container: waiting, running, terminated and restarted.
 
 use crate::behaviour::{Behaviour, Course, Usage};
 use crate::constants::{CONTAINER_BACKOFF_MAX, CONTAINER_BACKOFF_MIN, CONTAINER_BACKOFF_RESET};
@@ -7,19 +7,17 @@ use object::{Quantity, Text, Time, Value, sha256, value};
 use sim::{Ctx, Instant};
 use std::time::Duration;
 
-/// What a container is doing.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum State {
-    /// It is not started yet, or again.
+    /// Waiting for its first start or a restart.
     Waiting {
-        /// The reason that is shown.
+        /// The reason in the container status.
         reason: &'static str,
-        /// When it starts; none when it waits for something else.
+        /// When it starts; `None` when it waits for something else.
         due: Option<Instant>,
     },
-    /// It runs.
     Running {
-        /// Since when.
+        /// The start time.
         since: Time,
         /// The same on the monotonic clock.
         started: Instant,
@@ -28,9 +26,9 @@ pub(super) enum State {
         /// When its readiness probe first succeeds.
         ready_at: Option<Instant>,
     },
-    /// It ended for good.
+    /// Terminated and will not restart.
     Ended(Value),
-    /// It is as a dump showed it, and stays so until it starts again, if it waits for that.
+    /// Keeps the status from a dump, until its restart if one is pending.
     Frozen(Value, Option<Instant>),
 }
 
@@ -48,14 +46,14 @@ pub(super) struct Container {
     pub(super) image: Text,
     pub(super) spec: Value,
     pub(super) is_init: bool,
-    /// Whether it was added to a pod that ran, to look into it.
+    /// Whether it is an ephemeral debug container.
     pub(super) is_ephemeral: bool,
     pub(super) state: State,
     pub(super) last: Value,
     pub(super) restarts: i64,
-    /// What its runtime calls it, once it was started.
+    /// The container ID, once it has started.
     pub(super) id: Text,
-    /// Its status when this kubelet found it, if it did not make it.
+    /// Its status when this kubelet adopted it, if it did.
     pub(super) found: Value,
     usage: Usage,
     pause: Duration,
@@ -82,13 +80,13 @@ impl Container {
         }
     }
 
-    /// Makes one that is added to a pod that runs.
+    /// Creates an ephemeral container.
     pub(super) fn ephemeral(spec: &Value) -> Self {
         Self { is_ephemeral: true, ..Self::new(spec, false) }
     }
 
-    /// Takes over a container as a status shows it: what ran goes on running, what waited for its next start after a
-    /// crash goes on waiting, and everything else stays as it is. `policy` is the pod's for restarts.
+    /// Adopts a container from its status. A running one keeps running, one in CrashLoopBackOff keeps
+    /// waiting, and all others are frozen. `policy` is the pod's `restartPolicy`.
     pub(super) fn adopt(&mut self, status: &Value, (now, wall): (Instant, Time), policy: &str) {
         self.restarts = status["restartCount"].int();
         self.last = status["lastState"].clone();
@@ -104,7 +102,7 @@ impl Container {
                 self.state = State::Ended(terminated.clone());
                 return;
             }
-            // The kubelet had just seen the end.
+            // The kubelet had just observed the exit.
             self.restarts += 1;
             self.last = value!({"terminated": terminated});
             self.pause = back_off(self.restarts);
@@ -121,14 +119,14 @@ impl Container {
         }
     }
 
-    /// Tells whether it was about to run for the first time when it was found, and nothing unusual kept it from that.
+    /// Returns whether it was still being created, without any error, when it was adopted.
     pub(super) fn is_being_made(&self) -> bool {
         let state = &self.found["state"];
         let is_usual = matches!(state["waiting"]["reason"].str(), "ContainerCreating" | "PodInitializing");
         self.restarts == 0 && (self.is_init || state.is_empty() || is_usual)
     }
 
-    /// Tells whether it starts again after an end, by its pod's policy for restarts.
+    /// Returns whether the pod's `restartPolicy` restarts it after an exit.
     pub(super) fn starts_again(&self, policy: &str, code: i64) -> bool {
         match (self.is_init, self.is_sidecar()) {
             _ if self.is_ephemeral => false,
@@ -138,8 +136,8 @@ impl Container {
         }
     }
 
-    /// Goes on with a container that was taken over by a kubelet that starts again: what ran does what its program does,
-    /// and what waited, for its turn or for a back-off that nobody remembers, is started.
+    /// Resumes an adopted container after a kubelet restart. A running one follows its behaviour; one that
+    /// waited for its turn or for a now forgotten backoff is started.
     pub(super) fn resume(&mut self, ctx: &Ctx, entity: &str, behaviour: &Behaviour) {
         self.pause = Duration::ZERO;
         match self.state.clone() {
@@ -162,7 +160,7 @@ impl Container {
         }
     }
 
-    /// Tells whether a sidecar: an init container that goes on running.
+    /// Returns whether it is a sidecar: an init container that keeps running.
     pub(super) fn is_sidecar(&self) -> bool {
         self.is_init && self.spec["restartPolicy"] == "Always"
     }
@@ -211,7 +209,7 @@ impl Container {
         self.state = State::Running { since, started: now, end, ready_at };
     }
 
-    /// Ends it, and says whether and when it starts again.
+    /// Terminates it and schedules its restart, if any.
     pub(super) fn end(&mut self, ctx: &Ctx, end: End, restarts: bool, pause_max: Duration) {
         let State::Running { since, started, .. } = &self.state else { return };
         let now = ctx.now();
@@ -224,7 +222,7 @@ impl Container {
             self.state = State::Ended(terminated);
             return;
         }
-        // The first restart follows at once; each later one waits longer, until it ran well for a while.
+        // The first restart is immediate; later ones back off until it has run for a while.
         let pause = if ran >= CONTAINER_BACKOFF_RESET { Duration::ZERO } else { self.pause };
         self.pause = if pause.is_zero() { CONTAINER_BACKOFF_MIN } else { (pause * 2).min(pause_max) };
         self.last = value!({"terminated": terminated});
@@ -233,7 +231,7 @@ impl Container {
         self.state = State::Waiting { reason, due: Some(now + pause.min(pause_max)) };
     }
 
-    /// Gives what of its node it uses now.
+    /// Returns its current usage of a resource.
     pub(super) fn used(&self, of: impl Fn(&Usage) -> crate::behaviour::Use, now: Instant) -> i64 {
         match &self.state {
             State::Running { started, .. } => of(&self.usage).after(now.since(*started)),
@@ -241,7 +239,7 @@ impl Container {
         }
     }
 
-    /// Tells whether it counts as ready.
+    /// Returns whether it counts as ready.
     pub(super) fn is_ready(&self, now: Instant) -> bool {
         match &self.state {
             _ if self.is_ephemeral => false,
@@ -252,7 +250,7 @@ impl Container {
         }
     }
 
-    /// Gives what it can be connected to by; none unless it runs.
+    /// Returns its listening ports; `None` unless it is running.
     pub(super) fn listener(&self) -> Option<Listener> {
         if self.is_ephemeral {
             return None;
@@ -262,7 +260,7 @@ impl Container {
         Some(Listener { container: self.name.clone(), ports, from })
     }
 
-    /// Gives when something will happen to it by itself.
+    /// Returns the time of its next scheduled state change.
     pub(super) fn next_due(&self, now: Instant) -> Option<Instant> {
         match &self.state {
             State::Waiting { due, .. } | State::Frozen(_, due) => *due,
@@ -275,13 +273,13 @@ impl Container {
     }
 }
 
-/// Gives the pause before the next start of a container that was started again so often.
+/// Returns the backoff after the given number of restarts.
 fn back_off(restarts: i64) -> Duration {
     let doublings = u32::try_from(restarts - 1).unwrap_or(0).min(10);
     (CONTAINER_BACKOFF_MIN * (1 << doublings)).min(CONTAINER_BACKOFF_MAX)
 }
 
-/// Gives what the runtime calls a container that was started once: the same for the same text.
+/// Derives a container ID deterministically from a text.
 fn container_id(text: &str) -> Text {
     format!("containerd://{}", sha256::hex(&sha256::sha256(text.as_bytes()))).into()
 }

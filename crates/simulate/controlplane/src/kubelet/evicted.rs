@@ -1,4 +1,4 @@
-//! What of a pod's worker matters to eviction: what its containers use and ask for, and how it ends.
+//! The eviction side of a pod worker: container usage and requests, and forced termination.
 
 use super::container::{Container, State};
 use super::eviction::{EVICTED, Resource};
@@ -8,22 +8,22 @@ use object::{ObjectExt, Quantity, Text, Time, Value, value};
 use sim::Instant;
 use std::time::Duration;
 
-/// Why a pod ends that was active for too long.
+/// The reason for a pod that exceeded `activeDeadlineSeconds`.
 const OVERDUE: &str = "DeadlineExceeded";
 const OVERDUE_MESSAGE: &str = "Pod was active on the node longer than the specified deadline";
 
 impl Worker {
-    /// Gives how many bytes of a resource its containers use.
+    /// Returns how many bytes of a resource its containers use.
     pub(super) fn used(&self, resource: Resource, now: Instant) -> i64 {
         self.containers.borrow().iter().map(|container| used(container, resource, now)).sum()
     }
 
-    /// Gives how many bytes of a resource its containers asked for.
+    /// Returns its containers' requests of a resource, in bytes.
     pub(super) fn requested(&self, resource: Resource) -> i64 {
         self.containers.borrow().iter().filter(|c| !c.is_init).map(|c| requested(c, resource)).sum()
     }
 
-    /// Gives the containers that use more than they asked for, with both amounts in bytes.
+    /// Returns the containers whose usage exceeds their request, with both in bytes.
     pub(super) fn excesses(&self, resource: Resource, now: Instant) -> Vec<(Text, i64, i64)> {
         let containers = self.containers.borrow();
         let amounts =
@@ -31,7 +31,7 @@ impl Worker {
         amounts.filter(|(_, used, asked)| used > asked).collect()
     }
 
-    /// Gives a container that has written more than its limit, and the limit.
+    /// Returns a container that exceeds its ephemeral storage limit, and the limit.
     pub(super) fn over_disk_limit(&self, now: Instant) -> Option<(Text, String)> {
         let containers = self.containers.borrow();
         let over = |container: &&Container| {
@@ -44,26 +44,26 @@ impl Worker {
         Some((container.name.clone(), limit))
     }
 
-    /// Tells whether it runs and is not on its way out.
+    /// Returns whether the pod is running and not terminating.
     pub(super) fn may_be_evicted(&self) -> bool {
         let runs = self.containers.borrow().iter().any(|c| matches!(c.state, State::Running { .. }));
         runs && !self.is_over() && self.evicted.borrow().is_none()
     }
 
-    /// Ends the pod for the good of its node.
+    /// Evicts the pod.
     pub(super) fn evict(&self, message: &str) {
         *self.evicted.borrow_mut() = Some((EVICTED, message.to_owned()));
         self.changed.notify_one();
     }
 
-    /// Gives how long the pod may still be active, if that is limited (`pkg/kubelet/active_deadline.go`).
+    /// Returns how long the pod may still be active, if that is limited (`pkg/kubelet/active_deadline.go`).
     pub(super) fn time_left(&self) -> Option<Duration> {
         let limit = self.pod.borrow()["spec"]["activeDeadlineSeconds"].as_i64()?;
         let passed = Time::from_nanos(self.kubelet.ctx.wall()).since(self.start_time);
         Some(Duration::from_secs(limit.unsigned_abs()).saturating_sub(passed))
     }
 
-    /// Tells whether it was deleted, or has been active for too long.
+    /// Returns whether it was deleted, or has been active for too long.
     pub(super) fn is_ending(&self) -> bool {
         self.is_over() || self.time_left().is_some_and(|left| left.is_zero())
     }
@@ -76,7 +76,7 @@ impl Worker {
         }
     }
 
-    /// Tells whether no container runs or is about to.
+    /// Returns whether no container runs or is about to.
     pub(super) fn has_stopped(&self) -> bool {
         !self.containers.borrow().iter().any(|c| matches!(c.state, State::Running { .. }))
     }
@@ -96,7 +96,7 @@ fn requested(container: &Container, resource: Resource) -> i64 {
     Quantity::of(&container.spec["resources"]["requests"][resource.name()]).unwrap_or_default().value()
 }
 
-/// Says in a pod's status that it was evicted (`pkg/kubelet/eviction/eviction_manager.go`, `evictPod`).
+/// Marks a pod's status as evicted (`pkg/kubelet/eviction/eviction_manager.go`, `evictPod`).
 pub(super) fn evicted_status(
     mut status: Value,
     pod: &Value,

@@ -1,7 +1,7 @@
-//! Eviction of pods from a node that runs out of memory or disk (`pkg/kubelet/eviction/eviction_manager.go`).
+//! Node-pressure eviction for memory and disk ([`crate::behaviour::Usage`]).
 //!
-//! What containers use is given by the scenario ([`crate::behaviour::Usage`]); a node of whose programs nothing was said
-//! is never short of anything. Images are not reclaimed before pods are evicted, for the model's take no room.
+//! The scenario sets container usage ([`crate::behaviour::Usage`]); without it a node is never under
+//! pressure. Images are not garbage-collected first, because simulated images take no space.
 
 use super::Kubelet;
 use super::worker::Worker;
@@ -21,7 +21,7 @@ use std::time::Duration;
 pub(super) const EVICTED: &str = "Evicted";
 /// Pods of this priority or a higher one are critical and never evicted (`scheduling.SystemCriticalPriority`).
 const CRITICAL: i64 = 2_000_000_000;
-/// How often it is looked whether an evicted pod is gone (`podCleanupPollFreq`).
+/// How often to poll for an evicted pod's cleanup (`podCleanupPollFreq`).
 const CLEANUP_POLL: Duration = Duration::from_secs(1);
 
 /// What a node can run out of, in the order in which pods are evicted for it.
@@ -34,7 +34,7 @@ pub(super) enum Resource {
 impl Resource {
     const ALL: [Self; 2] = [Self::Memory, Self::Disk];
 
-    /// Gives the name by which requests, capacities and messages call it.
+    /// Returns the resource name used in requests, capacities and messages.
     pub(super) fn name(self) -> &'static str {
         match self {
             Self::Memory => "memory",
@@ -49,7 +49,7 @@ impl Resource {
         }
     }
 
-    /// Gives how much of a capacity must be left.
+    /// Returns the eviction threshold for a capacity.
     fn threshold(self, capacity: i64) -> i64 {
         match self {
             Self::Memory => EVICTION_MEMORY_BYTES,
@@ -58,10 +58,10 @@ impl Resource {
     }
 }
 
-/// What a node is short of.
+/// A node's pressure conditions.
 #[derive(Default)]
 pub(super) struct Pressure {
-    /// When each was last short.
+    /// When each resource was last below its threshold.
     short: RefCell<BTreeMap<Resource, Instant>>,
     /// Conditions that hold for reasons that are not simulated.
     given: Vec<Text>,
@@ -72,20 +72,20 @@ impl Pressure {
         Self { short: RefCell::default(), given: given.to_vec() }
     }
 
-    /// Tells whether a condition of the node is to be shown.
+    /// Returns whether a node condition is true.
     pub(super) fn is_on(&self, condition: &str) -> bool {
         self.given.iter().any(|given| &**given == condition)
             || self.short.borrow().keys().any(|resource| resource.condition() == condition)
     }
 
-    /// Notes what is short now, and forgets what has not been for a while.
+    /// Records the current shortages and expires old ones.
     fn note(&self, short: &[Shortage], now: Instant) {
         let mut known = self.short.borrow_mut();
         known.extend(short.iter().map(|shortage| (shortage.resource, now)));
         known.retain(|_, last| now.since(*last) < EVICTION_PRESSURE_TRANSITION);
     }
 
-    /// Gives why a pod is not admitted while the node is under pressure.
+    /// Returns why a pod is not admitted while the node is under pressure.
     pub(super) fn refuses(&self, pod: &Value) -> Option<String> {
         let shown = ["MemoryPressure", "DiskPressure", "PIDPressure"].into_iter().filter(|c| self.is_on(c));
         let shown: Vec<&str> = shown.collect();
@@ -113,14 +113,14 @@ fn tolerates_memory_pressure(pod: &Value) -> bool {
     })
 }
 
-/// Something of which too little is left.
+/// A resource that is below its threshold.
 struct Shortage {
     resource: Resource,
     threshold: i64,
     available: i64,
 }
 
-/// Looks now and then whether something is short, and evicts one pod at a time.
+/// Periodically checks the thresholds and evicts one pod at a time.
 pub(super) async fn manage(kubelet: Rc<Kubelet>) {
     let mut found_nothing = false;
     loop {
@@ -157,7 +157,7 @@ fn shortages(kubelet: &Kubelet, workers: &[Rc<Worker>], now: Instant) -> Vec<Sho
     Resource::ALL.into_iter().filter_map(measure).collect()
 }
 
-/// Finds a container that has written more than its own limit (`localStorageEviction`).
+/// Finds a container that exceeds its own ephemeral storage limit (`localStorageEviction`).
 fn over_limit(workers: &[Rc<Worker>], now: Instant) -> Option<(Rc<Worker>, String)> {
     workers.iter().filter(|worker| worker.may_be_evicted()).find_map(|worker| {
         let (name, limit) = worker.over_disk_limit(now)?;
@@ -166,7 +166,8 @@ fn over_limit(workers: &[Rc<Worker>], now: Instant) -> Option<(Rc<Worker>, Strin
     })
 }
 
-/// Chooses the pod that goes: one that uses more than it asked for first, then the less important, then by how much more.
+/// Chooses the pod to evict: first by whether usage exceeds requests, then by lower priority, then by the
+/// excess.
 fn choose(workers: &[Rc<Worker>], shortage: &Shortage, now: Instant) -> Option<(Rc<Worker>, String)> {
     let resource = shortage.resource;
     let rank = |worker: &&Rc<Worker>| {
@@ -193,7 +194,7 @@ fn choose(workers: &[Rc<Worker>], shortage: &Shortage, now: Instant) -> Option<(
     Some((first.clone(), message))
 }
 
-/// Writes an amount in the largest binary unit of which it is a whole number (`resource.BinarySI`).
+/// Formats bytes in the largest binary unit that divides them (`resource.BinarySI`).
 fn bytes(amount: i64) -> String {
     let units = [("Ti", 40), ("Gi", 30), ("Mi", 20), ("Ki", 10)];
     let fits = units.into_iter().find(|(_, shift)| amount != 0 && amount.trailing_zeros() >= *shift);

@@ -1,5 +1,5 @@
-//! Images: pulled before a container starts, again and again while they cannot be had, or not asked for at all because of
-//! their names (`pkg/kubelet/images`, `pkg/util/parsers`, and `github.com/distribution/reference`).
+//! Image pulls, with backoff for missing images and validation of image names (`pkg/kubelet/images`,
+//! `pkg/util/parsers`, and `github.com/distribution/reference`).
 
 use super::container::Container;
 use super::worker::Worker;
@@ -10,12 +10,12 @@ use std::time::Duration;
 /// How long the pull of an image that the node does not have takes.
 const PULL_MIN: Duration = Duration::from_millis(800);
 const PULL_MAX: Duration = Duration::from_secs(4);
-/// First and longest pause between pulls of an image that cannot be had.
+/// First and longest delay of ImagePullBackOff.
 const PULL_PAUSE_MIN: Duration = Duration::from_secs(10);
 const PULL_PAUSE_MAX: Duration = Duration::from_secs(300);
 
 impl Worker {
-    /// Waits for an image; false when the pod was deleted meanwhile.
+    /// Waits for an image; false when the pod was deleted in the meantime.
     pub(super) async fn pull(&self, at: usize, container: &Container) -> bool {
         let mut pause = PULL_PAUSE_MIN;
         if let Some(why) = fault(&container.image) {
@@ -74,7 +74,7 @@ impl Worker {
     }
 }
 
-/// Says what is wrong with an image's name, in a kubelet's words.
+/// Validates an image name and returns the kubelet's error message, if any.
 fn fault(image: &str) -> Option<String> {
     let why = reference_fault(image)?;
     Some(format!("Failed to apply default image tag {image:?}: couldn't parse image name {image:?}: {why}"))

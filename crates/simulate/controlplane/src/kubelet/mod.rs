@@ -1,6 +1,6 @@
-//! The kubelet of one node: its Node and lease, and a worker for each pod bound to it (`pkg/kubelet`).
+//! The kubelet of one node: its Node and Lease, and a worker for each pod bound to it (`pkg/kubelet`).
 //!
-//! It knows the pods that its watch shows, and what containers do; it tells the API server what became of them.
+//! It watches its pods, simulates their containers, and reports their status to the API server.
 
 mod container;
 mod evicted;
@@ -29,10 +29,9 @@ use std::time::Duration;
 use volumes::Volumes;
 use worker::{Refusal, Worker};
 
-/// How a node is made.
+/// The configuration of a simulated node.
 #[derive(Clone, Debug, PartialEq)]
 pub struct NodeConfig {
-    /// The node's name.
     pub name: Text,
     /// Its capacity, all of which is allocatable.
     pub capacity: Value,
@@ -40,16 +39,16 @@ pub struct NodeConfig {
     pub labels: Value,
     /// The kubelet's version, such as `v1.36.3`.
     pub version: Text,
-    /// The longest pause before a container that ends is started again (`crashLoopBackOff.maxContainerRestartPeriod`).
+    /// The longest CrashLoopBackOff delay (`crashLoopBackOff.maxContainerRestartPeriod`).
     pub restart_pause_max: Duration,
     /// Conditions that hold for reasons that are not simulated, such as `DiskPressure` of a node in a dump.
     pub conditions: Vec<Text>,
-    /// The status of the Node where it is there already, as in a dump: its machine stays as it was.
+    /// The status of an existing Node, as from a dump. Its machine information is preserved.
     pub status: Option<Value>,
 }
 
 impl NodeConfig {
-    /// Gives a node of 4 CPUs, 16Gi and 110 pods.
+    /// Returns a node of 4 CPUs, 16Gi and 110 pods.
     pub fn new(name: &str, version: &str) -> Self {
         Self {
             name: name.into(),
@@ -63,7 +62,7 @@ impl NodeConfig {
     }
 }
 
-/// Gives the reason and the text of a predicate that failed (`pkg/kubelet/lifecycle/predicate.go`).
+/// Returns the reason and message of a failed admission predicate (`pkg/kubelet/lifecycle/predicate.go`).
 fn failed(predicate: &str, why: &str) -> (String, String) {
     (predicate.to_owned(), format!("Predicate {predicate} failed: {why}"))
 }
@@ -84,11 +83,10 @@ pub(crate) struct Kubelet {
     /// The Node as it was last seen.
     node: RefCell<Value>,
     addresses: Cell<u32>,
-    /// The number of the node, from which its pods' addresses follow.
+    /// The node's index, which determines its pod addresses.
     number: u32,
 }
 
-/// Runs the kubelet in its process.
 pub async fn run(ctx: Ctx, world: Rc<World>, transport: Rc<Transport>, config: NodeConfig, number: u32) {
     let agent = format!("kubelet/{}", config.name);
     let client = Client::new(&ctx, &transport, &agent, NODE_QPS, NODE_BURST);
@@ -133,7 +131,7 @@ impl Kubelet {
         let pod = notification.object();
         let uid: Text = pod.uid().into();
         if matches!(notification, Notification::Delete(_)) {
-            // Whatever still ran of it is stopped at once.
+            // Any containers that still run are stopped immediately.
             if let Some(worker) = self.workers.borrow_mut().remove(&uid) {
                 worker.forget();
             }
@@ -150,14 +148,14 @@ impl Kubelet {
         }
     }
 
-    /// Gives an address that no other pod of this node has had.
+    /// Returns an address that no other pod of this node has had.
     fn address(&self) -> String {
         let next = self.addresses.get() + 1;
         self.addresses.set(next);
         format!("10.{}.{}.{}", 128 + self.number / 250, self.number % 250, next % 250 + 1)
     }
 
-    /// Gives why the node does not take a pod, if it does not.
+    /// Returns why the node rejects a pod, if it does.
     fn refusal(&self, pod: &Value) -> Option<Refusal> {
         let pressed = self.pressure.refuses(pod).map(|why| (EVICTED.to_owned(), why));
         let full = || {
@@ -166,7 +164,7 @@ impl Kubelet {
             Some((reason, why))
         };
         let taken = || {
-            // Who came first has the port: pods that were not looked at yet have nothing.
+            // The first pod gets the port; pods that are not admitted yet hold none.
             let admitted: Vec<Value> =
                 self.workers.borrow().values().filter(|of| of.was_admitted()).map(|of| of.pod()).collect();
             let running = admitted.iter().filter(|other| !crate::machinery::is_pod_terminal(other));
@@ -176,8 +174,8 @@ impl Kubelet {
         Some(Refusal { reason, message: format!("Pod was rejected: {why}") })
     }
 
-    /// Gives why a pod may not run on this node although it was told to, as its selector and its affinity say. What our
-    /// copy of the Node refuses, the API server's may allow: labels change.
+    /// Returns why a pod's node selector or affinity excludes this node. Labels change, so the API server's
+    /// Node may allow what our cached copy rejects.
     async fn misplacement(&self, pod: &Value) -> Option<Refusal> {
         if matches_node(pod, &self.node.borrow()) {
             return None;
@@ -189,7 +187,7 @@ impl Kubelet {
         (!fits).then(|| Refusal { reason, message: format!("Pod was rejected: {why}") })
     }
 
-    /// Tells whether a pod's requests do not fit beside those that run (`OutOfcpu` and its like).
+    /// Returns the rejection if a pod's requests do not fit beside the running pods (`OutOfcpu` and similar).
     fn overflow(&self, pod: &Value) -> Option<String> {
         let asked = |pod: &Value, name: &str| -> i64 {
             let containers = pod["spec"]["containers"].items().iter();

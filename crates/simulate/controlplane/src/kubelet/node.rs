@@ -1,4 +1,4 @@
-//! The Node object and the lease by which a node shows that it lives (`pkg/kubelet/kubelet_node_status.go`).
+//! Registers the Node, reports its status and renews its Lease (`pkg/kubelet/kubelet_node_status.go`).
 
 use super::eviction::Pressure;
 use super::node_info::Machine;
@@ -15,7 +15,7 @@ use std::collections::BTreeSet;
 use std::rc::Rc;
 use std::time::Duration;
 
-/// First and longest pause between tries to register (`kubelet_node_status.go`, `registerWithAPIServer`).
+/// First and longest delay between tries to register (`kubelet_node_status.go`, `registerWithAPIServer`).
 const REGISTER_PAUSE_MIN: Duration = Duration::from_millis(100);
 const REGISTER_PAUSE_MAX: Duration = Duration::from_secs(7);
 
@@ -26,7 +26,7 @@ fn now(ctx: &Ctx) -> Time {
 /// A condition: its type, its status, a reason and a message.
 type Condition = (&'static str, &'static str, &'static str, &'static str);
 
-/// What a node shows that is well, and what it shows instead if it is not (`nodestatus/setters.go`).
+/// The healthy and unhealthy values of the node conditions (`nodestatus/setters.go`).
 const HEALTHY: [Condition; 4] = [
     ("MemoryPressure", "False", "KubeletHasSufficientMemory", "kubelet has sufficient memory available"),
     ("DiskPressure", "False", "KubeletHasNoDiskPressure", "kubelet has no disk pressure"),
@@ -40,14 +40,14 @@ const TROUBLED: [Condition; 4] = [
     ("Ready", "False", "KubeletNotReady", "kubelet is not ready"),
 ];
 
-/// Gives the conditions as they should be.
+/// Returns the desired conditions.
 fn wanted(pressure: &Pressure) -> [Condition; 4] {
     let trouble =
         |kind: &str| TROUBLED.into_iter().find(|(known, ..)| *known == kind && pressure.is_on(kind));
     HEALTHY.map(|healthy| trouble(healthy.0).unwrap_or(healthy))
 }
 
-/// Tells whether a Node shows the conditions as they should be.
+/// Returns whether a Node has the desired conditions.
 fn shows(node: &Value, pressure: &Pressure) -> bool {
     wanted(pressure).iter().all(|(kind, status, ..)| node.condition(kind)["status"] == *status)
 }
@@ -58,7 +58,7 @@ fn conditions(ctx: &Ctx, present: &Value, pressure: &Pressure) -> Value {
     let ours = wanted.map(|(kind, status, reason, message)| {
         let before = present.condition(kind);
         if before["status"] == status && !before["reason"].str().is_empty() {
-            // Whoever said so before may have known more of why.
+            // The existing condition may have a more specific reason.
             return before.clone().with(&["lastHeartbeatTime"], &at);
         }
         let since =
@@ -73,7 +73,8 @@ fn conditions(ctx: &Ctx, present: &Value, pressure: &Pressure) -> Value {
     ours.into_iter().chain(foreign).collect()
 }
 
-/// Gives the labels that every kubelet gives its Node (`initialNode`), with those that are older and still read.
+/// Returns the labels that every kubelet sets on its Node (`initialNode`), including deprecated ones that are
+/// still read.
 fn labels(config: &NodeConfig) -> Value {
     let mut labels = value!({
         "beta.kubernetes.io/arch": "amd64", "beta.kubernetes.io/os": "linux",
@@ -85,7 +86,7 @@ fn labels(config: &NodeConfig) -> Value {
     labels
 }
 
-/// Makes the Node, or takes over the one that is there; gives it as it was then.
+/// Creates the Node or adopts the existing one, and returns it.
 pub(super) async fn register(
     ctx: &Ctx,
     client: &Rc<Client>,
@@ -121,8 +122,8 @@ pub(super) async fn register(
     node
 }
 
-/// Gives the extended resources that somebody added to a Node's capacity and that may not be asked for yet. Where both are
-/// known they may differ: a device that is not well is not allocatable.
+/// Returns the extended resources that were added to a Node's capacity but are not yet allocatable. If both
+/// values are set they may differ, because an unhealthy device is not allocatable.
 fn added_resources(node: &Value) -> Value {
     let status = &node["status"];
     let is_new = |(name, _): &(&Key, &Value)| {
@@ -131,14 +132,15 @@ fn added_resources(node: &Value) -> Value {
     status["capacity"].entries().filter(is_new).map(|(name, amount)| (name.clone(), amount.clone())).collect()
 }
 
-/// Has the volumes of a Node that is there attached by the controller (`reconcileCMADAnnotationWithExistingNode`).
+/// Annotates an existing Node so that the controller attaches its volumes
+/// (`reconcileCMADAnnotationWithExistingNode`).
 async fn manage(client: &Rc<Client>, config: &NodeConfig) -> bool {
     let patch = value!({"metadata": {"annotations": {MANAGED_ATTACH: "true"}}});
     client.merge_patch(&NODES, "", &config.name, "", patch).await.is_ok()
 }
 
-/// Writes the status; of the machine only when it may have changed, and of the volumes in use only if they are known.
-/// Gives whether it was written.
+/// Writes the status. Machine information is included only if it may have changed, and the volumes in use
+/// only if they are known. Returns whether the write succeeded.
 async fn update_status(
     ctx: &Ctx,
     client: &Rc<Client>,
@@ -170,7 +172,7 @@ pub(super) async fn report_status(kubelet: Rc<Kubelet>) {
     loop {
         turn.end(ctx, &world.rest, found_nothing, NODE_STATUS_UPDATE).await;
         (turn, found_nothing) = (rest.turn(), false);
-        // Somebody may have judged us silent: that is answered at the next look, not in five minutes.
+        // If the node was marked unreachable, correct that at the next check instead of in five minutes.
         let Ok(node) = client.get(&NODES, "", &config.name).await else { continue };
         let in_use = volumes.in_use();
         let shown: BTreeSet<Text> =
@@ -190,7 +192,7 @@ pub(super) async fn report_status(kubelet: Rc<Kubelet>) {
     }
 }
 
-/// Renews the node's lease every ten seconds, making it when it is missing.
+/// Renews the node's Lease every ten seconds, creating it if it is missing.
 pub(super) async fn renew_lease(ctx: Ctx, world: Rc<World>, client: Rc<Client>, config: NodeConfig) {
     let rest = world.rest.of(&config.name);
     loop {
@@ -212,7 +214,7 @@ pub(super) async fn renew_lease(ctx: Ctx, world: Rc<World>, client: Rc<Client>, 
     }
 }
 
-/// Makes the lease, which goes with its Node; without one there is none (`SetNodeOwnerFunc`,
+/// Creates the Lease, owned by the Node. Without a Node there is no Lease (`SetNodeOwnerFunc`,
 /// `pkg/kubelet/util/nodelease.go`).
 async fn make_lease(client: &Rc<Client>, config: &NodeConfig, spec: Value) -> Result<(), ApiError> {
     let node = client.get(&NODES, "", &config.name).await?;

@@ -1,6 +1,6 @@
-//! What a kubelet tells of its machine: where it is, and what it runs (`pkg/kubelet/nodestatus/setters.go`).
+//! The addresses and system information in a Node's status (`pkg/kubelet/nodestatus/setters.go`).
 //!
-//! There is no machine, and the fields that people read say so.
+//! There is no real machine, and the human-readable fields say so.
 
 use super::NodeConfig;
 use object::{Value, value};
@@ -10,15 +10,15 @@ const PORT: i64 = 10_250;
 /// What `kubectl get nodes -o wide` shows of a simulated machine.
 const OS_IMAGE: &str = "Seaworthy simulation";
 const KERNEL: &str = "6.12.0-seaworthy";
-/// The fields of a Node's status that tell of its machine.
+/// The Node status fields that describe the machine.
 const FIELDS: [&str; 3] = ["addresses", "daemonEndpoints", "nodeInfo"];
 
-/// The part of a Node's status that tells of the machine.
+/// The part of a Node's status that describes the machine.
 #[derive(Clone, Debug)]
 pub(super) struct Machine(Value);
 
 impl Machine {
-    /// Gives the machine of a node; `number` is the node's, from which its address follows.
+    /// Returns the information for a node. `number` is its index, which determines its address.
     pub(super) fn new(config: &NodeConfig, number: u32) -> Self {
         if let Some(known) = &config.status {
             return Self(FIELDS.map(|field| (field.into(), known[field].clone())).into_iter().collect());
@@ -37,12 +37,13 @@ impl Machine {
         }))
     }
 
-    /// Gives the fields as they stand in the status.
+    /// Returns the fields as they stand in the status.
     pub(super) fn status(&self) -> Value {
         self.0.clone()
     }
 
-    /// Gives the addresses that pods show as their host's (`GetNodeHostIPs`): the internal ones, else the external ones.
+    /// Returns the addresses that pods show as their host's (`GetNodeHostIPs`): the internal ones, else the
+    /// external ones.
     pub(super) fn host_addresses(&self) -> Vec<&str> {
         let of_type = |kind: &str| -> Vec<&str> {
             let found = self.0["addresses"].items().iter().filter(|address| address["type"] == kind);
@@ -53,13 +54,13 @@ impl Machine {
     }
 }
 
-/// Gives 32 hexadecimal digits that are always the same for a text (FNV-1a of 128 bits).
+/// Derives 32 hexadecimal digits from a text (128-bit FNV-1a).
 fn digits(text: &str) -> String {
     let mix = |hash: u128, byte: u8| (hash ^ u128::from(byte)).wrapping_mul((1 << 88) + 0x13b);
     format!("{:032x}", text.bytes().fold(0x6c62_272e_07bb_0142_62b8_2175_6295_c58d, mix))
 }
 
-/// Gives a UUID of version 4 that is always the same for a text.
+/// Derives a version 4 UUID from a text.
 fn uuid(text: &str) -> String {
     let digits = digits(text);
     let [a, b, c, d, e] = [0..8, 8..12, 13..16, 17..20, 20..32].map(|range| &digits[range]);

@@ -1,4 +1,4 @@
-//! The status that a kubelet reports of a pod (`pkg/kubelet/kubelet_pods.go`, `status/generate.go`).
+//! The pod status that a kubelet reports (`pkg/kubelet/kubelet_pods.go`, `status/generate.go`).
 
 use super::container::{Container, State};
 use object::{ObjectExt, Time, Value, value};
@@ -7,7 +7,7 @@ use sim::Instant;
 /// The conditions that a kubelet owns; all others are left as they are.
 const OWNED: [&str; 4] = ["PodReadyToStartContainers", "Initialized", "Ready", "ContainersReady"];
 
-/// What of a pod is reported.
+/// The inputs for a pod's status.
 pub(super) struct Report<'a> {
     pub(super) pod: &'a Value,
     pub(super) containers: &'a [Container],
@@ -41,7 +41,7 @@ fn container_status(container: &Container, now: Instant) -> Value {
         "restartCount": container.restarts, "image": &container.image, "imageID": image_id, "started": started,
     });
     status.set_or_omit(&["containerID"], &container.id);
-    // Of one that was found, what is not simulated stays: the image by its digest, its mounts, its user.
+    // An adopted container keeps the fields that are not simulated: image digest, mounts and user.
     for (key, known) in container.found.entries() {
         let is_told_better = matches!(key.as_str(), "image" | "imageID") && !known.is_empty();
         if is_told_better || status.get(key.as_str()).is_none() {
@@ -51,8 +51,8 @@ fn container_status(container: &Container, now: Instant) -> Value {
     status
 }
 
-/// Gives what is to be reported of a pod to which nothing has happened since it was found: only that somebody else has
-/// judged its readiness meanwhile is set right.
+/// Returns the status of an adopted pod that has not changed since. Only readiness is corrected, if another
+/// component changed it.
 pub(super) fn as_found(found: &Value, pod: &Value, wall: Time) -> Value {
     let set_right = |condition: &Value| {
         let is_same = |known: &&Value| known["type"] == condition["type"];

@@ -1,7 +1,7 @@
-//! The attachable volumes that a node uses, and what its status says of them (`pkg/kubelet/volumemanager`).
+//! The attachable volumes that a node uses, and their part of its status (`pkg/kubelet/volumemanager`).
 //!
-//! A volume is in use from when a pod that needs it is there until it is unmounted. Only what the status has shown as
-//! in use may be waited for, so that nobody detaches it meanwhile.
+//! A volume is in use from when a pod needs it until it is unmounted. The kubelet waits for an attachment
+//! only after reporting the volume in use, so that it is not detached in the meantime.
 
 use super::Kubelet;
 use crate::idle::NodeRest;
@@ -15,11 +15,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 pub(super) struct Volumes {
-    /// What the node's status says of them is looked at when they change.
+    /// Woken when the volumes change, so that the node status is updated.
     rest: Rc<NodeRest>,
-    /// The uids of the pods that use each volume.
+    /// The UIDs of the pods that use each volume.
     users: RefCell<BTreeMap<Text, BTreeSet<Text>>>,
-    /// What the node's status last said.
+    /// The volumes in use as last reported.
     reported: RefCell<BTreeSet<Text>>,
     /// Whether the pods that were there at the start are known.
     is_listed: Cell<bool>,
@@ -55,7 +55,7 @@ impl Volumes {
         self.users.borrow().values().any(|pods| pods.contains(pod_uid))
     }
 
-    // ----- what the status says -----
+    // ----- node status -----
 
     pub(super) fn listed(&self) {
         self.is_listed.set(true);
@@ -71,7 +71,8 @@ impl Volumes {
         self.rest.stir();
     }
 
-    /// Gives what is in use; none before that is known of every pod (`ReconcilerStatesHasBeenSynced`).
+    /// Returns the volumes in use; `None` until the volumes of every pod are known
+    /// (`ReconcilerStatesHasBeenSynced`).
     pub(super) fn in_use(&self) -> Option<BTreeSet<Text>> {
         let is_known = self.is_listed.get() && self.unknown.get() == 0;
         is_known.then(|| self.users.borrow().keys().cloned().collect())
@@ -87,7 +88,7 @@ impl Volumes {
 }
 
 impl Kubelet {
-    /// Gives the volumes of a pod's claims; none while one of them is not bound or cannot be read.
+    /// Returns the volumes of a pod's PVCs; `None` while one of them is not bound or cannot be read.
     async fn volumes_of(&self, pod: &Value) -> Option<Vec<Value>> {
         let mut volumes = Vec::new();
         for name in claim_names(pod) {
@@ -100,7 +101,7 @@ impl Kubelet {
         Some(volumes)
     }
 
-    /// Gives the name of a volume that must be attached, if it must be.
+    /// Returns the name of a volume that must be attached, if it must be.
     async fn attachable_name(&self, volume: &Value) -> Result<Option<Text>, ApiError> {
         let Some(name) = unique_name(volume) else { return Ok(None) };
         let driver = match self.client.get(&CSIDRIVERS, "", volume["spec"]["csi"]["driver"].str()).await {
@@ -127,7 +128,7 @@ impl Kubelet {
         are_ready
     }
 
-    /// Marks the volumes of a pod that was there before this kubelet as used; false when they cannot be read.
+    /// Marks the volumes of an adopted pod as in use; false if they cannot be read.
     pub(super) async fn take_over_volumes(&self, pod: &Value) -> bool {
         let Some(volumes) = self.volumes_of(pod).await else { return false };
         for volume in volumes {
@@ -140,7 +141,7 @@ impl Kubelet {
         true
     }
 
-    /// Tells whether the node's status and the attachment both say that a volume is attached here
+    /// Returns whether the node's status and the attachment both say that a volume is attached here
     /// (`GenerateVerifyControllerAttachedVolumeFunc`, `csiAttacher.WaitForAttach`).
     async fn is_attached(&self, volume: &Value, name: &Text) -> bool {
         if !self.volumes.is_reported(name) {

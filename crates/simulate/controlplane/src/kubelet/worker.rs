@@ -1,4 +1,4 @@
-//! The worker of one pod: volumes, images, containers, probes, the end (`pkg/kubelet/pod_workers.go`).
+//! The worker of one pod: volumes, images, containers, probes and termination (`pkg/kubelet/pod_workers.go`).
 
 use super::Kubelet;
 use super::container::{Container, End, State};
@@ -20,18 +20,18 @@ use std::time::Duration;
 /// From a container's creation to its start.
 const START_MIN: Duration = Duration::from_millis(100);
 const START_MAX: Duration = Duration::from_millis(600);
-/// How often volumes that are not there yet are looked for.
+/// How often to poll for missing volumes.
 const VOLUME_POLL: Duration = Duration::from_secs(1);
 /// How long the unmounting of a pod's volumes takes.
 const UNMOUNT_MIN: Duration = Duration::from_millis(100);
 const UNMOUNT_MAX: Duration = Duration::from_secs(1);
-/// A pod whose containers were being made for less than this when a dump was taken goes on with it; one for which it
-/// took longer waits for something that the dump does not tell.
+/// A pod that had been in ContainerCreating for less than this when the dump was taken continues to start.
+/// One that took longer is waiting for something that the dump does not show.
 const MAKING_MAX: Duration = Duration::from_secs(120);
-/// Pause before a status that could not be written is written again.
+/// Delay before a status that could not be written is written again.
 const WRITE_PAUSE: Duration = Duration::from_secs(1);
 
-/// Why a node does not take a pod.
+/// Why a node rejects a pod.
 pub(super) struct Refusal {
     pub(super) reason: String,
     pub(super) message: String,
@@ -43,24 +43,24 @@ pub(super) struct Worker {
     pub(super) pod: RefCell<Value>,
     pub(super) changed: Notify,
     is_forgotten: Cell<bool>,
-    /// Whether its life is over.
+    /// Whether the pod is deleted.
     is_gone: Cell<bool>,
     pub(super) containers: RefCell<Vec<Container>>,
     address: String,
     pub(super) start_time: Time,
     /// Why the node refused the pod.
     refused: Option<Refusal>,
-    /// Why the node ends it: the reason, and a text.
+    /// The reason and message with which the node terminates the pod.
     pub(super) evicted: RefCell<Option<(&'static str, String)>>,
-    /// Whether it was there before this kubelet.
+    /// Whether the pod existed before this kubelet started.
     is_adopted: bool,
-    /// The status in which it was found, as long as nothing has happened to it since.
+    /// The status at adoption, as long as the pod has not changed since.
     found: RefCell<Option<Value>>,
-    /// Whether it uses volumes that nobody has noted yet.
+    /// Whether it uses volumes that are not recorded yet.
     has_old_volumes: bool,
 }
 
-/// Gives how long the hook takes that runs before a container is stopped, as far as it plainly says so.
+/// Returns the duration of the preStop hook, if it is trivial enough to interpret.
 fn hook_before_stop(container: &Value) -> Duration {
     let hook = &container["lifecycle"]["preStop"];
     let command: Vec<&str> = hook["exec"]["command"].items().iter().map(Value::str).collect();
@@ -68,7 +68,7 @@ fn hook_before_stop(container: &Value) -> Duration {
     Duration::from_secs(hook["sleep"]["seconds"].int().unsigned_abs()) + told.unwrap_or_default()
 }
 
-/// Gives the containers of a pod as they are before any starts.
+/// Returns the containers of a pod as they are before any starts.
 fn containers_of(pod: &Value) -> Vec<Container> {
     let specs = |field: &str, is_init: bool| {
         pod["spec"][field].items().iter().map(move |spec| Container::new(spec, is_init)).collect::<Vec<_>>()
@@ -108,8 +108,8 @@ impl Worker {
             }
         }
         let start_time = status["startTime"].as_time().unwrap_or(wall);
-        // What a kubelet had not brought to run when it ended, it brings to run when it starts again, and so does the one
-        // that takes over a pod that was just being made.
+        // A restarted kubelet finishes starting its pods, and so does one that adopts a pod that was just
+        // being created.
         let is_being_made =
             wall.since(start_time) < MAKING_MAX && containers.iter().all(Container::is_being_made);
         let is_adopted = has_begun && !(status["phase"] == "Pending" && (is_restart || is_being_made));
@@ -150,7 +150,7 @@ impl Worker {
         self.changed.notify_one();
     }
 
-    /// Tells whether the node took the pod.
+    /// Returns whether the node admitted the pod.
     pub(super) fn was_admitted(&self) -> bool {
         self.refused.is_none()
     }
@@ -159,7 +159,7 @@ impl Worker {
         self.pod.borrow().clone()
     }
 
-    /// Lives the pod's life to its end.
+    /// Runs the pod until it is deleted.
     pub(super) async fn run(self: Rc<Self>) {
         if self.has_old_volumes {
             self.kubelet.ctx.spawn("pod-volumes", self.clone().take_over_volumes());
@@ -170,7 +170,7 @@ impl Worker {
         self.kubelet.volumes.release(self.pod().uid());
     }
 
-    /// Finds out which volumes a pod that was there before this kubelet uses.
+    /// Finds the volumes of an adopted pod.
     async fn take_over_volumes(self: Rc<Self>) {
         while !self.is_gone.get() && !self.kubelet.take_over_volumes(&self.pod()).await {
             self.kubelet.ctx.sleep(VOLUME_POLL).await;
@@ -226,7 +226,7 @@ impl Worker {
         }
     }
 
-    /// Says what of the pod can be connected to: the containers that run, until they are stopped.
+    /// Publishes the pod's running containers to the data plane.
     fn open_sockets(&self) {
         let containers = self.containers.borrow();
         let listeners = containers.iter().filter_map(Container::listener).collect();
@@ -242,14 +242,14 @@ impl Worker {
         ObjectKey::of(&self.pod.borrow())
     }
 
-    /// Waits for a change, for the next thing that happens by itself, or for `least`.
+    /// Waits for a pod update, the next scheduled state change, or `least`.
     pub(super) async fn wait(&self, least: Option<Duration>) {
         let ctx = &self.kubelet.ctx;
         let now = ctx.now();
         let due = self.containers.borrow().iter().filter_map(|c| c.next_due(now)).min();
         let due = due.into_iter().chain(least.or_else(|| self.time_left()).map(|d| now + d)).min();
         match due {
-            // What woke us is looked at by whoever called.
+            // The caller handles whatever caused the wakeup.
             Some(due) => {
                 let _ = ctx.timeout(due.since(now), self.changed.notified()).await;
             }
@@ -259,7 +259,7 @@ impl Worker {
 
     // ----- starting -----
 
-    /// Brings the pod to where its containers can start; false when it was deleted meanwhile.
+    /// Prepares the pod for starting its containers; false if it was deleted in the meantime.
     async fn start(&self) -> bool {
         self.report().await;
         while !self.kubelet.prepare_volumes(&self.pod()).await {
@@ -302,7 +302,7 @@ impl Worker {
 
     // ----- running -----
 
-    /// Takes in the containers that were added to the pod since, as `kubectl debug` does.
+    /// Adds new ephemeral containers, as from `kubectl debug`.
     fn add_ephemeral(&self) {
         let pod = self.pod();
         for spec in pod["spec"]["ephemeralContainers"].items() {
@@ -320,7 +320,7 @@ impl Worker {
         }
     }
 
-    /// Does what is due.
+    /// Performs the state changes that are due.
     fn step(&self) {
         let ctx = &self.kubelet.ctx;
         let now = ctx.now();
@@ -417,7 +417,7 @@ impl Worker {
             if !differs || self.is_forgotten.get() {
                 return;
             }
-            // The live object tells the conditions that others wrote meanwhile.
+            // The live object has the conditions that other components wrote in the meantime.
             let Ok(live) = self.kubelet.client.get(&PODS, pod.namespace(), pod.name()).await else { return };
             if live.uid() != pod.uid() {
                 return;
@@ -436,7 +436,7 @@ impl Worker {
         }
     }
 
-    /// Notes that something happens to the pod: from now on its status is computed.
+    /// Marks the pod as changed, so that its status is computed from now on.
     pub(super) fn touch(&self) {
         *self.found.borrow_mut() = None;
     }

@@ -1,4 +1,4 @@
-//! A rate-limited client of the API, one for each controller, as client-go's typed clients behave.
+//! A rate-limited API client, one per controller, that behaves like client-go's typed clients.
 
 use super::events::Recorded;
 use super::ratelimit::TokenBucket;
@@ -10,7 +10,7 @@ use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 use std::time::Duration;
 
-/// How often a request is tried again that the server asked to repeat (client-go `rest/with_retry.go`).
+/// Maximum retries of a request whose response asks for a retry (client-go `rest/with_retry.go`).
 const RETRIES_MAX: u32 = 10;
 
 /// Which objects of a resource a list or a watch covers.
@@ -24,7 +24,7 @@ pub struct ListScope {
     pub field_selector: Text,
 }
 
-/// From where a list or a watch reads.
+/// The `resourceVersion` semantics of a list or watch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ReadFrom {
     /// Whatever the cache has (`resourceVersion=0`).
@@ -39,10 +39,9 @@ pub(crate) enum ReadFrom {
     WatchList(Option<u64>),
 }
 
-/// The answer to a list.
+/// A list response.
 #[derive(Clone, Debug)]
 pub struct Listed {
-    /// The objects.
     pub items: Vec<Value>,
     /// The list's own resourceVersion.
     pub revision: u64,
@@ -52,22 +51,21 @@ pub struct Listed {
 pub struct WatchStream(Events);
 
 impl WatchStream {
-    /// Waits for the next event; none when the watch is over.
+    /// Waits for the next event; `None` when the watch is over.
     pub async fn next(&self) -> Option<WatchEvent> {
         self.0.next().await
     }
 }
 
-/// How a delete is to be done.
 #[derive(Clone, Debug, Default)]
 pub struct DeleteOptions {
-    /// Seconds of grace; none for the object's own.
+    /// The grace period in seconds; `None` for the object's default.
     pub grace_period_s: Option<i64>,
-    /// The uid that the object must have.
+    /// A precondition on the object's UID.
     pub uid: Option<Text>,
-    /// The resourceVersion that the object must have.
+    /// A precondition on the object's resourceVersion.
     pub resource_version: Option<Text>,
-    /// `Orphan`, `Background` or `Foreground`; none for the kind's default.
+    /// `Orphan`, `Background` or `Foreground`; `None` for the kind's default.
     pub propagation: Option<&'static str>,
 }
 
@@ -83,7 +81,7 @@ pub struct Client {
 }
 
 impl Client {
-    /// Makes a client; `qps` and `burst` are its own, whatever other clients of the process do.
+    /// Creates a client. `qps` and `burst` are not shared with other clients of the process.
     pub fn new(ctx: &Ctx, transport: &Rc<Transport>, user_agent: &str, qps: f64, burst: f64) -> Rc<Self> {
         Rc::new(Self {
             ctx: ctx.clone(),
@@ -96,7 +94,7 @@ impl Client {
         })
     }
 
-    /// Makes a client whose requests give up after `timeout`, as leader election's do.
+    /// Creates a client whose requests time out after `timeout`, as for leader election.
     pub fn with_timeout(
         ctx: &Ctx,
         transport: &Rc<Transport>,
@@ -120,7 +118,6 @@ impl Client {
         self.watch_list.set(on);
     }
 
-    /// Gives the name under which this client is known to the server.
     pub(super) fn user_agent(&self) -> &str {
         &self.user_agent
     }
@@ -163,10 +160,7 @@ impl Client {
         }
     }
 
-    /// Sends any request and gives the object that the server answers.
-    ///
-    /// # Errors
-    /// [`ApiError`] when the server refuses or no answer arrives.
+    /// Sends a request and returns the object in the response.
     pub async fn request(&self, request: Request) -> Result<Value, ApiError> {
         let (response, _) = self.send(request, Purpose::Answer).await?;
         match response.body {
@@ -176,10 +170,7 @@ impl Client {
         }
     }
 
-    /// Gets one object, newest state.
-    ///
-    /// # Errors
-    /// [`ApiError`] as for all requests.
+    /// Reads the latest state of an object.
     pub async fn get(
         &self,
         resource: &GroupVersionResource,
@@ -189,10 +180,7 @@ impl Client {
         self.request(Request::get(resource, namespace, name)).await
     }
 
-    /// Creates an object in the namespace that it names.
-    ///
-    /// # Errors
-    /// [`ApiError`] as for all requests.
+    /// Creates an object in the namespace of its metadata.
     pub async fn create(&self, resource: &GroupVersionResource, object: &Value) -> Result<Value, ApiError> {
         let outcome = self.request(Request::create(resource, object.clone())).await;
         if outcome.as_ref().is_err_and(ApiError::is_outcome_unknown) {
@@ -202,18 +190,11 @@ impl Client {
         outcome
     }
 
-    /// Replaces an object.
-    ///
-    /// # Errors
-    /// [`ApiError`] as for all requests.
     pub async fn update(&self, resource: &GroupVersionResource, object: &Value) -> Result<Value, ApiError> {
         self.request(Request::update(resource, object.clone())).await
     }
 
-    /// Replaces an object's status.
-    ///
-    /// # Errors
-    /// [`ApiError`] as for all requests.
+    /// Updates an object's status subresource.
     pub async fn update_status(
         &self,
         resource: &GroupVersionResource,
@@ -222,10 +203,7 @@ impl Client {
         self.request(Request::update(resource, object.clone()).with_subresource("status")).await
     }
 
-    /// Patches an object by a merge patch; `subresource` is `""` or `status`.
-    ///
-    /// # Errors
-    /// [`ApiError`] as for all requests.
+    /// Applies a merge patch. `subresource` is `""` or `status`.
     pub async fn merge_patch(
         &self,
         resource: &GroupVersionResource,
@@ -238,10 +216,7 @@ impl Client {
         self.request(request.with_subresource(subresource)).await
     }
 
-    /// Patches an object by a JSON patch.
-    ///
-    /// # Errors
-    /// [`ApiError`] as for all requests.
+    /// Applies a JSON patch.
     pub async fn json_patch(
         &self,
         resource: &GroupVersionResource,
@@ -252,10 +227,6 @@ impl Client {
         self.request(Request::patch(resource, namespace, name, PatchType::Json, patch)).await
     }
 
-    /// Deletes an object.
-    ///
-    /// # Errors
-    /// [`ApiError`] as for all requests.
     pub async fn delete(
         &self,
         resource: &GroupVersionResource,
@@ -272,10 +243,7 @@ impl Client {
         self.request(request).await
     }
 
-    /// Lists the newest state of what `scope` covers.
-    ///
-    /// # Errors
-    /// [`ApiError`] as for all requests.
+    /// Lists the latest state of the objects in `scope`.
     pub async fn list_newest(
         &self,
         resource: &GroupVersionResource,
@@ -284,7 +252,7 @@ impl Client {
         self.list(resource, scope, ReadFrom::Newest, Purpose::Answer).await
     }
 
-    /// Lists for a reflector, which is to fill its store.
+    /// Lists on behalf of a reflector.
     pub(super) async fn reflect(
         &self,
         resource: &GroupVersionResource,

@@ -1,5 +1,5 @@
-//! KEP-5647's consistency store: has this controller's cache seen the controller's own writes?
-//! (`pkg/controller/util/consistency/consistency.go`, Kubernetes 1.36.)
+//! The consistency store of KEP-5647, which checks that a controller's cache has observed its own writes
+//! (`pkg/controller/util/consistency/consistency.go`, Kubernetes 1.36).
 
 use super::ObjectKey;
 use object::{GroupResource, GroupVersionResource, ObjectExt, Text, Value};
@@ -13,7 +13,7 @@ use std::rc::Rc;
 pub struct ConsistencyError {
     /// The resource that was written.
     pub resource: GroupResource,
-    /// The revision of the latest own write.
+    /// The revision of the controller's latest write.
     pub wrote: u64,
     /// The revision that the cache has seen.
     pub read: u64,
@@ -24,10 +24,10 @@ struct Record {
     versions: BTreeMap<GroupResource, u64>,
 }
 
-/// Gives the revision that the store of an informer has seen; none when it is not known.
+/// Returns the revision that the store of an informer has seen; `None` when it is not known.
 pub type ReadRevision = Box<dyn Fn() -> Option<u64>>;
 
-/// Remembers, by owner, the highest revision this controller wrote of each resource. It lives in memory alone.
+/// Tracks in memory, per owner, the highest revision that this controller wrote of each resource.
 pub struct ConsistencyStore {
     enabled: bool,
     reads: BTreeMap<GroupResource, ReadRevision>,
@@ -35,12 +35,12 @@ pub struct ConsistencyStore {
 }
 
 impl ConsistencyStore {
-    /// Makes the store over the informers' revisions; when its gate is off it agrees with everything.
+    /// Creates the store. If its feature gate is off, every check passes.
     pub fn new(enabled: bool, reads: impl IntoIterator<Item = (GroupResource, ReadRevision)>) -> Self {
         Self { enabled, reads: reads.into_iter().collect(), records: RefCell::default() }
     }
 
-    /// Notes a write on behalf of an owner. An owner with another uid replaces the record.
+    /// Records a write on behalf of an owner. An owner with another UID replaces the record.
     pub fn wrote_at(&self, owner: &ObjectKey, uid: &str, resource: &GroupResource, revision: u64) {
         if !self.enabled {
             return;
@@ -55,7 +55,8 @@ impl ConsistencyStore {
         *version = revision.max(*version);
     }
 
-    /// Gives the form of [`Self::wrote_at`] for one resource, that takes the owner itself; without one it notes nothing.
+    /// Returns a callback for [`Self::wrote_at`] that takes the owner object. Without an owner it records
+    /// nothing.
     pub fn noting(self: &Rc<Self>, resource: &GroupVersionResource) -> impl Fn(&Value, u64) + use<> {
         let (store, resource) = (self.clone(), resource.group_resource());
         move |owner, revision| {
@@ -65,13 +66,9 @@ impl ConsistencyStore {
         }
     }
 
-    /// Tells whether every cache has seen the owner's writes.
+    /// Checks that every cache has observed the owner's writes, and reports the first one that has not.
     ///
-    /// It fails open, as upstream does: a resource whose cache is not known, or does not know its revision, is
-    /// passed over.
-    ///
-    /// # Errors
-    /// [`ConsistencyError`] for the first resource whose cache is behind.
+    /// It fails open, as upstream does: a resource whose cache or revision is unknown is skipped.
     pub fn ensure_ready(&self, owner: &ObjectKey) -> Result<(), ConsistencyError> {
         let mut records = self.records.borrow_mut();
         let Some(record) = records.get(owner) else { return Ok(()) };
@@ -85,7 +82,7 @@ impl ConsistencyStore {
         Ok(())
     }
 
-    /// Forgets an owner, if the uid is its uid or empty.
+    /// Forgets an owner if the UID matches or is empty.
     pub fn clear(&self, owner: &ObjectKey, uid: &str) {
         let mut records = self.records.borrow_mut();
         if records.get(owner).is_some_and(|record| uid.is_empty() || *record.uid == *uid) {

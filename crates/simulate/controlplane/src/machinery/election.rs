@@ -1,6 +1,7 @@
-//! Leader election over a Lease (client-go `tools/leaderelection`).
+//! Leader election with a Lease (client-go `tools/leaderelection`).
 //!
-//! A lease is judged by when its change was *observed*, on the observer's own clock, never by the times written in it.
+//! Expiry is based on when a change was *observed*, on the observer's own clock, never on the timestamps in
+//! the Lease.
 
 use super::{ApiError, Client};
 use crate::constants::{LEASE_DURATION, LEASE_JITTER, RENEW_DEADLINE, RETRY_PERIOD};
@@ -9,7 +10,7 @@ use object::{ObjectExt, Text, Time, Value, value};
 use sim::{Ctx, Instant};
 use std::rc::Rc;
 
-/// Whom and what an election is about.
+/// The Lease and the identity of a candidate.
 #[derive(Clone, Debug)]
 pub struct Election {
     /// The lease's name in `kube-system`, such as `kube-controller-manager`.
@@ -28,7 +29,7 @@ pub struct LeaderElector {
 }
 
 impl LeaderElector {
-    /// Makes a candidate. The client's timeout must be half the renew deadline, as upstream sets it.
+    /// Creates a candidate. The client's timeout must be half the renew deadline, as upstream sets it.
     pub fn new(ctx: &Ctx, client: &Rc<Client>, election: Election) -> Self {
         Self {
             ctx: ctx.clone(),
@@ -53,7 +54,7 @@ impl LeaderElector {
         }
     }
 
-    /// Renews until that has failed for the whole renew deadline; then this candidate no longer leads.
+    /// Renews the Lease, and returns once renewals have failed for the whole renew deadline.
     pub async fn renew(&mut self) {
         loop {
             let deadline = self.ctx.now() + RENEW_DEADLINE;

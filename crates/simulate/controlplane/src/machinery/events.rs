@@ -1,7 +1,7 @@
-//! Events: what components tell people of objects (`k8s.io/client-go/tools/record`).
+//! The Event recorder (`k8s.io/client-go/tools/record`).
 //!
-//! Nothing in the simulation reads them, and each costs a write, so that they are recorded only where somebody may look
-//! ([`crate::ClusterConfig::records_events`]). The same message again raises the count of the event that there is.
+//! Nothing in the simulation reads Events and each costs a write, so they are recorded only with
+//! [`crate::ClusterConfig::records_events`]. A repeated message increments the count of the existing Event.
 
 use super::client::Client;
 use crate::kinds::EVENTS;
@@ -10,21 +10,20 @@ use object::{ObjectExt, Text, Time, Value, value};
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-/// The most events that a recorder remembers (`maxLruCacheEntries`); beyond it a repetition makes a new one.
+/// The maximum number of Events that a recorder remembers (`maxLruCacheEntries`). Beyond that, a repetition
+/// creates a new one.
 const KNOWN_MAX: usize = 4096;
-/// How many names are tried for an event: a real clock never shows two components the same nanosecond, ours does.
+/// How many names to try for an Event. Unlike a real clock, ours can show two components the same nanosecond.
 const NAMES_MAX: i64 = 16;
 
-/// Whether an event tells of trouble.
+/// The `type` of an Event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Severity {
-    /// All is as it should be.
     Normal,
-    /// Somebody may want to look.
     Warning,
 }
 
-/// The events that one client has written, by what they say, with their names and counts.
+/// The names and counts of the Events that one client has written, by content.
 #[derive(Default)]
 pub(super) struct Recorded(BTreeMap<[Text; 3], (Text, i64)>);
 
@@ -50,7 +49,7 @@ impl Client {
         });
     }
 
-    /// Gives the component that this client speaks for, and its node if it runs on one.
+    /// Returns the Event source: the component, and its node if it runs on one.
     fn source(&self) -> (&str, &str) {
         match self.user_agent().split_once('/') {
             Some(("kubelet", node)) => ("kubelet", node),
@@ -82,7 +81,7 @@ impl Client {
         })
     }
 
-    /// Writes an event, or counts it once more; one that cannot be written is lost, as upstream.
+    /// Creates an Event or increments its count. As upstream, an Event that cannot be written is dropped.
     async fn write_event(&self, about: &Value, mut event: Value) {
         let text = |field: &str| event[field].as_text().cloned().unwrap_or_default();
         let key = [about.uid().into(), text("reason"), text("message")];

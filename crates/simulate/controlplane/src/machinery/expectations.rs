@@ -1,4 +1,5 @@
-//! Expectations: what a controller has asked for and not yet seen (`pkg/controller/controller_utils.go`).
+//! Expectations: the creates and deletes that a controller has requested but not yet observed
+//! (`pkg/controller/controller_utils.go`).
 
 use super::ObjectKey;
 use crate::constants::EXPECTATIONS_TIMEOUT;
@@ -15,10 +16,10 @@ struct Record {
     deleting: BTreeSet<String>,
 }
 
-/// The expectations of one controller, by the key of the owner.
+/// The expectations of one controller, by owner key.
 ///
-/// An expectation that is older than five minutes counts as met: that is what keeps a controller alive that never
-/// saw an event (kubernetes#129795, case 2), and what lets it create without end when its informer stands still.
+/// An expectation expires after five minutes. That unblocks a controller that missed an event
+/// (kubernetes#129795, case 2), but also lets it create pods without bound while its informer is stalled.
 pub struct Expectations {
     records: RefCell<BTreeMap<ObjectKey, Record>>,
     timeout: Option<Duration>,
@@ -31,7 +32,7 @@ impl Default for Expectations {
 }
 
 impl Expectations {
-    /// Makes expectations with another timeout; with none they never expire. For mutants of the real mechanism.
+    /// Creates expectations with a custom timeout, or with none, for mutants.
     pub fn with_timeout(timeout: Option<Duration>) -> Self {
         Self { records: RefCell::default(), timeout }
     }
@@ -56,21 +57,22 @@ impl Expectations {
         self.records.borrow_mut().insert(key.clone(), record);
     }
 
-    /// Notes that a creation was seen, or will not happen.
+    /// Records that a creation was seen, or will not happen.
     pub fn creation_observed(&self, key: &ObjectKey) {
         if let Some(record) = self.records.borrow_mut().get_mut(key) {
             record.add -= 1;
         }
     }
 
-    /// Notes that a deletion was seen, or will not happen.
+    /// Records that a deletion was seen, or will not happen.
     pub fn deletion_observed(&self, key: &ObjectKey) {
         if let Some(record) = self.records.borrow_mut().get_mut(key) {
             record.delete -= 1;
         }
     }
 
-    /// Notes that the deletion of one named object was seen; an object that was not awaited changes nothing.
+    /// Records that the deletion of one named object was seen; an object that was not awaited changes
+    /// nothing.
     pub fn named_deletion_observed(&self, key: &ObjectKey, object: &str) {
         if let Some(record) = self.records.borrow_mut().get_mut(key)
             && record.deleting.remove(object)
@@ -79,7 +81,7 @@ impl Expectations {
         }
     }
 
-    /// Tells whether the controller may act on what it sees of this owner.
+    /// Returns whether an owner's expectations are met or expired.
     pub fn satisfied(&self, key: &ObjectKey, now: Instant) -> bool {
         let records = self.records.borrow();
         let Some(record) = records.get(key) else { return true };

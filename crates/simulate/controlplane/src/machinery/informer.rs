@@ -15,19 +15,19 @@ use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
 use std::rc::Rc;
 
-/// What a handler is told.
+/// An event for a handler.
 #[derive(Clone, Debug)]
 pub enum Notification {
     /// An object appeared in the store.
     Add(Value),
     /// An object changed, or is shown again by a resync (then both are the same).
     Update(Value, Value),
-    /// An object left the store; the last state known of it.
+    /// An object left the store; contains its last known state.
     Delete(Value),
 }
 
 impl Notification {
-    /// Gives the deletion that an update hides, when a relist shows another object under the same name.
+    /// Returns the deletion that an update hides, when a relist shows another object under the same name.
     pub(crate) fn replaced(&self) -> Option<Self> {
         match self {
             Self::Update(old, new) if old.uid() != new.uid() => Some(Self::Delete(old.clone())),
@@ -35,7 +35,7 @@ impl Notification {
         }
     }
 
-    /// Gives the newest state of the object.
+    /// Returns the newest state of the object.
     pub fn object(&self) -> &Value {
         match self {
             Self::Add(object) | Self::Update(_, object) | Self::Delete(object) => object,
@@ -43,17 +43,17 @@ impl Notification {
     }
 }
 
-/// The most notifications or deltas that may wait; upstream's queues have no limit and grow until memory ends.
+/// The maximum number of notifications or deltas that may be queued. Upstream's queues are unbounded.
 pub const PENDING_MAX: usize = 2_000_000;
 
 #[derive(Clone, Default)]
 struct Contents {
     objects: OrdMap<ObjectKey, Value>,
-    /// Keys by the uid of the managing controller, as upstream's `byPodControllerIndex` has it; "" for none.
+    /// Keys by the UID of the managing controller, as upstream's `byPodControllerIndex` has it; "" for none.
     by_controller: OrdMap<(Text, ObjectKey), ()>,
     /// Keys by `spec.nodeName`; "" for what has none.
     by_node: OrdMap<(Text, ObjectKey), ()>,
-    /// Keys of the pods without a node for which room was made on one (`status.nominatedNodeName`).
+    /// Keys of unscheduled pods with `status.nominatedNodeName`.
     nominated: OrdMap<ObjectKey, ()>,
     revision: Option<u64>,
     changes: u64,
@@ -108,7 +108,7 @@ fn is_nominated(object: &Value) -> bool {
 struct Handler {
     queue: RefCell<VecDeque<Notification>>,
     filled: Notify,
-    /// Whether the handler has been told of everything of the initial list.
+    /// Whether the handler has received the whole initial list.
     synced: Cell<bool>,
 }
 
@@ -156,12 +156,11 @@ impl Informer {
         informer
     }
 
-    /// Gives the resource.
     pub fn resource(&self) -> &GroupVersionResource {
         &self.resource
     }
 
-    /// Adds a handler; it is told of everything already in the store first.
+    /// Adds a handler, which first receives everything already in the store.
     pub fn handle(self: &Rc<Self>, handler: impl FnMut(&Notification) + 'static) {
         self.handle_boxed(Box::new(handler));
     }
@@ -200,12 +199,12 @@ impl Informer {
         }
     }
 
-    /// Gives the revision that the store has seen; none before the first list.
+    /// Returns the revision that the store has seen; `None` before the first list.
     pub fn revision(&self) -> Option<u64> {
         self.contents.borrow().revision
     }
 
-    /// Gives the lister over the store.
+    /// Returns the lister over the store.
     pub fn lister(self: &Rc<Self>) -> Lister {
         Lister(self.clone())
     }
@@ -300,10 +299,7 @@ impl Informer {
     }
 }
 
-/// Gives the selector of a workload's pods; a ReplicationController has labels there.
-///
-/// # Errors
-/// When it is none.
+/// Returns the pod selector of a workload. A ReplicationController has a plain label map there.
 pub(crate) fn selector_of(workload: &Value) -> Result<Selector, SelectorError> {
     let selector = &workload["spec"]["selector"];
     match workload.kind() {
@@ -312,32 +308,32 @@ pub(crate) fn selector_of(workload: &Value) -> Result<Selector, SelectorError> {
     }
 }
 
-/// Reads an informer's store. What it hands out are clones, which cost two words each.
+/// Reads an informer's store. It returns clones, which cost two words each.
 #[derive(Clone)]
 pub struct Lister(Rc<Informer>);
 
 impl Lister {
-    /// Gives one object.
+    /// Returns one object.
     pub fn get(&self, namespace: &str, name: &str) -> Option<Value> {
         self.0.contents.borrow().objects.get(&ObjectKey::new(namespace, name)).cloned()
     }
 
-    /// Gives one object by its key.
+    /// Returns one object by its key.
     pub fn get_key(&self, key: &ObjectKey) -> Option<Value> {
         self.0.contents.borrow().objects.get(key).cloned()
     }
 
-    /// Gives all objects, ordered by namespace and name.
+    /// Returns all objects, ordered by namespace and name.
     pub fn list(&self) -> Vec<Value> {
         self.0.contents.borrow().objects.values().cloned().collect()
     }
 
-    /// Gives all objects as a map, which shares everything with the store and costs nothing.
+    /// Returns all objects as a map, which shares everything with the store and costs nothing.
     pub(crate) fn objects(&self) -> OrdMap<ObjectKey, Value> {
         self.0.contents.borrow().objects.clone()
     }
 
-    /// Gives the objects of a namespace, ordered by name.
+    /// Returns the objects of a namespace, ordered by name.
     pub fn list_in(&self, namespace: &str) -> Vec<Value> {
         let contents = self.0.contents.borrow();
         let from = ObjectKey::new(namespace, "");
@@ -349,20 +345,20 @@ impl Lister {
             .collect()
     }
 
-    /// Gives the objects of a namespace whose labels match.
+    /// Returns the objects of a namespace whose labels match.
     pub fn select(&self, namespace: &str, selector: &Selector) -> Vec<Value> {
         let mut objects = self.list_in(namespace);
         objects.retain(|object| selector.matches(object.labels()));
         objects
     }
 
-    /// Gives the objects whose managing controller has this uid; of `""` those that have none.
+    /// Returns the objects whose controller has this UID; for `""`, those without a controller.
     pub fn controlled_by(&self, uid: &str) -> Vec<Value> {
         let contents = self.0.contents.borrow();
         Self::indexed(&contents, &contents.by_controller, uid)
     }
 
-    /// Gives the objects that an owner controls, and those of its namespace that nobody controls (`FilterPodsByOwner`).
+    /// Returns the objects that an owner controls, and the orphans in its namespace (`FilterPodsByOwner`).
     pub fn owned_or_orphaned(&self, owner: &Value) -> Vec<Value> {
         let contents = self.0.contents.borrow();
         let mut found = Self::indexed(&contents, &contents.by_controller, owner.uid());
@@ -376,14 +372,15 @@ impl Lister {
         found
     }
 
-    /// Gives the controller of an object, if it is of a kind and is known here under its uid (`resolveControllerRef`).
+    /// Returns the controller of an object, if it is of a kind and is known here under its UID
+    /// (`resolveControllerRef`).
     pub fn controller_of(&self, object: &Value, kind: &str) -> Option<Value> {
         let owner = object.controller_of().filter(|owner| owner.kind == kind)?;
         self.get(object.namespace(), owner.name).filter(|known| known.uid() == owner.uid)
     }
 
-    /// Gives the workloads of an object's namespace whose selectors match it: those that might adopt it. An empty
-    /// selector matches nothing here.
+    /// Returns the workloads in an object's namespace whose selectors match it and that might therefore adopt
+    /// it. An empty selector matches nothing here.
     pub fn selecting(&self, object: &Value) -> impl Iterator<Item = Value> {
         self.list_in(object.namespace()).into_iter().filter(move |workload| {
             selector_of(workload)
@@ -391,13 +388,13 @@ impl Lister {
         })
     }
 
-    /// Gives the objects whose `spec.nodeName` is this node; of `""` those that have none.
+    /// Returns the objects whose `spec.nodeName` is this node; for `""`, those without one.
     pub fn on_node(&self, node: &str) -> Vec<Value> {
         let contents = self.0.contents.borrow();
         Self::indexed(&contents, &contents.by_node, node)
     }
 
-    /// Gives the pods without a node for which room was made on one.
+    /// Returns the unscheduled pods that are nominated for a node.
     pub(crate) fn nominated(&self) -> Vec<Value> {
         let contents = self.0.contents.borrow();
         contents.nominated.keys().filter_map(|key| contents.objects.get(key).cloned()).collect()
@@ -412,22 +409,19 @@ impl Lister {
             .collect()
     }
 
-    /// Counts the changes so far: while it stays, all objects are as they were.
+    /// Returns a counter that increases with every change of the store.
     pub(crate) fn changes(&self) -> u64 {
         self.0.contents.borrow().changes
     }
 
-    /// Gives the number of objects.
     pub fn len(&self) -> usize {
         self.0.contents.borrow().objects.len()
     }
 
-    /// Tells whether there are none.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
 
-    /// Gives the informer behind it.
     pub fn informer(&self) -> &Rc<Informer> {
         &self.0
     }

@@ -1,7 +1,8 @@
-//! What every controller stands on: clients, reflectors, informers, work queues, expectations, leader election.
+//! The equivalent of client-go: clients, reflectors, informers, work queues, expectations and leader
+//! election.
 //!
-//! The pieces behave as client-go's and `pkg/controller`'s do. They must never look at the world outside their
-//! process: what they know arrived in a message.
+//! They behave like those of client-go and `pkg/controller`. They must never read state outside their
+//! process: all they know arrived in a message.
 
 mod client;
 mod consistency;
@@ -40,17 +41,15 @@ pub(crate) use workqueue::run_workers;
 pub struct ObjectKey {
     /// The namespace; empty for cluster-scoped objects.
     pub namespace: object::Text,
-    /// The name.
     pub name: object::Text,
 }
 
 impl ObjectKey {
-    /// Names an object.
     pub fn new(namespace: &str, name: &str) -> Self {
         Self { namespace: namespace.into(), name: name.into() }
     }
 
-    /// Names an object by its own metadata.
+    /// Returns the key of an object.
     pub fn of(object: &object::Value) -> Self {
         use object::ObjectExt;
         Self::new(object.namespace(), object.name())

@@ -6,27 +6,27 @@ use object::{ObjectExt, Time, Value};
 use std::cmp::Ordering;
 use std::time::Duration;
 
-/// Tells whether a pod has ended for good.
+/// Returns whether a pod is Succeeded or Failed.
 pub fn is_pod_terminal(pod: &Value) -> bool {
     pod.is_finished()
 }
 
-/// Tells whether a pod counts towards its owner's replicas (`IsPodActive`).
+/// Returns whether a pod counts towards its owner's replicas (`IsPodActive`).
 pub fn is_pod_active(pod: &Value) -> bool {
     !is_pod_terminal(pod) && !pod.is_deleting()
 }
 
-/// Tells whether a pod's condition `Ready` is true.
+/// Returns whether a pod's condition `Ready` is true.
 pub fn is_pod_ready(pod: &Value) -> bool {
     pod.condition("Ready")["status"] == "True"
 }
 
-/// Gives the time since when a pod is ready, if it is and the time is known.
+/// Returns the time since when a pod is ready, if it is and the time is known.
 pub fn pod_ready_since(pod: &Value) -> Option<Time> {
     is_pod_ready(pod).then(|| Time::parse(pod.condition("Ready")["lastTransitionTime"].str()).ok()).flatten()
 }
 
-/// Tells whether a pod has been ready for `min_ready_s` seconds at `now` (`IsPodAvailable`).
+/// Returns whether a pod has been ready for `min_ready_s` seconds at `now` (`IsPodAvailable`).
 pub fn is_pod_available(pod: &Value, min_ready_s: i64, now: Time) -> bool {
     if !is_pod_ready(pod) {
         return false;
@@ -38,8 +38,8 @@ pub fn is_pod_available(pod: &Value, min_ready_s: i64, now: Time) -> bool {
     pod_ready_since(pod).is_some_and(|since| since + wait <= now)
 }
 
-/// Orders pods by which is missed least: what is not yet on a node, not yet running, not ready, ready for the shortest
-/// time, restarted most, youngest (`ActivePods`).
+/// Orders pods by deletion preference: unscheduled, not running, not ready, ready for the shortest time, most
+/// restarts, youngest (`ActivePods`).
 pub fn by_deletion_order(a: &Value, b: &Value) -> Ordering {
     let is_bound = |pod: &Value| !pod["spec"]["nodeName"].is_empty();
     let phase = |pod: &Value| match pod.phase() {
@@ -65,7 +65,7 @@ pub fn by_deletion_order(a: &Value, b: &Value) -> Ordering {
         .then_with(|| latest_first(created(a), created(b)))
 }
 
-/// Gives after how long the next of the pods that are ready becomes available, none when no pod waits for that
+/// Returns when the next ready pod becomes available; `None` if no pod is waiting for that
 /// (`FindMinNextPodAvailabilityCheck`).
 pub fn next_availability_check(pods: &[Value], min_ready_s: i64, now: Time) -> Option<Duration> {
     let wait = Duration::from_secs(min_ready_s.unsigned_abs());
@@ -73,8 +73,8 @@ pub fn next_availability_check(pods: &[Value], min_ready_s: i64, now: Time) -> O
     due.filter(|due| *due > now).map(|due| due - now).min()
 }
 
-/// Carries out `count` calls in batches of 1, 2, 4, 8 and so on, each batch at once, and stops after the first batch
-/// that has an error (`slowStartBatch`). Gives the number of successes and the first error.
+/// Makes `count` calls in concurrent batches of 1, 2, 4, 8 and so on, stopping after the first batch with an
+/// error (`slowStartBatch`). Returns the number of successes and the first error.
 pub async fn slow_start<F, Fut, T, E>(count: usize, call: F) -> (usize, Option<E>)
 where
     F: Fn(usize) -> Fut,

@@ -1,4 +1,4 @@
-//! Token buckets and exponential back-off, on virtual time.
+//! Token buckets and exponential backoff, on virtual time.
 
 use sim::Instant;
 use std::cell::RefCell;
@@ -13,13 +13,13 @@ pub struct TokenBucket {
 }
 
 impl TokenBucket {
-    /// Makes a full bucket.
+    /// Creates a full bucket.
     pub fn new(per_second: f64, burst: f64, now: Instant) -> Self {
         assert!(per_second > 0.0 && burst >= 1.0, "a bucket that never fills");
         Self { per_second, burst, state: RefCell::new((burst, now)) }
     }
 
-    /// Takes one token and tells how long to wait until it is there.
+    /// Takes one token and returns how long to wait for it.
     pub fn reserve(&self, now: Instant) -> Duration {
         let mut state = self.state.borrow_mut();
         let elapsed = now.since(state.1).as_secs_f64();
@@ -29,7 +29,7 @@ impl TokenBucket {
     }
 }
 
-/// Doubling back-off per item (`ItemExponentialFailureRateLimiter`).
+/// Doubling backoff per item (`ItemExponentialFailureRateLimiter`).
 pub struct ExponentialBackoff<K> {
     base: Duration,
     max: Duration,
@@ -37,12 +37,11 @@ pub struct ExponentialBackoff<K> {
 }
 
 impl<K: Ord + Clone> ExponentialBackoff<K> {
-    /// Makes the limiter.
     pub fn new(base: Duration, max: Duration) -> Self {
         Self { base, max, failures: RefCell::default() }
     }
 
-    /// Counts a failure of the item and gives how long it must wait.
+    /// Counts a failure of the item and returns how long it must wait.
     pub fn when(&self, item: &K) -> Duration {
         let mut failures = self.failures.borrow_mut();
         let count = failures.entry(item.clone()).or_default();
@@ -51,7 +50,7 @@ impl<K: Ord + Clone> ExponentialBackoff<K> {
         doubled.min(self.max)
     }
 
-    /// Gives the number of failures of the item.
+    /// Returns the number of failures of the item.
     pub fn failures(&self, item: &K) -> u32 {
         self.failures.borrow().get(item).copied().unwrap_or(0)
     }

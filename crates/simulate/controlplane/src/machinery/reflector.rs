@@ -16,7 +16,7 @@ use std::time::Duration;
 /// One change on its way to an informer's store.
 #[derive(Clone, Debug)]
 pub(super) enum Delta {
-    /// The object is there.
+    /// The object was added or updated.
     Put(Value),
     /// The object is gone; its last state, with the revision of the deletion.
     Gone(Value),
@@ -24,15 +24,15 @@ pub(super) enum Delta {
     Bookmark(u64),
     /// The whole list at a revision.
     Replace(Vec<Value>, u64),
-    /// Show everything to the handlers again.
+    /// Redeliver all objects to the handlers.
     Resync,
 }
 
 /// Why a watch is over.
 enum Ended {
-    /// Go on watching from where it stopped.
+    /// Resume watching from the last revision.
     Again,
-    /// List anew.
+    /// List again.
     Relist,
 }
 
@@ -43,11 +43,11 @@ struct Reflector {
     scope: ListScope,
     /// The last revision seen; zero before the first list.
     last: u64,
-    /// Whether the last revision turned out to be expired or too large, so that the next list asks for the newest.
+    /// Whether the last revision was expired or too large, so that the next list requests the latest state.
     last_unavailable: bool,
 }
 
-/// Keeps an informer up to date for ever.
+/// Keeps an informer up to date forever.
 pub(super) async fn run(ctx: Ctx, client: Rc<Client>, informer: Rc<Informer>, scope: ListScope) {
     let mut reflector =
         Reflector { ctx: ctx.clone(), client, informer, scope, last: 0, last_unavailable: false };
@@ -62,7 +62,7 @@ pub(super) async fn run(ctx: Ctx, client: Rc<Client>, informer: Rc<Informer>, sc
             backoff = REFLECTOR_BACKOFF_MIN;
         }
         quiet_since = ctx.now();
-        // Jitter 1.0: anything from the back-off to twice it.
+        // Jitter 1.0: anything from the backoff to twice it.
         let name = reflector.informer.resource().resource.clone();
         ctx.sleep(ctx.choose_duration("reflector-backoff", &name, backoff, backoff * 2)).await;
         backoff = (backoff * 2).min(REFLECTOR_BACKOFF_MAX);
@@ -106,8 +106,8 @@ impl Reflector {
         self.ctx.choose_duration("watch-timeout", &name, WATCH_TIMEOUT_MIN, WATCH_TIMEOUT_MIN * 2)
     }
 
-    /// Lists by a watch that begins with all objects (KEP-3157) and gives that watch to go on with; none when the
-    /// server does not know how.
+    /// Lists through a watch with initial events (KEP-3157) and returns that watch; `None` if the server does
+    /// not support it.
     async fn watch_list(&mut self) -> Result<Option<WatchStream>, ApiError> {
         let from = if self.last == 0 || self.last_unavailable { None } else { Some(self.last) };
         let opened = self

@@ -1,6 +1,7 @@
 //! One process's HTTP/2 connection to an API server, shared by all its clients.
 //!
-//! A connection that dies silently is found only by its own silence: 30 s without a frame, then a ping, then 15 s.
+//! A connection that dies silently is detected only by the health check: a ping after 30 s without a frame,
+//! then a 15 s timeout.
 
 use crate::constants::{DIAL_TIMEOUT, HTTP2_PING_TIMEOUT, HTTP2_READ_IDLE};
 use crate::wire::{ClientFrame, ServerFrame};
@@ -15,7 +16,7 @@ use std::rc::Rc;
 /// The port API servers listen on.
 pub const PORT: &str = "https";
 
-/// The most watch events that may wait in a client before its reflector takes them.
+/// The maximum number of watch events that may wait in a client before its reflector takes them.
 const STREAM_BUFFER_MAX: usize = 1_000_000;
 
 enum Stream {
@@ -32,7 +33,7 @@ struct Link {
 }
 
 impl Link {
-    /// Gives the connection up: everything that waits on it fails.
+    /// Closes the connection and fails all pending requests.
     fn fail(&self) {
         self.broken.set(true);
         self.connection.close();
@@ -43,24 +44,24 @@ impl Link {
 /// What a request is for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Purpose {
-    /// One answer.
+    /// A single response.
     Answer,
-    /// One answer, with which a reflector fills its store.
+    /// A list response with which a reflector fills its store.
     Reflection,
     /// A watch.
     Watch,
 }
 
-/// Why a request got no answer.
+/// Why a request got no response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TransportError {
     /// No connection could be made; nothing was sent.
     Refused,
-    /// The connection ended before the answer; the request may have been carried out.
+    /// The connection closed before the response; the request may have been executed.
     Lost,
 }
 
-/// The connection of one process, made when first needed and again after it broke.
+/// The connection of one process, opened on first use and again after it breaks.
 pub struct Transport {
     ctx: Ctx,
     servers: Vec<String>,
@@ -68,7 +69,7 @@ pub struct Transport {
 }
 
 impl Transport {
-    /// Names the API servers that may be connected to; which one is drawn at each connect, as a load balancer does.
+    /// Creates a transport to the given API servers. Each connect picks one at random, like a load balancer.
     pub fn new(ctx: &Ctx, servers: &[String]) -> Rc<Self> {
         assert!(!servers.is_empty(), "no API server to connect to");
         Rc::new(Self { ctx: ctx.clone(), servers: servers.to_vec(), link: RefCell::new(None) })
@@ -80,7 +81,7 @@ impl Transport {
             return Ok(link);
         }
         let connection = dial(&self.ctx, &self.servers).await.ok_or(TransportError::Refused)?;
-        // Another request may have connected meanwhile: one connection is enough.
+        // Another request may have connected in the meantime: one connection is enough.
         let present = self.link.borrow().clone();
         if let Some(link) = present.filter(|link| !link.broken.get()) {
             connection.close();
@@ -99,14 +100,14 @@ impl Transport {
         Ok(link)
     }
 
-    /// Breaks the present connection, if there is one; the next request makes another.
+    /// Closes the current connection, if any. The next request opens another.
     pub fn disconnect(&self) {
         if let Some(link) = self.link.borrow_mut().take() {
             link.fail();
         }
     }
 
-    /// Sends a request and waits for the answer; of a watch, its events follow on the receiver.
+    /// Sends a request and waits for the response. The events of a watch follow on the receiver.
     pub(crate) async fn send(
         self: &Rc<Self>,
         request: Request,
@@ -136,7 +137,7 @@ impl Transport {
     }
 }
 
-/// Connects to one of the API servers, as a load balancer does, unless a fault has sent the process to a certain one.
+/// Connects to a random API server, unless a fault routes the process to a particular one.
 pub(crate) async fn dial(ctx: &Ctx, servers: &[String]) -> Option<Connection> {
     let (world, process) = (ctx.world::<World>(), ctx.process_name());
     let pick = ctx.choose("apiserver", &process, servers.len() as u64) as usize;
@@ -149,7 +150,7 @@ pub(crate) async fn dial(ctx: &Ctx, servers: &[String]) -> Option<Connection> {
     dialled
 }
 
-/// Tells the server that a stream is no longer wanted, when whoever waits for it is dropped.
+/// Cancels a stream on the server when dropped.
 struct Cancel {
     link: Rc<Link>,
     id: u64,
@@ -170,7 +171,7 @@ pub(crate) struct Events {
 }
 
 impl Events {
-    /// Waits for the next event; none when the watch or its connection is over.
+    /// Waits for the next event; `None` when the watch or its connection is over.
     pub(super) async fn next(&self) -> Option<WatchEvent> {
         std::future::poll_fn(|cx| self.receiver.borrow_mut().poll_recv(cx)).await
     }
@@ -187,7 +188,7 @@ async fn read(ctx: Ctx, link: Rc<Link>) {
                     if let Some(events) = events.filter(|_| is_watch) {
                         link.streams.borrow_mut().insert(id, Stream::Watching(events));
                     }
-                    // Whoever waited may have given up.
+                    // The caller may have given up.
                     let _ = answer.send(*response);
                 }
             }
@@ -200,7 +201,7 @@ async fn read(ctx: Ctx, link: Rc<Link>) {
             ServerFrame::End { id } | ServerFrame::Reset { id } => {
                 link.streams.borrow_mut().remove(&id);
             }
-            // Answers over HTTP are for the gateway alone.
+            // HTTP responses are only for the gateway.
             ServerFrame::Pong | ServerFrame::Followed(_) | ServerFrame::Http { .. } => {}
         }
     }
@@ -214,7 +215,7 @@ async fn watch_health(ctx: Ctx, link: Rc<Link>) {
         if world.rest.over(ctx.now()).await {
             link.heard.set(ctx.now());
         }
-        // The answers to what a node at rest does not send count as heard.
+        // Responses to the requests that an idle node skips count as received.
         let heard =
             world.rest.last_renewal(node, ctx.now()).map_or(link.heard.get(), |of| of.max(link.heard.get()));
         let idle_until = heard + HTTP2_READ_IDLE;

@@ -9,21 +9,21 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::rc::Rc;
 use std::time::Duration;
 
-/// The most keys a queue may hold.
+/// The maximum number of keys a queue may hold.
 pub const QUEUE_MAX: usize = 1_000_000;
 
 struct State<K> {
-    /// What waits to be handed out, in order.
+    /// Keys ready for a worker, in order.
     ready: VecDeque<K>,
-    /// What waits, or changed while it was processed.
+    /// Keys that are queued, or were added while being processed.
     dirty: BTreeSet<K>,
-    /// What is being processed.
+    /// Keys being processed.
     processing: BTreeSet<K>,
     /// When a delayed key becomes ready; a key waits at most once, for its earliest time.
     delayed: BTreeMap<K, Instant>,
 }
 
-/// A queue that hands a key to one worker at a time, once for all the times it was added meanwhile.
+/// A deduplicating queue that hands each key to one worker at a time.
 pub struct WorkQueue<K> {
     ctx: Ctx,
     name: &'static str,
@@ -34,12 +34,12 @@ pub struct WorkQueue<K> {
 }
 
 impl<K: Ord + Clone + std::fmt::Display + 'static> WorkQueue<K> {
-    /// Makes an empty queue with the default controller rate limiter.
+    /// Creates an empty queue with the default controller rate limiter.
     pub fn new(ctx: &Ctx, name: &'static str) -> Rc<Self> {
         Self::with_backoff(ctx, name, WORKQUEUE_BASE_DELAY, WORKQUEUE_MAX_DELAY)
     }
 
-    /// Makes an empty queue with another per-item back-off.
+    /// Creates an empty queue with another per-item backoff.
     pub fn with_backoff(ctx: &Ctx, name: &'static str, base: Duration, max: Duration) -> Rc<Self> {
         let state = State {
             ready: VecDeque::new(),
@@ -94,7 +94,7 @@ impl<K: Ord + Clone + std::fmt::Display + 'static> WorkQueue<K> {
         });
     }
 
-    /// Adds a key after the longer of its back-off and the wait for a token of the queue.
+    /// Adds a key after the longer of its backoff and the wait for a token of the queue.
     pub fn add_rate_limited(self: &Rc<Self>, key: K) {
         let wait = self.backoff.when(&key).max(self.bucket.reserve(self.ctx.now()));
         self.add_after(key, wait);
@@ -105,17 +105,17 @@ impl<K: Ord + Clone + std::fmt::Display + 'static> WorkQueue<K> {
         self.backoff.forget(key);
     }
 
-    /// Gives the number of failures of a key.
+    /// Returns the number of failures of a key.
     pub fn requeues(&self, key: &K) -> u32 {
         self.backoff.failures(key)
     }
 
-    /// Gives the number of keys that wait.
+    /// Returns the number of keys that wait.
     pub fn len(&self) -> usize {
         self.state.borrow().ready.len()
     }
 
-    /// Tells whether no key waits.
+    /// Returns whether no key waits.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
@@ -138,7 +138,7 @@ impl<K: Ord + Clone + std::fmt::Display + 'static> WorkQueue<K> {
         Some(key)
     }
 
-    /// Ends the processing of a key; if it was added meanwhile, it is ready again.
+    /// Ends the processing of a key; if it was added in the meantime, it is ready again.
     pub fn done(&self, key: &K) {
         let mut state = self.state.borrow_mut();
         let was = state.processing.remove(key);
@@ -150,7 +150,7 @@ impl<K: Ord + Clone + std::fmt::Display + 'static> WorkQueue<K> {
     }
 }
 
-/// Runs `workers` workers over the queue: a key whose sync fails comes back rate-limited.
+/// Runs `workers` workers on the queue. A key whose sync fails is requeued with rate limiting.
 pub(crate) fn run_workers<K, F, Fut, E>(ctx: &Ctx, queue: &Rc<WorkQueue<K>>, workers: usize, sync: F)
 where
     K: Ord + Clone + std::fmt::Display + 'static,

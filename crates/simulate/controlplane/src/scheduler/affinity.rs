@@ -1,11 +1,11 @@
-//! Affinity to other pods (`interpodaffinity`).
+//! Inter-pod affinity (`interpodaffinity`).
 
 use super::cache::NodeInfo;
 use super::filter::Reject;
 use object::{ObjectExt, Selector, Value};
 use std::collections::BTreeMap;
 
-/// One term about other pods.
+/// A pod affinity term.
 #[derive(Clone)]
 pub(super) struct Term {
     selector: Selector,
@@ -26,7 +26,7 @@ impl Term {
             selector: Selector::from_label_selector(&term["labelSelector"])
                 .unwrap_or_else(|_| Selector::nothing()),
             namespaces,
-            // An empty selector is every namespace; namespaces' own labels are not looked at.
+            // An empty selector matches every namespace; namespace labels are not evaluated.
             every_namespace: by_selector.as_map().is_some_and(object::Map::is_empty),
             topology_key: term["topologyKey"].str().to_owned(),
         }
@@ -63,7 +63,7 @@ pub(super) struct PodAffinity {
     anti_affinity: Vec<Term>,
     wanted: BTreeMap<Domain, i64>,
     repelled: BTreeMap<Domain, i64>,
-    /// Where pods already there do not want this one.
+    /// The domains in which the anti-affinity of existing pods excludes this one.
     refused: BTreeMap<Domain, i64>,
     matches_itself: bool,
 }
@@ -119,7 +119,7 @@ impl PodAffinity {
         };
         let missing = self.affinity.iter().any(|term| node.label(&term.topology_key).is_none());
         let unmet = self.affinity.iter().any(|term| !has(&self.wanted, &term.topology_key));
-        // The first of a group that wants to be together has nobody to join.
+        // The first pod of a group with affinity to itself has no pod to join.
         let may_be_first = self.wanted.is_empty() && self.matches_itself;
         if missing || (unmet && !may_be_first) {
             return Err(Reject::for_good("node(s) didn't match pod affinity rules"));

@@ -1,4 +1,4 @@
-//! The scheduler's own picture of the nodes: their pods, bound or assumed (`pkg/scheduler/backend/cache`).
+//! The scheduler's cache of nodes with their bound and assumed pods (`pkg/scheduler/backend/cache`).
 
 use super::order::NodeTree;
 use super::resources::non_zero_requests;
@@ -7,21 +7,21 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use view::placement::{Resources, requests};
 
-/// One pod as it weighs on a node.
+/// A pod as the scheduler accounts for it.
 #[derive(Clone, Debug)]
 pub(super) struct PodInfo {
     pub(super) pod: Value,
     weight: Rc<Weight>,
 }
 
-/// What other pods notice of a pod; most changes of a pod leave it as it is.
+/// The properties of a pod that affect other pods. Most pod updates do not change them.
 #[derive(Debug)]
 struct Weight {
     requests: Resources,
     non_zero: Resources,
-    /// Whether it has an affinity to other pods, or an aversion.
+    /// Whether it has pod affinity or anti-affinity.
     has_affinity: bool,
-    /// By what it is counted with others that have the same labels; none once it is on its way out.
+    /// The key under which it is counted with equally labelled pods; `None` once it is terminating.
     labels: Option<LabelKey>,
 }
 
@@ -48,7 +48,7 @@ impl PodInfo {
         Rc::new(Self { pod: pod.clone(), weight: Rc::new(weight) })
     }
 
-    /// Gives the same pod in a newer state, if that weighs the same.
+    /// Returns the updated pod if its footprint is unchanged.
     fn renewed(&self, pod: &Value) -> Option<Rc<Self>> {
         let is_same = self.pod.is_deleting() == pod.is_deleting()
             && self.pod.labels() == pod.labels()
@@ -68,7 +68,7 @@ pub(super) struct NodeInfo {
     pub(super) node: Value,
     pub(super) allocatable: Resources,
     pub(super) pods: BTreeMap<Text, Rc<PodInfo>>,
-    /// The uids of those that have an affinity to other pods, or an aversion.
+    /// The UIDs of the pods with pod affinity or anti-affinity.
     with_affinity: BTreeSet<Text>,
     pub(super) requested: Resources,
     pub(super) non_zero: Resources,
@@ -85,7 +85,7 @@ impl NodeInfo {
         assert!(before.is_none(), "a pod is counted once on its node");
     }
 
-    /// Gives the node as it is once others have come.
+    /// Returns the node with additional pods.
     pub(super) fn with(&self, others: &[Value]) -> Self {
         let mut fuller = self.clone();
         for other in others {
@@ -102,7 +102,8 @@ impl NodeInfo {
         }
     }
 
-    /// Gives the pods that matter to the affinity of another one: all if it has terms of its own, else those that have some.
+    /// Returns the pods that matter to the affinity of another one: all if it has terms of its own, else
+    /// those that have some.
     pub(super) fn pods_for(&self, has_terms: bool) -> impl Iterator<Item = &Value> {
         let all = has_terms.then(|| self.pods.values()).into_iter().flatten();
         let some = (!has_terms).then(|| self.with_affinity.iter().map(|uid| &self.pods[uid]));
@@ -125,7 +126,7 @@ pub(super) struct Cache {
     tree: NodeTree,
     /// Where each pod is counted.
     places: BTreeMap<Text, Text>,
-    /// All pods by their labels, so that those of one workload are counted without a look at all others.
+    /// All pods by their labels, so that one workload's pods can be counted without scanning all.
     by_labels: BTreeMap<LabelKey, Labelled>,
 }
 
@@ -190,22 +191,22 @@ impl Cache {
         }
     }
 
-    /// Tells whether a pod is counted somewhere.
+    /// Returns whether a pod is counted somewhere.
     pub(super) fn has_pod(&self, uid: &str) -> bool {
         self.places.contains_key(uid)
     }
 
-    /// Gives the nodes whose object is known, by name.
+    /// Returns the nodes whose object is known, by name.
     pub(super) fn nodes(&self) -> impl Iterator<Item = &NodeInfo> + Clone {
         self.nodes.values().filter(|info| !info.node.is_null())
     }
 
-    /// Gives the names of the same nodes in the order in which they are looked at.
+    /// Returns the names of the same nodes in evaluation order.
     pub(super) fn in_order(&self) -> Rc<[Text]> {
         self.tree.names()
     }
 
-    /// Counts the pods of a namespace whose labels match and that are not on their way out, by node.
+    /// Counts the matching, non-terminating pods of a namespace by node.
     pub(super) fn count(&self, namespace: &str, selector: &Selector) -> BTreeMap<&str, i64> {
         let from = (Text::from(namespace), Text::from(""));
         let here = self.by_labels.range(from..).take_while(|((of, _), _)| **of == *namespace);

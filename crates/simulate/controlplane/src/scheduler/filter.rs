@@ -8,15 +8,15 @@ use super::volumes::VolumeView;
 use object::Value;
 use view::placement::{Resources, matches_node, requests, tolerated};
 
-/// Why a pod may not run on a node, in the words of the plugins that kubelets ask, too.
+/// Rejection messages of the plugins that kubelets also run.
 pub(crate) const NO_MATCH: &str = "node(s) didn't match Pod's node affinity/selector";
 pub(crate) const NO_PORTS: &str = "node(s) didn't have free ports for the requested pod ports";
 
-/// Why a node does not do.
+/// Why a node is not feasible.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Reject {
     pub(super) reasons: Vec<String>,
-    /// Whether removing pods from the node could not help either.
+    /// Whether preemption cannot help.
     pub(super) for_good: bool,
 }
 
@@ -54,7 +54,7 @@ impl<'a> PreFilter<'a> {
         }
     }
 
-    /// Tells whether the pod may run on a node.
+    /// Returns whether the pod may run on a node.
     pub(super) fn check(&self, node: &NodeInfo) -> Result<(), Reject> {
         let pod = self.pod;
         unschedulable(pod, node)?;
@@ -112,7 +112,7 @@ fn host_ports(pod: &Value) -> Vec<(String, String, i64)> {
         .collect()
 }
 
-/// Tells whether a pod wants ports of its node that one of the others has.
+/// Returns whether a pod's host ports conflict with those of other pods.
 pub(crate) fn ports_clash<'a>(pod: &Value, mut others: impl Iterator<Item = &'a Value>) -> bool {
     let wanted = host_ports(pod);
     let clash = |(ip, protocol, port): &(String, String, i64), used: &(String, String, i64)| {
@@ -125,7 +125,7 @@ pub(crate) fn ports_clash<'a>(pod: &Value, mut others: impl Iterator<Item = &'a 
         })
 }
 
-/// Tells whether the node has what the pod asks for (`noderesources/fit.go`).
+/// Checks that a pod's requests fit on the node (`noderesources/fit.go`).
 fn fits(asked: &Resources, node: &NodeInfo) -> Result<(), Reject> {
     let mut reasons = Vec::new();
     let mut for_good = false;
@@ -139,7 +139,7 @@ fn fits(asked: &Resources, node: &NodeInfo) -> Result<(), Reject> {
         }
         if *asked > node.allocatable.get(name) - node.requested.get(name) {
             reasons.push(format!("Insufficient {name}"));
-            // More than an empty node has: no pod needs to go for it.
+            // More than an empty node has, so preemption cannot help.
             for_good |= *asked > node.allocatable.get(name);
         }
     }

@@ -1,6 +1,7 @@
-//! The scheduler: one pod at a time onto the best node that it may run on (`pkg/scheduler`).
+//! The scheduler: binds one pod at a time to the best feasible node (`pkg/scheduler`).
 //!
-//! It sees what its informers show, counts what it assumed and has not yet seen, and binds through the API.
+//! It works from its informers, accounts for assumed pods that it has not yet observed, and binds through the
+//! API.
 
 mod affinity;
 mod cache;
@@ -38,9 +39,9 @@ pub(crate) use filter::{NO_MATCH, NO_PORTS, ports_clash};
 pub use view::placement::{matches_node, tolerated, tolerates};
 pub use volumes::claim_names;
 
-/// The name under which pods ask for this scheduler.
+/// The `schedulerName` of this scheduler.
 const NAME: &str = "default-scheduler";
-/// How often a claim that is being provisioned is looked at.
+/// How often a PVC that is being provisioned is polled.
 const CLAIM_POLL: Duration = Duration::from_millis(100);
 
 struct Scheduler {
@@ -57,13 +58,12 @@ struct Scheduler {
     budgets: Lister,
     queue: Rc<Queue>,
     cache: RefCell<Cache>,
-    /// Where the search for nodes goes on.
+    /// The index at which the next search for nodes starts.
     next_start: Cell<usize>,
-    /// Whether chance decides among the best nodes, as it did before 1.35.
+    /// Whether ties between the best nodes are broken randomly, as before 1.35.
     draws: bool,
 }
 
-/// Runs the scheduler in its process.
 pub async fn run(ctx: Ctx, transport: Rc<Transport>, version: KubernetesVersion, watch_list: bool) {
     let agent = format!("{}/scheduler", ctx.process_name());
     let client = Client::new(&ctx, &transport, &agent, NODE_QPS, NODE_BURST);
@@ -197,7 +197,7 @@ impl Scheduler {
         }
     }
 
-    /// Chooses a node; else tells why each node does not do.
+    /// Chooses a node, or returns why each node is not feasible.
     fn place(
         &self,
         pod: &Value,
@@ -212,7 +212,7 @@ impl Scheduler {
         let claimed = self.nominated_elsewhere(pod, &cache);
         let check = |node: &NodeInfo| {
             filter.check(node)?;
-            // Room that was made for a more important pod is not given to another.
+            // Capacity reserved for a nominated pod of higher priority is not given to another.
             let Some(others) = claimed.get(node.name()) else { return Ok(()) };
             PreFilter::new(pod, cache.nodes(), volumes).check(&node.with(others))
         };
@@ -235,7 +235,7 @@ impl Scheduler {
                 }
             }
         }
-        // All nodes are to have the same chance to be looked at.
+        // Every node gets the same chance to be evaluated.
         self.next_start.set((start + feasible.len() + rejects.len()) % all.len().max(1));
         if feasible.is_empty() {
             return Err(rejects);
@@ -246,7 +246,7 @@ impl Scheduler {
         Ok((node.name().to_owned(), volumes.bindings(node)))
     }
 
-    /// Gives the place of the score that wins.
+    /// Returns the index of the winning score.
     fn pick(&self, pod: &Value, scores: &[i64]) -> usize {
         if !self.draws {
             return order::top(scores);
@@ -256,7 +256,7 @@ impl Scheduler {
         equals[self.ctx.choose("best-node", &pod.full_name(), equals.len() as u64) as usize]
     }
 
-    /// Gives the other pods of at least equal priority for which room was made, by the node where it was made.
+    /// Returns the other nominated pods of at least equal priority, by nominated node.
     fn nominated_elsewhere(&self, pod: &Value, cache: &Cache) -> BTreeMap<String, Vec<Value>> {
         let mut claimed: BTreeMap<String, Vec<Value>> = BTreeMap::new();
         for other in self.pods.nominated() {
@@ -271,7 +271,7 @@ impl Scheduler {
         claimed
     }
 
-    /// Gives the selector of the services and the workload a pod belongs to (`helper.DefaultSelector`).
+    /// Returns the selector of the services and the workload a pod belongs to (`helper.DefaultSelector`).
     fn default_selector(&self, pod: &Value) -> Option<Selector> {
         let mut labels = Value::map();
         for service in self.services.list_in(pod.namespace()) {
@@ -319,7 +319,7 @@ impl Scheduler {
         }
     }
 
-    /// Binds a pod when its volumes are bound; what failed is worded as the scheduler's framework does.
+    /// Binds a pod after binding its volumes.
     async fn try_bind(&self, pod: &Value, node: &str, bindings: &[Binding]) -> Result<(), String> {
         let volumes = self.bind_volumes(pod, node, bindings).await;
         volumes.map_err(|error| {
@@ -341,7 +341,7 @@ impl Scheduler {
 
     async fn bind_volumes(&self, pod: &Value, node: &str, bindings: &[Binding]) -> Result<(), ApiError> {
         if !bindings.is_empty() {
-            // The wait may be long: others must see that the room is taken.
+            // The wait may be long, so others must see that the capacity is reserved.
             let patch = value!({"metadata": {"uid": pod.uid()}, "status": {"nominatedNodeName": node}});
             self.client.merge_patch(&PODS, pod.namespace(), pod.name(), "status", patch).await?;
         }
@@ -448,8 +448,8 @@ impl Scheduler {
         }
     }
 
-    /// Takes a node from pods of lower priority for which room was made there: they may no longer fit, and would keep each
-    /// other from every node (`getLowerPriorityNominatedPods`).
+    /// Clears the nomination of lower-priority pods on a node. They may no longer fit, and would block each
+    /// other on every node (`getLowerPriorityNominatedPods`).
     async fn give_way(&self, pod: &Value, node: &str) {
         let priority = pod["spec"]["priority"].int();
         let nominated = self.pods.nominated().into_iter();
@@ -462,7 +462,7 @@ impl Scheduler {
         }
     }
 
-    /// Tells whether room is already being made where this pod is nominated.
+    /// Returns whether preemption victims are still terminating on the pod's nominated node.
     fn victims_are_leaving(&self, pod: &Value) -> bool {
         let nominated = pod["status"]["nominatedNodeName"].str();
         let cache = self.cache.borrow();
@@ -518,7 +518,7 @@ impl Scheduler {
     }
 }
 
-/// Gives a pod's conditions with one of them replaced or added.
+/// Returns a pod's conditions with one of them replaced or added.
 fn with_condition(pod: &Value, condition: Value) -> Value {
     let present = pod.conditions();
     let is_new = !present.iter().any(|c| c["type"] == condition["type"]);
@@ -527,7 +527,7 @@ fn with_condition(pod: &Value, condition: Value) -> Value {
     replaced.chain(is_new.then(|| condition.clone())).collect()
 }
 
-/// Writes reasons with how often each occurs, sorted (`FitError.Error`).
+/// Formats the reasons with their counts, sorted (`FitError.Error`).
 fn counted(reasons: impl Iterator<Item = String>) -> String {
     let mut counts: BTreeMap<String, usize> = BTreeMap::new();
     for reason in reasons {

@@ -1,5 +1,5 @@
-//! In which order nodes are looked at, and which of the best is taken (`pkg/scheduler/backend/cache/node_tree.go`,
-//! `pkg/scheduler/schedule_one.go`).
+//! The order in which nodes are evaluated, and tie-breaking between the best
+//! (`pkg/scheduler/backend/cache/node_tree.go`, `pkg/scheduler/schedule_one.go`).
 
 use crate::constants::{
     SCHEDULER_FEASIBLE_MIN, SCHEDULER_FEASIBLE_PERCENT_MAX, SCHEDULER_FEASIBLE_PERCENT_MIN,
@@ -15,7 +15,7 @@ use std::rc::Rc;
 pub(super) struct NodeTree {
     zones: Vec<(String, Vec<Text>)>,
     zone_of: BTreeMap<Text, String>,
-    /// The names in order; none since the last change.
+    /// The names in order; `None` since the last change.
     list: RefCell<Option<Rc<[Text]>>>,
 }
 
@@ -53,7 +53,7 @@ impl NodeTree {
         self.zones.retain(|(_, names)| !names.is_empty());
     }
 
-    /// Gives the names in the order in which they are looked at: one of each zone in turn.
+    /// Returns the names in evaluation order: round-robin across zones.
     pub(super) fn names(&self) -> Rc<[Text]> {
         let mut list = self.list.borrow_mut();
         let made = list.get_or_insert_with(|| {
@@ -66,7 +66,7 @@ impl NodeTree {
     }
 }
 
-/// Gives how many feasible nodes are enough (`numFeasibleNodesToFind`).
+/// Returns how many feasible nodes are enough (`numFeasibleNodesToFind`).
 pub(super) fn feasible_enough(nodes: usize) -> usize {
     if nodes < SCHEDULER_FEASIBLE_MIN {
         return nodes;
@@ -77,8 +77,8 @@ pub(super) fn feasible_enough(nodes: usize) -> usize {
     (nodes * percent / 100).max(SCHEDULER_FEASIBLE_MIN)
 }
 
-/// Gives the place of the score that stands on top of a heap made of them all: of equal ones not any, but always the
-/// same. Since 1.35 this decides; the draw among equals that came before is made only where there are extenders.
+/// Returns the index of the score at the top of a heap built from all, which breaks ties deterministically.
+/// Since 1.35 this decides; the earlier random choice remains only with extenders.
 pub(super) fn top(scores: &[i64]) -> usize {
     let mut heap: Vec<usize> = (0..scores.len()).collect();
     for root in (0..heap.len() / 2).rev() {

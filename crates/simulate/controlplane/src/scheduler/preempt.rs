@@ -1,4 +1,4 @@
-//! Making room for a pod by removing pods of lower priority (`pkg/scheduler/framework/preemption`).
+//! Preemption: evicts lower-priority pods so that a pod fits (`pkg/scheduler/framework/preemption`).
 
 use super::cache::{Cache, NodeInfo, PodInfo};
 use super::filter::{PreFilter, Reject};
@@ -8,15 +8,16 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-/// A node on which the pod could run, and who would have to go.
+/// A node on which the pod could run, and the victims there.
 pub(super) struct Candidate {
     pub(super) node: String,
     pub(super) victims: Vec<Value>,
     violations: usize,
 }
 
-/// Finds where room can be made; else the reasons, counted by node. What is `claimed` of a node by others, for whom room is
-/// being made there, is not room: two pods that counted on the same would wait for each other.
+/// Finds a node on which preemption helps, or else returns the reasons with their node counts. Capacity
+/// `claimed` by other nominated pods is not available: two pods that counted on the same capacity would wait
+/// for each other.
 pub(super) fn find(
     pod: &Value,
     cache: &Cache,
@@ -101,14 +102,14 @@ fn victims(
     Ok(Candidate { node: node.name().to_owned(), victims, violations })
 }
 
-/// Checks one node as it would be, with all others as they are.
+/// Checks a modified node, with all other nodes unchanged.
 fn fits(pod: &Value, changed: &NodeInfo, cache: &Cache, volumes: &VolumeView) -> Result<(), Reject> {
     let others = cache.nodes().filter(|node| node.name() != changed.name());
     let nodes: Vec<&NodeInfo> = others.chain([changed]).collect();
     PreFilter::new(pod, nodes.iter().copied(), volumes).check(changed)
 }
 
-/// Tells whether a budget has no disruption left for a pod.
+/// Returns whether a PDB allows no disruption of a pod.
 fn is_guarded(pod: &Value, budgets: &[Value]) -> bool {
     budgets.iter().any(|budget| {
         let selector = Selector::from_label_selector(&budget["spec"]["selector"]);

@@ -1,5 +1,5 @@
-//! The scheduling queue: what is to be tried now, what waits out its back-off, and what cannot be placed until
-//! something changes (`pkg/scheduler/backend/queue/scheduling_queue.go`).
+//! The scheduling queue with its active, backoff and unschedulable pods
+//! (`pkg/scheduler/backend/queue/scheduling_queue.go`).
 
 use crate::constants::{
     SCHEDULER_BACKOFF_MAX, SCHEDULER_BACKOFF_MIN, SCHEDULER_FLUSH_AFTER, SCHEDULER_FLUSH_PERIOD,
@@ -13,7 +13,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-/// The most pods that may wait.
+/// The maximum number of pods that may wait.
 const PODS_MAX: usize = 1_000_000;
 
 #[derive(Clone)]
@@ -36,11 +36,10 @@ struct State {
     unschedulable: BTreeMap<Text, Instant>,
     pods: BTreeMap<Text, Waiting>,
     next: u64,
-    /// Counts the moves, so that a pod whose try overlapped one is not parked.
+    /// Counts move requests, so that a pod whose attempt overlapped one is not parked.
     moves: u64,
 }
 
-/// The queue.
 pub(super) struct Queue {
     ctx: Ctx,
     state: RefCell<State>,
@@ -66,7 +65,7 @@ impl Queue {
         queue
     }
 
-    /// Takes in a pod that has no node, or its newer state.
+    /// Adds or updates an unscheduled pod.
     pub(super) fn put(&self, pod: &Value) {
         let mut state = self.state.borrow_mut();
         let uid: Text = pod.uid().into();
@@ -103,7 +102,7 @@ impl Queue {
         }
     }
 
-    /// Waits for the next pod to try; gives it with the count of moves so far.
+    /// Waits for the next pod to schedule. Returns it with the current move count.
     pub(super) async fn next(&self) -> (Value, u64) {
         loop {
             if let Some(found) = self.pop() {
@@ -124,7 +123,7 @@ impl Queue {
         Some((pod, moves))
     }
 
-    /// Parks a pod that could not be placed; if something changed during its try, it only backs off.
+    /// Parks an unschedulable pod. If something changed during its attempt, it only backs off.
     pub(super) fn park(self: &Rc<Self>, uid: &str, moves: u64) {
         let now = self.ctx.now();
         let mut state = self.state.borrow_mut();
@@ -139,7 +138,7 @@ impl Queue {
         }
     }
 
-    /// Lets a pod wait out its back-off: 1 s doubled for each try, up to 10 s.
+    /// Lets a pod wait out its backoff: 1 s doubled for each try, up to 10 s.
     pub(super) fn back_off(self: &Rc<Self>, uid: &str) {
         let mut state = self.state.borrow_mut();
         let Some(waiting) = state.pods.get(uid) else { return };
@@ -162,7 +161,7 @@ impl Queue {
         });
     }
 
-    /// Something changed: the parked pods for which it may matter are tried again after their back-off.
+    /// Moves the parked pods that a change may affect back for another attempt after their backoff.
     pub(super) fn retry(self: &Rc<Self>, matters: impl Fn(&Value, Instant) -> bool) {
         let moved: Vec<Text> = {
             let mut state = self.state.borrow_mut();

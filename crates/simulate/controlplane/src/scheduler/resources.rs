@@ -1,13 +1,13 @@
-//! What pods without requests are counted with when nodes are compared.
+//! The default requests used for scoring pods that have none.
 
 use object::{Key, Value};
 use view::placement::{Resources, requests_by};
 
-/// What stands for requests that are not made (`pkg/scheduler/util/pod_resources.go`).
+/// The defaults for missing requests (`pkg/scheduler/util/pod_resources.go`).
 const DEFAULT_CPU_MILLI: i64 = 100;
 const DEFAULT_MEMORY_BYTES: i64 = 200 * 1024 * 1024;
 
-/// Gives what a pod asks for, with defaults for what it does not, for comparing nodes.
+/// Returns a pod's requests for scoring, with defaults for missing ones.
 pub(super) fn non_zero_requests(pod: &Value) -> Resources {
     requests_by(pod, |container| {
         let mut asked = Resources::of(&container["resources"]["requests"]);

@@ -9,7 +9,7 @@ use object::{Selector, Value};
 use std::collections::BTreeMap;
 use view::placement::{matches_term, requests, tolerated};
 
-/// Gives the score of each feasible node.
+/// Returns the score of each feasible node.
 pub(super) fn scores(
     pod: &Value,
     feasible: &[&NodeInfo],
@@ -31,7 +31,7 @@ pub(super) fn scores(
     );
     add(2, spread::scores(pod, feasible, cache, default_selector));
     add(2, pod_affinity(pod, feasible, cache));
-    // A pod that asks for nothing unbalances nothing.
+    // A pod without requests does not affect the balance.
     let asked = requests(pod);
     if asked.get("cpu") > 0 || asked.get("memory") > 0 {
         add(1, feasible.iter().map(|node| balanced(node, asked.get("cpu"), asked.get("memory"))).collect());
@@ -84,7 +84,7 @@ fn balanced(node: &NodeInfo, cpu: i64, memory: i64) -> i64 {
 
 /// Sums the weights of preferred affinity, of the pod's own terms and of those of the pods already there.
 fn pod_affinity(pod: &Value, feasible: &[&NodeInfo], cache: &Cache) -> Vec<i64> {
-    /// What a required term of a pod that is there weighs (`hardPodAffinityWeight`).
+    /// The weight of a required term of an existing pod (`hardPodAffinityWeight`).
     const HARD_WEIGHT: i64 = 1;
     let mut weights: BTreeMap<(String, String), i64> = BTreeMap::new();
     let (wanted, unwanted) = (preferred(pod, "podAffinity"), preferred(pod, "podAntiAffinity"));

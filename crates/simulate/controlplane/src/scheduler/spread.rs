@@ -37,7 +37,7 @@ impl Constraint {
         }
     }
 
-    /// Tells whether a node counts for this constraint.
+    /// Returns whether a node counts for this constraint.
     fn counts(&self, pod: &Value, node: &NodeInfo) -> bool {
         let affinity = !self.honours_affinity || matches_node(pod, &node.node);
         let taints = !self.honours_taints
@@ -47,7 +47,7 @@ impl Constraint {
         affinity && taints
     }
 
-    /// Counts the pods on a node that match and are not on their way out.
+    /// Counts the matching, non-terminating pods on a node.
     fn on_node(&self, pod: &Value, node: &NodeInfo) -> i64 {
         let matching = node.pods.values().filter(|info| {
             info.pod.namespace() == pod.namespace()
@@ -63,7 +63,7 @@ fn constraints(pod: &Value, when: &str) -> Vec<Constraint> {
     all.filter(|c| c["whenUnsatisfiable"] == when).map(|c| Constraint::read(c, pod)).collect()
 }
 
-/// The constraints that must hold, with the pods counted by topology.
+/// The DoNotSchedule constraints, with pod counts by topology domain.
 pub(super) struct Hard {
     constraints: Vec<(Constraint, BTreeMap<String, i64>)>,
     matches_itself: Vec<bool>,

@@ -1,4 +1,5 @@
-//! The claims of a pod: which nodes can reach its volumes, and what must be bound before it starts (`volumebinding`).
+//! Volume binding: which nodes can reach a pod's volumes, and what must be bound before it starts
+//! (`volumebinding`).
 
 use super::cache::NodeInfo;
 use super::filter::Reject;
@@ -6,32 +7,32 @@ use crate::machinery::Lister;
 use object::{ObjectExt, Quantity, Value};
 use view::placement::matches_selector;
 
-/// The annotation by which the scheduler tells a provisioner where a volume is wanted.
+/// The annotation with which the scheduler tells a provisioner the selected node.
 pub(super) const SELECTED_NODE: &str = "volume.kubernetes.io/selected-node";
-/// A class that makes nothing: its volumes are made by hand.
+/// The provisioner of a StorageClass whose PVs are created manually.
 const NO_PROVISIONER: &str = "kubernetes.io/no-provisioner";
 
 /// The claims of one pod as the scheduler's caches show them.
 #[derive(Default)]
 pub(super) struct VolumeView {
-    /// What no node can mend.
+    /// A problem that makes the pod unschedulable on every node.
     problem: Option<String>,
-    /// Volumes of bound claims.
+    /// Volumes of bound PVCs.
     bound: Vec<Value>,
-    /// Claims that wait for a node, each with the volumes that would do.
+    /// PVCs that wait for a node, each with its matching PVs.
     open: Vec<(Value, Vec<Value>, bool)>,
 }
 
 /// What to write before the pod can be bound.
 #[derive(Clone, Debug)]
 pub(super) enum Binding {
-    /// This claim is to be provisioned for the node.
+    /// This PVC is to be provisioned for the node.
     Provision(Value),
-    /// This claim is to be bound to this volume.
+    /// This PVC is to be bound to this volume.
     Claim(Value, Value),
 }
 
-/// Gives the names of the claims that a pod's volumes use.
+/// Returns the names of the PVCs that a pod's volumes use.
 pub fn claim_names(pod: &Value) -> Vec<String> {
     let volumes = pod["spec"]["volumes"].items().iter();
     volumes
@@ -82,7 +83,7 @@ impl VolumeView {
         view
     }
 
-    /// Gives what no node can mend.
+    /// Returns the problem that makes the pod unschedulable on every node, if any.
     pub(super) fn problem(&self) -> Option<&str> {
         self.problem.as_deref()
     }
@@ -100,7 +101,7 @@ impl VolumeView {
         Ok(())
     }
 
-    /// Gives what must be written for the pod to start on a node.
+    /// Returns what must be written for the pod to start on a node.
     pub(super) fn bindings(&self, node: &NodeInfo) -> Vec<Binding> {
         let choose = |(claim, fits, _): &(Value, Vec<Value>, bool)| {
             let volume =
@@ -118,7 +119,7 @@ fn capacity(volume: &Value) -> i64 {
     Quantity::of(&volume["spec"]["capacity"]["storage"]).unwrap_or_default().value()
 }
 
-/// Tells whether a free volume satisfies a claim.
+/// Returns whether a free volume satisfies a PVC.
 fn would_do(volume: &Value, claim: &Value) -> bool {
     let asked = Quantity::of(&claim["spec"]["resources"]["requests"]["storage"]).unwrap_or_default().value();
     let modes = volume["spec"]["accessModes"].items();

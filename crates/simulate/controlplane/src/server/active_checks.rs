@@ -1,7 +1,8 @@
-//! What pods of `seaworthy check --active` write: the one program that is known to run in simulated containers.
+//! Simulates the output of the pods of `seaworthy check --active`, the only real program known to run in
+//! simulated containers.
 //!
-//! Requests between pods meet what listens, and Services what this server's own cache shows of them, as webhooks do. Nobody
-//! enforces policies here.
+//! Requests go to the listening containers, and Services are resolved from this server's cache, as for
+//! webhooks. NetworkPolicies are not enforced.
 
 use super::process::ApiServer;
 use crate::command::words;
@@ -9,10 +10,10 @@ use crate::dataplane::{Reach, of_service};
 use object::{GroupResource, ObjectExt, Value};
 use store::Snapshot;
 
-/// What a line ends with where all is as it must be.
+/// The suffix of a line that reports success.
 const OK: &str = "ok";
 
-/// Gives what the program is told to do, if it is ours.
+/// Returns the arguments of the program, if it is ours.
 fn told(container: &Value) -> Option<Vec<&str>> {
     match &words(container)[..] {
         [program, "canary", told @ ..] if program.ends_with("seaworthy") => Some(told.to_vec()),
@@ -21,7 +22,7 @@ fn told(container: &Value) -> Option<Vec<&str>> {
 }
 
 impl ApiServer {
-    /// Gives the log of an active check's pod; none of any other.
+    /// Returns the log of an active check's pod; `None` for any other pod.
     pub(super) async fn canary(&self, pod: &Value, container: &Value) -> Option<String> {
         let told = told(container)?;
         let resources = [("", "services"), ("discovery.k8s.io", "endpointslices"), ("", "pods")];
@@ -45,7 +46,7 @@ impl ApiServer {
         Some(said)
     }
 
-    /// Answers `reach=URL` or `miss=URL`, each with whether it is so.
+    /// Evaluates `reach=URL` or `miss=URL`.
     fn ask(&self, states: &[Snapshot], question: &str) -> String {
         let (wish, url) = question.split_once('=').unwrap_or_default();
         let place = url.trim_start_matches("http://").trim_end_matches('/');
@@ -75,7 +76,7 @@ impl ApiServer {
     }
 }
 
-/// Gives what a pod with the same claim wrote into it.
+/// Returns what a pod with the same PVC wrote to it.
 fn written(pods: &Snapshot, reader: &Value, folder: &str) -> Option<String> {
     let claims = |pod: &Value| {
         let volumes = pod["spec"]["volumes"].items().iter();

@@ -15,7 +15,7 @@ use std::rc::Rc;
 use std::time::Duration;
 use store::{Event, Snapshot};
 
-/// Something that etcd told about a resource.
+/// A message from etcd about a resource.
 pub(super) enum Entry {
     /// One event, and the state after it.
     Put(Event, Snapshot),
@@ -35,13 +35,13 @@ struct Slot {
     at: Instant,
 }
 
-/// The most events that are kept for caches yet to be made.
+/// The maximum number of events retained for caches that do not exist yet.
 const PAST_MAX: usize = 1024;
 
-/// What happened to resources that have no cache yet.
+/// The history of resources that have no cache yet.
 ///
-/// A real server has a cache for every resource from its start. Here one is made when it is first needed, and with this
-/// it holds what it would have held.
+/// A real server caches every resource from startup. Here a cache is created on first use, and filled from
+/// this history.
 pub(super) struct Past {
     /// The state before the events.
     state: Snapshot,
@@ -49,7 +49,6 @@ pub(super) struct Past {
 }
 
 impl Past {
-    /// Begins with a state.
     pub(super) fn new(state: Snapshot) -> Self {
         Self { state, events: VecDeque::new() }
     }
@@ -64,7 +63,7 @@ impl Past {
         self.events.push_back((event, after, now));
     }
 
-    /// Makes the cache of a resource.
+    /// Creates the cache of a resource.
     pub(super) fn cache(&self, resource: &GroupResource) -> Cache {
         let first = self.events.front().map_or(Instant::START, |(.., at)| *at);
         let mut cache = Cache::new(self.state.clone(), first);
@@ -75,10 +74,10 @@ impl Past {
     }
 }
 
-/// The cache of one resource.
+/// The watch cache of one resource.
 ///
-/// The state at a revision is the store's own snapshot at that revision, which costs nothing to hold: of it, only
-/// this resource is looked at.
+/// Its state is the store's own snapshot at its revision, which costs nothing to hold. Only this resource is
+/// read from it.
 pub(super) struct Cache {
     state: Snapshot,
     revision: u64,
@@ -87,7 +86,7 @@ pub(super) struct Cache {
     /// A watch may begin after this revision or any later one.
     oldest: u64,
     watchers: Watchers,
-    /// What a fault keeps from the cache, and until when.
+    /// Entries that a fault delays, with their release times.
     pub(super) lagging: VecDeque<(Instant, Entry)>,
     /// The events that it has yet to work through.
     pub(super) backlog: Backlog,
@@ -96,7 +95,7 @@ pub(super) struct Cache {
 }
 
 impl Cache {
-    /// Makes a cache that begins with a list.
+    /// Creates a cache that begins with a list.
     pub(super) fn new(state: Snapshot, now: Instant) -> Self {
         let revision = state.revision();
         Self {
@@ -113,17 +112,16 @@ impl Cache {
         }
     }
 
-    /// Gives the state.
     pub(super) fn state(&self) -> &Snapshot {
         &self.state
     }
 
-    /// Gives the revision up to which the cache has seen everything.
+    /// Returns the revision up to which the cache has seen everything.
     pub(super) fn revision(&self) -> u64 {
         self.revision
     }
 
-    /// Takes in what etcd told.
+    /// Applies an entry from etcd.
     pub(super) fn take_in(&mut self, entry: Entry, now: Instant) {
         match entry {
             Entry::Put(event, after) => self.put(event, after, now),
@@ -169,7 +167,7 @@ impl Cache {
         }
     }
 
-    /// Gives the events after a revision; none when they are no longer all there.
+    /// Returns the events after a revision; `None` if some have been dropped.
     pub(super) fn after(&self, revision: u64) -> Option<impl Iterator<Item = &Event>> {
         if revision < self.oldest {
             return None;
@@ -178,13 +176,13 @@ impl Cache {
         Some(self.ring.range(first..).map(|slot| &slot.event))
     }
 
-    /// Gives the revision from which on a watch may begin.
+    /// Returns the oldest revision from which a watch can start.
     pub(super) fn oldest(&self) -> u64 {
         self.oldest
     }
 
-    /// Offers an event to every watcher. One whose buffer is full gets what is left of the budget's time, and is
-    /// ended when there is none: upstream's force-close.
+    /// Offers an event to every watcher. One with a full buffer gets the rest of the time budget, and is then
+    /// force-closed as upstream.
     fn dispatch(&mut self, event: &Event, now: Instant) {
         let regained = DISPATCH_BUDGET_REFILL_PER_SECOND.mul_f64(now.since(self.budget_at).as_secs_f64());
         self.budget = (self.budget + regained).min(DISPATCH_BUDGET_MAX);
@@ -201,7 +199,7 @@ impl Cache {
         self.watchers.forget_ended();
     }
 
-    /// Feeds a watcher from now on.
+    /// Registers a watcher.
     pub(super) fn feed(&mut self, watcher: &Rc<Watcher>) {
         self.watchers.add(watcher);
     }
@@ -226,9 +224,9 @@ impl Cache {
 struct Watchers {
     next: u64,
     all: BTreeMap<u64, Rc<Watcher>>,
-    /// Those of one node's pods by the node, of which there are thousands, and all others under `""`.
+    /// Watchers of one node's pods, of which there are thousands, by node; all others are under `""`.
     by_node: BTreeMap<Text, BTreeMap<u64, Rc<Watcher>>>,
-    /// Whether one has ended since the last look.
+    /// Whether any has ended since the last check.
     has_ended: Rc<Cell<bool>>,
 }
 
@@ -241,7 +239,8 @@ impl Watchers {
         of_node.insert(self.next, watcher.clone());
     }
 
-    /// Gives those that an event about pods of these nodes, or of none, may concern (`cacher.go`, `indexedWatchers`).
+    /// Returns those that an event about pods of these nodes, or of none, may concern (`cacher.go`,
+    /// `indexedWatchers`).
     fn concerned(&self, [after, before]: [&str; 2]) -> Vec<Rc<Watcher>> {
         let nodes = BTreeSet::from(["", after, before]);
         let found = nodes.into_iter().filter_map(|node| self.by_node.get(node)).flatten();
@@ -266,7 +265,7 @@ impl Watchers {
     }
 }
 
-/// Gives the node of a pod; of what is no pod, nothing.
+/// Returns the node of a pod, or `""` for other objects.
 fn node_of(pod: &Value) -> &str {
     pod["spec"]["nodeName"].str()
 }

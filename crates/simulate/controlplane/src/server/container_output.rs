@@ -1,7 +1,7 @@
-//! What containers write, sent to whoever asked for it: logs, and the output of programs and of commands.
+//! Streams container output to clients: logs, attach and exec.
 //!
-//! A real server hands such a request on to the node's kubelet. Here it asks the node whether it is there, and then says
-//! what the scenario or the command itself says of the program.
+//! A real server proxies these requests to the kubelet. Here it checks that the node is reachable, then
+//! returns the output that the scenario or the container's command defines.
 
 use super::driver::RequestDriver;
 use super::process::ApiServer;
@@ -13,15 +13,16 @@ use sim::{ConnectError, Connection};
 use std::rc::Rc;
 use std::time::Duration;
 
-/// How often a container is looked at whose output is followed.
+/// How often a followed container is polled.
 const FOLLOW_POLL: Duration = Duration::from_millis(500);
-/// The port on which machines are asked whether they are there.
+/// The port used to check that a node is reachable.
 const MACHINE_PORT: &str = "kubelet";
-/// What a shell says of a command that it does not find.
+/// The shell's result for an unknown command.
 const NOT_FOUND: u8 = 127;
 
 impl RequestDriver {
-    /// Tells whether the kubelet of a node answers; a machine that is gone refuses nothing, and the request ends in time.
+    /// Returns whether a node's kubelet responds. A dead node does not refuse connections, so the request
+    /// times out.
     pub(super) async fn reaches_node(&self, node: &str) -> bool {
         let ctx = &self.server.ctx;
         let Some(kubelet) = ctx.control().find(&format!("kubelet-{node}")) else { return false };
@@ -38,7 +39,7 @@ struct Stream<'a> {
 }
 
 impl Stream<'_> {
-    /// Sends a part; false once nobody listens.
+    /// Sends a chunk; false once the client is gone.
     async fn send(&self, event: WatchEvent) -> bool {
         self.window.wait().await;
         self.connection.send_wait(ServerFrame::Event { id: self.id, event }, "output").await.is_ok()
@@ -46,7 +47,7 @@ impl Stream<'_> {
 }
 
 impl ApiServer {
-    /// Sends what is asked of a container, to its end.
+    /// Streams the requested output of a container to its end.
     pub(super) async fn send_output(
         &self,
         connection: &Connection,
@@ -80,7 +81,7 @@ impl ApiServer {
         let _ = connection.send(ServerFrame::End { id }, "output-end");
     }
 
-    /// Runs a command as far as anybody has said what it does.
+    /// Runs an exec command, if its result is configured or trivial.
     async fn run_command(&self, stream: &Stream<'_>, call: &ContainerCall, words: &[object::Text]) {
         let words: Vec<&str> = words.iter().map(|word| &**word).collect();
         let (began, now) = (self.ctx.now(), Time::from_nanos(self.ctx.wall()));
@@ -111,7 +112,7 @@ impl ApiServer {
         }
     }
 
-    /// Sends a log, and if it is followed what is added to it until the container ends; false once nobody listens.
+    /// Sends a log and, with `follow`, new lines until the container exits; false once the client is gone.
     async fn send_log(&self, stream: &Stream<'_>, call: &ContainerCall, log: &LogOptions) -> bool {
         let lines = match self.canary(&call.pod, call.spec()).await {
             Some(text) => vec![(Duration::ZERO, text)],
@@ -128,7 +129,7 @@ impl ApiServer {
                 pod.as_ref().map_or(Some(Time::UNIX_EPOCH), |pod| end_of_run(call.status(pod), log.started));
             let now = Time::from_nanos(self.ctx.wall());
             let written = lines.iter().filter(|(at, _)| *at <= ended.unwrap_or(now)).count();
-            // Of what was there only the last lines are wanted, of what is added all.
+            // `tailLines` applies only to the existing lines.
             let from = sent.unwrap_or_else(|| written.saturating_sub(log.lines_max));
             let mut text = String::new();
             for (at, line) in &lines[from.min(written)..written] {
@@ -153,7 +154,7 @@ impl ApiServer {
         }
     }
 
-    /// Gives a pod as this server knows it now; none if it is gone.
+    /// Returns a pod as this server knows it now; `None` if it is gone.
     async fn pod_now(&self, pod: &Value) -> Option<Value> {
         let pods = GroupResource::new("", "pods");
         let state = self.cached(&pods, 0).await.ok()?;
@@ -161,7 +162,7 @@ impl ApiServer {
     }
 }
 
-/// Tells when the run of a container ended that began at a moment; none while it runs.
+/// Returns when the container run that began at the given time ended; `None` while it runs.
 fn end_of_run(status: &Value, started: Time) -> Option<Time> {
     let began = |run: &Value| run["startedAt"].as_time() == Some(started);
     if began(&status["state"]["running"]) {

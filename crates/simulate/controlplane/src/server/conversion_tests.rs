@@ -10,7 +10,7 @@ use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 use std::time::Duration;
 
-/// Changes what the webhook answers to conversions.
+/// Modifies the webhook's conversion responses.
 type Defect = Rc<Cell<fn(&mut Value)>>;
 
 fn ships(version: &str) -> GroupVersionResource {
@@ -37,7 +37,7 @@ fn definition() -> Value {
     })
 }
 
-/// Converts ships; as a webhook of admission, doubles their crew.
+/// Converts ships; as an admission webhook, doubles their crew.
 fn answer(review: &Value, defect: fn(&mut Value)) -> Value {
     let request = &review["request"];
     let converted = request["objects"].items().iter().map(|ship| {
@@ -58,7 +58,7 @@ fn answer(review: &Value, defect: fn(&mut Value)) -> Value {
     review.clone().with(&["response"], response)
 }
 
-/// Has a user do something on a cluster with ships; gives the ship that is stored in the end.
+/// Runs a user's actions on a cluster with ships, and returns the ship stored at the end.
 fn play(user: impl AsyncFnOnce(Rc<Client>, Defect) + 'static) -> Option<Value> {
     let config = ClusterConfig::new(KubernetesVersion::V1_36, sim::Config::with_seed(1));
     let mut cluster = Cluster::new(config).expect("a cluster");

@@ -1,4 +1,4 @@
-//! What an API server does about definitions of custom resources beside its requests.
+//! The API server's background work for CRDs.
 
 use super::driver::RequestDriver;
 use super::process::ApiServer;
@@ -10,23 +10,23 @@ use std::rc::Rc;
 use std::time::Duration;
 use store::{Event, EventKind};
 
-/// How long the real server waits before it looks again whether the objects of a deleted definition are gone.
+/// How often the real server rechecks whether the objects of a deleted CRD are gone.
 const LOOK_AGAIN: Duration = Duration::from_secs(5);
 
-/// Whether a task tends the definitions, and whether it has to look at them once more.
+/// Whether the CRD task is running, and whether it needs another pass.
 #[derive(Debug, Default)]
 pub(super) struct Tending {
     is_under_way: Cell<bool>,
     again: Cell<bool>,
 }
 
-/// Tells whether a resource is that of definitions.
+/// Returns whether a resource is `customresourcedefinitions`.
 pub(super) fn is_definition(resource: &GroupResource) -> bool {
     &*resource.group == "apiextensions.k8s.io" && &*resource.resource == "customresourcedefinitions"
 }
 
 impl ApiServer {
-    /// Sees to the definitions after one of them was written. What a deleted one defined is no longer watched.
+    /// Reconciles the CRDs after one was written, and stops watching the resources of deleted ones.
     pub(super) fn notice_definition(self: &Rc<Self>, event: &Event) {
         if event.kind == EventKind::Deleted
             && let Some((plural, group)) = event.name().split_once('.')

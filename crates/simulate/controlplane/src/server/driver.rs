@@ -1,4 +1,5 @@
-//! What the request machine of [`apiserver`] asks for, answered from caches and etcd by messages.
+//! The storage driver for the request handling of [`apiserver`], backed by the watch caches and messages to
+//! etcd.
 
 use super::process::ApiServer;
 use crate::wire::{EtcdReply, EtcdRequest};
@@ -8,7 +9,7 @@ use std::rc::Rc;
 use std::time::Duration;
 use store::{Committed, Snapshot, Transaction};
 
-/// The characters of invented names (`k8s.io/apimachinery/pkg/util/rand`).
+/// The characters of generated names (`k8s.io/apimachinery/pkg/util/rand`).
 const NAME_CHARACTERS: &[u8] = b"bcdfghjklmnpqrstvwxz2456789";
 
 /// Serves one request.
@@ -16,9 +17,11 @@ pub(super) struct RequestDriver {
     pub(super) server: Rc<ApiServer>,
     client: Text,
     user_agent: Text,
-    /// Whether a reflector asks: a fault that freezes what it sees does not freeze what else its client asks.
+    /// Whether the request comes from a reflector. A fault that freezes its view does not affect the client's
+    /// other requests.
     by_reflector: bool,
-    /// What the request is about: it keys the choices, so that one request more does not change another's.
+    /// The subject of the request. It keys the random choices, so that an extra request does not change those
+    /// of others.
     pub(super) subject: String,
 }
 
@@ -32,9 +35,10 @@ impl RequestDriver {
         Self { server, client, user_agent: request.user_agent.clone(), by_reflector, subject }
     }
 
-    /// Serves a request that came over HTTP; its body is not read yet.
+    /// Serves an HTTP request whose body is not decoded yet.
     ///
-    /// The writes of a program outside are counted under its process's name: what it calls itself has no limit.
+    /// The writes of an external program are counted under its process name, because user agents are
+    /// unbounded.
     pub(super) fn for_http(server: Rc<ApiServer>, client: Text, request: &Request) -> Self {
         let subject = format!("{}/{}/{}", request.resource, request.namespace, request.name);
         Self { server, user_agent: client.clone(), client, by_reflector: false, subject }

@@ -1,4 +1,4 @@
-//! Requests from outside the simulation: they come as they came over HTTP, and meet the same faults as all others.
+//! Handles HTTP requests from outside the simulation, subject to the same faults as all others.
 
 use super::driver::RequestDriver;
 use super::gating::injected;
@@ -11,7 +11,7 @@ use sim::Connection;
 use std::rc::Rc;
 
 impl ApiServer {
-    /// Answers one request, of a watch with all its events.
+    /// Handles one request, including all events of a watch.
     pub(super) async fn handle_http(
         self: Rc<Self>,
         connection: Rc<Connection>,
@@ -19,8 +19,8 @@ impl ApiServer {
         request: HttpRequest,
         window: Rc<Window>,
     ) {
-        // What names no resource is read; the request machine itself says what is wrong with it.
-        let about = apiserver::parse_request(&request.method, &request.target, "", None)
+        // A request that names no resource counts as a read; `apiserver` reports what is wrong with it.
+        let about = Request::parse(&request.method, &request.target, "", None)
             .unwrap_or_else(|_| Request::new(Verb::Get, &GroupVersionResource::new("", "", ""), ""));
         let asked = self.asked(&connection, &about);
         let now = Time::from_nanos(self.ctx.wall());

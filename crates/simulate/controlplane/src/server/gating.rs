@@ -1,4 +1,4 @@
-//! What a request meets before it is handled and before its answer leaves: faults, limits and queues.
+//! The faults, limits and queues that a request passes before it is handled and before its response is sent.
 
 use super::process::ApiServer;
 use crate::costs::Queue;
@@ -13,7 +13,7 @@ use std::time::Duration;
 /// How many objects are converted at once with the gate `ConcurrentWatchObjectDecode` (KEP-6178).
 const DECODERS: u32 = 10;
 
-/// Who asks for what, as faults name it.
+/// The client and subject of a request, as faults select them.
 pub(super) struct Asked {
     /// The process of the client.
     pub(super) client: Text,
@@ -21,7 +21,7 @@ pub(super) struct Asked {
     pub(super) resource: Text,
     pub(super) verb: Verb,
     name: Text,
-    /// The namespace of a list that has to look at every object in it; empty for all.
+    /// The namespace of a list that must scan every object in it; empty for all.
     scans: Option<Text>,
 }
 
@@ -30,7 +30,7 @@ impl Asked {
         !matches!(self.verb, Verb::Get | Verb::List | Verb::Watch)
     }
 
-    /// Says what the answer is to its client.
+    /// Returns the receipt for a response.
     pub(super) fn receipt(&self, code: u16, watch: Option<&WatchStart>) -> Receipt {
         let what = match watch {
             Some(start) => Received::Watch {
@@ -44,7 +44,7 @@ impl Asked {
 }
 
 impl ApiServer {
-    /// Says who asks for what.
+    /// Describes a request.
     pub(super) fn asked(&self, connection: &Connection, request: &Request) -> Asked {
         let scans = request.verb == Verb::List && request.options.field_selector.is_empty();
         Asked {
@@ -56,7 +56,7 @@ impl ApiServer {
         }
     }
 
-    /// Waits until it is a request's turn; gives the answer of what keeps it from being handled.
+    /// Waits for a request's turn. Returns a response if the request is rejected.
     pub(super) async fn admit(self: &Rc<Self>, asked: &Asked) -> Option<Response> {
         self.hold(asked, false).await;
         if asked.is_write() {
@@ -89,7 +89,8 @@ impl ApiServer {
         }
     }
 
-    /// Gives the answer of a fault, of too many other requests, or of caches that begin anew.
+    /// Returns the response for a fault, for too many requests in flight, or for caches that are
+    /// reinitializing.
     fn obstacle(self: &Rc<Self>, asked: &Asked) -> Option<Response> {
         let Asked { client, resource, verb, .. } = asked;
         let draw = self.drawing("refuse", asked);
@@ -97,7 +98,7 @@ impl ApiServer {
         if let Some(code) = refused {
             return Some(injected(code));
         }
-        // Reviews are questions, and store nothing.
+        // Reviews store nothing.
         if self.world.is_recording.get() && asked.is_write() && !resource.contains("reviews.auth") {
             return Some(
                 Refusal::new(403, "Forbidden", "this is a recorded run: it can only be read").into(),
@@ -109,7 +110,7 @@ impl ApiServer {
             self.world.work.refuse(self.ctx.now());
             return Some(injected(429));
         }
-        // Its caches begin anew with the link to etcd; what they held before may no longer be true.
+        // Caches are reinitialized with the etcd connection, because their old contents may be stale.
         let is_blank = matches!(verb, Verb::List | Verb::Watch)
             && (self.seen.borrow().is_none() || self.is_converting(resource));
         is_blank.then(|| Response {
@@ -118,7 +119,7 @@ impl ApiServer {
         })
     }
 
-    /// Tells whether the cache of a custom resource is still being filled.
+    /// Returns whether the cache of a custom resource is still being filled.
     fn is_converting(self: &Rc<Self>, resource: &Text) -> bool {
         let each = self.world.work.costs.get().map_or(Duration::ZERO, |costs| costs.conversion);
         if each.is_zero() || self.config.api.schema().find(resource).is_some() {
@@ -130,7 +131,8 @@ impl ApiServer {
         })
     }
 
-    /// Converts what etcd holds at one revision, and begins again if that was compacted meanwhile (kubernetes#136950).
+    /// Converts what etcd holds at one revision, and begins again if that was compacted in the meantime
+    /// (kubernetes#136950).
     async fn convert(self: Rc<Self>, resource: Text, each: Duration) {
         let at_once = if self.config.gates.enabled("ConcurrentWatchObjectDecode") { DECODERS } else { 1 };
         loop {
@@ -144,7 +146,7 @@ impl ApiServer {
         self.converting.borrow_mut().insert(resource, false);
     }
 
-    /// Waits until an answer may leave; tells whether a fault loses it.
+    /// Waits until a response may be sent. Returns whether a fault drops it.
     pub(super) async fn loses_response(&self, asked: &Asked) -> bool {
         self.hold(asked, true).await;
         let draw = self.drawing("lose-response", asked);
@@ -157,7 +159,7 @@ impl ApiServer {
     }
 }
 
-/// Makes the answer of an injected error, or of a server at its limits.
+/// Creates the response of an injected error, or of a server at its limits.
 pub(super) fn injected(code: u16) -> Response {
     match code {
         429 => Response {

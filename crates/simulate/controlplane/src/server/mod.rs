@@ -1,5 +1,5 @@
-//! The API server's processes: watch caches over one etcd watch, and the request machine of [`apiserver`] driven by
-//! messages.
+//! The API server process: watch caches fed by one etcd watch, and the request handling of [`apiserver`]
+//! driven by messages.
 
 mod active_checks;
 mod cache;

@@ -24,34 +24,34 @@ use std::rc::Rc;
 use std::time::Duration;
 use store::Snapshot;
 
-/// How often a cache that stands still looks whether it may go on.
+/// How often a stalled cache checks whether it may resume.
 const STALL_POLL: Duration = Duration::from_millis(250);
 
-/// What an API server process is made with.
+/// The configuration of an API server process.
 #[derive(Clone)]
 pub struct ServerConfig {
-    /// The request machine, which knows the Kubernetes version.
+    /// The request handler, which knows the Kubernetes version.
     pub api: Rc<apiserver::Server>,
-    /// The feature gates.
     pub gates: Rc<Gates>,
-    /// The most requests that may be in flight; more are answered 429 (`--max-requests-inflight` and its twin).
+    /// The maximum number of requests in flight; more get 429 (`--max-requests-inflight` and its mutating
+    /// counterpart).
     pub in_flight_max: usize,
-    /// Whether watches may begin before anybody first asked for their resource, as far back as the server's start.
+    /// Whether watches can start from before a resource was first requested, back to the server's start.
     pub keeps_past: bool,
-    /// How long a watch lasts that names no timeout, at least; at most twice as long.
+    /// The minimum duration of a watch without a timeout; the maximum is twice this.
     pub min_request_timeout: Duration,
 }
 
-/// One request of a connection while it is being answered.
+/// An open request of a connection.
 struct Stream {
     task: JoinHandle<()>,
     window: Rc<Window>,
 }
 
-/// The requests of a connection that are being answered, by their streams.
+/// The open requests of a connection, by stream ID.
 type Streams = Rc<RefCell<BTreeMap<u64, Stream>>>;
 
-/// Counts a request while it is being handled, also if whoever waits for it is dropped.
+/// Counts a request as in flight until dropped, even if its task is cancelled.
 struct InFlight<'a>(&'a Cell<usize>);
 
 impl<'a> InFlight<'a> {
@@ -76,13 +76,14 @@ pub(super) struct ApiServer {
     calls: RefCell<BTreeMap<u64, oneshot::Sender<EtcdReply>>>,
     next_call: Cell<u64>,
     caches: RefCell<BTreeMap<GroupResource, Cache>>,
-    /// The state up to which etcd has told us everything, for caches made later.
+    /// The latest state received from etcd, for caches created later.
     pub(super) seen: RefCell<Option<Snapshot>>,
-    /// What was seen when the link to etcd broke. Cached reads, such as those of authorization, go by it until etcd is back.
+    /// The state when the etcd connection broke. Cached reads, such as those for authorization, use it until
+    /// etcd is back.
     stale: RefCell<Option<Snapshot>>,
-    /// The resources that were read meanwhile, until their next event.
+    /// The resources that were read in the meantime, until their next event.
     pub(super) unconfirmed: RefCell<BTreeSet<GroupResource>>,
-    /// What happened to resources without a cache, if that is kept.
+    /// The history of resources without a cache, if it is retained.
     past: RefCell<Option<Past>>,
     pub(super) advanced: Notify,
     pub(super) in_flight: Cell<usize>,
@@ -93,7 +94,6 @@ pub(super) struct ApiServer {
     pub(super) tending: Tending,
 }
 
-/// Runs the process.
 pub async fn run(ctx: Ctx, world: Rc<World>, config: ServerConfig) {
     let server = Rc::new(ApiServer {
         ctx: ctx.clone(),
@@ -139,7 +139,7 @@ impl ApiServer {
                 while let Ok(message) = connection.recv().await {
                     self.receive(message.take::<EtcdFrame>());
                 }
-                // Whatever waited on this connection fails, and all watches end: their caches begin anew.
+                // All pending calls fail and all watches end, because their caches are reinitialized.
                 *self.etcd.borrow_mut() = None;
                 self.calls.borrow_mut().clear();
                 self.drop_caches();
@@ -159,7 +159,7 @@ impl ApiServer {
         let Some(EtcdReply::Range(snapshot)) = self.call(EtcdRequest::Range { revision: None }).await else {
             return;
         };
-        // A new cluster's etcd still knows its beginning.
+        // The etcd of a new cluster still has its whole history.
         let beginning = if self.config.keeps_past {
             self.call(EtcdRequest::Range { revision: Some(1) }).await
         } else {
@@ -170,7 +170,7 @@ impl ApiServer {
             _ => snapshot,
         };
         let after = snapshot.revision();
-        // A cache that was made without etcd would let watches go on over all that it has missed.
+        // A cache created without etcd would let watches skip everything that it missed.
         self.drop_caches();
         self.stale.take();
         *self.past.borrow_mut() = self.config.keeps_past.then(|| Past::new(snapshot.clone()));
@@ -184,7 +184,7 @@ impl ApiServer {
             EtcdFrame::Reply { id, reply } => {
                 let waiting = self.calls.borrow_mut().remove(&id);
                 if let Some(waiting) = waiting {
-                    // Whoever asked may have been dropped meanwhile.
+                    // The caller may have been dropped.
                     let _ = waiting.send(reply);
                 }
             }
@@ -218,7 +218,7 @@ impl ApiServer {
         }
     }
 
-    /// Brings an entry into a resource's cache, after that cache's lag if a fault gives it one.
+    /// Applies an entry to a resource's cache, after any lag that a fault imposes.
     fn feed(self: &Rc<Self>, resource: &GroupResource, entry: Entry) {
         if self.world.holds.caches_everything.get() {
             self.with_cache(resource, |_| ());
@@ -282,7 +282,7 @@ impl ApiServer {
         }
     }
 
-    /// Asks etcd and waits for the answer; none when the connection is gone.
+    /// Calls etcd and waits for the response; `None` if the connection is lost.
     pub(super) async fn call(&self, request: EtcdRequest) -> Option<EtcdReply> {
         let connection = self.etcd.borrow().clone()?;
         let id = self.next_call.get();
@@ -297,7 +297,7 @@ impl ApiServer {
         let mut last = None;
         loop {
             self.ctx.sleep(COMPACTION_PERIOD).await;
-            // What was current one period ago goes, as upstream's compactor does it.
+            // Compacts up to the revision of one period ago, as upstream does.
             if let Some(revision) = last {
                 self.call(EtcdRequest::Compact { revision }).await;
             }
@@ -307,10 +307,8 @@ impl ApiServer {
 
     // ----- caches -----
 
-    /// Gives the cache's state once it has seen `revision`, asking etcd for its progress meanwhile.
-    ///
-    /// # Errors
-    /// The revision that the cache has reached after three seconds, when that is still too low.
+    /// Returns the cache's state once it has reached `revision`, requesting progress notifications from etcd
+    /// while it waits. After three seconds, fails with the revision reached.
     pub(super) async fn cached(&self, resource: &GroupResource, revision: u64) -> Result<Snapshot, u64> {
         let deadline = self.ctx.now() + READ_WAIT;
         loop {
@@ -445,7 +443,7 @@ impl ApiServer {
         }
     }
 
-    /// Waits for a request to be handled; none if that takes too long.
+    /// Waits for a request to be handled; none on timeout.
     pub(super) async fn in_time<T>(&self, handling: impl Future<Output = T>) -> Option<T> {
         let _in_flight = InFlight::begin(&self.in_flight);
         self.ctx.timeout(REQUEST_TIMEOUT, handling).await.ok()
@@ -482,7 +480,7 @@ impl ApiServer {
             resumes: self.config.gates.enabled("WatchCacheStallResume"),
         };
         let frozen = self.world.faults.borrow_mut().frozen(&client, &resource);
-        // A watch that begins with all objects asks for no revision that could be too old.
+        // A watch with initial events has no revision that could be too old.
         let expired = matches!(start.from, WatchFrom::After(_))
             && self.world.faults.borrow_mut().expires_watch(&client, &resource);
         let group_resource = start.resource.clone();
@@ -547,7 +545,8 @@ impl ApiServer {
     }
 }
 
-/// Gives the buffer of a watcher (`cacher.go`, `newCacheWatcher` and `WatchCache.suggestedWatchChannelSize`).
+/// Returns the buffer of a watcher (`cacher.go`, `newCacheWatcher` and
+/// `WatchCache.suggestedWatchChannelSize`).
 fn channel_capacity(resource: &str) -> usize {
     // Pods and nodes have index functions; of those only watches with a trigger are small, and they are per node.
     let most =

@@ -1,4 +1,4 @@
-//! One watch of one client: its buffer, its bookmarks, its deadline, and the faults that lie on its way out.
+//! One watch of one client: its buffer, bookmarks and deadline, and the faults that affect its events.
 
 use super::driver::RequestDriver;
 use crate::constants::{BOOKMARK_BEFORE_DEADLINE, BOOKMARK_PERIOD};
@@ -18,12 +18,12 @@ use std::rc::Rc;
 use std::time::Duration;
 use store::Event;
 
-/// How often a paused watch looks whether the pause is over.
+/// How often a paused watch checks whether the pause is over.
 const PAUSE_POLL: Duration = Duration::from_millis(250);
-/// The most events a pause or a delay may hold back on one watch.
+/// The maximum number of events a pause or a delay may hold back on one watch.
 const HELD_MAX: usize = 1_000_000;
 
-/// Where a watch belongs and how far it may go.
+/// The parameters of a watch.
 pub(super) struct WatcherConfig {
     /// The stream on the client's connection.
     pub(super) stream: u64,
@@ -31,15 +31,15 @@ pub(super) struct WatcherConfig {
     pub(super) client: Text,
     /// The resource, as faults name it.
     pub(super) resource: Text,
-    /// What of the events concerns this watch.
+    /// Selects the events of this watch.
     pub(super) filter: WatchFilter,
-    /// Whether the client takes bookmarks.
+    /// Whether the client accepts bookmarks.
     pub(super) bookmarks: bool,
     /// Events that may wait before the watch counts as slow.
     pub(super) capacity: usize,
     /// When the watch ends by itself.
     pub(super) deadline: Instant,
-    /// How many more events the client takes.
+    /// The flow control window.
     pub(super) window: Rc<Window>,
     /// The work that waits for the server's cores.
     pub(super) cores: Rc<RefCell<Backlog>>,
@@ -47,26 +47,26 @@ pub(super) struct WatcherConfig {
     pub(super) resumes: bool,
 }
 
-/// How many more events of a watch its client takes, as far as that is limited.
+/// Flow control: how many more events the client of a watch accepts.
 ///
-/// Clients within the simulation read at once, and all that they are sent. One outside may be slow; what it does not
-/// take waits in the watch's buffer, and the watch ends when that is full, as a real one does.
+/// Simulated clients read everything immediately. An external client may be slow: unread events wait in the
+/// watch's buffer, and the watch ends when that is full, as on a real server.
 pub(super) struct Window {
     left: Cell<u64>,
     /// Notified when there is more to do, which is also when there are more events.
     changed: Notify,
 }
 
-/// How many events a client outside is sent before it must have taken some.
+/// How many events an external client is sent before it must acknowledge some.
 pub const EVENTS_UNREAD_MAX: u64 = 256;
 
 impl Window {
-    /// Makes the window of a client that always reads.
+    /// Creates the window of a client that always reads.
     pub(super) fn unlimited() -> Rc<Self> {
         Rc::new(Self { left: Cell::new(u64::MAX), changed: Notify::named("watch-buffer") })
     }
 
-    /// Makes the window of a client that has to say what it has read.
+    /// Creates the window of a client that must acknowledge events.
     pub(super) fn limited() -> Rc<Self> {
         Rc::new(Self { left: Cell::new(EVENTS_UNREAD_MAX), changed: Notify::named("watch-buffer") })
     }
@@ -77,7 +77,7 @@ impl Window {
         self.changed.notify_one();
     }
 
-    /// Waits until the window is open, and takes the place of one event.
+    /// Waits until the window is open, and consumes one slot.
     pub(super) async fn wait(&self) {
         while !self.is_open() {
             self.changed.notified().await;
@@ -89,7 +89,7 @@ impl Window {
         self.left.get() > 0
     }
 
-    /// Takes the place of one event.
+    /// Consumes one slot.
     fn take(&self) {
         if self.left.get() != u64::MAX {
             self.left.set(self.left.get() - 1);
@@ -105,11 +105,11 @@ pub(super) struct Watcher {
     config: WatcherConfig,
     buffer: RefCell<VecDeque<WatchEvent>>,
     over: Cell<bool>,
-    /// Where its cache is told of the end.
+    /// The cache's flag to set when the watch ends.
     has_ended: OnceCell<Rc<Cell<bool>>>,
-    /// Whether a fault ended the watch, with all that was on its way.
+    /// Whether a fault closed the watch, dropping events in flight.
     cut: Cell<bool>,
-    /// Whether a fault kept a change from it.
+    /// Whether a fault hid a change from it.
     has_missed: Cell<bool>,
     /// The newest fault when the watch began.
     born: FaultId,
@@ -145,7 +145,7 @@ impl Watcher {
         })
     }
 
-    /// Tells whether the watch has ended.
+    /// Returns whether the watch has ended.
     pub(super) fn is_over(&self) -> bool {
         self.over.get() || self.connection.closed().is_some()
     }
@@ -167,7 +167,7 @@ impl Watcher {
         self.world.faults.borrow().is_paused(&self.config.client, &self.config.resource)
     }
 
-    /// Has the end of the watch noted there.
+    /// Sets the flag to raise when the watch ends.
     pub(super) fn tell_end(&self, has_ended: &Rc<Cell<bool>>) {
         self.has_ended.get_or_init(|| has_ended.clone());
     }
@@ -179,7 +179,7 @@ impl Watcher {
         }
     }
 
-    /// Gives the node whose pods this watch is about; `""` if it is about others, too.
+    /// Returns the node whose pods this watch selects, or `""` if it is not limited to one.
     pub(super) fn node(&self) -> &str {
         self.config.filter.node().unwrap_or_default()
     }
@@ -189,7 +189,7 @@ impl Watcher {
     /// The cache has the events after `oldest`.
     pub(super) fn offer(&self, event: &Event, oldest: u64) -> bool {
         let Some(event) = self.select(event) else { return true };
-        // A pause lies below the buffer: what it holds back has left the server.
+        // A pause applies after the buffer: the events that it holds have left the server.
         if self.buffer.borrow().len() >= self.config.capacity && !self.is_paused() {
             if !self.config.resumes {
                 return false;
@@ -206,7 +206,7 @@ impl Watcher {
         true
     }
 
-    /// Gives what this watch is told of a change.
+    /// Returns the watch event for a change, if the filter selects it.
     fn select(&self, event: &Event) -> Option<WatchEvent> {
         let selected = self.config.filter.apply(event)?;
         if self.world.holds.hides(&self.config.client, &self.config.resource, event) {
@@ -216,7 +216,7 @@ impl Watcher {
         (!self.expires_after_hold(event.revision)).then_some(selected)
     }
 
-    /// Has a client list again that missed a change, once nothing is kept from it any more.
+    /// Forces a client that missed a change to relist, once the hold has ended.
     fn expires_after_hold(&self, revision: u64) -> bool {
         let (holds, client, resource) = (&self.world.holds, &self.config.client, &self.config.resource);
         let is_free = !holds.are_unused() && !self.is_over() && !holds.is_hiding(client, resource);
@@ -234,7 +234,7 @@ impl Watcher {
         self.push(WatchEvent::expired(asked, oldest));
     }
 
-    /// Puts an event beyond the buffer's capacity and ends the watch if it is still too full after `grace`.
+    /// Adds an event beyond the buffer's capacity, and ends the watch if it is still overfull after `grace`.
     pub(super) fn offer_late(self: &Rc<Self>, event: &Event, grace: Duration) {
         if let Some(event) = self.config.filter.apply(event) {
             self.push(event);
@@ -249,13 +249,14 @@ impl Watcher {
         });
     }
 
-    /// Puts an event that every watch gets, whatever its filter: initial events, bookmarks, errors.
+    /// Adds an event that bypasses the filter: initial events, bookmarks, errors.
     pub(super) fn push(&self, event: WatchEvent) {
         self.buffer.borrow_mut().push_back(event);
         self.config.window.changed.notify_one();
     }
 
-    /// Puts a bookmark if one is due; called once a second, so here is also seen whether a fault closes the watch.
+    /// Adds a bookmark if one is due. Called once a second, so it also checks whether a fault closes the
+    /// watch.
     pub(super) fn offer_bookmark(&self, revision: u64) {
         let now = self.ctx.now();
         let (client, resource) = (&self.config.client, &self.config.resource);
@@ -281,19 +282,19 @@ impl Watcher {
         self.push(self.config.filter.bookmark(revision));
     }
 
-    /// Puts an event of the past, whatever the buffer holds already.
+    /// Adds a historical event, ignoring the buffer's capacity.
     pub(super) fn replay(&self, event: &Event) {
         if let Some(event) = self.select(event) {
             self.push(event);
         }
     }
 
-    /// Sends what is in the buffer until the watch ends, or until whoever waits for this is dropped.
+    /// Sends buffered events until the watch ends or this future is dropped.
     pub(super) async fn run(self: Rc<Self>, converter: Option<RequestDriver>) {
         let _over = EndOnDrop(self.clone());
         let mut held: VecDeque<(Instant, WatchEvent)> = VecDeque::new();
         loop {
-            // What a slow client has not taken keeps the rest in the buffer, which has a limit.
+            // Events that a slow client has not acknowledged keep the rest in the bounded buffer.
             let is_behind = self.world.work.costs.get().is_some()
                 && !self.is_paused()
                 && held.front().is_some_and(|(due, _)| *due <= self.ctx.now());
@@ -318,7 +319,7 @@ impl Watcher {
                     let wake = (*due).min(self.deadline.get());
                     self.ctx.sleep_until(wake).await;
                 }
-                // Who was too slow to the end never gets the rest.
+                // A client that is still too slow at the end never gets the rest.
                 Some(_) if !self.config.window.is_open() && self.over.get() => held.clear(),
                 Some(_) if !self.config.window.is_open() => {
                     let left = self.deadline.get().since(now);
@@ -354,9 +355,9 @@ impl Watcher {
                 }
                 None => {
                     let left = self.deadline.get().since(now);
-                    // Running out of time is seen at the top of the loop.
+                    // The top of the loop handles the timeout.
                     let _ = self.ctx.timeout(left, self.config.window.changed.notified()).await;
-                    // In a cluster at rest the client would begin it again, and neither side would learn anything.
+                    // In an idle cluster the client would only restart the watch, with no observable effect.
                     let deadline = self.deadline.get();
                     if self.ctx.now() >= deadline && self.world.rest.over(self.ctx.now()).await {
                         self.deadline.set(next_turn(deadline, self.ctx.now(), self.lasts));
@@ -366,7 +367,8 @@ impl Watcher {
         }
     }
 
-    /// Waits until it is an event's turn, and until the client has worked through it; `behind` more wait outside of the buffer.
+    /// Waits for an event's turn and for the client to process it. `behind` more events wait outside the
+    /// buffer.
     async fn take_time(&self, behind: usize) {
         self.world.holds.turn(&self.ctx, &self.config.client, "sees", &self.config.resource).await;
         let Some(costs) = self.world.work.costs.get() else { return };

@@ -1,7 +1,7 @@
-//! The API server's calls of webhooks.
+//! The API server's webhook calls.
 //!
-//! A service is reached as from any machine with a node proxy: one of its endpoints is drawn, and there is no second
-//! try. What is programmed is what this server's own cache of EndpointSlices shows.
+//! A Service is reached as through kube-proxy: one endpoint is picked at random, with no retry. The endpoints
+//! come from this server's own cache of EndpointSlices.
 
 use super::driver::RequestDriver;
 use crate::StandIns;
@@ -14,23 +14,23 @@ use sim::ConnectError;
 use sim::sync::oneshot;
 use std::future::pending;
 
-/// The port on which machines are asked whether they are there.
+/// The port used to check that a node is reachable.
 const MACHINE_PORT: &str = "pod";
 
 /// Where controller-runtime serves webhooks (`DefaultPort` of `pkg/webhook`).
 const WEBHOOK_PORT: u16 = 9443;
 
-/// Why a program in a pod gave no answer.
+/// Why a webhook pod did not respond.
 enum Failure {
-    /// Nobody listens.
+    /// The connection was refused.
     Refused,
-    /// It ended over it.
+    /// The container exited during the request.
     Ended,
 }
 
 impl RequestDriver {
-    /// Asks a webhook, wherever it is.
-    pub(super) async fn ask_webhook(&self, call: WebhookCall) -> Result<Value, WebhookError> {
+    /// Calls a webhook in a pod, in a simulated process or outside the simulation.
+    pub(super) async fn ask_webhook(&self, call: WebhookCall) -> Result<Value, String> {
         let Some(service) = &call.service else {
             return match self.on_loopback(&call) {
                 Some((process, port)) => self.ask_process(&process, port, &call).await,
@@ -44,7 +44,7 @@ impl RequestDriver {
         }
         let Some(backend) = backend else { return Err(call.refused()) };
         if backend.pod.name.is_empty() {
-            // Whoever wrote such an endpoint leads out of the cluster, often to a program on their machine.
+            // An endpoint without a pod points out of the cluster, often to a program on the user's machine.
             let address = backend.address.into();
             return self.ask_outside(WebhookCall { address, service: None, ..call }).await;
         }
@@ -56,7 +56,8 @@ impl RequestDriver {
         }
     }
 
-    /// Gives the lone program and its port, if a URL leads to the server's own machine, as those do that envtest writes.
+    /// Returns the sole program and its port if a URL points to the server's loopback address, as envtest's
+    /// do.
     fn on_loopback(&self, call: &WebhookCall) -> Option<(String, u16)> {
         let (world, (host, port)) = (&self.server.world, call.address.rsplit_once(':')?);
         let programs = world.serving.borrow();
@@ -66,8 +67,8 @@ impl RequestDriver {
         Some((programs.keys().next().filter(|_| is_meant)?.clone(), port.parse().ok()?))
     }
 
-    /// Gives the process that is behind a service: one that runs of those of which that was said, or the lone program if no pod
-    /// is there.
+    /// Returns the process behind a Service: a running one registered for it, or the sole program if the
+    /// Service has no pods.
     fn serving(&self, service: &WebhookService, is_empty: bool) -> Option<String> {
         let (programs, control) = (self.server.world.serving.borrow(), self.server.ctx.control());
         let is_named = |(namespace, name): &(String, String)| {
@@ -80,7 +81,7 @@ impl RequestDriver {
             .collect();
         if named.len() > 1 {
             let runs = |process: &str| control.find(process).is_some_and(|id| control.is_running(id));
-            // Whoever is down is no endpoint; if all are, one of them refuses.
+            // A process that is down is not an endpoint. If all are down, one of them refuses the connection.
             let running: Vec<&String> = named.iter().copied().filter(|process| runs(process)).collect();
             named = if running.is_empty() { named } else { running };
             let drawn =
@@ -91,8 +92,8 @@ impl RequestDriver {
         named.first().copied().or(lone.map(|(process, _)| process)).cloned()
     }
 
-    /// Gives the port on which the program behind a service listens. A name is looked up at an endpoint, and without one it
-    /// stands for the port of controller-runtime.
+    /// Returns the port of the program behind a Service. A named port is resolved at an endpoint, and
+    /// defaults to controller-runtime's port.
     async fn target_port(&self, service: &WebhookService, backend: Option<&Backend>) -> u16 {
         let services = GroupResource::new("", "services");
         let found = self.get(&services, &service.namespace, &service.name, ReadAt::Any).await;
@@ -104,14 +105,14 @@ impl RequestDriver {
         target.and_then(|port| u16::try_from(port).ok()).or(named).unwrap_or(WEBHOOK_PORT)
     }
 
-    /// Asks a program that is a process.
-    async fn ask_process(&self, process: &str, port: u16, call: &WebhookCall) -> Result<Value, WebhookError> {
+    /// Calls a program that runs as a simulated process.
+    async fn ask_process(&self, process: &str, port: u16, call: &WebhookCall) -> Result<Value, String> {
         let asked = self.server.ctx.timeout(call.timeout, self.post(process, port, call)).await;
         asked.unwrap_or_else(|_| Err(call.failed("context deadline exceeded")))
     }
 
-    /// Sends a question to a process; never ends if nothing comes back.
-    async fn post(&self, process: &str, port: u16, call: &WebhookCall) -> Result<Value, WebhookError> {
+    /// Sends a request to a process. Never returns if there is no response.
+    async fn post(&self, process: &str, port: u16, call: &WebhookCall) -> Result<Value, String> {
         let connection = loop {
             match self.server.ctx.connect(process, SERVING).await {
                 Ok(connection) => break connection,
@@ -133,10 +134,10 @@ impl RequestDriver {
         }
     }
 
-    /// Has whoever drives the simulation ask a program outside, who also sees to it that there is an answer in time.
-    async fn ask_outside(&self, call: WebhookCall) -> Result<Value, WebhookError> {
+    /// Calls an external webhook through the driver of the simulation, which also enforces the timeout.
+    async fn ask_outside(&self, call: WebhookCall) -> Result<Value, String> {
         if self.server.world.stand_ins().is_some_and(StandIns::answers_for_webhooks) {
-            // What a real cluster calls outside of itself allows everything in its copy.
+            // In a copy, the external webhooks of the real cluster allow everything.
             return Program::of(&Value::Null).answer(&call.body).ok_or_else(|| call.refused());
         }
         let (asked, answer) = oneshot::channel();
@@ -148,7 +149,7 @@ impl RequestDriver {
         answer.await.unwrap_or(Err(lost))
     }
 
-    /// Draws an endpoint of a service; none if it has none.
+    /// Picks a random endpoint of a Service; `None` if it has none.
     async fn drawn(&self, service: &WebhookService) -> Option<Backend> {
         let slices = GroupResource::new("discovery.k8s.io", "endpointslices");
         let state = self.list(&slices, ReadAt::Any).await.ok()?;
@@ -163,7 +164,7 @@ impl RequestDriver {
         Some(backends.swap_remove(drawn as usize))
     }
 
-    /// Asks the program in a pod; never ends if no answer comes.
+    /// Calls the webhook in a pod. Never returns if there is no response.
     async fn ask_pod(&self, backend: &Backend, review: &Value) -> Result<Value, Failure> {
         let ctx = &self.server.ctx;
         if !self.is_accepted(backend).await {
@@ -175,7 +176,7 @@ impl RequestDriver {
         let draw =
             || ctx.choose_duration("webhook-delay", &self.subject, WEBHOOK_DELAY_MIN, WEBHOOK_DELAY_MAX);
         ctx.sleep(program.delay.unwrap_or_else(draw)).await;
-        // Links, machine and container may have gone meanwhile, and the answer needs them all.
+        // The response needs the network, the node and the container, any of which may have failed by now.
         if !self.is_accepted(backend).await {
             return Err(Failure::Ended);
         }
@@ -185,7 +186,8 @@ impl RequestDriver {
         }
     }
 
-    /// Tells whether a container behind an address accepts connections; never ends if nothing comes back.
+    /// Returns whether the container behind an address accepts connections. Never returns if it is
+    /// unreachable.
     async fn is_accepted(&self, backend: &Backend) -> bool {
         let ctx = &self.server.ctx;
         if self.server.world.stand_ins().is_some_and(StandIns::answers_for_webhooks) {
@@ -200,8 +202,8 @@ impl RequestDriver {
         let (address, port) = backend.address.rsplit_once(':').unwrap_or_default();
         let machine = self.server.world.data_plane.borrow().machine(&ctx.control(), address);
         let Some(machine) = machine else { return pending().await };
-        // A machine refuses connections to a port on which nobody listens, and that shows that both ways are open. It
-        // does so whether or not its kubelet runs, which containers do not need.
+        // A refused connection to an unused port shows that the node is reachable in both directions. That
+        // works even if its kubelet is down, which containers do not need.
         while let Err(ConnectError::TimedOut) = ctx.connect(machine, MACHINE_PORT).await {}
         let port = port.parse().unwrap_or_default();
         let reach = self.server.world.data_plane.borrow().reach(&ctx.control(), address, port);

@@ -167,7 +167,8 @@ impl Controller {
         Ok(())
     }
 
-    /// Recreates a pod, and gives a new pod what it waits for: PVCs for its ephemeral volumes, a Fargate node, its readiness gates.
+    /// Recreates a pod, and returns a new pod what it waits for: PVCs for its ephemeral volumes, a Fargate
+    /// node, its readiness gates.
     async fn sync_pod(&self, key: &ObjectKey) -> Result<(), ApiError> {
         let here = self.stand_ins.namespaces.get(&key.namespace);
         if let Some(wanted) = here.and_then(|here| here.pods.get(&*key.name)) {

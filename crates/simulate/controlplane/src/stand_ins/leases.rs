@@ -26,7 +26,7 @@ pub(super) async fn renew(ctx: Ctx, transport: Rc<Transport>, stand_ins: Arc<Sta
                     "metadata": {"resourceVersion": &lease["metadata"]["resourceVersion"]},
                     "spec": {"renewTime": Time::from_nanos(ctx.wall()).rfc3339_micros()},
                 });
-                // After a conflict or an error, the next period tries again.
+                // After a conflict or an error, the next period retries.
                 drop(client.merge_patch(&LEASES, &key.namespace, &key.name, "", patch).await);
             }
         }

@@ -74,7 +74,7 @@ pub struct StandIns {
     is_served: bool,
     /// The Leases that are renewed, each with its holder.
     leases: BTreeMap<ObjectKey, Text>,
-    /// The custom resources that own pods in a served copy, by uid, with their `metadata.generation`.
+    /// The custom resources that own pods in a served copy, by UID, with their `metadata.generation`.
     owners: BTreeMap<Text, i64>,
     /// Whether ServiceAccounts are missing from the input.
     assumes_service_accounts: bool,

@@ -27,7 +27,8 @@ impl Cluster {
     /// If the cluster already has stand-ins.
     pub fn start_stand_ins(&self, stand_ins: Arc<StandIns>) {
         self.world.stand_ins.set(stand_ins.clone()).expect("a cluster has one set of stand-ins");
-        // Habits go by image. A completed init container must not make a container with the same image exit, too.
+        // Observed behaviour is matched by image. A completed init container must not make a container with
+        // the same image exit, too.
         let state = self.world.snapshot();
         let initialized = |pod: &Value| {
             let mut pod = pod.clone();

@@ -1,4 +1,5 @@
-//! Aggregated ClusterRoles: whoever may edit may do what a role adds to editing, as long as that role is there.
+//! Aggregated ClusterRoles: `edit` includes the rules of a role that aggregates into it, as long as that role
+//! exists.
 
 use apiserver::{ServerOptions, initial_objects};
 use controlplane::machinery::DeleteOptions;
@@ -12,7 +13,7 @@ use std::time::Duration;
 
 const RBAC: &str = "rbac.authorization.k8s.io/v1";
 
-/// Asks as `kubectl auth can-i VERB ships.sea.io --as alice --namespace shop` does.
+/// Builds the review of `kubectl auth can-i VERB ships.sea.io --as alice --namespace shop`.
 fn question(verb: &str) -> Value {
     value!({
         "apiVersion": "authorization.k8s.io/v1", "kind": "SubjectAccessReview",
@@ -66,7 +67,7 @@ fn a_role_adds_to_what_editors_may_do_while_it_is_there() {
     });
     cluster.sim.run_until(Instant::from_secs(60));
     assert_eq!(*answers.borrow(), [[false, false], [true, false], [false, false]]);
-    // Editors' rights are part of an administrator's: the change went on to that role, and back.
+    // `edit` aggregates into `admin`, so the change and its removal propagated there too.
     let snapshot = cluster.world.snapshot();
     let admin = snapshot.get(&kinds::CLUSTERROLES.group_resource(), "", "admin").expect("it is there");
     assert!(admin["metadata"]["managedFields"].items().iter().any(|entry| {

@@ -1,5 +1,5 @@
-//! Volumes are attached where their pods run, to one node at a time, and taken away from a node that is lost only after
-//! six minutes, unless somebody vouches for it.
+//! Volumes are attached where their pods run, to one node at a time. They are detached from a lost node only
+//! after six minutes, unless the node is marked out of service.
 
 use controlplane::machinery::{Client, DeleteOptions};
 use controlplane::{Cluster, ClusterConfig, NodeConfig, kinds};
@@ -58,7 +58,7 @@ async fn delete(client: &Client, resource: &GroupVersionResource, name: &str, is
     client.delete(resource, namespace, name, &options).await.expect("deleted");
 }
 
-/// Has a user create the claim and a pod `first` on n0, and then do something.
+/// Lets a simulated user create the PVC and a pod `first` on n0, and then do something.
 fn with_first<F, Fut>(config: ClusterConfig, mode: &'static str, then: F) -> Cluster
 where
     F: Fn(Ctx, Rc<Client>) -> Fut + Clone + 'static,
@@ -89,7 +89,7 @@ fn phase(cluster: &Cluster, name: &str) -> String {
     get(cluster, &kinds::PODS, name)["status"]["phase"].str().to_owned()
 }
 
-/// Gives the nodes that have attachments, and whether each says that it is attached.
+/// Returns the nodes that have attachments, and whether each says that it is attached.
 fn attachments(cluster: &Cluster) -> Vec<(String, bool)> {
     let snapshot = cluster.world.snapshot();
     let mut found: Vec<(String, bool)> = snapshot
@@ -104,7 +104,7 @@ fn count(cluster: &Cluster, metric: &str) -> u64 {
     cluster.world.counters().iter().filter(|((_, what), _)| *what == metric).map(|(_, count)| count).sum()
 }
 
-/// Gives the most attachments that there were at once.
+/// Returns the most attachments that there were at once.
 fn watch_attachments(cluster: &Cluster) -> Rc<Cell<usize>> {
     let most = Rc::new(Cell::new(0));
     let seen = most.clone();
@@ -276,7 +276,8 @@ fn what_the_storage_fails_to_attach_is_told_and_tried_again() {
     assert_eq!(phase(&cluster, "first"), "Running");
 }
 
-/// Crashes the manager once while a pod moves from n0 to n1 at 120 s; gives the most attachments there were at once.
+/// Crashes the manager once while a pod moves from n0 to n1 at 120 s; returns the most attachments there were
+/// at once.
 fn crash_manager_at(crash_at: u64) -> usize {
     let mut cluster = with_first(config(10), "ReadWriteOnce", |ctx, client| async move {
         ctx.sleep_until(seconds(120)).await;
@@ -302,9 +303,10 @@ fn a_manager_that_crashes_amid_an_attach_leaves_one_attachment_and_a_pod_that_ru
     }
 }
 
-/// Between the node's status being written and the attachment's end, only the attachment tells of the volume. A manager
-/// that starts then holds it for uncertain, and what is uncertain does not count as attached elsewhere
-/// (`GetNodesForAttachedVolume` counts what is confirmed): only the storage can still refuse.
+/// Between the node status update and the deletion of the VolumeAttachment, only the latter records the
+/// volume. A manager that starts then marks it uncertain, and uncertain volumes do not count as attached
+/// elsewhere (`GetNodesForAttachedVolume` counts only confirmed ones). Only the storage backend can still
+/// refuse.
 #[test]
 fn a_manager_that_crashes_amid_a_detach_may_attach_the_volume_to_both_nodes() {
     let most: Vec<usize> = (121..136).map(crash_manager_at).collect();

@@ -1,11 +1,11 @@
-//! As many pods as their work needs: the horizontal autoscaler against simulated metrics.
+//! The HPA against simulated metrics.
 
 use controlplane::{Cluster, ClusterConfig, Load, NodeConfig, kinds};
 use object::{ObjectExt, Value, value};
 use schema::KubernetesVersion;
 use sim::Instant;
 
-/// Makes a cluster with a Deployment of two pods that ask for half a processor each, and an autoscaler at 50 %.
+/// Creates a cluster with a Deployment of two pods that request half a CPU each, and an HPA at 50 %.
 fn cluster() -> Cluster {
     let version = KubernetesVersion::parse("1.36").expect("known");
     let mut config = ClusterConfig::new(version, sim::Config::with_seed(1));
@@ -58,7 +58,7 @@ fn a_target_grows_with_its_load_and_shrinks_five_minutes_after_it() {
     let mut cluster = cluster();
     set_load(&cluster, 500);
     assert_eq!(at(&mut cluster, 400).0, 2);
-    // Eight pods use a quarter of a processor each, which is half of what they ask for.
+    // Eight pods use a quarter of a CPU each, which is half of their request.
     set_load(&cluster, 2000);
     let (replicas, autoscaler) = at(&mut cluster, 900);
     assert_eq!((replicas, &autoscaler["status"]["currentReplicas"]), (8, &value!(8)));

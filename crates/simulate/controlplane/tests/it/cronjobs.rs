@@ -1,4 +1,5 @@
-//! CronJobs make one Job for each time, whatever is lost or seen late, and Jobs that have ended go in time.
+//! A CronJob creates one Job per scheduled time despite lost responses and stale caches, and finished Jobs
+//! are deleted after their TTL.
 
 use controlplane::behaviour::{Behaviour, Course, Target as Containers};
 use controlplane::{Cluster, ClusterConfig, Fault, NodeConfig, Relist, Target, kinds};
@@ -27,7 +28,8 @@ fn cronjob(spec: &[(&str, Value)]) -> Value {
     cronjob
 }
 
-/// Makes a cluster with one node in which an object is created after five seconds; `forever` lets tasks never end.
+/// Creates a cluster with one node in which an object is created after five seconds; `forever` lets tasks
+/// never end.
 fn cluster(seed: u64, object: Value, forever: bool) -> Cluster {
     let version = KubernetesVersion::parse("1.36").expect("known");
     let mut config = ClusterConfig::new(version, sim::Config::with_seed(seed));
@@ -98,7 +100,7 @@ fn a_job_whose_creation_was_never_answered_is_not_made_again() {
         .collect();
     assert_eq!(times.len(), made.len(), "no time has two Jobs");
     assert!((6..=7).contains(&made.len()), "each minute has one: {}", made.len());
-    // Those that were made and not answered before the next time came are never noted, upstream neither.
+    // Jobs whose create was not acknowledged before the next scheduled time are never recorded, as upstream.
     let noted = tick(&cluster)["status"]["active"].items().len();
     assert!((3..made.len()).contains(&noted), "{noted} of {} are noted", made.len());
 }

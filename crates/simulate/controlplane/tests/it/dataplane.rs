@@ -1,4 +1,4 @@
-//! What requests are answered: by which object of the chain, and with what, while caches lag and containers die.
+//! How requests through Ingresses and Services end while caches lag and containers crash.
 
 use controlplane::behaviour::{Behaviour, Course, Span, Target as Containers};
 use controlplane::dataplane::{Answer, DataPlaneConfig, Reach, Status};
@@ -165,7 +165,7 @@ fn a_container_that_dies_refuses_until_its_endpoint_is_taken_away() {
         matches!(&refused.backends[0].reach, Reach::Refuses(why) if why.contains("listens on port 8080"))
     );
     assert_eq!(cluster.connect("n0", "default", "sick", 80).status, Status::Refused);
-    // An hour on it is in back-off most of the time: whoever hears of it knows that nobody is ready.
+    // An hour later it is mostly in CrashLoopBackOff, and an up-to-date agent has no ready endpoint.
     cluster.sim.run_until(Instant::from_secs(3600));
     cluster.world.faults.borrow_mut().remove(lag);
     let mut met = std::collections::BTreeSet::new();

@@ -1,4 +1,4 @@
-//! Custom resources in a simulated cluster: served a moment after their definition, and gone with it.
+//! Custom resources are served shortly after their CRD is created, and deleted with it.
 
 use controlplane::machinery::DeleteOptions;
 use controlplane::{Cluster, ClusterConfig, kinds};

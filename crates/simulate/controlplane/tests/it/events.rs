@@ -1,4 +1,4 @@
-//! What components tell people of objects, where somebody may look.
+//! The Events that components record.
 
 use controlplane::{Cluster, ClusterConfig, NodeConfig, kinds};
 use object::{ObjectExt, value};
@@ -7,7 +7,7 @@ use sim::Instant;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-/// Rolls out a Deployment of two pods and gives who said what of which kind.
+/// Rolls out a Deployment of two pods and returns the source, reason and kind of each Event.
 fn told(records_events: bool, change: impl FnOnce(&mut ClusterConfig)) -> BTreeSet<String> {
     let version = KubernetesVersion::parse("1.36").expect("known");
     let mut config = ClusterConfig::new(version, sim::Config::with_seed(1));
@@ -37,7 +37,7 @@ fn told(records_events: bool, change: impl FnOnce(&mut ClusterConfig)) -> BTreeS
     shown.collect()
 }
 
-/// What is told of a rollout.
+/// The Events of a rollout.
 const ROLLOUT: [&str; 7] = [
     "default-scheduler Pod Scheduled",
     "deployment-controller Deployment ScalingReplicaSet",

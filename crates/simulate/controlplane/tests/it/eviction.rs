@@ -1,4 +1,5 @@
-//! A node that runs out of memory or disk evicts pods, one at a time, those first that use more than they asked for.
+//! A node under memory or disk pressure evicts pods one at a time, starting with those that exceed their
+//! requests.
 
 use controlplane::behaviour::{Behaviour, Target, Usage, Use};
 use controlplane::{Cluster, ClusterConfig, NodeConfig, kinds};
@@ -88,7 +89,7 @@ fn the_pod_that_uses_most_beyond_its_request_goes_and_the_node_shows_why() {
     assert_eq!(node.condition("MemoryPressure")["reason"], "KubeletHasInsufficientMemory");
     assert!(has_taint(&node, "node.kubernetes.io/memory-pressure"));
 
-    // While it shows pressure, the node takes no pod that asked for nothing.
+    // Under pressure, the node rejects pods without requests.
     create(&mut cluster, "late", vec![pod("effortless", Value::map()), pod("burstable", asks("64Mi"))]);
     cluster.sim.run_until(Instant::from_secs(200));
     let refused = get(&cluster, &kinds::PODS, "effortless");

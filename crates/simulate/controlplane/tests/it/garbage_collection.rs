@@ -1,4 +1,4 @@
-//! Dependents go with their owners, and only then: whatever crashes, and however old what the controllers see is.
+//! Dependents are deleted with their owners and only then, despite crashes and stale caches.
 
 use controlplane::machinery::{Client, DeleteOptions};
 use controlplane::{Cluster, ClusterConfig, Fault, Relist, Target, kinds};

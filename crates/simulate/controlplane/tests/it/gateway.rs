@@ -1,4 +1,4 @@
-//! Clients outside the simulation: they are answered as all others, and faults reach them by name.
+//! External clients are served like all others, and faults select them by name.
 
 use apiserver::{HttpBody, HttpRequest, ServerOptions, TokenTable, User};
 use controlplane::{Cluster, ClusterConfig, EVENTS_UNREAD_MAX, Fault, Gateway, Heard, Target};
@@ -10,7 +10,7 @@ use std::rc::Rc;
 
 const MAPS: &str = "/api/v1/namespaces/default/configmaps";
 
-/// What was heard, a line each.
+/// The received events, one per line.
 type Log = Rc<RefCell<Vec<String>>>;
 
 struct Outside {
@@ -32,7 +32,7 @@ impl Outside {
         Self { cluster, gateway, next: 1 }
     }
 
-    /// Asks and goes on; what is heard stands in the log.
+    /// Sends a request without waiting; its events go to the log.
     fn ask(&mut self, program: &str, method: &str, target: &str, body: Option<&Value>) -> (u64, Log) {
         let (log, id) = (Log::default(), self.next);
         self.next += 1;
@@ -67,7 +67,7 @@ impl Outside {
         assert!(!outcome.is_finding(), "{outcome}");
     }
 
-    /// Asks and gives all that was heard within a second.
+    /// Sends a request and returns the events received within a second.
     fn heard(&mut self, program: &str, method: &str, target: &str, body: Option<&Value>) -> Vec<String> {
         let (_, log) = self.ask(program, method, target, body);
         self.wait(1);
@@ -181,7 +181,8 @@ fn a_component_is_healthy_while_it_runs() {
     assert_eq!(seen.take(), ["False", "False", "True"]);
 }
 
-/// Makes the ConfigMap `a`, takes etcd down for five seconds, and gives what a cached read hears meanwhile.
+/// Creates the ConfigMap `a`, takes etcd down for five seconds, and returns what a cached read hears in the
+/// meantime.
 fn read_while_etcd_is_down(outside: &mut Outside) -> Vec<String> {
     outside.heard("kubectl", "POST", MAPS, Some(&config_map("a")));
     let etcd = outside.cluster.sim.find("etcd").expect("it exists");

@@ -1,4 +1,4 @@
-//! A component that answers its own writes is found, and one that is merely busy is not.
+//! A component that reacts to its own writes is detected, and one that is merely busy is not.
 
 use controlplane::{Cluster, ClusterConfig, HotLoop, HotLoops, NodeConfig};
 use object::{Value, value};
@@ -8,7 +8,7 @@ use std::cell::RefCell;
 use std::rc::Rc;
 use std::time::Duration;
 
-/// Runs a cluster with a Deployment of so many pods; gives the first loop that was found.
+/// Runs a cluster with a Deployment of so many pods; returns the first loop that was found.
 fn run(deployment: Value, minutes: u64) -> Option<HotLoop> {
     let mut config = ClusterConfig::new(KubernetesVersion::V1_36, sim::Config::with_seed(1));
     config.nodes = (1..=3).map(|n| NodeConfig::new(&format!("node-{n}"), "v1.36.3")).collect();
@@ -26,7 +26,8 @@ fn run(deployment: Value, minutes: u64) -> Option<HotLoop> {
     found.take()
 }
 
-/// As no API server stores it: without the defaults that its ReplicaSets get, which therefore never are of its template.
+/// A Deployment without defaults, which no API server would store. Its ReplicaSets get them and so never
+/// match its template.
 fn without_defaults(replicas: i64) -> Value {
     value!({
         "apiVersion": "apps/v1", "kind": "Deployment",

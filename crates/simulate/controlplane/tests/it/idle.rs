@@ -1,4 +1,4 @@
-//! Nodes at rest: what they leave out changes nothing that anybody sees.
+//! The work that idle nodes skip has no observable effect.
 
 use controlplane::{Cluster, ClusterConfig, NodeConfig, kinds};
 use object::{ObjectExt, Value, value};
@@ -42,7 +42,7 @@ fn ready_pods(cluster: &Cluster, app: &str) -> usize {
     pods.filter(|pod| pod.condition("Ready")["status"] == "True").count()
 }
 
-/// Gives when a node that dies is called silent, and when the first of its pods is deleted.
+/// Returns when a dead node is marked unreachable, and when its first pod is deleted.
 fn course_of_a_death(nodes_rest: bool, at: u64) -> [u64; 2] {
     let mut cluster = cluster(nodes_rest);
     create(&mut cluster, "web");

@@ -1,4 +1,4 @@
-//! Kubelets: pods become ready, containers that end start again ever later, a dead node loses its pods.
+//! Kubelets: pods become ready, crashing containers restart with backoff, and a dead node loses its pods.
 
 use controlplane::behaviour::{Behaviour, Course, Span, Target};
 use controlplane::{Cluster, ClusterConfig, NodeConfig, kinds};
@@ -182,7 +182,8 @@ fn a_pod_in_its_nodes_network_has_an_address_of_its_own() {
     assert_ne!(pods[0]["status"]["podIP"], pods[1]["status"]["podIP"]);
 }
 
-/// Creates objects of several kinds, runs the cluster for a while, and gives the pods of the default namespace by name.
+/// Creates objects of several kinds, runs the cluster for a while, and returns the pods of the default
+/// namespace by name.
 fn run_with(
     seed: u64,
     objects: Vec<(object::GroupVersionResource, Value)>,

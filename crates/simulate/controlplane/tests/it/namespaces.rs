@@ -1,4 +1,4 @@
-//! A namespace that is deleted is emptied and goes, says what it waits for, and survives what fails meanwhile.
+//! A deleted namespace is emptied and removed, reports what it waits for, and tolerates failures on the way.
 
 use controlplane::machinery::DeleteOptions;
 use controlplane::{Cluster, ClusterConfig, Fault, NodeConfig, Target, kinds};
@@ -9,7 +9,7 @@ use std::time::Duration;
 
 const MANAGER: &str = "kube-controller-manager-0";
 
-/// Makes a cluster in which a namespace with a Deployment, and what `objects` adds, is deleted at 30 s.
+/// Creates a cluster in which a namespace with a Deployment, and what `objects` adds, is deleted at 30 s.
 fn cluster(seed: u64, config_map: Value) -> Cluster {
     let version = KubernetesVersion::parse("1.36").expect("known");
     let mut config = ClusterConfig::new(version, sim::Config::with_seed(seed));

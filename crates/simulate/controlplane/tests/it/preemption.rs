@@ -1,4 +1,4 @@
-//! Pods that take others' places on a node: the most important ones get one, and nobody waits for ever.
+//! Preemption: the pods with the highest priority get a node, and no pod waits forever.
 
 use controlplane::{Cluster, ClusterConfig, NodeConfig, kinds};
 use object::{ObjectExt, Value, value};

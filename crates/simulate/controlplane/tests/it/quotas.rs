@@ -1,4 +1,5 @@
-//! A quota says what is used, counts anew what goes, and lets too much in when its controller sees old things.
+//! A quota tracks usage, is replenished on deletions, and admits too much when its controller's cache is
+//! stale.
 
 use controlplane::machinery::DeleteOptions;
 use controlplane::{Cluster, ClusterConfig, Fault, Relist, Target, kinds};
@@ -96,8 +97,8 @@ fn a_pod_that_its_lost_node_never_ends_is_no_longer_charged() {
     assert_eq!(used(&cluster), "pods=1");
 }
 
-/// Lets a user make pods as fast as the quota lets it, with and without a pause of the pods' watch, and gives the most
-/// pods there were.
+/// Lets a user make pods as fast as the quota lets it, with and without a pause of the pods' watch, and
+/// returns the most pods there were.
 fn most_pods(paused: bool) -> usize {
     let mut cluster = cluster(3, 0);
     cluster.user("kubectl", |ctx, client| async move {

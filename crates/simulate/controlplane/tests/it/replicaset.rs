@@ -42,7 +42,7 @@ fn a_replicaset_gets_its_pods() {
     assert_eq!(rs["status"]["replicas"], 5);
 }
 
-/// Kubernetes#129795: the pod watch stands still for `lag`, the ReplicaSet's does not.
+/// Kubernetes#129795: the pod watch is stalled for `lag`, the ReplicaSet's does not.
 fn peak_pods(
     seed: u64,
     gate: bool,

@@ -1,4 +1,4 @@
-//! Claims get volumes, pods run on them, and a claim stays as long as a pod uses it, whatever a watch hides.
+//! PVCs get volumes, pods run on them, and a PVC stays as long as a pod uses it, whatever a watch hides.
 
 use controlplane::machinery::DeleteOptions;
 use controlplane::{Cluster, ClusterConfig, Fault, NodeConfig, Reach, Relist, Target, kinds};
@@ -84,7 +84,7 @@ fn a_claim_in_use_stays_although_the_controllers_do_not_see_the_pod() {
     cluster.sim.run_until(Instant::from_secs(5));
     let fault = cluster.fault(Fault::PauseWatch {
         target: Target::new("kube-controller-manager-0", "pods"),
-        // What the reflector shows stands still; what is asked of the API besides is true.
+        // What the reflector shows is stalled; what is asked of the API besides is true.
         relist: Relist::Frozen,
     });
     cluster.user("kubectl", |ctx, client| async move {

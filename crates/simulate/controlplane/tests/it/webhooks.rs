@@ -1,4 +1,4 @@
-//! Webhooks that pods serve: the API server asks them, and what happens when it cannot.
+//! Webhooks served by pods, and what happens when the API server cannot reach them.
 
 use controlplane::machinery::{ApiError, Client};
 use controlplane::{Cluster, ClusterConfig, NodeConfig, kinds};
@@ -17,14 +17,14 @@ fn cluster(seed: u64) -> Cluster {
     Cluster::new(config).expect("a cluster")
 }
 
-/// Runs a cluster; a user whose expectations are not met breaks it off.
+/// Runs a cluster. A failed assertion in a user aborts the run.
 #[track_caller]
 fn run(cluster: &mut Cluster, seconds: u64) {
     let outcome = cluster.sim.run_until(Instant::from_secs(seconds));
     assert!(!outcome.is_final(), "{outcome}");
 }
 
-/// Gives a configuration of one webhook, which the service `guard` serves.
+/// Returns a configuration of one webhook, which the service `guard` serves.
 fn configuration(resource: &str, more: &Value) -> Value {
     let mut hook = value!({
         "name": "guard.example.io", "admissionReviewVersions": ["v1"], "sideEffects": "None",
@@ -56,7 +56,7 @@ async fn create(client: &Client, resource: &GroupVersionResource, object: &Value
     client.create(resource, object).await.expect("created");
 }
 
-/// Makes the program that serves the webhook, waits until it is ready, and has it asked from then on.
+/// Creates the webhook's pods, waits until they are ready, and registers the webhook.
 async fn guard(ctx: &Ctx, client: &Client, annotations: Value, configuration: &Value) {
     create(client, &kinds::NAMESPACES, &namespace()).await;
     let deployment = value!({
@@ -82,8 +82,8 @@ async fn scale(client: &Client, replicas: i64) {
     client.merge_patch(&kinds::DEPLOYMENTS, "guard", "guard", "", patch).await.expect("scaled");
 }
 
-/// Lets the pods that serve a webhook on pods go, and come again if they can. Gives how many are ready after ten
-/// minutes, what their ReplicaSet says of it, and the run's hash.
+/// Lets the pods that serve a webhook on pods go, and come again if they can. Returns how many are ready
+/// after ten minutes, what their ReplicaSet says of it, and the run's hash.
 fn outage(seed: u64, more: Value) -> (i64, String, u64) {
     let mut cluster = cluster(seed);
     cluster.user("kubectl", move |ctx, client| {

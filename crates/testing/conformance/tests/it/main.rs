@@ -1,8 +1,7 @@
-//! The models against the real controllers: 35 recorded scenarios of Kubernetes 1.36.3, each played over five seeds
-//! with the same kubelets, and compared by the recording's own rules.
+//! Compares the simulated controllers with 35 scenarios recorded on Kubernetes 1.36.3, each over five seeds.
 //!
-//! `SEAWORTHY_HISTORIES=name,name cargo test -p seaworthy-conformance -- --nocapture` plays some and
-//! shows every difference.
+//! `SEAWORTHY_HISTORIES=name,name cargo test -p seaworthy-conformance -- --nocapture` runs only some
+//! scenarios and shows every difference.
 
 use conformance::compare::{self, Merged, Outcome};
 use conformance::play;
@@ -12,7 +11,7 @@ use controlplane::Programs;
 /// The seeds over which each scenario is played.
 const SEEDS: std::ops::Range<u64> = 1..6;
 
-/// The scenarios that do not hold yet; `docs/DIVERGENCE.md` says why for each.
+/// The scenarios that do not match yet; `docs/DIVERGENCE.md` explains each.
 const NOT_WHOLE: &[&str] = &[];
 const OWN_NOT_WHOLE: &[&str] = &[];
 

@@ -1,22 +1,22 @@
-//! Which ended Jobs a CronJob keeps.
+//! The history limits of a CronJob.
 
 use super::{CronJobController, Work};
 use crate::kinds::JOBS;
 use crate::machinery::{DeleteOptions, Severity};
 use object::{ObjectExt, Value};
 
-/// Tells whether a Job has a condition.
+/// Returns whether a Job has a condition.
 pub(super) fn has_condition(job: &Value, kind: &str) -> bool {
     job.condition(kind)["status"] == "True"
 }
 
-/// Tells whether a Job has ended.
+/// Returns whether a Job has finished.
 pub(super) fn is_finished(job: &Value) -> bool {
     has_condition(job, "Complete") || has_condition(job, "Failed")
 }
 
 impl CronJobController {
-    /// Deletes the oldest ended Jobs beyond what is to be kept (`cleanupFinishedJobs`).
+    /// Deletes the oldest finished Jobs beyond the history limits (`cleanupFinishedJobs`).
     pub(super) async fn clean_up(&self, work: &mut Work, jobs: &[Value]) {
         for (kind, limit) in
             [("Complete", "successfulJobsHistoryLimit"), ("Failed", "failedJobsHistoryLimit")]
@@ -33,7 +33,7 @@ impl CronJobController {
         }
     }
 
-    /// Deletes a Job with its pods; tells whether that was accepted.
+    /// Deletes a Job with its pods; returns whether that was accepted.
     pub(super) async fn delete_job(&self, work: &mut Work, job: &Value) -> bool {
         let options = DeleteOptions { propagation: Some("Background"), ..DeleteOptions::default() };
         if let Err(error) = self.client.delete(&JOBS, job.namespace(), job.name(), &options).await {

@@ -1,23 +1,24 @@
-//! Which scheduled time of a CronJob is due, and when to look again (`pkg/controller/cronjob/utils.go`).
+//! Computes which scheduled time of a CronJob is due, and when to requeue
+//! (`pkg/controller/cronjob/utils.go`).
 
 use crate::constants::CRONJOB_SCHEDULE_DELTA;
 use object::{ObjectExt, Schedule, Time, Value};
 use std::time::Duration;
 
-/// How many scheduled times in a row are looked at.
+/// The maximum number of consecutive scheduled times to examine.
 const STEPS_MAX: usize = 100_000;
 
-/// How many missed times the first controller listed before it gave up (kubernetes#42649).
+/// The number of missed start times at which the v1 controller gave up (kubernetes#42649).
 const MISSED_MAX: usize = 100;
 
-/// A schedule is well formed and makes no sense.
+/// A schedule is syntactically valid but never fires.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 #[error("time difference between two schedules is less than 1 second")]
 pub(super) struct NeverDue;
 
-/// What `mostRecentScheduleTime` finds.
+/// The result of `mostRecentScheduleTime`.
 struct Recent {
-    /// From when on times count.
+    /// The earliest time to consider.
     earliest: Time,
     /// The latest time that has passed.
     latest: Option<Time>,
@@ -50,8 +51,8 @@ fn most_recent(
     if between_s < 1 {
         return Err(NeverDue);
     }
-    // One interval before the latest time that would be due if all intervals were alike: irregular schedules are
-    // followed from there.
+    // Irregular schedules are stepped through, starting one interval before the latest time that a regular
+    // schedule would have.
     let intervals = now.since(first).as_secs() / between_s;
     let back = if intervals == 0 {
         first - Duration::from_secs(between_s)
@@ -69,8 +70,8 @@ fn most_recent(
     Ok(Recent { earliest, latest, has_missed: true })
 }
 
-/// Gives the scheduled time for which a Job is to be made; none when there is none, or it lies too far back. What was due
-/// before `since` is not this cluster's to make.
+/// Returns the scheduled time that needs a Job; `None` if there is none or it is past the deadline. Times
+/// before `since` belong to the original cluster and are ignored.
 pub(super) fn due(
     cronjob: &Value,
     (since, now): (Time, Time),
@@ -79,14 +80,14 @@ pub(super) fn due(
     Ok(most_recent(cronjob, (since, now), schedule, true)?.latest)
 }
 
-/// Tells whether more than [`MISSED_MAX`] scheduled times have passed without a Job.
+/// Returns whether more than [`MISSED_MAX`] scheduled times have passed without a Job.
 pub(super) fn has_missed_too_many(cronjob: &Value, (since, now): (Time, Time), schedule: &Schedule) -> bool {
     let Ok(recent) = most_recent(cronjob, (since, now), schedule, true) else { return false };
     let mut times = std::iter::successors(schedule.next(recent.earliest), |at| schedule.next(*at));
     times.nth(MISSED_MAX).is_some_and(|at| at <= now)
 }
 
-/// Gives how long it is until the next scheduled time, and a moment more, since clocks differ.
+/// Returns the time until the next run, plus a margin for clock skew.
 pub(super) fn until_next(cronjob: &Value, (since, now): (Time, Time), schedule: &Schedule) -> Duration {
     let from = match most_recent(cronjob, (since, now), schedule, false) {
         Ok(Recent { latest: Some(latest), .. }) => latest,
@@ -96,7 +97,8 @@ pub(super) fn until_next(cronjob: &Value, (since, now): (Time, Time), schedule: 
     schedule.next(from).map_or(Duration::ZERO, |next| (next + CRONJOB_SCHEDULE_DELTA).since(now))
 }
 
-/// Gives the name of the Job for a scheduled time: made twice, it exists already.
+/// Returns the Job name for a scheduled time. It is deterministic, so a second create fails with
+/// AlreadyExists.
 pub(super) fn job_name(cronjob: &Value, scheduled: Time) -> String {
     format!("{}-{}", cronjob.name(), scheduled.unix_seconds() / 60)
 }

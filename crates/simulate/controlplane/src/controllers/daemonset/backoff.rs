@@ -1,4 +1,4 @@
-//! How long a failed pod of a node stays before it is deleted (client-go `util/flowcontrol/backoff.go`).
+//! The backoff before a failed daemon pod is deleted (client-go `util/flowcontrol/backoff.go`).
 
 use crate::constants::{FAILED_DAEMON_POD_BACKOFF_MAX, FAILED_DAEMON_POD_BACKOFF_MIN};
 use sim::Instant;
@@ -17,20 +17,20 @@ impl Entry {
     }
 }
 
-/// The back-offs of failed pods, by DaemonSet, generation and node: a kubelet that rejects a pod would else be given
-/// another at once, for ever (kubernetes#65309).
+/// Backoffs by DaemonSet, generation and node. Without them, a kubelet that rejects a pod would cause a hot
+/// loop (kubernetes#65309).
 #[derive(Default)]
 pub(super) struct FailedPods(RefCell<BTreeMap<String, Entry>>);
 
 impl FailedPods {
-    /// Gives how long the latest deletion holds back the next, none when the next may happen.
+    /// Returns how long the next deletion must wait; `None` if it may happen now.
     pub(super) fn holding(&self, key: &str, now: Instant) -> Option<Duration> {
         let entries = self.0.borrow();
         let entry = entries.get(key).filter(|entry| !entry.is_expired(now))?;
         (now.since(entry.since) < entry.backoff).then_some(entry.backoff)
     }
 
-    /// Notes a deletion; the one after it waits twice as long.
+    /// Records a deletion and doubles the backoff.
     pub(super) fn note(&self, key: &str, now: Instant) {
         let mut entries = self.0.borrow_mut();
         entries.retain(|_, entry| !entry.is_expired(now));

@@ -8,14 +8,14 @@ use crate::machinery::ApiError;
 use object::{ObjectExt, Selector, Value, value};
 use std::collections::BTreeSet;
 
-/// The revision of the present template, and the others.
+/// The revision of the current template, and the others.
 pub(super) struct History {
     pub(super) current: Value,
     old: Vec<Value>,
 }
 
 impl History {
-    /// Gives the hash that pods of the present template are labelled with.
+    /// Returns the hash that pods of the current template are labelled with.
     pub(super) fn hash(&self) -> String {
         self.current.label(HASH).unwrap_or("").to_owned()
     }
@@ -26,12 +26,12 @@ fn matches(ds: &Value, revision: &Value) -> bool {
 }
 
 impl DaemonSetController {
-    /// Finds the revision of the present template, making or renumbering it if it must be.
+    /// Finds the revision of the current template, creating or renumbering it if necessary.
     pub(super) async fn history(&self, ds: &Value, selector: &Selector) -> Result<History, SyncError> {
         let mut found = self.revision_refs.claim(self.revisions.owned_or_orphaned(ds), ds, selector).await?;
         for revision in &mut found {
             if revision.label(HASH).is_none() {
-                // The name does as well as the hash: no other revision has it.
+                // The name is as unique as the hash.
                 let labelled = revision.clone().with(&["metadata", "labels", HASH], revision.name());
                 *revision = self.client.update(&REVISIONS, &labelled).await?;
             }
@@ -72,8 +72,8 @@ impl DaemonSetController {
         }
     }
 
-    /// Looks at the revision that has our name: if it is ours it will do, else the hash collided and the next sync
-    /// tries another.
+    /// Inspects the existing revision with the same name. If it matches, it is used; otherwise the hash
+    /// collided and the next sync tries another.
     async fn resolve_collision(
         &self,
         ds: &Value,
@@ -94,7 +94,7 @@ impl DaemonSetController {
         Err(error.into())
     }
 
-    /// Keeps the newest of several revisions of the same template, and gives its hash to all pods.
+    /// Keeps the newest of several identical revisions, and relabels all their pods with its hash.
     async fn keep_one(
         &self,
         ds: &Value,
@@ -119,7 +119,7 @@ impl DaemonSetController {
         Ok(kept)
     }
 
-    /// Deletes the oldest revisions beyond the limit that no pod was made of.
+    /// Deletes the oldest revisions beyond the limit that no pod uses.
     pub(super) async fn truncate_history(
         &self,
         ds: &Value,

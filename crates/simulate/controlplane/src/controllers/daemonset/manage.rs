@@ -1,4 +1,5 @@
-//! One pod to each node: which are missing, which are too many (`pkg/controller/daemon/daemon_controller.go`).
+//! Creates and deletes pods so that each eligible node has exactly one
+//! (`pkg/controller/daemon/daemon_controller.go`).
 
 use super::placement::{HASH, placement, pod_for};
 use super::rolling::max_surge;
@@ -9,7 +10,7 @@ use futures_util::future::join_all;
 use object::{ObjectExt, Time, Value};
 use std::collections::BTreeSet;
 
-/// What is to be done.
+/// The pods to create and delete.
 #[derive(Default)]
 struct Plan {
     nodes: Vec<String>,
@@ -17,7 +18,7 @@ struct Plan {
 }
 
 impl DaemonSetController {
-    /// Makes what is missing and deletes what is too many.
+    /// Creates missing pods and deletes surplus ones.
     pub(super) async fn manage(&self, sync: &Sync<'_>) -> Result<(), SyncError> {
         let by_node = self.pods_by_node(sync.ds, sync.selector, false).await?;
         let now = self.context.now();
@@ -25,7 +26,7 @@ impl DaemonSetController {
         for node in sync.nodes {
             self.plan_node(sync, node, by_node.get(node.name()), now, &mut plan);
         }
-        // A pod that waits for a node that is gone will never be bound, and nobody else would delete it.
+        // An unscheduled pod for a deleted node will never be bound, and no other controller deletes it.
         let known: BTreeSet<&str> = sync.nodes.iter().map(ObjectExt::name).collect();
         let elsewhere = by_node.iter().filter(|(name, _)| !known.contains(name.as_str()));
         let waiting = elsewhere.flat_map(|(_, pods)| pods).filter(|pod| pod["spec"]["nodeName"].is_empty());
@@ -73,8 +74,7 @@ impl DaemonSetController {
         }
     }
 
-    /// Tells whether the failed pod of a node must stay for now, so that kubelet and controller do not chase each
-    /// other.
+    /// Returns whether deleting a node's failed pod must wait, to avoid a hot loop with the kubelet.
     fn waits_to_delete(&self, sync: &Sync<'_>, node: &Value) -> bool {
         let generation = sync.ds["status"]["observedGeneration"].int();
         let key = format!("{}/{generation}/{}", sync.ds.uid(), node.name());
@@ -91,7 +91,7 @@ impl DaemonSetController {
         }
     }
 
-    /// Deletes pods and makes pods for nodes, within the burst.
+    /// Creates and deletes pods, up to the burst limit.
     pub(super) async fn sync_nodes(
         &self,
         sync: &Sync<'_>,
@@ -105,14 +105,14 @@ impl DaemonSetController {
         self.expectations.set_expectations(&key, count as i64, doomed.len() as i64, now);
         let (successes, mut first_error) = slow_start(count, |i| async move {
             match self.control.create(&pod_for(sync.ds, &nodes[i], sync.hash), sync.ds).await {
-                // Nothing can be created in a namespace that is going away, and nothing is missing.
+                // A terminating namespace rejects creates; that is not an error.
                 Err(error) if error.is_namespace_terminating() => Ok(()),
                 Err(error) if error.code() == 504 && self.context.has_bug("k8s-72155") => Ok(()),
                 other => other.map(|_| ()),
             }
         })
         .await;
-        // What was not tried, or failed, will not be seen either.
+        // Skipped and failed creates will never be observed.
         for _ in successes..count {
             self.expectations.creation_observed(&key);
         }
@@ -127,8 +127,8 @@ impl DaemonSetController {
     }
 }
 
-/// While an update surges, a node keeps one pod of the present template and one of another, the oldest of each; the
-/// latter goes when it is not ready any more or the former is available.
+/// During a surge, a node keeps its oldest new pod and its oldest old pod. The old one is deleted when it is
+/// no longer ready or the new one is available.
 fn prune_surge(sync: &Sync<'_>, running: &[Value], now: Time, doomed: &mut Vec<Value>) {
     let (new, old): (Vec<&Value>, Vec<&Value>) =
         running.iter().partition(|pod| pod.label(HASH) == Some(sync.hash));

@@ -1,5 +1,5 @@
-//! Where a DaemonSet's pods run, and what such a pod is (`pkg/controller/daemon/daemon_controller.go`,
-//! `pkg/controller/daemon/util/daemonset_util.go`).
+//! Decides which nodes run a DaemonSet's pod, and builds that pod
+//! (`pkg/controller/daemon/daemon_controller.go`, `pkg/controller/daemon/util/daemonset_util.go`).
 
 use crate::controllers::pod_from_template;
 use crate::scheduler::{matches_node, tolerated};
@@ -9,7 +9,7 @@ pub(super) const HASH: &str = "controller-revision-hash";
 const POD_GENERATION: &str = "pod-template-generation";
 const TEMPLATE_GENERATION: &str = "deprecated.daemonset.template.generation";
 
-/// The taints of a node in trouble, which daemons tolerate for ever.
+/// The node condition taints that daemon pods tolerate indefinitely.
 const TOLERATED: &[(&str, &str)] = &[
     ("node.kubernetes.io/not-ready", "NoExecute"),
     ("node.kubernetes.io/unreachable", "NoExecute"),
@@ -19,7 +19,8 @@ const TOLERATED: &[(&str, &str)] = &[
     ("node.kubernetes.io/unschedulable", "NoSchedule"),
 ];
 
-/// Adds what daemons tolerate to a pod's own tolerations; a toleration of the same taint loses its limit in time.
+/// Adds the default daemon tolerations. An existing toleration of the same taint loses its
+/// `tolerationSeconds`.
 fn add_tolerations(spec: &mut Value) {
     let network =
         spec["hostNetwork"].bool().then_some(("node.kubernetes.io/network-unavailable", "NoSchedule"));
@@ -37,16 +38,16 @@ fn add_tolerations(spec: &mut Value) {
     }
 }
 
-/// Whether a node is to have a pod of a DaemonSet.
+/// Whether a node should run a DaemonSet's pod.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Placement {
-    /// A pod is to be made if there is none.
+    /// A pod should be created if there is none.
     pub(super) should_run: bool,
-    /// A pod that is there may stay.
+    /// An existing pod may keep running.
     pub(super) may_stay: bool,
 }
 
-/// Decides whether a node is to have a pod (`NodeShouldRunDaemonPod`).
+/// Decides whether a node should run a pod (`NodeShouldRunDaemonPod`).
 pub(super) fn placement(ds: &Value, node: &Value) -> Placement {
     let no = Placement { should_run: false, may_stay: false };
     let template = &ds["spec"]["template"];
@@ -66,7 +67,7 @@ pub(super) fn placement(ds: &Value, node: &Value) -> Placement {
     };
     Placement {
         should_run: !has_untolerated(&["NoSchedule", "NoExecute"]),
-        // A taint that only keeps pods from coming lets those that are there stay.
+        // A NoSchedule taint does not affect running pods.
         may_stay: !has_untolerated(&["NoExecute"]),
     }
 }
@@ -75,14 +76,14 @@ fn template_generation(ds: &Value) -> Option<i64> {
     ds.annotation(TEMPLATE_GENERATION)?.parse().ok()
 }
 
-/// Tells whether a pod was made of the present template.
+/// Returns whether a pod was created from the current template.
 pub(super) fn is_updated(pod: &Value, ds: &Value, hash: &str) -> bool {
     let by_hash = !hash.is_empty() && pod.label(HASH) == Some(hash);
     let generation = template_generation(ds).map(|generation| generation.to_string());
     by_hash || generation.is_some_and(|generation| pod.label(POD_GENERATION) == Some(&generation))
 }
 
-/// Makes the pod of a node; the scheduler binds it there because its affinity names the node.
+/// Builds the pod for a node. Its node affinity makes the scheduler bind it there.
 pub(super) fn pod_for(ds: &Value, node: &str, hash: &str) -> Value {
     let mut pod = pod_from_template(&ds["spec"]["template"], ds);
     if let Some(generation) = template_generation(ds) {
@@ -100,7 +101,7 @@ pub(super) fn pod_for(ds: &Value, node: &str, hash: &str) -> Value {
     pod
 }
 
-/// Gives the node that a pod is or will be on, none when its affinity names no single one.
+/// Returns the node that a pod is bound to or targets; `None` if its affinity names no single node.
 pub(super) fn target_node(pod: &Value) -> Option<&str> {
     let bound = pod.node_name();
     if !bound.is_empty() {

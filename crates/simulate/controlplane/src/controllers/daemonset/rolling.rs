@@ -1,4 +1,4 @@
-//! A rolling update: pods of old revisions go within the unavailability, or new ones come within the surge
+//! Rolling updates: deletes old pods within `maxUnavailable`, or creates new ones within `maxSurge`
 //! (`pkg/controller/daemon/update.go`).
 
 use super::placement::{is_updated, placement};
@@ -12,7 +12,7 @@ fn rolling(ds: &Value) -> Option<&Value> {
     (strategy["type"] == "RollingUpdate").then_some(&strategy["rollingUpdate"])
 }
 
-/// Gives how many nodes may have a pod too many, out of `nodes`.
+/// Returns how many of `nodes` may run an extra pod.
 pub(super) fn max_surge(ds: &Value, nodes: i64) -> i64 {
     rolling(ds).map_or(0, |r| int_or_percent(&r["maxSurge"], nodes, true))
 }
@@ -21,13 +21,14 @@ fn max_unavailable(ds: &Value, nodes: i64) -> i64 {
     rolling(ds).map_or(0, |r| int_or_percent(&r["maxUnavailable"], nodes, true))
 }
 
-/// The pods of a node that are not going: of the present template, and of another.
+/// The new and old pod of a node, ignoring terminating ones.
 struct OnNode<'a> {
     new: Option<&'a Value>,
     old: Option<&'a Value>,
 }
 
-/// Gives the pods of a node, none when there are more than one of a sort: the next sync prunes those first.
+/// Returns the pods of a node; `None` if it has several new or several old ones, which the next sync prunes
+/// first.
 fn on_node<'a>(ds: &Value, pods: &'a [Value], hash: &str) -> Option<OnNode<'a>> {
     let mut found = OnNode { new: None, old: None };
     for pod in pods.iter().filter(|pod| !pod.is_deleting()) {
@@ -50,7 +51,7 @@ impl DaemonSetController {
         let count = wanted.len() as i64;
         let (surge, mut unavailable) = (max_surge(sync.ds, count), max_unavailable(sync.ds, count));
         if count > 0 && surge == 0 && unavailable == 0 {
-            // Neither would let the update go on at all.
+            // With both at zero the update could not proceed.
             unavailable = 1;
         }
         let now = self.context.now();
@@ -62,7 +63,7 @@ impl DaemonSetController {
         self.sync_nodes(sync, &doomed, &nodes).await
     }
 
-    /// Chooses the pods that go and the nodes that get a second pod.
+    /// Chooses the pods to delete and the nodes that get a second pod.
     fn surge(
         &self,
         sync: &Sync<'_>,
@@ -103,7 +104,7 @@ impl DaemonSetController {
                 (Some(old), Some(_)) => doomed.push(old.clone()),
             }
         }
-        // A pod on a node that should have none goes only once enough others are available.
+        // A pod on an ineligible node is deleted only once enough others are available.
         doomed.extend(leaving.into_iter().take(usize::try_from(available - wanted).unwrap_or(0)));
         let room = usize::try_from(max_surge - surging).unwrap_or(0);
         needed.extend(candidates.into_iter().take(room));
@@ -111,7 +112,7 @@ impl DaemonSetController {
     }
 }
 
-/// Chooses the old pods that go: those that are not available anyway, and as many others as may be missing.
+/// Chooses the old pods to delete: all unavailable ones, and as many others as `maxUnavailable` allows.
 fn pods_to_replace(sync: &Sync<'_>, by_node: &ByNode, max_unavailable: i64, now: Time) -> Vec<Value> {
     let is_available = |pod: &Value| sync.is_available(pod, now);
     let mut unavailable = 0;
@@ -128,7 +129,7 @@ fn pods_to_replace(sync: &Sync<'_>, by_node: &ByNode, max_unavailable: i64, now:
                     candidates.push(old.clone());
                 }
             }
-            // Too many or none: the other half of the sync sees to it.
+            // Too many pods or none: `manage` handles that.
             _ => unavailable += 1,
         }
     }

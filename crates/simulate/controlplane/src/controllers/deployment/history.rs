@@ -1,5 +1,4 @@
-//! Which ReplicaSet belongs to the present template, and the numbering of revisions (`sync.go`,
-//! `util/deployment_util.go`).
+//! Finds the ReplicaSet of the current template and numbers revisions (`sync.go`, `util/deployment_util.go`).
 
 use super::{DeploymentController, Rollout, by_age, progress, scale};
 use crate::controllers::{controller_reference, hash};
@@ -10,7 +9,7 @@ use object::{ObjectExt, Value, value};
 pub(super) const REVISION: &str = "deployment.kubernetes.io/revision";
 const HISTORY: &str = "deployment.kubernetes.io/revision-history";
 const HASH: &str = "pod-template-hash";
-/// Annotations of a Deployment that its ReplicaSets do not get.
+/// Deployment annotations that are not copied to its ReplicaSets.
 const NOT_COPIED: &[&str] = &[
     "kubectl.kubernetes.io/last-applied-configuration",
     REVISION,
@@ -20,7 +19,7 @@ const NOT_COPIED: &[&str] = &[
     "deprecated.deployment.rollback.to",
 ];
 
-/// Gives the revision that a ReplicaSet is annotated with.
+/// Returns the revision that a ReplicaSet is annotated with.
 pub(super) fn revision_of(rs: &Value) -> i64 {
     rs.annotation(REVISION).and_then(|text| text.parse().ok()).unwrap_or(0)
 }
@@ -34,7 +33,7 @@ fn without_hash(template: &Value) -> Value {
     template
 }
 
-/// Copies annotations and sets the revision; tells whether that changed the ReplicaSet.
+/// Copies annotations and sets the revision; returns whether that changed the ReplicaSet.
 fn annotate(rs: &mut Value, deployment: &Value, revision: i64) -> bool {
     let before = rs["metadata"]["annotations"].clone();
     for (key, text) in deployment["metadata"]["annotations"].entries() {
@@ -46,7 +45,7 @@ fn annotate(rs: &mut Value, deployment: &Value, revision: i64) -> bool {
     if revision_of(rs) < revision {
         rs.set(&["metadata", "annotations", REVISION], revision.to_string());
         if let Some(present) = present {
-            // A ReplicaSet that comes back keeps the list of the revisions it has had.
+            // A ReplicaSet that is reused by a rollback keeps the list of its earlier revisions.
             let history =
                 rs.annotation(HISTORY).map_or_else(|| present.clone(), |h| format!("{h},{present}"));
             rs.set(&["metadata", "annotations", HISTORY], history);
@@ -56,7 +55,8 @@ fn annotate(rs: &mut Value, deployment: &Value, revision: i64) -> bool {
 }
 
 impl DeploymentController {
-    /// Tells the new ReplicaSet from the old ones and numbers it, making it if it is missing and `create` is set.
+    /// Separates the new ReplicaSet from the old ones and sets its revision. Creates it if it is missing and
+    /// `create` is set.
     pub(super) async fn split(
         &self,
         deployment: Value,
@@ -164,8 +164,8 @@ impl DeploymentController {
         Ok(())
     }
 
-    /// Looks at the ReplicaSet that has our name: if it is ours it will do, else the hash collided and the next sync
-    /// tries another (kubernetes#29735).
+    /// Inspects the existing ReplicaSet with the same name. If it matches, it is used; otherwise the hash
+    /// collided and the next sync tries another (kubernetes#29735).
     async fn resolve_collision(
         &self,
         deployment: &Value,
@@ -184,7 +184,7 @@ impl DeploymentController {
         Err(error)
     }
 
-    /// Notes in the conditions why the ReplicaSet could not be made, and gives the error back.
+    /// Records in the conditions why the ReplicaSet could not be created, and returns the error.
     async fn note_failure(&self, rollout: &mut Rollout, rs: &Value, error: ApiError) -> ApiError {
         if progress::has_deadline(&rollout.deployment) && !error.is_namespace_terminating() {
             let message = format!("Failed to create new replica set {:?}: {error}", rs.name());
@@ -192,7 +192,7 @@ impl DeploymentController {
             let condition =
                 progress::condition("Progressing", "False", "ReplicaSetCreateError", &message, now);
             progress::set_condition(rollout.deployment.slot(&["status"]), condition);
-            // The failure that matters is the first one; this write only tells of it.
+            // The original error matters; this write only reports it.
             let _ = self.client.update_status(&DEPLOYMENTS, &rollout.deployment).await;
         }
         error

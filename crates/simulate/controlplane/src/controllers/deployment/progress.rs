@@ -37,12 +37,12 @@ pub(super) fn set_condition(status: &mut Value, mut condition: Value) {
     status.push(&["conditions"], condition);
 }
 
-/// Tells whether the rollout's progress is watched at all (the deadline is not the largest 32-bit number).
+/// Returns whether a progress deadline is set (it is not the largest 32-bit number).
 pub(super) fn has_deadline(deployment: &Value) -> bool {
     deployment["spec"]["progressDeadlineSeconds"].as_i64().is_some_and(|s| s != i64::from(i32::MAX))
 }
 
-/// Tells whether everything wanted is there and nothing else.
+/// Returns whether all desired replicas are updated and available, and no old ones remain.
 pub(super) fn is_complete(deployment: &Value, status: &Value) -> bool {
     let wanted = replicas(deployment);
     status["updatedReplicas"].int() == wanted
@@ -74,7 +74,7 @@ fn deadline(deployment: &Value) -> Duration {
     Duration::from_secs(deployment["spec"]["progressDeadlineSeconds"].int().unsigned_abs())
 }
 
-/// Computes the numbers and the condition `Available`.
+/// Computes the replica counts and the `Available` condition.
 pub(super) fn status(rollout: &Rollout, now: Time) -> Value {
     let deployment = &rollout.deployment;
     let all = rollout.all();
@@ -88,10 +88,10 @@ pub(super) fn status(rollout: &Rollout, now: Time) -> Value {
     );
     status.set_or_omit(&["readyReplicas"], sum("readyReplicas"));
     status.set_or_omit(&["availableReplicas"], available);
-    // What the ReplicaSets were asked for, not what they came to: a pod that a quota refuses is unavailable, too.
+    // Uses desired and not actual replicas: a pod that a quota rejects is unavailable too.
     let asked: i64 = all.iter().map(replicas).sum();
     status.set_or_omit(&["unavailableReplicas"], (asked - available).max(0));
-    // The number of terminating pods is known only when every ReplicaSet tells its own.
+    // The number of terminating pods is known only when every ReplicaSet reports its own.
     if all.iter().all(|rs| !rs["status"]["terminatingReplicas"].is_null()) {
         status.set(&["terminatingReplicas"], sum("terminatingReplicas"));
     }
@@ -140,7 +140,7 @@ pub(super) fn rollout_status(rollout: &Rollout, now: Time) -> Value {
         } else if is_progressing(deployment, &status) {
             let message = format!("{subject} is progressing.");
             let mut fresh = condition("Progressing", "True", "ReplicaSetUpdated", &message, now);
-            // Each step forward renews the update time, whatever the reason was before.
+            // Any progress renews the update time, regardless of the previous reason.
             if let Some(present) = present.filter(|c| c["status"] == "True") {
                 fresh.set(&["lastTransitionTime"], &present["lastTransitionTime"]);
             }
@@ -161,7 +161,7 @@ pub(super) fn rollout_status(rollout: &Rollout, now: Time) -> Value {
     status
 }
 
-/// Gives the failure of the new ReplicaSet, or of any other.
+/// Returns the failure of the new ReplicaSet, or of any other.
 fn replica_failure(rollout: &Rollout, _now: Time) -> Option<Value> {
     let failure = |rs: &Value| {
         let condition = rs.condition("ReplicaFailure");
@@ -173,7 +173,7 @@ fn replica_failure(rollout: &Rollout, _now: Time) -> Option<Value> {
     rollout.new.iter().chain(&rollout.old).find_map(failure)
 }
 
-/// Tells after how long a rollout that may be stuck must be looked at again; zero means soon, none never.
+/// Returns when to recheck a rollout that may be stuck: zero means soon, `None` never.
 pub(super) fn check_again_in(deployment: &Value, status: &Value, now: Time) -> Option<Duration> {
     let condition = find(status, "Progressing")?;
     if !has_deadline(deployment)
@@ -184,6 +184,6 @@ pub(super) fn check_again_in(deployment: &Value, status: &Value, now: Time) -> O
     }
     let since = Time::parse(condition["lastUpdateTime"].str()).ok()?;
     let left = (since + deadline(deployment)) - now;
-    // One second more, because the times that are compared have no fractions.
+    // One extra second, because the compared timestamps have no fractions.
     Some(if left < Duration::from_secs(1) { Duration::ZERO } else { left + Duration::from_secs(1) })
 }

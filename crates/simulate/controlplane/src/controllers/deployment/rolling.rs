@@ -1,5 +1,5 @@
-//! A rolling update: the new ReplicaSet grows within the surge, the old ones shrink within the unavailability
-//! (`rolling.go`).
+//! Rolling updates: the new ReplicaSet scales up within `maxSurge`, the old ones scale down within
+//! `maxUnavailable` (`rolling.go`).
 
 use super::{DeploymentController, Rollout, active, by_age, replicas, scale};
 use crate::machinery::ApiError;
@@ -10,7 +10,7 @@ fn available(rs: &Value) -> i64 {
 }
 
 impl DeploymentController {
-    /// Sizes the new ReplicaSet as far as the surge allows; tells whether its size changed.
+    /// Scales the new ReplicaSet as far as `maxSurge` allows. Returns whether it changed.
     pub(super) async fn grow_new(&self, rollout: &mut Rollout) -> Result<bool, ApiError> {
         let Some(new) = rollout.new.clone() else { return Ok(false) };
         let wanted = replicas(&rollout.deployment);
@@ -21,7 +21,8 @@ impl DeploymentController {
         self.resize(rollout, &new, size).await
     }
 
-    /// Shrinks the old ReplicaSets as far as availability allows, unhealthy pods first; tells whether any shrank.
+    /// Scales down the old ReplicaSets as far as availability allows, unhealthy pods first. Returns whether
+    /// any changed.
     pub(super) async fn shrink_old(&self, rollout: &mut Rollout) -> Result<bool, ApiError> {
         let mut old = active(&rollout.old);
         if old.is_empty() {

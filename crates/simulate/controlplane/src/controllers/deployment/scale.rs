@@ -1,4 +1,4 @@
-//! Sizes: surge and unavailability, scaling one ReplicaSet, and spreading a scaling over several (`sync.go`).
+//! Scaling: `maxSurge`, `maxUnavailable`, and proportional scaling over several ReplicaSets (`sync.go`).
 
 use super::{DeploymentController, Rollout, active, by_age, replicas};
 use crate::kinds::REPLICASETS;
@@ -8,7 +8,8 @@ use object::{ObjectExt, Value, int_or_percent};
 pub(super) const DESIRED: &str = "deployment.kubernetes.io/desired-replicas";
 pub(super) const MAX: &str = "deployment.kubernetes.io/max-replicas";
 
-/// Gives surge and unavailability in pods; both zero would stand still, so then one may be unavailable.
+/// Resolves `maxSurge` and `maxUnavailable` to pod counts. If both are zero, one pod may be unavailable so
+/// that the rollout can proceed.
 fn fenceposts(deployment: &Value) -> (i64, i64) {
     let rolling = &deployment["spec"]["strategy"]["rollingUpdate"];
     let wanted = replicas(deployment);
@@ -30,7 +31,7 @@ pub(super) fn max_surge(deployment: &Value) -> i64 {
     if is_rolling(deployment) { fenceposts(deployment).0 } else { 0 }
 }
 
-/// Writes how many replicas the Deployment wanted when the ReplicaSet was sized; tells whether that changed it.
+/// Annotates a ReplicaSet with the Deployment's desired replicas. Returns whether that changed it.
 pub(super) fn set_replicas_annotations(rs: &mut Value, deployment: &Value) -> bool {
     let wanted = replicas(deployment);
     let before = rs["metadata"]["annotations"].clone();
@@ -43,13 +44,13 @@ fn annotated(rs: &Value, key: &str) -> Option<i64> {
     rs.annotation(key).and_then(|text| text.parse().ok())
 }
 
-/// Tells whether the Deployment was scaled since its ReplicaSets were sized.
+/// Returns whether the Deployment was scaled since its ReplicaSets were sized.
 pub(super) fn is_scaling_event(rollout: &Rollout) -> bool {
     let wanted = replicas(&rollout.deployment);
     active(&rollout.all()).iter().any(|rs| annotated(rs, DESIRED).is_some_and(|desired| desired != wanted))
 }
 
-/// Gives the only active ReplicaSet, or the latest when none is; none when several are.
+/// Returns the only active ReplicaSet, or the latest when none is; `None` when several are.
 fn active_or_latest(rollout: &Rollout) -> Option<Value> {
     match active(&rollout.all()).as_slice() {
         [] => rollout.new.clone().or_else(|| {
@@ -62,7 +63,7 @@ fn active_or_latest(rollout: &Rollout) -> Option<Value> {
     }
 }
 
-/// Gives what a ReplicaSet gains or loses of a scaling of `to_add` pods, of which `added` are given out.
+/// Returns a ReplicaSet's share of a change by `to_add` pods, of which `added` are already assigned.
 fn proportion(rs: &Value, deployment: &Value, to_add: i64, added: i64) -> i64 {
     if replicas(rs) == 0 || to_add == 0 || to_add == added {
         return 0;
@@ -131,7 +132,7 @@ impl DeploymentController {
         Ok(())
     }
 
-    /// Sizes a ReplicaSet if it has another size; tells whether it had.
+    /// Scales a ReplicaSet if its size differs. Returns whether it did.
     pub(super) async fn resize(
         &self,
         rollout: &mut Rollout,
@@ -162,7 +163,7 @@ impl DeploymentController {
         Ok(resized)
     }
 
-    /// Gives the size that the new ReplicaSet may have at once (`NewRSNewReplicas`).
+    /// Returns the size to which the new ReplicaSet may be scaled now (`NewRSNewReplicas`).
     pub(super) fn new_size(rollout: &Rollout, present: i64) -> i64 {
         let wanted = replicas(&rollout.deployment);
         if !is_rolling(&rollout.deployment) {

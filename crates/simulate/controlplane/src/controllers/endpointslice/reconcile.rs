@@ -1,4 +1,5 @@
-//! Which slices a service must have, and the fewest writes to get there (`k8s.io/endpointslice/reconciler.go`).
+//! Computes the desired EndpointSlices of a Service and the fewest writes that produce them
+//! (`k8s.io/endpointslice/reconciler.go`).
 
 use super::{MANAGED_BY, MANAGER_LABEL, SERVICE_LABEL};
 use crate::controllers::controller_reference;
@@ -6,11 +7,11 @@ use crate::machinery::{is_pod_ready, is_pod_terminal};
 use object::{ObjectExt, Time, Value, value};
 use std::collections::BTreeMap;
 
-/// The most endpoints of one slice (`--max-endpoints-per-slice`).
+/// The maximum number of endpoints of one slice (`--max-endpoints-per-slice`).
 const ENDPOINTS_MAX: usize = 100;
 const TRIGGER: &str = "endpoints.kubernetes.io/last-change-trigger-time";
 
-/// What is to be written.
+/// The slices to create, update and delete.
 #[derive(Default)]
 pub(super) struct Plan {
     pub(super) create: Vec<Value>,
@@ -18,7 +19,7 @@ pub(super) struct Plan {
     pub(super) delete: Vec<Value>,
 }
 
-/// Tells whether a pod changed in what its endpoint shows.
+/// Returns whether a pod changed in a way that affects its endpoint.
 pub(super) fn endpoint_changed(old: &Value, new: &Value) -> bool {
     let shown = |pod: &Value| {
         (
@@ -55,7 +56,7 @@ fn endpoint(pod: &Value, service: &Value, zone: &dyn Fn(&str) -> Option<String>)
     endpoint
 }
 
-/// Gives the ports by which a pod serves a service; a named target port that the pod lacks is left out.
+/// Returns the ports by which a pod serves a service; a named target port that the pod lacks is left out.
 pub(in crate::controllers) fn serving_ports(pod: &Value, service: &Value) -> Value {
     let find = |port: &Value| {
         let protocol = port["protocol"].as_str().unwrap_or("TCP");
@@ -146,12 +147,13 @@ pub(super) fn plan(
         }
         let endpoints: Vec<Value> = missing.into_values().collect();
         for chunk in endpoints.chunks(ENDPOINTS_MAX) {
-            // A slice that is no longer needed is written anew rather than deleted (slice-reuse-version).
+            // A slice that is no longer needed is reused instead of deleted (slice-reuse-version).
             let base = spare.pop().unwrap_or_else(|| new_slice(service));
             used.push(base.with(&["ports"], &ports).with(&["endpoints"], chunk.to_vec()));
         }
     }
-    // A service without endpoints keeps one empty slice, so that it can be told from one not yet looked at.
+    // A Service without endpoints keeps one empty placeholder slice, which distinguishes it from one not yet
+    // synced.
     if used.is_empty() {
         let base = spare.pop().unwrap_or_else(|| new_slice(service));
         used.push(base.with(&["ports"], Value::Null).with(&["endpoints"], Value::Null));

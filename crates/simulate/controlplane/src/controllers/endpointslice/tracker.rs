@@ -1,5 +1,5 @@
-//! What this controller wrote and its cache must show before it acts again, and when its services' pods last changed
-//! (`k8s.io/endpointslice/util`).
+//! Tracks the controller's own writes, to detect a stale cache, and the last change times of Services and
+//! pods (`k8s.io/endpointslice/util`).
 
 use crate::machinery::ObjectKey;
 use object::{ObjectExt, Time, Value};
@@ -29,7 +29,7 @@ impl SliceTracker {
         self.0.borrow_mut().entry(service.clone()).or_default().insert(slice.uid().to_owned(), DELETED);
     }
 
-    /// Tells whether the cache shows less than was written.
+    /// Returns whether the cache is behind this controller's writes.
     pub(super) fn is_stale(&self, service: &ObjectKey, slices: &[Value]) -> bool {
         let known = self.0.borrow();
         let Some(written) = known.get(service) else { return false };
@@ -40,14 +40,14 @@ impl SliceTracker {
         })
     }
 
-    /// Tells whether a slice that the cache now shows is not one of our own writes.
+    /// Returns whether a slice that the cache now shows is not one of our own writes.
     pub(super) fn is_newer(&self, slice: &Value) -> bool {
         let known = self.0.borrow();
         let written = known.get(&service_of(slice)).and_then(|slices| slices.get(slice.uid()));
         written.is_none_or(|generation| slice.generation() > *generation)
     }
 
-    /// Notes that a slice is gone; tells whether that was expected.
+    /// Records that a slice is gone; returns whether that was expected.
     pub(super) fn forget(&self, slice: &Value) -> bool {
         let mut known = self.0.borrow_mut();
         let removed = known.get_mut(&service_of(slice)).and_then(|slices| slices.remove(slice.uid()));
@@ -59,7 +59,7 @@ impl SliceTracker {
     }
 }
 
-/// When each service and its pods last changed, to tell how long programming them takes.
+/// When each Service and its pods last changed, for measuring network programming latency.
 #[derive(Default)]
 pub(in crate::controllers) struct TriggerTimes(RefCell<BTreeMap<ObjectKey, Seen>>);
 
@@ -71,7 +71,7 @@ struct Seen {
 }
 
 impl TriggerTimes {
-    /// Takes note of the present state and gives the earliest change since the last time, if there was one.
+    /// Records the current state and returns the earliest change since the previous call, if any.
     pub(in crate::controllers) fn note(
         &self,
         key: &ObjectKey,

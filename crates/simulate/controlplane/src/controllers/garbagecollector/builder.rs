@@ -1,4 +1,4 @@
-//! Brings what informers show into the graph, and finds out what is to be looked at because of it
+//! Applies informer events to the graph and enqueues the affected objects
 //! (`pkg/controller/garbagecollector/graph_builder.go`).
 
 use super::graph::{AbsentOwners, Graph, Identity, Node, Seen, alternate_identity};
@@ -8,28 +8,25 @@ use object::{ObjectExt, Text, Value, value};
 use sim::sync::UnboundedSender;
 use std::rc::Rc;
 
-/// What happened to an object.
 pub(super) enum Change {
-    /// It appeared.
     Added,
-    /// It changed; its state before.
+    /// Contains the previous state.
     Updated(Value),
-    /// It is gone.
     Deleted,
 }
 
-/// One change on its way to the graph.
+/// An event waiting to be applied to the graph.
 pub(super) struct GraphEvent {
     change: Change,
     object: Value,
     api_version: Text,
     kind: Text,
-    /// Whether no informer showed it: a request found the object absent.
+    /// Whether the event comes from a request that returned NotFound instead of from an informer.
     is_virtual: bool,
 }
 
 impl GraphEvent {
-    /// Makes the event of an informer's notification.
+    /// Creates the event of an informer's notification.
     pub(super) fn of(api_version: &Text, kind: &Text, notification: &Notification) -> Self {
         let change = match notification {
             Notification::Add(_) => Change::Added,
@@ -62,31 +59,31 @@ impl GraphEvent {
     }
 }
 
-/// Changes the graph, one event after the other.
+/// Applies events to the graph, one at a time.
 pub(super) struct GraphBuilder {
     pub(super) graph: Graph,
     pub(super) attempt_to_delete: Rc<WorkQueue<Node>>,
     pub(super) attempt_to_orphan: Rc<WorkQueue<Node>>,
     pub(super) absent_owners: AbsentOwners,
-    /// Whether all references with one uid count as the same owner: the bug `k8s-65200`.
+    /// Whether all references with one UID count as the same owner: the bug `k8s-65200`.
     pub(super) by_uid_alone: bool,
     pub(super) changes: UnboundedSender<GraphEvent>,
 }
 
-/// Tells whether an object's deletion begins, or is first seen, with a finalizer.
+/// Returns whether an object's deletion begins, or is first seen, with a finalizer.
 fn deletion_starts_with(old: Option<&Value>, new: &Value, finalizer: &str) -> bool {
     let waits = |object: &Value| object.is_deleting() && object.has_finalizer(finalizer);
     waits(new) && !old.is_some_and(waits)
 }
 
 impl GraphBuilder {
-    /// Says that a request found no object of this name and uid.
+    /// Enqueues a deletion for an object that a request did not find.
     pub(super) fn enqueue_virtual_delete(&self, identity: &Identity) {
         let sent = self.changes.send(GraphEvent::absence_of(identity));
         assert!(sent.is_ok(), "the garbage collector's graph is too far behind");
     }
 
-    /// Brings one event into the graph (`processGraphChanges`).
+    /// Applies one event to the graph (`processGraphChanges`).
     pub(super) fn process(&self, event: &GraphEvent) {
         let mut existing = self.graph.get(event.object.uid());
         if let Some(node) = existing.as_ref().filter(|node| !event.is_virtual && !node.is_observed()) {
@@ -104,12 +101,12 @@ impl GraphBuilder {
         }
     }
 
-    /// Takes note of what an object that was known by reference alone really is.
+    /// Updates a virtual node with the identity of the observed object.
     fn observe(&self, node: &Node, observed: Identity) -> Node {
         if observed == *node.identity() || self.by_uid_alone {
             return node.clone();
         }
-        // Dependents that mean something else by this uid may have no owner at all.
+        // Dependents that refer to this UID with other coordinates may have no owner at all.
         for dependent in node.partition_dependents(&observed).1 {
             self.attempt_to_delete.add(dependent);
         }
@@ -127,7 +124,7 @@ impl GraphBuilder {
         let node = self.graph.make(event.identity(), &seen);
         self.graph.put(&node);
         self.add_to_owners(&node, object["metadata"]["ownerReferences"].items());
-        // A creation and a deletion may be shown as one change.
+        // A create and a delete may arrive as one event.
         self.process_transitions(&node, object, old);
     }
 
@@ -153,7 +150,7 @@ impl GraphBuilder {
         self.process_transitions(node, object, old);
     }
 
-    /// Looks at owners for which a dependent no longer blocks (`addUnblockedOwnersToDeleteQueue`).
+    /// Enqueues the owners that a dependent no longer blocks (`addUnblockedOwnersToDeleteQueue`).
     fn look_at_unblocked(&self, was: &[Value], is: &[Value]) {
         for reference in was.iter().filter(|reference| reference["blockOwnerDeletion"].bool()) {
             let now = is.iter().find(|now| now["uid"] == reference["uid"]);
@@ -172,7 +169,7 @@ impl GraphBuilder {
             return;
         }
         if deletion_starts_with(old, object, FOREGROUND) {
-            // A node that was virtual has not been told yet.
+            // A formerly virtual node has not been marked yet.
             node.mark_deleting_dependents();
             for dependent in node.dependents() {
                 self.attempt_to_delete.add(dependent);
@@ -181,8 +178,8 @@ impl GraphBuilder {
         }
     }
 
-    /// Adds a node to the dependents of owners. Owners that are not in the graph get virtual nodes, which are looked
-    /// up; a reference that cannot be right has the dependent looked at (`addDependentToOwners`).
+    /// Adds a node to the dependents of its owners. Unknown owners get virtual nodes, which are looked up. An
+    /// invalid reference enqueues the dependent (`addDependentToOwners`).
     fn add_to_owners(&self, node: &Node, references: &[Value]) {
         let mut is_doubtful = false;
         let namespace = &node.identity().namespace;
@@ -237,8 +234,9 @@ impl GraphBuilder {
         }
     }
 
-    /// Tells whether a node goes because its object was found absent under one name. Dependents that call its uid
-    /// otherwise keep a virtual node; one that an informer showed under another name stays in any case.
+    /// Returns whether to remove a node whose object was not found under one identity. A virtual node stays
+    /// if dependents refer to its UID with other coordinates; a node observed under another identity always
+    /// stays.
     fn believes(&self, node: &Node, absent: &Identity) -> bool {
         let (matching, others) = node.partition_dependents(absent);
         let stays = if node.is_observed() { node.identity() != absent } else { !others.is_empty() };

@@ -1,4 +1,4 @@
-//! Deciding whether an object goes with its owners, and letting go of those of a deleted owner
+//! Decides whether to delete an object, and orphans the dependents of a deleted owner
 //! (`pkg/controller/garbagecollector/garbagecollector.go`).
 
 use super::graph::{Identity, Node};
@@ -6,40 +6,40 @@ use super::{FOREGROUND, GarbageCollector, GcError, ORPHAN};
 use futures_util::future::join_all;
 use object::{ObjectExt, OwnerReference, Value};
 
-/// The owners of an object, by what became of them.
+/// The owners of an object, classified by state.
 #[derive(Default)]
 struct Owners {
-    /// How many are there.
+    /// The number of owners that exist.
     solid: usize,
-    /// Uids of owners that are not.
+    /// UIDs of owners that do not exist.
     dangling: Vec<String>,
     /// Uids of owners that wait for their dependents to be deleted.
     waiting: Vec<String>,
 }
 
 impl GarbageCollector {
-    /// Looks at a node that may have to go (`attemptToDeleteWorker`).
+    /// Processes a node that may need to be deleted (`attemptToDeleteWorker`).
     pub(super) async fn attempt_to_delete(&self, node: Node) -> Result<(), GcError> {
         if !node.is_observed() {
-            // The node may have been shown or removed since it was put into the queue.
+            // The node may have been observed or removed since it was enqueued.
             let known = self.builder.graph.get(&node.identity().uid);
             if known.is_none_or(|known| known.is_observed()) {
                 return Ok(());
             }
         }
         match self.attempt_to_delete_item(&node).await {
-            // The graph's builder goes on from here.
+            // The graph builder continues from here.
             Err(GcError::Absent) => Ok(()),
-            // Trying again would change nothing.
+            // A retry would change nothing.
             Err(GcError::NamespacedOwner) => Ok(()),
-            // One that was created and deleted while the watch was broken would stay virtual for ever
+            // One that was created and deleted while the watch was broken would stay virtual forever
             // (kubernetes#56121).
             Ok(()) if !node.is_observed() => Err(GcError::NotObserved),
             other => other,
         }
     }
 
-    /// Deletes an object if it is still the one of this uid and none of its owners is there.
+    /// Deletes an object if its UID still matches and none of its owners exists.
     async fn attempt_to_delete_item(&self, node: &Node) -> Result<(), GcError> {
         if node.is_being_deleted() && !node.is_deleting_dependents() {
             return Ok(());
@@ -63,7 +63,7 @@ impl GarbageCollector {
             return if gone.is_empty() { Ok(()) } else { self.remove_owners(node, &gone).await };
         }
         let propagation = if !owners.waiting.is_empty() && node.has_dependents() {
-            // Two objects that each wait for the other would wait for ever.
+            // Two objects that each wait for the other would wait forever.
             if node.dependents().iter().any(Node::is_deleting_dependents) {
                 self.unblock_owners(node).await?;
             }
@@ -115,8 +115,8 @@ impl GarbageCollector {
         Ok(owners)
     }
 
-    /// Gives the owner that a reference names, none if there is no such object of that uid (`isDangling`). The API is
-    /// asked, since our caches may be old; only absence is remembered.
+    /// Returns the owner that a reference names; `None` if no object has that UID (`isDangling`). It reads
+    /// from the API because caches may be stale, and caches only absence.
     async fn find_owner(
         &self,
         reference: &OwnerReference<'_>,
@@ -145,7 +145,8 @@ impl GarbageCollector {
         }
     }
 
-    /// Lets the dependents of a deleted owner go, and then the owner (`attemptToOrphanWorker`).
+    /// Orphans the dependents of a deleted owner, then removes the owner's finalizer
+    /// (`attemptToOrphanWorker`).
     pub(super) async fn attempt_to_orphan(&self, owner: Node) -> Result<(), GcError> {
         let uid = owner.identity().uid.clone();
         let (dependents, uids) = (owner.dependents(), [&*uid]);

@@ -1,4 +1,4 @@
-//! The graph of who depends on whom, as the informers tell it (`pkg/controller/garbagecollector/graph.go`).
+//! The ownership graph, built from informer events (`pkg/controller/garbagecollector/graph.go`).
 
 use object::{ObjectExt, OwnerReference, Text, Value};
 use std::cell::{Cell, RefCell};
@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::rc::Rc;
 
-/// What names an object: where it is, and its uid. The order is upstream's `referenceLessThan`.
+/// The coordinates and UID of an object, ordered like upstream's `referenceLessThan`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Identity {
     pub(super) kind: Text,
@@ -17,7 +17,6 @@ pub(super) struct Identity {
 }
 
 impl Identity {
-    /// Names an object of a kind.
     pub(super) fn of(api_version: &str, kind: &str, object: &Value) -> Self {
         Self {
             kind: kind.into(),
@@ -28,7 +27,7 @@ impl Identity {
         }
     }
 
-    /// Names an owner as a dependent in `namespace` refers to it.
+    /// Returns the identity of an owner as a dependent in `namespace` refers to it.
     pub(super) fn of_owner(reference: &OwnerReference<'_>, namespace: &str) -> Self {
         Self {
             kind: reference.kind.into(),
@@ -39,7 +38,8 @@ impl Identity {
         }
     }
 
-    /// Tells whether a reference names this object, its namespace aside (`ownerReferenceMatchesCoordinates`).
+    /// Returns whether a reference names this object, its namespace aside
+    /// (`ownerReferenceMatchesCoordinates`).
     pub(super) fn is_meant_by(&self, reference: &OwnerReference<'_>) -> bool {
         reference.uid == &*self.uid
             && reference.name == &*self.name
@@ -56,15 +56,15 @@ impl fmt::Display for Identity {
 }
 
 struct Inner {
-    /// Nodes are told apart, and ordered, by when they were made.
+    /// The creation order, which identifies and sorts nodes.
     serial: u64,
     identity: Identity,
     dependents: RefCell<BTreeMap<u64, Node>>,
     deleting_dependents: Cell<bool>,
     being_deleted: Cell<bool>,
-    /// Whether no informer has shown the object: it is known from a reference alone.
+    /// Whether the object is known only from an owner reference.
     is_virtual: Cell<bool>,
-    /// An object with the owners alone, so that they can be read as of any object.
+    /// An object that contains only the owner references, so that the usual accessors work.
     owners: RefCell<Value>,
 }
 
@@ -119,7 +119,7 @@ impl Node {
         self.0.being_deleted.set(true);
     }
 
-    /// Tells whether the object waits for its dependents to be deleted.
+    /// Returns whether the object waits for its dependents to be deleted.
     pub(super) fn is_deleting_dependents(&self) -> bool {
         self.0.deleting_dependents.get()
     }
@@ -128,7 +128,7 @@ impl Node {
         self.0.deleting_dependents.set(true);
     }
 
-    /// Gives an object with this one's owners and nothing else.
+    /// Returns an object with this one's owners and nothing else.
     pub(super) fn owners(&self) -> Value {
         self.0.owners.borrow().clone()
     }
@@ -153,7 +153,7 @@ impl Node {
         self.0.dependents.borrow_mut().remove(&dependent.0.serial);
     }
 
-    /// Gives the dependents for whose end the object has to wait when it is deleted in the foreground.
+    /// Returns the dependents that block a foreground deletion of the object.
     pub(super) fn blocking_dependents(&self) -> Vec<Self> {
         let uid = &*self.0.identity.uid;
         let blocks = |dependent: &Self| {
@@ -162,8 +162,8 @@ impl Node {
         self.dependents().into_iter().filter(blocks).collect()
     }
 
-    /// Splits the dependents into those that refer to an owner as it is, and those that refer to its uid otherwise;
-    /// one with several references may be both (`partitionDependents`).
+    /// Splits the dependents into those whose reference matches an identity and those that use its UID with
+    /// other coordinates. A dependent with several references may be in both (`partitionDependents`).
     pub(super) fn partition_dependents(&self, owner: &Identity) -> (Vec<Self>, Vec<Self>) {
         let (mut matching, mut others) = (Vec::new(), Vec::new());
         for dependent in self.dependents() {
@@ -188,16 +188,16 @@ fn owners_alone(object: &Value) -> Value {
     alone
 }
 
-/// What an informer, or a request, showed of an object when its node is made.
+/// The observed state from which a node is created.
 pub(super) struct Seen<'a> {
-    /// The object, or one with the owners alone.
+    /// The object, or one with only its owner references.
     pub(super) object: &'a Value,
     pub(super) is_virtual: bool,
     pub(super) deleting_dependents: bool,
     pub(super) being_deleted: bool,
 }
 
-/// All nodes by the uids of their objects.
+/// All nodes by the UIDs of their objects.
 #[derive(Default)]
 pub(super) struct Graph {
     nodes: RefCell<BTreeMap<Text, Node>>,
@@ -205,7 +205,7 @@ pub(super) struct Graph {
 }
 
 impl Graph {
-    /// Makes a node; it is not in the graph yet.
+    /// Creates a node; it is not in the graph yet.
     pub(super) fn make(&self, identity: Identity, seen: &Seen<'_>) -> Node {
         let serial = self.next_serial.get();
         self.next_serial.set(serial + 1);
@@ -220,7 +220,7 @@ impl Graph {
         }))
     }
 
-    /// Makes a copy of a node under another name, and puts it in its place.
+    /// Replaces a node with a copy that has another identity.
     pub(super) fn replace(&self, node: &Node, identity: Identity) -> Node {
         let copy = self.make(
             identity,
@@ -244,7 +244,7 @@ impl Graph {
         self.nodes.borrow().get(uid).cloned()
     }
 
-    /// Takes a node out, and out of its owners' dependents.
+    /// Removes a node from the graph and from its owners' dependents.
     pub(super) fn remove(&self, node: &Node) {
         self.nodes.borrow_mut().remove(&node.0.identity.uid);
         for owner in node.owners().owners() {
@@ -252,7 +252,7 @@ impl Graph {
         }
     }
 
-    /// Takes a node out of the dependents of one owner.
+    /// Removes a node from the dependents of one owner.
     pub(super) fn unlink(&self, node: &Node, owner_uid: &str) {
         if let Some(owner) = self.get(owner_uid) {
             owner.remove_dependent(node);
@@ -260,8 +260,8 @@ impl Graph {
     }
 }
 
-/// Finds another name by which dependents refer to the uid of an owner that is known to be absent under one name: the
-/// first that follows that name in order, else the first of all (`getAlternateOwnerIdentity`).
+/// Finds another identity by which dependents refer to the UID of an absent owner: the next one in order, or
+/// else the first (`getAlternateOwnerIdentity`).
 pub(super) fn alternate_identity(dependents: &[Node], absent: &Identity) -> Option<Identity> {
     let is_cluster_scoped = absent.namespace.is_empty();
     let mut found: Vec<Identity> = Vec::new();
@@ -284,7 +284,7 @@ pub(super) fn alternate_identity(dependents: &[Node], absent: &Identity) -> Opti
     following.or(found.first()).cloned()
 }
 
-/// Remembers owners that do not exist, the least recently used forgotten first (`uid_cache.go`).
+/// An LRU cache of owners that do not exist (`uid_cache.go`).
 pub(super) struct AbsentOwners {
     most: usize,
     clock: Cell<u64>,
@@ -297,7 +297,7 @@ impl AbsentOwners {
         Self { most, clock: Cell::new(0), last_use: RefCell::default(), by_use: RefCell::default() }
     }
 
-    /// Tells whether an owner of this uid was found absent, under any name and in any namespace.
+    /// Returns whether an owner of this UID was found absent, under any name and in any namespace.
     pub(super) fn has_uid(&self, uid: &str) -> bool {
         self.last_use.borrow().keys().any(|owner| *owner.uid == *uid)
     }
@@ -321,7 +321,7 @@ impl AbsentOwners {
         self.touch(owner);
     }
 
-    /// Tells whether an owner is known not to exist; that it was asked for keeps it remembered.
+    /// Returns whether an owner is known not to exist, and marks the entry as recently used.
     pub(super) fn has(&self, owner: &Identity) -> bool {
         let is_known = self.last_use.borrow().contains_key(owner);
         if is_known {

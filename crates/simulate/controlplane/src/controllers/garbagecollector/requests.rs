@@ -24,13 +24,13 @@ impl GarbageCollector {
             .ok_or_else(|| GcError::Mapping { api_version: api_version.into(), kind: kind.into() })
     }
 
-    /// Gives the place of an object: its resource, and its namespace if the resource has any.
+    /// Returns an object's resource, and its namespace if the resource is namespaced.
     fn place_of<'a>(&self, identity: &'a Identity) -> Result<(GroupVersionResource, &'a str), GcError> {
         let (resource, namespaced) = self.resource_of(&identity.api_version, &identity.kind)?;
         Ok((resource, if namespaced { &*identity.namespace } else { "" }))
     }
 
-    /// Gives the object of a name as it is now, whatever its uid.
+    /// Reads the current object with this name, whatever its UID.
     pub(super) async fn get_object(&self, identity: &Identity) -> Result<Value, GcError> {
         let (resource, namespaced) = self.resource_of(&identity.api_version, &identity.kind)?;
         if namespaced && identity.namespace.is_empty() {
@@ -41,8 +41,8 @@ impl GarbageCollector {
         Ok(self.client.get(&resource, namespace, &identity.name).await?)
     }
 
-    /// Deletes an object that still has this uid and is as `latest` shows it; if only something other than its owners
-    /// changed meanwhile, it is deleted all the same.
+    /// Deletes an object with preconditions on its UID and on the resourceVersion of `latest`. If it changed
+    /// but its owners did not, it is deleted anyway.
     pub(super) async fn delete_object(
         &self,
         identity: &Identity,
@@ -71,7 +71,7 @@ impl GarbageCollector {
                     && live["metadata"]["ownerReferences"] == latest["metadata"]["ownerReferences"] => {}
             _ => return Err(refused.into()),
         }
-        // Rapid changes that have nothing to do with owners must not hold the collection up.
+        // Frequent changes unrelated to owners must not block collection.
         options.resource_version = None;
         Ok(self.client.delete(&resource, namespace, &identity.name, &options).await.map(|_| ())?)
     }
@@ -89,7 +89,8 @@ impl GarbageCollector {
             .await?)
     }
 
-    /// Patches by a strategic merge where the server can, else by a merge patch of what our cache shows.
+    /// Uses a strategic merge patch if the resource supports it, or else a merge patch computed from the
+    /// cache.
     async fn patch(
         &self,
         node: &Node,
@@ -107,7 +108,7 @@ impl GarbageCollector {
         self.patch_object(node.identity(), PatchType::Merge, patch).await.map(|_| ())
     }
 
-    /// Gives an object as our cache shows it, or as the server does when it is not there.
+    /// Returns an object from the cache, or from the API server on a cache miss.
     async fn metadata_of(&self, identity: &Identity) -> Result<Value, GcError> {
         let (resource, _) = self.resource_of(&identity.api_version, &identity.kind)?;
         match self.cached(&resource, identity) {
@@ -122,7 +123,7 @@ impl GarbageCollector {
         monitor.get(&identity.namespace, &identity.name)
     }
 
-    /// Takes owners off an object.
+    /// Removes owner references from an object.
     pub(super) async fn remove_owners(&self, node: &Node, uids: &[&str]) -> Result<(), GcError> {
         let removals: Vec<Value> = uids.iter().map(|uid| value!({"$patch": "delete", "uid": *uid})).collect();
         let strategic = value!({"metadata": {"uid": &node.identity().uid, "ownerReferences": removals}});
@@ -133,7 +134,7 @@ impl GarbageCollector {
         self.patch(node, strategic, kept).await
     }
 
-    /// Lets an object no longer block the deletion of its owners.
+    /// Clears `blockOwnerDeletion` on an object's owner references.
     pub(super) async fn unblock_owners(&self, node: &Node) -> Result<(), GcError> {
         let owners = node.owners();
         let references = owners["metadata"]["ownerReferences"].items().to_vec();
@@ -144,7 +145,7 @@ impl GarbageCollector {
         self.patch(node, strategic, |_| references.iter().map(unblocked).collect()).await
     }
 
-    /// Takes a finalizer off an object, if it is still there and has it.
+    /// Removes a finalizer from an object, if both still exist.
     pub(super) async fn remove_finalizer(&self, node: &Node, finalizer: &str) -> Result<(), GcError> {
         let mut pause = RETRY_BACKOFF_PAUSE;
         let mut tries = 0;

@@ -1,4 +1,4 @@
-//! How long a Job waits after failures: ten seconds, twice as long each time, ten minutes at most
+//! The backoff after pod failures: ten seconds, doubling up to ten minutes
 //! (`pkg/controller/job/backoff_utils.go`).
 
 use super::pods::{failures, finished_at, ignored_failures};
@@ -25,7 +25,7 @@ impl Backoff {
         Self { failures: later.len() as u32, last: later.into_iter().max() }
     }
 
-    /// Gives how long the next pod must wait.
+    /// Returns how long the next pod must wait.
     pub(super) fn remaining(self, now: Time) -> Duration {
         let Some(last) = self.last.filter(|_| self.failures > 0) else { return Duration::ZERO };
         let doublings = (self.failures - 1).min(16);
@@ -34,7 +34,7 @@ impl Backoff {
     }
 }
 
-/// Gives how long the next pod of an index must wait after the last failed one.
+/// Returns how long the next pod of an index must wait after the last failed one.
 pub(super) fn remaining_for_index(last_failed: Option<&Value>, now: Time) -> Duration {
     let Some(pod) = last_failed else { return Duration::ZERO };
     let failures = u32::try_from(failures(pod) + ignored_failures(pod) + 1).unwrap_or(u32::MAX);

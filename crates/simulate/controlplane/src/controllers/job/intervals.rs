@@ -7,7 +7,7 @@ use std::fmt;
 pub(super) struct Intervals(Vec<(i64, i64)>);
 
 impl Intervals {
-    /// Reads what a status or a success policy says, as far as it lies below `end`; what cannot be read is passed over.
+    /// Parses the indexes below `end` from a status or success policy, skipping invalid parts.
     pub(super) fn parse(text: &str, end: i64) -> Self {
         let mut found = Self::default();
         for part in text.split(',') {
@@ -29,7 +29,7 @@ impl Intervals {
         }
     }
 
-    /// Gives the union of two sets.
+    /// Returns the union of two sets.
     #[must_use]
     pub(super) fn union(&self, other: &Self) -> Self {
         let mut ranges: Vec<(i64, i64)> = self.0.iter().chain(&other.0).copied().collect();
@@ -41,22 +41,22 @@ impl Intervals {
         both
     }
 
-    /// Gives the number of indexes.
+    /// Returns the number of indexes.
     pub(super) fn total(&self) -> i64 {
         self.0.iter().map(|(first, last)| last - first + 1).sum()
     }
 
-    /// Tells whether an index is in the set.
+    /// Returns whether an index is in the set.
     pub(super) fn has(&self, index: i64) -> bool {
         self.0.iter().any(|(first, last)| (*first..=*last).contains(&index))
     }
 
-    /// Tells whether there are no indexes.
+    /// Returns whether there are no indexes.
     pub(super) fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    /// Gives the number of indexes that are in both sets.
+    /// Returns the number of indexes that are in both sets.
     pub(super) fn overlap(&self, other: &Self) -> i64 {
         let with = |a: &(i64, i64)| -> i64 {
             other.0.iter().map(|b| (a.1.min(b.1) - a.0.max(b.0) + 1).max(0)).sum()
@@ -64,7 +64,7 @@ impl Intervals {
         self.0.iter().map(with).sum()
     }
 
-    /// Gives the first `count` indexes below `end` that are not in the set.
+    /// Returns the first `count` indexes below `end` that are not in the set.
     pub(super) fn missing(&self, count: usize, end: i64) -> Vec<i64> {
         let mut found = Vec::new();
         let mut candidate = 0;

@@ -1,4 +1,4 @@
-//! Making and deleting a Job's pods (`pkg/controller/job/job_controller.go`, `manageJob`).
+//! Creates and deletes a Job's pods (`pkg/controller/job/job_controller.go`, `manageJob`).
 
 use super::backoff::remaining_for_index;
 use super::pods::{
@@ -15,14 +15,14 @@ use object::{ObjectExt, Time, Value, value};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// How many pods are active afterwards, and what went wrong.
+/// The number of active pods afterwards, and any error.
 type Managed = (i64, Result<(), ApiError>);
 
-/// The longest prefix of an invented name (`k8s.io/apiserver/pkg/storage/names`).
+/// The longest prefix of a generated name (`k8s.io/apiserver/pkg/storage/names`).
 const PREFIX_MAX: usize = 58;
 
 impl JobController {
-    /// Brings the number of pods to what is wanted.
+    /// Creates or deletes pods to reach the desired number.
     pub(super) async fn manage(&self, key: &ObjectKey, state: &mut State) -> Managed {
         let active = state.active.len() as i64;
         if is_suspended(&state.job) {
@@ -34,7 +34,7 @@ impl JobController {
         let mut doomed = pods_to_remove(&state.job, &state.active, surplus);
         doomed.truncate(JOB_BURST);
         if !doomed.is_empty() {
-            // A sync either removes pods or makes some.
+            // A sync either deletes or creates pods, never both.
             return self.remove_pods(key, state, &doomed, active).await;
         }
         let terminating = if replaces_only_failed(&state.job) { state.terminating } else { 0 };
@@ -73,20 +73,20 @@ impl JobController {
         let (job, wanted) = (&state.job, &pods);
         let (successes, error) = slow_start(wanted.len(), |i| async move {
             match self.control.create(&wanted[i], job).await {
-                // Nothing can be created in a namespace that is going away, and nothing is missing.
+                // A terminating namespace rejects creates; that is not an error.
                 Err(error) if error.is_namespace_terminating() => Ok(()),
                 other => other.map(|_| ()),
             }
         })
         .await;
-        // What was not tried, or failed, will not be seen either.
+        // Skipped and failed creates will never be observed.
         for _ in successes..pods.len() {
             self.expectations.creation_observed(key);
         }
         (active + successes as i64, error.map_or(Ok(()), Err))
     }
 
-    /// Deletes pods that are not needed; they do not count as ended, so their finalizers go first.
+    /// Deletes surplus pods. Their finalizers are removed first, so that they do not count as failed.
     async fn remove_pods(
         &self,
         key: &ObjectKey,
@@ -104,7 +104,7 @@ impl JobController {
         let (mut removed, mut first_error) = (0, Ok(()));
         for (pod, result) in doomed.iter().zip(results) {
             if let Err(error) = result {
-                // What failed will not be seen.
+                // A failed deletion will never be observed.
                 self.expectations.deletion_observed(key);
                 if !error.is_not_found() {
                     first_error = first_error.and(Err(error));
@@ -134,20 +134,20 @@ impl JobController {
     }
 }
 
-/// Gives how many pods are to be active.
+/// Returns the desired number of active pods.
 fn wanted_active(state: &State, active: i64) -> i64 {
     let spec = &state.job["spec"];
     let parallelism = spec["parallelism"].as_i64().unwrap_or(1);
     match spec["completions"].as_i64() {
         Some(completions) => (completions - state.succeeded).min(parallelism).max(0),
-        // Without a number of completions, one success ends the making of pods.
+        // Without `completions`, no pods are created after the first success.
         None if state.succeeded > 0 => active,
         None => parallelism,
     }
 }
 
-/// Chooses the pods to remove, `least` or more: of an indexed Job, those without a valid index and all but one of each
-/// index go anyway.
+/// Chooses at least `least` pods to delete. In an indexed Job, pods with an invalid or duplicate index are
+/// always chosen.
 fn pods_to_remove(job: &Value, active: &[Value], least: usize) -> Vec<Value> {
     let mut left: Vec<Value> = active.to_vec();
     let mut doomed = Vec::new();
@@ -181,7 +181,7 @@ fn new_pod(job: &Value) -> Value {
     pod
 }
 
-/// Makes the pod of an index.
+/// Creates the pod of an index.
 fn indexed_pod(state: &State, template: &Value, index: i64) -> Value {
     let job = &state.job;
     let mut pod = template.clone();
@@ -209,7 +209,8 @@ fn indexed_pod(state: &State, template: &Value, index: i64) -> Value {
     pod
 }
 
-/// Gives the failures that a pod inherits from the one it replaces: those that count, and those that do not.
+/// Returns the failures that a pod inherits from the one it replaces: those that count, and those that do
+/// not.
 fn failure_counts(job: &Value, replaced: Option<&Value>) -> (i64, i64) {
     let Some(replaced) = replaced else { return (0, 0) };
     let ignored = i64::from(policy::judge(job, replaced) == policy::Verdict::Ignore);
@@ -225,7 +226,7 @@ fn add_index_variable(container: &mut Value) {
     container.push(&["env"], value!({"name": NAME, "valueFrom": {"fieldRef": {"fieldPath": path}}}));
 }
 
-/// Gives the indexes whose back-off is over, or how long the first of them must still wait.
+/// Returns the indexes whose backoff is over, or how long the first of them must still wait.
 fn indexes_ready_now(
     indexes: &[i64],
     kept_failed: &BTreeMap<i64, Value>,

@@ -1,4 +1,4 @@
-//! Pods whose Job is gone or has ended and that still have its finalizer: nobody else would remove it
+//! Removes the tracking finalizer from pods whose Job is deleted or finished
 //! (`pkg/controller/job/job_controller.go`, `syncOrphanPod`).
 
 use super::JobController;
@@ -8,7 +8,7 @@ use crate::machinery::{ApiError, ObjectKey};
 use object::{ObjectExt, Selector, Text, Value};
 use std::fmt;
 
-/// What to look at: one pod, or all that a selector matches.
+/// A queue item: one pod, or all pods that match a selector.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum OrphanKey {
     Pod(ObjectKey),
@@ -31,7 +31,7 @@ impl JobController {
         }
     }
 
-    /// Looks at all pods that a Job selects.
+    /// Enqueues all pods that a Job selects.
     pub(super) fn enqueue_selected(&self, job: &Value) {
         if let Ok(selector) = Selector::from_label_selector(&job["spec"]["selector"]) {
             let selector = selector.to_string().into();
@@ -48,7 +48,7 @@ impl JobController {
             OrphanKey::Selector { namespace, selector } => {
                 let Ok(selector) = Selector::parse(&selector) else { return Ok(()) };
                 for pod in self.pods.select(&namespace, &selector) {
-                    // A pod that cannot be changed must not keep the others.
+                    // A failed patch must not block the other pods.
                     if let Err(error) = self.release_orphan(&pod).await {
                         let ctx = self.context.sim();
                         ctx.trace("orphan-failed", &pod.full_name(), || error.to_string());

@@ -1,10 +1,10 @@
-//! What a Job reads from its pods: indexes, ends, failure counts (`pkg/controller/job`).
+//! Reads completion indexes, termination and failure counts from a Job's pods (`pkg/controller/job`).
 
 use crate::machinery::is_pod_terminal;
 use object::{ObjectExt, Time, Value};
 use std::time::Duration;
 
-/// The finalizer that keeps a pod until its end is counted.
+/// The finalizer that keeps a finished pod until it is counted.
 pub(super) const FINALIZER: &str = "batch.kubernetes.io/job-tracking";
 /// The annotation and label with a pod's completion index.
 pub(super) const INDEX: &str = "batch.kubernetes.io/job-completion-index";
@@ -13,37 +13,38 @@ pub(super) const FAILURES: &str = "batch.kubernetes.io/job-index-failure-count";
 /// The same for failures that the pod failure policy ignored.
 pub(super) const IGNORED_FAILURES: &str = "batch.kubernetes.io/job-index-ignored-failure-count";
 
-/// Tells whether a Job numbers its pods.
+/// Returns whether a Job's `completionMode` is Indexed.
 pub(super) fn is_indexed(job: &Value) -> bool {
     job["spec"]["completionMode"] == "Indexed"
 }
 
-/// Tells whether each index of a Job may fail a number of times of its own.
+/// Returns whether a Job sets `backoffLimitPerIndex`.
 pub(super) fn has_limit_per_index(job: &Value) -> bool {
     !job["spec"]["backoffLimitPerIndex"].is_null()
 }
 
-/// Tells whether pods are replaced only when they have failed, not as soon as they are being deleted.
+/// Returns whether pods are replaced only when they have failed, not as soon as they are being deleted.
 pub(super) fn replaces_only_failed(job: &Value) -> bool {
     job["spec"]["podReplacementPolicy"] == "Failed" || !job["spec"]["podFailurePolicy"].is_null()
 }
 
-/// Gives a pod's completion index.
+/// Returns a pod's completion index.
 pub(super) fn index_of(pod: &Value) -> Option<i64> {
     pod.annotation(INDEX)?.parse().ok().filter(|index| *index >= 0)
 }
 
-/// Gives a pod's completion index if the Job has such an index.
+/// Returns a pod's completion index if the Job has such an index.
 pub(super) fn valid_index_of(job: &Value, pod: &Value) -> Option<i64> {
     index_of(pod).filter(|index| *index < job["spec"]["completions"].int())
 }
 
-/// Tells whether a pod is going and has not ended.
+/// Returns whether a pod is being deleted and is not yet terminal.
 pub(super) fn is_terminating(pod: &Value) -> bool {
     pod.is_deleting() && !is_pod_terminal(pod)
 }
 
-/// Tells whether a pod counts as failed; one that is being deleted does, unless the Job waits for it to end.
+/// Returns whether a pod counts as failed; one that is being deleted does, unless the Job waits for it to
+/// end.
 pub(super) fn is_failed(job: &Value, pod: &Value) -> bool {
     match pod.phase() {
         "Failed" => true,
@@ -56,17 +57,17 @@ fn count(pod: &Value, annotation: &str) -> i64 {
     pod.annotation(annotation).and_then(|text| text.parse::<i32>().ok()).map_or(0, |n| i64::from(n.max(0)))
 }
 
-/// Gives the failures of a pod's index that count towards its limit.
+/// Returns the failures of a pod's index that count towards its limit.
 pub(super) fn failures(pod: &Value) -> i64 {
     count(pod, FAILURES)
 }
 
-/// Gives the failures of a pod's index that do not count.
+/// Returns the failures of a pod's index that do not count.
 pub(super) fn ignored_failures(pod: &Value) -> i64 {
     count(pod, IGNORED_FAILURES)
 }
 
-/// Gives when a pod ended, as well as that can be told (`getFinishedTime`).
+/// Returns the best estimate of when a pod finished (`getFinishedTime`).
 pub(super) fn finished_at(pod: &Value) -> Time {
     let parse = |value: &Value| Time::parse(value.str()).ok();
     let by_containers = || latest_container_end(pod);
@@ -86,7 +87,7 @@ pub(super) fn finished_at(pod: &Value) -> Time {
         .unwrap_or(Time::UNIX_EPOCH)
 }
 
-/// Gives the latest end of the containers and sidecars, none when one has not ended.
+/// Returns when the last container or sidecar terminated; `None` if one has not.
 fn latest_container_end(pod: &Value) -> Option<Time> {
     let sidecars = pod["spec"]["initContainers"].items().iter().filter(|c| c["restartPolicy"] == "Always");
     let names: Vec<&str> = sidecars.map(|c| c["name"].str()).collect();

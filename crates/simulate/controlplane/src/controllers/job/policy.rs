@@ -1,10 +1,10 @@
-//! `podFailurePolicy` and `successPolicy`: what a user says of certain ends
-//! (`pkg/controller/job/pod_failure_policy.go`, `success_policy.go`).
+//! Evaluates `podFailurePolicy` and `successPolicy` (`pkg/controller/job/pod_failure_policy.go`,
+//! `success_policy.go`).
 
 use super::intervals::Intervals;
 use object::{ObjectExt, Value};
 
-/// What the policy says of a failed pod.
+/// The action that the pod failure policy selects.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Verdict {
     /// It counts as any failure does.
@@ -17,7 +17,7 @@ pub(super) enum Verdict {
     FailJob(String),
 }
 
-/// Asks the pod failure policy of a Job about a failed pod.
+/// Evaluates a Job's pod failure policy for a failed pod.
 pub(super) fn judge(job: &Value, pod: &Value) -> Verdict {
     for (index, rule) in job["spec"]["podFailurePolicy"]["rules"].items().iter().enumerate() {
         let action = rule["action"].str();
@@ -72,7 +72,7 @@ fn matching_container<'a>(pod: &'a Value, requirement: &Value) -> Option<&'a Val
     })
 }
 
-/// Gives the message of the first rule of the success policy that the indexes satisfy.
+/// Returns the message of the first rule of the success policy that the indexes satisfy.
 pub(super) fn success(job: &Value, succeeded: &Intervals) -> Option<String> {
     if succeeded.is_empty() {
         return None;

@@ -1,4 +1,4 @@
-//! What one sync of a Job has found out, and the conditions it ends with (`pkg/controller/job/job_controller.go`).
+//! The state of one Job sync, and the Job's conditions (`pkg/controller/job/job_controller.go`).
 
 use super::backoff::Backoff;
 use super::intervals::Intervals;
@@ -11,7 +11,7 @@ use crate::machinery::{is_pod_active, is_pod_ready};
 use object::{ObjectExt, Text, Time, Value, value};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Makes a condition of a Job.
+/// Creates a condition of a Job.
 pub(super) fn condition(kind: &str, status: &str, reason: &str, message: &str, now: Time) -> Value {
     value!({
         "type": kind, "status": status, "reason": reason, "message": message,
@@ -19,18 +19,18 @@ pub(super) fn condition(kind: &str, status: &str, reason: &str, message: &str, n
     })
 }
 
-/// Gives the condition of a type that is true.
+/// Returns the condition of a type that is true.
 pub(super) fn true_condition<'a>(job: &'a Value, kind: &str) -> Option<&'a Value> {
     Some(job.condition(kind)).filter(|condition| condition["status"] == "True")
 }
 
-/// Tells whether a Job has ended for good.
+/// Returns whether a Job is Complete or Failed.
 pub(super) fn is_finished(job: &Value) -> bool {
     true_condition(job, "Complete").or_else(|| true_condition(job, "Failed")).is_some()
 }
 
-/// Sets a condition, unless it says just that already or would say for the first time that something is not so; tells
-/// whether that changed anything.
+/// Sets a condition, unless it is unchanged or would be added with status False. Returns whether anything
+/// changed.
 pub(super) fn ensure_condition(job: &mut Value, wanted: Value) -> bool {
     let mut conditions = job.conditions().to_vec();
     match conditions.iter_mut().find(|present| present["type"] == wanted["type"]) {
@@ -47,7 +47,6 @@ pub(super) fn ensure_condition(job: &mut Value, wanted: Value) -> bool {
     true
 }
 
-/// Tells whether a Job is not to run for now.
 pub(super) fn is_suspended(job: &Value) -> bool {
     job["spec"]["suspend"].bool()
 }
@@ -56,7 +55,7 @@ fn uids(list: &Value) -> BTreeSet<Text> {
     list.items().iter().filter_map(Value::as_text).cloned().collect()
 }
 
-/// The uids that a status lists as ended and not counted yet.
+/// The UIDs in `status.uncountedTerminatedPods`.
 pub(super) struct Uncounted {
     pub(super) succeeded: BTreeSet<Text>,
     pub(super) failed: BTreeSet<Text>,
@@ -89,7 +88,7 @@ pub(super) struct State {
     pub(super) kept_failed: BTreeMap<i64, Value>,
     pub(super) terminating: i64,
     pub(super) ready: i64,
-    /// The condition with which the Job ends, if it does.
+    /// The Job's terminal condition, if it has finished.
     pub(super) finished: Option<Value>,
 }
 
@@ -135,7 +134,7 @@ impl State {
         self.backoff = self.backoff.after(&succeeded, &failed);
     }
 
-    /// Tells whether a pod's end is still to be counted: it has its finalizer, and we have not removed it.
+    /// Returns whether a pod still needs to be counted: it has the finalizer, and we have not removed it.
     pub(super) fn is_tracked(&self, pod: &Value) -> bool {
         pod.has_finalizer(FINALIZER) && !self.removing.contains(pod.uid())
     }
@@ -159,7 +158,7 @@ impl State {
         }
     }
 
-    /// Finds the last failed pod of each index that is to be tried again.
+    /// Finds the last failed pod of each index that is to be retried.
     fn find_kept_failed(&self) -> BTreeMap<i64, Value> {
         let running: BTreeSet<i64> = self.active.iter().filter_map(index_of).collect();
         let is_settled = |index: i64| {
@@ -183,7 +182,7 @@ impl State {
         kept
     }
 
-    /// Gives the next indexes to run, `count` at most.
+    /// Returns the next indexes to run, `count` at most.
     pub(super) fn pending_indexes(&self, count: usize) -> Vec<i64> {
         let active: Intervals = self.active.iter().filter_map(index_of).collect();
         let mut taken = self.succeeded_indexes.union(&active);
@@ -197,7 +196,7 @@ impl State {
         taken.missing(count, self.job["spec"]["completions"].int())
     }
 
-    /// Tells whether the condition with which the Job ends is of a type.
+    /// Returns whether the Job's terminal condition has this type.
     pub(super) fn ends_as(&self, kind: &str) -> bool {
         self.finished.as_ref().is_some_and(|condition| condition["type"] == kind)
     }

@@ -1,4 +1,4 @@
-//! One sync of a Job: whether it has ended and how, and if it has not, what its pods should be
+//! One sync of a Job: decides whether it has finished, and otherwise manages its pods
 //! (`pkg/controller/job/job_controller.go`, `syncJob`).
 
 use super::pods::{has_limit_per_index, is_failed, is_indexed};
@@ -49,7 +49,7 @@ impl JobController {
         self.act(&key, &mut state, satisfied).await
     }
 
-    /// Gives the pods that belong to a Job, adopting and releasing; those just adopted have the finalizer.
+    /// Returns the pods that belong to a Job, adopting and releasing; those just adopted have the finalizer.
     async fn pods_of(&self, job: &Value) -> Result<Vec<Value>, SyncError> {
         let selector = Selector::from_label_selector(&job["spec"]["selector"])?;
         let mut pods = self.refs.claim(self.pods.owned_or_orphaned(job), job, &selector).await?;
@@ -62,7 +62,8 @@ impl JobController {
         Ok(pods)
     }
 
-    /// Finds out whether the Job has ended: what an earlier sync decided stands, then failures, then successes.
+    /// Decides whether the Job has finished. An earlier decision takes precedence, then failure, then
+    /// success.
     fn judge(&self, key: &ObjectKey, state: &mut State, now: Time) {
         let spec = state.job["spec"].clone();
         state.finished = self.earlier_or_policy(state, now);
@@ -107,7 +108,7 @@ impl JobController {
         })
     }
 
-    /// Removes what runs if the Job has ended, brings its pods to what is wanted if not, and writes the status.
+    /// Deletes the active pods of a finished Job or manages those of a running one, then writes the status.
     async fn act(&self, key: &ObjectKey, state: &mut State, satisfied: bool) -> Result<(), SyncError> {
         let mut active = state.active.len() as i64;
         let mut managed: Result<(), ApiError> = Ok(());
@@ -139,7 +140,7 @@ impl JobController {
         Ok(managed?)
     }
 
-    /// Shows in the conditions whether the Job is suspended; tells whether that changed them.
+    /// Updates the Suspended condition. Returns whether it changed.
     fn note_suspension(&self, state: &mut State, now: Time) -> bool {
         let job = &mut state.job;
         if is_suspended(job) {
@@ -159,7 +160,7 @@ impl JobController {
         changed
     }
 
-    /// Sets the numbers of pods that are there; tells whether that changed them.
+    /// Sets the pod counts in the status. Returns whether they changed.
     fn set_counts(&self, state: &mut State, active: i64) -> bool {
         let status = state.job.slot(&["status"]);
         let before = status.clone();
@@ -179,7 +180,7 @@ fn is_complete(state: &State, active: i64) -> bool {
     has_enough && active == 0
 }
 
-/// Tells whether the containers of pods that start again themselves did so too often.
+/// Returns whether container restarts under `restartPolicy: OnFailure` have reached the backoff limit.
 fn has_too_many_restarts(job: &Value, pods: &[Value]) -> bool {
     if job["spec"]["template"]["spec"]["restartPolicy"] != "OnFailure" {
         return false;
@@ -193,14 +194,14 @@ fn has_too_many_restarts(job: &Value, pods: &[Value]) -> bool {
     restarts >= job["spec"]["backoffLimit"].as_i64().unwrap_or(6).max(1)
 }
 
-/// Gives how long the Job may still be active, none when there is no limit or it is not active.
+/// Returns how long the Job may still be active, `None` when there is no limit or it is not active.
 fn time_left(job: &Value, now: Time) -> Option<Duration> {
     let limit_s = job["spec"]["activeDeadlineSeconds"].as_i64()?;
     let started = Time::parse(job["status"]["startTime"].str()).ok().filter(|_| !is_suspended(job))?;
     Some(Duration::from_secs(limit_s.unsigned_abs()).saturating_sub(now.since(started)))
 }
 
-/// Finds out from the indexes whether the Job has ended.
+/// Finds out from the indexes whether the Job has finished.
 fn judge_indexes(state: &State, now: Time) -> Option<Value> {
     let job = &state.job;
     let spec = &job["spec"];

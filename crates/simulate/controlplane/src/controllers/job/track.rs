@@ -1,7 +1,7 @@
-//! Counting each end once, whatever crashes in between (`trackJobStatusAndRemoveFinalizers`).
+//! Counts each finished pod exactly once, even across crashes (`trackJobStatusAndRemoveFinalizers`).
 //!
-//! A pod that ended is first listed in the status by its uid, then loses its finalizer, then is counted and taken off
-//! the list. Whoever goes on after a crash finds in the list and in the finalizers how far that got.
+//! A finished pod's UID is first added to the status, then its finalizer is removed, then it is counted and
+//! taken off the list. After a crash, the list and the finalizers show how far this got.
 
 use super::pods::{FINALIZER, has_limit_per_index, index_of, is_failed, is_indexed, valid_index_of};
 use super::state::{State, condition, ensure_condition, true_condition};
@@ -15,10 +15,10 @@ use std::collections::BTreeSet;
 const SUCCEEDED: [&str; 3] = ["status", "uncountedTerminatedPods", "succeeded"];
 const FAILED: [&str; 3] = ["status", "uncountedTerminatedPods", "failed"];
 
-/// What the walk over the pods found.
+/// The result of scanning the pods.
 #[derive(Default)]
 struct Walk {
-    /// Pods that may go.
+    /// Pods whose finalizer can be removed.
     released: Vec<Value>,
     new_indexes: Vec<i64>,
     is_full: bool,
@@ -26,7 +26,7 @@ struct Walk {
 }
 
 impl JobController {
-    /// Writes the status, lets pods go that are accounted for, and ends the Job when all of them are.
+    /// Writes the status, removes the finalizers of recorded pods, and finishes the Job when all are counted.
     pub(super) async fn track(
         &self,
         key: &ObjectKey,
@@ -68,8 +68,8 @@ impl JobController {
         Ok(())
     }
 
-    /// Adds the condition that says how the Job will end, before pods are let go; the final one follows when all are
-    /// gone. Tells whether that changed anything.
+    /// Adds the interim condition for the Job's outcome before finalizers are removed; the terminal one
+    /// follows when all pods are gone. Returns whether anything changed.
     fn announce_end(&self, state: &mut State) -> bool {
         let Some(interim) = state.finished.clone() else { return false };
         let now = self.context.now();
@@ -124,9 +124,9 @@ impl JobController {
     }
 }
 
-/// Walks over the pods that ended, lists their uids in the status and collects those that may go.
+/// Adds the UIDs of finished pods to the status and collects the pods whose finalizer can be removed.
 ///
-/// A deliberate error counts them at once instead of listing them.
+/// The mutant `jobs_count_at_once` counts them immediately instead.
 fn list_ended(state: &mut State, counts_at_once: bool) -> Walk {
     let note = |job: &mut Value, path: &[&str; 3], uid: &str| {
         if counts_at_once {
@@ -178,7 +178,7 @@ fn list_ended(state: &mut State, counts_at_once: bool) -> Walk {
     walk
 }
 
-/// Tells whether a pod needs its finalizer no longer, once its end is listed.
+/// Returns whether a pod's finalizer can be removed once the pod is listed in the status.
 fn may_be_released(state: &State, pod: &Value) -> bool {
     if state.job.is_deleting() || state.finished.is_some() || pod.phase() == "Succeeded" {
         return true;
@@ -190,7 +190,8 @@ fn may_be_released(state: &State, pod: &Value) -> bool {
     !(has_limit_per_index(&state.job) && index_of(pod).is_some_and(is_kept))
 }
 
-/// Counts the listed pods that no longer have a finalizer and takes them off the list; tells whether there were any.
+/// Counts the listed pods that no longer have a finalizer and takes them off the list; returns whether there
+/// were any.
 fn count_released(job: &mut Value, with_finalizer: &BTreeSet<Text>) -> bool {
     let mut changed = false;
     for (path, counter) in [(SUCCEEDED, "succeeded"), (FAILED, "failed")] {
@@ -207,7 +208,7 @@ fn count_released(job: &mut Value, with_finalizer: &BTreeSet<Text>) -> bool {
     changed
 }
 
-/// Writes the indexes that have succeeded and failed into the status; tells whether that changed it.
+/// Writes the indexes that have succeeded and failed into the status; returns whether that changed it.
 fn write_indexes(state: &mut State, new: &[i64]) -> bool {
     let before = state.job["status"].clone();
     state.succeeded_indexes = state.succeeded_indexes.union(&new.iter().copied().collect());
@@ -222,8 +223,7 @@ fn write_indexes(state: &mut State, new: &[i64]) -> bool {
     ["completedIndexes", "failedIndexes"].iter().any(|field| before[*field] != after[*field])
 }
 
-/// Adds the condition with which the Job ends, if nothing is left to count and no pod is still going; tells whether it
-/// did.
+/// Adds the terminal condition if all pods are counted and none is terminating. Returns whether it did.
 fn end(state: &mut State) -> bool {
     let Some(finished) = state.finished.clone() else { return false };
     let is_uncounted = [SUCCEEDED, FAILED].iter().any(|path| !state.job.at(path).is_empty());

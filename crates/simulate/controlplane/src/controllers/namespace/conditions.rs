@@ -1,9 +1,10 @@
-//! What a namespace's status says about its deletion (`pkg/controller/namespace/deletion/status_condition_utils.go`).
+//! The deletion conditions in a namespace's status
+//! (`pkg/controller/namespace/deletion/status_condition_utils.go`).
 
 use object::{GroupVersionResource, ObjectExt, Time, Value, value};
 use std::collections::BTreeMap;
 
-/// The conditions in the order in which they are written, each with the reason and the message when all is well.
+/// The conditions in the order in which they are written, each with the reason and the message for success.
 const CONDITIONS: [(&str, &str, &str); 5] = [
     ("NamespaceDeletionDiscoveryFailure", "ResourcesDiscovered", "All resources successfully discovered"),
     (
@@ -37,7 +38,7 @@ pub(super) struct Findings {
 }
 
 impl Findings {
-    /// Gives reason and message of a condition that is not as it should be.
+    /// Returns the reason and message of a condition that reports a problem.
     fn fault(&self, condition: &str) -> Option<(&'static str, String)> {
         match condition {
             "NamespaceDeletionContentFailure" if !self.errors.is_empty() => {
@@ -70,7 +71,7 @@ impl Findings {
         }
     }
 
-    /// Brings the findings into a namespace's status; tells whether that changed it.
+    /// Writes the findings into a namespace's status. Returns whether that changed it.
     pub(super) fn show_in(&self, namespace: &mut Value, now: Time) -> bool {
         let mut changed = false;
         for (kind, good_reason, good_message) in CONDITIONS {
@@ -99,7 +100,7 @@ impl Findings {
     }
 }
 
-/// Joins the texts in order, none when there are none.
+/// Joins the texts in order, `None` when there are none.
 fn listed(texts: impl Iterator<Item = String>) -> Option<String> {
     let mut texts: Vec<String> = texts.collect();
     texts.sort();

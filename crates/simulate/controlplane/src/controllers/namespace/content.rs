@@ -1,4 +1,4 @@
-//! Deleting what a namespace holds (`pkg/controller/namespace/deletion/namespaced_resources_deleter.go`).
+//! Deletes the contents of a namespace (`pkg/controller/namespace/deletion/namespaced_resources_deleter.go`).
 
 use super::conditions::{Findings, Remaining};
 use super::{NamespaceController, NamespaceError};
@@ -12,10 +12,10 @@ use schema::{Resource, Verb};
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-/// What became of the objects of one resource.
+/// The result of deleting the objects of one resource.
 #[derive(Default)]
 struct Deletion {
-    /// Seconds until what is left is gone, as far as can be told.
+    /// Estimated seconds until the remaining objects are gone.
     estimate_s: u64,
     left: usize,
     by_finalizer: BTreeMap<String, usize>,
@@ -25,7 +25,7 @@ struct Deletion {
 #[derive(Default)]
 struct Round {
     estimate_s: u64,
-    /// What was done wrong, as the caller is told.
+    /// The error messages to return to the caller.
     errors: Vec<String>,
     findings: Findings,
     remaining: Remaining,
@@ -44,8 +44,8 @@ impl Round {
 }
 
 impl NamespaceController {
-    /// Deletes what a namespace holds, and gives how many seconds it will take until the rest is gone; zero when
-    /// nothing is left. The findings are shown in the namespace's status.
+    /// Deletes the contents of a namespace and updates its status. Returns the estimated seconds until the
+    /// rest is gone, or zero if it is empty.
     pub(super) async fn delete_content(&self, namespace: &mut Value) -> Result<u64, NamespaceError> {
         let mut round = Round::default();
         let pods_first = self.context.gates.enabled("OrderedNamespaceDeletion");
@@ -78,7 +78,7 @@ impl NamespaceController {
         self.end(namespace, round).await
     }
 
-    /// Gives the resources that can be deleted, in the order that chance gives them: upstream walks through a map.
+    /// Returns the deletable resources in random order, because upstream iterates over a map.
     fn resources(&self, namespace: &str) -> Vec<Cow<'static, Resource>> {
         let built_in =
             discovery::preferred(self.context.schema, &[Verb::Delete]).into_iter().map(Cow::Borrowed);
@@ -96,7 +96,7 @@ impl NamespaceController {
         if round.findings.show_in(namespace, self.context.now())
             && let Err(error) = self.client.update_status(&NAMESPACES, namespace).await
         {
-            // The next round shows it.
+            // The next round reports it.
             let name = namespace.name().to_owned();
             self.context.sim().trace("status-failed", "namespace", || format!("{name}: {error}"));
         }
@@ -107,7 +107,7 @@ impl NamespaceController {
         }
     }
 
-    /// Deletes the objects of one resource, and looks at what is left of them.
+    /// Deletes the objects of one resource and counts those that remain.
     async fn delete_all(
         &self,
         resource: &GroupVersionResource,
@@ -187,8 +187,8 @@ impl NamespaceController {
         }
     }
 
-    /// Gives how many seconds the objects of a resource may take to end: pods have a grace, which counts from the
-    /// namespace's deletion.
+    /// Estimates the seconds until the objects of a resource are gone. The grace period of pods counts from
+    /// the namespace's deletion.
     async fn estimate_s(&self, resource: &GroupVersionResource, namespace: &Value) -> Result<u64, ApiError> {
         if resource.group_resource() != PODS.group_resource() {
             return Ok(0);

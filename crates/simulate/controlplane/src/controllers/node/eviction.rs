@@ -1,4 +1,4 @@
-//! Taint eviction: pods leave nodes with NoExecute taints, at once or when their toleration runs out
+//! Taint eviction: deletes pods on nodes with NoExecute taints, immediately or when their toleration expires
 //! (`pkg/controller/tainteviction`).
 
 use super::disrupt;
@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
 
-/// How often a deletion that fails is tried again (`timed_workers`, `retries`).
+/// How often a deletion that fails is retried (`timed_workers`, `retries`).
 const TRIES_MAX: u32 = 5;
 const RETRY_PAUSE: Duration = Duration::from_millis(10);
 
@@ -106,7 +106,7 @@ impl Evictor {
         };
         let before = self.planned.borrow().get(&key).map(|p| (p.uid == pod.uid(), p.since, p.due));
         let since = match before {
-            // What was planned stays, unless the pod now has to go sooner.
+            // A scheduled eviction stays, unless the pod must now be evicted sooner.
             Some((true, _, planned)) if planned <= due => return,
             Some((true, since, _)) => since,
             _ => now,

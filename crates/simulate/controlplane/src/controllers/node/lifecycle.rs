@@ -1,7 +1,8 @@
-//! Node lifecycle: finds nodes that fell silent, marks them and their pods, and taints them
-//! (`pkg/controller/nodelifecycle/node_lifecycle_controller.go`).
+//! The node lifecycle controller: detects nodes that stopped sending heartbeats, marks them and their pods,
+//! and taints them (`pkg/controller/nodelifecycle/node_lifecycle_controller.go`).
 //!
-//! A node is judged by when this process last *saw* its lease or status change, on its own clock.
+//! A node's health depends on when this process last *observed* a change of its Lease or status, on its own
+//! clock.
 
 use super::zones::{Zone, rate, states, zone_of};
 use crate::constants::{
@@ -21,7 +22,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use std::time::Duration;
 
-/// The gate by which a lease that looks old is read from the API before its node is called silent (kubernetes#138698).
+/// The feature gate that confirms an expired Lease with a live read before the node is marked unreachable
+/// (kubernetes#138698).
 const BREAKER: &str = "NodeControllerLeaseCircuitBreaker";
 const UNREACHABLE: &str = "node.kubernetes.io/unreachable";
 const NOT_READY: &str = "node.kubernetes.io/not-ready";
@@ -39,27 +41,27 @@ const TAINTS: [(&str, &str, &str); 6] = [
     ("PIDPressure", "True", "node.kubernetes.io/pid-pressure"),
 ];
 const UNSCHEDULABLE: &str = "node.kubernetes.io/unschedulable";
-/// Labels that are kept equal: the one followed, and the one that follows.
+/// Pairs of primary and secondary labels that are kept equal.
 const LABELS: [(&str, &str); 2] =
     [("kubernetes.io/os", "beta.kubernetes.io/os"), ("kubernetes.io/arch", "beta.kubernetes.io/arch")];
 
 /// What this process has seen of one node.
 struct Health {
-    /// The Node at the last look, if nothing had to be done for it, and its zone.
+    /// The Node and its zone at the last check, if it needed no action.
     well: Option<(Value, Rc<str>)>,
     probed: Instant,
     heartbeat: Value,
     ready: String,
     renewed: Value,
-    /// The last renewal that the node, at rest, did not have to send.
+    /// The last Lease renewal that the idle node skipped.
     unsent: Option<Instant>,
     /// The revision of the lease that was seen when the node was last found alive; 0 for none.
     lease_revision: u64,
 }
 
 impl Health {
-    /// Takes note of the last renewal that the node did not have to send: it was seen at the first look after it, whether that
-    /// was taken or not.
+    /// Records the last renewal that an idle node skipped, as observed at the first monitor period after it,
+    /// even if that period was skipped too.
     fn hear(&mut self, unsent: Option<Instant>, now: Instant) {
         if let Some(renewed) = unsent.filter(|_| self.unsent < unsent) {
             let looks = whole(now.since(renewed), NODE_MONITOR_PERIOD);
@@ -69,7 +71,7 @@ impl Health {
     }
 }
 
-/// Why a node was not judged.
+/// Why a node's health could not be evaluated.
 #[derive(Debug, thiserror::Error)]
 enum JudgeError {
     #[error(transparent)]
@@ -78,14 +80,14 @@ enum JudgeError {
     Api(#[from] ApiError),
 }
 
-/// What waits to be tainted in one zone.
+/// The nodes of one zone that are waiting to be tainted.
 #[derive(Default)]
 struct ZoneQueue {
     nodes: Vec<String>,
-    /// When the next one may be.
+    /// When the next node may be tainted.
     next: Option<Instant>,
     rate: f64,
-    /// How often Nodes had changed, and how many waited, when all were last looked at.
+    /// The number of Node changes and the queue length at the last full pass.
     seen: (u64, usize),
 }
 
@@ -95,10 +97,10 @@ struct Lifecycle {
     nodes: Lister,
     pods: Lister,
     leases: Lister,
-    /// Whether our cache has seen the leases that we read past it; one record for all nodes.
+    /// Tracks whether the cache has caught up with live Lease reads; one record for all nodes.
     consistency: Rc<ConsistencyStore>,
     health: RefCell<BTreeMap<String, Health>>,
-    /// How often leases had changed at the last look.
+    /// The number of Lease changes at the last check.
     leases_seen: Cell<u64>,
     zones: RefCell<BTreeMap<String, ZoneQueue>>,
     queue: Rc<WorkQueue<String>>,
@@ -200,7 +202,7 @@ impl Lifecycle {
         self.client.merge_patch(&NODES, "", node.name(), "", patch).await.map(|_| ())
     }
 
-    // ----- which nodes have fallen silent -----
+    // ----- node health -----
 
     async fn monitor(&self) {
         let leases = self.leases.changes();
@@ -227,7 +229,7 @@ impl Lifecycle {
                     }
                     observed.push((zone, after == "True"));
                 }
-                // The next look is five seconds away.
+                // The next check is in five seconds.
                 Err(error) => {
                     self.context.sim().trace("node-judgement-failed", node.name(), || error.to_string());
                 }
@@ -242,7 +244,7 @@ impl Lifecycle {
         }
     }
 
-    /// Gives the zone of a node that is as it was at the last look, and well, and has been heard of lately.
+    /// Returns the zone of a node that is unchanged, healthy and has a recent heartbeat.
     fn still_well(&self, node: &Value) -> Option<Rc<str>> {
         self.consistency.ensure_ready(&ObjectKey::new("", "")).ok()?;
         let now = self.context.sim().now();
@@ -266,9 +268,9 @@ impl Lifecycle {
         }
     }
 
-    /// Looks at one node; gives its readiness as it was reported and as it is now judged.
+    /// Evaluates one node. Returns its reported and its current Ready status.
     async fn judge(&self, node: &Value) -> Result<(String, String), JudgeError> {
-        // While our cache is behind a lease that we read past it, no node's lease can be trusted.
+        // While the cache is behind a live Lease read, no cached Lease can be trusted.
         self.consistency.ensure_ready(&ObjectKey::new("", ""))?;
         let before = ready_status(node).to_owned();
         let is_known = !node.condition("Ready").is_null();
@@ -296,7 +298,7 @@ impl Lifecycle {
         Ok((before, after))
     }
 
-    /// Makes sure, if the gate is on, that a lease that looks old in our cache is old.
+    /// If the gate is on, confirms with a live read that a cached Lease has expired.
     async fn check_lease(&self, node: &str) -> Result<(), JudgeError> {
         if !self.context.gates.enabled(BREAKER) {
             return Ok(());
@@ -315,7 +317,7 @@ impl Lifecycle {
         Err(ConsistencyError { resource: leases, wrote: live, read: seen }.into())
     }
 
-    /// Takes note of what changed since the last look, and gives when something last did.
+    /// Records changes since the last check and returns the time of the latest one.
     fn probe(&self, node: &Value) -> Instant {
         let now = self.context.sim().now();
         let ready = node.condition("Ready");
@@ -368,7 +370,7 @@ impl Lifecycle {
 
     // ----- NoExecute taints, rate-limited by zone -----
 
-    /// Has a node's taints changed if its state asks for it; tells whether it does.
+    /// Queues a change of a node's taints if its state requires one. Returns whether it does.
     fn plan_taint(&self, node: &Value, ready: &str) -> bool {
         let mut zones = self.zones.borrow_mut();
         let zone = zones.entry(zone_of(node)).or_default();
@@ -401,7 +403,7 @@ impl Lifecycle {
         }
     }
 
-    /// Takes the nodes whose turn it is; a node that recovered does not wait for its zone's rate.
+    /// Dequeues the nodes that are due. A recovered node bypasses its zone's rate limit.
     fn due(&self) -> Vec<String> {
         let now = self.context.sim().now();
         let mut due = Vec::new();
@@ -457,7 +459,7 @@ impl Lifecycle {
     }
 }
 
-/// Gives conditions with one of a silent node set to Unknown.
+/// Returns the conditions of an unreachable node with one of them set to Unknown.
 fn silence(conditions: &Value, kind: &str, node: &Value, now: Time) -> Value {
     let present = node.condition(kind);
     let condition = if present.is_null() {

@@ -1,4 +1,4 @@
-//! The controllers that look after nodes and what is left on them.
+//! The controllers for nodes and the pods on them.
 
 mod eviction;
 mod lifecycle;
@@ -15,7 +15,7 @@ use crate::kinds::PODS;
 use crate::machinery::{ApiError, Client, DeleteOptions};
 use object::{ObjectExt, Time, Value, value};
 
-/// Gives a list of conditions with one replaced, or added at its end.
+/// Returns a list of conditions with one replaced, or added at its end.
 pub(super) fn with_condition(conditions: &Value, condition: &Value) -> Value {
     let present = conditions.items();
     let is_new = !present.iter().any(|c| c["type"] == condition["type"]);
@@ -24,7 +24,7 @@ pub(super) fn with_condition(conditions: &Value, condition: &Value) -> Value {
     replaced.chain(is_new.then(|| condition.clone())).collect()
 }
 
-/// Notes on a pod why it is about to be deleted, and deletes it.
+/// Adds a `DisruptionTarget` condition to a pod and deletes it.
 async fn disrupt(
     client: &Client,
     pod: &Value,

@@ -1,4 +1,5 @@
-//! The pod garbage collector: removes pods that nobody will ever end (`pkg/controller/podgc/gc_controller.go`).
+//! The pod garbage collector: deletes pods that no kubelet will clean up
+//! (`pkg/controller/podgc/gc_controller.go`).
 
 use super::with_condition;
 use crate::constants::{POD_GC_PERIOD, POD_GC_QUARANTINE, POD_GC_THRESHOLD};
@@ -17,7 +18,7 @@ struct Collector {
     nodes: Lister,
     /// Nodes that our cache does not have, and since when.
     missing: BTreeMap<String, Instant>,
-    /// How often pods and nodes had changed when there was last nothing to collect.
+    /// The numbers of pod and node changes when there was last nothing to collect.
     clean_at: Option<(u64, u64)>,
 }
 
@@ -56,7 +57,7 @@ impl Collector {
         }
     }
 
-    /// Removes the oldest of too many ended pods; gives whether there were no more than may stay.
+    /// Deletes the oldest terminated pods above the threshold. Returns whether the count was within it.
     async fn collect_terminated(&self, pods: &[Value]) -> bool {
         let mut ended: Vec<&Value> = pods.iter().filter(|pod| is_pod_terminal(pod)).collect();
         if ended.len() <= POD_GC_THRESHOLD {
@@ -69,8 +70,8 @@ impl Collector {
         false
     }
 
-    /// Removes pods of nodes that are gone: first our cache must have missed the node for a while, then the API must
-    /// say so too (kubernetes#82365).
+    /// Deletes the pods of deleted nodes. The node must be missing from the cache for a while, and a live
+    /// read must confirm it (kubernetes#82365).
     async fn collect_orphaned(&mut self, pods: &[Value]) {
         let now = self.context.sim().now();
         let used: BTreeSet<&str> = pods.iter().map(|pod| pod.node_name()).filter(|n| !n.is_empty()).collect();

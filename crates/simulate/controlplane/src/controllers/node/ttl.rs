@@ -1,4 +1,4 @@
-//! The node TTL controller: tells kubelets how long they may cache secrets, by the size of the cluster
+//! The node TTL controller: sets how long kubelets may cache Secrets, based on the cluster's size
 //! (`pkg/controller/ttl/ttl_controller.go`).
 
 use crate::controllers::ControllerContext;
@@ -8,7 +8,7 @@ use object::{ObjectExt, value};
 use std::rc::Rc;
 
 const ANNOTATION: &str = "node.alpha.kubernetes.io/ttl";
-/// From how many nodes on, down to how many, and the seconds that then hold.
+/// The node count bounds of each step, and its TTL in seconds.
 const STEPS: [(usize, usize, u32); 5] =
     [(0, 100, 0), (90, 500, 15), (450, 1000, 30), (900, 2000, 60), (1800, 10_000, 300)];
 
@@ -27,7 +27,7 @@ pub(in crate::controllers) async fn run(context: ControllerContext) {
     run_workers(context.sim(), &queue, 1, move |name: String| {
         let (client, nodes, step) = (client.clone(), nodes.clone(), step.clone());
         async move {
-            // The bounds overlap, so that a cluster at an edge does not go back and forth.
+            // The bounds overlap, so that a cluster at a boundary does not flap.
             let count = nodes.len();
             while count > STEPS[step.get()].1 && step.get() + 1 < STEPS.len() {
                 step.set(step.get() + 1);

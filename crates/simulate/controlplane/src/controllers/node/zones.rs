@@ -1,4 +1,4 @@
-//! How fast the nodes of a zone may be tainted, by how many of the zone's nodes are unready
+//! The rate at which a zone's nodes are tainted, based on how many of them are unready
 //! (`node_lifecycle_controller.go`, `handleDisruption`).
 
 use crate::constants::{
@@ -18,13 +18,13 @@ pub(super) enum Zone {
     Full,
 }
 
-/// Gives the name of a node's zone, with its region.
+/// Returns the name of a node's zone, with its region.
 pub(super) fn zone_of(node: &Value) -> String {
     let label = |key: &str| node.label(key).unwrap_or("").to_owned();
     format!("{}:{}", label("topology.kubernetes.io/region"), label("topology.kubernetes.io/zone"))
 }
 
-/// Gives the state and the size of each zone; of each node it is told the zone and whether it is ready.
+/// Returns the state and size of each zone, given each node's zone and readiness.
 pub(super) fn states<'a>(nodes: impl Iterator<Item = (&'a str, bool)>) -> BTreeMap<String, (Zone, usize)> {
     let mut counts: BTreeMap<String, (usize, usize)> = BTreeMap::new();
     for (zone, is_ready) in nodes {
@@ -49,10 +49,11 @@ pub(super) fn states<'a>(nodes: impl Iterator<Item = (&'a str, bool)>) -> BTreeM
     counts.into_iter().map(|(zone, count)| (zone, judge(count))).collect()
 }
 
-/// Gives how many nodes per second may be tainted in a zone; zero stops it.
+/// Returns how many nodes per second may be tainted in a zone; zero stops it.
 pub(super) fn rate(state: Zone, size: usize, all_full: bool) -> f64 {
     match state {
-        // Nobody is ready anywhere: more likely this controller is cut off than every node is gone.
+        // No node is ready: it is more likely that this controller is partitioned than that every node is
+        // down.
         _ if all_full => 0.0,
         Zone::Normal | Zone::Full => NODE_EVICTION_QPS,
         Zone::Partial if size > LARGE_CLUSTER_NODES => NODE_EVICTION_QPS_SECONDARY,

@@ -1,13 +1,13 @@
-//! How fast the number of pods may change (`normalizeDesiredReplicas`, with and without `spec.behavior`).
+//! Limits on how fast an HPA scales (`normalizeDesiredReplicas`, with and without `spec.behavior`).
 
 use crate::constants::{HPA_DOWNSCALE_STABILIZATION, HPA_SCALE_UP_FACTOR, HPA_SCALE_UP_MIN};
 use object::{Time, Value};
 use std::time::Duration;
 
-/// The most moments that are remembered of one autoscaler: one a period within the longest window, an hour.
+/// The maximum number of history entries per HPA: one per sync period within the longest window of an hour.
 const MOMENTS_MAX: usize = 1_000;
 
-/// What was recommended for one target lately, and what was done.
+/// The recent recommendations and scale events of one target.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Memory {
     recommendations: Vec<(Time, i64)>,
@@ -19,7 +19,7 @@ pub(super) struct Memory {
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Limited {
     pub replicas: i64,
-    /// The conditions that say why: type, whether it holds, reason and message.
+    /// The conditions that explain it: type, status, reason and message.
     pub conditions: [(&'static str, bool, &'static str, &'static str); 2],
 }
 
@@ -35,7 +35,7 @@ const TOO_FAST_DOWN: (&str, &str) =
     ("ScaleDownLimit", "the desired replica count is decreasing faster than the maximum scale rate");
 
 impl Memory {
-    /// Begins with what is there.
+    /// Starts the history with the current replica count.
     pub fn new(current: i64, now: Time) -> Self {
         Self { recommendations: vec![(now, current)], ..Self::default() }
     }
@@ -129,7 +129,7 @@ impl Memory {
         (wanted, WITHIN)
     }
 
-    /// Gives how many pods the policies allow at most, or at least when scaling down.
+    /// Returns the most replicas that the policies allow, or the fewest when scaling down.
     fn limit_of(&self, rules: &Value, now: Time, current: i64, up: bool) -> i64 {
         let select = rules["selectPolicy"].str();
         if select == "Disabled" {
@@ -166,7 +166,7 @@ impl Memory {
     }
 }
 
-/// Drops what no window covers any more: the longest that the API allows is an hour.
+/// Drops entries older than the longest window that the API allows, one hour.
 fn forget(moments: &mut Vec<(Time, i64)>, now: Time) {
     moments.retain(|(at, _)| now.since(*at) <= Duration::from_secs(3600));
     let surplus = moments.len().saturating_sub(MOMENTS_MAX);

@@ -1,4 +1,4 @@
-//! From metrics to a proposal, metric by metric (`computeReplicasForMetric` and what it calls).
+//! Computes a replica proposal for each metric (`computeReplicasForMetric` and what it calls).
 
 use super::replicas::{Measured, group, with_missing};
 use object::{Format, ObjectExt, Quantity, Text, Time, Value, value};
@@ -15,39 +15,39 @@ pub(super) struct Tolerance {
 }
 
 impl Tolerance {
-    /// Reads what an autoscaler says of it.
+    /// Reads the tolerances from `spec.behavior`.
     pub fn of(behavior: &Value) -> Self {
         let read = |rules: &Value| Quantity::of(&rules["tolerance"]).map_or(TOLERANCE, Quantity::approximate);
         Self { down: read(&behavior["scaleDown"]), up: read(&behavior["scaleUp"]) }
     }
 
-    /// Tells whether usage is near enough to its target.
+    /// Returns whether usage is near enough to its target.
     pub fn covers(self, ratio: f64) -> bool {
         1.0 - self.down <= ratio && ratio <= 1.0 + self.up
     }
 }
 
-/// What all metrics of one autoscaler are computed from.
+/// The inputs for all metrics of one HPA.
 pub(super) struct Source<'a> {
     pub pods: &'a [Value],
-    /// Gives how much of something each pod uses, in thousandths; none if nothing is known of it.
+    /// Returns each pod's value of a metric in milli-units; `None` if the metric is unknown.
     pub uses: &'a dyn Fn(&str) -> Option<BTreeMap<Text, i64>>,
     pub now: Time,
     pub replicas: i64,
     pub tolerance: Tolerance,
 }
 
-/// What one metric asks for.
+/// The replica count that one metric proposes.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Proposal {
     pub replicas: i64,
     /// The metric, as conditions name it.
     pub metric: String,
-    /// How the status shows it.
+    /// The entry for `status.currentMetrics`.
     pub status: Value,
 }
 
-/// Why a metric says nothing.
+/// Why a metric yields no proposal.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Failure {
     pub reason: &'static str,
@@ -60,7 +60,7 @@ const NO_CUSTOM_METRICS: &str =
     "unable to fetch metrics from custom metrics API: no known available metric versions found";
 
 impl Source<'_> {
-    /// Computes how many pods a metric asks for.
+    /// Computes the replica count that a metric proposes.
     pub fn propose(&self, metric: &Value) -> Result<Proposal, Failure> {
         let fail = |reason, prefix: String| move |why| Failure { reason, why: format!("{prefix}{why}") };
         match metric["type"].str() {
@@ -121,7 +121,7 @@ impl Source<'_> {
         }
     }
 
-    /// Computes replicas from the use of a resource, and what the status shows of it.
+    /// Computes the replica count and the current value for a resource metric.
     fn resource(&self, name: &str, container: &str, target: &Value) -> Result<(i64, Value), String> {
         let uses = (self.uses)(name);
         let uses =
@@ -138,7 +138,7 @@ impl Source<'_> {
         Ok((replicas, value!({"averageUtilization": percent, "averageValue": quantity(name, average)})))
     }
 
-    /// Compares use with requests (`GetResourceReplicas`).
+    /// Compares usage with requests (`GetResourceReplicas`).
     fn utilization(
         &self,
         uses: BTreeMap<Text, i64>,
@@ -164,7 +164,7 @@ impl Source<'_> {
         Ok((replicas, percent, average))
     }
 
-    /// Compares use with an amount (`calcPlainMetricReplicas`).
+    /// Compares usage with an absolute target (`calcPlainMetricReplicas`).
     fn plain(&self, uses: BTreeMap<Text, i64>, target: i64, name: &str) -> Result<(i64, i64), String> {
         let grouped = group(self.pods, uses, name, self.now)?;
         let average = |uses: &BTreeMap<Text, i64>| uses.values().sum::<i64>() / uses.len().max(1) as i64;
@@ -173,7 +173,7 @@ impl Source<'_> {
         Ok((replicas, average(&grouped.uses)))
     }
 
-    /// Turns a ratio into replicas, careful where pods are not ready or not measured.
+    /// Converts a usage ratio into replicas, conservatively if pods are unready or lack metrics.
     fn settle(
         &self,
         grouped: &Measured,
@@ -208,7 +208,7 @@ fn resource_words(name: &str, container: &str, current: &Value) -> String {
     }
 }
 
-/// Gives what a pod asks for of a resource, or one of its containers (`calculateRequests`).
+/// Returns the resource request of a pod, or of one of its containers (`calculateRequests`).
 fn request(pod: &Value, container: &str, name: &str) -> Result<i64, String> {
     let whole = &pod["spec"]["resources"]["requests"][name];
     if container.is_empty() && !whole.is_null() {
@@ -236,7 +236,7 @@ fn milli(value: &Value) -> i64 {
     Quantity::of(value).map_or(0, Quantity::milli_value)
 }
 
-/// Writes an amount of thousandths as upstream does: memory in binary units.
+/// Formats milli-units as upstream does, with binary suffixes for memory.
 fn quantity(name: &str, milli: i64) -> String {
     let format = if name == "memory" { Format::BinarySi } else { Format::DecimalSi };
     Quantity::from_milli(milli, format).to_string()

@@ -1,4 +1,4 @@
-//! Which pods count, and what is assumed of those that cannot be measured
+//! Decides which pods count, and what to assume for those without metrics
 //! (`pkg/controller/podautoscaler/replica_calculator.go`).
 
 use super::Names;
@@ -6,16 +6,16 @@ use crate::constants::{HPA_CPU_INITIALIZATION, HPA_INITIAL_READINESS_DELAY, HPA_
 use object::{ObjectExt, Text, Time, Value};
 use std::collections::BTreeMap;
 
-/// The pods of a target, grouped by what is known of them.
+/// The pods of a target, grouped by readiness and available metrics.
 #[derive(Debug)]
 pub(super) struct Measured {
-    /// What those use that count, in thousandths.
+    /// The usage of the pods that count, in milli-units.
     pub uses: BTreeMap<Text, i64>,
     /// How many of them are ready.
     pub ready: usize,
     /// Those that are not ready yet.
     pub unready: Names,
-    /// Those that run and are not measured.
+    /// Those that run but have no metrics.
     pub missing: Names,
 }
 
@@ -51,7 +51,7 @@ pub(super) fn group(
     Ok(Measured { uses, ready, unready, missing })
 }
 
-/// Tells whether what a pod uses of the processor is still that of its start.
+/// Returns whether a pod's CPU usage still reflects its startup.
 fn is_starting(pod: &Value, now: Time) -> bool {
     let condition = pod.condition("Ready");
     let (Some(started), Some(changed)) =
@@ -61,14 +61,14 @@ fn is_starting(pod: &Value, now: Time) -> bool {
     };
     let is_unready = condition["status"] == "False";
     if started + HPA_CPU_INITIALIZATION > now {
-        // A measurement of the present covers the last window.
+        // A current sample covers the last metric window.
         is_unready || now < changed + HPA_METRIC_WINDOW
     } else {
         is_unready && started + HPA_INITIAL_READINESS_DELAY > changed
     }
 }
 
-/// Assumes of pods that are not measured what keeps the number of pods where it is.
+/// Fills in conservative values for pods without metrics, which dampen any scaling.
 pub(super) fn with_missing(
     measured: &Measured,
     ratio: f64,

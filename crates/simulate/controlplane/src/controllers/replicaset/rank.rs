@@ -1,4 +1,5 @@
-//! Which pods go first when there are too many (`ActivePodsWithRanks` in `pkg/controller/controller_utils.go`).
+//! The order in which surplus pods are deleted (`ActivePodsWithRanks` in
+//! `pkg/controller/controller_utils.go`).
 
 use crate::machinery::{is_pod_active, is_pod_ready, pod_ready_since};
 use object::{ObjectExt, Time, Value};
@@ -40,11 +41,11 @@ fn compare((a, rank_a): (&Value, usize), (b, rank_b): (&Value, usize), now: Time
         .then_with(|| a.uid().cmp(b.uid()))
 }
 
-/// Puts the younger first, as far as their ages differ by a power of two, so that the choice is not always the
-/// youngest (KEP-2185); an unknown time goes first.
+/// Orders younger pods first, comparing ages on a log2 scale so that the youngest is not always chosen
+/// (KEP-2185). An unknown time comes first.
 ///
-/// Upstream breaks a tie of powers by uid at once, but only where the times differ, which is no total order; here
-/// the uid decides last.
+/// Upstream breaks a tie by UID immediately, but only if the times differ, which is not a total order. Here
+/// the UID is the last criterion.
 fn by_age(a: Option<Time>, b: Option<Time>, now: Time) -> Ordering {
     let power = |time: Time| (now - time).as_nanos().max(1).ilog2();
     a.map(power).cmp(&b.map(power))

@@ -3,16 +3,15 @@
 use crate::machinery::{ApiError, is_pod_available, is_pod_ready, is_pod_terminal};
 use object::{ObjectExt, Selector, Time, Value, value};
 
-/// What went wrong while pods were created or deleted.
+/// A failure to create or delete pods.
 #[derive(Debug)]
 pub(super) struct Failure {
     /// Whether pods were being created, not deleted.
     pub(super) creating: bool,
-    /// What the API answered.
     pub(super) error: ApiError,
 }
 
-/// Tells whether a pod is on its way out (`IsPodTerminating`).
+/// Returns whether a pod is terminating (`IsPodTerminating`).
 pub(super) fn is_terminating(pod: &Value) -> bool {
     pod.is_deleting() && !is_pod_terminal(pod)
 }

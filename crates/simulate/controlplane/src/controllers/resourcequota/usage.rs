@@ -6,7 +6,8 @@ use apiserver::quota::{Usage, counts, in_scope, is_alive, is_terminating, usage_
 use object::{GroupResource, ObjectExt, Quantity, Time, Value};
 use std::collections::BTreeMap;
 
-/// Adds up what the objects of a quota's namespace use, under those of its names that objects can use.
+/// Sums the usage of the objects in a quota's namespace, for each resource name of the quota that is
+/// countable.
 pub(super) fn compute(quota: &Value, monitors: &BTreeMap<GroupResource, Lister>, now: Time) -> Usage {
     let limited: Vec<&str> = quota["spec"]["hard"].entries().map(|(name, _)| name.as_str()).collect();
     let mut used = Usage::new();
@@ -32,7 +33,7 @@ pub(super) fn compute(quota: &Value, monitors: &BTreeMap<GroupResource, Lister>,
     used
 }
 
-/// Tells whether a change of an object may let it use less.
+/// Returns whether an update may reduce an object's usage.
 pub(super) fn may_fall(resource: &GroupResource, old: &Value, new: &Value, now: Time) -> bool {
     if !resource.group.is_empty() {
         return false;
@@ -50,7 +51,7 @@ pub(super) fn may_fall(resource: &GroupResource, old: &Value, new: &Value, now: 
     }
 }
 
-/// Tells whether the resources that a kubelet reports for a container changed.
+/// Returns whether the resources that a kubelet reports for a container changed.
 fn resources_changed(old: &Value, new: &Value) -> bool {
     ["containerStatuses", "initContainerStatuses"].iter().any(|list| {
         let now = new["status"][*list].items();

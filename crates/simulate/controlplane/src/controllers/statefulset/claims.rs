@@ -1,21 +1,21 @@
-//! The claims of a StatefulSet's pods, and who owns them under `persistentVolumeClaimRetentionPolicy`
+//! The PVCs of a StatefulSet's pods, and their owners under `persistentVolumeClaimRetentionPolicy`
 //! (`pkg/controller/statefulset/stateful_set_utils.go`).
 
 use super::identity::{is_wanted, ordinal};
 use crate::controllers::controller_reference;
 use object::{ObjectExt, Value};
 
-/// Gives the templates of the claims that each pod gets.
+/// Returns the templates of the PVCs that each pod gets.
 pub(super) fn templates(set: &Value) -> &[Value] {
     set["spec"]["volumeClaimTemplates"].items()
 }
 
-/// Gives the name of the claim that a template makes for an ordinal.
+/// Returns the name of the PVC that a template makes for an ordinal.
 pub(super) fn name(set: &Value, template: &Value, ordinal: i64) -> String {
     format!("{}-{}-{ordinal}", template.name(), set.name())
 }
 
-/// Gives the claims that a pod needs.
+/// Returns the PVCs that a pod needs.
 pub(super) fn of_pod(set: &Value, pod: &Value) -> Vec<Value> {
     let claim = |template: &Value| {
         let mut claim = template.clone();
@@ -29,7 +29,7 @@ pub(super) fn of_pod(set: &Value, pod: &Value) -> Vec<Value> {
     templates(set).iter().map(claim).collect()
 }
 
-/// What a set does with claims; anything unknown retains them.
+/// A set's PVC retention policy. Unknown values mean Retain.
 struct Policy {
     deletes_when_scaled: bool,
     deletes_when_deleted: bool,
@@ -49,7 +49,7 @@ impl Policy {
     }
 }
 
-/// Who is to own a claim, so that the garbage collector deletes it when it should.
+/// The owner that a PVC needs, so that the garbage collector deletes it at the right time.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum WantedOwner {
     Nobody,
@@ -79,7 +79,7 @@ fn references(claim: &Value) -> &[Value] {
     claim["metadata"]["ownerReferences"].items()
 }
 
-/// Tells whether a claim is owned by an object of this name that is gone.
+/// Returns whether a PVC is owned by an object of this name that is gone.
 fn has_stale_owner(claim: &Value, owner: &Value, kind: (&str, &str)) -> bool {
     references(claim)
         .iter()
@@ -87,13 +87,13 @@ fn has_stale_owner(claim: &Value, owner: &Value, kind: (&str, &str)) -> bool {
         .is_some_and(|reference| reference["uid"] != owner.uid())
 }
 
-/// Tells whether a pod is not to be made yet, since a claim of its name still belongs to its predecessor and will be
+/// Returns whether creating a pod must wait, because a PVC still belongs to its predecessor and will be
 /// deleted with it.
 pub(super) fn is_stale(set: &Value, pod: &Value, claim: &Value) -> bool {
     Policy::of(set).deletes_when_scaled && has_stale_owner(claim, pod, POD)
 }
 
-/// Tells whether somebody else manages a claim that the set's policy would have it manage.
+/// Returns whether a PVC has a controller other than the set or the pod.
 fn has_other_controller(claim: &Value, set: &Value, pod: &Value) -> bool {
     if Policy::of(set).retains_always() {
         return false;
@@ -113,7 +113,7 @@ fn is_owned_by(claim: &Value, owner: &Value) -> bool {
     references(claim).iter().any(|reference| reference["uid"] == owner.uid())
 }
 
-/// Tells whether a claim's owners are those that the set's policy wants; claims in an unknown state are left alone.
+/// Returns whether a PVC's owners match the retention policy. PVCs in an unknown state are left alone.
 pub(super) fn matches_policy(claim: &Value, set: &Value, pod: &Value) -> bool {
     if has_stale_owner(claim, set, SET) || has_stale_owner(claim, pod, POD) {
         return true;
@@ -130,7 +130,7 @@ pub(super) fn matches_policy(claim: &Value, set: &Value, pod: &Value) -> bool {
     by_set == (wanted == WantedOwner::Set) && by_pod == (wanted == WantedOwner::Pod)
 }
 
-/// Gives a claim with the owners that the set's policy wants.
+/// Returns a PVC with the owners that the retention policy requires.
 pub(super) fn with_policy(claim: &Value, set: &Value, pod: &Value) -> Value {
     let has_other = has_other_controller(claim, set, pod);
     let is_other = |reference: &&Value| !names(reference, set, SET) && !names(reference, pod, POD);

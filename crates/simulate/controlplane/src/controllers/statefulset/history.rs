@@ -8,16 +8,16 @@ use crate::machinery::ApiError;
 use object::{ObjectExt, Selector, Value, value};
 
 const HASH: &str = "controller.kubernetes.io/hash";
-/// The longest part of a set's name that stands in the names of its revisions.
+/// The longest prefix of a set's name in the names of its revisions.
 const NAME_MAX: usize = 223;
 
 /// The revisions that matter to one sync.
 pub(super) struct Revisions {
-    /// The one that the pods had before the update that is under way.
+    /// The revision from before the ongoing update.
     pub(super) current: Value,
-    /// The one that the template asks for now.
+    /// The revision of the current template.
     pub(super) update: Value,
-    /// How often the name of a revision was taken.
+    /// The collision count.
     pub(super) collisions: i64,
 }
 
@@ -26,7 +26,7 @@ fn name(set: &Value, hash: &str) -> String {
     format!("{}-{hash}", &set.name()[..end])
 }
 
-/// Makes the revision of the present template.
+/// Creates the revision of the current template.
 fn new_revision(set: &Value, number: i64, collisions: i64) -> Value {
     let data = revisions::data_of(set);
     let hash = hash::of_revision(&data, collisions);
@@ -46,7 +46,7 @@ fn new_revision(set: &Value, number: i64, collisions: i64) -> Value {
 }
 
 impl StatefulSetController {
-    /// Gives the revisions that are the set's own or nobody's, by number.
+    /// Returns the set's own and the orphaned revisions, sorted by number.
     pub(super) fn revisions_of(&self, set: &Value, selector: &Selector) -> Vec<Value> {
         let mut found = self.revisions.owned_or_orphaned(set);
         found.retain(|revision| selector.matches(revision.labels()));
@@ -54,7 +54,7 @@ impl StatefulSetController {
         found
     }
 
-    /// Takes over revisions that nobody owns.
+    /// Adopts orphaned revisions.
     pub(super) async fn adopt_revisions(&self, set: &Value, selector: &Selector) -> Result<(), ApiError> {
         let mut orphans = self.revisions_of(set, selector);
         orphans.retain(|revision| revision.controller_of().is_none());
@@ -65,7 +65,7 @@ impl StatefulSetController {
         refs.claim(orphans, set, selector).await.map(|_| ())
     }
 
-    /// Finds the current and the new revision among those there are, making or renumbering the new one if it must be.
+    /// Finds the current and the update revision, creating or renumbering the latter if necessary.
     pub(super) async fn find_revisions(&self, set: &Value, known: &[Value]) -> Result<Revisions, ApiError> {
         let mut collisions = set["status"]["collisionCount"].int();
         let next = known.last().map_or(0, revisions::number_of) + 1;
@@ -77,7 +77,7 @@ impl StatefulSetController {
         let equal = known.iter().rfind(|revision| is_same(revision, &wanted));
         let update = match (equal, known.last()) {
             (Some(equal), Some(last)) if is_same(equal, last) => last.clone(),
-            // The template went back to what it was: that revision becomes the newest.
+            // The template was rolled back: that revision becomes the newest.
             (Some(equal), _) => revisions::renumber(&self.client, equal, next).await?,
             (None, _) => {
                 let (created, count) = self.create_revision(set, wanted, collisions).await?;

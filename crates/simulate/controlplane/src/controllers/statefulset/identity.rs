@@ -1,4 +1,4 @@
-//! What makes a pod one of a StatefulSet's: its ordinal, its name, its labels, its claims
+//! The identity of a StatefulSet's pod: ordinal, name, labels and PVCs
 //! (`pkg/controller/statefulset/stateful_set_utils.go`).
 
 use super::claims;
@@ -19,48 +19,48 @@ fn parent_and_ordinal(pod: &Value) -> (&str, i64) {
     }
 }
 
-/// Gives a pod's ordinal, -1 when it has none.
+/// Returns a pod's ordinal, -1 when it has none.
 pub(super) fn ordinal(pod: &Value) -> i64 {
     parent_and_ordinal(pod).1
 }
 
-/// Tells whether a pod's name is one that this set gives.
+/// Returns whether a pod's name belongs to this set.
 pub(super) fn is_member(set: &Value, pod: &Value) -> bool {
     parent_and_ordinal(pod).0 == set.name()
 }
 
-/// Gives how many replicas a set wants.
+/// Returns the desired replicas of a set.
 pub(super) fn replicas(set: &Value) -> i64 {
     set["spec"]["replicas"].as_i64().unwrap_or(1)
 }
 
-/// Gives the first ordinal of a set.
+/// Returns the first ordinal of a set.
 pub(super) fn first_ordinal(set: &Value) -> i64 {
     set["spec"]["ordinals"]["start"].int()
 }
 
-/// Tells whether the set, as it is sized now, wants this pod.
+/// Returns whether a pod's ordinal is within the set's current range.
 pub(super) fn is_wanted(set: &Value, pod: &Value) -> bool {
     let first = first_ordinal(set);
     (first..first + replicas(set)).contains(&ordinal(pod))
 }
 
-/// Gives the name of the revision that a pod was made of.
+/// Returns the name of the revision that a pod was created from.
 pub(super) fn revision_of(pod: &Value) -> &str {
     pod.label(REVISION).unwrap_or("")
 }
 
-/// Tells whether the API server knows the pod.
+/// Returns whether the API server knows the pod.
 pub(super) fn is_created(pod: &Value) -> bool {
     !pod.phase().is_empty()
 }
 
-/// Tells whether a pod has the name and the label of a member.
+/// Returns whether a pod has the name and the label of a member.
 pub(super) fn identity_matches(set: &Value, pod: &Value) -> bool {
     ordinal(pod) >= 0 && is_member(set, pod) && pod.label(POD_NAME) == Some(pod.name())
 }
 
-/// Tells whether a pod's volumes are the claims of its ordinal.
+/// Returns whether a pod's volumes are the PVCs of its ordinal.
 pub(super) fn storage_matches(set: &Value, pod: &Value) -> bool {
     let volumes = pod["spec"]["volumes"].items();
     claims::templates(set).iter().all(|template| {
@@ -71,7 +71,7 @@ pub(super) fn storage_matches(set: &Value, pod: &Value) -> bool {
     })
 }
 
-/// Gives a pod the labels of its ordinal.
+/// Sets the labels of a pod's ordinal.
 pub(super) fn set_identity(set: &Value, pod: &mut Value) {
     let ordinal = ordinal(pod);
     let name = format!("{}-{ordinal}", set.name());
@@ -81,7 +81,7 @@ pub(super) fn set_identity(set: &Value, pod: &mut Value) {
     pod.set(&["metadata", "labels", POD_INDEX], ordinal.to_string());
 }
 
-/// Gives a pod the claims of its ordinal as volumes; they replace volumes of the same names.
+/// Adds the PVCs of a pod's ordinal as volumes, replacing volumes with the same names.
 pub(super) fn set_storage(set: &Value, pod: &mut Value) {
     let templates = claims::templates(set);
     let mut volumes: Vec<Value> = templates
@@ -96,7 +96,7 @@ pub(super) fn set_storage(set: &Value, pod: &mut Value) {
     pod.set_or_omit(&["spec", "volumes"], volumes);
 }
 
-/// Makes the pod of an ordinal.
+/// Creates the pod of an ordinal.
 fn new_pod(set: &Value, ordinal: i64, revision: &str) -> Value {
     let name = format!("{}-{ordinal}", set.name());
     let mut pod = pod_from_template(&set["spec"]["template"], set);
@@ -115,7 +115,8 @@ pub(super) struct SetAt {
     pub(super) revision: String,
 }
 
-/// Makes the pod of an ordinal, at the current revision where the update does not reach it, else at the new one.
+/// Creates the pod of an ordinal, at the current revision where the update does not reach it, else at the new
+/// one.
 pub(super) fn new_versioned_pod(current: &SetAt, update: &SetAt, ordinal: i64) -> Value {
     let strategy = &current.set["spec"]["updateStrategy"];
     let kept = match &strategy["rollingUpdate"] {

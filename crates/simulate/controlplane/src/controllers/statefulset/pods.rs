@@ -1,4 +1,4 @@
-//! Making, mending and deleting the pods of a StatefulSet and their claims
+//! Creates, updates and deletes the pods and PVCs of a StatefulSet
 //! (`pkg/controller/statefulset/stateful_pod_control.go`).
 
 use super::identity::{identity_matches, ordinal, set_identity, set_storage, storage_matches};
@@ -7,13 +7,13 @@ use crate::kinds::CLAIMS;
 use object::{ObjectExt, Value};
 use std::time::Duration;
 
-/// How often a pod's update is tried while it changes under our hands, and the first pause, which grows fivefold
-/// (client-go `util/retry`, `DefaultBackoff`).
+/// The attempts for a pod update on conflicts, and the first delay, which grows fivefold (client-go
+/// `util/retry`, `DefaultBackoff`).
 const UPDATE_TRIES: u32 = 4;
 const UPDATE_PAUSE: Duration = Duration::from_millis(10);
 
 impl StatefulSetController {
-    /// Makes a pod, its claims first.
+    /// Creates a pod's PVCs and then the pod.
     pub(super) async fn create_pod(&self, set: &Value, pod: &Value) -> Result<(), SyncError> {
         self.create_claims(set, pod).await?;
         let created = self.control.create(pod, set).await;
@@ -27,7 +27,7 @@ impl StatefulSetController {
         Ok(())
     }
 
-    /// Makes the claims that a pod lacks, and gives all of them their owners.
+    /// Creates a pod's missing PVCs and sets the owners of all.
     pub(super) async fn create_missing_claims(&self, set: &Value, pod: &Value) -> Result<(), SyncError> {
         self.create_claims(set, pod).await?;
         self.update_claim_owners(set, pod).await
@@ -61,17 +61,18 @@ impl StatefulSetController {
         templates.filter_map(|template| self.claims.get(set.namespace(), &name(template))).collect()
     }
 
-    /// Tells whether the pod's claims still belong to its predecessor.
+    /// Returns whether the pod's PVCs still belong to its predecessor.
     pub(super) fn has_stale_claim(&self, set: &Value, pod: &Value) -> bool {
         self.known_claims(set, pod).iter().any(|claim| claims::is_stale(set, pod, claim))
     }
 
-    /// Tells whether the pod's claims have the owners that the set's policy wants; claims not seen yet come later.
+    /// Returns whether the owners of the pod's PVCs match the retention policy. PVCs that are not cached yet
+    /// are handled later.
     pub(super) fn claims_match_policy(&self, set: &Value, pod: &Value) -> bool {
         self.known_claims(set, pod).iter().all(|claim| claims::matches_policy(claim, set, pod))
     }
 
-    /// Gives the pod's claims the owners that the set's policy wants.
+    /// Updates the owners of the pod's PVCs to match the retention policy.
     pub(super) async fn update_claim_owners(&self, set: &Value, pod: &Value) -> Result<(), SyncError> {
         for claim in self.known_claims(set, pod) {
             if !claims::matches_policy(&claim, set, pod) {
@@ -83,7 +84,7 @@ impl StatefulSetController {
         Ok(())
     }
 
-    /// Mends a pod's labels and volumes, and its claims.
+    /// Repairs a pod's labels, volumes and PVCs.
     pub(super) async fn update_pod(&self, set: &Value, pod: &Value) -> Result<(), SyncError> {
         let mut pod = pod.clone();
         let mut pause = UPDATE_PAUSE;
@@ -117,7 +118,7 @@ impl StatefulSetController {
         }
     }
 
-    /// Deletes a pod; one that is gone already is as good.
+    /// Deletes a pod, ignoring NotFound.
     pub(super) async fn delete_pod(&self, pod: &Value) -> Result<(), SyncError> {
         match self.control.delete(pod).await {
             Err(error) if !error.is_not_found() => Err(error.into()),

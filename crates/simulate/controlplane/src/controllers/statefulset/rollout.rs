@@ -1,4 +1,4 @@
-//! One step of a StatefulSet towards what it wants: making, replacing and removing its pods in order
+//! One step of a StatefulSet towards its desired state: creates, replaces and deletes pods in order
 //! (`pkg/controller/statefulset/stateful_set_control.go`).
 
 use super::history::Revisions;
@@ -24,11 +24,11 @@ enum Next {
 struct Step<'a> {
     set: &'a Value,
     update: &'a SetAt,
-    /// Whether one pod must be well before the next is touched.
+    /// Whether each pod must be healthy before the next is touched.
     in_order: bool,
-    /// The pods that are wanted, by ordinal; those that do not exist yet are as they are to be made.
+    /// The desired pods by ordinal, including those not yet created.
     replicas: Vec<Value>,
-    /// The pods beyond the wanted ordinals, the highest first.
+    /// The pods outside the desired ordinals, highest first.
     condemned: Vec<Value>,
     /// The first pod, by ordinal, that is not available.
     first_unavailable: Option<Value>,
@@ -41,7 +41,7 @@ impl Step<'_> {
     }
 }
 
-/// Splits the pods into those wanted, filled up with those to be made, and those beyond, the highest first.
+/// Splits the pods into the desired ones, including those to create, and the condemned ones, highest first.
 fn partition(set: &Value, pods: &[Value], current: &SetAt, update: &SetAt) -> (Vec<Value>, Vec<Value>) {
     let first = first_ordinal(set);
     let wanted = (first..first + replicas(set)).map(|n| {
@@ -55,7 +55,7 @@ fn partition(set: &Value, pods: &[Value], current: &SetAt, update: &SetAt) -> (V
 }
 
 impl StatefulSetController {
-    /// Does one step, and gives the status after it, with what went wrong.
+    /// Performs one step. Returns the resulting status and any error.
     pub(super) async fn step(
         &self,
         set: &Value,
@@ -95,7 +95,7 @@ impl StatefulSetController {
         (status, result)
     }
 
-    /// Brings every wanted pod about and removes the others; updates wait until that is done.
+    /// Creates the desired pods and deletes the condemned ones. Updates wait until that is done.
     async fn settle(&self, step: &Step<'_>) -> Result<Next, SyncError> {
         let made = self.for_each(step, &step.replicas, |pod| self.process_replica(step, pod));
         if made.await? == Next::Stop {
@@ -108,7 +108,7 @@ impl StatefulSetController {
         self.for_each(step, &step.condemned, |pod| self.process_condemned(step, pod)).await
     }
 
-    /// Treats pods one after the other until one says stop, or, when order does not matter, all in growing batches.
+    /// Processes pods sequentially until one stops the sync or, in parallel mode, in growing batches.
     async fn for_each<'p, F, Fut>(
         &self,
         step: &Step<'_>,
@@ -133,7 +133,7 @@ impl StatefulSetController {
 
     async fn process_replica(&self, step: &Step<'_>, pod: &Value) -> Result<Next, SyncError> {
         if is_pod_terminal(pod) {
-            // However a pod ended, another takes its place, once it is gone.
+            // A terminal pod is deleted and then recreated, whatever its outcome.
             if !pod.is_deleting() {
                 self.delete_pod(pod).await?;
             }
@@ -178,7 +178,7 @@ impl StatefulSetController {
         if pod.is_deleting() {
             return Ok(if step.in_order { Next::Stop } else { Next::GoOn });
         }
-        // A pod that is not well may go only if it is the first of them: the others are waited for.
+        // An unhealthy pod is deleted only if it is the first unhealthy one; the others are waited for.
         let is_first = step.first_unavailable.as_ref().is_some_and(|first| first.uid() == pod.uid());
         let is_well = is_running_and_ready(pod) && step.is_available(pod);
         if step.in_order && !is_well && !is_first {
@@ -188,7 +188,7 @@ impl StatefulSetController {
         Ok(Next::Stop)
     }
 
-    /// Deletes the pod of the highest ordinal that is not of the new revision, if all above it are well.
+    /// Deletes the outdated pod with the highest ordinal, if all pods above it are healthy.
     async fn replace_outdated(&self, step: &Step<'_>, status: &mut Status) -> Result<(), SyncError> {
         let strategy = &step.set["spec"]["updateStrategy"];
         if strategy["type"] == "OnDelete" {
@@ -211,7 +211,7 @@ impl StatefulSetController {
         Ok(())
     }
 
-    /// Deletes as many pods that are not of the new revision, from the highest ordinal down, as may be missing.
+    /// Deletes outdated pods from the highest ordinal down, up to `maxUnavailable`.
     async fn replace_several(&self, step: &Step<'_>, status: &mut Status) -> Result<(), SyncError> {
         let rolling = &step.set["spec"]["updateStrategy"]["rollingUpdate"];
         let most = match &rolling["maxUnavailable"] {

@@ -4,17 +4,17 @@ use super::identity::{SetAt, is_created, replicas, revision_of};
 use crate::machinery::{is_pod_available, is_pod_ready};
 use object::{ObjectExt, Time, Value, value};
 
-/// Tells whether a pod runs and is ready.
+/// Returns whether a pod runs and is ready.
 pub(super) fn is_running_and_ready(pod: &Value) -> bool {
     pod.phase() == "Running" && is_pod_ready(pod)
 }
 
-/// Tells whether a pod cannot be counted on: it is not available, or is going.
+/// Returns whether a pod is unavailable or terminating.
 pub(super) fn is_unavailable(set: &Value, pod: &Value, now: Time) -> bool {
     pod.is_deleting() || !is_pod_available(pod, set["spec"]["minReadySeconds"].int(), now)
 }
 
-/// The numbers of a status, and the revisions they speak of.
+/// The replica counts and revisions of a status.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Status {
     observed_generation: i64,
@@ -29,7 +29,7 @@ pub(super) struct Status {
 }
 
 impl Status {
-    /// Makes a status without numbers.
+    /// Creates a status without numbers.
     pub(super) fn new(set: &Value, current: &SetAt, update: &SetAt, collisions: i64) -> Self {
         Self {
             observed_generation: set.generation(),
@@ -44,7 +44,7 @@ impl Status {
         }
     }
 
-    /// Counts the pods anew.
+    /// Counts the pods again.
     pub(super) fn count<'a>(&mut self, set: &Value, pods: impl Iterator<Item = &'a Value>, now: Time) {
         (self.replicas, self.ready, self.available, self.current, self.updated) = (0, 0, 0, 0, 0);
         let min_ready_s = set["spec"]["minReadySeconds"].int();
@@ -69,7 +69,7 @@ impl Status {
         }
     }
 
-    /// Tells whether the set shows this status already.
+    /// Returns whether the set already has this status.
     pub(super) fn is_shown_by(&self, set: &Value) -> bool {
         let shown = &set["status"];
         self.observed_generation <= shown["observedGeneration"].int()
@@ -82,7 +82,7 @@ impl Status {
             && shown["updateRevision"] == *self.update_revision
     }
 
-    /// Gives the status as it is written.
+    /// Returns the status as it is written.
     pub(super) fn to_value(&self) -> Value {
         let mut status = value!({
             "replicas": self.replicas, "availableReplicas": self.available, "collisionCount": self.collisions,

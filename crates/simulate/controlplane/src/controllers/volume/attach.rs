@@ -1,8 +1,9 @@
-//! Attach/detach: has volumes attached to the nodes whose pods use them, and detached from the others
-//! (`pkg/controller/volume/attachdetach`).
+//! The attach/detach controller: attaches volumes to the nodes whose pods use them, and detaches them from
+//! others (`pkg/controller/volume/attachdetach`).
 //!
-//! Handlers keep what is wanted, operations keep what is; a loop compares the two. What a CSI driver attaches is asked
-//! for by a VolumeAttachment, which the driver's attacher carries out. Of nodes it knows what their statuses say.
+//! Event handlers maintain the desired state, operations maintain the actual state, and a reconciler compares
+//! the two. CSI volumes are attached through VolumeAttachments, which the driver's attacher processes. All it
+//! knows about nodes comes from their status.
 
 mod actual;
 mod csi;
@@ -24,7 +25,8 @@ use sim::sync::Notify;
 use std::cell::RefCell;
 use std::rc::Rc;
 
-/// On a node: its volumes are attached by this controller (`volumeutil.ControllerManagedAttachAnnotation`).
+/// The Node annotation that puts its volumes under this controller
+/// (`volumeutil.ControllerManagedAttachAnnotation`).
 pub(crate) const MANAGED: &str = "volumes.kubernetes.io/controller-managed-attach-detach";
 
 struct Controller {
@@ -43,7 +45,6 @@ struct Controller {
     changed: Notify,
 }
 
-/// Runs the controller.
 pub(in crate::controllers) async fn run(context: ControllerContext) {
     let ctx = context.sim().clone();
     let controller = Rc::new(Controller {
@@ -100,7 +101,7 @@ fn names(list: &Value) -> impl Iterator<Item = Text> {
 }
 
 impl Controller {
-    // ----- what is wanted -----
+    // ----- desired state -----
 
     fn pod_changed(&self, notification: &Notification) {
         let pod = notification.object();
@@ -109,7 +110,7 @@ impl Controller {
         self.changed.notify_one();
     }
 
-    /// Wants the volumes of a pod that has a node, or no longer wants them (`ProcessPodVolumes`).
+    /// Adds the volumes of a scheduled pod to the desired state, or removes them (`ProcessPodVolumes`).
     fn process_pod(&self, pod: &Value, is_wanted: bool) {
         let node: Text = pod.node_name().into();
         if node.is_empty() || !self.desired.borrow().has_node(&node) {
@@ -126,7 +127,7 @@ impl Controller {
         }
     }
 
-    /// Gives the volumes of a pod's bound claims, as far as the caches show them.
+    /// Returns the volumes of a pod's bound PVCs, as far as the caches show them.
     fn volumes_of(&self, pod: &Value) -> Vec<Value> {
         let find = |name: String| {
             let claim = self.claims.get(pod.namespace(), &name)?;
@@ -139,13 +140,13 @@ impl Controller {
         claim_names(pod).into_iter().filter_map(find).collect()
     }
 
-    /// Gives the name of a volume that has to be attached before it is used.
+    /// Returns the name of a volume that has to be attached before it is used.
     fn attachable_name(&self, volume: &Value) -> Option<Text> {
         let driver = self.drivers.get("", volume["spec"]["csi"]["driver"].str());
         unique_name(volume).filter(|_| needs_attach(driver.as_ref()))
     }
 
-    /// Looks again at the pods of a claim that may have been bound meanwhile.
+    /// Reprocesses the pods of a PVC that may have been bound.
     fn claim_changed(&self, key: &ObjectKey) {
         let Some(claim) = self.claims.get_key(key) else { return };
         if claim.phase() != "Bound" || claim["spec"]["volumeName"].str().is_empty() {
@@ -171,7 +172,7 @@ impl Controller {
         let mut actual = self.actual.borrow_mut();
         actual.set_in_use(&name, names(&node["status"]["volumesInUse"]));
         if matches!(notification, Notification::Add(_)) {
-            // Whoever made the node anew may have lost what its status said.
+            // A recreated node may have lost its status.
             actual.report_again(&name);
         }
         self.changed.notify_one();
@@ -185,12 +186,12 @@ impl Controller {
 
     // ----- at the start -----
 
-    /// Takes over what nodes' statuses and attachments say is attached.
+    /// Initializes the actual state from node statuses and VolumeAttachments.
     fn populate_actual(&self) {
         for node in self.nodes.list() {
             let name: Text = node.name().into();
             for attached in node["status"]["volumesAttached"].items() {
-                // Which volume it is becomes known with the pod that uses it; without one it is only detached.
+                // The PV becomes known with a pod that uses it; without one the volume is only detached.
                 let volume: Text = attached["name"].str().into();
                 self.actual.borrow_mut().mark(&volume, &Value::Null, &name, true);
             }
@@ -202,7 +203,7 @@ impl Controller {
             let volume = attachment["spec"]["source"]["persistentVolumeName"].str();
             let Some(volume) = self.volumes.get("", volume) else { continue };
             let Some(name) = self.attachable_name(&volume) else { continue };
-            // One that no status shows is left from before: it is attached once more, or detached.
+            // A VolumeAttachment that no node status shows is left over: it is attached again, or detached.
             if self.actual.borrow().state(&name, &node) == State::Detached {
                 self.actual.borrow_mut().mark(&name, &volume, &node, false);
             }
@@ -224,7 +225,7 @@ impl Controller {
 
     // ----- what handlers may have missed -----
 
-    /// Drops pods that are gone every minute, and looks at all pods every three
+    /// Removes deleted pods every minute, and rescans all pods every three
     /// (`populator/desired_state_of_world_populator.go`).
     async fn populate_for_ever(self: Rc<Self>) {
         let ctx = self.context.sim().clone();

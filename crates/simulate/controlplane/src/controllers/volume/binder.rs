@@ -1,8 +1,8 @@
-//! The persistent volume binder (`pkg/controller/volume/persistentvolume`).
+//! The PersistentVolume binder (`pkg/controller/volume/persistentvolume`).
 //!
-//! One worker for claims and one for volumes. Beside the informers' stores it keeps the newest version of each object
-//! that it saw or wrote, so that it never acts on an older one. What fails is tried again at the next change, or at the
-//! latest when everything is looked at anew.
+//! It has one worker for PVCs and one for PVs. Besides the informer caches it keeps the newest version of
+//! each object that it observed or wrote, so that it never acts on an older one. Failures are retried on the
+//! next change or resync.
 
 mod claims;
 mod matching;
@@ -24,7 +24,7 @@ use std::rc::Rc;
 enum SyncError {
     #[error(transparent)]
     Api(#[from] ApiError),
-    /// Somebody took the mark of a finished binding away.
+    /// The bind-completed annotation was removed.
     #[error("claim {claim} is bound to volume {volume}, which is claimed by {holder}")]
     Misbound { claim: String, volume: String, holder: String },
 }
@@ -42,7 +42,6 @@ struct Binder {
     operations: Rc<Operations>,
 }
 
-/// Runs the controller.
 pub(in crate::controllers) async fn run(context: ControllerContext) {
     let ctx = context.sim().clone();
     let binder = Rc::new(Binder {

@@ -1,4 +1,4 @@
-//! The controllers of claims and volumes: attaching, binding and protection.
+//! The controllers of PVCs and volumes: attaching, binding and protection.
 
 mod attach;
 mod binder;

@@ -1,4 +1,4 @@
-//! Protection of claims and volumes that are in use: a finalizer that goes when nothing uses them any more
+//! PVC and PV protection: a finalizer that is removed once nothing uses the object
 //! (`pkg/controller/volume/pvcprotection`, `pvprotection`).
 
 mod claims;

@@ -1,4 +1,4 @@
-//! kubernetes#134937: a DaemonSet whose controller does not see its pods makes them again.
+//! kubernetes#134937: a DaemonSet controller that does not observe its pods creates them again.
 
 use super::*;
 use controlplane::{Fault, Mutants, Relist, Target};
@@ -17,7 +17,7 @@ fn daemon() -> Value {
     })
 }
 
-/// The most pods that one node is to have, by the affinity that the controller gives each.
+/// The maximum number of pods that one node is to have, by the affinity that the controller gives each.
 fn on_one_node(commit: &Commit) -> usize {
     let mut counts: BTreeMap<String, usize> = BTreeMap::new();
     let path = ["spec", "affinity", "nodeAffinity", "requiredDuringSchedulingIgnoredDuringExecution"];
@@ -28,8 +28,8 @@ fn on_one_node(commit: &Commit) -> usize {
     counts.into_values().max().unwrap_or(0)
 }
 
-/// Makes a DaemonSet while the manager's watch of pods stands still for `minutes`; gives the most pods for one node, and
-/// the pods in the end.
+/// Creates a DaemonSet while the manager's watch of pods is stalled for `minutes`; returns the most pods for
+/// one node, and the pods in the end.
 fn stale(gate: bool, minutes: u64, mutants: Mutants) -> (usize, usize) {
     let mut config = config(1, 3);
     config.gates.insert("StaleControllerConsistencyDaemonSet".to_owned(), gate);

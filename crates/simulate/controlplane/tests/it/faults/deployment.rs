@@ -20,7 +20,7 @@ fn web(image: &str) -> Value {
     })
 }
 
-/// Makes the Deployment, and updates it at 40 s.
+/// Creates the Deployment, and updates it at 40 s.
 fn roll(cluster: &mut Cluster) {
     cluster.user("kubectl", |ctx, client| async move {
         client.create(&kinds::DEPLOYMENTS, &web("web:1")).await.expect("created");
@@ -70,7 +70,8 @@ fn a_crash_after_any_write_keeps_the_bounds_of_a_rollout() {
     assert!(writes >= 8, "two ReplicaSets, scaling and statuses, not {writes} writes");
 }
 
-/// Makes the Deployment while the manager's watch of ReplicaSets stands still; gives the ReplicaSets in the end.
+/// Creates the Deployment while the manager's watch of ReplicaSets is stalled; returns the ReplicaSets in the
+/// end.
 fn stale_sets(random_names: bool) -> usize {
     let mut config = config(6, 2);
     config.mutants.deployments_name_at_random = random_names;

@@ -17,8 +17,8 @@ fn job() -> Value {
     })
 }
 
-/// Runs the Job with a crash after the controller's `nth` write, and whatever else `change` does; gives the cluster,
-/// whether the crash happened, and the uids of the pods that succeeded and failed.
+/// Runs the Job with a crash after the controller's `nth` write, and whatever else `change` does; returns the
+/// cluster, whether the crash happened, and the UIDs of the pods that succeeded and failed.
 fn run(nth: u32, change: impl Fn(&mut ClusterConfig)) -> (Cluster, bool, [usize; 2]) {
     let mut config = config(3, 2);
     change(&mut config);
@@ -48,7 +48,7 @@ fn run(nth: u32, change: impl Fn(&mut ClusterConfig)) -> (Cluster, bool, [usize;
     (cluster, crashed.get(), ended)
 }
 
-/// Gives how many successes and failures the status counts.
+/// Returns how many successes and failures the status counts.
 fn counted(cluster: &Cluster) -> [usize; 2] {
     let job = get(cluster, &kinds::JOBS, "sums");
     ["succeeded", "failed"].map(|field| usize::try_from(job["status"][field].int()).expect("a count"))
@@ -88,7 +88,7 @@ fn without_the_list_of_uncounted_pods_a_crash_counts_some_twice() {
     assert!(wrong > 0);
 }
 
-/// What a pod's finalizer is there for: without it a pod that somebody deletes is lost to the count.
+/// Without the finalizer, a pod that is deleted as it finishes would not be counted.
 #[test]
 fn a_pod_that_is_deleted_as_it_ends_is_counted() {
     let mut config = config(4, 2);

@@ -1,5 +1,5 @@
-//! What faults do to each controller: crashes between any two of its writes, caches that stand still, and servers that
-//! tell of the past. Each guard is shown to be what holds, by a run in which it is broken on purpose.
+//! How each controller handles faults: crashes between any two writes, stalled caches, and stale API servers.
+//! Each safeguard is verified by a run in which it is deliberately broken.
 
 mod daemonset;
 mod deployment;
@@ -29,7 +29,7 @@ fn seconds(at: u64) -> Instant {
     Instant::from_secs(at)
 }
 
-/// Has a user create an object once the cluster is up.
+/// Lets a simulated user create an object once the cluster is up.
 fn create(cluster: &mut Cluster, resource: &GroupVersionResource, object: Value) {
     let resource = resource.clone();
     user(cluster, "kubectl", move |client| {
@@ -40,7 +40,7 @@ fn create(cluster: &mut Cluster, resource: &GroupVersionResource, object: Value)
     });
 }
 
-/// Has a user do something at once.
+/// Lets a simulated user do something at once.
 fn user<F, Fut>(cluster: &mut Cluster, name: &str, script: F)
 where
     F: Fn(Rc<Client>) -> Fut + Clone + 'static,
@@ -57,8 +57,8 @@ fn get(cluster: &Cluster, resource: &GroupVersionResource, name: &str) -> Value 
     list(cluster, resource).into_iter().find(|object| object.name() == name).unwrap_or(Value::Null)
 }
 
-/// Crashes the manager as soon as a controller's `nth` write is on the disk, before any answer, and starts it again a
-/// second later. Gives whether that happened.
+/// Crashes the manager as soon as a controller's `nth` write is on the disk, before any answer, and starts it
+/// again a second later. Returns whether that happened.
 fn crash_after_write(cluster: &Cluster, controller: &str, nth: u32) -> Rc<Cell<bool>> {
     let control = cluster.sim.control().clone();
     let agent = format!("{MANAGER}/{controller}");
@@ -85,7 +85,7 @@ fn at_every_write(mut check: impl FnMut(u32) -> bool) -> u32 {
     (1..200).take_while(|nth| check(*nth)).last().expect("the controller writes")
 }
 
-/// The uids that each name of a resource has had.
+/// The UIDs that each name of a resource has had.
 type Uids = Rc<RefCell<BTreeMap<String, BTreeSet<String>>>>;
 
 fn watch_uids(cluster: &Cluster, resource: &GroupVersionResource) -> Uids {
@@ -100,7 +100,7 @@ fn watch_uids(cluster: &Cluster, resource: &GroupVersionResource) -> Uids {
     uids
 }
 
-/// Gives the greatest number that a function of a commit ever gave.
+/// Returns the greatest number that a function of a commit ever gave.
 fn watch_most(cluster: &Cluster, measure: impl Fn(&Commit) -> usize + 'static) -> Rc<Cell<usize>> {
     let most = Rc::new(Cell::new(0));
     let seen = most.clone();

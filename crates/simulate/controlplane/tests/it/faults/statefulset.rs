@@ -1,5 +1,5 @@
-//! A StatefulSet's pods are who they are: whatever crashes, each ordinal is made once, with one claim, in order. Only a
-//! manager that is told of the past deletes what it has just made.
+//! Despite crashes, a StatefulSet creates each ordinal once, with one PVC, in order. Only a manager that
+//! reads from a stale API server deletes pods that it has just created.
 
 use super::*;
 use controlplane::{Fault, Target};
@@ -27,7 +27,7 @@ fn with_claims(set: Value) -> Value {
     set.with(&["spec", "volumeClaimTemplates"], value!([claim]))
 }
 
-/// Tells whether a pod is there although one before it is not ready.
+/// Returns whether a pod is there although one before it is not ready.
 fn is_out_of_order(commit: &Commit) -> bool {
     let pods = pods_after(commit);
     let is_ready = |n: u32| {
@@ -67,8 +67,8 @@ fn a_crash_after_any_write_makes_each_ordinal_once_and_in_order() {
     assert!(writes >= 7, "a revision, three claims and three pods at least, not {writes} writes");
 }
 
-/// A manager that restarts after an update, and whose first lists come from an API server whose cache of pods is an hour
-/// behind. Gives how many pods of the new template were deleted.
+/// A manager that restarts after an update, and whose first lists come from an API server whose cache of pods
+/// is an hour behind. Returns how many pods of the new template were deleted.
 fn restart_into_the_past(consistent_list: bool) -> usize {
     let mut config = config(2, 3);
     config.apiservers = 2;
@@ -92,7 +92,7 @@ fn restart_into_the_past(consistent_list: bool) -> usize {
         let patch = value!({"spec": {"template": template}});
         client.merge_patch(&kinds::STATEFULSETS, "default", "db", "", patch).await.expect("patched");
     });
-    // Nobody talks to the server that will lag, but for etcd.
+    // Only etcd talks to the server that will lag.
     let control = cluster.sim.control().clone();
     let find = |name: &str| control.find(name).expect("it runs");
     let (manager, fresh, past) = (find(MANAGER), find("kube-apiserver-0"), find("kube-apiserver-1"));
@@ -120,8 +120,8 @@ fn restart_into_the_past(consistent_list: bool) -> usize {
     lost.get()
 }
 
-/// kubernetes#59848: what is deleted is named, not identified, so that a cache from before the update takes the new pod
-/// for the old one. A list that is consistent is what keeps a manager from the past.
+/// kubernetes#59848: pods are deleted by name and not by UID, so a cache from before the update mistakes the
+/// new pod for the old one. A consistent list prevents that.
 #[test]
 fn k8s_59848_a_manager_that_is_told_of_the_past_deletes_new_pods_unless_its_lists_are_consistent() {
     assert!(restart_into_the_past(false) > 0);

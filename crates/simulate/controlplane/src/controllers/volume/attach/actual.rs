@@ -1,4 +1,4 @@
-//! What attach/detach believes to be attached where, and what nodes' statuses are to say of it
+//! The actual state of attachments, and what to report in each node's status
 //! (`pkg/controller/volume/attachdetach/cache/actual_state_of_world.go`).
 
 use object::{Text, Value};
@@ -9,11 +9,9 @@ use std::time::Duration;
 /// What is known of a volume on a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum State {
-    /// It is attached.
     Attached,
     /// It may be attached: an operation failed, or an attachment was found that the node's status does not show.
     Uncertain,
-    /// It is not attached.
     Detached,
 }
 
@@ -29,7 +27,7 @@ struct Volume {
     nodes: BTreeMap<Text, OnNode>,
 }
 
-/// What one node's `status.volumesAttached` is to say.
+/// The pending value of one node's `status.volumesAttached`.
 #[derive(Default)]
 struct Report {
     is_due: bool,
@@ -42,7 +40,7 @@ pub(super) struct Attached {
     pub(super) volume: Text,
     pub(super) spec: Value,
     pub(super) node: Text,
-    /// Whether the node says that it uses the volume, or has not yet said that it does not.
+    /// Whether the node reports the volume in use, or has not yet reported otherwise.
     pub(super) is_in_use: bool,
     pub(super) is_confirmed: bool,
     pub(super) detach_requested: Option<Instant>,
@@ -56,7 +54,7 @@ pub(super) struct ActualState {
 }
 
 impl ActualState {
-    /// Notes that a volume is attached to a node, or that this is uncertain.
+    /// Records that a volume is attached to a node, or that this is uncertain.
     pub(super) fn mark(&mut self, volume: &Text, spec: &Value, node: &Text, is_attached: bool) {
         let entry = self.volumes.entry(volume.clone()).or_default();
         entry.spec = spec.clone();
@@ -93,13 +91,13 @@ impl ActualState {
         }
     }
 
-    /// Gives the nodes that a volume is attached to for sure.
+    /// Returns the nodes that a volume is attached to for sure.
     pub(super) fn nodes_of(&self, volume: &Text) -> Vec<Text> {
         let nodes = self.volumes.get(volume).map(|entry| &entry.nodes).into_iter().flatten();
         nodes.filter(|(_, on_node)| on_node.is_confirmed).map(|(node, _)| node.clone()).collect()
     }
 
-    /// Gives every volume on every node.
+    /// Returns every volume on every node.
     pub(super) fn all(&self) -> Vec<Attached> {
         let of = |(volume, entry): (&Text, &Volume)| -> Vec<Attached> {
             let on = |(node, on_node): (&Text, &OnNode)| Attached {
@@ -121,14 +119,15 @@ impl ActualState {
 
     // ----- what nodes use -----
 
-    /// Takes over what a node's status says it uses.
+    /// Updates the volumes in use from a node's status.
     pub(super) fn set_in_use(&mut self, node: &Text, volumes: impl Iterator<Item = Text>) {
         self.in_use.insert(node.clone(), volumes.collect());
     }
 
     // ----- detaching -----
 
-    /// Gives for how long a detach has been wanted, which begins with the first call; none when nothing is attached.
+    /// Returns how long a detach has been pending, counted from the first call; `None` if the volume is not
+    /// attached.
     pub(super) fn request_detach(&mut self, volume: &Text, node: &Text, now: Instant) -> Option<Duration> {
         let on_node = self.volumes.get_mut(volume)?.nodes.get_mut(node)?;
         Some(now.since(*on_node.detach_requested.get_or_insert(now)))
@@ -141,7 +140,7 @@ impl ActualState {
         }
     }
 
-    // ----- what nodes' statuses are to say -----
+    // ----- node status -----
 
     pub(super) fn add_to_report(&mut self, volume: &Text, node: &Text) {
         if self.state(volume, node) == State::Detached {
@@ -158,7 +157,7 @@ impl ActualState {
         }
     }
 
-    /// Has a node's status written again; a node that nothing was attached to is passed over.
+    /// Marks a node's status for rewriting, unless nothing was ever attached to it.
     pub(super) fn report_again(&mut self, node: &Text) {
         if let Some(report) = self.reports.get_mut(node) {
             report.is_due = true;
@@ -173,7 +172,7 @@ impl ActualState {
         self.reports.iter().filter(|(_, report)| report.is_due).map(|(node, _)| node.clone()).collect()
     }
 
-    /// Gives what a node's status is to say if it has to be written, and counts it as written.
+    /// Returns the volumes to report for a node if its status needs an update, and clears that flag.
     pub(super) fn take_report(&mut self, node: &Text) -> Option<Vec<Text>> {
         let report = self.reports.get_mut(node).filter(|report| report.is_due)?;
         report.is_due = false;

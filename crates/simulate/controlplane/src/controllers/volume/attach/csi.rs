@@ -9,9 +9,9 @@ use crate::volumes::{attachment_name, needs_attach, split_unique_name};
 use object::{ObjectExt, Text, Value, value};
 use std::rc::Rc;
 
-/// Tells whether a volume is attached; an error ends the wait (`verifyAttachmentStatus`).
+/// Returns whether a volume is attached; an error ends the wait (`verifyAttachmentStatus`).
 fn is_attached(attachment: Option<&Value>) -> Result<bool, String> {
-    // One that was just made may not be in the cache yet.
+    // A newly created one may not be in the cache yet.
     let Some(attachment) = attachment else { return Ok(false) };
     if attachment.is_deleting() {
         return Err("volume attachment is being deleted".to_owned());
@@ -24,7 +24,7 @@ fn is_attached(attachment: Option<&Value>) -> Result<bool, String> {
     }
 }
 
-/// Tells whether a volume is detached, which it is once its attachment is gone (`verifyDetachmentStatus`).
+/// Returns whether a volume is detached, which it is once its attachment is gone (`verifyDetachmentStatus`).
 fn is_detached(attachment: Option<&Value>) -> Result<bool, String> {
     let Some(attachment) = attachment else { return Ok(true) };
     attachment["status"]["detachError"]["message"]
@@ -33,7 +33,7 @@ fn is_detached(attachment: Option<&Value>) -> Result<bool, String> {
 }
 
 impl Controller {
-    /// Gives the CSIDriver of a volume by the volume's unique name.
+    /// Returns the CSIDriver of a volume by the volume's unique name.
     pub(super) fn driver_of(&self, volume: &str) -> Option<Value> {
         self.drivers.get("", split_unique_name(volume)?.0)
     }
@@ -41,7 +41,7 @@ impl Controller {
     /// Attaches a volume to a node.
     pub(super) async fn attach(self: Rc<Self>, volume: Text, spec: Value, node: Text) -> Result<(), String> {
         let outcome = self.try_attach(&spec, &node).await;
-        // After an error nobody knows whether it is attached.
+        // After an error it is uncertain whether the volume is attached.
         self.actual.borrow_mut().mark(&volume, &spec, &node, outcome.is_ok());
         self.changed.notify_one();
         outcome
@@ -64,7 +64,8 @@ impl Controller {
         self.wait_for(&name, is_attached, "attach").await
     }
 
-    /// Detaches a volume from a node, unless the node's newest status says that it uses it and that is to be verified.
+    /// Detaches a volume from a node. With `is_to_be_verified`, fails if the node's live status shows it in
+    /// use.
     pub(super) async fn detach(
         self: Rc<Self>,
         volume: Text,

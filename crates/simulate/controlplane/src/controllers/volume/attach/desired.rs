@@ -1,4 +1,4 @@
-//! What attach/detach wants to be attached where, because pods with nodes use it
+//! The desired state of attachments: the volumes that scheduled pods use
 //! (`pkg/controller/volume/attachdetach/cache/desired_state_of_world.go`).
 
 use object::{ObjectExt, Text, Value};
@@ -7,18 +7,18 @@ use std::collections::BTreeMap;
 #[derive(Default)]
 struct Wanted {
     spec: Value,
-    /// The pods that use the volume on this node, by uid.
+    /// The pods that use the volume on this node, by UID.
     pods: BTreeMap<Text, Value>,
     is_refusal_told: bool,
 }
 
-/// One volume that is wanted on one node.
+/// A volume that should be attached to a node.
 #[derive(Clone, Debug)]
 pub(super) struct ToAttach {
     pub(super) volume: Text,
     pub(super) spec: Value,
     pub(super) node: Text,
-    /// Whether it was told already that the volume is attached elsewhere.
+    /// Whether the Multi-Attach error has been reported.
     pub(super) is_refusal_told: bool,
 }
 
@@ -32,7 +32,7 @@ pub(super) struct Use {
 
 #[derive(Default)]
 pub(super) struct DesiredState {
-    /// The nodes that are looked after, with what is wanted on each.
+    /// The managed nodes, with the desired volumes of each.
     nodes: BTreeMap<Text, BTreeMap<Text, Wanted>>,
 }
 
@@ -41,7 +41,7 @@ impl DesiredState {
         self.nodes.entry(node.clone()).or_default();
     }
 
-    /// Forgets a node, unless something is still wanted on it.
+    /// Removes a node, unless it still has desired volumes.
     pub(super) fn remove_node(&mut self, node: &Text) {
         if self.nodes.get(node).is_some_and(BTreeMap::is_empty) {
             self.nodes.remove(node);
@@ -73,7 +73,7 @@ impl DesiredState {
         self.nodes.get(node).is_some_and(|volumes| volumes.contains_key(volume))
     }
 
-    /// Gives every volume that is wanted, with its node.
+    /// Returns every desired volume with its node.
     pub(super) fn to_attach(&self) -> Vec<ToAttach> {
         let of = |(node, volumes): (&Text, &BTreeMap<Text, Wanted>)| -> Vec<ToAttach> {
             let wanted = |(volume, wanted): (&Text, &Wanted)| ToAttach {
@@ -87,7 +87,7 @@ impl DesiredState {
         self.nodes.iter().flat_map(of).collect()
     }
 
-    /// Gives every pod's use of every volume.
+    /// Returns every pod's use of every volume.
     pub(super) fn uses(&self) -> Vec<Use> {
         let mut uses = Vec::new();
         for (node, volumes) in &self.nodes {
@@ -103,7 +103,7 @@ impl DesiredState {
         uses
     }
 
-    /// Notes that it was told that a volume cannot be attached because it is attached elsewhere.
+    /// Records that the Multi-Attach error has been reported.
     pub(super) fn refusal_told(&mut self, volume: &Text, node: &Text) {
         let wanted = self.nodes.get_mut(node).and_then(|volumes| volumes.get_mut(volume));
         if let Some(wanted) = wanted {

@@ -1,6 +1,5 @@
-//! Operations on volumes that run beside the reconciler: one at a time of a volume that may be attached to one node
-//! only, else one of a volume and a node, with a back-off after an error
-//! (`pkg/volume/util/nestedpendingoperations`).
+//! Runs volume operations in the background, with backoff after errors: one at a time per volume if it is
+//! single-attach, or else per volume and node (`pkg/volume/util/nestedpendingoperations`).
 
 use crate::constants::{VOLUME_OPERATION_BACKOFF_MAX, VOLUME_OPERATION_BACKOFF_MIN};
 use object::Text;
@@ -10,14 +9,13 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
 
-/// What an operation does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kind {
     Attach,
     Detach,
 }
 
-/// What an operation is about; no node means whichever.
+/// The subject of an operation. No node means any node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Key {
     pub(super) volume: Text,
@@ -43,7 +41,7 @@ impl Operations {
         Rc::new(Self { ctx: ctx.clone(), by_volume: RefCell::default() })
     }
 
-    /// Finds the operation that stands in the way of another: a pending one first, then the one of exactly this key.
+    /// Finds a conflicting operation: a pending one first, then the one with exactly this key.
     fn find(operations: &[Operation], node: Option<&Text>) -> Option<usize> {
         let overlaps = |o: &&Operation| match (o.node.as_ref(), node) {
             (Some(theirs), Some(ours)) => theirs == ours,
@@ -63,7 +61,7 @@ impl Operations {
         self.with(key, |operation| operation.is_pending).unwrap_or(false)
     }
 
-    /// Gives until when an operation of this kind is refused after an error; nothing when it is not.
+    /// Returns when the backoff of this kind of operation ends; `None` if there is none.
     pub(super) fn refused_until(&self, key: &Key, kind: Kind) -> Option<Instant> {
         let now = self.ctx.now();
         let until = self.with(key, |o| o.refused_until.filter(|_| o.kind == kind)).flatten();
@@ -91,7 +89,7 @@ impl Operations {
             match Self::find(operations, key.node.as_ref()) {
                 Some(at) => {
                     let before = &mut operations[at];
-                    // Another kind of operation that is still backing off begins anew.
+                    // A different kind of operation resets the backoff.
                     let is_backing_off = before.refused_until.is_some_and(|until| self.ctx.now() <= until);
                     if is_backing_off {
                         *before = fresh;

@@ -1,6 +1,8 @@
-//! The loop that makes what is like what is wanted (`pkg/controller/volume/attachdetach/reconciler/reconciler.go`).
+//! The reconciler of desired and actual attachments
+//! (`pkg/controller/volume/attachdetach/reconciler/reconciler.go`).
 //!
-//! Upstream's loop turns every 100 ms. Here it does so only while a turn could do something, and at the same moments.
+//! Upstream's loop runs every 100 ms. Here it keeps the same tick times but skips ticks that cannot do
+//! anything.
 
 use super::Controller;
 use super::actual::{Attached, State};
@@ -32,14 +34,14 @@ impl Controller {
                 ctx.spawn("verify-attachments", self.clone().verify_attachments());
             }
             self.wait_for_work(verified + ATTACH_VERIFY_PERIOD).await;
-            // The turns of a loop that has nothing to do take no time.
+            // Idle ticks take no time.
             let periods = ctx.now().since(ended).as_nanos() / ATTACH_RECONCILE_PERIOD.as_nanos() + 1;
             let periods = u32::try_from(periods).expect("a run is shorter than years");
             ctx.sleep_until(ended + ATTACH_RECONCILE_PERIOD * periods).await;
         }
     }
 
-    /// Waits until a turn of the loop could do something.
+    /// Waits until a tick could do something.
     async fn wait_for_work(&self, verify_at: Instant) {
         let ctx = self.context.sim();
         loop {
@@ -48,7 +50,7 @@ impl Controller {
             let due = self.next_due(now).into_iter().chain(verify).min();
             match due {
                 Some(due) if due <= now => return,
-                // What woke us is looked at in the next round.
+                // The next round handles whatever caused the wakeup.
                 Some(due) => {
                     let _ = ctx.timeout(due.since(now), self.changed.notified()).await;
                 }
@@ -57,7 +59,7 @@ impl Controller {
         }
     }
 
-    /// Gives when a turn of the loop may do something although nobody tells of a change.
+    /// Returns when a tick may have work to do without any notification.
     fn next_due(&self, now: Instant) -> Option<Instant> {
         if self.actual.borrow().has_due_reports() {
             return Some(now);
@@ -67,11 +69,11 @@ impl Controller {
         let detaches = unwanted.filter_map(|attached| {
             let key = key_of(&attached.volume, &attached.spec, &attached.node);
             match (self.operations.refused_until(&key, Kind::Detach), attached.detach_requested) {
-                // The end of an operation is told.
+                // A finished operation notifies the reconciler.
                 _ if self.operations.is_pending(&key) => None,
                 (Some(until), _) => Some(until),
                 (None, Some(since)) if self.is_held_back(attached) => {
-                    // Once the time is over only a change of the node, which is told, brings the detach on.
+                    // After the deadline only a node change, which notifies, can trigger the detach.
                     let end = since + FORCE_DETACH;
                     (now <= end).then_some(end)
                 }
@@ -90,7 +92,7 @@ impl Controller {
         detaches.chain(attaches).min()
     }
 
-    /// Tells whether a node still uses a volume and nothing excuses taking it away.
+    /// Returns whether a node still uses a volume and no rule allows a force detach.
     fn is_held_back(&self, attached: &Attached) -> bool {
         let now = self.context.sim().now();
         let node = self.nodes.get("", &attached.node);
@@ -115,7 +117,7 @@ impl Controller {
         }
         let due = self.actual.borrow().due_reports();
         for node in due {
-            // One that could not be written stays due.
+            // A status that could not be written stays pending.
             let _ = self.report(&node).await;
         }
     }
@@ -127,7 +129,7 @@ impl Controller {
             return;
         }
         let now = self.context.sim().now();
-        // An operation may have ended meanwhile (kubernetes#93902).
+        // An operation may have ended in the meantime (kubernetes#93902).
         let waited = self.actual.borrow_mut().request_detach(volume, node, now);
         let Some(waited) = waited else { return };
         if self.is_held_back(&Attached { detach_requested: Some(now - waited), ..attached.clone() }) {
@@ -169,16 +171,16 @@ impl Controller {
             return;
         }
         let attaching = self.clone().attach(volume.clone(), spec.clone(), node.clone());
-        // What may not be started yet is tried at the next turn.
+        // An operation that cannot start yet is retried on the next tick.
         self.operations.start(key, Kind::Attach, attaching);
     }
 
-    /// Tells whether a volume that one node only may have is attached to another.
+    /// Returns whether a single-attach volume is attached to another node.
     fn is_elsewhere(&self, wanted: &ToAttach) -> bool {
         !may_be_attached_twice(&wanted.spec) && !self.actual.borrow().nodes_of(&wanted.volume).is_empty()
     }
 
-    /// Writes what a node's status is to say of its volumes, if that is due
+    /// Writes a node's `status.volumesAttached` if it needs an update
     /// (`statusupdater/node_status_updater.go`).
     async fn report(&self, name: &Text) -> Result<(), ApiError> {
         let Some(volumes) = self.actual.borrow_mut().take_report(name) else { return Ok(()) };

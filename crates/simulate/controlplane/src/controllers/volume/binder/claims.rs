@@ -1,4 +1,4 @@
-//! What to do with a claim (`syncClaim`).
+//! Syncs a PVC (`syncClaim`).
 
 use super::matching::{best_match, satisfies};
 use super::{Binder, SyncError};
@@ -10,7 +10,7 @@ use crate::volumes::{
 use object::{ObjectExt, Value};
 use std::rc::Rc;
 
-/// Provisioners of this prefix are built in; none is left that makes volumes.
+/// The prefix of in-tree provisioners, none of which still provisions volumes.
 const BUILT_IN: &str = "kubernetes.io/";
 
 impl Binder {
@@ -24,7 +24,7 @@ impl Binder {
         }
     }
 
-    /// Releases what a claim that is gone was bound to.
+    /// Releases the PV of a deleted PVC.
     pub(super) fn claim_deleted(&self, claim: &Value) {
         let volume = claim["spec"]["volumeName"].str();
         if !volume.is_empty() {
@@ -32,7 +32,7 @@ impl Binder {
         }
     }
 
-    /// A claim that takes any volume: one that is there, or one that is made for it.
+    /// Syncs a PVC that accepts any PV, existing or newly provisioned.
     async fn sync_open(self: &Rc<Self>, claim: &Value) -> Result<(), SyncError> {
         let waits = self.waits_for_consumer(claim);
         if let Some(volume) = best_match(&self.known_volumes.list(), claim, waits) {
@@ -49,7 +49,7 @@ impl Binder {
         Ok(())
     }
 
-    /// A claim that asks for one volume by name.
+    /// Syncs a PVC that requests a PV by name.
     async fn sync_asking_for(&self, name: &str, claim: &Value) -> Result<(), SyncError> {
         let Some(volume) = self.known_volumes.get("", name) else {
             self.update_claim_status(claim, "Pending", None).await?;
@@ -71,7 +71,7 @@ impl Binder {
         Ok(())
     }
 
-    /// A claim whose binding was completed before: its volume must still be there, and its own.
+    /// Syncs a bound PVC: its PV must still exist and refer to it.
     async fn sync_bound(&self, claim: &Value) -> Result<(), SyncError> {
         let name = claim["spec"]["volumeName"].str();
         let volume = if name.is_empty() { None } else { self.known_volumes.get("", name) };
@@ -89,7 +89,7 @@ impl Binder {
         Ok(())
     }
 
-    /// Tells whether a claim is to stay open until a pod that uses it has a node (`shouldDelayBinding`).
+    /// Returns whether binding waits until a pod that uses the PVC is scheduled (`shouldDelayBinding`).
     fn waits_for_consumer(&self, claim: &Value) -> bool {
         claim.annotation(SELECTED_NODE).is_none()
             && self
@@ -98,7 +98,7 @@ impl Binder {
                 .is_some_and(|class| class["volumeBindingMode"] == "WaitForFirstConsumer")
     }
 
-    /// Gives a claim that names no class the default one, which may have come after the claim (KEP-3333).
+    /// Assigns the default StorageClass to a PVC without one, even if the class was created later (KEP-3333).
     async fn assign_default_class(&self, claim: &Value) -> Result<bool, ApiError> {
         if !names_no_class(claim) {
             return Ok(false);
@@ -114,7 +114,7 @@ impl Binder {
         Ok(true)
     }
 
-    /// Tells the class's provisioner, which is another process, that a volume is wanted (`provisionClaim`).
+    /// Annotates a PVC so that its external provisioner creates a volume (`provisionClaim`).
     fn provision(self: &Rc<Self>, claim: &Value) {
         let (binder, claim) = (self.clone(), claim.clone());
         let name = format!("provision-{}[{}]", claim.full_name(), claim.uid());

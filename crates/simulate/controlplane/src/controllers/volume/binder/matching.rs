@@ -1,10 +1,10 @@
-//! Which volume a claim gets (`persistentvolume/index.go`, `storage/volume/pv_helpers.go`).
+//! Matches PVCs with PVs (`persistentvolume/index.go`, `storage/volume/pv_helpers.go`).
 
 use crate::volumes::{capacity_of, class_of, is_bound_to, mode_of, request_of};
 use object::{ObjectExt, Selector, Value};
 
-/// Chooses a volume: among those with the fewest access modes that suffice, one held for the claim, or else the
-/// smallest that is free and large enough. A claim that waits for its first consumer only gets what is held for it.
+/// Chooses a PV among those with the fewest sufficient access modes: one pre-bound to the PVC, or else the
+/// smallest available one that is large enough. A WaitForFirstConsumer PVC only gets a pre-bound PV.
 pub(super) fn best_match(volumes: &[Value], claim: &Value, waits: bool) -> Option<Value> {
     let wanted = claim["spec"]["accessModes"].items();
     let modes = |volume: &Value| volume["spec"]["accessModes"].items().len();
@@ -23,7 +23,8 @@ pub(super) fn best_match(volumes: &[Value], claim: &Value, waits: bool) -> Optio
     })
 }
 
-/// Tells whether a volume is large enough, of the right mode, to stay, and not another claim's.
+/// Returns whether a PV is large enough, has the right mode, is not being deleted, and is not bound to
+/// another PVC.
 fn could_hold(volume: &Value, claim: &Value) -> bool {
     (volume["spec"]["claimRef"].is_null() || is_bound_to(volume, claim))
         && capacity_of(volume) >= request_of(claim)
@@ -40,7 +41,7 @@ fn is_free_for(volume: &Value, claim: &Value) -> bool {
     volume.phase() == "Available" && class_of(volume) == class_of(claim) && is_selected()
 }
 
-/// Tells whether a volume that a claim asks for by name is what it asks for (`checkVolumeSatisfyClaim`).
+/// Returns whether a PV that a PVC requests by name satisfies it (`checkVolumeSatisfyClaim`).
 pub(super) fn satisfies(volume: &Value, claim: &Value) -> bool {
     let has = volume["spec"]["accessModes"].items();
     capacity_of(volume) >= request_of(claim)

@@ -13,7 +13,7 @@ impl Newest {
         self.0.borrow_mut().extend(objects.iter().map(|object| (ObjectKey::of(object), object.clone())));
     }
 
-    /// Takes in an object, unless a newer version of it is known; tells whether it did.
+    /// Stores an object unless a newer version is known. Returns whether it did.
     pub(super) fn put(&self, object: &Value) -> bool {
         let mut objects = self.0.borrow_mut();
         let key = ObjectKey::of(object);

@@ -1,4 +1,4 @@
-//! Operations that run beside the workers, one of a name at a time, with a back-off after an error
+//! Runs named operations in the background, one per name at a time, with backoff after errors
 //! (`pkg/util/goroutinemap`).
 
 use crate::constants::{VOLUME_OPERATION_BACKOFF_MAX, VOLUME_OPERATION_BACKOFF_MIN};

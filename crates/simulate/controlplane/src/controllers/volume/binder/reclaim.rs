@@ -1,4 +1,4 @@
-//! What becomes of a volume whose claim is gone (`reclaimVolume`).
+//! Reclaims a PV whose PVC is deleted (`reclaimVolume`).
 
 use super::Binder;
 use crate::kinds::VOLUMES;
@@ -26,9 +26,9 @@ impl Binder {
         Ok(())
     }
 
-    /// Leaves a volume to the provisioner that made it; what nobody is said to have made cannot be deleted.
+    /// Leaves the deletion of a PV to its provisioner. A PV without a provisioner cannot be deleted.
     async fn delete_volume(&self, name: &str) -> Result<(), ApiError> {
-        // It may be gone; after an error the next sync tries again.
+        // It may be gone; after an error the next sync retries.
         let Ok(volume) = self.client.get(&VOLUMES, "", name).await else { return Ok(()) };
         if !self.is_released(&volume) || volume.annotation(PROVISIONED_BY).is_some() {
             return Ok(());
@@ -38,7 +38,7 @@ impl Binder {
         self.fail(&volume, &message).await
     }
 
-    /// Tells whether the claim that held a volume is gone or has another one.
+    /// Returns whether the PVC that held a volume is gone or has another one.
     fn is_released(&self, volume: &Value) -> bool {
         let holder = &volume["spec"]["claimRef"];
         if holder["uid"].str().is_empty() {

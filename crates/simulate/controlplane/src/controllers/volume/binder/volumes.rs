@@ -1,4 +1,4 @@
-//! What to do with a volume (`syncVolume`).
+//! Syncs a PV (`syncVolume`).
 
 use super::{Binder, SyncError};
 use crate::kinds::CLAIMS;
@@ -11,7 +11,7 @@ impl Binder {
     pub(super) async fn sync_volume(self: &Rc<Self>, volume: Value) -> Result<(), SyncError> {
         let holder = &volume["spec"]["claimRef"];
         if holder["uid"].str().is_empty() {
-            // Nobody's, or held by a user for a claim that has not taken it yet.
+            // Unbound, or pre-bound by a user to a PVC that has not claimed it yet.
             self.update_volume_phase(&volume, "Available", "").await?;
             return Ok(());
         }
@@ -20,7 +20,7 @@ impl Binder {
         };
         let bound = claim["spec"]["volumeName"].str();
         if bound.is_empty() {
-            // The claim's worker completes the binding. A provisioner relies on it: it only makes the volume.
+            // The PVC worker completes the binding. Provisioners rely on that: they only create the PV.
             self.claim_queue.add(ObjectKey::of(&claim));
         } else if bound == volume.name() {
             self.update_volume_phase(&volume, "Bound", "").await?;
@@ -32,7 +32,7 @@ impl Binder {
         Ok(())
     }
 
-    /// Looks again at the claim of a volume that is gone.
+    /// Enqueues the PVC of a deleted PV.
     pub(super) fn volume_deleted(&self, volume: &Value) {
         let holder = &volume["spec"]["claimRef"];
         if !holder.is_null() {
@@ -40,8 +40,8 @@ impl Binder {
         }
     }
 
-    /// Gives the claim that holds a volume; none when it is gone. Our caches may not have it yet, and a volume must not
-    /// be reclaimed by mistake: the API has the last word.
+    /// Returns the PVC that a PV is bound to; `None` if it is deleted. A cache miss is confirmed with a live
+    /// read, so that a PV is never reclaimed by mistake.
     async fn holder_of(&self, volume: &Value) -> Result<Option<Value>, ApiError> {
         let holder = &volume["spec"]["claimRef"];
         let (namespace, name) = (holder["namespace"].str(), holder["name"].str());
@@ -63,9 +63,9 @@ impl Binder {
         Ok(claim.filter(is_it))
     }
 
-    /// Marks a volume as released and does what its policy says.
+    /// Marks a PV as Released and applies its reclaim policy.
     async fn let_go(self: &Rc<Self>, volume: Value) -> Result<(), ApiError> {
-        // A failure stays visible, although the reclaim is tried again.
+        // A failure stays visible, although the reclaim is retried.
         let released = if is_let_go(&volume) {
             volume
         } else {
@@ -75,7 +75,7 @@ impl Binder {
     }
 }
 
-/// Tells whether a volume was made for a claim that took another one meanwhile, so that nobody wants it.
+/// Returns whether a PV was provisioned for a PVC that has since bound to another one.
 fn is_surplus(volume: &Value) -> bool {
     volume.annotation(PROVISIONED_BY).is_some() && volume["spec"]["persistentVolumeReclaimPolicy"] == "Delete"
 }

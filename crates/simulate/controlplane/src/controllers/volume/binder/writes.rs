@@ -1,5 +1,5 @@
-//! The writes of the binder, in the order in which they must happen: the volume first, then the claim, each with its
-//! status after it. A crash between two of them is healed by the next sync.
+//! The writes of the binder, in the order in which they must happen: the volume first, then the PVC, each
+//! with its status after it. A crash between two of them is healed by the next sync.
 
 use super::Binder;
 use crate::kinds::{CLAIMS, VOLUMES};
@@ -8,7 +8,7 @@ use crate::volumes::{BIND_COMPLETED, BOUND_BY_CONTROLLER, is_bound_to};
 use object::{ObjectExt, Value, value};
 
 impl Binder {
-    /// Binds a volume and a claim to each other; what is done already is not written again.
+    /// Binds a PV and a PVC to each other, skipping steps that are already done.
     pub(super) async fn bind(&self, volume: &Value, claim: &Value) -> Result<(), ApiError> {
         let volume = self.bind_volume_to_claim(volume, claim).await?;
         let volume = self.update_volume_phase(&volume, "Bound", "").await?;
@@ -49,7 +49,8 @@ impl Binder {
         if next == *claim { Ok(next) } else { self.save_claim(&next).await }
     }
 
-    /// Rolls a binding back: what a controller bound is free again, what a user bound stays held for its claim's name.
+    /// Undoes a binding. A PV that a controller bound becomes free; one that a user bound stays reserved for
+    /// the PVC's name.
     pub(super) async fn unbind(&self, volume: &Value) -> Result<(), ApiError> {
         let mut next = volume.clone();
         if volume.annotation(BOUND_BY_CONTROLLER).is_some() {
@@ -65,7 +66,7 @@ impl Binder {
         self.update_volume_phase(&updated, "Available", "").await.map(|_| ())
     }
 
-    /// Sets a volume's phase, once.
+    /// Sets a PV's phase, unless it already has it.
     pub(super) async fn update_volume_phase(
         &self,
         volume: &Value,
@@ -83,7 +84,7 @@ impl Binder {
         Ok(updated)
     }
 
-    /// Sets a claim's phase and, from the volume, its size and access modes.
+    /// Sets a PVC's phase and, from the volume, its size and access modes.
     pub(super) async fn update_claim_status(
         &self,
         claim: &Value,

@@ -1,7 +1,7 @@
-//! A claim stays as long as a pod that has a node uses it.
+//! PVC protection: a PVC stays as long as a scheduled pod uses it.
 //!
-//! The informer alone cannot tell that no such pod is left (kubernetes#76703): before the finalizer goes, the API is
-//! asked for the pods, once for all claims of a namespace that are looked at together.
+//! The informer alone cannot show that no such pod is left (kubernetes#76703). Before the finalizer is
+//! removed, pods are listed from the API, once per batch of PVCs in a namespace.
 
 use super::{may_lose, needs, with_finalizer, without_finalizer};
 use crate::controllers::ControllerContext;
@@ -24,12 +24,11 @@ struct Protection {
     claims: Lister,
     pods: Lister,
     queue: Rc<WorkQueue<ObjectKey>>,
-    /// Claims that were taken from the queue and wait to be looked at, by namespace.
+    /// Dequeued PVCs that wait to be processed, by namespace.
     batches: RefCell<BTreeMap<Text, Vec<ObjectKey>>>,
     namespaces: Rc<WorkQueue<String>>,
 }
 
-/// Runs the controller.
 pub(in crate::controllers) async fn run(context: ControllerContext) {
     let ctx = context.sim().clone();
     let protection = Rc::new(Protection {
@@ -54,13 +53,13 @@ pub(in crate::controllers) async fn run(context: ControllerContext) {
     }
 }
 
-/// Tells whether a pod will never use anything again (`podIsShutDown`).
+/// Returns whether a pod will never use anything again (`podIsShutDown`).
 fn is_shut_down(pod: &Value) -> bool {
     pod.is_deleting() && pod["metadata"]["deletionGracePeriodSeconds"] == 0
 }
 
-/// Tells whether a pod uses a claim. One without a node does not: no kubelet will start it once the claim is being
-/// deleted.
+/// Returns whether a pod uses a PVC. One without a node does not: no kubelet will start it once the PVC is
+/// being deleted.
 fn uses(pod: &Value, claim: &Value) -> bool {
     if pod.node_name().is_empty() || pod.namespace() != claim.namespace() {
         return false;
@@ -93,7 +92,7 @@ impl Protection {
             Notification::Add(pod) => self.enqueue_claims(pod, false),
             Notification::Delete(pod) => self.enqueue_claims(pod, true),
             Notification::Update(old, new) => {
-                // A deletion and a creation may be shown as one change (kubernetes#80475).
+                // A delete and a create may arrive as one event (kubernetes#80475).
                 if old.uid() != new.uid() && !self.context.has_bug("k8s-80475") {
                     self.enqueue_claims(old, true);
                 }
@@ -102,7 +101,7 @@ impl Protection {
         }
     }
 
-    /// Looks at a pod's claims, unless the pod goes on using them.
+    /// Enqueues a pod's PVCs, unless the pod still uses them.
     fn enqueue_claims(&self, pod: &Value, is_gone: bool) {
         let has_node = !pod.node_name().is_empty();
         if !is_gone && has_node && !is_pod_terminal(pod) && !is_shut_down(pod) {

@@ -8,7 +8,6 @@ use object::{ObjectExt, Value};
 
 const FINALIZER: &str = "kubernetes.io/pv-protection";
 
-/// Runs the controller.
 pub(in crate::controllers) async fn run(context: ControllerContext) {
     let client = context.client("pv-protection-controller");
     let volumes = context.lister(&VOLUMES);
