@@ -35,18 +35,11 @@ pub enum Course {
     /// It runs until it is stopped.
     Forever,
     /// It exits by itself.
-    Exits {
-        after: Span,
-        code: i32,
-    },
+    Exits { after: Span, code: i32 },
     /// Its memory grows until it is OOMKilled.
-    OomKilled {
-        after: Span,
-    },
+    OomKilled { after: Span },
     /// It stops responding, which a liveness probe detects if there is one.
-    Hangs {
-        after: Span,
-    },
+    Hangs { after: Span },
 }
 
 /// Memory or disk usage that grows linearly up to a maximum.

@@ -166,19 +166,14 @@ pub enum ClusterError {
     Gate(#[from] crate::feature_gates::UnknownGate),
     /// A controller does not exist.
     #[error("there is no controller {name:?}; known are {}", known.join(", "))]
-    Controller {
-        name: String,
-        known: Vec<&'static str>,
-    },
+    Controller { name: String, known: Vec<&'static str> },
     /// A program has the name of a built-in process.
     #[error("a process of the cluster itself is called {0}; give the program another name")]
     Taken(String),
-    /// An initial object cannot be stored.
-    #[error("{object} cannot be loaded: {why}")]
-    Object {
-        object: String,
-        why: String,
-    },
+    #[error("{object} cannot be loaded: no resource of {api_version} has this kind")]
+    UnknownKind { object: String, api_version: String },
+    #[error("{object} cannot be loaded: {source}")]
+    NotStored { object: String, source: store::CommitError },
 }
 
 /// How often a simulated user polls for the API server to be up.
@@ -483,17 +478,17 @@ fn load(world: &World, api: &apiserver::Server, objects: &[Value], now: Time) ->
     let exports = Exports::of(api.schema(), objects);
     for object in system.chain(objects.iter().cloned()) {
         let describe = || format!("{} {}", object.kind(), object.full_name());
-        let refuse = |why: String| ClusterError::Object { object: describe(), why };
-        let (resource, stored) = exports
-            .place(&object)
-            .ok_or_else(|| refuse(format!("no resource of {} has this kind", object.api_version())))?;
+        let (resource, stored) = exports.place(&object).ok_or_else(|| ClusterError::UnknownKind {
+            object: describe(),
+            api_version: object.api_version().to_owned(),
+        })?;
         // A dump may hold an object once for each group or version in which it is served.
         let known = disk.current().get(&resource, object.namespace(), object.name());
         if known.is_some_and(|known| !known.uid().is_empty() && known.uid() == object.uid()) {
             continue;
         }
         let transaction = store::Transaction::create(&resource, stored);
-        disk.commit(transaction).map_err(|error| refuse(error.to_string()))?;
+        disk.commit(transaction).map_err(|source| ClusterError::NotStored { object: describe(), source })?;
     }
     Ok(())
 }

@@ -46,23 +46,14 @@ pub enum Fault {
         relist: Relist,
     },
     /// Each event arrives this much later.
-    DelayWatch {
-        target: Target,
-        delay: Duration,
-    },
+    DelayWatch { target: Target, delay: Duration },
     /// Bookmarks do not arrive.
-    DropBookmarks {
-        target: Target,
-    },
+    DropBookmarks { target: Target },
     /// Every watch that is open when the fault begins is closed within about a second, losing events in
     /// flight.
-    CloseWatch {
-        target: Target,
-    },
+    CloseWatch { target: Target },
     /// Watches from a resourceVersion fail with 410 Gone.
-    ExpireWatch {
-        target: Target,
-    },
+    ExpireWatch { target: Target },
     /// An API server's own cache of a resource lags behind etcd; the target's client is the server's process.
     LagCache {
         /// Which server, and which resource.

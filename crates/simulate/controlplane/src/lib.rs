@@ -77,6 +77,7 @@ pub use http_client::{Heard, HttpClient, Listener};
 pub use idle::Rest;
 pub use kubelet::NodeConfig;
 pub use metrics::{ANNOTATION_PREFIX, Load, Metrics};
+pub use pod_http::DialError;
 pub use program::{Component, Hosting, KUBERNETES, Orders, Place, Placeholder, Program, Programs};
 pub use provisioner::{Reach, StorageConfig};
 pub use receipt::{Receipt, ReceiptObserver, Received};

@@ -12,6 +12,15 @@ use std::future::pending;
 /// The port used to check that a node is reachable.
 const MACHINE_PORT: &str = "pod";
 
+/// Why a connection to a pod failed, in the words of Go's dialer.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum DialError {
+    #[error("dial tcp: lookup {host}: no such host")]
+    NoSuchHost { host: String },
+    #[error("dial tcp {address}: connect: connection refused")]
+    Refused { address: String },
+}
+
 impl World {
     /// Sends a GET request to a pod or Service and returns the status code and body. Never returns if the
     /// target is unreachable.
@@ -21,10 +30,10 @@ impl World {
         host: &str,
         port: i64,
         path: &str,
-    ) -> Result<(u16, String), String> {
+    ) -> Result<(u16, String), DialError> {
         let address = self.address(ctx, host, port)?;
         let (ip, port) = address.rsplit_once(':').unwrap_or_default();
-        let refused = || format!("dial tcp {address}: connect: connection refused");
+        let refused = || DialError::Refused { address: address.clone() };
         let machine = self.data_plane.borrow().machine(&ctx.control(), ip);
         let Some(machine) = machine else { return pending().await };
         // A refused connection to an unused port shows that the node is reachable in both directions.
@@ -45,12 +54,12 @@ impl World {
     }
 
     /// Resolves a host and port to `IP:PORT`.
-    fn address(&self, ctx: &Ctx, host: &str, port: i64) -> Result<String, String> {
+    fn address(&self, ctx: &Ctx, host: &str, port: i64) -> Result<String, DialError> {
         if host.parse::<std::net::IpAddr>().is_ok() {
             return Ok(format!("{host}:{port}"));
         }
         let state = self.snapshot();
-        let unknown = || format!("dial tcp: lookup {host}: no such host");
+        let unknown = || DialError::NoSuchHost { host: host.to_owned() };
         let inside = host.trim_end_matches('.').trim_end_matches(".cluster.local").trim_end_matches(".svc");
         match inside.split('.').collect::<Vec<_>>()[..] {
             // A StatefulSet pod, by its name in the headless Service.
@@ -64,7 +73,7 @@ impl World {
                 let reach =
                     |address: &str, port| self.data_plane.borrow().reach(&ctx.control(), address, port);
                 let backends = of_service(&state, (namespace, service), port, &reach);
-                let refused = || format!("dial tcp {host}:{port}: connect: connection refused");
+                let refused = || DialError::Refused { address: format!("{host}:{port}") };
                 backends.first().map(|backend| backend.address.clone()).ok_or_else(refused)
             }
             _ => Err(unknown()),

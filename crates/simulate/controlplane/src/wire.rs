@@ -17,28 +17,17 @@ pub enum EtcdRequest {
         revision: Option<u64>,
     },
     /// One object, now.
-    Get {
-        resource: GroupResource,
-        namespace: Text,
-        name: Text,
-    },
+    Get { resource: GroupResource, namespace: Text, name: Text },
     /// A write, on behalf of a user agent.
-    Commit {
-        transaction: Transaction,
-        user_agent: Text,
-    },
+    Commit { transaction: Transaction, user_agent: Text },
     /// All events after a revision, and progress.
-    Watch {
-        after: u64,
-    },
+    Watch { after: u64 },
     /// Replaces the contents with a recorded state, and sends the differences to watchers.
     Show(Snapshot),
     /// A progress message on this connection's watch.
     Progress,
     /// Drop the history up to a revision.
-    Compact {
-        revision: u64,
-    },
+    Compact { revision: u64 },
 }
 
 /// A response from etcd.
@@ -66,10 +55,7 @@ pub struct EtcdCall {
 #[derive(Debug)]
 pub enum EtcdFrame {
     /// The response to a call.
-    Reply {
-        id: u64,
-        reply: EtcdReply,
-    },
+    Reply { id: u64, reply: EtcdReply },
     /// Events of one commit, with the state after it.
     Events {
         events: Rc<[Event]>,

@@ -4,6 +4,7 @@
 //! Object and External metrics.
 
 mod behavior;
+mod error;
 mod metrics;
 mod replicas;
 
@@ -14,7 +15,10 @@ use crate::kinds::{AUTOSCALERS, PODS};
 use crate::machinery::{ApiError, Client, ListScope, Lister, Notification, ObjectKey, Severity, WorkQueue};
 use apiserver::Request;
 use behavior::Memory;
-use object::{GroupVersion, GroupVersionResource, ObjectExt, Selector, Text, Time, Value, value};
+use error::{MetricFailure, RecommendError};
+use object::{
+    GroupVersion, GroupVersionError, GroupVersionResource, ObjectExt, Selector, Text, Time, Value, value,
+};
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -24,10 +28,10 @@ use std::rc::Rc;
 enum ScaleError {
     #[error(transparent)]
     Api(#[from] ApiError),
-    #[error("{0}")]
-    Metrics(String),
-    #[error("{0}")]
-    Version(String),
+    #[error(transparent)]
+    Metrics(RecommendError),
+    #[error(transparent)]
+    Version(#[from] GroupVersionError),
     #[error("no matches for kind {kind:?} in group {group:?}")]
     UnknownKind { kind: String, group: String },
 }
@@ -159,8 +163,7 @@ impl Autoscaler {
     /// Returns the resource and the scale subresource of the target.
     async fn scale_of(&self, autoscaler: &Value) -> Result<(GroupVersionResource, Value), ScaleError> {
         let target = &autoscaler["spec"]["scaleTargetRef"];
-        let version = GroupVersion::parse(target["apiVersion"].str())
-            .map_err(|error| ScaleError::Version(error.to_string()))?;
+        let version = GroupVersion::parse(target["apiVersion"].str())?;
         let resource = self.resource(&version, target["kind"].str()).await?;
         let request =
             Request::get(&resource, autoscaler.namespace(), target["name"].str()).with_subresource("scale");
@@ -187,16 +190,19 @@ impl Autoscaler {
     }
 
     /// Computes the replica count that the metrics recommend.
-    fn recommend(&self, autoscaler: &mut Value, scale: &Value, statuses: &mut Value) -> Result<i64, String> {
+    fn recommend(
+        &self,
+        autoscaler: &mut Value,
+        scale: &Value,
+        statuses: &mut Value,
+    ) -> Result<i64, RecommendError> {
         let text = scale["status"]["selector"].str();
         if text.is_empty() {
             let why = "the HPA target's scale is missing a selector";
             self.condition(autoscaler, "ScalingActive", false, "InvalidSelector", why);
-            return Err("selector is required".to_owned());
+            return Err(RecommendError::MissingSelector);
         }
-        let selector = Selector::parse(text).map_err(|error| {
-            format!("couldn't convert selector into a corresponding internal selector object: {error}")
-        })?;
+        let selector = Selector::parse(text)?;
         let pods = self.pods.select(autoscaler.namespace(), &selector);
         let (world, now) = (self.context.sim().world::<crate::World>(), self.context.now());
         let source = metrics::Source {
@@ -210,7 +216,7 @@ impl Autoscaler {
         };
         let metrics = autoscaler["spec"]["metrics"].items().to_vec();
         let mut best: Option<metrics::Proposal> = None;
-        let mut first_failure: Option<metrics::Failure> = None;
+        let mut first_failure: Option<MetricFailure> = None;
         let (mut failures, mut shown) = (0, Vec::new());
         for metric in &metrics {
             match source.propose(metric) {
@@ -240,14 +246,20 @@ impl Autoscaler {
                 Ok(best.replicas)
             }
             (None, Some(failure)) => {
-                self.client.record(autoscaler, "", Severity::Warning, failure.reason, failure.why.clone());
-                let why = format!("the HPA was unable to compute the replica count: {}", failure.why);
+                self.client.record(
+                    autoscaler,
+                    "",
+                    Severity::Warning,
+                    failure.reason,
+                    failure.error.to_string(),
+                );
+                let why = format!("the HPA was unable to compute the replica count: {}", failure.error);
                 self.condition(autoscaler, "ScalingActive", false, failure.reason, &why);
-                let of = metrics.len();
-                Err(format!(
-                    "invalid metrics ({failures} invalid out of {of}), first error is: {}",
-                    failure.why
-                ))
+                Err(RecommendError::InvalidMetrics {
+                    invalid: failures,
+                    total: metrics.len(),
+                    first: failure,
+                })
             }
             (None, None) => Ok(source.replicas),
         }

@@ -44,6 +44,17 @@ const NAME: &str = "default-scheduler";
 /// How often a PVC that is being provisioned is polled.
 const CLAIM_POLL: Duration = Duration::from_millis(100);
 
+/// Why a pod could not be bound, in the words of the scheduling framework.
+#[derive(Debug, thiserror::Error)]
+enum BindError {
+    #[error("running PreBind plugin \"VolumeBinding\": binding volumes: context deadline exceeded")]
+    VolumesTimedOut,
+    #[error("running PreBind plugin \"VolumeBinding\": {0}")]
+    Volumes(#[source] ApiError),
+    #[error("running Bind plugin \"DefaultBinder\": {0}")]
+    Pod(#[source] ApiError),
+}
+
 struct Scheduler {
     ctx: Ctx,
     client: Rc<Client>,
@@ -302,7 +313,7 @@ impl Scheduler {
 
     async fn bind(self: Rc<Self>, pod: Value, node: String, bindings: Vec<Binding>, moves: u64) {
         if let Err(error) = self.try_bind(&pod, &node, &bindings).await {
-            self.ctx.trace("bind-failed", &pod.full_name(), || error.clone());
+            self.ctx.trace("bind-failed", &pod.full_name(), || error.to_string());
             self.cache.borrow_mut().remove_pod(pod.uid());
             if self.pods.get(pod.namespace(), pod.name()).is_none_or(|known| known.uid() != pod.uid())
                 || crate::bugs::has(&self.ctx, "k8s-49314")
@@ -311,7 +322,7 @@ impl Scheduler {
             }
             self.queue.put(&pod);
             self.queue.park(pod.uid(), moves.wrapping_sub(1));
-            self.write_failure(&pod, "SchedulerError", &error, None).await;
+            self.write_failure(&pod, "SchedulerError", &error.to_string(), None).await;
         } else {
             let message = format!("Successfully assigned {} to {node}", pod.full_name());
             self.client.record(&pod, "", Severity::Normal, "Scheduled", message);
@@ -320,14 +331,11 @@ impl Scheduler {
     }
 
     /// Binds a pod after binding its volumes.
-    async fn try_bind(&self, pod: &Value, node: &str, bindings: &[Binding]) -> Result<(), String> {
+    async fn try_bind(&self, pod: &Value, node: &str, bindings: &[Binding]) -> Result<(), BindError> {
         let volumes = self.bind_volumes(pod, node, bindings).await;
-        volumes.map_err(|error| {
-            let why = match error {
-                ApiError::TimedOut => "binding volumes: context deadline exceeded".to_owned(),
-                other => other.to_string(),
-            };
-            format!("running PreBind plugin \"VolumeBinding\": {why}")
+        volumes.map_err(|error| match error {
+            ApiError::TimedOut => BindError::VolumesTimedOut,
+            other => BindError::Volumes(other),
         })?;
         let body = value!({
             "apiVersion": "v1", "kind": "Binding",
@@ -336,7 +344,7 @@ impl Scheduler {
         });
         let request = Request::new(Verb::Create, &PODS, pod.namespace()).named(pod.name());
         let bound = self.client.request(request.with_subresource("binding").with_body(body)).await;
-        bound.map(|_| ()).map_err(|error| format!("running Bind plugin \"DefaultBinder\": {error}"))
+        bound.map(|_| ()).map_err(BindError::Pod)
     }
 
     async fn bind_volumes(&self, pod: &Value, node: &str, bindings: &[Binding]) -> Result<(), ApiError> {

@@ -1,5 +1,6 @@
 //! Computes a replica proposal for each metric (`computeReplicasForMetric` and what it calls).
 
+use super::error::{CalculationError, MetricError, MetricFailure};
 use super::replicas::{Measured, group, with_missing};
 use object::{Format, ObjectExt, Quantity, Text, Time, Value, value};
 use std::collections::BTreeMap;
@@ -47,27 +48,15 @@ pub(super) struct Proposal {
     pub status: Value,
 }
 
-/// Why a metric yields no proposal.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Failure {
-    pub reason: &'static str,
-    pub why: String,
-}
-
-const NO_RESOURCE_METRICS: &str = "unable to fetch metrics from resource metrics API: the server could not find the \
-                                   requested resource (get pods.metrics.k8s.io)";
-const NO_CUSTOM_METRICS: &str =
-    "unable to fetch metrics from custom metrics API: no known available metric versions found";
-
 impl Source<'_> {
     /// Computes the replica count that a metric proposes.
-    pub fn propose(&self, metric: &Value) -> Result<Proposal, Failure> {
-        let fail = |reason, prefix: String| move |why| Failure { reason, why: format!("{prefix}{why}") };
+    pub fn propose(&self, metric: &Value) -> Result<Proposal, MetricFailure> {
+        let fail = |reason| move |error| MetricFailure { reason, error };
         match metric["type"].str() {
             "Resource" => {
                 let name = metric["resource"]["name"].str();
                 let measured = self.resource(name, "", &metric["resource"]["target"]);
-                let (replicas, current) = measured.map_err(fail("FailedGetResourceMetric", String::new()))?;
+                let (replicas, current) = measured.map_err(fail("FailedGetResourceMetric"))?;
                 let status = value!({"type": "Resource", "resource": {"name": name, "current": &current}});
                 Ok(Proposal { replicas, metric: resource_words(name, "", &current), status })
             }
@@ -75,20 +64,20 @@ impl Source<'_> {
                 let source = &metric["containerResource"];
                 let (name, container) = (source["name"].str(), source["container"].str());
                 let measured = self.resource(name, container, &source["target"]);
-                let (replicas, current) =
-                    measured.map_err(fail("FailedGetContainerResourceMetric", String::new()))?;
+                let (replicas, current) = measured.map_err(fail("FailedGetContainerResourceMetric"))?;
                 let shown = value!({"name": name, "container": container, "current": &current});
                 let status = value!({"type": "ContainerResource", "containerResource": shown});
                 Ok(Proposal { replicas, metric: resource_words(name, container, &current), status })
             }
             "Pods" => {
                 let name = metric["pods"]["metric"]["name"].str();
-                let prefix = format!("unable to get metric {name}: ");
-                let uses = (self.uses)(name).ok_or_else(|| NO_CUSTOM_METRICS.to_owned());
-                let uses = uses.map_err(fail("FailedGetPodsMetric", prefix))?;
+                let uses =
+                    (self.uses)(name).ok_or_else(|| MetricError::NoPodsMetric { metric: name.to_owned() });
+                let uses = uses.map_err(fail("FailedGetPodsMetric"))?;
                 let target = milli(&metric["pods"]["target"]["averageValue"]);
                 let computed = self.plain(uses, target, "");
-                let (replicas, average) = computed.map_err(fail("FailedGetPodsMetric", String::new()))?;
+                let (replicas, average) =
+                    computed.map_err(MetricError::from).map_err(fail("FailedGetPodsMetric"))?;
                 let current = value!({"averageValue": quantity("", average)});
                 let shown = value!({"metric": &metric["pods"]["metric"], "current": current});
                 let status = value!({"type": "Pods", "pods": shown});
@@ -96,45 +85,40 @@ impl Source<'_> {
             }
             "Object" => {
                 let described = &metric["object"]["describedObject"];
-                let why = format!(
-                    "unable to get metric {}: {} on {} {}/{}: {NO_CUSTOM_METRICS}",
-                    metric["object"]["metric"]["name"].str(),
-                    described["kind"].str(),
-                    described["kind"].str(),
-                    self.pods.first().map_or("", |pod| pod.namespace()),
-                    described["name"].str()
-                );
-                Err(Failure { reason: "FailedGetObjectMetric", why })
+                let namespace = self.pods.first().map_or("", |pod| pod.namespace());
+                let error = MetricError::NoObjectMetric {
+                    metric: metric["object"]["metric"]["name"].str().to_owned(),
+                    kind: described["kind"].str().to_owned(),
+                    object: format!("{namespace}/{}", described["name"].str()),
+                };
+                Err(MetricFailure { reason: "FailedGetObjectMetric", error })
             }
             "External" => {
                 let name = metric["external"]["metric"]["name"].str();
-                let why = format!(
-                    "unable to get external metric {name}: unable to fetch metrics from external metrics API: the server \
-                     could not find the requested resource (get {name}.external.metrics.k8s.io)"
-                );
-                Err(Failure { reason: "FailedGetExternalMetric", why })
+                let error = MetricError::NoExternalMetric { metric: name.to_owned() };
+                Err(MetricFailure { reason: "FailedGetExternalMetric", error })
             }
             other => {
-                let why = format!("unknown metric source type {other:?}");
-                Err(Failure { reason: "InvalidMetricSourceType", why })
+                let error = MetricError::UnknownType(other.to_owned());
+                Err(MetricFailure { reason: "InvalidMetricSourceType", error })
             }
         }
     }
 
     /// Computes the replica count and the current value for a resource metric.
-    fn resource(&self, name: &str, container: &str, target: &Value) -> Result<(i64, Value), String> {
+    fn resource(&self, name: &str, container: &str, target: &Value) -> Result<(i64, Value), MetricError> {
         let uses = (self.uses)(name);
-        let uses =
-            uses.ok_or_else(|| format!("unable to get metrics for resource {name}: {NO_RESOURCE_METRICS}"));
+        let uses = uses.ok_or_else(|| CalculationError::NoMetricsApi { resource: name.to_owned() });
         if !target["averageValue"].is_null() {
             let computed = uses.and_then(|uses| self.plain(uses, milli(&target["averageValue"]), name));
-            let (replicas, average) = computed.map_err(|why| format!("failed to get {name} usage: {why}"))?;
+            let (replicas, average) =
+                computed.map_err(|source| MetricError::Usage { resource: name.to_owned(), source })?;
             return Ok((replicas, value!({"averageValue": quantity(name, average)})));
         }
         let computed =
             uses.and_then(|uses| self.utilization(uses, name, container, target["averageUtilization"].int()));
         let (replicas, percent, average) =
-            computed.map_err(|why| format!("failed to get {name} utilization: {why}"))?;
+            computed.map_err(|source| MetricError::Utilization { resource: name.to_owned(), source })?;
         Ok((replicas, value!({"averageUtilization": percent, "averageValue": quantity(name, average)})))
     }
 
@@ -145,18 +129,22 @@ impl Source<'_> {
         name: &str,
         container: &str,
         target: i64,
-    ) -> Result<(i64, i64, i64), String> {
+    ) -> Result<(i64, i64, i64), CalculationError> {
         let grouped = group(self.pods, uses, name, self.now)?;
         let requests: BTreeMap<Text, i64> = self
             .pods
             .iter()
             .map(|pod| Ok((pod.name().into(), request(pod, container, name)?)))
-            .collect::<Result<_, String>>()?;
+            .collect::<Result<_, CalculationError>>()?;
         let ratio = |uses: &BTreeMap<Text, i64>| {
             let used: i64 = uses.values().sum();
             let asked: i64 = uses.keys().filter_map(|pod| requests.get(pod)).sum();
-            let percent = (used * 100).checked_div(asked).ok_or("no metrics returned matched known pods")?;
-            Ok::<_, String>((percent as f64 / target as f64, percent, used / uses.len().max(1) as i64))
+            let percent = (used * 100).checked_div(asked).ok_or(CalculationError::NoMatchingPods)?;
+            Ok::<_, CalculationError>((
+                percent as f64 / target as f64,
+                percent,
+                used / uses.len().max(1) as i64,
+            ))
         };
         let (measured, percent, average) = ratio(&grouped.uses)?;
         let missing = |pod: &Text| requests.get(pod).map_or(0, |asked| asked * target.max(100) / 100);
@@ -165,7 +153,12 @@ impl Source<'_> {
     }
 
     /// Compares usage with an absolute target (`calcPlainMetricReplicas`).
-    fn plain(&self, uses: BTreeMap<Text, i64>, target: i64, name: &str) -> Result<(i64, i64), String> {
+    fn plain(
+        &self,
+        uses: BTreeMap<Text, i64>,
+        target: i64,
+        name: &str,
+    ) -> Result<(i64, i64), CalculationError> {
         let grouped = group(self.pods, uses, name, self.now)?;
         let average = |uses: &BTreeMap<Text, i64>| uses.values().sum::<i64>() / uses.len().max(1) as i64;
         let ratio = |uses: &BTreeMap<Text, i64>| average(uses) as f64 / target as f64;
@@ -179,8 +172,8 @@ impl Source<'_> {
         grouped: &Measured,
         ratio: f64,
         missing: impl Fn(&Text) -> i64,
-        again: impl Fn(&BTreeMap<Text, i64>) -> Result<f64, String>,
-    ) -> Result<i64, String> {
+        again: impl Fn(&BTreeMap<Text, i64>) -> Result<f64, CalculationError>,
+    ) -> Result<i64, CalculationError> {
         let grows_with_unready = !grouped.unready.is_empty() && ratio > 1.0;
         if !grows_with_unready && grouped.missing.is_empty() {
             let wanted = (ratio * grouped.ready as f64).ceil() as i64;
@@ -209,7 +202,7 @@ fn resource_words(name: &str, container: &str, current: &Value) -> String {
 }
 
 /// Returns the resource request of a pod, or of one of its containers (`calculateRequests`).
-fn request(pod: &Value, container: &str, name: &str) -> Result<i64, String> {
+fn request(pod: &Value, container: &str, name: &str) -> Result<i64, CalculationError> {
     let whole = &pod["spec"]["resources"]["requests"][name];
     if container.is_empty() && !whole.is_null() {
         return Ok(milli(whole));
@@ -218,15 +211,18 @@ fn request(pod: &Value, container: &str, name: &str) -> Result<i64, String> {
     let containers = pod["spec"]["containers"].items().iter().chain(sidecars);
     let mut counted = containers.filter(|c| container.is_empty() || c["name"] == container).peekable();
     if counted.peek().is_none() && !container.is_empty() {
-        return Err(format!("container {container} not found in Pod {}", pod.name()));
+        return Err(CalculationError::NoContainer {
+            container: container.to_owned(),
+            pod: pod.name().to_owned(),
+        });
     }
     counted
         .map(|c| match &c["resources"]["requests"][name] {
-            Value::Null => Err(format!(
-                "missing request for {name} in container {} of Pod {}",
-                c["name"].str(),
-                pod.name()
-            )),
+            Value::Null => Err(CalculationError::MissingRequest {
+                resource: name.to_owned(),
+                container: c["name"].str().to_owned(),
+                pod: pod.name().to_owned(),
+            }),
             asked => Ok(milli(asked)),
         })
         .sum()

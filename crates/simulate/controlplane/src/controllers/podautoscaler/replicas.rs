@@ -2,6 +2,7 @@
 //! (`pkg/controller/podautoscaler/replica_calculator.go`).
 
 use super::Names;
+use super::error::CalculationError;
 use crate::constants::{HPA_CPU_INITIALIZATION, HPA_INITIAL_READINESS_DELAY, HPA_METRIC_WINDOW};
 use object::{ObjectExt, Text, Time, Value};
 use std::collections::BTreeMap;
@@ -25,9 +26,9 @@ pub(super) fn group(
     mut uses: BTreeMap<Text, i64>,
     resource: &str,
     now: Time,
-) -> Result<Measured, String> {
+) -> Result<Measured, CalculationError> {
     if pods.is_empty() {
-        return Err("no pods returned by selector while calculating replica count".to_owned());
+        return Err(CalculationError::NoPods);
     }
     let (mut ready, mut unready, mut missing) = (0, Names::new(), Names::new());
     for pod in pods {
@@ -46,7 +47,7 @@ pub(super) fn group(
     }
     uses.retain(|name, _| !unready.contains(name));
     if uses.is_empty() {
-        return Err("did not receive metrics for targeted pods (pods might be unready)".to_owned());
+        return Err(CalculationError::NoMetrics);
     }
     Ok(Measured { uses, ready, unready, missing })
 }

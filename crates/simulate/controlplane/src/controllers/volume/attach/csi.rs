@@ -4,32 +4,50 @@ use super::Controller;
 use super::actual::State;
 use crate::constants::{CSI_POLL_FACTOR, CSI_POLL_JITTER, CSI_POLL_MAX, CSI_POLL_MIN, CSI_TIMEOUT};
 use crate::kinds::{ATTACHMENTS, NODES};
-use crate::machinery::DeleteOptions;
+use crate::machinery::{ApiError, DeleteOptions};
 use crate::volumes::{attachment_name, needs_attach, split_unique_name};
 use object::{ObjectExt, Text, Value, value};
 use std::rc::Rc;
 
+/// Why an attach or detach operation failed. The texts are upstream's.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum CsiError {
+    #[error(transparent)]
+    Api(#[from] ApiError),
+    #[error("volume attachment is being deleted")]
+    AttachmentDeleting,
+    /// The attacher reported an error in the status of the VolumeAttachment.
+    #[error("{message}")]
+    Attacher { message: String },
+    #[error("volume is still in use by node, according to Node status")]
+    InUse,
+    #[error("volumeName missing expected data")]
+    InvalidVolumeName,
+    #[error("timed out waiting for external-attacher of CSI driver to {operation} volume")]
+    TimedOut { operation: &'static str },
+}
+
 /// Returns whether a volume is attached; an error ends the wait (`verifyAttachmentStatus`).
-fn is_attached(attachment: Option<&Value>) -> Result<bool, String> {
+fn is_attached(attachment: Option<&Value>) -> Result<bool, CsiError> {
     // A newly created one may not be in the cache yet.
     let Some(attachment) = attachment else { return Ok(false) };
     if attachment.is_deleting() {
-        return Err("volume attachment is being deleted".to_owned());
+        return Err(CsiError::AttachmentDeleting);
     }
     let status = &attachment["status"];
     match (status["attached"].bool(), status["attachError"]["message"].as_str()) {
         (true, _) => Ok(true),
-        (false, Some(message)) => Err(message.to_owned()),
+        (false, Some(message)) => Err(CsiError::Attacher { message: message.to_owned() }),
         (false, None) => Ok(false),
     }
 }
 
 /// Returns whether a volume is detached, which it is once its attachment is gone (`verifyDetachmentStatus`).
-fn is_detached(attachment: Option<&Value>) -> Result<bool, String> {
+fn is_detached(attachment: Option<&Value>) -> Result<bool, CsiError> {
     let Some(attachment) = attachment else { return Ok(true) };
     attachment["status"]["detachError"]["message"]
         .as_str()
-        .map_or(Ok(false), |message| Err(message.to_owned()))
+        .map_or(Ok(false), |message| Err(CsiError::Attacher { message: message.to_owned() }))
 }
 
 impl Controller {
@@ -39,7 +57,12 @@ impl Controller {
     }
 
     /// Attaches a volume to a node.
-    pub(super) async fn attach(self: Rc<Self>, volume: Text, spec: Value, node: Text) -> Result<(), String> {
+    pub(super) async fn attach(
+        self: Rc<Self>,
+        volume: Text,
+        spec: Value,
+        node: Text,
+    ) -> Result<(), CsiError> {
         let outcome = self.try_attach(&spec, &node).await;
         // After an error it is uncertain whether the volume is attached.
         self.actual.borrow_mut().mark(&volume, &spec, &node, outcome.is_ok());
@@ -47,7 +70,7 @@ impl Controller {
         outcome
     }
 
-    async fn try_attach(&self, spec: &Value, node: &str) -> Result<(), String> {
+    async fn try_attach(&self, spec: &Value, node: &str) -> Result<(), CsiError> {
         let source = &spec["spec"]["csi"];
         let driver = source["driver"].str();
         let name = attachment_name(driver, source["volumeHandle"].str(), node);
@@ -57,7 +80,7 @@ impl Controller {
                 "spec": {"attacher": driver, "nodeName": node, "source": {"persistentVolumeName": spec.name()}},
             });
             match self.client.create(&ATTACHMENTS, &attachment).await {
-                Err(error) if !error.is_already_exists() => return Err(error.to_string()),
+                Err(error) if !error.is_already_exists() => return Err(error.into()),
                 _ => {}
             }
         }
@@ -72,7 +95,7 @@ impl Controller {
         spec: Value,
         node: Text,
         is_to_be_verified: bool,
-    ) -> Result<(), String> {
+    ) -> Result<(), CsiError> {
         let outcome = self.try_detach(&volume, &node, is_to_be_verified).await;
         if outcome.is_ok() {
             self.actual.borrow_mut().remove(&volume, &node);
@@ -83,24 +106,24 @@ impl Controller {
         outcome
     }
 
-    async fn try_detach(&self, volume: &str, node: &str, is_to_be_verified: bool) -> Result<(), String> {
+    async fn try_detach(&self, volume: &str, node: &str, is_to_be_verified: bool) -> Result<(), CsiError> {
         if is_to_be_verified {
             match self.client.get(&NODES, "", node).await {
                 Ok(live) if live["status"]["volumesInUse"].items().iter().any(|used| *used == volume) => {
-                    return Err("volume is still in use by node, according to Node status".to_owned());
+                    return Err(CsiError::InUse);
                 }
                 // A node that is gone uses nothing.
-                Err(error) if !error.is_not_found() => return Err(error.to_string()),
+                Err(error) if !error.is_not_found() => return Err(error.into()),
                 _ => {}
             }
         }
         let Some((driver, handle)) = split_unique_name(volume) else {
-            return Err("volumeName missing expected data".to_owned());
+            return Err(CsiError::InvalidVolumeName);
         };
         let name = attachment_name(driver, handle, node);
         match self.client.delete(&ATTACHMENTS, "", &name, &DeleteOptions::default()).await {
             Err(error) if error.is_not_found() => return Ok(()),
-            Err(error) => return Err(error.to_string()),
+            Err(error) => return Err(error.into()),
             Ok(_) => {}
         }
         self.wait_for(&name, is_detached, "detach").await
@@ -109,9 +132,9 @@ impl Controller {
     async fn wait_for(
         &self,
         name: &str,
-        verify: fn(Option<&Value>) -> Result<bool, String>,
-        what: &str,
-    ) -> Result<(), String> {
+        verify: fn(Option<&Value>) -> Result<bool, CsiError>,
+        operation: &'static str,
+    ) -> Result<(), CsiError> {
         let ctx = self.context.sim();
         let deadline = ctx.now() + CSI_TIMEOUT;
         let mut pause = CSI_POLL_MIN;
@@ -119,9 +142,7 @@ impl Controller {
             let wait = ctx.choose_duration("csi-poll", name, pause, pause.mul_f64(1.0 + CSI_POLL_JITTER));
             if ctx.now() + wait > deadline {
                 ctx.sleep_until(deadline).await;
-                return Err(format!(
-                    "timed out waiting for external-attacher of CSI driver to {what} volume"
-                ));
+                return Err(CsiError::TimedOut { operation });
             }
             ctx.sleep(wait).await;
             pause = pause.mul_f64(CSI_POLL_FACTOR).min(CSI_POLL_MAX);

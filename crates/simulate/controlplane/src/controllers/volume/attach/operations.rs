@@ -1,6 +1,7 @@
 //! Runs volume operations in the background, with backoff after errors: one at a time per volume if it is
 //! single-attach, or else per volume and node (`pkg/volume/util/nestedpendingoperations`).
 
+use super::csi::CsiError;
 use crate::constants::{VOLUME_OPERATION_BACKOFF_MAX, VOLUME_OPERATION_BACKOFF_MIN};
 use object::Text;
 use sim::{Ctx, Instant};
@@ -71,7 +72,7 @@ impl Operations {
     /// Starts an operation; false when one is pending or it has to wait after an error.
     pub(super) fn start<F>(self: &Rc<Self>, key: Key, kind: Kind, operation: F) -> bool
     where
-        F: Future<Output = Result<(), String>> + 'static,
+        F: Future<Output = Result<(), CsiError>> + 'static,
     {
         if self.is_pending(&key) || self.refused_until(&key, kind).is_some() {
             return false;
@@ -108,7 +109,7 @@ impl Operations {
         true
     }
 
-    fn finished(&self, key: &Key, outcome: Result<(), String>) {
+    fn finished(&self, key: &Key, outcome: Result<(), CsiError>) {
         let mut all = self.by_volume.borrow_mut();
         let operations = all.get_mut(&key.volume).expect("it was started");
         let at = operations.iter().position(|o| o.node == key.node).expect("it was started");
@@ -124,6 +125,6 @@ impl Operations {
         operation.pause =
             (operation.pause * 2).clamp(VOLUME_OPERATION_BACKOFF_MIN, VOLUME_OPERATION_BACKOFF_MAX);
         operation.refused_until = Some(self.ctx.now() + operation.pause);
-        self.ctx.trace("operation-failed", &key.volume, || error);
+        self.ctx.trace("operation-failed", &key.volume, || error.to_string());
     }
 }
