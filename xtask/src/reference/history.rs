@@ -7,9 +7,9 @@
 use super::https::{Asked, Endpoint};
 use super::plane::Plane;
 use crate::Failure;
-use conformance::compare::{self, KINDS, Merged, Run};
-use conformance::kubelets::{self, Deed, Kubelets};
-use conformance::summary::{NAMESPACE, Played, RECORDED, summarise};
+use conformance::compare::{self, KINDS, MergedRuns, RunSummary};
+use conformance::kubelets::{self, KubeletAction, Kubelets};
+use conformance::summary::{NAMESPACE, RECORDED, RawRun, summarise};
 use object::{GroupResource, ObjectExt, Time, Value, json, value};
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -59,26 +59,26 @@ pub(super) fn compare(
     let ours = play_all(scenario, times, start)?;
     let outcome = compare::compare(scenario["name"].str(), recorded, &ours);
     println!("{}", outcome.line());
-    if !outcome.is_whole() {
+    if !outcome.matches() {
         println!("{}", outcome.details());
     }
-    Ok(outcome.is_whole())
+    Ok(outcome.matches())
 }
 
 fn play_all(
     scenario: &Value,
     times: usize,
     start: impl Fn() -> Result<Plane, Failure>,
-) -> Result<Merged, Failure> {
-    let runs: Result<Vec<Run>, Failure> =
-        (0..times.max(1)).map(|_| Player::play(&start()?.endpoint, scenario)).collect();
-    Ok(Merged::of(runs?))
+) -> Result<MergedRuns, Failure> {
+    let runs: Result<Vec<RunSummary>, Failure> =
+        (0..times.max(1)).map(|_| ScenarioRunner::play(&start()?.endpoint, scenario)).collect();
+    Ok(MergedRuns::of(runs?))
 }
 
 /// Converts runs to the format of a recording.
-fn recording(scenario: &Value, merged: &Merged) -> Value {
+fn recording(scenario: &Value, merged: &MergedRuns) -> Value {
     let first = &merged.runs[0];
-    let answers = |run: &Run| -> Value {
+    let answers = |run: &RunSummary| -> Value {
         run.answers.iter().map(|(method, path, status)| value!([method, path, i64::from(*status)])).collect()
     };
     let resources = merged.runs.iter().flat_map(|run| run.counts.keys());
@@ -97,7 +97,7 @@ fn recording(scenario: &Value, merged: &Merged) -> Value {
         }
         state.set(&[resource], of);
     }
-    let spread = |run: &Run| {
+    let spread = |run: &RunSummary| {
         let mut spread = Value::map();
         for (node, pods) in &run.pods_per_node {
             spread.set(&[node], *pods);
@@ -129,9 +129,9 @@ pub(super) fn ready_a_second(plane: &Plane, pods: i32) -> Result<f64, Failure> {
     });
     let steps = value!([{"do": "POST", "path": deployments, "body": deployment}, all_ready]);
     let player =
-        Player::new(&plane.endpoint, &value!({"name": "many pods", "nodes": nodes, "steps": &steps}));
+        ScenarioRunner::new(&plane.endpoint, &value!({"name": "many pods", "nodes": nodes, "steps": &steps}));
     let began = player.begin().map(|()| Instant::now());
-    let mut played = Played::default();
+    let mut played = RawRun::default();
     let done = steps.items().iter().try_for_each(|step| player.step(step, &mut played));
     player.is_over.store(true, Ordering::Relaxed);
     let took = began?.elapsed();
@@ -144,21 +144,21 @@ pub(super) fn ready_a_second(plane: &Plane, pods: i32) -> Result<f64, Failure> {
 
 /// The observed objects and events of the recorded resources.
 #[derive(Default)]
-struct Seen {
+struct Observed {
     live: BTreeMap<(GroupResource, ObjectKey), Value>,
     events: Vec<Event>,
 }
 
-struct Player {
+struct ScenarioRunner {
     endpoint: Endpoint,
     scenario: Value,
     began: Instant,
     alive: Mutex<BTreeMap<String, bool>>,
-    seen: Mutex<Seen>,
+    seen: Mutex<Observed>,
     is_over: AtomicBool,
 }
 
-impl Player {
+impl ScenarioRunner {
     fn new(endpoint: &Endpoint, scenario: &Value) -> Arc<Self> {
         let nodes = scenario["nodes"].entries().map(|(name, _)| (name.to_string(), true)).collect();
         Arc::new(Self {
@@ -171,7 +171,7 @@ impl Player {
         })
     }
 
-    fn play(endpoint: &Endpoint, scenario: &Value) -> Result<Run, Failure> {
+    fn play(endpoint: &Endpoint, scenario: &Value) -> Result<RunSummary, Failure> {
         let player = Self::new(endpoint, scenario);
         let played = player.run();
         player.is_over.store(true, Ordering::Relaxed);
@@ -187,9 +187,9 @@ impl Player {
         Ok(())
     }
 
-    fn run(self: &Arc<Self>) -> Result<Played, Failure> {
+    fn run(self: &Arc<Self>) -> Result<RawRun, Failure> {
         self.begin()?;
-        let mut played = Played::default();
+        let mut played = RawRun::default();
         for step in self.scenario["steps"].items() {
             self.step(step, &mut played)?;
         }
@@ -231,7 +231,7 @@ impl Player {
     }
 
     fn prepare(self: &Arc<Self>) -> Result<(), Failure> {
-        for object in kubelets::furniture() {
+        for object in kubelets::initial_objects() {
             self.must("POST", collection(object.kind()), "application/json", &object)?;
         }
         for given in ["serviceaccounts/default", "configmaps/kube-root-ca.crt"] {
@@ -316,7 +316,7 @@ impl Player {
             for ((resource, _), object) in live.iter().filter(|(_, object)| object.namespace() == NAMESPACE) {
                 let is_alive = || alive.get(object["spec"]["nodeName"].str()).copied().unwrap_or(false);
                 if *resource == pods && is_alive() {
-                    self.carry_out(all.tend(at, &now(), object));
+                    self.carry_out(all.sync_pod(at, &now(), object));
                 } else if *resource == claims {
                     self.carry_out(all.provision(at, object));
                 }
@@ -326,26 +326,26 @@ impl Player {
     }
 
     /// Sends the request for an action. Errors are ignored, because the pod may be gone.
-    fn carry_out(&self, deed: Option<Deed>) {
+    fn carry_out(&self, deed: Option<KubeletAction>) {
         let path = |pod: &str| format!("/api/v1/namespaces/{NAMESPACE}/pods/{pod}");
         let _ = match deed {
-            Some(Deed::Report { pod, patch }) => {
+            Some(KubeletAction::Report { pod, patch }) => {
                 self.ask("PATCH", &format!("{}/status", path(&pod)), STRATEGIC, Some(&patch))
             }
-            Some(Deed::Remove { pod, uid }) => {
+            Some(KubeletAction::Remove { pod, uid }) => {
                 let options = value!({
                     "kind": "DeleteOptions", "apiVersion": "v1", "gracePeriodSeconds": 0, "preconditions": {"uid": uid},
                 });
                 self.ask("DELETE", &path(&pod), "application/json", Some(&options))
             }
-            Some(Deed::Provision(volume)) => {
+            Some(KubeletAction::Provision(volume)) => {
                 self.ask("POST", "/api/v1/persistentvolumes", "application/json", Some(&volume))
             }
             None => return,
         };
     }
 
-    fn step(&self, step: &Value, played: &mut Played) -> Result<(), Failure> {
+    fn step(&self, step: &Value, played: &mut RawRun) -> Result<(), Failure> {
         if let Some(method) = step["do"].as_str() {
             let (path, kind) = (step["path"].str(), step["type"].as_str().unwrap_or("application/json"));
             let (status, _) = self.ask(method, path, kind, step.get("body"))?;

@@ -4,7 +4,7 @@
 //! It watches VolumeAttachments, PVs and CSIDrivers. The latency and failures of the storage backend are
 //! drawn from the seed.
 
-use crate::behaviour::Span;
+use crate::behaviour::DurationRange;
 use crate::constants::{
     ATTACHER_BURST, ATTACHER_QPS, ATTACHER_RETRY_MAX, ATTACHER_RETRY_MIN, ATTACHER_TIMEOUT,
 };
@@ -84,7 +84,7 @@ pub(crate) async fn run(ctx: Ctx, transport: Rc<Transport>, config: StorageConfi
     let freeing = attacher.clone();
     run_workers(&ctx, &volumes, WORKERS, move |name: String| {
         let attacher = freeing.clone();
-        async move { attacher.free(&name).await }
+        async move { attacher.release_volume(&name).await }
     });
     std::future::pending::<()>().await;
 }
@@ -106,7 +106,7 @@ fn finalizer(driver: &str) -> String {
 
 /// Returns whether anything changed other than the error that the attacher itself recorded
 /// (`shouldEnqueueVAChange`).
-fn is_news(old: &Value, new: &Value) -> bool {
+fn is_relevant_change(old: &Value, new: &Value) -> bool {
     let without = |attachment: &Value| {
         let mut rest = attachment.clone();
         rest.remove(&["metadata", "resourceVersion"]);
@@ -121,7 +121,7 @@ impl Attacher {
     fn watch(&self, attachments: &Rc<WorkQueue<String>>, volumes: &Rc<WorkQueue<String>>) {
         let (adding, freeing) = (attachments.clone(), volumes.clone());
         self.attachments.informer().handle(move |notification| match notification {
-            Notification::Update(old, new) if !is_news(old, new) => {}
+            Notification::Update(old, new) if !is_relevant_change(old, new) => {}
             Notification::Delete(gone) => freeing.add(volume_of(gone).to_owned()),
             other => adding.add(other.object().name().to_owned()),
         });
@@ -182,7 +182,7 @@ impl Attacher {
             }});
             self.client.merge_patch(&ATTACHMENTS, "", name, "", patch).await?;
         }
-        self.ask("attach", name, self.config.attach, self.config.attach_failure_ppm).await?;
+        self.call_backend("attach", name, self.config.attach, self.config.attach_failure_ppm).await?;
         let patch = value!({"status": {"attached": true, "attachError": null}});
         self.client.merge_patch(&ATTACHMENTS, "", name, "status", patch).await?;
         Ok(())
@@ -191,7 +191,7 @@ impl Attacher {
     async fn detach(&self, attachment: &Value) -> Result<(), AttachError> {
         let name = attachment.name();
         self.volume(attachment)?;
-        self.ask("detach", name, self.config.detach, self.config.detach_failure_ppm).await?;
+        self.call_backend("detach", name, self.config.detach, self.config.detach_failure_ppm).await?;
         let patch = value!({"status": {"attached": false, "detachError": null}});
         self.client.merge_patch(&ATTACHMENTS, "", name, "status", patch).await?;
         let finalizer = finalizer(attachment["spec"]["attacher"].str());
@@ -204,7 +204,7 @@ impl Attacher {
 
     /// Removes the finalizer from a terminating PV once no VolumeAttachment refers to it
     /// (`SyncNewOrUpdatedPersistentVolume`).
-    async fn free(&self, name: &str) -> Result<(), ApiError> {
+    async fn release_volume(&self, name: &str) -> Result<(), ApiError> {
         let Some(volume) = self.volumes.get("", name).filter(ObjectExt::is_deleting) else { return Ok(()) };
         let finalizer = finalizer(volume["spec"]["csi"]["driver"].str());
         let is_needed = self.attachments.list().iter().any(|attachment| volume_of(attachment) == name);
@@ -224,11 +224,11 @@ impl Attacher {
     }
 
     /// Simulates a call to the storage backend, which takes time and may fail.
-    async fn ask(
+    async fn call_backend(
         &self,
         what: &'static str,
         attachment: &str,
-        span: Span,
+        span: DurationRange,
         failure_ppm: u64,
     ) -> Result<(), AttachError> {
         let (time, chance) = if what == "attach" {

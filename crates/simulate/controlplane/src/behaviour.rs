@@ -7,14 +7,17 @@ use crate::command::{Script, words};
 use object::{ObjectExt, Text, Time, Value};
 use std::time::Duration;
 
+pub use {ByteUsage as Use, ContainerSelector as Target, ResourceUsage as Usage}; // TRANSITION
+pub use {DurationRange as Span, ExecStub as Reply, ExitBehaviour as Course}; // TRANSITION
+
 /// A range from which a duration is drawn at each use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Span {
+pub struct DurationRange {
     pub min: Duration,
     pub max: Duration,
 }
 
-impl Span {
+impl DurationRange {
     /// Creates a span.
     pub const fn new(min: Duration, max: Duration) -> Self {
         Self { min, max }
@@ -31,27 +34,27 @@ impl Span {
 
 /// Whether and how a started container exits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Course {
+pub enum ExitBehaviour {
     /// It runs until it is stopped.
     Forever,
     /// It exits by itself.
-    Exits { after: Span, code: i32 },
+    Exits { after: DurationRange, code: i32 },
     /// Its memory grows until it is OOMKilled.
-    OomKilled { after: Span },
+    OomKilled { after: DurationRange },
     /// It stops responding, which a liveness probe detects if there is one.
-    Hangs { after: Span },
+    Hangs { after: DurationRange },
 }
 
 /// Memory or disk usage that grows linearly up to a maximum.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Use {
+pub struct ByteUsage {
     /// Usage when the program starts.
     pub start_bytes: i64,
     pub growth_bytes_per_s: i64,
     pub bytes_max: i64,
 }
 
-impl Use {
+impl ByteUsage {
     /// Returns a constant usage.
     pub const fn steady(bytes: i64) -> Self {
         Self { start_bytes: bytes, growth_bytes_per_s: 0, bytes_max: bytes }
@@ -78,18 +81,18 @@ impl Use {
 
 /// The node resources that a container uses. Zero unless the scenario sets them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Usage {
+pub struct ResourceUsage {
     /// CPU usage in millicores.
     pub cpu_milli: i64,
     /// Memory. A container that reaches its limit is killed.
-    pub memory: Use,
+    pub memory: ByteUsage,
     /// Ephemeral storage: the container's writable layer, its logs and its `emptyDir` volumes.
-    pub disk: Use,
+    pub disk: ByteUsage,
 }
 
 /// A canned result for a command run with `kubectl exec`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Reply {
+pub struct ExecStub {
     /// The prefix to match against the command's arguments, joined by spaces.
     pub command: Text,
     pub output: Text,
@@ -98,7 +101,7 @@ pub struct Reply {
 
 /// A canned HTTP response of a container.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Page {
+pub struct HttpStub {
     /// The prefix to match against the request path.
     pub path: Text,
     /// The HTTP status code.
@@ -112,27 +115,27 @@ pub struct Behaviour {
     /// Whether the image does not exist.
     pub image_missing: bool,
     /// From start to the first successful readiness probe; `None` if it never succeeds.
-    pub ready_after: Option<Span>,
-    pub course: Course,
+    pub ready_after: Option<DurationRange>,
+    pub course: ExitBehaviour,
     /// The time from SIGTERM to exit.
-    pub stop: Span,
-    pub usage: Usage,
+    pub stop: DurationRange,
+    pub usage: ResourceUsage,
     /// The log output at startup. If empty, it is derived from the container's command.
     pub log: Text,
     /// Results of `kubectl exec` commands.
-    pub replies: Vec<Reply>,
+    pub replies: Vec<ExecStub>,
     /// HTTP responses by path prefix. The last match wins.
-    pub pages: Vec<Page>,
+    pub pages: Vec<HttpStub>,
 }
 
 impl Default for Behaviour {
     fn default() -> Self {
         Self {
             image_missing: false,
-            ready_after: Some(Span::millis(500, 2000)),
-            course: Course::Forever,
-            stop: Span::millis(100, 1500),
-            usage: Usage::default(),
+            ready_after: Some(DurationRange::millis(500, 2000)),
+            course: ExitBehaviour::Forever,
+            stop: DurationRange::millis(100, 1500),
+            usage: ResourceUsage::default(),
             log: Text::default(),
             replies: Vec::new(),
             pages: Vec::new(),
@@ -142,7 +145,7 @@ impl Default for Behaviour {
 
 /// Selects the containers that a rule applies to. Empty fields match everything.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Target {
+pub struct ContainerSelector {
     pub namespace: Text,
     /// A label that the pod must have, as key and value.
     pub label: Option<(Text, Text)>,
@@ -152,7 +155,7 @@ pub struct Target {
     pub image: Text,
 }
 
-impl Target {
+impl ContainerSelector {
     fn covers(&self, pod: &Value, container: &Value) -> bool {
         // Ephemeral containers are debugging tools and not part of the workload.
         let is_added = || {
@@ -169,7 +172,7 @@ impl Target {
 /// The configured rules. The last match wins.
 #[derive(Clone, Debug, Default)]
 pub struct Behaviours {
-    rules: Vec<(Target, Behaviour)>,
+    rules: Vec<(ContainerSelector, Behaviour)>,
     are_measured: bool,
 }
 
@@ -178,9 +181,9 @@ pub const RULES_MAX: usize = 10_000;
 
 impl Behaviours {
     /// Adds a rule that takes precedence over earlier ones.
-    pub fn add(&mut self, target: Target, behaviour: Behaviour) {
+    pub fn add(&mut self, target: ContainerSelector, behaviour: Behaviour) {
         assert!(self.rules.len() < RULES_MAX, "more than {RULES_MAX} rules of behaviour");
-        self.are_measured |= behaviour.usage != Usage::default();
+        self.are_measured |= behaviour.usage != ResourceUsage::default();
         self.rules.push((target, behaviour));
     }
 
@@ -200,9 +203,13 @@ impl Behaviours {
         let ends = !is_pause(image)
             && (is_init && container["restartPolicy"] != "Always"
                 || pod["spec"]["restartPolicy"] != "Always");
-        let course = if ends { Course::Exits { after: Span::secs(1, 5), code: 0 } } else { Course::Forever };
+        let course = if ends {
+            ExitBehaviour::Exits { after: DurationRange::secs(1, 5), code: 0 }
+        } else {
+            ExitBehaviour::Forever
+        };
         let told = Script::of(&words(container), Time::default()).and_then(|script| script.course());
-        let image_missing = is_plainly_missing(image);
+        let image_missing = is_obviously_missing(image);
         Behaviour { course: told.unwrap_or(course), image_missing, ..Behaviour::default() }
     }
 
@@ -223,7 +230,7 @@ impl Behaviours {
     ) -> Option<i64> {
         let usage = self.rule(pod, container)?.usage;
         match resource {
-            _ if usage == Usage::default() => None,
+            _ if usage == ResourceUsage::default() => None,
             "cpu" => Some(usage.cpu_milli),
             "memory" => Some(usage.memory.after(running).saturating_mul(1000)),
             _ => None,
@@ -263,7 +270,7 @@ fn is_pause(image: &str) -> bool {
 
 /// Returns whether an image name is obviously nonexistent: `registry.invalid/web` (RFC 2606), or one
 /// containing a word such as `does-not-exist`.
-fn is_plainly_missing(image: &str) -> bool {
+fn is_obviously_missing(image: &str) -> bool {
     let parts = image.split(['/', ':', '.']).map(|part| part.replace(['-', '_'], "").to_ascii_lowercase());
     parts.into_iter().any(|part| {
         part.starts_with("invalid")
@@ -291,12 +298,12 @@ mod tests {
             "this_image_does_not_exist",
             "invalid-image",
         ] {
-            assert!(is_plainly_missing(image), "{image}");
+            assert!(is_obviously_missing(image), "{image}");
         }
         for image in
             ["nginx", "registry.example/web:1", "validator:1.2", "shop/existing:v2", "not-found-page"]
         {
-            assert!(!is_plainly_missing(image), "{image}");
+            assert!(!is_obviously_missing(image), "{image}");
         }
     }
 }

@@ -10,18 +10,18 @@ use crate::controllers::{CONTROLLERS, ControllerContext};
 use crate::dataplane::{self, DataPlaneConfig, Role};
 use crate::etcd::{self, EtcdTimes};
 use crate::faults::{Fault, FaultId};
-use crate::feature_gates::Gates;
+use crate::feature_gates::FeatureGates;
 use crate::gateway::Gateway;
 use crate::http_client::HttpClient;
 use crate::kinds::NAMESPACES;
 use crate::kubelet::{self, NodeConfig};
 use crate::machinery::{Client, Election, LeaderElector, Transport};
-use crate::observed_behaviour::habits;
-use crate::program::{Component, Hosting, Orders, Place, Program, Programs};
+use crate::observed_behaviour::infer_behaviours;
+use crate::program::{Component, ComponentOptions, Hosting, Program, ProgramContext, Programs};
 use crate::provisioner::{self, StorageConfig};
 use crate::scheduler;
 use crate::server::{self, ServerConfig};
-use crate::world::{Listening, World};
+use crate::world::{PortGuard, World};
 use apiserver::{Exports, ServerOptions};
 use object::{ObjectExt, Text, Time, Value, value};
 use schema::KubernetesVersion;
@@ -159,7 +159,7 @@ pub struct Cluster {
 }
 
 /// Why a cluster could not be created.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[derive(Clone, Debug, PartialEq, thiserror::Error)]
 pub enum ClusterError {
     /// A feature gate does not exist.
     #[error(transparent)]
@@ -173,8 +173,11 @@ pub enum ClusterError {
     #[error("{object} cannot be loaded: no resource of {api_version} has this kind")]
     UnknownKind { object: String, api_version: String },
     #[error("{object} cannot be loaded: {source}")]
-    NotStored { object: String, source: store::CommitError },
+    NotStored { object: String, source: Box<store::CommitError> },
 }
+
+// `CommitError` contains objects, whose floats are compared bit by bit, so equality is reflexive.
+impl Eq for ClusterError {}
 
 /// How often a simulated user polls for the API server to be up.
 const READY_POLL: Duration = Duration::from_millis(100);
@@ -184,7 +187,7 @@ pub const SYSTEM_NAMESPACES: &[&str] = &["default", "kube-node-lease", "kube-pub
 impl Cluster {
     /// Creates the cluster's processes. Nothing runs until the kernel does.
     pub fn new(config: ClusterConfig) -> Result<Self, ClusterError> {
-        let mut gates = Gates::of(config.version);
+        let mut gates = FeatureGates::of(config.version);
         for (name, on) in &config.gates {
             gates.set(name, *on)?;
         }
@@ -212,7 +215,7 @@ impl Cluster {
             .collect();
         let mut known_nodes: Vec<Value> = Vec::new();
         if config.nodes_rest {
-            world.rest.allow();
+            world.idle.allow();
         }
         if config.state.is_none() {
             world.taken_over_at.set(start);
@@ -225,7 +228,7 @@ impl Cluster {
         let (_, newest) = apis.last_key_value().expect("there is one");
         load(&world, newest, &config.objects, start)?;
         *world.owners_elsewhere.borrow_mut() = config.owners_elsewhere;
-        for (target, behaviour) in habits(world.snapshot().list("pods", None)) {
+        for (target, behaviour) in infer_behaviours(world.snapshot().list("pods", None)) {
             world.behaviours.borrow_mut().add(target, behaviour);
         }
         let (disk, times) = (world.clone(), config.etcd);
@@ -278,7 +281,7 @@ impl Cluster {
         for node in nodes {
             cluster.add_node(node);
         }
-        let mut orders = Orders {
+        let mut options = ComponentOptions {
             component: None,
             gates: config.gates.clone(),
             elect: false,
@@ -288,15 +291,15 @@ impl Cluster {
         };
         if config.root_ca.is_none() {
             // Without a CA certificate there is nothing to publish, and `--root-ca-file` is not set.
-            orders.without_controllers.push("root-ca-certificate-publisher-controller".to_owned());
+            options.without_controllers.push("root-ca-certificate-publisher-controller".to_owned());
         }
         for i in 0..config.controller_managers {
             let name = format!("{}-{i}", Component::ControllerManager.name());
             let elect = config.leader_elect || config.controller_managers > 1;
             if let Some(program) = config.programs.of(Component::ControllerManager, &name) {
                 let component = Some(Component::ControllerManager);
-                let orders = Orders { component, elect, ..orders.clone() };
-                cluster.spawn_program(&name, program, orders, Hosting::default());
+                let options = ComponentOptions { component, elect, ..options.clone() };
+                cluster.spawn_program(&name, program, options, Hosting::default());
                 continue;
             }
             let manager = ControllerManager {
@@ -318,8 +321,8 @@ impl Cluster {
             let name = format!("{}-{i}", Component::Scheduler.name());
             if let Some(program) = config.programs.of(Component::Scheduler, &name) {
                 let component = Some(Component::Scheduler);
-                let orders = Orders { component, elect, ..orders.clone() };
-                cluster.spawn_program(&name, program, orders, Hosting::default());
+                let options = ComponentOptions { component, elect, ..options.clone() };
+                cluster.spawn_program(&name, program, options, Hosting::default());
                 continue;
             }
             let world = cluster.world.clone();
@@ -335,18 +338,28 @@ impl Cluster {
             }
             let hosting = config.programs.hosting(name);
             cluster.world.serving.borrow_mut().insert(name.to_owned(), hosting.service.clone());
-            cluster.spawn_program(name, program.clone(), orders.clone(), hosting);
+            cluster.spawn_program(name, program.clone(), options.clone(), hosting);
         }
         Ok(cluster)
     }
 
     /// Starts a program as a process.
-    fn spawn_program(&self, name: &str, program: Arc<dyn Program>, orders: Orders, hosting: Hosting) {
+    fn spawn_program(
+        &self,
+        name: &str,
+        program: Arc<dyn Program>,
+        options: ComponentOptions,
+        hosting: Hosting,
+    ) {
         let (world, servers) = (self.world.clone(), self.servers.clone());
         self.sim.spawn_process(name, move |ctx| {
             let client = HttpClient::new(servers.clone());
-            let place =
-                Place { client, world: world.clone(), orders: orders.clone(), hosting: hosting.clone() };
+            let place = ProgramContext {
+                client,
+                world: world.clone(),
+                options: options.clone(),
+                hosting: hosting.clone(),
+            };
             let program = program.clone();
             async move {
                 if !place.hosting.start_at.is_zero() {
@@ -488,7 +501,8 @@ fn load(world: &World, api: &apiserver::Server, objects: &[Value], now: Time) ->
             continue;
         }
         let transaction = store::Transaction::create(&resource, stored);
-        disk.commit(transaction).map_err(|source| ClusterError::NotStored { object: describe(), source })?;
+        disk.commit(transaction)
+            .map_err(|source| ClusterError::NotStored { object: describe(), source: Box::new(source) })?;
     }
     Ok(())
 }
@@ -509,9 +523,9 @@ async fn lead(ctx: &Ctx, transport: &Rc<Transport>, lease: &str, elect: bool) ->
 async fn run_scheduler(
     ctx: Ctx,
     servers: Rc<[String]>,
-    (version, gates): (KubernetesVersion, Rc<Gates>),
+    (version, gates): (KubernetesVersion, Rc<FeatureGates>),
     elect: bool,
-    _health: Listening,
+    _health: PortGuard,
 ) {
     let transport = Transport::new(&ctx, &servers);
     let elector = lead(&ctx, &transport, "kube-scheduler", elect).await;
@@ -539,7 +553,7 @@ struct ControllerManager {
     world: Rc<World>,
     servers: Rc<[String]>,
     version: KubernetesVersion,
-    gates: Rc<Gates>,
+    gates: Rc<FeatureGates>,
     wanted: Option<Vec<String>>,
     without: Vec<String>,
     elect: bool,

@@ -1,7 +1,7 @@
 //! Interprets trivial container commands: `sleep 5`, `exit 3`, `echo hello`, or a shell script made only of
 //! those.
 
-use crate::behaviour::{Course, Span};
+use crate::behaviour::{DurationRange, ExitBehaviour};
 use object::{Time, Value};
 use std::time::Duration;
 
@@ -19,7 +19,7 @@ pub(crate) struct Script {
     pub lasts: Option<Duration>,
     pub code: u8,
     /// Whether it contains more than instantaneous commands.
-    is_told: bool,
+    is_significant: bool,
 }
 
 /// The state of the interpreter.
@@ -67,13 +67,14 @@ impl Script {
     /// Returns a script that prints a text and exits.
     pub(crate) fn replying(text: &str, code: u8) -> Self {
         let output = vec![(Duration::ZERO, text.to_owned())];
-        Self { output, lasts: Some(Duration::ZERO), code, is_told: true }
+        Self { output, lasts: Some(Duration::ZERO), code, is_significant: true }
     }
 
     /// Returns how a container that runs this script exits, if the script determines that.
-    pub(crate) fn course(&self) -> Option<Course> {
-        let exits = |after| Course::Exits { after: Span::new(after, after), code: self.code.into() };
-        self.is_told.then(|| self.lasts.map_or(Course::Forever, exits))
+    pub(crate) fn course(&self) -> Option<ExitBehaviour> {
+        let exits =
+            |after| ExitBehaviour::Exits { after: DurationRange::new(after, after), code: self.code.into() };
+        self.is_significant.then(|| self.lasts.map_or(ExitBehaviour::Forever, exits))
     }
 }
 
@@ -88,8 +89,8 @@ impl Shell {
                 });
                 let words: Vec<&str> = words.collect();
                 let Some((program, arguments)) = words.split_first() else { continue };
-                self.script.is_told |= !IDLE.contains(program);
-                if !self.does(program, arguments)? {
+                self.script.is_significant |= !IDLE.contains(program);
+                if !self.execute(program, arguments)? {
                     return Some(self.script);
                 }
                 if self.script.code != 0 {
@@ -106,7 +107,7 @@ impl Shell {
     }
 
     /// Runs one statement. Returns false if the script cannot continue.
-    fn does(&mut self, program: &str, arguments: &[&str]) -> Option<bool> {
+    fn execute(&mut self, program: &str, arguments: &[&str]) -> Option<bool> {
         let mut code = 0;
         match program {
             "sleep" if matches!(arguments, ["infinity" | "inf"]) => {
@@ -223,13 +224,13 @@ mod tests {
     fn what_a_command_plainly_says_is_done() {
         let exits = |seconds: f64, code: i32| {
             let after = Duration::from_secs_f64(seconds);
-            Some(Course::Exits { after: Span::new(after, after), code })
+            Some(ExitBehaviour::Exits { after: DurationRange::new(after, after), code })
         };
         for (command, expected) in [
             (value!(["sleep", "5"]), exits(5.0, 0)),
             (value!(["/bin/sleep", "1.5m"]), exits(90.0, 0)),
-            (value!(["sleep", "infinity"]), Some(Course::Forever)),
-            (value!(["/usr/bin/seaworthy", "canary", "serve", "a"]), Some(Course::Forever)),
+            (value!(["sleep", "infinity"]), Some(ExitBehaviour::Forever)),
+            (value!(["/usr/bin/seaworthy", "canary", "serve", "a"]), Some(ExitBehaviour::Forever)),
             (value!(["/usr/bin/seaworthy", "canary", "ask"]), exits(0.0, 0)),
             (value!(["sh", "-c", "echo hello; sleep 2 && exit 3"]), exits(2.0, 3)),
             (value!(["/bin/bash", "-ec", "set -x\nfalse"]), exits(0.0, 1)),

@@ -39,7 +39,7 @@ impl Default for Costs {
 
 /// A kind of queue in which work waits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Queue {
+pub enum QueueKind {
     /// For the cores of an API server.
     Server,
     /// For etcd's disk.
@@ -52,7 +52,7 @@ pub enum Queue {
 
 /// Statistics over all queues of one kind.
 #[derive(Clone, Debug, Default)]
-pub struct Meter {
+pub struct QueueStats {
     /// The maximum number of requests or events in one of them.
     pub length_max: usize,
     /// The longest wait in each second of the run that had one.
@@ -83,16 +83,16 @@ impl Backlog {
 
 /// The costs of a run and the resulting queue statistics.
 #[derive(Default)]
-pub struct Work {
+pub struct CostTracker {
     pub costs: Cell<Option<Costs>>,
-    pub meters: RefCell<BTreeMap<Queue, Meter>>,
+    pub meters: RefCell<BTreeMap<QueueKind, QueueStats>>,
 }
 
-impl Work {
+impl CostTracker {
     /// Enqueues work and returns the time until it completes.
     pub(crate) fn enter(
         &self,
-        queue: Queue,
+        queue: QueueKind,
         backlog: &mut Backlog,
         now: Instant,
         cost: Duration,
@@ -107,13 +107,13 @@ impl Work {
     /// Records that a server rejected a request at its limit. That counts as overload, however short the
     /// queue is.
     pub(crate) fn refuse(&self, now: Instant) {
-        if let Some(meter) = self.meters.borrow_mut().get_mut(&Queue::Server) {
+        if let Some(meter) = self.meters.borrow_mut().get_mut(&QueueKind::Server) {
             meter.overloaded_until = meter.overloaded_until.max(now.elapsed());
         }
     }
 
     /// Records the length of a queue.
-    pub(crate) fn measure(&self, queue: Queue, now: Instant, length: usize, wait: Duration) {
+    pub(crate) fn measure(&self, queue: QueueKind, now: Instant, length: usize, wait: Duration) {
         let mut meters = self.meters.borrow_mut();
         let meter = meters.entry(queue).or_default();
         meter.length_max = meter.length_max.max(length);

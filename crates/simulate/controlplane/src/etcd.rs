@@ -1,7 +1,7 @@
 //! The etcd process: it owns the disk, serves reads and writes, and streams events.
 
 use crate::constants::PROGRESS_NOTIFY_PERIOD;
-use crate::costs::{Backlog, Queue};
+use crate::costs::{Backlog, QueueKind};
 use crate::wire::{EtcdCall, EtcdFrame, EtcdReply, EtcdRequest};
 use crate::world::{Commit, World};
 use object::{ObjectExt, Text, Time, Value};
@@ -112,7 +112,7 @@ impl Etcd {
             EtcdRequest::Commit { transaction, user_agent } => {
                 if let Some(costs) = self.world.work.costs.get() {
                     let wait = self.world.work.enter(
-                        Queue::Etcd,
+                        QueueKind::Etcd,
                         &mut self.backlog.borrow_mut(),
                         self.ctx.now(),
                         costs.commit,
@@ -253,7 +253,7 @@ impl Etcd {
 
     async fn notify_progress(self: Rc<Self>) {
         loop {
-            self.world.rest.sleep(&self.ctx, PROGRESS_NOTIFY_PERIOD).await;
+            self.world.idle.sleep(&self.ctx, PROGRESS_NOTIFY_PERIOD).await;
             if self.world.etcd.stalled.get() {
                 continue;
             }

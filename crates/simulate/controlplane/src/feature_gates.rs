@@ -47,9 +47,9 @@ pub struct UnknownGate {
 
 /// The settings of all gates of one component.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Gates(BTreeMap<&'static str, bool>);
+pub struct FeatureGates(BTreeMap<&'static str, bool>);
 
-impl Gates {
+impl FeatureGates {
     /// Returns the defaults of a Kubernetes version.
     pub fn of(version: KubernetesVersion) -> Self {
         let on = |gate: &Gate| gate.default_since.is_some_and(|since| u32::from(version.minor()) >= since);

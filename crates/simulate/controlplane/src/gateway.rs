@@ -6,8 +6,8 @@
 //!
 //! This module must never know how a request arrived, nor the real time.
 
-use crate::http_client::{HttpClient, Listener};
-use crate::webhooks::{Question, Replied, SERVING};
+use crate::http_client::{HttpClient, HttpListener};
+use crate::webhooks::{SERVING, WebhookRequest, WebhookResponse};
 use crate::world::World;
 use apiserver::HttpRequest;
 use sim::sync::{Notify, oneshot};
@@ -24,14 +24,14 @@ const NAME_BYTES_MAX: usize = 63;
 const NAMELESS: &str = "outside";
 
 /// Handles a webhook request, responding now or later. It must not block.
-pub type Answerer = Rc<dyn Fn(Question, oneshot::Sender<Replied>)>;
+pub type WebhookHandler = Rc<dyn Fn(WebhookRequest, oneshot::Sender<WebhookResponse>)>;
 
 /// The state of an external program.
 #[derive(Clone)]
-struct Known {
+struct ExternalProgram {
     client: Rc<HttpClient>,
     process: ProcessId,
-    answerer: Rc<RefCell<Option<Answerer>>>,
+    answerer: Rc<RefCell<Option<WebhookHandler>>>,
     /// Notified when the program starts to serve webhooks.
     answers: Rc<Notify>,
 }
@@ -41,14 +41,14 @@ struct Known {
 pub struct Gateway {
     control: Control,
     servers: Rc<[String]>,
-    programs: RefCell<BTreeMap<String, Known>>,
+    programs: RefCell<BTreeMap<String, ExternalProgram>>,
     /// The client of each open request, by request ID.
-    asked: Rc<RefCell<BTreeMap<u64, Rc<HttpClient>>>>,
+    open_requests: Rc<RefCell<BTreeMap<u64, Rc<HttpClient>>>>,
 }
 
 impl Gateway {
     pub(crate) fn new(control: Control, servers: Rc<[String]>) -> Self {
-        Self { control, servers, programs: RefCell::default(), asked: Rc::default() }
+        Self { control, servers, programs: RefCell::default(), open_requests: Rc::default() }
     }
 
     /// Sends a request on behalf of a program. `id` identifies it until the listener has received its last
@@ -56,29 +56,29 @@ impl Gateway {
     ///
     /// # Panics
     /// If the ID is in use.
-    pub fn ask(&self, id: u64, program: &str, request: HttpRequest, mut listener: Listener) {
+    pub fn send_request(&self, id: u64, program: &str, request: HttpRequest, mut listener: HttpListener) {
         let client = self.known(program).client;
-        self.asked.borrow_mut().insert(id, client.clone());
-        let asked = self.asked.clone();
-        let listen = move |heard: crate::Heard| {
+        self.open_requests.borrow_mut().insert(id, client.clone());
+        let open_requests = self.open_requests.clone();
+        let listen = move |heard: crate::HttpEvent| {
             if heard.is_last() {
-                asked.borrow_mut().remove(&id);
+                open_requests.borrow_mut().remove(&id);
             }
             listener(heard);
         };
-        client.ask(id, request, Box::new(listen));
+        client.send_request(id, request, Box::new(listen));
     }
 
     /// Acknowledges that the client has consumed watch events; see [`crate::EVENTS_UNREAD_MAX`].
     pub fn grant(&self, id: u64, events: u64) {
-        if let Some(client) = self.asked.borrow().get(&id) {
+        if let Some(client) = self.open_requests.borrow().get(&id) {
             client.grant(id, events);
         }
     }
 
     /// Cancels a request. Its listener is not called again.
     pub fn cancel(&self, id: u64) {
-        let client = self.asked.borrow_mut().remove(&id);
+        let client = self.open_requests.borrow_mut().remove(&id);
         if let Some(client) = client {
             client.cancel(id);
         }
@@ -86,7 +86,7 @@ impl Gateway {
 
     /// Registers a program as the webhook server behind a Service, given by namespace and name, while its
     /// process runs.
-    pub fn serve(&self, world: &World, program: &str, service: (&str, &str), answerer: Answerer) {
+    pub fn serve(&self, world: &World, program: &str, service: (&str, &str), answerer: WebhookHandler) {
         let known = self.known(program);
         let process = self.control.name(known.process).to_string();
         world.serving.borrow_mut().insert(process, Some((service.0.to_owned(), service.1.to_owned())));
@@ -99,7 +99,7 @@ impl Gateway {
         self.known(program).process
     }
 
-    fn known(&self, program: &str) -> Known {
+    fn known(&self, program: &str) -> ExternalProgram {
         let mut programs = self.programs.borrow_mut();
         let name = name_of(program);
         let is_known = programs.len() < PROGRAMS_MAX || programs.contains_key(&name);
@@ -109,7 +109,7 @@ impl Gateway {
         }
         let client = HttpClient::new(self.servers.clone());
         let (answerer, answers) =
-            (Rc::<RefCell<Option<Answerer>>>::default(), Rc::new(Notify::named("webhooks")));
+            (Rc::<RefCell<Option<WebhookHandler>>>::default(), Rc::new(Notify::named("webhooks")));
         // A program may have the same name as a simulated process.
         let taken = self.control.find(&name).is_some();
         let process = if taken { format!("{NAMELESS}-{name}") } else { name.clone() };
@@ -117,19 +117,19 @@ impl Gateway {
         let process = self.control.spawn_process(&process, move |ctx| {
             if ctx.incarnation() > 1 {
                 // The open requests of an earlier incarnation are lost.
-                inner.lose_all();
+                inner.fail_all();
             }
-            ctx.spawn("serving", take_questions(ctx.clone(), answering.clone(), told.clone()));
+            ctx.spawn("serving", serve_webhooks(ctx.clone(), answering.clone(), told.clone()));
             inner.clone().keep_connected(ctx)
         });
-        let known = Known { client, process, answerer, answers };
+        let known = ExternalProgram { client, process, answerer, answers };
         programs.insert(name, known.clone());
         known
     }
 }
 
 /// Forwards webhook requests to a program, once it serves any.
-async fn take_questions(ctx: Ctx, answerer: Rc<RefCell<Option<Answerer>>>, answers: Rc<Notify>) {
+async fn serve_webhooks(ctx: Ctx, answerer: Rc<RefCell<Option<WebhookHandler>>>, answers: Rc<Notify>) {
     let answer = loop {
         if let Some(answer) = answerer.borrow().clone() {
             break answer;
@@ -145,7 +145,7 @@ async fn take_questions(ctx: Ctx, answerer: Rc<RefCell<Option<Answerer>>>, answe
             answer(question.take(), sender);
             if let Ok(replied) = replied.await {
                 // The caller may have given up.
-                let _ = connection.send::<Replied>(replied, "webhook");
+                let _ = connection.send::<WebhookResponse>(replied, "webhook");
             }
         });
     }

@@ -71,7 +71,7 @@ impl HotLoops {
         commit.events.iter().find_map(|event| {
             let uid = event.object["metadata"]["uid"].as_text()?;
             let is_answer = event.kind == EventKind::Updated
-                && event.previous.as_ref().is_some_and(|previous| !is_wanted_anew(previous, &event.object));
+                && event.previous.as_ref().is_some_and(|previous| !has_spec_changed(previous, &event.object));
             if !is_answer {
                 self.streaks.remove(uid);
                 return None;
@@ -124,7 +124,7 @@ fn count_pods(state: &Snapshot, namespace: &str) -> u64 {
 }
 
 /// Returns whether an update changed anything beside metadata and status.
-fn is_wanted_anew(before: &Value, after: &Value) -> bool {
+fn has_spec_changed(before: &Value, after: &Value) -> bool {
     let counts = |key: &str| !matches!(key, "metadata" | "status");
     let is_new = |key: &str, field: &Value| !before[key].same(field) && before[key] != *field;
     before.entries().any(|(key, _)| counts(key.as_str()) && after.get(key.as_str()).is_none())

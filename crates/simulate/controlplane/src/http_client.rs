@@ -15,9 +15,9 @@ use std::rc::Rc;
 
 /// What a listener receives for a request.
 #[derive(Debug)]
-pub enum Heard {
+pub enum HttpEvent {
     /// The response; for a watch, its headers.
-    Answer(Box<HttpResponse>),
+    Response(Box<HttpResponse>),
     /// An event of the watch.
     Event(WatchEvent),
     /// The watch is over.
@@ -26,11 +26,11 @@ pub enum Heard {
     Lost,
 }
 
-impl Heard {
+impl HttpEvent {
     /// Returns whether this is the last event of its request.
     pub(crate) fn is_last(&self) -> bool {
         match self {
-            Self::Answer(response) => response.body.events().is_none(),
+            Self::Response(response) => response.body.events().is_none(),
             Self::Event(_) => false,
             Self::End | Self::Lost => true,
         }
@@ -38,7 +38,7 @@ impl Heard {
 }
 
 /// Receives all events of a request. It must not call back into the client.
-pub type Listener = Box<dyn FnMut(Heard)>;
+pub type HttpListener = Box<dyn FnMut(HttpEvent)>;
 
 /// An HTTP client with one connection, opened on first use and again after it breaks.
 pub struct HttpClient {
@@ -48,7 +48,7 @@ pub struct HttpClient {
     waiting: RefCell<Vec<ClientFrame>>,
     wanted: Notify,
     /// The listeners of open requests, by request ID.
-    listeners: RefCell<BTreeMap<u64, Listener>>,
+    listeners: RefCell<BTreeMap<u64, HttpListener>>,
 }
 
 impl HttpClient {
@@ -67,7 +67,7 @@ impl HttpClient {
     ///
     /// # Panics
     /// If the ID is in use.
-    pub fn ask(&self, id: u64, request: HttpRequest, listener: Listener) {
+    pub fn send_request(&self, id: u64, request: HttpRequest, listener: HttpListener) {
         let before = self.listeners.borrow_mut().insert(id, listener);
         assert!(before.is_none(), "request {id} is asked twice");
         self.send(ClientFrame::Http { id, request: Box::new(request) });
@@ -113,30 +113,30 @@ impl HttpClient {
                     let _ = connection.send(frame, "over-http");
                 }
                 while let Some(frame) = next(&ctx, &connection).await {
-                    self.hear(frame);
+                    self.dispatch(frame);
                 }
                 connection.close();
             }
-            self.lose_all();
+            self.fail_all();
         }
     }
 
     /// Fails all open requests.
-    pub(crate) fn lose_all(&self) {
+    pub(crate) fn fail_all(&self) {
         *self.connection.borrow_mut() = None;
         self.waiting.borrow_mut().clear();
         let lost = self.listeners.take();
         for (_, mut listener) in lost {
-            listener(Heard::Lost);
+            listener(HttpEvent::Lost);
         }
     }
 
-    fn hear(&self, frame: ServerFrame) {
+    fn dispatch(&self, frame: ServerFrame) {
         let (id, heard) = match frame {
-            ServerFrame::Http { id, response } => (id, Heard::Answer(response)),
-            ServerFrame::Event { id, event } => (id, Heard::Event(event)),
-            ServerFrame::End { id } => (id, Heard::End),
-            ServerFrame::Reset { id } => (id, Heard::Lost),
+            ServerFrame::Http { id, response } => (id, HttpEvent::Response(response)),
+            ServerFrame::Event { id, event } => (id, HttpEvent::Event(event)),
+            ServerFrame::End { id } => (id, HttpEvent::End),
+            ServerFrame::Reset { id } => (id, HttpEvent::Lost),
             // These frames are only for simulated controllers.
             ServerFrame::Response { .. } | ServerFrame::Pong | ServerFrame::Followed(_) => return,
         };

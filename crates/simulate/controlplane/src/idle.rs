@@ -2,12 +2,12 @@
 //! simulate.
 //!
 //! A kubelet renews its Lease and checks its Node every ten seconds. While nothing disturbs it, that is a
-//! pure function of time: it sends nothing, and [`Rest::last_renewal`] computes when it would have. A fault
+//! pure function of time: it sends nothing, and [`IdleTracker::last_renewal`] computes when it would have. A fault
 //! that could affect kubelet requests wakes all nodes, and a write to a Node or its Lease by another client
 //! wakes that node. They resume on their original schedule.
 //!
 //! The whole cluster is idle once nothing has been written for several periods of its slowest loop, because
-//! those loops will find nothing to do in the next period either. They are suspended in [`Rest::sleep`] until
+//! those loops will find nothing to do in the next period either. They are suspended in [`IdleTracker::sleep`] until
 //! the next write.
 
 use crate::constants::NODE_LEASE_RENEW;
@@ -26,29 +26,29 @@ const QUIET_AFTER: Duration = Duration::from_secs(20 * 60);
 
 /// Tracks which nodes are idle and whether the whole cluster is.
 #[derive(Default)]
-pub struct Rest {
+pub struct IdleTracker {
     is_allowed: Cell<bool>,
     /// When something was last written, or a fault last began or ended.
-    last_stir: Cell<Option<Instant>>,
+    last_activity: Cell<Option<Instant>>,
     /// Notified when the cluster stops being idle.
-    stirred: Notify,
+    woken: Notify,
     /// The number of active faults, and of those that could affect kubelet requests.
     faults: Cell<usize>,
     disturbances: Cell<usize>,
-    nodes: RefCell<BTreeMap<Text, Rc<NodeRest>>>,
+    nodes: RefCell<BTreeMap<Text, Rc<NodeIdleState>>>,
 }
 
 /// The idle state of one node.
 #[derive(Default)]
-pub(crate) struct NodeRest {
+pub(crate) struct NodeIdleState {
     /// The period during which its Lease counts as renewed without requests.
     renewals: Cell<Option<(Instant, Option<Instant>)>>,
     /// The number of wakeups so far.
-    stirs: Cell<u64>,
-    stirred: Notify,
+    wakeups: Cell<u64>,
+    woken: Notify,
 }
 
-impl Rest {
+impl IdleTracker {
     /// Enables idling. Only safe if no external client reads the Leases.
     pub(crate) fn allow(&self) {
         self.is_allowed.set(true);
@@ -57,51 +57,51 @@ impl Rest {
     /// Waits for the next tick of a periodic loop, skipping ticks while the cluster is idle.
     pub(crate) async fn sleep(&self, ctx: &Ctx, period: Duration) {
         let began = ctx.now();
-        self.over(ctx.now()).await;
-        ctx.sleep_until(next_turn(began, ctx.now(), period)).await;
+        self.wait_until_active(ctx.now()).await;
+        ctx.sleep_until(next_tick(began, ctx.now(), period)).await;
     }
 
     /// Waits until the cluster is not idle. Returns whether it was.
-    pub(crate) async fn over(&self, now: Instant) -> bool {
-        let is_quiet = self.last_stir.get().is_some_and(|last| now.since(last) >= QUIET_AFTER);
+    pub(crate) async fn wait_until_active(&self, now: Instant) -> bool {
+        let is_quiet = self.last_activity.get().is_some_and(|last| now.since(last) >= QUIET_AFTER);
         let rests = self.allows() && self.faults.get() == 0 && is_quiet;
         if rests {
-            self.stirred.notified().await;
+            self.woken.notified().await;
         }
         rests
     }
 
     /// Records activity, which wakes an idle cluster.
-    pub(crate) fn stir_cluster(&self, now: Instant) {
-        self.last_stir.set(Some(now));
-        self.stirred.notify_all();
+    pub(crate) fn wake_cluster(&self, now: Instant) {
+        self.last_activity.set(Some(now));
+        self.woken.notify_all();
     }
 
     /// Records the start of a fault, and wakes the nodes if it could affect their requests.
     pub fn begin_fault(&self, now: Instant, meets_nodes: bool) {
         self.faults.set(self.faults.get() + 1);
-        self.stir_cluster(now);
+        self.wake_cluster(now);
         if meets_nodes {
             self.disturbances.set(self.disturbances.get() + 1);
-            self.stir_nodes();
+            self.wake_nodes();
         }
     }
 
     /// Records the end of a fault.
     pub fn end_fault(&self, now: Instant, meets_nodes: bool) {
         self.faults.set(self.faults.get() - 1);
-        self.stir_cluster(now);
+        self.wake_cluster(now);
         self.disturbances.set(self.disturbances.get() - usize::from(meets_nodes));
     }
 
     /// Returns a node's idle state.
-    pub(crate) fn of(&self, node: &str) -> Rc<NodeRest> {
+    pub(crate) fn of(&self, node: &str) -> Rc<NodeIdleState> {
         self.nodes.borrow_mut().entry(node.into()).or_default().clone()
     }
 
     /// Wakes all kubelets for one full check.
-    pub(crate) fn stir_nodes(&self) {
-        self.nodes.borrow().values().for_each(|node| node.stir());
+    pub(crate) fn wake_nodes(&self) {
+        self.nodes.borrow().values().for_each(|node| node.wake());
     }
 
     /// Wakes a node if another client wrote its Node or its Lease.
@@ -115,7 +115,7 @@ impl Rest {
             && by.strip_prefix("kubelet/") != Some(event.key.name())
             && let Some(node) = self.nodes.borrow().get(event.key.name())
         {
-            node.stir();
+            node.wake();
         }
     }
 
@@ -124,7 +124,7 @@ impl Rest {
         let (since, until) = self.nodes.borrow().get(node)?.renewals.get()?;
         // At the moment it resumes, it sends a real request.
         let passed = until.unwrap_or(now).since(since).saturating_sub(Duration::from_nanos(1));
-        Some(since + NODE_LEASE_RENEW * whole(passed, NODE_LEASE_RENEW))
+        Some(since + NODE_LEASE_RENEW * whole_periods(passed, NODE_LEASE_RENEW))
     }
 
     fn allows(&self) -> bool {
@@ -133,54 +133,54 @@ impl Rest {
 }
 
 /// Returns the first tick after `now` of a loop that last ticked at `last`.
-pub(crate) fn next_turn(last: Instant, now: Instant, period: Duration) -> Instant {
-    last + period * (whole(now.since(last), period) + 1)
+pub(crate) fn next_tick(last: Instant, now: Instant, period: Duration) -> Instant {
+    last + period * (whole_periods(now.since(last), period) + 1)
 }
 
 /// Returns the number of whole periods in a duration.
-pub(crate) fn whole(time: Duration, period: Duration) -> u32 {
+pub(crate) fn whole_periods(time: Duration, period: Duration) -> u32 {
     u32::try_from(time.as_nanos() / period.as_nanos()).expect("a run does not last for centuries")
 }
 
-impl NodeRest {
+impl NodeIdleState {
     /// Wakes the node's kubelet for one full check.
-    pub(crate) fn stir(&self) {
-        self.stirs.set(self.stirs.get() + 1);
-        self.stirred.notify_all();
+    pub(crate) fn wake(&self) {
+        self.wakeups.set(self.wakeups.get() + 1);
+        self.woken.notify_all();
     }
 
     /// Begins an iteration of a periodic kubelet loop.
-    pub(crate) fn turn(self: &Rc<Self>) -> Turn {
-        Turn { node: self.clone(), stirs: self.stirs.get() }
+    pub(crate) fn begin_iteration(self: &Rc<Self>) -> LoopIteration {
+        LoopIteration { node: self.clone(), wakeups: self.wakeups.get() }
     }
 }
 
 /// One iteration of a periodic kubelet loop.
-pub(crate) struct Turn {
-    node: Rc<NodeRest>,
-    stirs: u64,
+pub(crate) struct LoopIteration {
+    node: Rc<NodeIdleState>,
+    wakeups: u64,
 }
 
-impl Turn {
+impl LoopIteration {
     /// Waits for the next tick. If this iteration found nothing to do, that is the first tick after a wakeup.
-    pub(crate) async fn end(self, ctx: &Ctx, rest: &Rest, found_nothing: bool, period: Duration) {
+    pub(crate) async fn end(self, ctx: &Ctx, idle: &IdleTracker, found_nothing: bool, period: Duration) {
         let ended = ctx.now();
-        while found_nothing && rest.allows() && self.node.stirs.get() == self.stirs {
-            self.node.stirred.notified().await;
+        while found_nothing && idle.allows() && self.node.wakeups.get() == self.wakeups {
+            self.node.woken.notified().await;
         }
-        ctx.sleep_until(next_turn(ended, ctx.now(), period)).await;
+        ctx.sleep_until(next_tick(ended, ctx.now(), period)).await;
     }
 }
 
 /// While this guard exists, the node's Lease counts as renewed every ten seconds.
-pub(crate) struct Renewing {
-    node: Rc<NodeRest>,
+pub(crate) struct ImplicitRenewal {
+    node: Rc<NodeIdleState>,
     ctx: Ctx,
-    tracker: Rc<Rest>,
+    tracker: Rc<IdleTracker>,
 }
 
-impl Renewing {
-    pub(crate) fn begin(ctx: &Ctx, tracker: &Rc<Rest>, node: &Rc<NodeRest>) -> Option<Self> {
+impl ImplicitRenewal {
+    pub(crate) fn begin(ctx: &Ctx, tracker: &Rc<IdleTracker>, node: &Rc<NodeIdleState>) -> Option<Self> {
         tracker.allows().then(|| {
             node.renewals.set(Some((ctx.now(), None)));
             Self { node: node.clone(), ctx: ctx.clone(), tracker: tracker.clone() }
@@ -188,11 +188,11 @@ impl Renewing {
     }
 }
 
-impl Drop for Renewing {
+impl Drop for ImplicitRenewal {
     fn drop(&mut self) {
         let since = self.node.renewals.get().map(|(since, _)| since);
         self.node.renewals.set(since.map(|since| (since, Some(self.ctx.now()))));
         // A node that dies writes nothing, but the cluster must still wake up to notice it.
-        self.tracker.stir_cluster(self.ctx.now());
+        self.tracker.wake_cluster(self.ctx.now());
     }
 }

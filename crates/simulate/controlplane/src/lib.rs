@@ -13,7 +13,7 @@
 //! - A [`Trigger`] waits for an event, a [`Receipt`] reports what reached a client, and [`Costs`] make work
 //!   queue up.
 //! - A process can also be a real [`Program`], which uses [`HttpClient`] like an external client.
-//! - [`Rest`] skips the periodic work of an idle cluster while that cannot be observed.
+//! - [`IdleTracker`] skips the periodic work of an idle cluster while that cannot be observed.
 //! - In a copy of a real cluster, [`StandIns`] replace what does not run here: operators, metrics and other
 //!   schedulers. They are learned once from the dump (`docs/COPIES.md`).
 //!
@@ -64,27 +64,37 @@ mod wire;
 mod world;
 
 pub use apiserver::ANSWER_ANNOTATION;
-pub use behaviour::Page;
+pub use behaviour::HttpStub;
 pub use bugs::{BUGS, Mutants};
 pub use cluster::{Cluster, ClusterConfig, ClusterError, SYSTEM_NAMESPACES};
-pub use costs::{Costs, Meter, OVERLOADED, Queue, Work};
+pub use costs::{CostTracker, Costs, OVERLOADED, QueueKind, QueueStats};
 pub use faults::{Fault, FaultId, Faults, Relist, Target};
-pub use feature_gates::{Gates, UnknownGate, is_known_gate};
-pub use gateway::{Answerer, Gateway};
+pub use feature_gates::{FeatureGates, UnknownGate, is_known_gate};
+pub use gateway::{Gateway, WebhookHandler};
 pub use holds::{Hold, Holding, Holds, SPARE_SERVER};
 pub use hot_loop::{HotLoop, HotLoops};
-pub use http_client::{Heard, HttpClient, Listener};
-pub use idle::Rest;
+pub use http_client::{HttpClient, HttpEvent, HttpListener};
+pub use idle::IdleTracker;
 pub use kubelet::NodeConfig;
-pub use metrics::{ANNOTATION_PREFIX, Load, Metrics};
+pub use metrics::{ANNOTATION_PREFIX, MetricLoad, Metrics};
 pub use pod_http::DialError;
-pub use program::{Component, Hosting, KUBERNETES, Orders, Place, Placeholder, Program, Programs};
+pub use program::{
+    Component, ComponentOptions, Hosting, KUBERNETES, Placeholder, Program, ProgramContext, Programs,
+};
 pub use provisioner::{Reach, StorageConfig};
-pub use receipt::{Receipt, ReceiptObserver, Received};
+pub use receipt::{Receipt, ReceiptKind, ReceiptObserver};
 pub use reorder::{Ordering, Reorder};
 pub use server::EVENTS_UNREAD_MAX;
 pub use stand_ins::{StandIn, StandIns};
-pub use traffic::{LOAD_AGENT, Sending, Traffic};
+pub use traffic::{LOAD_AGENT, Traffic, TrafficGenerator};
 pub use trigger::{Armed, Trigger};
-pub use webhooks::{Asked, DELAY_ANNOTATION, Outside, Question, Replied, SERVING, refusal};
-pub use world::{Commit, EtcdTroubles, Failure, MetricsOfProgram, Observer, UnknownCreateObserver, World};
+pub use webhooks::{
+    DELAY_ANNOTATION, ExternalWebhookCaller, SERVING, WebhookRequest, WebhookResponder, WebhookResponse,
+    status_error_text,
+};
+pub use world::{Commit, EtcdFaults, MetricsScraper, Observer, ProgramFailure, UnknownCreateObserver, World};
+
+pub use {ComponentOptions as Orders, ProgramContext as Place, ProgramFailure as Failure}; // TRANSITION
+pub use {FeatureGates as Gates, QueueKind as Queue, TrafficGenerator as Sending}; // TRANSITION
+pub use {HttpEvent as Heard, HttpStub as Page, ReceiptKind as Received}; // TRANSITION
+pub use {MetricLoad as Load, WebhookRequest as Question, WebhookResponse as Replied}; // TRANSITION

@@ -14,7 +14,7 @@ const LOADS_MAX: usize = 10_000;
 
 /// A total load that is shared equally among the matching pods.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Load {
+pub struct MetricLoad {
     /// The namespace of the pods.
     pub namespace: Text,
     /// A label that the pods have, as key and value.
@@ -27,12 +27,12 @@ pub struct Load {
 
 /// The configured loads.
 #[derive(Clone, Debug, Default)]
-pub struct Metrics(Vec<Load>);
+pub struct Metrics(Vec<MetricLoad>);
 
 impl Metrics {
     /// Sets a load, in place of an earlier one on the same pods.
-    pub fn set(&mut self, load: Load) {
-        let same = |known: &Load| {
+    pub fn set(&mut self, load: MetricLoad) {
+        let same = |known: &MetricLoad| {
             (&known.namespace, &known.label, &known.metric) == (&load.namespace, &load.label, &load.metric)
         };
         self.0.retain(|known| !same(known));
@@ -83,14 +83,14 @@ mod tests {
         let pods = [pod("a", "Running"), pod("b", "Running"), pod("c", "Pending")];
         let mut metrics = Metrics::default();
         assert_eq!(metrics.of(&pods, "cpu"), None);
-        let load = Load {
+        let load = MetricLoad {
             namespace: "shop".into(),
             label: ("app".into(), "web".into()),
             metric: "cpu".into(),
             total_milli: 900,
         };
         metrics.set(load.clone());
-        metrics.set(Load { total_milli: 1000, ..load });
+        metrics.set(MetricLoad { total_milli: 1000, ..load });
         let uses =
             |pods: &[Value]| metrics.of(pods, "cpu").unwrap_or_default().into_values().collect::<Vec<_>>();
         assert_eq!(uses(&pods), [500, 500]);

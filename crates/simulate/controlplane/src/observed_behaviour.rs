@@ -4,13 +4,13 @@
 //! A dump contains no programs, but statuses show the outcome: ImagePullBackOff, CrashLoopBackOff, or a
 //! container that never became ready.
 
-use crate::behaviour::{Behaviour, Course, Span, Target};
+use crate::behaviour::{Behaviour, ContainerSelector, DurationRange, ExitBehaviour};
 use object::{ObjectExt, Value};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// The maximum number of rules to infer, far below the limit of the world.
-const HABITS_MAX: usize = 5_000;
+const RULES_MAX: usize = 5_000;
 
 /// The waiting reasons of failed image pulls (`pkg/kubelet/images/types.go`).
 const PULL_FAILURES: [&str; 5] =
@@ -22,13 +22,15 @@ const POD_NAME: &str = "statefulset.kubernetes.io/pod-name";
 /// Returns behaviour rules for the containers of unhealthy pods.
 ///
 /// If all pods of one owner and template are unhealthy, their replacements will be too.
-pub(crate) fn habits<'a>(pods: impl Iterator<Item = &'a Value>) -> Vec<(Target, Behaviour)> {
-    let mut known: BTreeMap<Target, Vec<(&'a Value, Option<Behaviour>)>> = BTreeMap::new();
+pub(crate) fn infer_behaviours<'a>(
+    pods: impl Iterator<Item = &'a Value>,
+) -> Vec<(ContainerSelector, Behaviour)> {
+    let mut known: BTreeMap<ContainerSelector, Vec<(&'a Value, Option<Behaviour>)>> = BTreeMap::new();
     for pod in pods.filter(|pod| !pod["status"]["startTime"].is_null()) {
         for (container, status) in containers(pod) {
             let own_name = pod.label(POD_NAME).map(|name| (POD_NAME.into(), name.into()));
             let made_name = pod["metadata"]["generateName"].as_text().filter(|_| own_name.is_none());
-            let target = Target {
+            let target = ContainerSelector {
                 namespace: pod.namespace().into(),
                 name_prefix: made_name.cloned().unwrap_or_else(|| pod.name().into()),
                 image: container["image"].as_text().cloned().unwrap_or_default(),
@@ -44,12 +46,12 @@ pub(crate) fn habits<'a>(pods: impl Iterator<Item = &'a Value>) -> Vec<(Target, 
         // One rule covers all equivalent pods.
         let others = pods.into_iter().filter(|(_, habit)| *habit != shared);
         let own = others.filter_map(|(pod, habit)| {
-            Some((Target { name_prefix: pod.name().into(), ..target.clone() }, habit?))
+            Some((ContainerSelector { name_prefix: pod.name().into(), ..target.clone() }, habit?))
         });
         let own: Vec<_> = own.collect();
         rules.extend(shared.map(|habit| (target, habit)).into_iter().chain(own));
     }
-    rules.truncate(HABITS_MAX);
+    rules.truncate(RULES_MAX);
     rules
 }
 
@@ -77,12 +79,12 @@ fn habit(pod: &Value, container: &Value, status: &Value) -> Option<Behaviour> {
         let (from, to) = (ended["startedAt"].as_time(), ended["finishedAt"].as_time());
         let ran =
             from.zip(to).map_or(Duration::ZERO, |(from, to)| to.since(from)).max(Duration::from_secs(1));
-        let after = Span::new(ran, ran);
+        let after = DurationRange::new(ran, ran);
         let code = i32::try_from(ended["exitCode"].int()).unwrap_or(1);
         let course = if ended["reason"] == "OOMKilled" {
-            Course::OomKilled { after }
+            ExitBehaviour::OomKilled { after }
         } else {
-            Course::Exits { after, code }
+            ExitBehaviour::Exits { after, code }
         };
         return Some(Behaviour { course, ..usual });
     }
@@ -115,15 +117,15 @@ mod tests {
             }});
             pod("web-1-a", value!({"waiting": {"reason": "CrashLoopBackOff"}}), ended)
         };
-        let rules = habits([crashed()].iter());
-        let after = Span::secs(40, 40);
+        let rules = infer_behaviours([crashed()].iter());
+        let after = DurationRange::secs(40, 40);
         assert_eq!(rules.len(), 1);
         assert_eq!((&*rules[0].0.name_prefix, &*rules[0].0.image), ("web-1-", "web:1"));
-        assert_eq!(rules[0].1.course, Course::Exits { after, code: 3 });
+        assert_eq!(rules[0].1.course, ExitBehaviour::Exits { after, code: 3 });
         let unpulled = pod("web-1-a", value!({"waiting": {"reason": "ImagePullBackOff"}}), Value::map());
-        assert!(habits([unpulled].iter())[0].1.image_missing);
+        assert!(infer_behaviours([unpulled].iter())[0].1.image_missing);
         let runs = pod("web-1-b", value!({"running": {}}), Value::map());
-        let rules = habits([runs, crashed()].iter());
+        let rules = infer_behaviours([runs, crashed()].iter());
         assert_eq!(rules.len(), 1, "one of the same template does well");
         assert_eq!(&*rules[0].0.name_prefix, "web-1-a");
     }

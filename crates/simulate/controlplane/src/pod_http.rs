@@ -2,8 +2,8 @@
 //!
 //! DNS and Services are resolved from the current state, without data plane lag.
 
-use crate::behaviour::Page;
-use crate::dataplane::{Reach, of_service};
+use crate::behaviour::HttpStub;
+use crate::dataplane::{Reachability, of_service};
 use crate::world::World;
 use object::Value;
 use sim::{ConnectError, Ctx};
@@ -40,9 +40,9 @@ impl World {
         while let Err(ConnectError::TimedOut) = ctx.connect(machine, MACHINE_PORT).await {}
         let reach = self.data_plane.borrow().reach(&ctx.control(), ip, port.parse().unwrap_or_default());
         match reach {
-            Reach::Silent(_) => pending().await,
-            Reach::Refuses(_) => Err(refused()),
-            Reach::Answers => {
+            Reachability::Silent(_) => pending().await,
+            Reachability::Refuses(_) => Err(refused()),
+            Reachability::Answers => {
                 let state = self.snapshot();
                 let pod = state.list("pods", None).find(|pod| pod["status"]["podIP"] == *ip);
                 let page = pod.and_then(|pod| self.page(pod, path));
@@ -80,7 +80,7 @@ impl World {
         }
     }
 
-    fn page(&self, pod: &Value, path: &str) -> Option<Page> {
+    fn page(&self, pod: &Value, path: &str) -> Option<HttpStub> {
         let behaviours = self.behaviours.borrow();
         let containers = pod["spec"]["containers"].items().iter();
         let mut pages = containers.flat_map(|container| behaviours.of(pod, container, false).pages);

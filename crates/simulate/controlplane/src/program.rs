@@ -5,7 +5,7 @@
 use crate::constants::{CONTAINER_BACKOFF_MAX, CONTAINER_BACKOFF_MIN, CONTAINER_BACKOFF_RESET};
 use crate::feature_gates::is_known_gate;
 use crate::http_client::HttpClient;
-use crate::world::{Failure, World};
+use crate::world::{ProgramFailure, World};
 use schema::KubernetesVersion;
 use sim::{Ctx, Instant};
 use std::collections::BTreeMap;
@@ -24,7 +24,7 @@ pub const KUBERNETES: &str = "kubernetes@";
 /// A program that can be a process of the simulation.
 pub trait Program: Send + Sync {
     /// Runs one incarnation of its process, until it ends.
-    fn run(&self, ctx: Ctx, place: Place) -> Pin<Box<dyn Future<Output = ()>>>;
+    fn run(&self, ctx: Ctx, context: ProgramContext) -> Pin<Box<dyn Future<Output = ()>>>;
 
     /// Returns a variant of the program for runs that share their history up to `until`, so that they can
     /// reuse each other's work. `None` if that is not supported.
@@ -36,7 +36,7 @@ pub trait Program: Send + Sync {
 pub struct Placeholder;
 
 impl Program for Placeholder {
-    fn run(&self, _: Ctx, _: Place) -> Pin<Box<dyn Future<Output = ()>>> {
+    fn run(&self, _: Ctx, _: ProgramContext) -> Pin<Box<dyn Future<Output = ()>>> {
         Box::pin(std::future::pending())
     }
 
@@ -46,18 +46,18 @@ impl Program for Placeholder {
 }
 
 /// The environment in which a program runs.
-pub struct Place {
+pub struct ProgramContext {
     /// The connection to the API servers.
     pub client: Rc<HttpClient>,
     /// The state outside the processes, where a program reports how it exited.
     pub world: Rc<World>,
     /// Its configuration.
-    pub orders: Orders,
+    pub options: ComponentOptions,
     /// How it is supervised.
     pub hosting: Hosting,
 }
 
-impl Place {
+impl ProgramContext {
     /// Records the start of an incarnation. If it keeps running, earlier orderly exits are forgiven.
     pub fn begin(&self, ctx: &Ctx) {
         ctx.control().supervise(ctx.process(), None);
@@ -78,7 +78,7 @@ impl Place {
     }
 
     /// Records the end of an incarnation and schedules the restart.
-    pub fn end(&self, ctx: &Ctx, failure: Option<Failure>) {
+    pub fn end(&self, ctx: &Ctx, failure: Option<ProgramFailure>) {
         self.world.failures.borrow_mut().extend(failure);
         self.world.unfinished.borrow_mut().remove(&*ctx.process_name());
         if !self.hosting.is_restarted {
@@ -96,7 +96,7 @@ impl Place {
 
 /// The settings of a component, which upstream takes as flags.
 #[derive(Clone, Debug, Default)]
-pub struct Orders {
+pub struct ComponentOptions {
     /// Which component of Kubernetes it is; `None` for a program of the user's own.
     pub component: Option<Component>,
     /// The feature gates that were set explicitly.
@@ -135,7 +135,7 @@ impl Component {
     }
 }
 
-impl Orders {
+impl ComponentOptions {
     /// Returns the upstream flags for a version, omitting feature gates that the version lacks.
     pub fn flags(&self, version: KubernetesVersion) -> Vec<String> {
         let gates = self.gates.iter().filter(|(name, _)| is_known_gate(name, version));

@@ -3,7 +3,7 @@
 //! It watches PVCs, PVs and CSIDrivers; the latency of the storage backend is drawn from the seed. A PV's
 //! name derives from the PVC's UID, so a crash between two steps cannot create a duplicate.
 
-use crate::behaviour::Span;
+use crate::behaviour::DurationRange;
 use crate::constants::{PROVISIONER_BURST, PROVISIONER_QPS, PROVISIONER_RETRY_MAX, PROVISIONER_RETRY_MIN};
 use crate::kinds::{ATTACHMENTS, CLAIMS, CSIDRIVERS, NODES, STORAGECLASSES, VOLUMES};
 use crate::machinery::{
@@ -46,13 +46,13 @@ pub struct StorageConfig {
     /// The topology of provisioned volumes.
     pub reach: Reach,
     /// How long provisioning takes.
-    pub create: Span,
+    pub create: DurationRange,
     /// How long the deletion of a volume takes.
-    pub delete: Span,
+    pub delete: DurationRange,
     /// How long attaching takes. More than 15 s is a failure.
-    pub attach: Span,
+    pub attach: DurationRange,
     /// How long detaching takes. More than 15 s is a failure.
-    pub detach: Span,
+    pub detach: DurationRange,
     /// How many attachments fail, out of a million.
     pub attach_failure_ppm: u64,
     /// How many detachments fail, out of a million.
@@ -71,10 +71,10 @@ impl Default for StorageConfig {
         Self {
             installed: Vec::new(),
             reach: Reach::Anywhere,
-            create: Span::secs(1, 5),
-            delete: Span::secs(1, 5),
-            attach: Span::secs(1, 5),
-            detach: Span::secs(1, 5),
+            create: DurationRange::secs(1, 5),
+            delete: DurationRange::secs(1, 5),
+            attach: DurationRange::secs(1, 5),
+            detach: DurationRange::secs(1, 5),
             attach_failure_ppm: 0,
             detach_failure_ppm: 0,
         }
@@ -100,7 +100,7 @@ struct Provisioner {
     drivers: Lister,
     nodes: Lister,
     attachments: Lister,
-    /// The UIDs of PVCs that get no volume, see [`Provisioner::note_lost`].
+    /// The UIDs of PVCs that get no volume, see [`Provisioner::record_stuck_claims`].
     lost: RefCell<BTreeSet<Text>>,
 }
 
@@ -150,7 +150,7 @@ pub(crate) async fn run(ctx: Ctx, transport: Rc<Transport>, config: StorageConfi
         lister.informer().wait_for_sync().await;
     }
     if ctx.incarnation() == 1 {
-        provisioner.note_lost();
+        provisioner.record_stuck_claims();
     }
     let making = provisioner.clone();
     run_workers(&ctx, &claims, WORKERS, move |key| {
@@ -170,14 +170,14 @@ impl Provisioner {
         self.config.serves(driver, &self.drivers)
     }
 
-    async fn draw(&self, site: &'static str, entity: &str, span: Span) {
+    async fn draw(&self, site: &'static str, entity: &str, span: DurationRange) {
         self.ctx.sleep(self.ctx.choose_duration(site, entity, span.min, span.max)).await;
     }
 
     // ----- provisioning -----
 
     /// Returns the driver and StorageClass with which to provision a PVC now, if any.
-    fn asked<'a>(&self, claim: &'a Value) -> Option<(&'a str, Value)> {
+    fn provisioning_request<'a>(&self, claim: &'a Value) -> Option<(&'a str, Value)> {
         let asked = claim.annotation(PROVISIONER).or_else(|| claim.annotation(PROVISIONER_BETA));
         let driver = asked.filter(|driver| self.is_installed(driver))?;
         let class = self.classes.get("", class_of(claim))?;
@@ -189,13 +189,13 @@ impl Provisioner {
 
     /// Records the PVCs that were already stuck in the restored state. The cause is unknown, so they stay
     /// Pending.
-    fn note_lost(&self) {
+    fn record_stuck_claims(&self) {
         let now = Time::from_nanos(self.ctx.wall());
         let is_old = |claim: &Value| {
             claim["metadata"]["creationTimestamp"].as_time().is_some_and(|at| now.since(at) > MAKING_MAX)
         };
         let claims = self.claims.list();
-        let lost = claims.iter().filter(|claim| is_old(claim) && self.asked(claim).is_some());
+        let lost = claims.iter().filter(|claim| is_old(claim) && self.provisioning_request(claim).is_some());
         self.lost.borrow_mut().extend(lost.map(|claim| Text::from(claim.uid())));
     }
 
@@ -203,12 +203,14 @@ impl Provisioner {
     async fn provision(&self, key: &ObjectKey) -> Result<(), ApiError> {
         let Some(claim) = self.claims.get_key(key) else { return Ok(()) };
         let is_lost = self.lost.borrow().contains(claim.uid());
-        let Some((driver, class)) = self.asked(&claim).filter(|_| !is_lost) else { return Ok(()) };
+        let Some((driver, class)) = self.provisioning_request(&claim).filter(|_| !is_lost) else {
+            return Ok(());
+        };
         let (selected, name) = (selected_node(&claim), volume_name(&claim));
         let node = match selected {
             Some(selected) => match self.nodes.get("", selected) {
                 Some(node) => Some(node),
-                None => return self.ask_for_another_node(&claim).await,
+                None => return self.reschedule(&claim).await,
             },
             None => self.any_node(&name),
         };
@@ -231,7 +233,7 @@ impl Provisioner {
     }
 
     /// Makes the scheduler choose again when the selected node is gone.
-    async fn ask_for_another_node(&self, claim: &Value) -> Result<(), ApiError> {
+    async fn reschedule(&self, claim: &Value) -> Result<(), ApiError> {
         let mut next = claim.clone();
         next.remove(&["metadata", "annotations", SELECTED_NODE]);
         self.client.update(&CLAIMS, &next).await.map(|_| ())

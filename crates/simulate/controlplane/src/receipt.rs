@@ -11,12 +11,12 @@ pub struct Receipt {
     pub client: Text,
     /// The resource with its group.
     pub resource: Text,
-    pub what: Received,
+    pub what: ReceiptKind,
 }
 
 /// The content of a [`Receipt`].
 #[derive(Clone, Debug)]
-pub enum Received {
+pub enum ReceiptKind {
     /// A watch begins.
     Watch {
         /// The objects that it watches.
@@ -27,7 +27,7 @@ pub enum Received {
     /// An event of a watch.
     Event(WatchEvent),
     /// The response to another request.
-    Answer {
+    Response {
         verb: Verb,
         /// The name in the request's path.
         name: Text,

@@ -33,7 +33,7 @@ pub struct Traffic {
 
 /// A running load generator.
 #[derive(Default)]
-pub struct Sending {
+pub struct TrafficGenerator {
     /// The number of requests that it has initiated.
     pub wanted: Cell<u64>,
     /// Whether it has stopped initiating requests. Pending ones are still retried.
@@ -42,14 +42,14 @@ pub struct Sending {
 
 impl Traffic {
     /// Starts the client as a process.
-    pub fn start(&self, control: &Control, process: &str) -> Rc<Sending> {
-        let sending = Rc::<Sending>::default();
+    pub fn start(&self, control: &Control, process: &str) -> Rc<TrafficGenerator> {
+        let sending = Rc::<TrafficGenerator>::default();
         let (traffic, shared) = (self.clone(), sending.clone());
         control.spawn_process(process, move |ctx| traffic.clone().run(ctx, shared.clone()));
         sending
     }
 
-    async fn run(self, ctx: Ctx, sending: Rc<Sending>) {
+    async fn run(self, ctx: Ctx, sending: Rc<TrafficGenerator>) {
         let Some(pause) = Duration::from_secs(1).checked_div(self.per_second) else { return };
         let world = ctx.world::<World>();
         // It represents many clients, which a load balancer spreads evenly.

@@ -1,7 +1,7 @@
 //! Triggers, which wait for a change of an object to be committed, acknowledged to its writer, or observed by
 //! a client.
 
-use crate::receipt::{Receipt, Received};
+use crate::receipt::{Receipt, ReceiptKind};
 use crate::world::{Commit, World};
 use apiserver::Verb;
 use object::{FieldPath, ObjectExt, Value, name_fits};
@@ -128,10 +128,10 @@ impl Waiting {
             return;
         }
         let is_it = |event: &Event| match &receipt.what {
-            Received::Event(seen) if !answered => {
+            ReceiptKind::Event(seen) if !answered => {
                 seen.object.revision() == event.revision && seen.object.uid() == event.object.uid()
             }
-            Received::Answer { verb, name, code } if *answered => {
+            ReceiptKind::Response { verb, name, code } if *answered => {
                 !matches!(verb, Verb::Get | Verb::List)
                     && *code < 300
                     && name_fits(name, event.name())

@@ -54,7 +54,7 @@ pub(crate) fn mode_of(object: &Value) -> &str {
 }
 
 /// Returns whether a PV never leaves this phase by itself.
-pub(crate) fn is_let_go(volume: &Value) -> bool {
+pub(crate) fn is_released_or_failed(volume: &Value) -> bool {
     matches!(volume.phase(), "Released" | "Failed")
 }
 

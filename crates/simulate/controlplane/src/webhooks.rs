@@ -12,17 +12,17 @@ use std::time::Duration;
 pub const DELAY_ANNOTATION: &str = "webhook.seaworthy.dev/delay";
 
 /// Receives the response of an external webhook.
-pub type Asked = oneshot::Sender<Result<Value, String>>;
+pub type WebhookResponder = oneshot::Sender<Result<Value, String>>;
 
 /// Calls webhooks outside the simulation. It is called while the kernel runs and must not block.
-pub type Outside = Box<dyn Fn(WebhookCall, Asked)>;
+pub type ExternalWebhookCaller = Box<dyn Fn(WebhookCall, WebhookResponder)>;
 
 /// The simulated port on which processes receive webhook requests, whatever ports their own servers use.
 pub const SERVING: &str = "serving";
 
-/// A request to a process on [`SERVING`], which responds with a [`Replied`].
+/// A request to a process on [`SERVING`], which responds with a [`WebhookResponse`].
 #[derive(Clone, Debug)]
-pub struct Question {
+pub struct WebhookRequest {
     /// The port of its server.
     pub port: u16,
     /// The path and query.
@@ -33,11 +33,11 @@ pub struct Question {
 
 /// An HTTP status code and body. Status 0 means that there was no response, and the body is the reason.
 #[derive(Clone, Debug)]
-pub struct Replied(pub u16, pub String);
+pub struct WebhookResponse(pub u16, pub String);
 
 /// Returns client-go's error text for an unsuccessful HTTP status (`NewGenericServerResponse` of
 /// `k8s.io/apimachinery/pkg/api/errors`).
-pub fn refusal(code: u16, said: &str) -> String {
+pub fn status_error_text(code: u16, said: &str) -> String {
     let text = match code {
         400 => "the server rejected our request for an unknown reason",
         401 => "the server has asked for the client to provide credentials",
@@ -69,14 +69,14 @@ pub fn refusal(code: u16, said: &str) -> String {
 
 /// How a webhook pod handles a review.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Program {
+pub(crate) struct PodWebhook {
     /// Whether it allows the request; `None` if it hangs.
     allows: Option<bool>,
     /// Its latency; random unless the pod sets it.
     pub(crate) delay: Option<Duration>,
 }
 
-impl Program {
+impl PodWebhook {
     /// Reads a pod's annotations.
     pub(crate) fn of(pod: &Value) -> Self {
         let allows = match pod.annotation(ANSWER_ANNOTATION) {
@@ -116,7 +116,7 @@ mod tests {
 
     #[test]
     fn answers_that_are_none_are_worded_as_client_go_words_them() {
-        let check = |code: u16, expected: &str| assert_eq!(refusal(code, "no \"x\""), expected);
+        let check = |code: u16, expected: &str| assert_eq!(status_error_text(code, "no \"x\""), expected);
         check(404, "the server could not find the requested resource");
         check(403, "no \"x\"");
         check(500, "an error on the server (\"no \\\"x\\\"\") has prevented the request from succeeding");
@@ -130,11 +130,11 @@ mod tests {
         let program = |answer: &str, delay: &str| {
             let pod =
                 value!({"metadata": {"annotations": {ANSWER_ANNOTATION: answer, DELAY_ANNOTATION: delay}}});
-            Program::of(&pod)
+            PodWebhook::of(&pod)
         };
         let allowed =
-            |program: Program| program.answer(&review).map(|answer| answer["response"]["allowed"].bool());
-        assert_eq!(allowed(Program::of(&value!({"metadata": {"name": "p"}}))), Some(true));
+            |program: PodWebhook| program.answer(&review).map(|answer| answer["response"]["allowed"].bool());
+        assert_eq!(allowed(PodWebhook::of(&value!({"metadata": {"name": "p"}}))), Some(true));
         assert_eq!(allowed(program("deny", "")), Some(false));
         assert_eq!(allowed(program("hang", "")), None);
         assert_eq!(program("allow", "1.5s").delay, Some(Duration::from_millis(1500)));

@@ -3,16 +3,16 @@
 //! Simulated processes never read cluster state from here, except etcd, which owns the disk. Tests,
 //! properties and scenarios may read it freely.
 
-use crate::behaviour::{Behaviour, Behaviours, Target};
-use crate::costs::Work;
+use crate::behaviour::{Behaviour, Behaviours, ContainerSelector};
+use crate::costs::CostTracker;
 use crate::dataplane::DataPlane;
 use crate::faults::Faults;
 use crate::holds::Holds;
-use crate::idle::Rest;
+use crate::idle::IdleTracker;
 use crate::metrics::Metrics;
 use crate::receipt::ReceiptObserver;
 use crate::stand_ins::StandIns;
-use crate::webhooks::Outside;
+use crate::webhooks::ExternalWebhookCaller;
 use object::{GroupResource, GroupVersionResource, Text, Value};
 use std::cell::{Cell, OnceCell, RefCell};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -48,9 +48,9 @@ impl Commit {
 }
 
 /// Marks a port as listening until it is dropped with its process.
-pub(crate) struct Listening(Rc<World>, u16);
+pub(crate) struct PortGuard(Rc<World>, u16);
 
-impl Drop for Listening {
+impl Drop for PortGuard {
     fn drop(&mut self) {
         if let Some(programs) = self.0.ports.borrow_mut().get_mut(&self.1) {
             *programs -= 1;
@@ -65,7 +65,7 @@ pub type Observer = Box<dyn FnMut(&Commit)>;
 pub type UnknownCreateObserver = Box<dyn FnMut(sim::Instant, &GroupVersionResource, &Value)>;
 
 /// Returns a program's metrics in the Prometheus text format; `None` if the program is gone.
-pub type MetricsOfProgram = Box<dyn Fn() -> Option<String>>;
+pub type MetricsScraper = Box<dyn Fn() -> Option<String>>;
 
 /// The maximum number of pairs of user agent and resource whose writes are counted: enough for 5,000
 /// kubelets, the largest cluster that Kubernetes supports, which write a few kinds each.
@@ -83,7 +83,7 @@ pub struct World {
     /// The active holds.
     pub holds: Holds,
     /// Processing costs and queue statistics.
-    pub work: Work,
+    pub work: CostTracker,
     /// Whether the cluster shows a recorded run and rejects writes.
     pub is_recording: Cell<bool>,
     /// The API servers behind the load balancer.
@@ -94,7 +94,7 @@ pub struct World {
     /// The behaviour of containers.
     pub behaviours: RefCell<Behaviours>,
     /// Which nodes are idle and skip their heartbeats.
-    pub rest: Rc<Rest>,
+    pub idle: Rc<IdleTracker>,
     /// The loads that the metrics pipeline reports.
     pub metrics: RefCell<Metrics>,
     /// The programmed data plane state and the listening containers.
@@ -106,21 +106,21 @@ pub struct World {
     /// UIDs of owners that are missing only because the cluster was partly restored.
     pub owners_elsewhere: RefCell<BTreeSet<Text>>,
     /// Calls webhooks outside the simulation. Without it, those connections are refused.
-    pub outside: RefCell<Option<Outside>>,
+    pub external_webhooks: RefCell<Option<ExternalWebhookCaller>>,
     observers: RefCell<Vec<Observer>>,
     unknown_creates: RefCell<Vec<UnknownCreateObserver>>,
     writes: RefCell<BTreeMap<(Text, GroupResource), u64>>,
     counters: RefCell<BTreeMap<(Text, &'static str), u64>>,
     /// The metrics of real programs.
-    pub metrics_of_programs: RefCell<Vec<MetricsOfProgram>>,
+    pub metrics_of_programs: RefCell<Vec<MetricsScraper>>,
     /// The programs that exited unexpectedly.
-    pub failures: RefCell<Vec<Failure>>,
+    pub failures: RefCell<Vec<ProgramFailure>>,
     /// The programs that must exit and have not yet.
     pub unfinished: RefCell<BTreeSet<String>>,
     /// Request counts of real programs, by process and by request without object names.
-    pub asked: RefCell<BTreeMap<(Text, Text), u64>>,
+    pub program_requests: RefCell<BTreeMap<(Text, Text), u64>>,
     /// The last lines that programs logged, by process.
-    pub logged: RefCell<BTreeMap<Text, VecDeque<String>>>,
+    pub program_logs: RefCell<BTreeMap<Text, VecDeque<String>>>,
     /// How often programs were started again in a row, by process.
     pub(crate) restarts: RefCell<BTreeMap<String, u32>>,
     /// Users' programs that serve webhooks, each with its Service if one was named.
@@ -129,12 +129,12 @@ pub struct World {
     pub records_events: Cell<bool>,
     /// The stand-ins, if this cluster is a copy of a real one.
     pub(crate) stand_ins: OnceCell<Arc<StandIns>>,
-    pub etcd: EtcdTroubles,
+    pub etcd: EtcdFaults,
 }
 
 /// An unexpected exit of a program.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Failure {
+pub struct ProgramFailure {
     pub process: String,
     pub at: sim::Instant,
     /// How it ended.
@@ -147,7 +147,7 @@ pub struct Failure {
 
 /// The active etcd faults.
 #[derive(Default)]
-pub struct EtcdTroubles {
+pub struct EtcdFaults {
     /// While set, etcd does not respond.
     pub stalled: Cell<bool>,
     /// While set, the minimum and maximum extra latency of a write.
@@ -162,9 +162,9 @@ impl World {
     }
 
     /// Marks a control plane port as listening until the guard is dropped.
-    pub(crate) fn listen(self: &Rc<Self>, port: u16) -> Listening {
+    pub(crate) fn listen(self: &Rc<Self>, port: u16) -> PortGuard {
         *self.ports.borrow_mut().entry(port).or_default() += 1;
-        Listening(self.clone(), port)
+        PortGuard(self.clone(), port)
     }
 
     /// Returns whether a program of the control plane listens on a port.
@@ -201,13 +201,13 @@ impl World {
 
     /// Notifies observers of a commit.
     pub(crate) fn committed(&self, commit: &Commit) {
-        self.rest.stir_cluster(commit.at);
+        self.idle.wake_cluster(commit.at);
         for event in &commit.events {
             let key = (commit.user_agent.clone(), event.resource.clone());
             let mut writes = self.writes.borrow_mut();
             assert!(writes.len() < WRITERS_MAX, "more than {WRITERS_MAX} kinds of writers");
             *writes.entry(key).or_default() += 1;
-            self.rest.written(&commit.user_agent, event);
+            self.idle.written(&commit.user_agent, event);
         }
         for observer in self.observers.borrow_mut().iter_mut() {
             observer(commit);
@@ -258,23 +258,23 @@ impl World {
     /// Describes what real programs are doing: their most frequent requests and their last log lines.
     pub fn describe_programs(&self) -> String {
         const REQUESTS: usize = 5;
-        let asked = self.asked.borrow();
-        let mut busiest: Vec<_> = asked.iter().collect();
+        let program_requests = self.program_requests.borrow();
+        let mut busiest: Vec<_> = program_requests.iter().collect();
         busiest.sort_by_key(|(what, count)| (std::cmp::Reverse(**count), *what));
         let mut out = String::new();
         for ((process, request), count) in busiest.into_iter().take(REQUESTS) {
             out += &format!("\n  {process} asked {count} times: {request}");
         }
-        for (process, lines) in self.logged.borrow().iter() {
+        for (process, lines) in self.program_logs.borrow().iter() {
             out += &lines.iter().map(|line| format!("\n  {process} | {line}")).collect::<String>();
         }
         out
     }
 
     /// Adds a behaviour rule for containers.
-    pub fn behave(&self, target: Target, behaviour: Behaviour) {
+    pub fn behave(&self, target: ContainerSelector, behaviour: Behaviour) {
         self.behaviours.borrow_mut().add(target, behaviour);
-        self.rest.stir_nodes();
+        self.idle.wake_nodes();
     }
 
     /// Returns the stand-ins, if this cluster is a copy of a real one.

@@ -3,7 +3,7 @@
 //!
 //! `SEAWORTHY_HISTORIES=name,name` runs only some scenarios and shows every difference.
 
-use conformance::compare::{self, Merged};
+use conformance::compare::{self, MergedRuns};
 use conformance::{play, recordings};
 use controlplane::{Component, Programs};
 use guest::Library;
@@ -13,7 +13,7 @@ use std::sync::Arc;
 const RELEASE: &str = "1.36.3";
 
 /// The scenarios that do not match yet; `docs/DIVERGENCE.md` explains each.
-const NOT_WHOLE: &[&str] = &[];
+const KNOWN_MISMATCHES: &[&str] = &[];
 
 #[test]
 fn real_controllers_end_in_the_simulation_where_they_ended_on_a_real_cluster() {
@@ -32,16 +32,16 @@ fn real_controllers_end_in_the_simulation_where_they_ended_on_a_real_cluster() {
             continue;
         }
         let runs: Vec<_> = (1..4).map(|seed| play::run(&real["scenario"], seed, &programs)).collect();
-        let outcome = compare::compare(&name, &real, &Merged::of(runs));
+        let outcome = compare::compare(&name, &real, &MergedRuns::of(runs));
         println!("{}", outcome.line());
         if wanted.is_some() {
             println!("{}", outcome.details());
         }
-        if !outcome.is_whole() {
+        if !outcome.matches() {
             failing.push(name);
         }
     }
     if wanted.is_none() {
-        assert_eq!(failing, NOT_WHOLE, "the scenarios that do not hold changed");
+        assert_eq!(failing, KNOWN_MISMATCHES, "the scenarios that do not hold changed");
     }
 }

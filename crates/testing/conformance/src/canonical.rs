@@ -7,17 +7,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 
 /// Objects by resource and name.
-pub type Final = BTreeMap<String, BTreeMap<String, Value>>;
+pub type FinalState = BTreeMap<String, BTreeMap<String, Value>>;
 
 static INVENTED: LazyLock<Regex> =
     LazyLock::new(|| Regex::new(r"[a-z0-9-]+(#\d+)+").expect("a valid pattern"));
 
-pub fn canonical(state: Final, nodes: &BTreeSet<String>) -> Final {
+pub fn canonical(state: FinalState, nodes: &BTreeSet<String>) -> FinalState {
     let is_invented = |name: &str| name.contains('#');
     let pods: BTreeSet<String> =
         state.get("pods").into_iter().flat_map(|of| of.keys()).filter(|n| is_invented(n)).cloned().collect();
     let strip = |value: &Value| strip(value, "", nodes, &pods);
-    let mut out = Final::new();
+    let mut out = FinalState::new();
     let mut groups: BTreeMap<String, Vec<(bool, Value)>> = BTreeMap::new();
     for (resource, objects) in &state {
         for (name, object) in objects {

@@ -1,23 +1,23 @@
 //! Compares runs with a recording.
 
-use crate::canonical::Final;
+use crate::canonical::FinalState;
 use object::Value;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The normalized result of one run.
-pub struct Run {
+pub struct RunSummary {
     pub answers: Vec<(String, String, u16)>,
     pub late: Vec<String>,
     pub counts: BTreeMap<String, BTreeMap<&'static str, u64>>,
     pub pods_per_node: BTreeMap<String, u64>,
-    pub state: Final,
+    pub state: FinalState,
     /// Why the run ended early, if it did.
     pub broken: Option<String>,
 }
 
 /// Several runs of a scenario, with the paths on which they disagree.
-pub struct Merged {
-    pub runs: Vec<Run>,
+pub struct MergedRuns {
+    pub runs: Vec<RunSummary>,
     flat: BTreeMap<String, Value>,
     pub varies: BTreeSet<String>,
 }
@@ -42,7 +42,7 @@ fn flatten(value: &Value, path: &str, out: &mut BTreeMap<String, Value>) {
     }
 }
 
-fn flat_state(state: &Final) -> BTreeMap<String, Value> {
+fn flat_state(state: &FinalState) -> BTreeMap<String, Value> {
     let mut out = BTreeMap::new();
     for (resource, objects) in state {
         if objects.is_empty() {
@@ -55,8 +55,8 @@ fn flat_state(state: &Final) -> BTreeMap<String, Value> {
     out
 }
 
-impl Merged {
-    pub fn of(runs: Vec<Run>) -> Self {
+impl MergedRuns {
+    pub fn of(runs: Vec<RunSummary>) -> Self {
         let flats: Vec<_> = runs.iter().map(|run| flat_state(&run.state)).collect();
         let paths: BTreeSet<String> = flats.iter().flat_map(|flat| flat.keys().cloned()).collect();
         let varies =
@@ -66,14 +66,14 @@ impl Merged {
     }
 
     pub fn count(&self, resource: &str, kind: &str) -> (u64, u64) {
-        let of = |run: &Run| run.counts.get(resource).and_then(|c| c.get(kind)).copied().unwrap_or(0);
+        let of = |run: &RunSummary| run.counts.get(resource).and_then(|c| c.get(kind)).copied().unwrap_or(0);
         let all: Vec<u64> = self.runs.iter().map(of).collect();
         (all.iter().copied().min().unwrap_or(0), all.iter().copied().max().unwrap_or(0))
     }
 }
 
 /// The differences between the runs of a scenario and its recording.
-pub struct Outcome {
+pub struct Comparison {
     pub name: String,
     fields: usize,
     differing: Vec<(String, String, String)>,
@@ -84,8 +84,8 @@ pub struct Outcome {
     broken: Vec<String>,
 }
 
-impl Outcome {
-    pub fn is_whole(&self) -> bool {
+impl Comparison {
+    pub fn matches(&self) -> bool {
         self.differing.is_empty()
             && self.answers.is_empty()
             && self.placement
@@ -109,7 +109,7 @@ impl Outcome {
             notes.push(format!("late: {}", self.late.join("; ")));
         }
         notes.extend(self.broken.iter().cloned());
-        let verdict = if self.is_whole() { "whole" } else { "     " };
+        let verdict = if self.matches() { "whole" } else { "     " };
         format!(
             "{:<32} {verdict}  fields {:>5}, differing {:>4}  {}",
             self.name,
@@ -137,7 +137,7 @@ fn shape(spread: &BTreeMap<String, u64>) -> (u64, Vec<u64>) {
     (spread.get("").copied().unwrap_or(0), counts)
 }
 
-pub fn compare(name: &str, real: &Value, ours: &Merged) -> Outcome {
+pub fn compare(name: &str, real: &Value, ours: &MergedRuns) -> Comparison {
     let mut expected = BTreeMap::new();
     flatten(&real["final"], "", &mut expected);
     let mut varies: BTreeSet<String> = real["varies"].items().iter().map(|p| p.str().to_owned()).collect();
@@ -189,7 +189,7 @@ pub fn compare(name: &str, real: &Value, ours: &Merged) -> Outcome {
     let placement = ours.runs.iter().all(|run| real_shapes.contains(&shape(&run.pods_per_node)));
     let late: BTreeSet<String> = ours.runs.iter().flat_map(|run| run.late.clone()).collect();
     let broken: BTreeSet<String> = ours.runs.iter().filter_map(|run| run.broken.clone()).collect();
-    Outcome {
+    Comparison {
         name: name.to_owned(),
         fields: paths.len(),
         differing,

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// A request that the caller should send.
-pub enum Deed {
+pub enum KubeletAction {
     /// Applies a strategic merge patch to a pod's status.
     Report { pod: String, patch: Value },
     /// Deletes a stopped pod without a grace period.
@@ -49,12 +49,13 @@ impl Kubelets {
 
     /// Returns the next action for a pod on a live node. `at` is the time since the start, and `now` the
     /// timestamp to write.
-    pub fn tend(&mut self, at: Duration, now: &Value, pod: &Value) -> Option<Deed> {
+    pub fn sync_pod(&mut self, at: Duration, now: &Value, pod: &Value) -> Option<KubeletAction> {
         let uid = pod.uid().to_owned();
         let name = pod.name().to_owned();
         if pod.is_deleting() {
             let since = *self.doomed.entry(uid.clone()).or_insert(at);
-            return (at.saturating_sub(since) >= self.stop).then_some(Deed::Remove { pod: name, uid });
+            return (at.saturating_sub(since) >= self.stop)
+                .then_some(KubeletAction::Remove { pod: name, uid });
         }
         let act = pod.label("act").or_else(|| pod.annotation("act")).unwrap_or("run");
         let running_for = at.saturating_sub(*self.seen.entry(uid.clone()).or_insert(at));
@@ -82,11 +83,11 @@ impl Kubelets {
         let next = self.addresses.len() + 1;
         let number = *self.addresses.entry(uid.clone()).or_insert(next);
         let status = status(pod, phase, ready, &state, number, now);
-        Some(Deed::Report { pod: name, patch: value!({"metadata": {"uid": uid}, "status": status}) })
+        Some(KubeletAction::Report { pod: name, patch: value!({"metadata": {"uid": uid}, "status": status}) })
     }
 
     /// Returns the next action for a PVC.
-    pub fn provision(&mut self, at: Duration, claim: &Value) -> Option<Deed> {
+    pub fn provision(&mut self, at: Duration, claim: &Value) -> Option<KubeletAction> {
         let is_open = claim["status"]["phase"] == "Pending" && claim["spec"]["volumeName"].is_empty();
         let picked =
             claim.annotation("volume.kubernetes.io/selected-node").is_some_and(|node| !node.is_empty());
@@ -96,7 +97,7 @@ impl Kubelets {
             return None;
         }
         self.seen.insert(claim.uid().to_owned(), at);
-        Some(Deed::Provision(value!({
+        Some(KubeletAction::Provision(value!({
             "apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": format!("pv-{}", claim.name())},
             "spec": {
                 "capacity": &claim["spec"]["resources"]["requests"], "accessModes": &claim["spec"]["accessModes"],
@@ -144,7 +145,7 @@ fn status(pod: &Value, phase: &str, ready: bool, state: &Value, number: usize, n
 }
 
 /// Returns the objects to create before a scenario begins.
-pub fn furniture() -> Vec<Value> {
+pub fn initial_objects() -> Vec<Value> {
     let class = |name: &str, mode: &str| {
         value!({
             "apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "metadata": {"name": name},

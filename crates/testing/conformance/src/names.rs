@@ -16,12 +16,12 @@ static TOKEN_VOLUME: LazyLock<Regex> =
     LazyLock::new(|| Regex::new(r"^kube-api-access-[a-z0-9]{5}$").expect("a valid pattern"));
 
 /// The names of one run.
-pub struct Names {
+pub struct NameMap {
     map: BTreeMap<String, String>,
     longest_first: Vec<String>,
 }
 
-impl Names {
+impl NameMap {
     pub fn of(events: &[Event]) -> Self {
         let mut map: BTreeMap<String, String> = BTreeMap::new();
         let mut counts: BTreeMap<(String, String), u64> = BTreeMap::new();

@@ -1,8 +1,8 @@
 //! Runs one scenario in the simulator, with the same fake kubelets and provisioner as the recordings.
 
-use crate::compare::Run;
-use crate::kubelets::{self, Deed, Kubelets};
-use crate::summary::{NAMESPACE, Played, RECORDED, summarise};
+use crate::compare::RunSummary;
+use crate::kubelets::{self, KubeletAction, Kubelets};
+use crate::summary::{NAMESPACE, RECORDED, RawRun, summarise};
 use apiserver::{PatchType, Request, Verb};
 use controlplane::machinery::{ApiError, Client, DeleteOptions};
 use controlplane::{Cluster, ClusterConfig, Programs, World, kinds};
@@ -21,7 +21,7 @@ const LIMIT: Duration = Duration::from_secs(600);
 /// pods that start together, so controllers observe some before others.
 const CONNECT: Duration = Duration::from_millis(5);
 
-struct Player {
+struct ScenarioRunner {
     ctx: Ctx,
     client: Rc<Client>,
     world: Rc<World>,
@@ -32,14 +32,14 @@ struct Player {
 
 #[derive(Default)]
 struct Record {
-    played: RefCell<Played>,
+    played: RefCell<RawRun>,
     /// Whether writes count yet.
     is_open: Cell<bool>,
     done: Cell<bool>,
 }
 
 /// Runs a scenario. `programs` selects the components that are real.
-pub fn run(scenario: &Value, seed: u64, programs: &Programs) -> Run {
+pub fn run(scenario: &Value, seed: u64, programs: &Programs) -> RunSummary {
     let version = KubernetesVersion::parse("1.36").expect("known");
     let mut config = ClusterConfig::new(version, sim::Config::with_seed(seed));
     // The fake kubelets and provisioner replace them.
@@ -58,7 +58,7 @@ pub fn run(scenario: &Value, seed: u64, programs: &Programs) -> Run {
     let (world, played, kept) = (cluster.world.clone(), scenario.clone(), record.clone());
     cluster.user("script", move |ctx, client| {
         let nodes = played["nodes"].entries().map(|(name, _)| (name.to_string(), true)).collect();
-        let player = Rc::new(Player {
+        let player = Rc::new(ScenarioRunner {
             ctx: ctx.clone(),
             client,
             world: world.clone(),
@@ -82,7 +82,7 @@ pub fn run(scenario: &Value, seed: u64, programs: &Programs) -> Run {
     summarise(scenario, played)
 }
 
-impl Player {
+impl ScenarioRunner {
     async fn play(self: Rc<Self>) {
         self.prepare().await;
         self.record.is_open.set(true);
@@ -98,7 +98,7 @@ impl Player {
     }
 
     async fn prepare(self: &Rc<Self>) {
-        for object in kubelets::furniture() {
+        for object in kubelets::initial_objects() {
             self.make(object).await;
         }
         // The ServiceAccount controller and the root CA publisher would create these, but do not run by
@@ -164,7 +164,7 @@ impl Player {
             for pod in list(&kinds::PODS) {
                 let is_alive =
                     self.alive.borrow().get(pod["spec"]["nodeName"].str()).copied().unwrap_or(false);
-                let deed = if is_alive { all.tend(at, &self.now(), &pod) } else { None };
+                let deed = if is_alive { all.sync_pod(at, &self.now(), &pod) } else { None };
                 self.carry_out(deed).await;
             }
             for claim in list(&kinds::CLAIMS) {
@@ -175,21 +175,21 @@ impl Player {
     }
 
     /// Sends the request for an action. Errors are ignored, because the pod may be gone.
-    async fn carry_out(&self, deed: Option<Deed>) {
+    async fn carry_out(&self, deed: Option<KubeletAction>) {
         if deed.is_some() {
             self.ctx.sleep(CONNECT).await;
         }
         match deed {
-            Some(Deed::Report { pod, patch }) => {
+            Some(KubeletAction::Report { pod, patch }) => {
                 let patch = Request::patch(&kinds::PODS, NAMESPACE, &pod, PatchType::StrategicMerge, patch);
                 let _ = self.client.request(patch.with_subresource("status")).await;
             }
-            Some(Deed::Remove { pod, uid }) => {
+            Some(KubeletAction::Remove { pod, uid }) => {
                 let uid = Some(uid.as_str().into());
                 let options = DeleteOptions { grace_period_s: Some(0), uid, ..DeleteOptions::default() };
                 let _ = self.client.delete(&kinds::PODS, NAMESPACE, &pod, &options).await;
             }
-            Some(Deed::Provision(volume)) => {
+            Some(KubeletAction::Provision(volume)) => {
                 let _ = self.client.create(&kinds::VOLUMES, &volume).await;
             }
             None => {}

@@ -1,8 +1,8 @@
 //! Reduces a run to what is compared: write counts and the final objects.
 
-use crate::canonical::{Final, canonical};
-use crate::compare::Run;
-use crate::names::Names;
+use crate::canonical::{FinalState, canonical};
+use crate::compare::RunSummary;
+use crate::names::NameMap;
 use object::{GroupResource, ObjectExt, Value};
 use std::collections::{BTreeMap, BTreeSet};
 use store::{Event, EventKind};
@@ -33,7 +33,7 @@ pub const RECORDED: &[&str] = &[
 
 /// The raw result of a run.
 #[derive(Default)]
-pub struct Played {
+pub struct RawRun {
     /// Method, path and status of each request of the scenario.
     pub answers: Vec<(String, String, u16)>,
     /// The wait steps that timed out.
@@ -46,10 +46,10 @@ pub struct Played {
     pub broken: Option<String>,
 }
 
-pub fn summarise(scenario: &Value, played: Played) -> Run {
+pub fn summarise(scenario: &Value, played: RawRun) -> RunSummary {
     let is_in_play = |event: &&Event| event.namespace() == NAMESPACE || event.namespace().is_empty();
     let events: Vec<Event> = played.events.iter().filter(is_in_play).cloned().collect();
-    let names = Names::of(&events);
+    let names = NameMap::of(&events);
     let mut counts: BTreeMap<String, BTreeMap<&'static str, u64>> = BTreeMap::new();
     for event in &events {
         let resource = event.resource.resource.to_string();
@@ -63,7 +63,7 @@ pub fn summarise(scenario: &Value, played: Played) -> Run {
         };
         *counts.entry(resource).or_default().entry(kind).or_default() += 1;
     }
-    let mut state = Final::new();
+    let mut state = FinalState::new();
     let mut pods_per_node: BTreeMap<String, u64> = BTreeMap::new();
     for (resource, object) in &played.objects {
         let plural = resource.resource.to_string();
@@ -86,7 +86,7 @@ pub fn summarise(scenario: &Value, played: Played) -> Run {
         state.entry(plural).or_default().insert(names.text(object.name()), reduced);
     }
     let nodes: BTreeSet<String> = scenario["nodes"].entries().map(|(name, _)| name.to_string()).collect();
-    Run {
+    RunSummary {
         answers: played.answers,
         late: played.late,
         counts,

@@ -2,7 +2,7 @@
 //! its selectors match (`pkg/controller/clusterroleaggregation/clusterroleaggregation_controller.go`).
 
 use super::ControllerContext;
-use super::start::Start;
+use super::start::ControllerRunner;
 use crate::constants::CLUSTER_ROLE_AGGREGATION_WORKERS;
 use crate::kinds::CLUSTERROLES;
 use crate::machinery::{ApiError, Client, Lister, WorkQueue};
@@ -26,17 +26,17 @@ pub(super) async fn run(context: ControllerContext) {
         roles: context.lister(&CLUSTERROLES),
         queue: WorkQueue::new(&ctx, "ClusterRoleAggregator"),
     });
-    Start::of(&ctx, &aggregator)
+    ControllerRunner::of(&ctx, &aggregator)
         // A change can affect any aggregated role, and there are few, so all are enqueued.
-        .hears(&aggregator.roles, |aggregator, _| {
+        .on_event(&aggregator.roles, |aggregator, _| {
             for role in aggregator.roles.list().iter().filter(|role| !role["aggregationRule"].is_null()) {
                 aggregator.queue.add(role.name().into());
             }
         })
-        .once_filled([&aggregator.roles])
+        .wait_for_caches([&aggregator.roles])
         .await
-        .works(&aggregator.queue, CLUSTER_ROLE_AGGREGATION_WORKERS, Aggregator::sync)
-        .for_ever()
+        .workers(&aggregator.queue, CLUSTER_ROLE_AGGREGATION_WORKERS, Aggregator::sync)
+        .run_forever()
         .await;
 }
 

@@ -2,7 +2,7 @@
 
 use crate::bugs::Mutants;
 use crate::constants::{KCM_BURST, KCM_QPS};
-use crate::feature_gates::Gates;
+use crate::feature_gates::FeatureGates;
 use crate::machinery::{
     Client, ConsistencyError, ConsistencyStore, Expectations, Informer, ListScope, Lister, ObjectKey,
     ReadRevision, Transport, WorkQueue,
@@ -20,7 +20,7 @@ use std::rc::Rc;
 #[derive(Clone)]
 pub struct ControllerContext {
     ctx: Ctx,
-    pub gates: Rc<Gates>,
+    pub gates: Rc<FeatureGates>,
     /// The schema of this process's Kubernetes version.
     pub schema: &'static Schema,
     transport: Rc<Transport>,
@@ -41,7 +41,7 @@ impl ControllerContext {
         ctx: &Ctx,
         world: &Rc<World>,
         transport: &Rc<Transport>,
-        (version, gates): (KubernetesVersion, &Rc<Gates>),
+        (version, gates): (KubernetesVersion, &Rc<FeatureGates>),
         mutants: Mutants,
     ) -> Self {
         let agent = format!("{}/shared-informers", ctx.process_name());
@@ -78,7 +78,7 @@ impl ControllerContext {
 
     /// Waits for the next iteration of a periodic loop. An idle cluster skips iterations.
     pub async fn pause(&self, period: std::time::Duration) {
-        self.world.rest.sleep(&self.ctx, period).await;
+        self.world.idle.sleep(&self.ctx, period).await;
     }
 
     /// Returns this process's wall-clock time.
@@ -147,7 +147,7 @@ impl ControllerContext {
 
     /// Schedules a retry of a sync that was skipped because the cache is stale. By default this returns the
     /// error, which causes exponential backoff as upstream; a mutant requeues after a fixed delay instead.
-    pub fn put_off(
+    pub fn defer_stale_sync(
         &self,
         queue: &Rc<WorkQueue<ObjectKey>>,
         key: ObjectKey,

@@ -6,11 +6,11 @@
 mod history;
 mod schedule;
 
-use super::start::Start;
+use super::start::ControllerRunner;
 use super::{ControllerContext, controller_reference};
 use crate::constants::CRONJOB_WORKERS;
 use crate::kinds::{CRONJOBS, JOBS};
-use crate::machinery::{ApiError, Client, Lister, Notification, ObjectKey, Severity, WorkQueue};
+use crate::machinery::{ApiError, Client, EventType, Lister, Notification, ObjectKey, WorkQueue};
 use history::{has_condition, is_finished};
 use object::{ObjectExt, OwnerReference, Schedule, Time, Value, Zone, value};
 use std::rc::Rc;
@@ -45,18 +45,18 @@ pub(super) async fn run(context: ControllerContext) {
         queue: WorkQueue::new(&ctx, "cronjob"),
         context,
     });
-    Start::of(&ctx, &controller)
-        .hears(&controller.jobs, CronJobController::job_changed)
-        .hears(&controller.cronjobs, CronJobController::cronjob_changed)
-        .once_filled([&controller.jobs, &controller.cronjobs])
+    ControllerRunner::of(&ctx, &controller)
+        .on_event(&controller.jobs, CronJobController::job_changed)
+        .on_event(&controller.cronjobs, CronJobController::cronjob_changed)
+        .wait_for_caches([&controller.jobs, &controller.cronjobs])
         .await
-        .works(&controller.queue, CRONJOB_WORKERS, CronJobController::sync)
-        .for_ever()
+        .workers(&controller.queue, CRONJOB_WORKERS, CronJobController::sync)
+        .run_forever()
         .await;
 }
 
 /// The CronJob being synced, and whether its status needs to be written.
-struct Work {
+struct CronJobSync {
     /// The object that is written at the end of the sync.
     written: Value,
     /// The result of a live read, which replaces it for the rest of the sync. Changes to it are not written,
@@ -65,7 +65,7 @@ struct Work {
     is_dirty: bool,
 }
 
-impl Work {
+impl CronJobSync {
     fn cronjob(&self) -> &Value {
         self.reread.as_ref().unwrap_or(&self.written)
     }
@@ -152,7 +152,7 @@ impl CronJobController {
         let Some(cronjob) = self.cronjobs.get_key(&key) else { return Ok(()) };
         let mut jobs = self.jobs.list_in(&key.namespace);
         jobs.retain(|job| job.controller_of().is_some_and(|owner| owner.name == cronjob.name()));
-        let mut work = Work { written: cronjob, reread: None, is_dirty: false };
+        let mut work = CronJobSync { written: cronjob, reread: None, is_dirty: false };
         self.clean_up(&mut work, &jobs).await;
         let outcome = self.sync_cronjob(&mut work, &jobs).await;
         if work.is_dirty {
@@ -165,7 +165,11 @@ impl CronJobController {
     }
 
     /// Creates the Job that is due. Returns when to requeue, or `None` to wait for an update.
-    async fn sync_cronjob(&self, work: &mut Work, jobs: &[Value]) -> Result<Option<Duration>, SyncError> {
+    async fn sync_cronjob(
+        &self,
+        work: &mut CronJobSync,
+        jobs: &[Value],
+    ) -> Result<Option<Duration>, SyncError> {
         let now = self.context.now();
         self.note_jobs(work, jobs).await?;
         let spec = work.cronjob()["spec"].clone();
@@ -193,7 +197,7 @@ impl CronJobController {
     }
 
     /// Records which Jobs have finished or been deleted.
-    async fn note_jobs(&self, work: &mut Work, jobs: &[Value]) -> Result<(), SyncError> {
+    async fn note_jobs(&self, work: &mut CronJobSync, jobs: &[Value]) -> Result<(), SyncError> {
         for job in jobs {
             let is_active_now = work.is_active(job.uid());
             if !is_finished(job) {
@@ -206,7 +210,7 @@ impl CronJobController {
                     } else {
                         let why =
                             format!("Saw a job that the controller did not create or forgot: {}", job.name());
-                        self.client.record(work.cronjob(), "", Severity::Warning, "UnexpectedJob", why);
+                        self.client.record(work.cronjob(), "", EventType::Warning, "UnexpectedJob", why);
                     }
                 }
                 continue;
@@ -215,7 +219,7 @@ impl CronJobController {
                 work.remove_active(job.uid());
                 let condition = if has_condition(job, "Complete") { "Complete" } else { "Failed" };
                 let seen = format!("Saw completed job: {}, condition: {condition}", job.name());
-                self.client.record(work.cronjob(), "", Severity::Normal, "SawCompletedJob", seen);
+                self.client.record(work.cronjob(), "", EventType::Normal, "SawCompletedJob", seen);
             }
             let completed = &job["status"]["completionTime"];
             let last = work.cronjob()["status"]["lastSuccessfulTime"].str().to_owned();
@@ -233,7 +237,7 @@ impl CronJobController {
             match self.client.get(&JOBS, entry["namespace"].str(), entry["name"].str()).await {
                 Err(error) if error.is_not_found() => {
                     let missing = format!("Active job went missing: {}", entry["name"].str());
-                    self.client.record(work.cronjob(), "", Severity::Normal, "MissingJob", missing);
+                    self.client.record(work.cronjob(), "", EventType::Normal, "MissingJob", missing);
                     work.remove_active(entry["uid"].str());
                 }
                 other => drop(other?),
@@ -243,7 +247,7 @@ impl CronJobController {
     }
 
     /// Returns whether a Job for a scheduled time may be made now.
-    fn may_start(&self, work: &Work, scheduled: Time, now: Time) -> bool {
+    fn may_start(&self, work: &CronJobSync, scheduled: Time, now: Time) -> bool {
         let cronjob = work.cronjob();
         let deadline_s = cronjob["spec"]["startingDeadlineSeconds"].as_i64();
         if deadline_s.is_some_and(|s| scheduled + Duration::from_secs(s.unsigned_abs()) < now) {
@@ -251,7 +255,7 @@ impl CronJobController {
                 "Missed scheduled time to start a job: {}",
                 scheduled.rfc1123().replace("UTC", "+0000")
             );
-            self.client.record(cronjob, "", Severity::Warning, "MissSchedule", missed);
+            self.client.record(cronjob, "", EventType::Warning, "MissSchedule", missed);
             return false;
         }
         let name = schedule::job_name(cronjob, scheduled);
@@ -260,13 +264,13 @@ impl CronJobController {
         let is_forbidden = cronjob["spec"]["concurrencyPolicy"] == "Forbid" && !work.active().is_empty();
         if !is_made && is_forbidden {
             let why = "Not starting job because prior execution is running and concurrency policy is Forbid";
-            self.client.record(cronjob, "", Severity::Normal, "JobAlreadyActive", why);
+            self.client.record(cronjob, "", EventType::Normal, "JobAlreadyActive", why);
         }
         !is_made && !is_forbidden
     }
 
     /// Deletes the Jobs that still run.
-    async fn replace(&self, work: &mut Work) -> Result<(), SyncError> {
+    async fn replace(&self, work: &mut CronJobSync) -> Result<(), SyncError> {
         for entry in work.active().to_vec() {
             let job = self.client.get(&JOBS, entry["namespace"].str(), entry["name"].str()).await?;
             if !self.delete_job(work, &job).await {
@@ -277,7 +281,7 @@ impl CronJobController {
     }
 
     /// Creates and records the Job for a scheduled time. Returns whether to requeue.
-    async fn start(&self, work: &mut Work, scheduled: Time) -> Result<bool, SyncError> {
+    async fn start(&self, work: &mut CronJobSync, scheduled: Time) -> Result<bool, SyncError> {
         let wanted = job_of(work.cronjob(), scheduled);
         let job = match self.client.create(&JOBS, &wanted).await {
             Err(error) if self.context.has_bug("k8s-120649") => return Err(error.into()),
@@ -293,7 +297,7 @@ impl CronJobController {
             other => other?,
         };
         let message = format!("Created job {}", job.name());
-        self.client.record(work.cronjob(), "", Severity::Normal, "SuccessfulCreate", message);
+        self.client.record(work.cronjob(), "", EventType::Normal, "SuccessfulCreate", message);
         let reference = value!({
             "kind": "Job", "namespace": job.namespace(), "name": job.name(), "uid": job.uid(),
             "apiVersion": "batch/v1", "resourceVersion": &job["metadata"]["resourceVersion"],

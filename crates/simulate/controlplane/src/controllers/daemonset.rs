@@ -9,7 +9,7 @@ mod manage;
 mod placement;
 mod rolling;
 
-use super::start::Start;
+use super::start::ControllerRunner;
 use super::{ControllerContext, PodControl, RefManager};
 use crate::constants::DAEMONSET_WORKERS;
 use crate::kinds::{DAEMONSETS, NODES, PODS, REVISIONS};
@@ -17,7 +17,7 @@ use crate::machinery::{
     ApiError, Client, ConsistencyError, ConsistencyStore, Expectations, Lister, Notification, ObjectKey,
     WorkQueue, is_pod_ready, is_pod_terminal,
 };
-use backoff::FailedPods;
+use backoff::FailedPodBackoff;
 use object::{ObjectExt, Selector, Value, value};
 use placement::{is_updated, placement, target_node};
 use std::collections::BTreeMap;
@@ -39,7 +39,7 @@ enum SyncError {
 type ByNode = BTreeMap<String, Vec<Value>>;
 
 /// What one sync works on.
-struct Sync<'a> {
+struct DaemonSetSync<'a> {
     ds: &'a Value,
     selector: &'a Selector,
     nodes: &'a [Value],
@@ -60,7 +60,7 @@ struct DaemonSetController {
     queue: Rc<WorkQueue<ObjectKey>>,
     node_queue: Rc<WorkQueue<ObjectKey>>,
     expectations: Expectations,
-    failed_pods: FailedPods,
+    failed_pods: FailedPodBackoff,
     consistency: Rc<ConsistencyStore>,
 }
 
@@ -78,26 +78,26 @@ pub(super) async fn run(context: ControllerContext) {
         queue: WorkQueue::new(&ctx, "daemonset"),
         node_queue: WorkQueue::new(&ctx, "daemonset-node-updates"),
         expectations: context.expectations(),
-        failed_pods: FailedPods::default(),
+        failed_pods: FailedPodBackoff::default(),
         client,
         sets,
         pods,
         consistency,
         context,
     });
-    Start::of(&ctx, &controller)
-        .hears(&controller.sets, DaemonSetController::set_changed)
-        .hears(&controller.revisions, DaemonSetController::revision_changed)
-        .hears(&controller.pods, DaemonSetController::pod_changed)
-        .hears(&controller.nodes, DaemonSetController::node_changed)
-        .once_filled([&controller.sets, &controller.revisions, &controller.pods, &controller.nodes])
+    ControllerRunner::of(&ctx, &controller)
+        .on_event(&controller.sets, DaemonSetController::set_changed)
+        .on_event(&controller.revisions, DaemonSetController::revision_changed)
+        .on_event(&controller.pods, DaemonSetController::pod_changed)
+        .on_event(&controller.nodes, DaemonSetController::node_changed)
+        .wait_for_caches([&controller.sets, &controller.revisions, &controller.pods, &controller.nodes])
         .await
-        .works(&controller.queue, DAEMONSET_WORKERS, DaemonSetController::sync)
-        .works(&controller.node_queue, DAEMONSET_WORKERS, async |controller, key| {
+        .workers(&controller.queue, DAEMONSET_WORKERS, DaemonSetController::sync)
+        .workers(&controller.node_queue, DAEMONSET_WORKERS, async |controller, key| {
             controller.sync_node(&key.name);
             Ok::<_, SyncError>(())
         })
-        .for_ever()
+        .run_forever()
         .await;
 }
 
@@ -248,7 +248,7 @@ impl DaemonSetController {
     async fn sync(&self, key: ObjectKey) -> Result<(), SyncError> {
         if let Err(stale) = self.consistency.ensure_ready(&key) {
             self.context.count("daemonset_controller_stale_sync_skips_total");
-            return Ok(self.context.put_off(&self.queue, key, stale)?);
+            return Ok(self.context.defer_stale_sync(&self.queue, key, stale)?);
         }
         let Some(ds) = self.sets.get_key(&key) else {
             self.expectations.forget(&key);
@@ -264,7 +264,7 @@ impl DaemonSetController {
         }
         let history = self.history(&ds, &selector).await?;
         let hash = history.hash();
-        let sync = Sync { ds: &ds, selector: &selector, nodes: &nodes, hash: &hash };
+        let sync = DaemonSetSync { ds: &ds, selector: &selector, nodes: &nodes, hash: &hash };
         if !self.expectations.satisfied(&key, self.context.sim().now()) {
             return self.update_status(&sync, false).await;
         }
@@ -275,7 +275,7 @@ impl DaemonSetController {
 
     async fn update(
         &self,
-        sync: &Sync<'_>,
+        sync: &DaemonSetSync<'_>,
         key: &ObjectKey,
         history: &history::History,
     ) -> Result<(), SyncError> {
@@ -305,7 +305,7 @@ impl DaemonSetController {
         Ok(by_node)
     }
 
-    async fn update_status(&self, sync: &Sync<'_>, observed: bool) -> Result<(), SyncError> {
+    async fn update_status(&self, sync: &DaemonSetSync<'_>, observed: bool) -> Result<(), SyncError> {
         let mut by_node = self.pods_by_node(sync.ds, sync.selector, false).await?;
         let now = self.context.now();
         let (mut desired, mut current, mut misplaced, mut ready, mut updated, mut available) =

@@ -5,7 +5,7 @@ mod progress;
 mod rolling;
 mod scale;
 
-use super::start::Start;
+use super::start::ControllerRunner;
 use super::{ControllerContext, RefManager};
 use crate::constants::{DEPLOYMENT_RETRIES_MAX, WORKERS};
 use crate::kinds::{DEPLOYMENTS, PODS, REPLICASETS};
@@ -34,15 +34,15 @@ pub(super) async fn run(context: ControllerContext) {
         queue: WorkQueue::new(&ctx, "deployment"),
         context,
     });
-    Start::of(&ctx, &controller)
-        .hears(&controller.deployments, |controller, n| controller.queue.add(ObjectKey::of(n.object())))
-        .hears(&controller.replicasets, DeploymentController::replicaset_changed)
-        .hears(&controller.pods, |controller, notification| {
+    ControllerRunner::of(&ctx, &controller)
+        .on_event(&controller.deployments, |controller, n| controller.queue.add(ObjectKey::of(n.object())))
+        .on_event(&controller.replicasets, DeploymentController::replicaset_changed)
+        .on_event(&controller.pods, |controller, notification| {
             if let Notification::Delete(pod) = notification {
                 controller.pod_deleted(pod);
             }
         })
-        .once_filled([&controller.deployments, &controller.replicasets, &controller.pods])
+        .wait_for_caches([&controller.deployments, &controller.replicasets, &controller.pods])
         .await;
     for _ in 0..WORKERS {
         ctx.spawn("worker", controller.clone().work());

@@ -2,7 +2,7 @@
 //! (`pkg/controller/disruption/disruption.go`).
 
 use super::ControllerContext;
-use super::start::Start;
+use super::start::ControllerRunner;
 use crate::constants::{DISRUPTED_POD_TIMEOUT, STALE_DISRUPTION_TIMEOUT};
 use crate::kinds::{BUDGETS, DEPLOYMENTS, PODS, REPLICASETS, STATEFULSETS};
 use crate::machinery::{
@@ -57,19 +57,19 @@ pub(super) async fn run(context: ControllerContext) {
         &controller.deployments,
         &controller.statefulsets,
     ];
-    Start::of(&ctx, &controller)
-        .hears(&controller.pods, DisruptionController::pod_changed)
-        .hears(&controller.budgets, |controller, n| controller.queue.add(ObjectKey::of(n.object())))
-        .once_filled(all)
+    ControllerRunner::of(&ctx, &controller)
+        .on_event(&controller.pods, DisruptionController::pod_changed)
+        .on_event(&controller.budgets, |controller, n| controller.queue.add(ObjectKey::of(n.object())))
+        .wait_for_caches(all)
         .await
-        .works(&controller.queue, 1, DisruptionController::sync)
-        .works(&controller.stale, 1, DisruptionController::clear_stale)
-        .for_ever()
+        .workers(&controller.queue, 1, DisruptionController::sync)
+        .workers(&controller.stale, 1, DisruptionController::clear_stale)
+        .run_forever()
         .await;
 }
 
 /// The pod counts from which a PDB's status is computed.
-struct Numbers {
+struct PodCounts {
     expected: i64,
     desired: i64,
 }
@@ -121,12 +121,12 @@ impl DisruptionController {
     }
 
     /// Returns the expected and the desired healthy pod counts.
-    fn numbers(&self, budget: &Value, pods: &[Value]) -> Result<Numbers, SyncError> {
+    fn numbers(&self, budget: &Value, pods: &[Value]) -> Result<PodCounts, SyncError> {
         let spec = &budget["spec"];
         if !spec["maxUnavailable"].is_null() {
             let expected = self.expected_scale(pods)?;
             let desired = (expected - int_or_percent(&spec["maxUnavailable"], expected, true)).max(0);
-            return Ok(Numbers { expected, desired });
+            return Ok(PodCounts { expected, desired });
         }
         let minimum = &spec["minAvailable"];
         let expected = match minimum {
@@ -134,7 +134,7 @@ impl DisruptionController {
             Value::Str(_) => self.expected_scale(pods)?,
             _ => pods.len() as i64,
         };
-        Ok(Numbers { expected, desired: int_or_percent(minimum, expected, true) })
+        Ok(PodCounts { expected, desired: int_or_percent(minimum, expected, true) })
     }
 
     /// Adds up the sizes of the controllers of the pods; pods without one are not counted.
@@ -166,7 +166,7 @@ impl DisruptionController {
     async fn write_status(
         &self,
         budget: &Value,
-        numbers: &Numbers,
+        numbers: &PodCounts,
         healthy: i64,
         disrupted: Value,
     ) -> Result<(), ApiError> {

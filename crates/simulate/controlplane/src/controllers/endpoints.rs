@@ -2,7 +2,7 @@
 
 use super::ControllerContext;
 use super::endpointslice::{TriggerTimes, serving_ports};
-use super::start::Start;
+use super::start::ControllerRunner;
 use crate::constants::{ENDPOINTS_MAX, WORKERS};
 use crate::kinds::{ENDPOINTS, PODS, SERVICES};
 use crate::machinery::{
@@ -37,23 +37,23 @@ pub(super) async fn run(context: ControllerContext) {
         queue: WorkQueue::new(&ctx, "endpoint"),
         triggers: TriggerTimes::default(),
     });
-    Start::of(&ctx, &controller)
-        .hears(&controller.services, |controller, n| controller.queue.add(ObjectKey::of(n.object())))
-        .hears(&controller.pods, |controller, notification| {
+    ControllerRunner::of(&ctx, &controller)
+        .on_event(&controller.services, |controller, n| controller.queue.add(ObjectKey::of(n.object())))
+        .on_event(&controller.pods, |controller, notification| {
             if let Notification::Update(old, _) = notification {
                 controller.enqueue_services_of(old);
             }
             controller.enqueue_services_of(notification.object());
         })
-        .hears(&controller.endpoints, |controller, notification| {
+        .on_event(&controller.endpoints, |controller, notification| {
             if matches!(notification, Notification::Delete(_)) {
                 controller.queue.add(ObjectKey::of(notification.object()));
             }
         })
-        .once_filled([&controller.services, &controller.pods, &controller.endpoints])
+        .wait_for_caches([&controller.services, &controller.pods, &controller.endpoints])
         .await
-        .works(&controller.queue, WORKERS, EndpointsController::sync)
-        .for_ever()
+        .workers(&controller.queue, WORKERS, EndpointsController::sync)
+        .run_forever()
         .await;
 }
 

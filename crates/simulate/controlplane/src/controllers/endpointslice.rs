@@ -4,14 +4,14 @@ mod reconcile;
 mod tracker;
 
 use super::ControllerContext;
-use super::start::Start;
+use super::start::ControllerRunner;
 use crate::constants::{
     ENDPOINTSLICE_BACKOFF_MAX, ENDPOINTSLICE_BACKOFF_MIN, ENDPOINTSLICE_RETRIES_MAX, WORKERS,
 };
 use crate::kinds::{ENDPOINTSLICES, NODES, PODS, SERVICES};
 use crate::machinery::{ApiError, Client, DeleteOptions, Lister, Notification, ObjectKey, WorkQueue};
 use object::{ObjectExt, Selector, Value};
-use reconcile::Plan;
+use reconcile::SliceChanges;
 use std::rc::Rc;
 use tracker::SliceTracker;
 
@@ -61,12 +61,12 @@ pub(super) async fn run(context: ControllerContext) {
     });
     let listers = [&controller.services, &controller.pods, &controller.nodes, &controller.slices];
     let awaited = if controller.context.has_bug("k8s-94086") { 2 } else { listers.len() };
-    Start::of(&ctx, &controller)
-        .hears(&controller.services, |controller, n| controller.queue.add(ObjectKey::of(n.object())))
-        .hears(&controller.pods, EndpointSliceController::pod_changed)
-        .hears(&controller.slices, EndpointSliceController::slice_changed)
-        .hears(&controller.nodes, EndpointSliceController::node_changed)
-        .once_filled(listers.into_iter().take(awaited))
+    ControllerRunner::of(&ctx, &controller)
+        .on_event(&controller.services, |controller, n| controller.queue.add(ObjectKey::of(n.object())))
+        .on_event(&controller.pods, EndpointSliceController::pod_changed)
+        .on_event(&controller.slices, EndpointSliceController::slice_changed)
+        .on_event(&controller.nodes, EndpointSliceController::node_changed)
+        .wait_for_caches(listers.into_iter().take(awaited))
         .await;
     for _ in 0..WORKERS {
         ctx.spawn("worker", controller.clone().work());
@@ -179,7 +179,7 @@ impl EndpointSliceController {
         self.carry_out(key, plan).await
     }
 
-    async fn carry_out(&self, key: &ObjectKey, plan: Plan) -> Result<(), SyncError> {
+    async fn carry_out(&self, key: &ObjectKey, plan: SliceChanges) -> Result<(), SyncError> {
         for slice in plan.create {
             match self.client.create(&ENDPOINTSLICES, &slice).await {
                 Ok(created) => self.tracker.wrote(key, &created),

@@ -9,7 +9,7 @@ mod collect;
 mod graph;
 mod requests;
 
-use super::start::Start;
+use super::start::ControllerRunner;
 use super::{ControllerContext, discovery};
 use crate::constants::{
     GC_ABSENT_OWNERS_MAX, GC_QPS_FACTOR, GC_SYNC_TIMEOUT, GC_WORKERS, KCM_BURST, KCM_QPS,
@@ -81,10 +81,10 @@ pub(super) async fn run(context: ControllerContext) {
     let synced = join_all(collector.monitors.values().map(|monitor| monitor.informer().wait_for_sync()));
     // A resource that cannot be listed must not keep the others from being collected.
     let _ = ctx.timeout(GC_SYNC_TIMEOUT, synced).await;
-    Start::of(&ctx, &collector)
-        .works(&collector.builder.attempt_to_delete, GC_WORKERS, GarbageCollector::attempt_to_delete)
-        .works(&collector.builder.attempt_to_orphan, GC_WORKERS, GarbageCollector::attempt_to_orphan)
-        .for_ever()
+    ControllerRunner::of(&ctx, &collector)
+        .workers(&collector.builder.attempt_to_delete, GC_WORKERS, GarbageCollector::attempt_to_delete)
+        .workers(&collector.builder.attempt_to_orphan, GC_WORKERS, GarbageCollector::attempt_to_orphan)
+        .run_forever()
         .await;
 }
 

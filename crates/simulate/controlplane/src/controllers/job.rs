@@ -13,7 +13,7 @@ mod state;
 mod sync;
 mod track;
 
-use super::start::Start;
+use super::start::ControllerRunner;
 use super::{ControllerContext, PodControl, RefManager};
 use crate::constants::{JOB_API_BACKOFF_MAX, JOB_API_BACKOFF_MIN, JOB_SYNC_BATCH_PERIOD, WORKERS};
 use crate::kinds::{JOBS, PODS};
@@ -80,14 +80,14 @@ pub(super) async fn run(context: ControllerContext) {
         consistency,
         context,
     });
-    Start::of(&ctx, &controller)
-        .hears(&controller.jobs, JobController::job_changed)
-        .hears(&controller.pods, JobController::pod_changed)
-        .once_filled([&controller.jobs, &controller.pods])
+    ControllerRunner::of(&ctx, &controller)
+        .on_event(&controller.jobs, JobController::job_changed)
+        .on_event(&controller.pods, JobController::pod_changed)
+        .wait_for_caches([&controller.jobs, &controller.pods])
         .await
-        .works(&controller.queue, WORKERS, JobController::sync)
-        .works(&controller.orphans, WORKERS, JobController::sync_orphans)
-        .for_ever()
+        .workers(&controller.queue, WORKERS, JobController::sync)
+        .workers(&controller.orphans, WORKERS, JobController::sync_orphans)
+        .run_forever()
         .await;
 }
 

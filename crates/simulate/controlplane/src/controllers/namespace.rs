@@ -5,7 +5,7 @@ mod conditions;
 mod content;
 
 use super::ControllerContext;
-use super::start::Start;
+use super::start::ControllerRunner;
 use crate::constants::{
     KCM_BURST, KCM_QPS, NAMESPACE_BACKOFF_MAX, NAMESPACE_BURST_FACTOR, NAMESPACE_DELETION_GRACE,
     NAMESPACE_QPS_FACTOR, NAMESPACE_RESYNC, NAMESPACE_WORKERS, WORKQUEUE_BASE_DELAY,
@@ -59,13 +59,13 @@ pub(super) async fn run(context: ControllerContext) {
         queue: WorkQueue::with_backoff(&ctx, "namespace", WORKQUEUE_BASE_DELAY, NAMESPACE_BACKOFF_MAX),
         context,
     });
-    Start::of(&ctx, &controller)
-        .hears(&controller.namespaces, |controller, notification| {
+    ControllerRunner::of(&ctx, &controller)
+        .on_event(&controller.namespaces, |controller, notification| {
             if !matches!(notification, Notification::Delete(_)) {
                 controller.enqueue(notification.object());
             }
         })
-        .once_filled([&controller.namespaces])
+        .wait_for_caches([&controller.namespaces])
         .await;
     for _ in 0..NAMESPACE_WORKERS {
         ctx.spawn("worker", controller.clone().work());
@@ -121,7 +121,7 @@ impl NamespaceController {
         if !namespace.is_deleting() {
             return Ok(());
         }
-        let mut namespace = self.until_no_conflict(namespace, Step::Phase).await?;
+        let mut namespace = self.until_no_conflict(namespace, NamespaceUpdate::Phase).await?;
         if !namespace.is_deleting() || namespace["spec"]["finalizers"].is_empty() {
             return Ok(());
         }
@@ -129,16 +129,20 @@ impl NamespaceController {
         if estimate_s > 0 {
             return Err(NamespaceError::ContentRemains(estimate_s));
         }
-        self.until_no_conflict(namespace, Step::Finalize).await?;
+        self.until_no_conflict(namespace, NamespaceUpdate::Finalize).await?;
         Ok(())
     }
 
-    async fn until_no_conflict(&self, namespace: Value, step: Step) -> Result<Value, NamespaceError> {
+    async fn until_no_conflict(
+        &self,
+        namespace: Value,
+        step: NamespaceUpdate,
+    ) -> Result<Value, NamespaceError> {
         let mut namespace = namespace;
         for _ in 0..CONFLICTS_MAX {
             let outcome = match step {
-                Step::Phase => self.show_phase(&namespace).await,
-                Step::Finalize => self.finalize(&namespace).await,
+                NamespaceUpdate::Phase => self.set_phase(&namespace).await,
+                NamespaceUpdate::Finalize => self.finalize(&namespace).await,
             };
             match outcome {
                 Err(error) if error.is_conflict() => {}
@@ -153,7 +157,7 @@ impl NamespaceController {
         Err(NamespaceError::Content(vec!["too many conflicts".to_owned()]))
     }
 
-    async fn show_phase(&self, namespace: &Value) -> Result<Value, ApiError> {
+    async fn set_phase(&self, namespace: &Value) -> Result<Value, ApiError> {
         if !namespace.is_deleting() || namespace.phase() == "Terminating" {
             return Ok(namespace.clone());
         }
@@ -178,7 +182,7 @@ impl NamespaceController {
 
 /// A namespace update that is retried on conflict.
 #[derive(Clone, Copy)]
-enum Step {
+enum NamespaceUpdate {
     /// Sets the phase to Terminating.
     Phase,
     /// Removes the finalizer.

@@ -1,7 +1,7 @@
 //! Creating and deleting pods on behalf of an owner (`pkg/controller/controller_utils.go`).
 
 use crate::kinds::PODS;
-use crate::machinery::{ApiError, Client, DeleteOptions, Severity};
+use crate::machinery::{ApiError, Client, DeleteOptions, EventType};
 use object::{ObjectExt, Value, value};
 use std::rc::Rc;
 
@@ -56,12 +56,12 @@ impl PodControl {
             Ok(created) => {
                 (self.on_write)(owner, created.revision());
                 let message = format!("Created pod: {}", created.name());
-                self.client.record(owner, "", Severity::Normal, "SuccessfulCreate", message);
+                self.client.record(owner, "", EventType::Normal, "SuccessfulCreate", message);
             }
             Err(error) if error.is_namespace_terminating() => {}
             Err(error) => {
                 let message = format!("Error creating: {error}");
-                self.client.record(owner, "", Severity::Warning, "FailedCreate", message);
+                self.client.record(owner, "", EventType::Warning, "FailedCreate", message);
             }
         }
         created
@@ -73,7 +73,7 @@ impl PodControl {
         self.client.delete(&PODS, pod.namespace(), pod.name(), &options).await?;
         if let Some(owner) = owner_of(pod) {
             let message = format!("Deleted pod: {}", pod.name());
-            self.client.record(&owner, "", Severity::Normal, "SuccessfulDelete", message);
+            self.client.record(&owner, "", EventType::Normal, "SuccessfulDelete", message);
         }
         Ok(())
     }

@@ -9,12 +9,12 @@ mod metrics;
 mod replicas;
 
 use super::ControllerContext;
-use super::start::Start;
+use super::start::ControllerRunner;
 use crate::constants::{HPA_CONFLICTS_MAX, HPA_SYNC_PERIOD, HPA_WORKERS};
 use crate::kinds::{AUTOSCALERS, PODS};
-use crate::machinery::{ApiError, Client, ListScope, Lister, Notification, ObjectKey, Severity, WorkQueue};
+use crate::machinery::{ApiError, Client, EventType, ListScope, Lister, Notification, ObjectKey, WorkQueue};
 use apiserver::Request;
-use behavior::Memory;
+use behavior::ScaleHistory;
 use error::{MetricFailure, RecommendError};
 use object::{
     GroupVersion, GroupVersionError, GroupVersionResource, ObjectExt, Selector, Text, Time, Value, value,
@@ -43,7 +43,7 @@ struct Autoscaler {
     pods: Lister,
     queue: Rc<WorkQueue<ObjectKey>>,
     /// Recent recommendations and scale events.
-    memories: RefCell<BTreeMap<ObjectKey, Memory>>,
+    memories: RefCell<BTreeMap<ObjectKey, ScaleHistory>>,
 }
 
 pub(super) async fn run(context: ControllerContext) {
@@ -56,14 +56,14 @@ pub(super) async fn run(context: ControllerContext) {
         memories: RefCell::default(),
         context,
     });
-    Start::of(&ctx, &controller)
-        .hears(&controller.autoscalers, |controller, notification| {
+    ControllerRunner::of(&ctx, &controller)
+        .on_event(&controller.autoscalers, |controller, notification| {
             if !matches!(notification, Notification::Delete(_)) {
                 // Regardless of events, each HPA is synced once per period.
                 controller.queue.add_after(ObjectKey::of(notification.object()), HPA_SYNC_PERIOD);
             }
         })
-        .once_filled([&controller.autoscalers, &controller.pods])
+        .wait_for_caches([&controller.autoscalers, &controller.pods])
         .await;
     for _ in 0..HPA_WORKERS {
         ctx.spawn("worker", controller.clone().work());
@@ -106,7 +106,7 @@ impl Autoscaler {
         self.condition(&mut autoscaler, "AbleToScale", true, "SucceededGetScale", why);
         let current = scale["spec"]["replicas"].int();
         let now = self.context.now();
-        self.memories.borrow_mut().entry(key.clone()).or_insert_with(|| Memory::new(current, now));
+        self.memories.borrow_mut().entry(key.clone()).or_insert_with(|| ScaleHistory::new(current, now));
         let spec = autoscaler["spec"].clone();
         let (least, most) = (spec["minReplicas"].as_i64().unwrap_or(1), spec["maxReplicas"].int());
         let mut statuses = Value::Null;
@@ -124,13 +124,13 @@ impl Autoscaler {
                 Ok(recommended) => recommended,
                 Err(error) => {
                     let desired = autoscaler["status"]["desiredReplicas"].int();
-                    show(&mut autoscaler, current, desired, statuses);
+                    rebuild_status(&mut autoscaler, current, desired, statuses);
                     self.write_status(stored, &autoscaler).await?;
                     return Err(ScaleError::Metrics(error));
                 }
             };
             let mut memories = self.memories.borrow_mut();
-            let memory = memories.entry(key.clone()).or_insert_with(|| Memory::new(current, now));
+            let memory = memories.entry(key.clone()).or_insert_with(|| ScaleHistory::new(current, now));
             let limited = memory.limit(&spec, now, current, recommended, (least, most));
             for (condition, on, reason, why) in limited.conditions {
                 self.condition(&mut autoscaler, condition, on, reason, why);
@@ -142,13 +142,13 @@ impl Autoscaler {
                 let why = format!("the HPA controller was unable to update the target scale: {error}");
                 self.condition(&mut autoscaler, "AbleToScale", false, "FailedUpdateScale", &why);
                 let shown = autoscaler["status"]["desiredReplicas"].int();
-                show(&mut autoscaler, current, shown, statuses);
+                rebuild_status(&mut autoscaler, current, shown, statuses);
                 self.write_status(stored, &autoscaler).await?;
                 return Err(error.into());
             }
             let message =
                 format!("New size: {desired}; reason: {}", self.reason(&autoscaler, current, desired));
-            self.client.record(stored, "", Severity::Normal, "SuccessfulRescale", message);
+            self.client.record(stored, "", EventType::Normal, "SuccessfulRescale", message);
             let why = format!("the HPA controller was able to update the target scale to {desired}");
             self.condition(&mut autoscaler, "AbleToScale", true, "SucceededRescale", &why);
             if let Some(memory) = self.memories.borrow_mut().get_mut(key) {
@@ -156,7 +156,7 @@ impl Autoscaler {
             }
             autoscaler.set(&["status", "lastScaleTime"], now);
         }
-        show(&mut autoscaler, current, desired, statuses);
+        rebuild_status(&mut autoscaler, current, desired, statuses);
         self.write_status(stored, &autoscaler).await
     }
 
@@ -205,7 +205,7 @@ impl Autoscaler {
         let selector = Selector::parse(text)?;
         let pods = self.pods.select(autoscaler.namespace(), &selector);
         let (world, now) = (self.context.sim().world::<crate::World>(), self.context.now());
-        let source = metrics::Source {
+        let source = metrics::MetricInputs {
             pods: &pods,
             uses: &|metric| {
                 world.used(&pods, metric, now).or_else(|| world.stand_ins()?.idle_usage(&pods, metric))
@@ -249,7 +249,7 @@ impl Autoscaler {
                 self.client.record(
                     autoscaler,
                     "",
-                    Severity::Warning,
+                    EventType::Warning,
                     failure.reason,
                     failure.error.to_string(),
                 );
@@ -317,7 +317,7 @@ impl Autoscaler {
 }
 
 /// Rebuilds the status, dropping fields that it does not know.
-fn show(autoscaler: &mut Value, current: i64, desired: i64, metrics: Value) {
+fn rebuild_status(autoscaler: &mut Value, current: i64, desired: i64, metrics: Value) {
     let old = autoscaler["status"].clone();
     let mut status = value!({"desiredReplicas": desired});
     status.set_or_omit(&["currentReplicas"], current);
@@ -344,4 +344,4 @@ fn set_condition(autoscaler: &mut Value, kind: &str, on: bool, (reason, why): (&
 }
 
 /// A set of pod names.
-type Names = std::collections::BTreeSet<Text>;
+type PodNames = std::collections::BTreeSet<Text>;

@@ -7,7 +7,7 @@
 mod rank;
 mod status;
 
-use super::start::Start;
+use super::start::ControllerRunner;
 use super::{ControllerContext, PodControl, RefManager, pod_from_template};
 use crate::constants::{REPLICASET_BURST, WORKERS};
 use crate::kinds::{PODS, REPLICASETS, REPLICATIONCONTROLLERS};
@@ -33,16 +33,20 @@ enum SyncError {
 }
 
 /// ReplicaSet or ReplicationController.
-struct Kind {
+struct ReplicaKind {
     name: &'static str,
     resource: &'static LazyLock<GroupVersionResource>,
     agent: &'static str,
     queue: &'static str,
 }
 
-const REPLICA_SET: Kind =
-    Kind { name: "ReplicaSet", resource: &REPLICASETS, agent: "replicaset-controller", queue: "replicaset" };
-const REPLICATION_CONTROLLER: Kind = Kind {
+const REPLICA_SET: ReplicaKind = ReplicaKind {
+    name: "ReplicaSet",
+    resource: &REPLICASETS,
+    agent: "replicaset-controller",
+    queue: "replicaset",
+};
+const REPLICATION_CONTROLLER: ReplicaKind = ReplicaKind {
     name: "ReplicationController",
     resource: &REPLICATIONCONTROLLERS,
     agent: "replication-controller",
@@ -50,7 +54,7 @@ const REPLICATION_CONTROLLER: Kind = Kind {
 };
 
 struct ReplicaSetController {
-    kind: Kind,
+    kind: ReplicaKind,
     context: ControllerContext,
     client: Rc<Client>,
     control: PodControl,
@@ -72,7 +76,7 @@ pub(super) async fn run_replication(context: ControllerContext) {
     run_for(context, REPLICATION_CONTROLLER).await;
 }
 
-async fn run_for(context: ControllerContext, kind: Kind) {
+async fn run_for(context: ControllerContext, kind: ReplicaKind) {
     let ctx = context.sim().clone();
     let client = context.client(kind.agent);
     let (replicasets, pods) = (context.lister(kind.resource), context.lister(&PODS));
@@ -92,13 +96,13 @@ async fn run_for(context: ControllerContext, kind: Kind) {
         kind,
     });
     let pods = (!controller.context.has_bug("k8s-10147")).then_some(&controller.pods);
-    Start::of(&ctx, &controller)
-        .hears(&controller.replicasets, ReplicaSetController::replicaset_changed)
-        .hears(&controller.pods, ReplicaSetController::pod_changed)
-        .once_filled([&controller.replicasets].into_iter().chain(pods))
+    ControllerRunner::of(&ctx, &controller)
+        .on_event(&controller.replicasets, ReplicaSetController::replicaset_changed)
+        .on_event(&controller.pods, ReplicaSetController::pod_changed)
+        .wait_for_caches([&controller.replicasets].into_iter().chain(pods))
         .await
-        .works(&controller.queue, WORKERS, ReplicaSetController::sync)
-        .for_ever()
+        .workers(&controller.queue, WORKERS, ReplicaSetController::sync)
+        .run_forever()
         .await;
 }
 
@@ -200,7 +204,7 @@ impl ReplicaSetController {
     async fn sync(&self, key: ObjectKey) -> Result<(), SyncError> {
         if let Err(stale) = self.consistency.ensure_ready(&key) {
             self.context.count("replicaset_controller_stale_sync_skips_total");
-            return Ok(self.context.put_off(&self.queue, key, stale)?);
+            return Ok(self.context.defer_stale_sync(&self.queue, key, stale)?);
         }
         let Some(rs) = self.replicasets.get_key(&key) else {
             self.expectations.forget(&key);
@@ -243,7 +247,7 @@ impl ReplicaSetController {
         key: &ObjectKey,
         rs: &Value,
         pods: &[Value],
-    ) -> Result<(), status::Failure> {
+    ) -> Result<(), status::ReplicaFailure> {
         let wanted = usize::try_from(rs["spec"]["replicas"].as_i64().unwrap_or(1)).unwrap_or(0);
         match pods.len().cmp(&wanted) {
             Ordering::Less => self.create_pods(key, rs, (wanted - pods.len()).min(REPLICASET_BURST)).await,
@@ -254,7 +258,12 @@ impl ReplicaSetController {
         }
     }
 
-    async fn create_pods(&self, key: &ObjectKey, rs: &Value, count: usize) -> Result<(), status::Failure> {
+    async fn create_pods(
+        &self,
+        key: &ObjectKey,
+        rs: &Value,
+        count: usize,
+    ) -> Result<(), status::ReplicaFailure> {
         self.expectations.expect_creations(key, count as i64, self.context.sim().now());
         let pod = pod_from_template(&rs["spec"]["template"], rs);
         let (successes, error) = slow_start(count, |_| async {
@@ -270,7 +279,7 @@ impl ReplicaSetController {
         for _ in successes..count {
             self.expectations.creation_observed(key);
         }
-        error.map_or(Ok(()), |error| Err(status::Failure { creating: true, error }))
+        error.map_or(Ok(()), |error| Err(status::ReplicaFailure { creating: true, error }))
     }
 
     async fn delete_pods(
@@ -279,7 +288,7 @@ impl ReplicaSetController {
         rs: &Value,
         pods: &[Value],
         count: usize,
-    ) -> Result<(), status::Failure> {
+    ) -> Result<(), status::ReplicaFailure> {
         let related = self.related_pods(rs);
         let doomed = rank::pods_to_delete(pods, &related, count, self.context.now());
         let names = doomed.iter().map(|pod| pod.full_name());
@@ -295,7 +304,7 @@ impl ReplicaSetController {
                 }
             }
         }
-        first_error.map_or(Ok(()), |error| Err(status::Failure { creating: false, error }))
+        first_error.map_or(Ok(()), |error| Err(status::ReplicaFailure { creating: false, error }))
     }
 
     /// Returns the pods of all ReplicaSets with the same owner, which count when ranking pods by node.

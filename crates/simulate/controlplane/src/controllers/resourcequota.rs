@@ -6,7 +6,7 @@
 
 mod usage;
 
-use super::start::Start;
+use super::start::ControllerRunner;
 use super::{ControllerContext, discovery};
 use crate::constants::{QUOTA_RESYNC, QUOTA_WORKERS};
 use crate::kinds::QUOTAS;
@@ -47,13 +47,14 @@ pub(super) async fn run(context: ControllerContext) {
         priority_queue: WorkQueue::new(&ctx, "resourcequota_priority"),
         context,
     });
-    let start = Start::of(&ctx, &controller).hears(&controller.quotas, QuotaController::quota_changed);
+    let start =
+        ControllerRunner::of(&ctx, &controller).on_event(&controller.quotas, QuotaController::quota_changed);
     ctx.spawn("replenish", controller.clone().replenish(replenishments));
     start
-        .once_filled(std::iter::once(&controller.quotas).chain(controller.monitors.values()))
+        .wait_for_caches(std::iter::once(&controller.quotas).chain(controller.monitors.values()))
         .await
-        .works(&controller.queue, QUOTA_WORKERS, QuotaController::sync)
-        .works(&controller.priority_queue, QUOTA_WORKERS, QuotaController::sync);
+        .workers(&controller.queue, QUOTA_WORKERS, QuotaController::sync)
+        .workers(&controller.priority_queue, QUOTA_WORKERS, QuotaController::sync);
     loop {
         for quota in controller.quotas.list() {
             controller.queue.add(ObjectKey::of(&quota));

@@ -6,7 +6,7 @@
 //! deletion.
 
 use super::ControllerContext;
-use super::start::Start;
+use super::start::ControllerRunner;
 use crate::constants::NAMESPACE_CONTENT_WORKERS;
 use crate::kinds::{CONFIGMAPS, NAMESPACES, SERVICEACCOUNTS};
 use crate::machinery::{ApiError, Client, Lister, Notification, WorkQueue};
@@ -18,7 +18,7 @@ const ROOT_CA: &str = "kube-root-ca.crt";
 /// The annotation that says what it is for.
 const DESCRIPTION: &str = "kubernetes.io/description";
 
-struct Keeper {
+struct NamespaceDefaults {
     client: Rc<Client>,
     namespaces: Lister,
     held: Lister,
@@ -55,7 +55,7 @@ async fn keep(
     wanted: Value,
 ) {
     let ctx = context.sim().clone();
-    let keeper = Rc::new(Keeper {
+    let keeper = Rc::new(NamespaceDefaults {
         client: context.client(name),
         namespaces: context.lister(&NAMESPACES),
         held: context.lister(resource),
@@ -63,26 +63,26 @@ async fn keep(
         wanted,
         queue: WorkQueue::new(&ctx, name),
     });
-    Start::of(&ctx, &keeper)
-        .hears(&keeper.held, |keeper, notification| {
+    ControllerRunner::of(&ctx, &keeper)
+        .on_event(&keeper.held, |keeper, notification| {
             let object = notification.object();
             if object.name() == keeper.wanted.name() && !matches!(notification, Notification::Add(_)) {
                 keeper.queue.add(object.namespace().into());
             }
         })
-        .hears(&keeper.namespaces, |keeper, notification| {
+        .on_event(&keeper.namespaces, |keeper, notification| {
             if !matches!(notification, Notification::Delete(_)) {
                 keeper.queue.add(notification.object().name().into());
             }
         })
-        .once_filled([&keeper.held, &keeper.namespaces])
+        .wait_for_caches([&keeper.held, &keeper.namespaces])
         .await
-        .works(&keeper.queue, NAMESPACE_CONTENT_WORKERS, Keeper::sync)
-        .for_ever()
+        .workers(&keeper.queue, NAMESPACE_CONTENT_WORKERS, NamespaceDefaults::sync)
+        .run_forever()
         .await;
 }
 
-impl Keeper {
+impl NamespaceDefaults {
     async fn sync(&self, name: Text) -> Result<(), ApiError> {
         let Some(namespace) = self.namespaces.get("", &name) else { return Ok(()) };
         if namespace.phase() != "Active" {

@@ -6,25 +6,25 @@ use std::fmt::Display;
 use std::rc::Rc;
 
 /// A controller that is being started.
-pub(super) struct Start<'a, C> {
+pub(super) struct ControllerRunner<'a, C> {
     ctx: &'a Ctx,
     controller: &'a Rc<C>,
 }
 
-impl<'a, C: 'static> Start<'a, C> {
+impl<'a, C: 'static> ControllerRunner<'a, C> {
     pub(super) fn of(ctx: &'a Ctx, controller: &'a Rc<C>) -> Self {
         Self { ctx, controller }
     }
 
     /// Registers an event handler on a lister.
-    pub(super) fn hears(self, lister: &Lister, handle: impl Fn(&C, &Notification) + 'static) -> Self {
+    pub(super) fn on_event(self, lister: &Lister, handle: impl Fn(&C, &Notification) + 'static) -> Self {
         let controller = self.controller.clone();
         lister.informer().handle(move |notification| handle(&controller, notification));
         self
     }
 
     /// Waits until the listers have synced.
-    pub(super) async fn once_filled(self, listers: impl IntoIterator<Item = &Lister>) -> Self {
+    pub(super) async fn wait_for_caches(self, listers: impl IntoIterator<Item = &Lister>) -> Self {
         for lister in listers {
             lister.informer().wait_for_sync().await;
         }
@@ -32,7 +32,7 @@ impl<'a, C: 'static> Start<'a, C> {
     }
 
     /// Starts workers that process a queue.
-    pub(super) fn works<K, E>(
+    pub(super) fn workers<K, E>(
         self,
         queue: &Rc<WorkQueue<K>>,
         workers: usize,
@@ -51,7 +51,7 @@ impl<'a, C: 'static> Start<'a, C> {
     }
 
     /// Runs until the process ends.
-    pub(super) async fn for_ever(self) {
+    pub(super) async fn run_forever(self) {
         std::future::pending::<()>().await;
     }
 }

@@ -10,7 +10,7 @@ mod pods;
 mod rollout;
 mod status;
 
-use super::start::Start;
+use super::start::ControllerRunner;
 use super::{ControllerContext, PodControl, RefManager};
 use crate::constants::WORKERS;
 use crate::kinds::{CLAIMS, PODS, REVISIONS, STATEFULSETS};
@@ -69,13 +69,13 @@ pub(super) async fn run(context: ControllerContext) {
         consistency,
         context,
     });
-    Start::of(&ctx, &controller)
-        .hears(&controller.pods, StatefulSetController::pod_changed)
-        .hears(&controller.sets, |controller, n| controller.queue.add(ObjectKey::of(n.object())))
-        .once_filled([&controller.sets, &controller.pods, &controller.claims, &controller.revisions])
+    ControllerRunner::of(&ctx, &controller)
+        .on_event(&controller.pods, StatefulSetController::pod_changed)
+        .on_event(&controller.sets, |controller, n| controller.queue.add(ObjectKey::of(n.object())))
+        .wait_for_caches([&controller.sets, &controller.pods, &controller.claims, &controller.revisions])
         .await
-        .works(&controller.queue, WORKERS, StatefulSetController::sync)
-        .for_ever()
+        .workers(&controller.queue, WORKERS, StatefulSetController::sync)
+        .run_forever()
         .await;
 }
 
@@ -136,7 +136,7 @@ impl StatefulSetController {
     async fn sync(&self, key: ObjectKey) -> Result<(), SyncError> {
         if let Err(stale) = self.consistency.ensure_ready(&key) {
             self.context.count("statefulset_controller_stale_sync_skips_total");
-            return Ok(self.context.put_off(&self.queue, key, stale)?);
+            return Ok(self.context.defer_stale_sync(&self.queue, key, stale)?);
         }
         let Some(set) = self.sets.get_key(&key) else {
             self.consistency.clear(&key, "");

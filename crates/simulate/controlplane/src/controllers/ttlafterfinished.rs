@@ -2,7 +2,7 @@
 //! (`pkg/controller/ttlafterfinished/ttlafterfinished_controller.go`).
 
 use super::ControllerContext;
-use super::start::Start;
+use super::start::ControllerRunner;
 use crate::constants::TTL_AFTER_FINISHED_WORKERS;
 use crate::kinds::JOBS;
 use crate::machinery::{ApiError, Client, DeleteOptions, Lister, Notification, ObjectKey, WorkQueue};
@@ -34,17 +34,17 @@ pub(super) async fn run(context: ControllerContext) {
         queue: WorkQueue::new(&ctx, "ttl_jobs_to_delete"),
         context,
     });
-    Start::of(&ctx, &controller)
-        .hears(&controller.jobs, |controller, notification| {
+    ControllerRunner::of(&ctx, &controller)
+        .on_event(&controller.jobs, |controller, notification| {
             let job = notification.object();
             if !matches!(notification, Notification::Delete(_)) && needs_cleanup(job) {
                 controller.queue.add(ObjectKey::of(job));
             }
         })
-        .once_filled([&controller.jobs])
+        .wait_for_caches([&controller.jobs])
         .await
-        .works(&controller.queue, TTL_AFTER_FINISHED_WORKERS, TtlController::process)
-        .for_ever()
+        .workers(&controller.queue, TTL_AFTER_FINISHED_WORKERS, TtlController::process)
+        .run_forever()
         .await;
 }
 

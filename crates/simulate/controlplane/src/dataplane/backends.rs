@@ -1,6 +1,6 @@
 //! From a Service's port to the endpoints behind it.
 
-use super::response::{Backend, Hop, Reach};
+use super::response::{Backend, Hop, Reachability};
 use super::table::Table;
 use crate::machinery::ObjectKey;
 use imbl::OrdMap;
@@ -35,7 +35,7 @@ pub(crate) fn of_service(
     state: &Snapshot,
     (namespace, name): (&str, &str),
     number: i64,
-    reach: &dyn Fn(&str, i64) -> Reach,
+    reach: &dyn Fn(&str, i64) -> Reachability,
 ) -> Vec<Backend> {
     let table = Table {
         services: keyed(state.get("services", namespace, name)),
@@ -58,7 +58,7 @@ pub(super) fn behind(
     service: &Value,
     port: &Value,
     fallback: Fallback,
-    reach: &dyn Fn(&str, i64) -> Reach,
+    reach: &dyn Fn(&str, i64) -> Reachability,
 ) -> Result<Vec<Backend>, Hop> {
     let name = port["name"].str();
     let (mut ready, mut ending) = (Vec::new(), Vec::new());

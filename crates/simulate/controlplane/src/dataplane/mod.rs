@@ -19,8 +19,9 @@ mod sockets;
 mod table;
 
 pub use resolve::Resolution;
-pub use response::{Answer, Backend, Hop, Reach, Status};
-pub use sockets::{Listener, Socket, Sockets};
+pub use response::{Backend, Hop, Reachability, RouteResult, RouteStatus};
+pub use response::{RouteResult as Answer, RouteStatus as Status}; // TRANSITION
+pub use sockets::{ListeningContainer, Socket, Sockets};
 
 pub(crate) use agent::{Role, run};
 pub(crate) use backends::of_service;

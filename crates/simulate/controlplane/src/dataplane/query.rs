@@ -3,7 +3,7 @@
 use super::agent::Role;
 use super::backends::{Fallback, behind, port, port_text};
 use super::resolve::{Resolution, resolve};
-use super::response::{Answer, Hop, Reach, Status};
+use super::response::{Hop, Reachability, RouteResult, RouteStatus};
 use super::route;
 use super::table::Table;
 use crate::cluster::Cluster;
@@ -14,13 +14,13 @@ impl Cluster {
     /// Returns the response that an external `GET https://HOST/PATH` would get now, and why.
     ///
     /// An Ingress controller retries with another endpoint, so one working endpoint is enough.
-    pub fn get(&self, host: &str, path: &str) -> Answer {
+    pub fn get(&self, host: &str, path: &str) -> RouteResult {
         let Some(table) = self.table(Role::Ingress) else {
-            return Answer::new(Status::Refused, vec![no_agent("an Ingress controller")]);
+            return RouteResult::new(RouteStatus::Refused, vec![no_agent("an Ingress controller")]);
         };
         let Some(found) = route::find(table.served(), host, path) else {
             let said = format!("no rule for {host}{path}");
-            return Answer::new(Status::NoRule, vec![Hop::new("IngressController", "", "", said)]);
+            return RouteResult::new(RouteStatus::NoRule, vec![Hop::new("IngressController", "", "", said)]);
         };
         let certificate = certificate(&table, found.ingress, host);
         let backend = &found.backend["service"];
@@ -28,33 +28,37 @@ impl Cluster {
             let resource = &found.backend["resource"];
             let said = format!("{} → {} {}", found.rule, resource["kind"].str(), resource["name"].str());
             let chain = vec![Hop::of(found.ingress, said)];
-            return Answer { certificate, ..Answer::new(Status::Outside, chain) };
+            return RouteResult { certificate, ..RouteResult::new(RouteStatus::Outside, chain) };
         }
         let (name, wanted) = (backend["name"].str(), &backend["port"]);
         let said = format!("{} → Service {name}:{}", found.rule, port_text(wanted));
         let chain = vec![Hop::of(found.ingress, said)];
         let answer = self.pass_on(&table, found.ingress.namespace(), name, wanted, Fallback::None, chain);
         let status = match answer.status {
-            Status::Refused => Status::BadGateway,
-            Status::TimedOut => Status::GatewayTimeout,
+            RouteStatus::Refused => RouteStatus::BadGateway,
+            RouteStatus::TimedOut => RouteStatus::GatewayTimeout,
             other => other,
         };
-        Answer { status, certificate, ..answer }
+        RouteResult { status, certificate, ..answer }
     }
 
     /// Returns how a connection from a pod on a node to a Service port would end now, and why.
     ///
-    /// A node proxy picks one endpoint and does not retry. If only some endpoints work, [`Answer::answering`]
+    /// A node proxy picks one endpoint and does not retry. If only some endpoints work, [`RouteResult::answering`]
     /// gives the share of connections that succeed.
-    pub fn connect(&self, node: &str, namespace: &str, service: &str, number: i64) -> Answer {
+    pub fn connect(&self, node: &str, namespace: &str, service: &str, number: i64) -> RouteResult {
         let Some(table) = self.table(|_| Role::Proxy(node.into())) else {
-            return Answer::new(Status::TimedOut, vec![no_agent(&format!("a proxy on node {node}"))]);
+            return RouteResult::new(
+                RouteStatus::TimedOut,
+                vec![no_agent(&format!("a proxy on node {node}"))],
+            );
         };
         let wanted = value!({"number": number});
         let answer = self.pass_on(&table, namespace, service, &wanted, Fallback::Terminating, Vec::new());
         // A proxy rejects connections to a Service without endpoints.
-        let status = if answer.status == Status::NoEndpoint { Status::Refused } else { answer.status };
-        Answer { status, ..answer }
+        let status =
+            if answer.status == RouteStatus::NoEndpoint { RouteStatus::Refused } else { answer.status };
+        RouteResult { status, ..answer }
     }
 
     /// Resolves a fully qualified name, such as `web.shop.svc.cluster.local`, as cluster DNS would now.
@@ -81,19 +85,19 @@ impl Cluster {
         wanted: &Value,
         fallback: Fallback,
         mut chain: Vec<Hop>,
-    ) -> Answer {
+    ) -> RouteResult {
         let Some(service) = table.service(namespace, name) else {
             chain.push(Hop::new("Service", namespace, name, "it does not exist"));
-            return Answer::new(Status::NoEndpoint, chain);
+            return RouteResult::new(RouteStatus::NoEndpoint, chain);
         };
         if service["spec"]["type"] == "ExternalName" {
             let said = format!("leads out of the cluster to {}", service["spec"]["externalName"].str());
             chain.push(Hop::of(service, said));
-            return Answer::new(Status::Outside, chain);
+            return RouteResult::new(RouteStatus::Outside, chain);
         }
         let Some(port) = port(service, wanted) else {
             chain.push(Hop::of(service, format!("it has no port {}", port_text(wanted))));
-            return Answer::new(Status::NoEndpoint, chain);
+            return RouteResult::new(RouteStatus::NoEndpoint, chain);
         };
         let plane = self.world.data_plane.borrow();
         let reach = |address: &str, number| plane.reach(self.sim.control(), address, number);
@@ -101,21 +105,22 @@ impl Cluster {
             Ok(backends) => backends,
             Err(hop) => {
                 chain.push(hop);
-                return Answer::new(Status::NoEndpoint, chain);
+                return RouteResult::new(RouteStatus::NoEndpoint, chain);
             }
         };
         let count = backends.len();
         let ending = if count == 1 { "" } else { "s" };
         chain.push(Hop::of(service, format!("{count} endpoint{ending} ready")));
-        let is_any = |matches: fn(&Reach) -> bool| backends.iter().any(|backend| matches(&backend.reach));
-        let status = if is_any(|reach| matches!(reach, Reach::Answers)) {
-            Status::Answered
-        } else if is_any(|reach| matches!(reach, Reach::Silent(_))) {
-            Status::TimedOut
+        let is_any =
+            |matches: fn(&Reachability) -> bool| backends.iter().any(|backend| matches(&backend.reach));
+        let status = if is_any(|reach| matches!(reach, Reachability::Answers)) {
+            RouteStatus::Answered
+        } else if is_any(|reach| matches!(reach, Reachability::Silent(_))) {
+            RouteStatus::TimedOut
         } else {
-            Status::Refused
+            RouteStatus::Refused
         };
-        Answer { backends, ..Answer::new(status, chain) }
+        RouteResult { backends, ..RouteResult::new(status, chain) }
     }
 }
 

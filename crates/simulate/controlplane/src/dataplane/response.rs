@@ -6,7 +6,7 @@ use std::fmt;
 
 /// How a request ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Status {
+pub enum RouteStatus {
     /// A container responds: 200, or the connection is established.
     Answered,
     /// No rule of any Ingress matches: 404.
@@ -25,7 +25,7 @@ pub enum Status {
     Outside,
 }
 
-impl Status {
+impl RouteStatus {
     /// Returns the HTTP status code; `None` if there is no known HTTP response.
     pub fn code(self) -> Option<u16> {
         match self {
@@ -39,7 +39,7 @@ impl Status {
     }
 }
 
-impl fmt::Display for Status {
+impl fmt::Display for RouteStatus {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match (self, self.code()) {
             (_, Some(code)) => write!(f, "{code}"),
@@ -77,7 +77,7 @@ impl fmt::Display for Hop {
 
 /// The outcome of a connection to an endpoint.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Reach {
+pub enum Reachability {
     /// A container accepts it.
     Answers,
     /// The node is up and refuses the connection, for this reason.
@@ -94,13 +94,13 @@ pub struct Backend {
     /// Address and port.
     pub address: String,
     /// The outcome of connecting to it.
-    pub reach: Reach,
+    pub reach: Reachability,
 }
 
 /// The outcome of a request, and the path that led to it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Answer {
-    pub status: Status,
+pub struct RouteResult {
+    pub status: RouteStatus,
     /// The objects on its path, from the outermost to the last one reached.
     pub chain: Vec<Hop>,
     /// The endpoints that it may have been forwarded to.
@@ -109,22 +109,24 @@ pub struct Answer {
     pub certificate: Option<String>,
 }
 
-impl Answer {
-    pub(super) fn new(status: Status, chain: Vec<Hop>) -> Self {
+impl RouteResult {
+    pub(super) fn new(status: RouteStatus, chain: Vec<Hop>) -> Self {
         Self { status, chain, backends: Vec::new(), certificate: None }
     }
 
     /// Counts the endpoints that accept connections.
     pub fn answering(&self) -> usize {
-        self.backends.iter().filter(|backend| backend.reach == Reach::Answers).count()
+        self.backends.iter().filter(|backend| backend.reach == Reachability::Answers).count()
     }
 
     /// Describes in one line where the request ended.
     pub fn why(&self) -> String {
         let last = self.chain.last().map_or_else(|| "nothing is there".to_owned(), ToString::to_string);
         let broken = self.backends.iter().find_map(|backend| match &backend.reach {
-            Reach::Answers => None,
-            Reach::Refuses(why) | Reach::Silent(why) => Some(format!("{}: {why}", backend.address)),
+            Reachability::Answers => None,
+            Reachability::Refuses(why) | Reachability::Silent(why) => {
+                Some(format!("{}: {why}", backend.address))
+            }
         });
         match broken {
             Some(broken) => {
@@ -136,7 +138,7 @@ impl Answer {
     }
 }
 
-impl fmt::Display for Answer {
+impl fmt::Display for RouteResult {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}: {}", self.status, self.why())
     }

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 /// A running container.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Listener {
+pub struct ListeningContainer {
     pub container: Text,
     /// The ports it declares; one that declares none is taken to listen on all.
     pub ports: Vec<i64>,
@@ -22,7 +22,7 @@ pub struct Socket {
     /// The node the pod runs on.
     pub node: Text,
     /// Its running containers.
-    pub listeners: Vec<Listener>,
+    pub listeners: Vec<ListeningContainer>,
 }
 
 /// The addresses of all pods that are there.

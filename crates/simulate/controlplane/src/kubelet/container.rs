@@ -1,14 +1,14 @@
 //! The lifecycle of one container: waiting, running, terminated and restarted.
 
-use crate::behaviour::{Behaviour, Course, Usage};
+use crate::behaviour::{Behaviour, ExitBehaviour, ResourceUsage};
 use crate::constants::{CONTAINER_BACKOFF_MAX, CONTAINER_BACKOFF_MIN, CONTAINER_BACKOFF_RESET};
-use crate::dataplane::Listener;
+use crate::dataplane::ListeningContainer;
 use object::{Quantity, Text, Time, Value, sha256, value};
 use sim::{Ctx, Instant};
 use std::time::Duration;
 
 #[derive(Clone, Debug, PartialEq)]
-pub(super) enum State {
+pub(super) enum ContainerState {
     /// Waiting for its first start or a restart.
     Waiting {
         /// The reason in the container status.
@@ -22,7 +22,7 @@ pub(super) enum State {
         /// The same on the monotonic clock.
         started: Instant,
         /// When it ends by itself, and how.
-        end: Option<(Instant, End)>,
+        end: Option<(Instant, ContainerExit)>,
         /// When its readiness probe first succeeds.
         ready_at: Option<Instant>,
     },
@@ -34,7 +34,7 @@ pub(super) enum State {
 
 /// How a container ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct End {
+pub(super) struct ContainerExit {
     pub(super) code: i32,
     pub(super) reason: &'static str,
 }
@@ -48,14 +48,14 @@ pub(super) struct Container {
     pub(super) is_init: bool,
     /// Whether it is an ephemeral debug container.
     pub(super) is_ephemeral: bool,
-    pub(super) state: State,
+    pub(super) state: ContainerState,
     pub(super) last: Value,
     pub(super) restarts: i64,
     /// The container ID, once it has started.
     pub(super) id: Text,
     /// Its status when this kubelet adopted it, if it did.
     pub(super) found: Value,
-    usage: Usage,
+    usage: ResourceUsage,
     pause: Duration,
 }
 
@@ -67,7 +67,7 @@ impl Container {
             spec: spec.clone(),
             is_init,
             is_ephemeral: false,
-            state: State::Waiting {
+            state: ContainerState::Waiting {
                 reason: if is_init { "PodInitializing" } else { "ContainerCreating" },
                 due: None,
             },
@@ -75,7 +75,7 @@ impl Container {
             restarts: 0,
             id: Text::default(),
             found: Value::map(),
-            usage: Usage::default(),
+            usage: ResourceUsage::default(),
             pause: Duration::ZERO,
         }
     }
@@ -99,28 +99,29 @@ impl Container {
         };
         if let Some(terminated) = state.get("terminated") {
             if !self.starts_again(policy, terminated["exitCode"].int()) {
-                self.state = State::Ended(terminated.clone());
+                self.state = ContainerState::Ended(terminated.clone());
                 return;
             }
             // The kubelet had just observed the exit.
             self.restarts += 1;
             self.last = value!({"terminated": terminated});
             self.pause = back_off(self.restarts);
-            self.state = State::Frozen(status.clone(), Some(until(terminated, self.pause)));
+            self.state = ContainerState::Frozen(status.clone(), Some(until(terminated, self.pause)));
         } else if let Some(running) = state.get("running") {
             let since = running["startedAt"].as_time().unwrap_or(Time::UNIX_EPOCH);
             let ready_at = status["ready"].bool().then_some(now);
-            self.state = State::Running { since, started: now, end: None, ready_at };
+            self.state = ContainerState::Running { since, started: now, end: None, ready_at };
         } else if state["waiting"]["reason"] == "CrashLoopBackOff" {
             self.pause = back_off(self.restarts);
-            self.state = State::Frozen(status.clone(), Some(until(&self.last["terminated"], self.pause)));
+            self.state =
+                ContainerState::Frozen(status.clone(), Some(until(&self.last["terminated"], self.pause)));
         } else if !state.is_empty() {
-            self.state = State::Frozen(status.clone(), None);
+            self.state = ContainerState::Frozen(status.clone(), None);
         }
     }
 
     /// Returns whether it was still being created, without any error, when it was adopted.
-    pub(super) fn is_being_made(&self) -> bool {
+    pub(super) fn is_being_created(&self) -> bool {
         let state = &self.found["state"];
         let is_usual = matches!(state["waiting"]["reason"].str(), "ContainerCreating" | "PodInitializing");
         self.restarts == 0 && (self.is_init || state.is_empty() || is_usual)
@@ -141,22 +142,22 @@ impl Container {
     pub(super) fn resume(&mut self, ctx: &Ctx, entity: &str, behaviour: &Behaviour) {
         self.pause = Duration::ZERO;
         match self.state.clone() {
-            State::Running { since, ready_at: was_ready, .. } => {
+            ContainerState::Running { since, ready_at: was_ready, .. } => {
                 let id = self.id.clone();
                 self.start(ctx, entity, behaviour);
                 self.id = id;
-                if let State::Running { since: now, ready_at, .. } = &mut self.state {
+                if let ContainerState::Running { since: now, ready_at, .. } = &mut self.state {
                     (*now, *ready_at) = (since, was_ready.or(*ready_at));
                 }
             }
-            State::Frozen(..) if self.restarts > 0 => {
-                self.state = State::Waiting { reason: "CrashLoopBackOff", due: Some(ctx.now()) };
+            ContainerState::Frozen(..) if self.restarts > 0 => {
+                self.state = ContainerState::Waiting { reason: "CrashLoopBackOff", due: Some(ctx.now()) };
             }
-            State::Frozen(..) => {
+            ContainerState::Frozen(..) => {
                 let reason = if self.is_init { "PodInitializing" } else { "ContainerCreating" };
-                self.state = State::Waiting { reason, due: None };
+                self.state = ContainerState::Waiting { reason, due: None };
             }
-            State::Waiting { .. } | State::Ended(_) => {}
+            ContainerState::Waiting { .. } | ContainerState::Ended(_) => {}
         }
     }
 
@@ -168,32 +169,32 @@ impl Container {
     /// Starts it.
     pub(super) fn start(&mut self, ctx: &Ctx, entity: &str, behaviour: &Behaviour) {
         let now = ctx.now();
-        let draw = |site: &'static str, span: crate::behaviour::Span| {
+        let draw = |site: &'static str, span: crate::behaviour::DurationRange| {
             ctx.choose_duration(site, entity, span.min, span.max)
         };
         let end = match behaviour.course {
-            Course::Forever => None,
-            Course::Exits { after, code } => {
+            ExitBehaviour::Forever => None,
+            ExitBehaviour::Exits { after, code } => {
                 let reason = if code == 0 { "Completed" } else { "Error" };
-                Some((now + draw("container-run", after), End { code, reason }))
+                Some((now + draw("container-run", after), ContainerExit { code, reason }))
             }
-            Course::OomKilled { after } => {
-                Some((now + draw("container-run", after), End { code: 137, reason: "OOMKilled" }))
+            ExitBehaviour::OomKilled { after } => {
+                Some((now + draw("container-run", after), ContainerExit { code: 137, reason: "OOMKilled" }))
             }
-            Course::Hangs { after } => {
+            ExitBehaviour::Hangs { after } => {
                 let probe = &self.spec["livenessProbe"];
                 (!probe.is_null()).then(|| {
                     let period = probe["periodSeconds"].as_i64().unwrap_or(10).unsigned_abs();
                     let failures = probe["failureThreshold"].as_i64().unwrap_or(3).unsigned_abs();
                     let found = Duration::from_secs(period * failures);
-                    (now + draw("container-run", after) + found, End { code: 137, reason: "Error" })
+                    (now + draw("container-run", after) + found, ContainerExit { code: 137, reason: "Error" })
                 })
             }
         };
         self.usage = behaviour.usage;
         let limit = Quantity::of(&self.spec["resources"]["limits"]["memory"]).unwrap_or_default().value();
         let killed = behaviour.usage.memory.reaches(limit).filter(|_| limit > 0);
-        let killed = killed.map(|after| (now + after, End { code: 137, reason: "OOMKilled" }));
+        let killed = killed.map(|after| (now + after, ContainerExit { code: 137, reason: "OOMKilled" }));
         let end = end.into_iter().chain(killed).min_by_key(|(at, _)| *at);
         let probe = &self.spec["readinessProbe"];
         let ready_at = if probe.is_null() {
@@ -206,12 +207,12 @@ impl Container {
         };
         let since = Time::from_nanos(ctx.wall());
         self.id = container_id(&format!("{entity} {}", since.as_nanos()));
-        self.state = State::Running { since, started: now, end, ready_at };
+        self.state = ContainerState::Running { since, started: now, end, ready_at };
     }
 
     /// Terminates it and schedules its restart, if any.
-    pub(super) fn end(&mut self, ctx: &Ctx, end: End, restarts: bool, pause_max: Duration) {
-        let State::Running { since, started, .. } = &self.state else { return };
+    pub(super) fn end(&mut self, ctx: &Ctx, end: ContainerExit, restarts: bool, pause_max: Duration) {
+        let ContainerState::Running { since, started, .. } = &self.state else { return };
         let now = ctx.now();
         let ran = now.since(*started);
         let terminated = value!({
@@ -219,7 +220,7 @@ impl Container {
             "finishedAt": Time::from_nanos(ctx.wall()), "containerID": &self.id,
         });
         if !restarts {
-            self.state = State::Ended(terminated);
+            self.state = ContainerState::Ended(terminated);
             return;
         }
         // The first restart is immediate; later ones back off until it has run for a while.
@@ -228,13 +229,17 @@ impl Container {
         self.last = value!({"terminated": terminated});
         self.restarts += 1;
         let reason = if pause.is_zero() { "ContainerCreating" } else { "CrashLoopBackOff" };
-        self.state = State::Waiting { reason, due: Some(now + pause.min(pause_max)) };
+        self.state = ContainerState::Waiting { reason, due: Some(now + pause.min(pause_max)) };
     }
 
     /// Returns its current usage of a resource.
-    pub(super) fn used(&self, of: impl Fn(&Usage) -> crate::behaviour::Use, now: Instant) -> i64 {
+    pub(super) fn used(
+        &self,
+        of: impl Fn(&ResourceUsage) -> crate::behaviour::ByteUsage,
+        now: Instant,
+    ) -> i64 {
         match &self.state {
-            State::Running { started, .. } => of(&self.usage).after(now.since(*started)),
+            ContainerState::Running { started, .. } => of(&self.usage).after(now.since(*started)),
             _ => 0,
         }
     }
@@ -243,32 +248,32 @@ impl Container {
     pub(super) fn is_ready(&self, now: Instant) -> bool {
         match &self.state {
             _ if self.is_ephemeral => false,
-            State::Running { ready_at, .. } => ready_at.is_some_and(|at| at <= now),
-            State::Ended(terminated) => self.is_init && terminated["exitCode"] == 0,
-            State::Frozen(status, _) => status["ready"].bool(),
-            State::Waiting { .. } => false,
+            ContainerState::Running { ready_at, .. } => ready_at.is_some_and(|at| at <= now),
+            ContainerState::Ended(terminated) => self.is_init && terminated["exitCode"] == 0,
+            ContainerState::Frozen(status, _) => status["ready"].bool(),
+            ContainerState::Waiting { .. } => false,
         }
     }
 
     /// Returns its listening ports; `None` unless it is running.
-    pub(super) fn listener(&self) -> Option<Listener> {
+    pub(super) fn listener(&self) -> Option<ListeningContainer> {
         if self.is_ephemeral {
             return None;
         }
-        let State::Running { ready_at: from, .. } = self.state else { return None };
+        let ContainerState::Running { ready_at: from, .. } = self.state else { return None };
         let ports = self.spec["ports"].items().iter().map(|port| port["containerPort"].int()).collect();
-        Some(Listener { container: self.name.clone(), ports, from })
+        Some(ListeningContainer { container: self.name.clone(), ports, from })
     }
 
     /// Returns the time of its next scheduled state change.
     pub(super) fn next_due(&self, now: Instant) -> Option<Instant> {
         match &self.state {
-            State::Waiting { due, .. } | State::Frozen(_, due) => *due,
-            State::Running { end, ready_at, .. } => {
+            ContainerState::Waiting { due, .. } | ContainerState::Frozen(_, due) => *due,
+            ContainerState::Running { end, ready_at, .. } => {
                 let ready = ready_at.filter(|at| *at > now);
                 end.map(|(at, _)| at).into_iter().chain(ready).min()
             }
-            State::Ended(_) => None,
+            ContainerState::Ended(_) => None,
         }
     }
 }

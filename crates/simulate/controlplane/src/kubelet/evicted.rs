@@ -1,9 +1,9 @@
 //! The eviction side of a pod worker: container usage and requests, and forced termination.
 
-use super::container::{Container, State};
+use super::container::{Container, ContainerState};
 use super::eviction::{EVICTED, Resource};
-use super::worker::Worker;
-use crate::machinery::Severity;
+use super::worker::PodWorker;
+use crate::machinery::EventType;
 use object::{ObjectExt, Quantity, Text, Time, Value, value};
 use sim::Instant;
 use std::time::Duration;
@@ -12,7 +12,7 @@ use std::time::Duration;
 const OVERDUE: &str = "DeadlineExceeded";
 const OVERDUE_MESSAGE: &str = "Pod was active on the node longer than the specified deadline";
 
-impl Worker {
+impl PodWorker {
     /// Returns how many bytes of a resource its containers use.
     pub(super) fn used(&self, resource: Resource, now: Instant) -> i64 {
         self.containers.borrow().iter().map(|container| used(container, resource, now)).sum()
@@ -46,7 +46,7 @@ impl Worker {
 
     /// Returns whether the pod is running and not terminating.
     pub(super) fn may_be_evicted(&self) -> bool {
-        let runs = self.containers.borrow().iter().any(|c| matches!(c.state, State::Running { .. }));
+        let runs = self.containers.borrow().iter().any(|c| matches!(c.state, ContainerState::Running { .. }));
         runs && !self.is_over() && self.evicted.borrow().is_none()
     }
 
@@ -72,13 +72,13 @@ impl Worker {
     pub(super) fn end_if_overdue(&self) {
         if self.evicted.borrow().is_none() && self.time_left().is_some_and(|left| left.is_zero()) {
             *self.evicted.borrow_mut() = Some((OVERDUE, OVERDUE_MESSAGE.to_owned()));
-            self.kubelet.client.record(&self.pod(), "", Severity::Normal, OVERDUE, OVERDUE_MESSAGE);
+            self.kubelet.client.record(&self.pod(), "", EventType::Normal, OVERDUE, OVERDUE_MESSAGE);
         }
     }
 
     /// Returns whether no container runs or is about to.
     pub(super) fn has_stopped(&self) -> bool {
-        !self.containers.borrow().iter().any(|c| matches!(c.state, State::Running { .. }))
+        !self.containers.borrow().iter().any(|c| matches!(c.state, ContainerState::Running { .. }))
     }
 }
 

@@ -1,10 +1,10 @@
-//! Node-pressure eviction for memory and disk ([`crate::behaviour::Usage`]).
+//! Node-pressure eviction for memory and disk ([`crate::behaviour::ResourceUsage`]).
 //!
-//! The scenario sets container usage ([`crate::behaviour::Usage`]); without it a node is never under
+//! The scenario sets container usage ([`crate::behaviour::ResourceUsage`]); without it a node is never under
 //! pressure. Images are not garbage-collected first, because simulated images take no space.
 
 use super::Kubelet;
-use super::worker::Worker;
+use super::worker::PodWorker;
 use crate::constants::{
     EVICTION_CLEANUP_MAX, EVICTION_DISK_PERCENT, EVICTION_MEMORY_BYTES, EVICTION_MONITOR,
     EVICTION_PRESSURE_TRANSITION,
@@ -124,14 +124,18 @@ struct Shortage {
 pub(super) async fn manage(kubelet: Rc<Kubelet>) {
     let mut found_nothing = false;
     loop {
-        kubelet.rest.turn().end(&kubelet.ctx, &kubelet.world.rest, found_nothing, EVICTION_MONITOR).await;
+        kubelet
+            .idle
+            .begin_iteration()
+            .end(&kubelet.ctx, &kubelet.world.idle, found_nothing, EVICTION_MONITOR)
+            .await;
         let is_measured = kubelet.world.behaviours.borrow().are_measured();
         found_nothing = !is_measured && kubelet.pressure.short.borrow().is_empty();
         if found_nothing {
             continue;
         }
         let now = kubelet.ctx.now();
-        let workers: Vec<Rc<Worker>> = kubelet.workers.borrow().values().cloned().collect();
+        let workers: Vec<Rc<PodWorker>> = kubelet.workers.borrow().values().cloned().collect();
         let short = shortages(&kubelet, &workers, now);
         kubelet.pressure.note(&short, now);
         let evicted = match over_limit(&workers, now) {
@@ -147,7 +151,7 @@ pub(super) async fn manage(kubelet: Rc<Kubelet>) {
     }
 }
 
-fn shortages(kubelet: &Kubelet, workers: &[Rc<Worker>], now: Instant) -> Vec<Shortage> {
+fn shortages(kubelet: &Kubelet, workers: &[Rc<PodWorker>], now: Instant) -> Vec<Shortage> {
     let measure = |resource: Resource| {
         let capacity = Quantity::of(&kubelet.config.capacity[resource.name()]).ok()?.value();
         let used: i64 = workers.iter().map(|worker| worker.used(resource, now)).sum();
@@ -158,7 +162,7 @@ fn shortages(kubelet: &Kubelet, workers: &[Rc<Worker>], now: Instant) -> Vec<Sho
 }
 
 /// Finds a container that exceeds its own ephemeral storage limit (`localStorageEviction`).
-fn over_limit(workers: &[Rc<Worker>], now: Instant) -> Option<(Rc<Worker>, String)> {
+fn over_limit(workers: &[Rc<PodWorker>], now: Instant) -> Option<(Rc<PodWorker>, String)> {
     workers.iter().filter(|worker| worker.may_be_evicted()).find_map(|worker| {
         let (name, limit) = worker.over_disk_limit(now)?;
         let message = format!("Container {name} exceeded its local ephemeral storage limit \"{limit}\". ");
@@ -168,9 +172,9 @@ fn over_limit(workers: &[Rc<Worker>], now: Instant) -> Option<(Rc<Worker>, Strin
 
 /// Chooses the pod to evict: first by whether usage exceeds requests, then by lower priority, then by the
 /// excess.
-fn choose(workers: &[Rc<Worker>], shortage: &Shortage, now: Instant) -> Option<(Rc<Worker>, String)> {
+fn choose(workers: &[Rc<PodWorker>], shortage: &Shortage, now: Instant) -> Option<(Rc<PodWorker>, String)> {
     let resource = shortage.resource;
-    let rank = |worker: &&Rc<Worker>| {
+    let rank = |worker: &&Rc<PodWorker>| {
         let pod = worker.pod();
         let excess = worker.used(resource, now) - worker.requested(resource);
         (excess <= 0, pod["spec"]["priority"].int(), Reverse(excess), Text::from(pod.uid()))

@@ -2,8 +2,8 @@
 //! `pkg/util/parsers`, and `github.com/distribution/reference`).
 
 use super::container::Container;
-use super::worker::Worker;
-use crate::machinery::Severity;
+use super::worker::PodWorker;
+use crate::machinery::EventType;
 use object::GoDuration;
 use std::time::Duration;
 
@@ -14,13 +14,13 @@ const PULL_MAX: Duration = Duration::from_secs(4);
 const PULL_PAUSE_MIN: Duration = Duration::from_secs(10);
 const PULL_PAUSE_MAX: Duration = Duration::from_secs(300);
 
-impl Worker {
+impl PodWorker {
     /// Waits for an image; false when the pod was deleted in the meantime.
     pub(super) async fn pull(&self, at: usize, container: &Container) -> bool {
         let mut pause = PULL_PAUSE_MIN;
-        if let Some(why) = fault(&container.image) {
-            self.tell(container, Severity::Warning, "InspectFailed", &why);
-            self.tell(container, Severity::Warning, "Failed", "Error: InvalidImageName");
+        if let Some(why) = name_error(&container.image) {
+            self.record_event(container, EventType::Warning, "InspectFailed", &why);
+            self.record_event(container, EventType::Warning, "Failed", "Error: InvalidImageName");
             self.set_waiting(at, "InvalidImageName");
             while !self.is_ending() {
                 self.report().await;
@@ -39,10 +39,10 @@ impl Worker {
                 let message = format!(
                     "Container image {image:?} already present on machine and can be accessed by the pod"
                 );
-                self.tell(container, Severity::Normal, "Pulled", &message);
+                self.record_event(container, EventType::Normal, "Pulled", &message);
                 return !self.is_ending();
             }
-            self.tell(container, Severity::Normal, "Pulling", &format!("Pulling image {image:?}"));
+            self.record_event(container, EventType::Normal, "Pulling", &format!("Pulling image {image:?}"));
             let taken = self.draw("image-pull", PULL_MIN, PULL_MAX);
             self.kubelet.ctx.sleep(taken).await;
             if !is_missing {
@@ -51,11 +51,11 @@ impl Worker {
                 let message = format!(
                     "Successfully pulled image {image:?} in {taken} ({taken} including waiting). Image size: 0 bytes."
                 );
-                self.tell(container, Severity::Normal, "Pulled", &message);
+                self.record_event(container, EventType::Normal, "Pulled", &message);
                 return !self.is_ending();
             }
             let message = format!("Failed to pull image {image:?}: not found");
-            self.tell(container, Severity::Warning, "Failed", &message);
+            self.record_event(container, EventType::Warning, "Failed", &message);
             self.set_waiting(at, "ErrImagePull");
             self.report().await;
             self.set_waiting(at, "ImagePullBackOff");
@@ -75,12 +75,12 @@ impl Worker {
 }
 
 /// Validates an image name and returns the kubelet's error message, if any.
-fn fault(image: &str) -> Option<String> {
-    let why = reference_fault(image)?;
+fn name_error(image: &str) -> Option<String> {
+    let why = reference_error(image)?;
     Some(format!("Failed to apply default image tag {image:?}: couldn't parse image name {image:?}: {why}"))
 }
 
-fn reference_fault(image: &str) -> Option<String> {
+fn reference_error(image: &str) -> Option<String> {
     let is_host = |first: &str| first.contains(['.', ':']) || first == "localhost";
     let (host, rest) = image.split_once('/').filter(|(first, _)| is_host(first)).unwrap_or(("", image));
     let (name, digest) = rest.split_once('@').map_or((rest, None), |(name, digest)| (name, Some(digest)));
@@ -118,7 +118,7 @@ mod tests {
             "a/b/c-d",
             "registry.example/web:1@sha256:0123",
         ] {
-            assert_eq!(fault(image), None, "{image}");
+            assert_eq!(name_error(image), None, "{image}");
         }
         for (image, why) in [
             ("Nginx", "invalid reference format: repository name (library/Nginx) must be lowercase"),
@@ -129,7 +129,11 @@ mod tests {
             ("${IMAGE}", "invalid reference format: repository name (library/${IMAGE}) must be lowercase"),
             ("registry.example/<tag>", "invalid reference format"),
         ] {
-            assert!(fault(image).is_some_and(|said| said.ends_with(why)), "{image}: {:?}", fault(image));
+            assert!(
+                name_error(image).is_some_and(|said| said.ends_with(why)),
+                "{image}: {:?}",
+                name_error(image)
+            );
         }
     }
 }

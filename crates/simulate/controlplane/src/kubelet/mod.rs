@@ -13,13 +13,13 @@ mod volumes;
 mod worker;
 
 use crate::constants::{NODE_BURST, NODE_QPS};
-use crate::idle::NodeRest;
+use crate::idle::NodeIdleState;
 use crate::kinds::{NODES, PODS};
 use crate::machinery::{Client, Informer, ListScope, Lister, Notification, Transport};
 use crate::scheduler::{NO_MATCH, NO_PORTS, matches_node, ports_clash};
 use crate::world::World;
 use eviction::{EVICTED, Pressure};
-use node_info::Machine;
+use node_info::MachineInfo;
 use object::{ObjectExt, Quantity, Text, Value};
 use sim::Ctx;
 use std::cell::{Cell, RefCell};
@@ -27,7 +27,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use std::time::Duration;
 use volumes::Volumes;
-use worker::{Refusal, Worker};
+use worker::{AdmissionRejection, PodWorker};
 
 /// The configuration of a simulated node.
 #[derive(Clone, Debug, PartialEq)]
@@ -74,12 +74,12 @@ pub(crate) struct Kubelet {
     client: Rc<Client>,
     config: NodeConfig,
     pods: Lister,
-    workers: RefCell<BTreeMap<Text, Rc<Worker>>>,
+    workers: RefCell<BTreeMap<Text, Rc<PodWorker>>>,
     images: RefCell<BTreeSet<Text>>,
-    rest: Rc<NodeRest>,
+    idle: Rc<NodeIdleState>,
     volumes: Volumes,
     pressure: Pressure,
-    machine: Machine,
+    machine: MachineInfo,
     /// The Node as it was last seen.
     node: RefCell<Value>,
     addresses: Cell<u32>,
@@ -91,9 +91,9 @@ pub async fn run(ctx: Ctx, world: Rc<World>, transport: Rc<Transport>, config: N
     let agent = format!("kubelet/{}", config.name);
     let client = Client::new(&ctx, &transport, &agent, NODE_QPS, NODE_BURST);
     let pressure = Pressure::new(&config.conditions);
-    let machine = Machine::new(&config, number);
+    let machine = MachineInfo::new(&config, number);
     let node = node::register(&ctx, &client, &config, &machine, &pressure).await;
-    let rest = world.rest.of(&config.name);
+    let idle = world.idle.of(&config.name);
     ctx.spawn("lease", node::renew_lease(ctx.clone(), world.clone(), client.clone(), config.clone()));
     let scope =
         ListScope { field_selector: format!("spec.nodeName={}", config.name).into(), ..ListScope::default() };
@@ -106,8 +106,8 @@ pub async fn run(ctx: Ctx, world: Rc<World>, transport: Rc<Transport>, config: N
         pods,
         workers: RefCell::default(),
         images: RefCell::default(),
-        volumes: Volumes::new(&rest),
-        rest,
+        volumes: Volumes::new(&idle),
+        idle,
         pressure,
         machine,
         node: RefCell::new(node),
@@ -141,7 +141,7 @@ impl Kubelet {
         match known {
             Some(worker) => worker.update(pod),
             None => {
-                let worker = Worker::new(self, pod);
+                let worker = PodWorker::new(self, pod);
                 self.workers.borrow_mut().insert(uid, worker.clone());
                 self.ctx.spawn("pod", worker.run());
             }
@@ -156,7 +156,7 @@ impl Kubelet {
     }
 
     /// Returns why the node rejects a pod, if it does.
-    fn refusal(&self, pod: &Value) -> Option<Refusal> {
+    fn admission_rejection(&self, pod: &Value) -> Option<AdmissionRejection> {
         let pressed = self.pressure.refuses(pod).map(|why| (EVICTED.to_owned(), why));
         let full = || {
             let reason = self.overflow(pod)?;
@@ -171,12 +171,12 @@ impl Kubelet {
             ports_clash(pod, running).then(|| failed("NodePorts", NO_PORTS))
         };
         let (reason, why) = pressed.or_else(full).or_else(taken)?;
-        Some(Refusal { reason, message: format!("Pod was rejected: {why}") })
+        Some(AdmissionRejection { reason, message: format!("Pod was rejected: {why}") })
     }
 
     /// Returns why a pod's node selector or affinity excludes this node. Labels change, so the API server's
     /// Node may allow what our cached copy rejects.
-    async fn misplacement(&self, pod: &Value) -> Option<Refusal> {
+    async fn misplacement(&self, pod: &Value) -> Option<AdmissionRejection> {
         if matches_node(pod, &self.node.borrow()) {
             return None;
         }
@@ -184,7 +184,7 @@ impl Kubelet {
         let fits = matches_node(pod, &node);
         self.node.replace(node);
         let (reason, why) = failed("NodeAffinity", NO_MATCH);
-        (!fits).then(|| Refusal { reason, message: format!("Pod was rejected: {why}") })
+        (!fits).then(|| AdmissionRejection { reason, message: format!("Pod was rejected: {why}") })
     }
 
     /// Returns the rejection if a pod's requests do not fit beside the running pods (`OutOfcpu` and similar).

@@ -1,11 +1,11 @@
 //! Registers the Node, reports its status and renews its Lease (`pkg/kubelet/kubelet_node_status.go`).
 
 use super::eviction::Pressure;
-use super::node_info::Machine;
+use super::node_info::MachineInfo;
 use super::{Kubelet, NodeConfig};
 use crate::constants::{NODE_LEASE_DURATION, NODE_LEASE_RENEW, NODE_STATUS_REPORT, NODE_STATUS_UPDATE};
 use crate::controllers::MANAGED_ATTACH;
-use crate::idle::Renewing;
+use crate::idle::ImplicitRenewal;
 use crate::kinds::{LEASES, NODES};
 use crate::machinery::{ApiError, Client};
 use crate::world::World;
@@ -91,7 +91,7 @@ pub(super) async fn register(
     ctx: &Ctx,
     client: &Rc<Client>,
     config: &NodeConfig,
-    machine: &Machine,
+    machine: &MachineInfo,
     pressure: &Pressure,
 ) -> Value {
     let mut pause = REGISTER_PAUSE_MIN;
@@ -146,9 +146,9 @@ async fn update_status(
     client: &Rc<Client>,
     node: &Value,
     pressure: &Pressure,
-    (machine, in_use): (Option<&Machine>, Option<&BTreeSet<Text>>),
+    (machine, in_use): (Option<&MachineInfo>, Option<&BTreeSet<Text>>),
 ) -> bool {
-    let mut status = machine.map_or_else(Value::map, Machine::status);
+    let mut status = machine.map_or_else(Value::map, MachineInfo::status);
     status.set(&["conditions"], conditions(ctx, node, pressure));
     let added = added_resources(node);
     if !added.is_empty() {
@@ -166,12 +166,12 @@ async fn update_status(
 
 /// Reports the status when it changed, and every five minutes in any case.
 pub(super) async fn report_status(kubelet: Rc<Kubelet>) {
-    let Kubelet { ctx, world, client, config, rest, volumes, pressure, .. } = &*kubelet;
+    let Kubelet { ctx, world, client, config, idle, volumes, pressure, .. } = &*kubelet;
     let mut reported = ctx.now();
-    let (mut turn, mut found_nothing) = (rest.turn(), false);
+    let (mut turn, mut found_nothing) = (idle.begin_iteration(), false);
     loop {
-        turn.end(ctx, &world.rest, found_nothing, NODE_STATUS_UPDATE).await;
-        (turn, found_nothing) = (rest.turn(), false);
+        turn.end(ctx, &world.idle, found_nothing, NODE_STATUS_UPDATE).await;
+        (turn, found_nothing) = (idle.begin_iteration(), false);
         // If the node was marked unreachable, correct that at the next check instead of in five minutes.
         let Ok(node) = client.get(&NODES, "", &config.name).await else { continue };
         let in_use = volumes.in_use();
@@ -194,9 +194,9 @@ pub(super) async fn report_status(kubelet: Rc<Kubelet>) {
 
 /// Renews the node's Lease every ten seconds, creating it if it is missing.
 pub(super) async fn renew_lease(ctx: Ctx, world: Rc<World>, client: Rc<Client>, config: NodeConfig) {
-    let rest = world.rest.of(&config.name);
+    let idle = world.idle.of(&config.name);
     loop {
-        let turn = rest.turn();
+        let turn = idle.begin_iteration();
         let spec = value!({
             "holderIdentity": &config.name, "leaseDurationSeconds": NODE_LEASE_DURATION.as_secs(),
             "renewTime": now(&ctx).rfc3339_micros(),
@@ -209,8 +209,8 @@ pub(super) async fn renew_lease(ctx: Ctx, world: Rc<World>, client: Rc<Client>, 
         {
             ctx.trace("lease-failed", &config.name, || error.to_string());
         }
-        let _renewing = if is_renewed { Renewing::begin(&ctx, &world.rest, &rest) } else { None };
-        turn.end(&ctx, &world.rest, is_renewed, NODE_LEASE_RENEW).await;
+        let _renewing = if is_renewed { ImplicitRenewal::begin(&ctx, &world.idle, &idle) } else { None };
+        turn.end(&ctx, &world.idle, is_renewed, NODE_LEASE_RENEW).await;
     }
 }
 

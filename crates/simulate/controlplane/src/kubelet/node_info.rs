@@ -15,9 +15,9 @@ const FIELDS: [&str; 3] = ["addresses", "daemonEndpoints", "nodeInfo"];
 
 /// The part of a Node's status that describes the machine.
 #[derive(Clone, Debug)]
-pub(super) struct Machine(Value);
+pub(super) struct MachineInfo(Value);
 
-impl Machine {
+impl MachineInfo {
     /// Returns the information for a node. `number` is its index, which determines its address.
     pub(super) fn new(config: &NodeConfig, number: u32) -> Self {
         if let Some(known) = &config.status {

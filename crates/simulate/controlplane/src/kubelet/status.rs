@@ -1,6 +1,6 @@
 //! The pod status that a kubelet reports (`pkg/kubelet/kubelet_pods.go`, `status/generate.go`).
 
-use super::container::{Container, State};
+use super::container::{Container, ContainerState};
 use object::{ObjectExt, Time, Value, value};
 use sim::Instant;
 
@@ -8,7 +8,7 @@ use sim::Instant;
 const OWNED: [&str; 4] = ["PodReadyToStartContainers", "Initialized", "Ready", "ContainersReady"];
 
 /// The inputs for a pod's status.
-pub(super) struct Report<'a> {
+pub(super) struct StatusInputs<'a> {
     pub(super) pod: &'a Value,
     pub(super) containers: &'a [Container],
     pub(super) phase: &'a str,
@@ -22,18 +22,18 @@ pub(super) struct Report<'a> {
 }
 
 fn container_status(container: &Container, now: Instant) -> Value {
-    if let State::Frozen(status, _) = &container.state {
+    if let ContainerState::Frozen(status, _) = &container.state {
         return status.clone();
     }
     let (state, started) = match &container.state {
-        State::Waiting { reason: "CrashLoopBackOff", .. } => {
+        ContainerState::Waiting { reason: "CrashLoopBackOff", .. } => {
             let message = format!("back-off restarting failed container={}", container.name);
             (value!({"waiting": {"reason": "CrashLoopBackOff", "message": message}}), false)
         }
-        State::Waiting { reason, .. } => (value!({"waiting": {"reason": *reason}}), false),
-        State::Running { since, .. } => (value!({"running": {"startedAt": *since}}), true),
-        State::Ended(terminated) => (value!({"terminated": terminated}), false),
-        State::Frozen(..) => unreachable!("returned above"),
+        ContainerState::Waiting { reason, .. } => (value!({"waiting": {"reason": *reason}}), false),
+        ContainerState::Running { since, .. } => (value!({"running": {"startedAt": *since}}), true),
+        ContainerState::Ended(terminated) => (value!({"terminated": terminated}), false),
+        ContainerState::Frozen(..) => unreachable!("returned above"),
     };
     let image_id = if started || container.restarts > 0 { container.image.clone() } else { "".into() };
     let mut status = value!({
@@ -70,17 +70,21 @@ pub(super) fn as_found(found: &Value, pod: &Value, wall: Time) -> Value {
 }
 
 /// Computes the status, keeping the transition times of conditions that do not change.
-pub(super) fn compute(report: &Report<'_>) -> Value {
-    let Report { pod, containers, phase, now, .. } = report;
+pub(super) fn compute(report: &StatusInputs<'_>) -> Value {
+    let StatusInputs { pod, containers, phase, now, .. } = report;
     let (ephemeral, lasting): (Vec<&Container>, Vec<&Container>) =
         containers.iter().partition(|c| c.is_ephemeral);
     let (init, main): (Vec<&Container>, Vec<&Container>) = lasting.into_iter().partition(|c| c.is_init);
     let unready: Vec<&str> = main.iter().filter(|c| !c.is_ready(*now)).map(|c| &*c.name).collect();
     let uninitialised: Vec<&str> = init
         .iter()
-        .filter(
-            |c| if c.is_sidecar() { !matches!(c.state, State::Running { .. }) } else { !c.is_ready(*now) },
-        )
+        .filter(|c| {
+            if c.is_sidecar() {
+                !matches!(c.state, ContainerState::Running { .. })
+            } else {
+                !c.is_ready(*now)
+            }
+        })
         .map(|c| &*c.name)
         .collect();
     let is_over = matches!(*phase, "Succeeded" | "Failed");

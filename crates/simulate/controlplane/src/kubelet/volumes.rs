@@ -4,7 +4,7 @@
 //! only after reporting the volume in use, so that it is not detached in the meantime.
 
 use super::Kubelet;
-use crate::idle::NodeRest;
+use crate::idle::NodeIdleState;
 use crate::kinds::{ATTACHMENTS, CLAIMS, CSIDRIVERS, NODES, VOLUMES};
 use crate::machinery::ApiError;
 use crate::scheduler::claim_names;
@@ -16,7 +16,7 @@ use std::rc::Rc;
 
 pub(super) struct Volumes {
     /// Woken when the volumes change, so that the node status is updated.
-    rest: Rc<NodeRest>,
+    idle: Rc<NodeIdleState>,
     /// The UIDs of the pods that use each volume.
     users: RefCell<BTreeMap<Text, BTreeSet<Text>>>,
     /// The volumes in use as last reported.
@@ -28,9 +28,9 @@ pub(super) struct Volumes {
 }
 
 impl Volumes {
-    pub(super) fn new(rest: &Rc<NodeRest>) -> Self {
+    pub(super) fn new(idle: &Rc<NodeIdleState>) -> Self {
         Self {
-            rest: rest.clone(),
+            idle: idle.clone(),
             users: RefCell::default(),
             reported: RefCell::default(),
             is_listed: Cell::new(false),
@@ -40,7 +40,7 @@ impl Volumes {
 
     pub(super) fn take(&self, volume: &Text, pod_uid: &str) {
         self.users.borrow_mut().entry(volume.clone()).or_default().insert(pod_uid.into());
-        self.rest.stir();
+        self.idle.wake();
     }
 
     pub(super) fn release(&self, pod_uid: &str) {
@@ -48,7 +48,7 @@ impl Volumes {
             pods.remove(pod_uid);
             !pods.is_empty()
         });
-        self.rest.stir();
+        self.idle.wake();
     }
 
     pub(super) fn are_used_by(&self, pod_uid: &str) -> bool {
@@ -59,7 +59,7 @@ impl Volumes {
 
     pub(super) fn listed(&self) {
         self.is_listed.set(true);
-        self.rest.stir();
+        self.idle.wake();
     }
 
     pub(super) fn one_more_unknown(&self) {
@@ -68,7 +68,7 @@ impl Volumes {
 
     pub(super) fn one_less_unknown(&self) {
         self.unknown.set(self.unknown.get() - 1);
-        self.rest.stir();
+        self.idle.wake();
     }
 
     /// Returns the volumes in use; `None` until the volumes of every pod are known

@@ -1,15 +1,15 @@
 //! The worker of one pod: volumes, images, containers, probes and termination (`pkg/kubelet/pod_workers.go`).
 
 use super::Kubelet;
-use super::container::{Container, End, State};
+use super::container::{Container, ContainerExit, ContainerState};
 use super::evicted::evicted_status;
 use super::eviction::EVICTED;
-use super::status::{Report, as_found, compute};
+use super::status::{StatusInputs, as_found, compute};
 use crate::command::Script;
 use crate::constants::EVICTION_GRACE;
 use crate::dataplane::Socket;
 use crate::kinds::PODS;
-use crate::machinery::{DeleteOptions, ObjectKey, Severity, is_pod_terminal};
+use crate::machinery::{DeleteOptions, EventType, ObjectKey, is_pod_terminal};
 use object::{ObjectExt, Text, Time, Value, value};
 use sim::Instant;
 use sim::sync::Notify;
@@ -32,13 +32,13 @@ const MAKING_MAX: Duration = Duration::from_secs(120);
 const WRITE_PAUSE: Duration = Duration::from_secs(1);
 
 /// Why a node rejects a pod.
-pub(super) struct Refusal {
+pub(super) struct AdmissionRejection {
     pub(super) reason: String,
     pub(super) message: String,
 }
 
 /// One pod on its node.
-pub(super) struct Worker {
+pub(super) struct PodWorker {
     pub(super) kubelet: Rc<Kubelet>,
     pub(super) pod: RefCell<Value>,
     pub(super) changed: Notify,
@@ -49,7 +49,7 @@ pub(super) struct Worker {
     address: String,
     pub(super) start_time: Time,
     /// Why the node refused the pod.
-    refused: Option<Refusal>,
+    refused: Option<AdmissionRejection>,
     /// The reason and message with which the node terminates the pod.
     pub(super) evicted: RefCell<Option<(&'static str, String)>>,
     /// Whether the pod existed before this kubelet started.
@@ -79,13 +79,13 @@ fn containers_of(pod: &Value) -> Vec<Container> {
     containers.extend(pod["spec"]["ephemeralContainers"].items().iter().map(Container::ephemeral));
     if has_init {
         for container in &mut containers {
-            container.state = State::Waiting { reason: "PodInitializing", due: None };
+            container.state = ContainerState::Waiting { reason: "PodInitializing", due: None };
         }
     }
     containers
 }
 
-impl Worker {
+impl PodWorker {
     pub(super) fn new(kubelet: &Rc<Kubelet>, pod: &Value) -> Rc<Self> {
         let now = kubelet.ctx.now();
         let mut containers = containers_of(pod);
@@ -111,14 +111,14 @@ impl Worker {
         // A restarted kubelet finishes starting its pods, and so does one that adopts a pod that was just
         // being created.
         let is_being_made =
-            wall.since(start_time) < MAKING_MAX && containers.iter().all(Container::is_being_made);
+            wall.since(start_time) < MAKING_MAX && containers.iter().all(Container::is_being_created);
         let is_adopted = has_begun && !(status["phase"] == "Pending" && (is_restart || is_being_made));
         if has_begun && !is_adopted && !is_restart {
             containers = containers_of(pod);
         }
         let address = status["podIP"].as_str().map_or_else(|| kubelet.address(), str::to_owned);
         let was_admitted = is_adopted || has_begun && !is_restart;
-        let refused = if was_admitted { None } else { kubelet.refusal(pod) };
+        let refused = if was_admitted { None } else { kubelet.admission_rejection(pod) };
         let has_old_volumes = is_adopted && !is_pod_terminal(pod);
         if has_old_volumes {
             kubelet.volumes.one_more_unknown();
@@ -286,7 +286,13 @@ impl Worker {
     }
 
     /// Records an event about a container.
-    pub(super) fn tell(&self, container: &Container, severity: Severity, reason: &str, message: &str) {
+    pub(super) fn record_event(
+        &self,
+        container: &Container,
+        severity: EventType,
+        reason: &str,
+        message: &str,
+    ) {
         let list = match container {
             Container { is_init: true, .. } => "initContainers",
             Container { is_ephemeral: true, .. } => "ephemeralContainers",
@@ -297,7 +303,7 @@ impl Worker {
     }
 
     pub(super) fn set_waiting(&self, at: usize, reason: &'static str) {
-        self.containers.borrow_mut()[at].state = State::Waiting { reason, due: None };
+        self.containers.borrow_mut()[at].state = ContainerState::Waiting { reason, due: None };
     }
 
     // ----- running -----
@@ -313,8 +319,8 @@ impl Worker {
             let mut container = Container::ephemeral(spec);
             if self.kubelet.world.behaviours.borrow().of(&pod, spec, false).image_missing {
                 let message = format!("Failed to pull image {:?}: not found", container.image);
-                self.tell(&container, Severity::Warning, "Failed", &message);
-                container.state = State::Waiting { reason: "ImagePullBackOff", due: None };
+                self.record_event(&container, EventType::Warning, "Failed", &message);
+                container.state = ContainerState::Waiting { reason: "ImagePullBackOff", due: None };
             }
             self.containers.borrow_mut().push(container);
         }
@@ -329,20 +335,22 @@ impl Worker {
         let mut containers = self.containers.borrow_mut();
         for container in containers.iter_mut() {
             match container.state.clone() {
-                State::Waiting { due: Some(due), .. } | State::Frozen(_, Some(due)) if due <= now => {
+                ContainerState::Waiting { due: Some(due), .. } | ContainerState::Frozen(_, Some(due))
+                    if due <= now =>
+                {
                     self.touch();
                     let behaviour =
                         self.kubelet.world.behaviours.borrow().of(&pod, &container.spec, container.is_init);
                     let entity = format!("{} {}", pod.full_name(), container.name);
                     container.start(ctx, &entity, &behaviour);
-                    self.tell(container, Severity::Normal, "Created", "Container created");
-                    self.tell(container, Severity::Normal, "Started", "Container started");
+                    self.record_event(container, EventType::Normal, "Created", "Container created");
+                    self.record_event(container, EventType::Normal, "Started", "Container started");
                 }
-                State::Running { end: Some((at, end)), .. } if at <= now => {
+                ContainerState::Running { end: Some((at, end)), .. } if at <= now => {
                     self.touch();
                     let restarts = container.starts_again(&policy, i64::from(end.code));
                     container.end(ctx, end, restarts, self.kubelet.config.restart_pause_max);
-                    if matches!(container.state, State::Waiting { reason: "CrashLoopBackOff", .. }) {
+                    if matches!(container.state, ContainerState::Waiting { reason: "CrashLoopBackOff", .. }) {
                         let message = format!(
                             "Back-off restarting failed container {} in pod {}_{}({})",
                             container.name,
@@ -350,7 +358,7 @@ impl Worker {
                             pod.namespace(),
                             pod.uid()
                         );
-                        self.tell(container, Severity::Warning, "BackOff", &message);
+                        self.record_event(container, EventType::Warning, "BackOff", &message);
                     }
                 }
                 _ => {}
@@ -362,16 +370,16 @@ impl Worker {
         for container in containers.iter_mut() {
             let is_unstarted = matches!(
                 container.state,
-                State::Waiting { due: None, reason: "PodInitializing" | "ContainerCreating" }
+                ContainerState::Waiting { due: None, reason: "PodInitializing" | "ContainerCreating" }
             );
             if may_start && is_unstarted {
                 let reason = if container.is_init { "PodInitializing" } else { "ContainerCreating" };
-                container.state = State::Waiting { reason, due: Some(now + delay) };
+                container.state = ContainerState::Waiting { reason, due: Some(now + delay) };
             }
             if container.is_init {
                 may_start &= match &container.state {
-                    State::Running { .. } => container.is_sidecar(),
-                    State::Ended(terminated) => terminated["exitCode"] == 0,
+                    ContainerState::Running { .. } => container.is_sidecar(),
+                    ContainerState::Ended(terminated) => terminated["exitCode"] == 0,
                     _ => false,
                 };
             }
@@ -383,7 +391,7 @@ impl Worker {
         if self.evicted.borrow().is_some() && self.has_stopped() {
             return "Failed";
         }
-        let is_frozen = |c: &Container| matches!(c.state, State::Frozen(..));
+        let is_frozen = |c: &Container| matches!(c.state, ContainerState::Frozen(..));
         if self.found.borrow().is_some() || self.is_adopted && containers.iter().any(is_frozen) {
             return match self.pod.borrow().phase() {
                 "Running" => "Running",
@@ -392,7 +400,9 @@ impl Worker {
                 _ => "Pending",
             };
         }
-        let code = |c: &Container| if let State::Ended(t) = &c.state { t["exitCode"].as_i64() } else { None };
+        let code = |c: &Container| {
+            if let ContainerState::Ended(t) = &c.state { t["exitCode"].as_i64() } else { None }
+        };
         if containers.iter().any(|c| c.is_init && code(c).is_some_and(|code| code != 0)) {
             return "Failed";
         }
@@ -400,8 +410,9 @@ impl Worker {
         if main.iter().all(|c| code(c).is_some()) {
             return if main.iter().all(|c| code(c) == Some(0)) { "Succeeded" } else { "Failed" };
         }
-        let has_started =
-            |c: &&Container| matches!(c.state, State::Running { .. } | State::Ended(_)) || c.restarts > 0;
+        let has_started = |c: &&Container| {
+            matches!(c.state, ContainerState::Running { .. } | ContainerState::Ended(_)) || c.restarts > 0
+        };
         let init_done =
             containers.iter().filter(|c| c.is_init && !c.is_sidecar()).all(|c| code(c) == Some(0));
         if init_done && main.iter().any(has_started) { "Running" } else { "Pending" }
@@ -446,8 +457,9 @@ impl Worker {
             return as_found(found, pod, Time::from_nanos(self.kubelet.ctx.wall()));
         }
         let containers = self.containers.borrow().clone();
-        let has_started = containers.iter().any(|c| !matches!(c.state, State::Waiting { due: None, .. }));
-        let status = compute(&Report {
+        let has_started =
+            containers.iter().any(|c| !matches!(c.state, ContainerState::Waiting { due: None, .. }));
+        let status = compute(&StatusInputs {
             pod,
             containers: &containers,
             phase: self.phase(),
@@ -468,9 +480,9 @@ impl Worker {
 
     // ----- ending -----
 
-    async fn refuse(&self, refusal: &Refusal) {
+    async fn refuse(&self, refusal: &AdmissionRejection) {
         let pod = self.pod();
-        let Refusal { reason, message } = refusal;
+        let AdmissionRejection { reason, message } = refusal;
         let patch = value!({"metadata": {"uid": pod.uid()}, "status": {
             "phase": "Failed", "reason": reason.as_str(), "message": message.as_str(), "startTime": self.start_time,
             "observedGeneration": pod.generation(),
@@ -499,10 +511,10 @@ impl Worker {
         let pod = self.pod();
         let now = ctx.now();
         for container in self.containers.borrow().iter() {
-            if matches!(container.state, State::Running { .. }) {
-                self.tell(
+            if matches!(container.state, ContainerState::Running { .. }) {
+                self.record_event(
                     container,
-                    Severity::Normal,
+                    EventType::Normal,
                     "Killing",
                     &format!("Stopping container {}", container.name),
                 );
@@ -516,7 +528,7 @@ impl Worker {
         for container in self.containers.borrow_mut().iter_mut() {
             let code = if stopped >= now + grace && !grace.is_zero() { 137 } else { 0 };
             let reason = if code == 0 { "Completed" } else { "Error" };
-            container.end(ctx, End { code, reason }, false, Duration::ZERO);
+            container.end(ctx, ContainerExit { code, reason }, false, Duration::ZERO);
         }
     }
 
@@ -556,7 +568,7 @@ impl Worker {
     }
 
     fn stop_at(&self, pod: &Value, container: &Container, now: Instant) -> Option<Instant> {
-        if !matches!(container.state, State::Running { .. }) {
+        if !matches!(container.state, ContainerState::Running { .. }) {
             return None;
         }
         let stop = self.kubelet.world.behaviours.borrow().of(pod, &container.spec, container.is_init).stop;

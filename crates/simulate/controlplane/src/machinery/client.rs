@@ -1,6 +1,6 @@
 //! A rate-limited API client, one per controller, that behaves like client-go's typed clients.
 
-use super::events::Recorded;
+use super::events::EventCache;
 use super::ratelimit::TokenBucket;
 use super::transport::{Events, Purpose, Transport, TransportError};
 use apiserver::{ApiError, Body, PatchType, Request, Response, WatchEvent};
@@ -41,7 +41,7 @@ pub(crate) enum ReadFrom {
 
 /// A list response.
 #[derive(Clone, Debug)]
-pub struct Listed {
+pub struct ListResponse {
     pub items: Vec<Value>,
     /// The list's own resourceVersion.
     pub revision: u64,
@@ -77,7 +77,7 @@ pub struct Client {
     bucket: TokenBucket,
     timeout: Option<Duration>,
     watch_list: Cell<bool>,
-    pub(super) recorded: RefCell<Recorded>,
+    pub(super) recorded: RefCell<EventCache>,
 }
 
 impl Client {
@@ -248,7 +248,7 @@ impl Client {
         &self,
         resource: &GroupVersionResource,
         scope: &ListScope,
-    ) -> Result<Listed, ApiError> {
+    ) -> Result<ListResponse, ApiError> {
         self.list(resource, scope, ReadFrom::Newest, Purpose::Answer).await
     }
 
@@ -258,7 +258,7 @@ impl Client {
         resource: &GroupVersionResource,
         scope: &ListScope,
         from: ReadFrom,
-    ) -> Result<Listed, ApiError> {
+    ) -> Result<ListResponse, ApiError> {
         self.list(resource, scope, from, Purpose::Reflection).await
     }
 
@@ -268,7 +268,7 @@ impl Client {
         scope: &ListScope,
         from: ReadFrom,
         purpose: Purpose,
-    ) -> Result<Listed, ApiError> {
+    ) -> Result<ListResponse, ApiError> {
         let mut request = Request::list(resource, &scope.namespace);
         select(&mut request, scope);
         match from {
@@ -280,7 +280,7 @@ impl Client {
         }
         let (response, _) = self.send(request, purpose).await?;
         let Body::List(list) = response.body else { unreachable!("a list is answered with a list") };
-        Ok(Listed { items: list.items, revision: list.revision })
+        Ok(ListResponse { items: list.items, revision: list.revision })
     }
 
     pub(crate) async fn watch(

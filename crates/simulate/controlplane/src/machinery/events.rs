@@ -18,14 +18,14 @@ const NAMES_MAX: i64 = 16;
 
 /// The `type` of an Event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Severity {
+pub enum EventType {
     Normal,
     Warning,
 }
 
 /// The names and counts of the Events that one client has written, by content.
 #[derive(Default)]
-pub(super) struct Recorded(BTreeMap<[Text; 3], (Text, i64)>);
+pub(super) struct EventCache(BTreeMap<[Text; 3], (Text, i64)>);
 
 impl Client {
     /// Records an event about an object, without waiting for it; `part` is a field path such as `spec.containers{web}`.
@@ -33,7 +33,7 @@ impl Client {
         self: &Rc<Self>,
         about: &Value,
         part: &str,
-        severity: Severity,
+        severity: EventType,
         reason: &str,
         message: impl Into<String>,
     ) {
@@ -59,7 +59,7 @@ impl Client {
         }
     }
 
-    fn event(&self, about: &Value, part: &str, severity: Severity, reason: &str, message: &str) -> Value {
+    fn event(&self, about: &Value, part: &str, severity: EventType, reason: &str, message: &str) -> Value {
         let now = Time::from_nanos(self.ctx.wall());
         let (component, host) = self.source();
         let namespace = if about.namespace().is_empty() { "default" } else { about.namespace() };
@@ -76,7 +76,7 @@ impl Client {
             "metadata": {"namespace": namespace},
             "involvedObject": involved, "reason": reason, "message": message, "source": source,
             "firstTimestamp": now, "lastTimestamp": now, "count": 1,
-            "type": if severity == Severity::Normal { "Normal" } else { "Warning" },
+            "type": if severity == EventType::Normal { "Normal" } else { "Warning" },
             "reportingComponent": component, "reportingInstance": host,
         })
     }

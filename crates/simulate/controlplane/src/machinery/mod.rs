@@ -19,10 +19,10 @@ mod workqueue;
 pub use apiserver::ApiError;
 #[cfg(test)]
 pub(crate) use client::ReadFrom;
-pub use client::{Client, DeleteOptions, ListScope, Listed, WatchStream};
+pub use client::{Client, DeleteOptions, ListResponse, ListScope, WatchStream};
 pub use consistency::{ConsistencyError, ConsistencyStore, ReadRevision};
 pub use election::{Election, LeaderElector};
-pub use events::Severity;
+pub use events::EventType;
 pub use expectations::Expectations;
 pub(crate) use informer::selector_of;
 pub use informer::{Informer, Lister, Notification, PENDING_MAX};

@@ -29,7 +29,7 @@ pub(super) enum Delta {
 }
 
 /// Why a watch is over.
-enum Ended {
+enum WatchEnd {
     /// Resume watching from the last revision.
     Again,
     /// List again.
@@ -90,8 +90,8 @@ impl Reflector {
                 },
             };
             match self.consume(stream, started).await {
-                Ended::Again => {}
-                Ended::Relist => return Ok(()),
+                WatchEnd::Again => {}
+                WatchEnd::Relist => return Ok(()),
             }
         }
     }
@@ -169,7 +169,7 @@ impl Reflector {
         self.informer.push(Delta::Replace(objects, revision));
     }
 
-    async fn consume(&mut self, stream: WatchStream, started: Instant) -> Ended {
+    async fn consume(&mut self, stream: WatchStream, started: Instant) -> WatchEnd {
         let mut events: u64 = 0;
         while let Some(event) = stream.next().await {
             events += 1;
@@ -190,11 +190,11 @@ impl Reflector {
                     let error = ApiError::from_status(&event.object);
                     self.last_unavailable |=
                         error.is_too_large() && !crate::bugs::has(&self.ctx, "k8s-91073");
-                    return Ended::Relist;
+                    return WatchEnd::Relist;
                 }
             }
         }
         let very_short = events == 0 && self.ctx.now().since(started) < VERY_SHORT_WATCH;
-        if very_short { Ended::Relist } else { Ended::Again }
+        if very_short { WatchEnd::Relist } else { WatchEnd::Again }
     }
 }

@@ -212,12 +212,12 @@ async fn watch_health(ctx: Ctx, link: Rc<Link>) {
     let (world, process) = (ctx.world::<World>(), ctx.process_name());
     let node = process.strip_prefix("kubelet-").unwrap_or_default();
     while !link.broken.get() {
-        if world.rest.over(ctx.now()).await {
+        if world.idle.wait_until_active(ctx.now()).await {
             link.heard.set(ctx.now());
         }
         // Responses to the requests that an idle node skips count as received.
         let heard =
-            world.rest.last_renewal(node, ctx.now()).map_or(link.heard.get(), |of| of.max(link.heard.get()));
+            world.idle.last_renewal(node, ctx.now()).map_or(link.heard.get(), |of| of.max(link.heard.get()));
         let idle_until = heard + HTTP2_READ_IDLE;
         if ctx.now() < idle_until {
             ctx.sleep_until(idle_until).await;

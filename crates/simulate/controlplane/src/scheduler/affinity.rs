@@ -1,7 +1,7 @@
 //! Inter-pod affinity (`interpodaffinity`).
 
 use super::cache::NodeInfo;
-use super::filter::Reject;
+use super::filter::Rejection;
 use object::{ObjectExt, Selector, Value};
 use std::collections::BTreeMap;
 
@@ -113,7 +113,7 @@ impl PodAffinity {
         }
     }
 
-    pub(super) fn check(&self, node: &NodeInfo) -> Result<(), Reject> {
+    pub(super) fn check(&self, node: &NodeInfo) -> Result<(), Rejection> {
         let has = |counts: &BTreeMap<Domain, i64>, key: &str| {
             domain(node, key).is_some_and(|domain| counts.get(&domain).is_some_and(|count| *count > 0))
         };
@@ -122,14 +122,14 @@ impl PodAffinity {
         // The first pod of a group with affinity to itself has no pod to join.
         let may_be_first = self.wanted.is_empty() && self.matches_itself;
         if missing || (unmet && !may_be_first) {
-            return Err(Reject::for_good("node(s) didn't match pod affinity rules"));
+            return Err(Rejection::for_good("node(s) didn't match pod affinity rules"));
         }
         if self.anti_affinity.iter().any(|term| has(&self.repelled, &term.topology_key)) {
-            return Err(Reject::now("node(s) didn't match pod anti-affinity rules"));
+            return Err(Rejection::now("node(s) didn't match pod anti-affinity rules"));
         }
         let refuses = |((key, value), count): (&Domain, &i64)| *count > 0 && node.label(key) == Some(value);
         if self.refused.iter().any(refuses) {
-            return Err(Reject::now("node(s) didn't satisfy existing pods anti-affinity rules"));
+            return Err(Rejection::now("node(s) didn't satisfy existing pods anti-affinity rules"));
         }
         Ok(())
     }

@@ -11,12 +11,12 @@ use view::placement::{Resources, requests};
 #[derive(Clone, Debug)]
 pub(super) struct PodInfo {
     pub(super) pod: Value,
-    weight: Rc<Weight>,
+    weight: Rc<PodFootprint>,
 }
 
 /// The properties of a pod that affect other pods. Most pod updates do not change them.
 #[derive(Debug)]
-struct Weight {
+struct PodFootprint {
     requests: Resources,
     non_zero: Resources,
     /// Whether it has pod affinity or anti-affinity.
@@ -29,7 +29,7 @@ struct Weight {
 type LabelKey = (Text, Text);
 
 /// The pods of a namespace that have the same labels.
-struct Labelled {
+struct LabelGroup {
     labels: Value,
     /// How many there are on each node.
     on_nodes: BTreeMap<Text, i64>,
@@ -39,7 +39,7 @@ impl PodInfo {
     pub(super) fn new(pod: &Value) -> Rc<Self> {
         let affinity = &pod["spec"]["affinity"];
         let labels = || json::to_string(pod.labels()).into();
-        let weight = Weight {
+        let weight = PodFootprint {
             requests: requests(pod),
             non_zero: non_zero_requests(pod),
             has_affinity: !affinity["podAffinity"].is_null() || !affinity["podAntiAffinity"].is_null(),
@@ -121,16 +121,16 @@ impl NodeInfo {
 
 /// All nodes, by name.
 #[derive(Default)]
-pub(super) struct Cache {
+pub(super) struct SchedulerCache {
     nodes: BTreeMap<Text, NodeInfo>,
     tree: NodeTree,
     /// Where each pod is counted.
     places: BTreeMap<Text, Text>,
     /// All pods by their labels, so that one workload's pods can be counted without scanning all.
-    by_labels: BTreeMap<LabelKey, Labelled>,
+    by_labels: BTreeMap<LabelKey, LabelGroup>,
 }
 
-impl Cache {
+impl SchedulerCache {
     pub(super) fn put_node(&mut self, node: &Value) {
         let info = self.nodes.entry(node.name().into()).or_default();
         info.node = node.clone();
@@ -161,7 +161,7 @@ impl Cache {
         let node: Text = pod.node_name().into();
         let info = PodInfo::new(pod);
         if let Some(key) = &info.weight.labels {
-            let new = || Labelled { labels: pod.labels().clone(), on_nodes: BTreeMap::new() };
+            let new = || LabelGroup { labels: pod.labels().clone(), on_nodes: BTreeMap::new() };
             let labelled = self.by_labels.entry(key.clone()).or_insert_with(new);
             *labelled.on_nodes.entry(node.clone()).or_default() += 1;
         }

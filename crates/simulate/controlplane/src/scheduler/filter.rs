@@ -14,13 +14,13 @@ pub(crate) const NO_PORTS: &str = "node(s) didn't have free ports for the reques
 
 /// Why a node is not feasible.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Reject {
+pub(super) struct Rejection {
     pub(super) reasons: Vec<String>,
     /// Whether preemption cannot help.
     pub(super) for_good: bool,
 }
 
-impl Reject {
+impl Rejection {
     pub(super) fn now(reason: impl Into<String>) -> Self {
         Self { reasons: vec![reason.into()], for_good: false }
     }
@@ -34,7 +34,7 @@ impl Reject {
 pub(super) struct PreFilter<'a> {
     pub(super) pod: &'a Value,
     requests: Resources,
-    pub(super) spread: spread::Hard,
+    pub(super) spread: spread::HardConstraints,
     pub(super) affinity: affinity::PodAffinity,
     pub(super) volumes: &'a VolumeView,
 }
@@ -48,26 +48,26 @@ impl<'a> PreFilter<'a> {
         Self {
             pod,
             requests: requests(pod),
-            spread: spread::Hard::new(pod, nodes.clone()),
+            spread: spread::HardConstraints::new(pod, nodes.clone()),
             affinity: affinity::PodAffinity::new(pod, nodes),
             volumes,
         }
     }
 
     /// Returns whether the pod may run on a node.
-    pub(super) fn check(&self, node: &NodeInfo) -> Result<(), Reject> {
+    pub(super) fn check(&self, node: &NodeInfo) -> Result<(), Rejection> {
         let pod = self.pod;
         unschedulable(pod, node)?;
         let wanted = pod["spec"]["nodeName"].str();
         if !wanted.is_empty() && wanted != node.name() {
-            return Err(Reject::for_good("node(s) didn't match the requested node name"));
+            return Err(Rejection::for_good("node(s) didn't match the requested node name"));
         }
         tainted(pod, node)?;
         if !matches_node(pod, &node.node) {
-            return Err(Reject::for_good(NO_MATCH));
+            return Err(Rejection::for_good(NO_MATCH));
         }
         if ports_clash(pod, node.pods.values().map(|info| &info.pod)) {
-            return Err(Reject::now(NO_PORTS));
+            return Err(Rejection::now(NO_PORTS));
         }
         fits(&self.requests, node)?;
         self.volumes.check(node)?;
@@ -76,16 +76,16 @@ impl<'a> PreFilter<'a> {
     }
 }
 
-fn unschedulable(pod: &Value, node: &NodeInfo) -> Result<(), Reject> {
+fn unschedulable(pod: &Value, node: &NodeInfo) -> Result<(), Rejection> {
     if !node.node["spec"]["unschedulable"].bool() {
         return Ok(());
     }
     let taint = object::value!({"key": "node.kubernetes.io/unschedulable", "effect": "NoSchedule"});
     let may = tolerated(&pod["spec"]["tolerations"], &taint);
-    if may { Ok(()) } else { Err(Reject::for_good("node(s) were unschedulable")) }
+    if may { Ok(()) } else { Err(Rejection::for_good("node(s) were unschedulable")) }
 }
 
-fn tainted(pod: &Value, node: &NodeInfo) -> Result<(), Reject> {
+fn tainted(pod: &Value, node: &NodeInfo) -> Result<(), Rejection> {
     let repels = |taint: &&Value| {
         matches!(taint["effect"].str(), "NoSchedule" | "NoExecute")
             && !tolerated(&pod["spec"]["tolerations"], taint)
@@ -95,7 +95,7 @@ fn tainted(pod: &Value, node: &NodeInfo) -> Result<(), Reject> {
         Some(taint) => {
             let (key, value) = (taint["key"].str(), taint["value"].str());
             // 1.36 writes the taint without its value when it has none.
-            Err(Reject::for_good(format!("node(s) had untolerated taint(s) {{{key}: {value}}}")))
+            Err(Rejection::for_good(format!("node(s) had untolerated taint(s) {{{key}: {value}}}")))
         }
     }
 }
@@ -126,7 +126,7 @@ pub(crate) fn ports_clash<'a>(pod: &Value, mut others: impl Iterator<Item = &'a 
 }
 
 /// Checks that a pod's requests fit on the node (`noderesources/fit.go`).
-fn fits(asked: &Resources, node: &NodeInfo) -> Result<(), Reject> {
+fn fits(asked: &Resources, node: &NodeInfo) -> Result<(), Rejection> {
     let mut reasons = Vec::new();
     let mut for_good = false;
     if node.pods.len() as i64 + 1 > node.allocatable.get("pods") {
@@ -143,5 +143,5 @@ fn fits(asked: &Resources, node: &NodeInfo) -> Result<(), Reject> {
             for_good |= *asked > node.allocatable.get(name);
         }
     }
-    if reasons.is_empty() { Ok(()) } else { Err(Reject { reasons, for_good }) }
+    if reasons.is_empty() { Ok(()) } else { Err(Rejection { reasons, for_good }) }
 }

@@ -19,21 +19,21 @@ use crate::kinds::{
     BUDGETS, CLAIMS, NODES, PODS, REPLICASETS, SERVICES, STATEFULSETS, STORAGECLASSES, VOLUMES,
 };
 use crate::machinery::{
-    ApiError, Client, DeleteOptions, Informer, ListScope, Lister, Notification, Severity, Transport,
+    ApiError, Client, DeleteOptions, EventType, Informer, ListScope, Lister, Notification, Transport,
     is_pod_terminal,
 };
 use apiserver::{Request, Verb};
-use cache::{Cache, NodeInfo};
-use filter::{PreFilter, Reject};
+use cache::{NodeInfo, SchedulerCache};
+use filter::{PreFilter, Rejection};
 use object::{GroupVersionResource, ObjectExt, Selector, Time, Value, value};
-use queue::Queue;
+use queue::SchedulingQueue;
 use schema::KubernetesVersion;
 use sim::Ctx;
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
-use volumes::{Binding, SELECTED_NODE, VolumeView};
+use volumes::{SELECTED_NODE, VolumeBinding, VolumeView};
 
 pub(crate) use filter::{NO_MATCH, NO_PORTS, ports_clash};
 pub use view::placement::{matches_node, tolerated, tolerates};
@@ -67,8 +67,8 @@ struct Scheduler {
     replicasets: Lister,
     statefulsets: Lister,
     budgets: Lister,
-    queue: Rc<Queue>,
-    cache: RefCell<Cache>,
+    queue: Rc<SchedulingQueue>,
+    cache: RefCell<SchedulerCache>,
     /// The index at which the next search for nodes starts.
     next_start: Cell<usize>,
     /// Whether ties between the best nodes are broken randomly, as before 1.35.
@@ -93,7 +93,7 @@ pub async fn run(ctx: Ctx, transport: Rc<Transport>, version: KubernetesVersion,
         replicasets: lister(&REPLICASETS),
         statefulsets: lister(&STATEFULSETS),
         budgets: lister(&BUDGETS),
-        queue: Queue::new(&ctx),
+        queue: SchedulingQueue::new(&ctx),
         cache: RefCell::default(),
         next_start: Cell::new(0),
         draws: version < KubernetesVersion::V1_35,
@@ -213,7 +213,7 @@ impl Scheduler {
         &self,
         pod: &Value,
         volumes: &VolumeView,
-    ) -> Result<(String, Vec<Binding>), BTreeMap<String, Reject>> {
+    ) -> Result<(String, Vec<VolumeBinding>), BTreeMap<String, Rejection>> {
         let cache = self.cache.borrow();
         if volumes.problem().is_some() {
             return Err(BTreeMap::new());
@@ -268,7 +268,7 @@ impl Scheduler {
     }
 
     /// Returns the other nominated pods of at least equal priority, by nominated node.
-    fn nominated_elsewhere(&self, pod: &Value, cache: &Cache) -> BTreeMap<String, Vec<Value>> {
+    fn nominated_elsewhere(&self, pod: &Value, cache: &SchedulerCache) -> BTreeMap<String, Vec<Value>> {
         let mut claimed: BTreeMap<String, Vec<Value>> = BTreeMap::new();
         for other in self.pods.nominated() {
             let node = other["status"]["nominatedNodeName"].str();
@@ -311,7 +311,7 @@ impl Scheduler {
 
     // ----- binding -----
 
-    async fn bind(self: Rc<Self>, pod: Value, node: String, bindings: Vec<Binding>, moves: u64) {
+    async fn bind(self: Rc<Self>, pod: Value, node: String, bindings: Vec<VolumeBinding>, moves: u64) {
         if let Err(error) = self.try_bind(&pod, &node, &bindings).await {
             self.ctx.trace("bind-failed", &pod.full_name(), || error.to_string());
             self.cache.borrow_mut().remove_pod(pod.uid());
@@ -325,13 +325,13 @@ impl Scheduler {
             self.write_failure(&pod, "SchedulerError", &error.to_string(), None).await;
         } else {
             let message = format!("Successfully assigned {} to {node}", pod.full_name());
-            self.client.record(&pod, "", Severity::Normal, "Scheduled", message);
+            self.client.record(&pod, "", EventType::Normal, "Scheduled", message);
             self.queue.remove(pod.uid());
         }
     }
 
     /// Binds a pod after binding its volumes.
-    async fn try_bind(&self, pod: &Value, node: &str, bindings: &[Binding]) -> Result<(), BindError> {
+    async fn try_bind(&self, pod: &Value, node: &str, bindings: &[VolumeBinding]) -> Result<(), BindError> {
         let volumes = self.bind_volumes(pod, node, bindings).await;
         volumes.map_err(|error| match error {
             ApiError::TimedOut => BindError::VolumesTimedOut,
@@ -347,7 +347,12 @@ impl Scheduler {
         bound.map(|_| ()).map_err(BindError::Pod)
     }
 
-    async fn bind_volumes(&self, pod: &Value, node: &str, bindings: &[Binding]) -> Result<(), ApiError> {
+    async fn bind_volumes(
+        &self,
+        pod: &Value,
+        node: &str,
+        bindings: &[VolumeBinding],
+    ) -> Result<(), ApiError> {
         if !bindings.is_empty() {
             // The wait may be long, so others must see that the capacity is reserved.
             let patch = value!({"metadata": {"uid": pod.uid()}, "status": {"nominatedNodeName": node}});
@@ -357,22 +362,22 @@ impl Scheduler {
             self.write_binding(binding, node).await?;
         }
         for binding in bindings {
-            let (Binding::Provision(claim) | Binding::Claim(claim, _)) = binding;
+            let (VolumeBinding::Provision(claim) | VolumeBinding::Claim(claim, _)) = binding;
             self.wait_until_bound(claim).await?;
         }
         Ok(())
     }
 
-    async fn write_binding(&self, binding: &Binding, node: &str) -> Result<(), ApiError> {
+    async fn write_binding(&self, binding: &VolumeBinding, node: &str) -> Result<(), ApiError> {
         match binding {
-            Binding::Provision(claim) => {
+            VolumeBinding::Provision(claim) => {
                 let patch = value!({"metadata": {
                     "resourceVersion": &claim["metadata"]["resourceVersion"],
                     "annotations": {SELECTED_NODE: node},
                 }});
                 self.client.merge_patch(&CLAIMS, claim.namespace(), claim.name(), "", patch).await.map(|_| ())
             }
-            Binding::Claim(claim, volume) => {
+            VolumeBinding::Claim(claim, volume) => {
                 let mut next = volume.clone();
                 next.set(
                     &["spec", "claimRef"],
@@ -404,7 +409,7 @@ impl Scheduler {
     async fn fail(
         self: &Rc<Self>,
         pod: &Value,
-        rejects: BTreeMap<String, Reject>,
+        rejects: BTreeMap<String, Rejection>,
         volumes: &VolumeView,
         moves: u64,
     ) {
@@ -452,13 +457,13 @@ impl Scheduler {
             for victim in &candidate.victims {
                 self.evict(victim).await;
             }
-            self.give_way(pod, &candidate.node).await;
+            self.clear_lower_nominations(pod, &candidate.node).await;
         }
     }
 
     /// Clears the nomination of lower-priority pods on a node. They may no longer fit, and would block each
     /// other on every node (`getLowerPriorityNominatedPods`).
-    async fn give_way(&self, pod: &Value, node: &str) {
+    async fn clear_lower_nominations(&self, pod: &Value, node: &str) {
         let priority = pod["spec"]["priority"].int();
         let nominated = self.pods.nominated().into_iter();
         let lower = nominated.filter(|other| {
@@ -482,7 +487,7 @@ impl Scheduler {
     }
 
     async fn write_failure(&self, pod: &Value, reason: &str, message: &str, nominated: Option<&str>) {
-        self.client.record(pod, "", Severity::Warning, "FailedScheduling", message);
+        self.client.record(pod, "", EventType::Warning, "FailedScheduling", message);
         let present = pod.condition("PodScheduled");
         let is_known = present["status"] == "False" && present["message"] == message;
         let keeps_node = nominated.is_none_or(|node| pod["status"]["nominatedNodeName"] == node);

@@ -1,7 +1,7 @@
 //! Preemption: evicts lower-priority pods so that a pod fits (`pkg/scheduler/framework/preemption`).
 
-use super::cache::{Cache, NodeInfo, PodInfo};
-use super::filter::{PreFilter, Reject};
+use super::cache::{NodeInfo, PodInfo, SchedulerCache};
+use super::filter::{PreFilter, Rejection};
 use super::volumes::VolumeView;
 use object::{ObjectExt, Selector, Value};
 use std::cmp::Reverse;
@@ -20,8 +20,8 @@ pub(super) struct Candidate {
 /// for each other.
 pub(super) fn find(
     pod: &Value,
-    cache: &Cache,
-    rejects: &BTreeMap<String, Reject>,
+    cache: &SchedulerCache,
+    rejects: &BTreeMap<String, Rejection>,
     budgets: &[Value],
     volumes: &VolumeView,
     claimed: &BTreeMap<String, Vec<Value>>,
@@ -69,7 +69,7 @@ fn rank(candidate: &Candidate) -> (usize, i64, i64, usize, Reverse<String>) {
 fn victims(
     pod: &Value,
     node: &NodeInfo,
-    cache: &Cache,
+    cache: &SchedulerCache,
     budgets: &[Value],
     volumes: &VolumeView,
 ) -> Result<Candidate, Vec<String>> {
@@ -103,7 +103,12 @@ fn victims(
 }
 
 /// Checks a modified node, with all other nodes unchanged.
-fn fits(pod: &Value, changed: &NodeInfo, cache: &Cache, volumes: &VolumeView) -> Result<(), Reject> {
+fn fits(
+    pod: &Value,
+    changed: &NodeInfo,
+    cache: &SchedulerCache,
+    volumes: &VolumeView,
+) -> Result<(), Rejection> {
     let others = cache.nodes().filter(|node| node.name() != changed.name());
     let nodes: Vec<&NodeInfo> = others.chain([changed]).collect();
     PreFilter::new(pod, nodes.iter().copied(), volumes).check(changed)

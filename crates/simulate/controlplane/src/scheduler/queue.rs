@@ -17,7 +17,7 @@ use std::rc::Rc;
 const PODS_MAX: usize = 1_000_000;
 
 #[derive(Clone)]
-struct Waiting {
+struct QueuedPod {
     pod: Value,
     /// How often it was tried.
     attempts: u32,
@@ -34,19 +34,19 @@ struct State {
     active: BTreeMap<Rank, Text>,
     backing_off: BTreeMap<Text, Instant>,
     unschedulable: BTreeMap<Text, Instant>,
-    pods: BTreeMap<Text, Waiting>,
+    pods: BTreeMap<Text, QueuedPod>,
     next: u64,
     /// Counts move requests, so that a pod whose attempt overlapped one is not parked.
     moves: u64,
 }
 
-pub(super) struct Queue {
+pub(super) struct SchedulingQueue {
     ctx: Ctx,
     state: RefCell<State>,
     changed: Notify,
 }
 
-impl Queue {
+impl SchedulingQueue {
     pub(super) fn new(ctx: &Ctx) -> Rc<Self> {
         let queue = Rc::new(Self {
             ctx: ctx.clone(),
@@ -57,7 +57,7 @@ impl Queue {
         let world = ctx.world::<World>();
         ctx.spawn("flush", async move {
             loop {
-                world.rest.sleep(&flushing.ctx, SCHEDULER_FLUSH_PERIOD).await;
+                world.idle.sleep(&flushing.ctx, SCHEDULER_FLUSH_PERIOD).await;
                 let oldest = flushing.ctx.now();
                 flushing.retry(|_, since| oldest.since(since) > SCHEDULER_FLUSH_AFTER);
             }
@@ -70,7 +70,7 @@ impl Queue {
         let mut state = self.state.borrow_mut();
         let uid: Text = pod.uid().into();
         if let Some(before) = state.pods.get(&uid).cloned() {
-            let after = Waiting { pod: pod.clone(), ..before.clone() };
+            let after = QueuedPod { pod: pod.clone(), ..before.clone() };
             if state.active.remove(&rank(&before)).is_some() {
                 state.active.insert(rank(&after), uid.clone());
             }
@@ -79,7 +79,7 @@ impl Queue {
         }
         assert!(state.pods.len() < PODS_MAX, "more than {PODS_MAX} pods wait to be scheduled");
         state.next += 1;
-        let waiting = Waiting { pod: pod.clone(), attempts: 0, since: self.ctx.now(), order: state.next };
+        let waiting = QueuedPod { pod: pod.clone(), attempts: 0, since: self.ctx.now(), order: state.next };
         state.pods.insert(uid.clone(), waiting);
         self.activate(&mut state, &uid);
     }
@@ -178,6 +178,6 @@ impl Queue {
     }
 }
 
-fn rank(waiting: &Waiting) -> Rank {
+fn rank(waiting: &QueuedPod) -> Rank {
     (Reverse(waiting.pod["spec"]["priority"].int()), waiting.since, waiting.order)
 }

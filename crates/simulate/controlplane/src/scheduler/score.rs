@@ -2,7 +2,7 @@
 //! (`pkg/scheduler/apis/config/v1/default_plugins.go`).
 
 use super::affinity::{preferred, required};
-use super::cache::{Cache, NodeInfo};
+use super::cache::{NodeInfo, SchedulerCache};
 use super::resources::non_zero_requests;
 use super::spread;
 use object::{Selector, Value};
@@ -13,7 +13,7 @@ use view::placement::{matches_term, requests, tolerated};
 pub(super) fn scores(
     pod: &Value,
     feasible: &[&NodeInfo],
-    cache: &Cache,
+    cache: &SchedulerCache,
     default_selector: Option<&Selector>,
 ) -> Vec<i64> {
     let asked = non_zero_requests(pod);
@@ -83,7 +83,7 @@ fn balanced(node: &NodeInfo, cpu: i64, memory: i64) -> i64 {
 }
 
 /// Sums the weights of preferred affinity, of the pod's own terms and of those of the pods already there.
-fn pod_affinity(pod: &Value, feasible: &[&NodeInfo], cache: &Cache) -> Vec<i64> {
+fn pod_affinity(pod: &Value, feasible: &[&NodeInfo], cache: &SchedulerCache) -> Vec<i64> {
     /// The weight of a required term of an existing pod (`hardPodAffinityWeight`).
     const HARD_WEIGHT: i64 = 1;
     let mut weights: BTreeMap<(String, String), i64> = BTreeMap::new();

@@ -1,7 +1,7 @@
 //! Topology spread constraints (`podtopologyspread`).
 
-use super::cache::{Cache, NodeInfo};
-use super::filter::Reject;
+use super::cache::{NodeInfo, SchedulerCache};
+use super::filter::Rejection;
 use object::{ObjectExt, Selector, Value};
 use std::collections::{BTreeMap, BTreeSet};
 use view::placement::{matches_node, tolerated};
@@ -64,12 +64,12 @@ fn constraints(pod: &Value, when: &str) -> Vec<Constraint> {
 }
 
 /// The DoNotSchedule constraints, with pod counts by topology domain.
-pub(super) struct Hard {
+pub(super) struct HardConstraints {
     constraints: Vec<(Constraint, BTreeMap<String, i64>)>,
     matches_itself: Vec<bool>,
 }
 
-impl Hard {
+impl HardConstraints {
     pub(super) fn new<'n>(pod: &Value, nodes: impl Iterator<Item = &'n NodeInfo> + Clone) -> Self {
         let wanted = constraints(pod, "DoNotSchedule");
         let keys: Vec<String> = wanted.iter().map(|c| c.key.clone()).collect();
@@ -88,17 +88,17 @@ impl Hard {
         Self { constraints: counted, matches_itself }
     }
 
-    pub(super) fn check(&self, node: &NodeInfo) -> Result<(), Reject> {
+    pub(super) fn check(&self, node: &NodeInfo) -> Result<(), Rejection> {
         for ((constraint, counts), matches_itself) in self.constraints.iter().zip(&self.matches_itself) {
             let Some(domain) = node.label(&constraint.key) else {
                 let reason = "node(s) didn't match pod topology spread constraints (missing required label)";
-                return Err(Reject::for_good(reason));
+                return Err(Rejection::for_good(reason));
             };
             let enough = counts.len() as i64 >= constraint.min_domains;
             let least = if enough { counts.values().copied().min().unwrap_or(0) } else { 0 };
             let here = counts.get(domain).copied().unwrap_or(0) + i64::from(*matches_itself);
             if here - least > constraint.max_skew {
-                return Err(Reject::now("node(s) didn't match pod topology spread constraints"));
+                return Err(Rejection::now("node(s) didn't match pod topology spread constraints"));
             }
         }
         Ok(())
@@ -110,7 +110,7 @@ impl Hard {
 pub(super) fn scores(
     pod: &Value,
     feasible: &[&NodeInfo],
-    cache: &Cache,
+    cache: &SchedulerCache,
     default_selector: Option<&Selector>,
 ) -> Vec<i64> {
     let own = constraints(pod, "ScheduleAnyway");

@@ -2,7 +2,7 @@
 //! (`volumebinding`).
 
 use super::cache::NodeInfo;
-use super::filter::Reject;
+use super::filter::Rejection;
 use crate::machinery::Lister;
 use object::{ObjectExt, Quantity, Value};
 use view::placement::matches_selector;
@@ -25,7 +25,7 @@ pub(super) struct VolumeView {
 
 /// What to write before the pod can be bound.
 #[derive(Clone, Debug)]
-pub(super) enum Binding {
+pub(super) enum VolumeBinding {
     /// This PVC is to be provisioned for the node.
     Provision(Value),
     /// This PVC is to be bound to this volume.
@@ -76,7 +76,7 @@ impl VolumeView {
                 return view;
             }
             let fits: Vec<Value> =
-                volumes.list().into_iter().filter(|volume| would_do(volume, &claim)).collect();
+                volumes.list().into_iter().filter(|volume| satisfies(volume, &claim)).collect();
             let can_provision = class.is_some_and(|c| c["provisioner"] != NO_PROVISIONER);
             view.open.push((claim, fits, can_provision));
         }
@@ -88,27 +88,27 @@ impl VolumeView {
         self.problem.as_deref()
     }
 
-    pub(super) fn check(&self, node: &NodeInfo) -> Result<(), Reject> {
+    pub(super) fn check(&self, node: &NodeInfo) -> Result<(), Rejection> {
         if !self.bound.iter().all(|volume| reaches(volume, node)) {
-            return Err(Reject::for_good("node(s) didn't match PersistentVolume's node affinity"));
+            return Err(Rejection::for_good("node(s) didn't match PersistentVolume's node affinity"));
         }
         let has_place = |(_, fits, can_provision): &(Value, Vec<Value>, bool)| {
             *can_provision || fits.iter().any(|volume| reaches(volume, node))
         };
         if !self.open.iter().all(has_place) {
-            return Err(Reject::for_good("node(s) didn't find available persistent volumes to bind"));
+            return Err(Rejection::for_good("node(s) didn't find available persistent volumes to bind"));
         }
         Ok(())
     }
 
     /// Returns what must be written for the pod to start on a node.
-    pub(super) fn bindings(&self, node: &NodeInfo) -> Vec<Binding> {
+    pub(super) fn bindings(&self, node: &NodeInfo) -> Vec<VolumeBinding> {
         let choose = |(claim, fits, _): &(Value, Vec<Value>, bool)| {
             let volume =
                 fits.iter().filter(|volume| reaches(volume, node)).min_by_key(|volume| capacity(volume));
             match volume {
-                Some(volume) => Binding::Claim(claim.clone(), volume.clone()),
-                None => Binding::Provision(claim.clone()),
+                Some(volume) => VolumeBinding::Claim(claim.clone(), volume.clone()),
+                None => VolumeBinding::Provision(claim.clone()),
             }
         };
         self.open.iter().map(choose).collect()
@@ -120,7 +120,7 @@ fn capacity(volume: &Value) -> i64 {
 }
 
 /// Returns whether a free volume satisfies a PVC.
-fn would_do(volume: &Value, claim: &Value) -> bool {
+fn satisfies(volume: &Value, claim: &Value) -> bool {
     let asked = Quantity::of(&claim["spec"]["resources"]["requests"]["storage"]).unwrap_or_default().value();
     let modes = volume["spec"]["accessModes"].items();
     let holder = &volume["spec"]["claimRef"];

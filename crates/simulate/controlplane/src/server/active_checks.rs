@@ -6,7 +6,7 @@
 
 use super::process::ApiServer;
 use crate::command::words;
-use crate::dataplane::{Reach, of_service};
+use crate::dataplane::{Reachability, of_service};
 use object::{GroupResource, ObjectExt, Value};
 use store::Snapshot;
 
@@ -14,7 +14,7 @@ use store::Snapshot;
 const OK: &str = "ok";
 
 /// Returns the arguments of the program, if it is ours.
-fn told(container: &Value) -> Option<Vec<&str>> {
+fn arguments(container: &Value) -> Option<Vec<&str>> {
     match &words(container)[..] {
         [program, "canary", told @ ..] if program.ends_with("seaworthy") => Some(told.to_vec()),
         _ => None,
@@ -23,8 +23,8 @@ fn told(container: &Value) -> Option<Vec<&str>> {
 
 impl ApiServer {
     /// Returns the log of an active check's pod; `None` for any other pod.
-    pub(super) async fn canary(&self, pod: &Value, container: &Value) -> Option<String> {
-        let told = told(container)?;
+    pub(super) async fn active_check_log(&self, pod: &Value, container: &Value) -> Option<String> {
+        let told = arguments(container)?;
         let resources = [("", "services"), ("discovery.k8s.io", "endpointslices"), ("", "pods")];
         let mut states = Vec::new();
         for (group, resource) in resources {
@@ -32,7 +32,7 @@ impl ApiServer {
         }
         let said = match told[..] {
             ["ask", ref questions @ ..] => {
-                let line = |question: &&str| format!("{question}\t{}\n", self.ask(&states, question));
+                let line = |question: &&str| format!("{question}\t{}\n", self.check_url(&states, question));
                 questions.iter().map(line).collect()
             }
             ["write", ..] => format!("{OK}\n"),
@@ -47,7 +47,7 @@ impl ApiServer {
     }
 
     /// Evaluates `reach=URL` or `miss=URL`.
-    fn ask(&self, states: &[Snapshot], question: &str) -> String {
+    fn check_url(&self, states: &[Snapshot], question: &str) -> String {
         let (wish, url) = question.split_once('=').unwrap_or_default();
         let place = url.trim_start_matches("http://").trim_end_matches('/');
         let (host, port) = place.rsplit_once(':').unwrap_or((place, "80"));
@@ -65,13 +65,13 @@ impl ApiServer {
             Some(service) => {
                 let backends = of_service(&states[1], (service.namespace(), service.name()), port, &reach);
                 let first = backends.into_iter().next().map(|backend| backend.reach);
-                first.unwrap_or_else(|| Reach::Refuses("it has no endpoint".to_owned()))
+                first.unwrap_or_else(|| Reachability::Refuses("it has no endpoint".to_owned()))
             }
         };
         match (met, wish) {
-            (Reach::Answers, "miss") => "it answers".to_owned(),
-            (Reach::Answers, _) | (_, "miss") => OK.to_owned(),
-            (Reach::Refuses(why) | Reach::Silent(why), _) => format!("connect: {why}"),
+            (Reachability::Answers, "miss") => "it answers".to_owned(),
+            (Reachability::Answers, _) | (_, "miss") => OK.to_owned(),
+            (Reachability::Refuses(why) | Reachability::Silent(why), _) => format!("connect: {why}"),
         }
     }
 }
@@ -84,7 +84,7 @@ fn written(pods: &Snapshot, reader: &Value, folder: &str) -> Option<String> {
             .map(|volume| volume["persistentVolumeClaim"]["claimName"].str().to_owned())
             .collect::<Vec<_>>()
     };
-    let text = |pod: &Value| match told(&pod["spec"]["containers"][0])?[..] {
+    let text = |pod: &Value| match arguments(&pod["spec"]["containers"][0])?[..] {
         ["write", into, text] if into == folder && claims(pod) == claims(reader) => Some(text.to_owned()),
         _ => None,
     };

@@ -16,14 +16,14 @@ use std::time::Duration;
 use store::{Event, Snapshot};
 
 /// A message from etcd about a resource.
-pub(super) enum Entry {
+pub(super) enum CacheInput {
     /// One event, and the state after it.
     Put(Event, Snapshot),
     /// Nothing happened up to this state.
     Progress(Snapshot),
 }
 
-impl Entry {
+impl CacheInput {
     pub(super) fn revision(&self) -> u64 {
         let (Self::Put(_, state) | Self::Progress(state)) = self;
         state.revision()
@@ -42,13 +42,13 @@ const PAST_MAX: usize = 1024;
 ///
 /// A real server caches every resource from startup. Here a cache is created on first use, and filled from
 /// this history.
-pub(super) struct Past {
+pub(super) struct UncachedHistory {
     /// The state before the events.
     state: Snapshot,
     events: VecDeque<(Event, Snapshot, Instant)>,
 }
 
-impl Past {
+impl UncachedHistory {
     pub(super) fn new(state: Snapshot) -> Self {
         Self { state, events: VecDeque::new() }
     }
@@ -64,9 +64,9 @@ impl Past {
     }
 
     /// Creates the cache of a resource.
-    pub(super) fn cache(&self, resource: &GroupResource) -> Cache {
+    pub(super) fn cache(&self, resource: &GroupResource) -> WatchCache {
         let first = self.events.front().map_or(Instant::START, |(.., at)| *at);
-        let mut cache = Cache::new(self.state.clone(), first);
+        let mut cache = WatchCache::new(self.state.clone(), first);
         for (event, after, at) in self.events.iter().filter(|(event, ..)| event.resource == *resource) {
             cache.put(event.clone(), after.clone(), *at);
         }
@@ -78,7 +78,7 @@ impl Past {
 ///
 /// Its state is the store's own snapshot at its revision, which costs nothing to hold. Only this resource is
 /// read from it.
-pub(super) struct Cache {
+pub(super) struct WatchCache {
     state: Snapshot,
     revision: u64,
     ring: VecDeque<Slot>,
@@ -87,14 +87,14 @@ pub(super) struct Cache {
     oldest: u64,
     watchers: Watchers,
     /// Entries that a fault delays, with their release times.
-    pub(super) lagging: VecDeque<(Instant, Entry)>,
+    pub(super) lagging: VecDeque<(Instant, CacheInput)>,
     /// The events that it has yet to work through.
     pub(super) backlog: Backlog,
     budget: Duration,
     budget_at: Instant,
 }
 
-impl Cache {
+impl WatchCache {
     /// Creates a cache that begins with a list.
     pub(super) fn new(state: Snapshot, now: Instant) -> Self {
         let revision = state.revision();
@@ -122,10 +122,10 @@ impl Cache {
     }
 
     /// Applies an entry from etcd.
-    pub(super) fn take_in(&mut self, entry: Entry, now: Instant) {
+    pub(super) fn take_in(&mut self, entry: CacheInput, now: Instant) {
         match entry {
-            Entry::Put(event, after) => self.put(event, after, now),
-            Entry::Progress(state) => self.progress(state),
+            CacheInput::Put(event, after) => self.put(event, after, now),
+            CacheInput::Progress(state) => self.progress(state),
         }
     }
 
@@ -233,7 +233,7 @@ struct Watchers {
 impl Watchers {
     fn add(&mut self, watcher: &Rc<Watcher>) {
         self.next += 1;
-        watcher.tell_end(&self.has_ended);
+        watcher.set_end_flag(&self.has_ended);
         self.all.insert(self.next, watcher.clone());
         let of_node = self.by_node.entry(watcher.node().into()).or_default();
         of_node.insert(self.next, watcher.clone());

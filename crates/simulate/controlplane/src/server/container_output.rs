@@ -5,7 +5,7 @@
 
 use super::driver::RequestDriver;
 use super::process::ApiServer;
-use super::watcher::Window;
+use super::watcher::FlowWindow;
 use crate::wire::ServerFrame;
 use apiserver::{Channel, ContainerCall, LogOptions, Wants, WatchEvent};
 use object::{GroupResource, ObjectExt, Time, Value};
@@ -32,13 +32,13 @@ impl RequestDriver {
 }
 
 /// A stream of output on its way to a client.
-struct Stream<'a> {
+struct OutputStream<'a> {
     connection: &'a Connection,
     id: u64,
-    window: Rc<Window>,
+    window: Rc<FlowWindow>,
 }
 
-impl Stream<'_> {
+impl OutputStream<'_> {
     /// Sends a chunk; false once the client is gone.
     async fn send(&self, event: WatchEvent) -> bool {
         self.window.wait().await;
@@ -53,9 +53,9 @@ impl ApiServer {
         connection: &Connection,
         id: u64,
         call: ContainerCall,
-        window: Rc<Window>,
+        window: Rc<FlowWindow>,
     ) {
-        let stream = Stream { connection, id, window };
+        let stream = OutputStream { connection, id, window };
         match &call.wants {
             Wants::Log(log) => {
                 self.send_log(&stream, &call, log).await;
@@ -82,7 +82,7 @@ impl ApiServer {
     }
 
     /// Runs an exec command, if its result is configured or trivial.
-    async fn run_command(&self, stream: &Stream<'_>, call: &ContainerCall, words: &[object::Text]) {
+    async fn run_command(&self, stream: &OutputStream<'_>, call: &ContainerCall, words: &[object::Text]) {
         let words: Vec<&str> = words.iter().map(|word| &**word).collect();
         let (began, now) = (self.ctx.now(), Time::from_nanos(self.ctx.wall()));
         let answer = self.world.behaviours.borrow().answer(&call.pod, call.spec(), &words, now);
@@ -113,8 +113,8 @@ impl ApiServer {
     }
 
     /// Sends a log and, with `follow`, new lines until the container exits; false once the client is gone.
-    async fn send_log(&self, stream: &Stream<'_>, call: &ContainerCall, log: &LogOptions) -> bool {
-        let lines = match self.canary(&call.pod, call.spec()).await {
+    async fn send_log(&self, stream: &OutputStream<'_>, call: &ContainerCall, log: &LogOptions) -> bool {
+        let lines = match self.active_check_log(&call.pod, call.spec()).await {
             Some(text) => vec![(Duration::ZERO, text)],
             None => self.world.behaviours.borrow().log(&call.pod, call.spec(), log.started),
         };

@@ -64,7 +64,7 @@ fn play(user: impl AsyncFnOnce(Rc<Client>, Defect) + 'static) -> Option<Value> {
     let mut cluster = Cluster::new(config).expect("a cluster");
     let (defect, done): (Defect, _) = (Rc::new(Cell::new(|_| {})), Rc::new(Cell::new(false)));
     let once = RefCell::new(Some((user, defect.clone(), done.clone())));
-    *cluster.world.outside.borrow_mut() =
+    *cluster.world.external_webhooks.borrow_mut() =
         Some(Box::new(move |call, asked| drop(asked.send(Ok(answer(&call.body, defect.get()))))));
     cluster.user("kubectl", move |ctx, client| {
         let (user, defect, done) = once.take().expect("it is started once");

@@ -15,7 +15,7 @@ const LOOK_AGAIN: Duration = Duration::from_secs(5);
 
 /// Whether the CRD task is running, and whether it needs another pass.
 #[derive(Debug, Default)]
-pub(super) struct Tending {
+pub(super) struct CrdTaskState {
     is_under_way: Cell<bool>,
     again: Cell<bool>,
 }
@@ -35,11 +35,11 @@ impl ApiServer {
         }
         self.tending.again.set(true);
         if !self.tending.is_under_way.replace(true) {
-            self.ctx.spawn("definitions", self.clone().keep_tending());
+            self.ctx.spawn("definitions", self.clone().reconcile_crds());
         }
     }
 
-    async fn keep_tending(self: Rc<Self>) {
+    async fn reconcile_crds(self: Rc<Self>) {
         let request = Request::list(&DEFINITIONS, "").by(&"kube-apiserver".into());
         let driver = RequestDriver::new(self.clone(), (*self.ctx.process_name()).into(), false, &request);
         while self.tending.again.replace(false) {

@@ -123,8 +123,8 @@ impl Driver for RequestDriver {
         self.server.world.is_listening(port)
     }
 
-    async fn call_webhook(&self, call: WebhookCall) -> Result<Value, WebhookError> {
-        self.ask_webhook(call).await
+    async fn call_webhook(&self, call: WebhookCall) -> Result<Value, String> {
+        self.dispatch_webhook(call).await
     }
 
     fn asks_converters(&self) -> bool {

@@ -3,7 +3,7 @@
 use super::driver::RequestDriver;
 use super::gating::injected;
 use super::process::ApiServer;
-use super::watcher::Window;
+use super::watcher::FlowWindow;
 use crate::wire::ServerFrame;
 use apiserver::{HttpBody, HttpRequest, HttpResponse, Request, Verb};
 use object::{GroupVersionResource, Time};
@@ -17,12 +17,12 @@ impl ApiServer {
         connection: Rc<Connection>,
         id: u64,
         request: HttpRequest,
-        window: Rc<Window>,
+        window: Rc<FlowWindow>,
     ) {
         // A request that names no resource counts as a read; `apiserver` reports what is wrong with it.
         let about = Request::parse(&request.method, &request.target, "", None)
             .unwrap_or_else(|_| Request::new(Verb::Get, &GroupVersionResource::new("", "", ""), ""));
-        let asked = self.asked(&connection, &about);
+        let asked = self.request_info(&connection, &about);
         let now = Time::from_nanos(self.ctx.wall());
         let response: HttpResponse = match self.admit(&asked).await {
             Some(refusal) => HttpResponse::of(refusal, &request, now),

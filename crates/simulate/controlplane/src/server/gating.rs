@@ -1,8 +1,8 @@
 //! The faults, limits and queues that a request passes before it is handled and before its response is sent.
 
 use super::process::ApiServer;
-use crate::costs::Queue;
-use crate::receipt::{Receipt, Received};
+use crate::costs::QueueKind;
+use crate::receipt::{Receipt, ReceiptKind};
 use crate::wire::{EtcdReply, EtcdRequest};
 use apiserver::{Refusal, Request, Response, Verb, WatchFrom, WatchStart};
 use object::{GroupResource, Text};
@@ -14,7 +14,7 @@ use std::time::Duration;
 const DECODERS: u32 = 10;
 
 /// The client and subject of a request, as faults select them.
-pub(super) struct Asked {
+pub(super) struct RequestInfo {
     /// The process of the client.
     pub(super) client: Text,
     /// The resource with its group.
@@ -25,7 +25,7 @@ pub(super) struct Asked {
     scans: Option<Text>,
 }
 
-impl Asked {
+impl RequestInfo {
     fn is_write(&self) -> bool {
         !matches!(self.verb, Verb::Get | Verb::List | Verb::Watch)
     }
@@ -33,11 +33,11 @@ impl Asked {
     /// Returns the receipt for a response.
     pub(super) fn receipt(&self, code: u16, watch: Option<&WatchStart>) -> Receipt {
         let what = match watch {
-            Some(start) => Received::Watch {
+            Some(start) => ReceiptKind::Watch {
                 filter: Box::new(start.filter.clone()),
                 after: if let WatchFrom::After(revision) = start.from { Some(revision) } else { None },
             },
-            None => Received::Answer { verb: self.verb, name: self.name.clone(), code },
+            None => ReceiptKind::Response { verb: self.verb, name: self.name.clone(), code },
         };
         Receipt { client: self.client.clone(), resource: self.resource.clone(), what }
     }
@@ -45,9 +45,9 @@ impl Asked {
 
 impl ApiServer {
     /// Describes a request.
-    pub(super) fn asked(&self, connection: &Connection, request: &Request) -> Asked {
+    pub(super) fn request_info(&self, connection: &Connection, request: &Request) -> RequestInfo {
         let scans = request.verb == Verb::List && request.options.field_selector.is_empty();
-        Asked {
+        RequestInfo {
             client: self.ctx.control().name(connection.peer()).to_string().into(),
             resource: GroupResource::new(&request.group, &request.resource).to_string().into(),
             verb: request.verb,
@@ -57,7 +57,7 @@ impl ApiServer {
     }
 
     /// Waits for a request's turn. Returns a response if the request is rejected.
-    pub(super) async fn admit(self: &Rc<Self>, asked: &Asked) -> Option<Response> {
+    pub(super) async fn admit(self: &Rc<Self>, asked: &RequestInfo) -> Option<Response> {
         self.hold(asked, false).await;
         if asked.is_write() {
             self.world.holds.turn(&self.ctx, &asked.client, "writes", &asked.resource).await;
@@ -67,7 +67,7 @@ impl ApiServer {
             let objects = asked.scans.as_ref().map_or(0, |namespace| self.count(&asked.resource, namespace));
             let cost = (costs.request + costs.object * objects) / costs.cores;
             let wait =
-                self.world.work.enter(Queue::Server, &mut self.cores.borrow_mut(), self.ctx.now(), cost);
+                self.world.work.enter(QueueKind::Server, &mut self.cores.borrow_mut(), self.ctx.now(), cost);
             self.ctx.sleep(wait).await;
         }
         obstacle
@@ -81,7 +81,7 @@ impl ApiServer {
         self.seen.borrow().as_ref().map_or(0, count) as u32
     }
 
-    async fn hold(&self, asked: &Asked, is_answer: bool) {
+    async fn hold(&self, asked: &RequestInfo, is_answer: bool) {
         if let Some(delay) =
             self.world.holds.delay(&asked.client, &asked.resource, asked.verb.as_str(), is_answer)
         {
@@ -91,8 +91,8 @@ impl ApiServer {
 
     /// Returns the response for a fault, for too many requests in flight, or for caches that are
     /// reinitializing.
-    fn obstacle(self: &Rc<Self>, asked: &Asked) -> Option<Response> {
-        let Asked { client, resource, verb, .. } = asked;
+    fn obstacle(self: &Rc<Self>, asked: &RequestInfo) -> Option<Response> {
+        let RequestInfo { client, resource, verb, .. } = asked;
         let draw = self.drawing("refuse", asked);
         let refused = self.world.faults.borrow_mut().refuses(client, resource, verb.as_str(), draw);
         if let Some(code) = refused {
@@ -147,14 +147,14 @@ impl ApiServer {
     }
 
     /// Waits until a response may be sent. Returns whether a fault drops it.
-    pub(super) async fn loses_response(&self, asked: &Asked) -> bool {
+    pub(super) async fn loses_response(&self, asked: &RequestInfo) -> bool {
         self.hold(asked, true).await;
         let draw = self.drawing("lose-response", asked);
         asked.is_write()
             && self.world.faults.borrow_mut().loses_response(&asked.client, &asked.resource, draw)
     }
 
-    fn drawing(&self, site: &'static str, asked: &Asked) -> impl Fn(u64) -> u64 {
+    fn drawing(&self, site: &'static str, asked: &RequestInfo) -> impl Fn(u64) -> u64 {
         move |n| self.ctx.choose(site, &format!("{} {}", asked.client, asked.resource), n)
     }
 }

@@ -1,16 +1,16 @@
 //! The process of one API server: its link to etcd, its caches, and its clients' connections.
 
-use super::cache::{Cache, Entry, Past};
-use super::crds::{Tending, is_definition};
+use super::cache::{CacheInput, UncachedHistory, WatchCache};
+use super::crds::{CrdTaskState, is_definition};
 use super::driver::RequestDriver;
-use super::gating::{Asked, injected};
-use super::watcher::{Watcher, WatcherConfig, Window};
+use super::gating::{RequestInfo, injected};
+use super::watcher::{FlowWindow, Watcher, WatcherConfig};
 use crate::constants::{
     BOOKMARK_TICK, CACHE_RESTART_PAUSE, COMPACTION_PERIOD, PROGRESS_REQUEST_PERIOD, READ_WAIT,
     REQUEST_TIMEOUT, WATCHER_CHANNEL_MAX, WATCHER_CHANNEL_MAX_INDEXED, WATCHER_CHANNEL_MIN,
 };
-use crate::costs::{Backlog, Queue};
-use crate::feature_gates::Gates;
+use crate::costs::{Backlog, QueueKind};
+use crate::feature_gates::FeatureGates;
 use crate::machinery::SERVER_PORT;
 use crate::wire::{ClientFrame, EtcdCall, EtcdFrame, EtcdReply, EtcdRequest, ServerFrame};
 use crate::world::World;
@@ -32,7 +32,7 @@ const STALL_POLL: Duration = Duration::from_millis(250);
 pub struct ServerConfig {
     /// The request handler, which knows the Kubernetes version.
     pub api: Rc<apiserver::Server>,
-    pub gates: Rc<Gates>,
+    pub gates: Rc<FeatureGates>,
     /// The maximum number of requests in flight; more get 429 (`--max-requests-inflight` and its mutating
     /// counterpart).
     pub in_flight_max: usize,
@@ -45,7 +45,7 @@ pub struct ServerConfig {
 /// An open request of a connection.
 struct Stream {
     task: JoinHandle<()>,
-    window: Rc<Window>,
+    window: Rc<FlowWindow>,
 }
 
 /// The open requests of a connection, by stream ID.
@@ -75,7 +75,7 @@ pub(super) struct ApiServer {
     etcd: RefCell<Option<Rc<Connection>>>,
     calls: RefCell<BTreeMap<u64, oneshot::Sender<EtcdReply>>>,
     next_call: Cell<u64>,
-    caches: RefCell<BTreeMap<GroupResource, Cache>>,
+    caches: RefCell<BTreeMap<GroupResource, WatchCache>>,
     /// The latest state received from etcd, for caches created later.
     pub(super) seen: RefCell<Option<Snapshot>>,
     /// The state when the etcd connection broke. Cached reads, such as those for authorization, use it until
@@ -84,14 +84,14 @@ pub(super) struct ApiServer {
     /// The resources that were read in the meantime, until their next event.
     pub(super) unconfirmed: RefCell<BTreeSet<GroupResource>>,
     /// The history of resources without a cache, if it is retained.
-    past: RefCell<Option<Past>>,
+    past: RefCell<Option<UncachedHistory>>,
     pub(super) advanced: Notify,
     pub(super) in_flight: Cell<usize>,
     /// The work that waits for its cores.
     pub(super) cores: Rc<RefCell<Backlog>>,
     /// Whether the cache of a custom resource is being filled, where that takes time.
     pub(super) converting: RefCell<BTreeMap<Text, bool>>,
-    pub(super) tending: Tending,
+    pub(super) tending: CrdTaskState,
 }
 
 pub async fn run(ctx: Ctx, world: Rc<World>, config: ServerConfig) {
@@ -111,7 +111,7 @@ pub async fn run(ctx: Ctx, world: Rc<World>, config: ServerConfig) {
         in_flight: Cell::new(0),
         cores: Rc::default(),
         converting: RefCell::default(),
-        tending: Tending::default(),
+        tending: CrdTaskState::default(),
     });
     ctx.spawn("etcd-link", server.clone().keep_etcd_link());
     ctx.spawn("bookmarks", server.clone().tick_bookmarks());
@@ -152,7 +152,7 @@ impl ApiServer {
     }
 
     fn drop_caches(&self) {
-        self.caches.take().values_mut().for_each(Cache::end_all);
+        self.caches.take().values_mut().for_each(WatchCache::end_all);
     }
 
     async fn start_watch(self: Rc<Self>) {
@@ -173,7 +173,7 @@ impl ApiServer {
         // A cache created without etcd would let watches skip everything that it missed.
         self.drop_caches();
         self.stale.take();
-        *self.past.borrow_mut() = self.config.keeps_past.then(|| Past::new(snapshot.clone()));
+        *self.past.borrow_mut() = self.config.keeps_past.then(|| UncachedHistory::new(snapshot.clone()));
         *self.seen.borrow_mut() = Some(snapshot);
         self.call(EtcdRequest::Watch { after }).await;
         self.advanced.notify_all();
@@ -190,7 +190,7 @@ impl ApiServer {
             }
             EtcdFrame::Events { events, after } => {
                 for event in events.iter() {
-                    let entry = Entry::Put(event.clone(), after.clone());
+                    let entry = CacheInput::Put(event.clone(), after.clone());
                     self.unconfirmed.borrow_mut().remove(&event.resource);
                     self.feed(&event.resource, entry);
                 }
@@ -203,7 +203,7 @@ impl ApiServer {
                 self.unconfirmed.take();
                 let resources: Vec<GroupResource> = self.caches.borrow().keys().cloned().collect();
                 for resource in resources {
-                    self.feed(&resource, Entry::Progress(state.clone()));
+                    self.feed(&resource, CacheInput::Progress(state.clone()));
                 }
                 *self.seen.borrow_mut() = Some(state);
             }
@@ -219,13 +219,13 @@ impl ApiServer {
     }
 
     /// Applies an entry to a resource's cache, after any lag that a fault imposes.
-    fn feed(self: &Rc<Self>, resource: &GroupResource, entry: Entry) {
+    fn feed(self: &Rc<Self>, resource: &GroupResource, entry: CacheInput) {
         if self.world.holds.caches_everything.get() {
             self.with_cache(resource, |_| ());
         }
         let mut caches = self.caches.borrow_mut();
         let Some(cache) = caches.get_mut(resource) else {
-            if let (Some(past), Entry::Put(event, after)) = (&mut *self.past.borrow_mut(), entry) {
+            if let (Some(past), CacheInput::Put(event, after)) = (&mut *self.past.borrow_mut(), entry) {
                 past.add(event, after, self.ctx.now());
             }
             return;
@@ -238,9 +238,9 @@ impl ApiServer {
         };
         drop(faults);
         let now = self.ctx.now();
-        let is_change = matches!(entry, Entry::Put(..));
+        let is_change = matches!(entry, CacheInput::Put(..));
         if let Some(costs) = self.world.work.costs.get().filter(|_| is_change) {
-            lag += self.world.work.enter(Queue::Cache, &mut cache.backlog, now, costs.cache_event);
+            lag += self.world.work.enter(QueueKind::Cache, &mut cache.backlog, now, costs.cache_event);
         }
         if !self.is_stalled(resource, entry.revision(), is_change)
             && lag.is_zero()
@@ -325,7 +325,7 @@ impl ApiServer {
         }
     }
 
-    fn with_cache<T>(&self, resource: &GroupResource, f: impl FnOnce(&mut Cache) -> T) -> T {
+    fn with_cache<T>(&self, resource: &GroupResource, f: impl FnOnce(&mut WatchCache) -> T) -> T {
         let mut caches = self.caches.borrow_mut();
         if !caches.contains_key(resource) {
             let seen = self.seen.borrow().clone().unwrap_or_else(|| {
@@ -333,10 +333,10 @@ impl ApiServer {
                 self.stale.borrow().clone().unwrap_or_else(Snapshot::empty)
             });
             let cache = match &*self.past.borrow() {
-                None => Cache::new(seen, self.ctx.now()),
+                None => WatchCache::new(seen, self.ctx.now()),
                 Some(past) => {
                     let mut cache = past.cache(resource);
-                    cache.take_in(Entry::Progress(seen), self.ctx.now());
+                    cache.take_in(CacheInput::Progress(seen), self.ctx.now());
                     cache
                 }
             };
@@ -349,7 +349,7 @@ impl ApiServer {
         let (least, most) = (BOOKMARK_TICK.mul_f64(0.75), BOOKMARK_TICK.mul_f64(1.25));
         loop {
             let pause = self.ctx.choose_duration("bookmark-tick", "", least, most);
-            self.world.rest.sleep(&self.ctx, pause).await;
+            self.world.idle.sleep(&self.ctx, pause).await;
             for cache in self.caches.borrow().values() {
                 cache.offer_bookmarks();
             }
@@ -378,10 +378,10 @@ impl ApiServer {
                 }
                 ClientFrame::Request { id, by_reflector, request } => {
                     let handling = self.clone().handle(connection.clone(), id, by_reflector, *request);
-                    self.begin(&streams, id, Window::unlimited(), handling);
+                    self.begin(&streams, id, FlowWindow::unlimited(), handling);
                 }
                 ClientFrame::Http { id, request } => {
-                    let window = Window::limited();
+                    let window = FlowWindow::limited();
                     let handling = self.clone().handle_http(connection.clone(), id, *request, window.clone());
                     self.begin(&streams, id, window, handling);
                 }
@@ -396,7 +396,7 @@ impl ApiServer {
         &self,
         streams: &Streams,
         id: u64,
-        window: Rc<Window>,
+        window: Rc<FlowWindow>,
         handling: impl Future<Output = ()> + 'static,
     ) {
         let done = streams.clone();
@@ -414,7 +414,7 @@ impl ApiServer {
         by_reflector: bool,
         request: Request,
     ) {
-        let asked = self.asked(&connection, &request);
+        let asked = self.request_info(&connection, &request);
         let handled = match self.admit(&asked).await {
             Some(refusal) => refusal,
             None => {
@@ -439,7 +439,7 @@ impl ApiServer {
             return;
         }
         if let Some(start) = watch {
-            self.watch(&connection, id, asked, start, Window::unlimited()).await;
+            self.watch(&connection, id, asked, start, FlowWindow::unlimited()).await;
         }
     }
 
@@ -454,12 +454,12 @@ impl ApiServer {
         self: &Rc<Self>,
         connection: &Rc<Connection>,
         id: u64,
-        asked: Asked,
+        asked: RequestInfo,
         start: WatchStart,
-        window: Rc<Window>,
+        window: Rc<FlowWindow>,
     ) {
         let ctx = &self.ctx;
-        let Asked { client, resource, .. } = asked;
+        let RequestInfo { client, resource, .. } = asked;
         let timeout = match start.timeout_s {
             Some(seconds) => Duration::from_secs(seconds),
             None => {

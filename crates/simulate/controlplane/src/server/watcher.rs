@@ -2,10 +2,10 @@
 
 use super::driver::RequestDriver;
 use crate::constants::{BOOKMARK_BEFORE_DEADLINE, BOOKMARK_PERIOD};
-use crate::costs::{Backlog, Queue};
+use crate::costs::{Backlog, QueueKind};
 use crate::faults::FaultId;
-use crate::idle::next_turn;
-use crate::receipt::{Receipt, Received};
+use crate::idle::next_tick;
+use crate::receipt::{Receipt, ReceiptKind};
 use crate::wire::ServerFrame;
 use crate::world::World;
 use apiserver::{WatchEvent, WatchEventKind, WatchFilter};
@@ -40,7 +40,7 @@ pub(super) struct WatcherConfig {
     /// When the watch ends by itself.
     pub(super) deadline: Instant,
     /// The flow control window.
-    pub(super) window: Rc<Window>,
+    pub(super) window: Rc<FlowWindow>,
     /// The work that waits for the server's cores.
     pub(super) cores: Rc<RefCell<Backlog>>,
     /// Whether a slow watch goes on for as long as the cache has its events (KEP-6268).
@@ -51,7 +51,7 @@ pub(super) struct WatcherConfig {
 ///
 /// Simulated clients read everything immediately. An external client may be slow: unread events wait in the
 /// watch's buffer, and the watch ends when that is full, as on a real server.
-pub(super) struct Window {
+pub(super) struct FlowWindow {
     left: Cell<u64>,
     /// Notified when there is more to do, which is also when there are more events.
     changed: Notify,
@@ -60,7 +60,7 @@ pub(super) struct Window {
 /// How many events an external client is sent before it must acknowledge some.
 pub const EVENTS_UNREAD_MAX: u64 = 256;
 
-impl Window {
+impl FlowWindow {
     /// Creates the window of a client that always reads.
     pub(super) fn unlimited() -> Rc<Self> {
         Rc::new(Self { left: Cell::new(u64::MAX), changed: Notify::named("watch-buffer") })
@@ -168,7 +168,7 @@ impl Watcher {
     }
 
     /// Sets the flag to raise when the watch ends.
-    pub(super) fn tell_end(&self, has_ended: &Rc<Cell<bool>>) {
+    pub(super) fn set_end_flag(&self, has_ended: &Rc<Cell<bool>>) {
         self.has_ended.get_or_init(|| has_ended.clone());
     }
 
@@ -343,7 +343,7 @@ impl Watcher {
                         || Receipt {
                             client: client.clone(),
                             resource: resource.clone(),
-                            what: Received::Event(event),
+                            what: ReceiptKind::Event(event),
                         },
                     );
                     if self.connection.send_wait(frame, "watch-event").await.is_err() {
@@ -359,8 +359,8 @@ impl Watcher {
                     let _ = self.ctx.timeout(left, self.config.window.changed.notified()).await;
                     // In an idle cluster the client would only restart the watch, with no observable effect.
                     let deadline = self.deadline.get();
-                    if self.ctx.now() >= deadline && self.world.rest.over(self.ctx.now()).await {
-                        self.deadline.set(next_turn(deadline, self.ctx.now(), self.lasts));
+                    if self.ctx.now() >= deadline && self.world.idle.wait_until_active(self.ctx.now()).await {
+                        self.deadline.set(next_tick(deadline, self.ctx.now(), self.lasts));
                     }
                 }
             }
@@ -374,7 +374,7 @@ impl Watcher {
         let Some(costs) = self.world.work.costs.get() else { return };
         let (now, length) = (self.ctx.now(), 1 + behind + self.buffer.borrow().len());
         self.config.cores.borrow_mut().add(now, costs.object / costs.cores);
-        self.world.work.measure(Queue::Client, now, length, costs.client_event * length as u32);
+        self.world.work.measure(QueueKind::Client, now, length, costs.client_event * length as u32);
         self.ctx.sleep(costs.client_event).await;
     }
 

@@ -6,9 +6,9 @@
 use super::driver::RequestDriver;
 use crate::StandIns;
 use crate::constants::{WEBHOOK_DELAY_MAX, WEBHOOK_DELAY_MIN};
-use crate::dataplane::{Backend, Reach, of_service};
-use crate::webhooks::{Program, Question, Replied, SERVING, refusal};
-use apiserver::{Driver, ReadAt, WebhookCall, WebhookError, WebhookService};
+use crate::dataplane::{Backend, Reachability, of_service};
+use crate::webhooks::{PodWebhook, SERVING, WebhookRequest, WebhookResponse, status_error_text};
+use apiserver::{Driver, ReadAt, WebhookCall, WebhookService};
 use object::{GroupResource, Value};
 use sim::ConnectError;
 use sim::sync::oneshot;
@@ -21,7 +21,7 @@ const MACHINE_PORT: &str = "pod";
 const WEBHOOK_PORT: u16 = 9443;
 
 /// Why a webhook pod did not respond.
-enum Failure {
+enum PodCallError {
     /// The connection was refused.
     Refused,
     /// The container exited during the request.
@@ -30,28 +30,28 @@ enum Failure {
 
 impl RequestDriver {
     /// Calls a webhook in a pod, in a simulated process or outside the simulation.
-    pub(super) async fn ask_webhook(&self, call: WebhookCall) -> Result<Value, String> {
+    pub(super) async fn dispatch_webhook(&self, call: WebhookCall) -> Result<Value, String> {
         let Some(service) = &call.service else {
             return match self.on_loopback(&call) {
-                Some((process, port)) => self.ask_process(&process, port, &call).await,
-                None => self.ask_outside(call).await,
+                Some((process, port)) => self.call_process(&process, port, &call).await,
+                None => self.call_external(call).await,
             };
         };
-        let backend = self.drawn(service).await;
+        let backend = self.pick_endpoint(service).await;
         if let Some(process) = self.serving(service, backend.is_none()) {
             let port = self.target_port(service, backend.as_ref()).await;
-            return self.ask_process(&process, port, &call).await;
+            return self.call_process(&process, port, &call).await;
         }
         let Some(backend) = backend else { return Err(call.refused()) };
         if backend.pod.name.is_empty() {
             // An endpoint without a pod points out of the cluster, often to a program on the user's machine.
             let address = backend.address.into();
-            return self.ask_outside(WebhookCall { address, service: None, ..call }).await;
+            return self.call_external(WebhookCall { address, service: None, ..call }).await;
         }
-        match self.server.ctx.timeout(call.timeout, self.ask_pod(&backend, &call.body)).await {
+        match self.server.ctx.timeout(call.timeout, self.call_pod(&backend, &call.body)).await {
             Ok(Ok(answer)) => Ok(answer),
-            Ok(Err(Failure::Refused)) => Err(call.refused()),
-            Ok(Err(Failure::Ended)) => Err(call.failed("EOF")),
+            Ok(Err(PodCallError::Refused)) => Err(call.refused()),
+            Ok(Err(PodCallError::Ended)) => Err(call.failed("EOF")),
             Err(_) => Err(call.failed("context deadline exceeded")),
         }
     }
@@ -63,7 +63,7 @@ impl RequestDriver {
         let programs = world.serving.borrow();
         let is_meant = matches!(host, "127.0.0.1" | "localhost")
             && programs.len() == 1
-            && world.outside.borrow().is_none();
+            && world.external_webhooks.borrow().is_none();
         Some((programs.keys().next().filter(|_| is_meant)?.clone(), port.parse().ok()?))
     }
 
@@ -106,7 +106,7 @@ impl RequestDriver {
     }
 
     /// Calls a program that runs as a simulated process.
-    async fn ask_process(&self, process: &str, port: u16, call: &WebhookCall) -> Result<Value, String> {
+    async fn call_process(&self, process: &str, port: u16, call: &WebhookCall) -> Result<Value, String> {
         let asked = self.server.ctx.timeout(call.timeout, self.post(process, port, call)).await;
         asked.unwrap_or_else(|_| Err(call.failed("context deadline exceeded")))
     }
@@ -121,28 +121,27 @@ impl RequestDriver {
             }
         };
         let target = call.url.splitn(4, '/').nth(3).unwrap_or_default();
-        let question = Question { port, target: format!("/{target}"), body: call.body.to_string() };
+        let question = WebhookRequest { port, target: format!("/{target}"), body: call.body.to_string() };
         let lost = |_| call.failed("EOF");
         connection.send(question, "webhook").map_err(lost)?;
-        let Replied(code, body) = connection.recv().await.map_err(lost)?.take();
+        let WebhookResponse(code, body) = connection.recv().await.map_err(lost)?.take();
         match code {
             0 => Err(call.failed(body)),
-            200..=206 => object::json::parse(body.as_bytes()).map_err(|error| WebhookError::BadResponse {
-                message: format!("couldn't get version/kind; json parse error: {error}"),
-            }),
-            code => Err(WebhookError::BadResponse { message: refusal(code, body.trim()) }),
+            200..=206 => object::json::parse(body.as_bytes())
+                .map_err(|error| format!("couldn't get version/kind; json parse error: {error}")),
+            code => Err(status_error_text(code, body.trim())),
         }
     }
 
     /// Calls an external webhook through the driver of the simulation, which also enforces the timeout.
-    async fn ask_outside(&self, call: WebhookCall) -> Result<Value, String> {
+    async fn call_external(&self, call: WebhookCall) -> Result<Value, String> {
         if self.server.world.stand_ins().is_some_and(StandIns::answers_for_webhooks) {
             // In a copy, the external webhooks of the real cluster allow everything.
-            return Program::of(&Value::Null).answer(&call.body).ok_or_else(|| call.refused());
+            return PodWebhook::of(&Value::Null).answer(&call.body).ok_or_else(|| call.refused());
         }
         let (asked, answer) = oneshot::channel();
         let lost = call.failed("EOF");
-        match &*self.server.world.outside.borrow() {
+        match &*self.server.world.external_webhooks.borrow() {
             Some(ask) => ask(call, asked),
             None => return Err(call.refused()),
         }
@@ -150,7 +149,7 @@ impl RequestDriver {
     }
 
     /// Picks a random endpoint of a Service; `None` if it has none.
-    async fn drawn(&self, service: &WebhookService) -> Option<Backend> {
+    async fn pick_endpoint(&self, service: &WebhookService) -> Option<Backend> {
         let slices = GroupResource::new("discovery.k8s.io", "endpointslices");
         let state = self.list(&slices, ReadAt::Any).await.ok()?;
         let plane = self.server.world.data_plane.borrow();
@@ -165,20 +164,20 @@ impl RequestDriver {
     }
 
     /// Calls the webhook in a pod. Never returns if there is no response.
-    async fn ask_pod(&self, backend: &Backend, review: &Value) -> Result<Value, Failure> {
+    async fn call_pod(&self, backend: &Backend, review: &Value) -> Result<Value, PodCallError> {
         let ctx = &self.server.ctx;
         if !self.is_accepted(backend).await {
-            return Err(Failure::Refused);
+            return Err(PodCallError::Refused);
         }
         let pods = GroupResource::new("", "pods");
         let pod = self.get(&pods, &backend.pod.namespace, &backend.pod.name, ReadAt::Any).await;
-        let program = Program::of(&pod.ok().flatten().unwrap_or_default());
+        let program = PodWebhook::of(&pod.ok().flatten().unwrap_or_default());
         let draw =
             || ctx.choose_duration("webhook-delay", &self.subject, WEBHOOK_DELAY_MIN, WEBHOOK_DELAY_MAX);
         ctx.sleep(program.delay.unwrap_or_else(draw)).await;
         // The response needs the network, the node and the container, any of which may have failed by now.
         if !self.is_accepted(backend).await {
-            return Err(Failure::Ended);
+            return Err(PodCallError::Ended);
         }
         match program.answer(review) {
             Some(answer) => Ok(answer),
@@ -208,9 +207,9 @@ impl RequestDriver {
         let port = port.parse().unwrap_or_default();
         let reach = self.server.world.data_plane.borrow().reach(&ctx.control(), address, port);
         match reach {
-            Reach::Answers => true,
-            Reach::Refuses(_) => false,
-            Reach::Silent(_) => pending().await,
+            Reachability::Answers => true,
+            Reachability::Refuses(_) => false,
+            Reachability::Silent(_) => pending().await,
         }
     }
 }

@@ -1,6 +1,6 @@
 //! The process that acts for the stand-ins through the API, as the operators would.
 
-use super::{InNamespace, PROCESS, StandIns, workload_name};
+use super::{NamespaceStandIns, PROCESS, StandIns, workload_name};
 use crate::constants::{NODE_BURST, NODE_QPS};
 use crate::controllers::controller_reference;
 use crate::kinds::{BUDGETS, CLAIMS, NAMESPACES, NODES, PODS};
@@ -144,7 +144,7 @@ impl Controller {
     }
 
     /// Deletes an operator's PDB while one of its pods is on a cordoned node, and creates it again afterwards.
-    async fn release_budgets(&self, here: &InNamespace, pods: &[Value]) -> Result<(), ApiError> {
+    async fn release_budgets(&self, here: &NamespaceStandIns, pods: &[Value]) -> Result<(), ApiError> {
         if here.budgets.is_empty() {
             return Ok(());
         }

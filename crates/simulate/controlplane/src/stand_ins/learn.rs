@@ -1,7 +1,7 @@
 //! Which stand-ins a dump needs.
 
-use super::{InNamespace, Roles, StandIn, StandIns, workload_name};
-use crate::behaviour::{Behaviour, Behaviours, RULES_MAX, Target};
+use super::{NamespaceStandIns, Roles, StandIn, StandIns, workload_name};
+use crate::behaviour::{Behaviour, Behaviours, ContainerSelector, RULES_MAX};
 use crate::machinery::{ObjectKey, is_pod_active, is_pod_ready};
 use object::{ObjectExt, Selector, Time, Value, value};
 use std::collections::{BTreeMap, BTreeSet};
@@ -91,7 +91,7 @@ impl StandIns {
         let services = services.filter(|labels| !labels.is_empty()).map(Selector::from_map);
         let selectors: Vec<Selector> = services.chain(budgets.iter().map(|(_, of)| of.clone())).collect();
         let mut here =
-            InNamespace { roles: Roles::learn(dump, pods, &selectors, &budgets), ..Default::default() };
+            NamespaceStandIns { roles: Roles::learn(dump, pods, &selectors, &budgets), ..Default::default() };
         for roles in &here.roles {
             self.note(StandIn::PodLabels, roles.workload());
         }
@@ -136,7 +136,7 @@ impl StandIns {
         unscalable
     }
 
-    fn learn_pod(&mut self, dump: &View, pod: &Value, here: &mut InNamespace) {
+    fn learn_pod(&mut self, dump: &View, pod: &Value, here: &mut NamespaceStandIns) {
         let spec = &pod["spec"];
         if dump.get("nodes", "", spec["nodeName"].str()).is_some_and(is_fargate_node) {
             here.fargate_node.get_or_insert_with(|| spec["nodeName"].str().into());
@@ -165,7 +165,7 @@ impl StandIns {
                 && Behaviours::default().of(pod, container, false) != Behaviour::default()
             {
                 let prefix = pod["metadata"]["generateName"].as_str().unwrap_or(pod.name());
-                self.running.insert(Target {
+                self.running.insert(ContainerSelector {
                     namespace: pod.namespace().into(),
                     name_prefix: prefix.into(),
                     image: container["image"].str().into(),

@@ -10,7 +10,7 @@ mod leases;
 mod roles;
 mod start;
 
-use crate::behaviour::Target;
+use crate::behaviour::ContainerSelector;
 use crate::machinery::ObjectKey;
 use object::{ObjectExt, Text, Time, Value};
 use roles::Roles;
@@ -86,13 +86,13 @@ pub struct StandIns {
     readiness_gates: BTreeSet<Text>,
     drivers: BTreeSet<String>,
     /// Containers that run, although their command or image name suggests to the simulated kubelet that they would not.
-    running: BTreeSet<Target>,
-    namespaces: BTreeMap<Text, InNamespace>,
+    running: BTreeSet<ContainerSelector>,
+    namespaces: BTreeMap<Text, NamespaceStandIns>,
 }
 
 /// The stand-ins that act on the pods of one namespace.
 #[derive(Clone, Debug, Default)]
-struct InNamespace {
+struct NamespaceStandIns {
     /// The pods to recreate, by name, as they are created.
     pods: BTreeMap<String, Value>,
     roles: Vec<Roles>,

@@ -4,7 +4,7 @@ use super::{PROCESS, StandIn, StandIns, controller, leases};
 use crate::behaviour::{Behaviour, Behaviours};
 use crate::cluster::{Cluster, ClusterConfig};
 use crate::machinery::Transport;
-use crate::observed_behaviour::habits;
+use crate::observed_behaviour::infer_behaviours;
 use object::{ObjectExt, Value};
 use std::sync::Arc;
 
@@ -40,7 +40,7 @@ impl Cluster {
         let pods: Vec<Value> = state.list("pods", None).map(initialized).collect();
         let running = stand_ins.running.iter().map(|target| (target.clone(), Behaviour::default()));
         let mut behaviours = Behaviours::default();
-        for (target, behaviour) in running.chain(habits(pods.iter())) {
+        for (target, behaviour) in running.chain(infer_behaviours(pods.iter())) {
             behaviours.add(target, behaviour);
         }
         self.world.behaviours.replace(behaviours);

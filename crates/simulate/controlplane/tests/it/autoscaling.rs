@@ -1,6 +1,6 @@
 //! The HPA against simulated metrics.
 
-use controlplane::{Cluster, ClusterConfig, Load, NodeConfig, kinds};
+use controlplane::{Cluster, ClusterConfig, MetricLoad, NodeConfig, kinds};
 use object::{ObjectExt, Value, value};
 use schema::KubernetesVersion;
 use sim::Instant;
@@ -36,7 +36,7 @@ fn cluster() -> Cluster {
 }
 
 fn set_load(cluster: &Cluster, total_milli: i64) {
-    cluster.world.metrics.borrow_mut().set(Load {
+    cluster.world.metrics.borrow_mut().set(MetricLoad {
         namespace: "default".into(),
         label: ("app".into(), "web".into()),
         metric: "cpu".into(),

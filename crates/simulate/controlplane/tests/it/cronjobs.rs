@@ -1,7 +1,7 @@
 //! A CronJob creates one Job per scheduled time despite lost responses and stale caches, and finished Jobs
 //! are deleted after their TTL.
 
-use controlplane::behaviour::{Behaviour, Course, Target as Containers};
+use controlplane::behaviour::{Behaviour, ContainerSelector, ExitBehaviour};
 use controlplane::{Cluster, ClusterConfig, Fault, NodeConfig, Relist, Target, kinds};
 use object::{ObjectExt, Value, value};
 use schema::KubernetesVersion;
@@ -36,8 +36,8 @@ fn cluster(seed: u64, object: Value, forever: bool) -> Cluster {
     config.nodes = vec![NodeConfig::new("n", "v1.36.3")];
     let mut cluster = Cluster::new(config).expect("a cluster");
     if forever {
-        let runs = Behaviour { course: Course::Forever, ..Behaviour::default() };
-        cluster.world.behaviours.borrow_mut().add(Containers::default(), runs);
+        let runs = Behaviour { course: ExitBehaviour::Forever, ..Behaviour::default() };
+        cluster.world.behaviours.borrow_mut().add(ContainerSelector::default(), runs);
     }
     cluster.user("kubectl", move |ctx, client| {
         let object = object.clone();

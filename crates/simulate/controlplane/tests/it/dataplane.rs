@@ -1,7 +1,7 @@
 //! How requests through Ingresses and Services end while caches lag and containers crash.
 
-use controlplane::behaviour::{Behaviour, Course, Span, Target as Containers};
-use controlplane::dataplane::{Answer, DataPlaneConfig, Reach, Status};
+use controlplane::behaviour::{Behaviour, ContainerSelector, DurationRange, ExitBehaviour};
+use controlplane::dataplane::{DataPlaneConfig, Reachability, RouteResult, RouteStatus};
 use controlplane::{Cluster, ClusterConfig, Fault, NodeConfig, Relist, Target, kinds};
 use object::{GroupVersionResource, Value, value};
 use schema::KubernetesVersion;
@@ -87,7 +87,7 @@ fn cluster(seed: u64) -> Cluster {
 }
 
 #[track_caller]
-fn check(answer: &Answer, status: Status, why: &str) {
+fn check(answer: &RouteResult, status: RouteStatus, why: &str) {
     assert_eq!(answer.status, status, "{answer}");
     assert!(answer.why().contains(why), "{why:?} is not in {:?}", answer.why());
 }
@@ -95,27 +95,35 @@ fn check(answer: &Answer, status: Status, why: &str) {
 #[test]
 fn a_request_is_answered_by_the_first_object_that_fails_it() {
     let mut cluster = cluster(1);
-    check(&cluster.get("shop.example", "/"), Status::Refused, "Ingress controller does not run");
+    check(&cluster.get("shop.example", "/"), RouteStatus::Refused, "Ingress controller does not run");
     cluster.sim.run_until(Instant::from_secs(60));
     let web = cluster.get("shop.example", "/");
-    check(&web, Status::Answered, "Service default/web: 3 endpoints ready");
+    check(&web, RouteStatus::Answered, "Service default/web: 3 endpoints ready");
     assert_eq!((web.answering(), web.chain.len()), (3, 2));
     assert_eq!(web.certificate.as_deref(), Some("Secret gone does not exist"));
-    check(&cluster.get("shop.example", "/named/x"), Status::Answered, "3 endpoints");
+    check(&cluster.get("shop.example", "/named/x"), RouteStatus::Answered, "3 endpoints");
     check(
         &cluster.get("shop.example", "/missing"),
-        Status::NoEndpoint,
+        RouteStatus::NoEndpoint,
         "Service default/gone: it does not exist",
     );
-    check(&cluster.get("shop.example", "/port"), Status::NoEndpoint, "it has no port 81");
-    check(&cluster.get("shop.example", "/untargeted"), Status::NoEndpoint, "none of its pods has the target");
-    check(&cluster.get("shop.example", "/idle"), Status::NoEndpoint, "it has no endpoint");
-    check(&cluster.get("shop.example", "/out"), Status::Outside, "erp.example");
-    check(&cluster.get("other.example", "/"), Status::NoRule, "no rule for other.example/");
-    check(&cluster.get("foreign.example", "/"), Status::NoRule, "no rule");
-    check(&cluster.connect("n0", "default", "web", 80), Status::Answered, "3 endpoints");
-    check(&cluster.connect("n0", "default", "idle", 80), Status::Refused, "it has no endpoint");
-    check(&cluster.connect("n9", "default", "web", 80), Status::TimedOut, "a proxy on node n9 does not run");
+    check(&cluster.get("shop.example", "/port"), RouteStatus::NoEndpoint, "it has no port 81");
+    check(
+        &cluster.get("shop.example", "/untargeted"),
+        RouteStatus::NoEndpoint,
+        "none of its pods has the target",
+    );
+    check(&cluster.get("shop.example", "/idle"), RouteStatus::NoEndpoint, "it has no endpoint");
+    check(&cluster.get("shop.example", "/out"), RouteStatus::Outside, "erp.example");
+    check(&cluster.get("other.example", "/"), RouteStatus::NoRule, "no rule for other.example/");
+    check(&cluster.get("foreign.example", "/"), RouteStatus::NoRule, "no rule");
+    check(&cluster.connect("n0", "default", "web", 80), RouteStatus::Answered, "3 endpoints");
+    check(&cluster.connect("n0", "default", "idle", 80), RouteStatus::Refused, "it has no endpoint");
+    check(
+        &cluster.connect("n9", "default", "web", 80),
+        RouteStatus::TimedOut,
+        "a proxy on node n9 does not run",
+    );
 }
 
 #[test]
@@ -135,10 +143,13 @@ fn names_lead_to_addresses() {
 fn a_container_that_dies_refuses_until_its_endpoint_is_taken_away() {
     let mut cluster = cluster(3);
     cluster.sim.run_until(Instant::from_secs(60));
-    check(&cluster.get("sick.example", "/"), Status::Answered, "1 endpoint ready");
+    check(&cluster.get("sick.example", "/"), RouteStatus::Answered, "1 endpoint ready");
     // From now on the program dies a minute after each start, and the Ingress controller hears nothing of it.
-    let dies = Behaviour { course: Course::OomKilled { after: Span::secs(60, 60) }, ..Behaviour::default() };
-    let target = Containers { image: "sick:2".into(), ..Containers::default() };
+    let dies = Behaviour {
+        course: ExitBehaviour::OomKilled { after: DurationRange::secs(60, 60) },
+        ..Behaviour::default()
+    };
+    let target = ContainerSelector { image: "sick:2".into(), ..ContainerSelector::default() };
     cluster.world.behaviours.borrow_mut().add(target, dies);
     cluster.user("release", |_, client| async move {
         let container = value!({"name": "app", "image": "sick:2", "ports": [{"containerPort": 8080}]});
@@ -147,24 +158,24 @@ fn a_container_that_dies_refuses_until_its_endpoint_is_taken_away() {
         client.merge_patch(&kinds::DEPLOYMENTS, "default", "sick", "", patch).await.expect("patched");
     });
     cluster.sim.run_until(Instant::from_secs(90));
-    check(&cluster.get("sick.example", "/"), Status::Answered, "1 endpoint ready");
+    check(&cluster.get("sick.example", "/"), RouteStatus::Answered, "1 endpoint ready");
     let target = Target::new("ingress-controller-0", "endpointslices.discovery.k8s.io");
     let lag = cluster.fault(Fault::PauseWatch { target, relist: Relist::Frozen });
     let mut refused = None;
     for second in 90..240 {
         cluster.sim.run_until(Instant::from_secs(second));
         let answer = cluster.get("sick.example", "/");
-        if answer.status != Status::Answered {
+        if answer.status != RouteStatus::Answered {
             refused = Some(answer);
             break;
         }
     }
     let refused = refused.expect("the container dies once");
-    check(&refused, Status::BadGateway, "0 of 1 endpoints answer");
+    check(&refused, RouteStatus::BadGateway, "0 of 1 endpoints answer");
     assert!(
-        matches!(&refused.backends[0].reach, Reach::Refuses(why) if why.contains("listens on port 8080"))
+        matches!(&refused.backends[0].reach, Reachability::Refuses(why) if why.contains("listens on port 8080"))
     );
-    assert_eq!(cluster.connect("n0", "default", "sick", 80).status, Status::Refused);
+    assert_eq!(cluster.connect("n0", "default", "sick", 80).status, RouteStatus::Refused);
     // An hour later it is mostly in CrashLoopBackOff, and an up-to-date agent has no ready endpoint.
     cluster.sim.run_until(Instant::from_secs(3600));
     cluster.world.faults.borrow_mut().remove(lag);
@@ -173,7 +184,7 @@ fn a_container_that_dies_refuses_until_its_endpoint_is_taken_away() {
         cluster.sim.run_until(Instant::from_secs(second));
         met.insert(cluster.get("sick.example", "/").status);
     }
-    assert!(met.contains(&Status::NoEndpoint) && met.contains(&Status::Answered), "{met:?}");
+    assert!(met.contains(&RouteStatus::NoEndpoint) && met.contains(&RouteStatus::Answered), "{met:?}");
 }
 
 #[test]
@@ -186,8 +197,8 @@ fn a_dead_machine_is_silent_until_its_endpoints_are_taken_away() {
         cluster.world.snapshot().get("pods", &host.namespace, &host.name).cloned().expect("it is there");
     let node = pod["spec"]["nodeName"].str().to_owned();
     control.crash(control.find(&format!("kubelet-{node}")).expect("it runs"), CrashKind::Machine);
-    check(&cluster.get("sick.example", "/"), Status::GatewayTimeout, &format!("node {node} is down"));
+    check(&cluster.get("sick.example", "/"), RouteStatus::GatewayTimeout, &format!("node {node} is down"));
     // The pod tolerates a lost node for five minutes.
     cluster.sim.run_until(Instant::from_secs(460));
-    check(&cluster.get("sick.example", "/"), Status::Answered, "1 endpoint ready");
+    check(&cluster.get("sick.example", "/"), RouteStatus::Answered, "1 endpoint ready");
 }

@@ -1,7 +1,7 @@
 //! A node under memory or disk pressure evicts pods one at a time, starting with those that exceed their
 //! requests.
 
-use controlplane::behaviour::{Behaviour, Target, Usage, Use};
+use controlplane::behaviour::{Behaviour, ByteUsage, ContainerSelector, ResourceUsage};
 use controlplane::{Cluster, ClusterConfig, NodeConfig, kinds};
 use object::{ObjectExt, Value, value};
 use schema::KubernetesVersion;
@@ -19,9 +19,13 @@ fn config(seed: u64, nodes: usize) -> ClusterConfig {
     config
 }
 
-fn uses(cluster: &Cluster, app: &str, memory: Use, disk: Use) {
-    let target = Target { label: Some(("app".into(), app.into())), ..Target::default() };
-    let behaviour = Behaviour { usage: Usage { memory, disk, ..Usage::default() }, ..Behaviour::default() };
+fn uses(cluster: &Cluster, app: &str, memory: ByteUsage, disk: ByteUsage) {
+    let target =
+        ContainerSelector { label: Some(("app".into(), app.into())), ..ContainerSelector::default() };
+    let behaviour = Behaviour {
+        usage: ResourceUsage { memory, disk, ..ResourceUsage::default() },
+        ..Behaviour::default()
+    };
     cluster.world.behaviours.borrow_mut().add(target, behaviour);
 }
 
@@ -56,12 +60,12 @@ fn has_taint(node: &Value, key: &str) -> bool {
 #[test]
 fn the_pod_that_uses_most_beyond_its_request_goes_and_the_node_shows_why() {
     let mut cluster = Cluster::new(config(1, 1)).expect("a cluster");
-    uses(&cluster, "modest", Use::steady(2 * GI), Use::default());
+    uses(&cluster, "modest", ByteUsage::steady(2 * GI), ByteUsage::default());
     uses(
         &cluster,
         "greedy",
-        Use { start_bytes: 0, growth_bytes_per_s: 64 * MI, bytes_max: 6 * GI },
-        Use::default(),
+        ByteUsage { start_bytes: 0, growth_bytes_per_s: 64 * MI, bytes_max: 6 * GI },
+        ByteUsage::default(),
     );
     let asks = |memory: &str| value!({"requests": {"memory": memory}});
     create(&mut cluster, "kubectl", vec![pod("modest", asks("3Gi")), pod("greedy", asks("256Mi"))]);
@@ -110,8 +114,8 @@ fn a_full_disk_evicts_and_what_is_evicted_is_made_again_elsewhere() {
     uses(
         &cluster,
         "logger",
-        Use::default(),
-        Use { start_bytes: 0, growth_bytes_per_s: GI, bytes_max: 95 * GI },
+        ByteUsage::default(),
+        ByteUsage { start_bytes: 0, growth_bytes_per_s: GI, bytes_max: 95 * GI },
     );
     let container = value!({"name": "c", "image": "app:1"});
     let set = value!({
@@ -144,9 +148,9 @@ fn a_full_disk_evicts_and_what_is_evicted_is_made_again_elsewhere() {
 #[test]
 fn a_container_beyond_its_own_limits_is_killed_or_evicted_whatever_the_node_has() {
     let mut cluster = Cluster::new(config(3, 1)).expect("a cluster");
-    let grows = Use { start_bytes: 0, growth_bytes_per_s: 4 * MI, bytes_max: GI };
-    uses(&cluster, "leak", grows, Use::default());
-    uses(&cluster, "writer", Use::default(), grows);
+    let grows = ByteUsage { start_bytes: 0, growth_bytes_per_s: 4 * MI, bytes_max: GI };
+    uses(&cluster, "leak", grows, ByteUsage::default());
+    uses(&cluster, "writer", ByteUsage::default(), grows);
     let limit = |what: &str, amount: &str| value!({"limits": {what: amount}});
     create(
         &mut cluster,

@@ -1,7 +1,7 @@
 //! External clients are served like all others, and faults select them by name.
 
 use apiserver::{HttpBody, HttpRequest, ServerOptions, TokenTable, User};
-use controlplane::{Cluster, ClusterConfig, EVENTS_UNREAD_MAX, Fault, Gateway, Heard, Target};
+use controlplane::{Cluster, ClusterConfig, EVENTS_UNREAD_MAX, Fault, Gateway, HttpEvent, Target};
 use object::{GroupVersionResource, ObjectExt, Value, json, value};
 use schema::KubernetesVersion;
 use sim::{CrashKind, Instant};
@@ -44,19 +44,19 @@ impl Outside {
             certificate_user: None,
         };
         let heard = log.clone();
-        let listener = move |said: Heard| {
+        let listener = move |said: HttpEvent| {
             let line = match said {
-                Heard::Answer(response) => match response.body {
+                HttpEvent::Response(response) => match response.body {
                     HttpBody::Object(object) => format!("{} {}", response.code, object.name()),
                     _ => response.code.to_string(),
                 },
-                Heard::Event(event) => format!("{:?} {}", event.kind, event.object.name()),
-                Heard::End => "end".to_owned(),
-                Heard::Lost => "lost".to_owned(),
+                HttpEvent::Event(event) => format!("{:?} {}", event.kind, event.object.name()),
+                HttpEvent::End => "end".to_owned(),
+                HttpEvent::Lost => "lost".to_owned(),
             };
             heard.borrow_mut().push(line);
         };
-        self.gateway.ask(id, program, request, Box::new(listener));
+        self.gateway.send_request(id, program, request, Box::new(listener));
         (id, log)
     }
 

@@ -1,6 +1,6 @@
 //! Kubelets: pods become ready, crashing containers restart with backoff, and a dead node loses its pods.
 
-use controlplane::behaviour::{Behaviour, Course, Span, Target};
+use controlplane::behaviour::{Behaviour, ContainerSelector, DurationRange, ExitBehaviour};
 use controlplane::{Cluster, ClusterConfig, NodeConfig, kinds};
 use object::{ObjectExt, Value, value};
 use schema::KubernetesVersion;
@@ -57,8 +57,11 @@ fn pods_become_ready_on_their_nodes() {
 #[test]
 fn a_container_that_is_killed_again_and_again_waits_ever_longer() {
     let mut cluster = cluster(2, 1);
-    let leak = Behaviour { course: Course::OomKilled { after: Span::secs(20, 30) }, ..Behaviour::default() };
-    let target = Target { image: "leak:1".into(), ..Target::default() };
+    let leak = Behaviour {
+        course: ExitBehaviour::OomKilled { after: DurationRange::secs(20, 30) },
+        ..Behaviour::default()
+    };
+    let target = ContainerSelector { image: "leak:1".into(), ..ContainerSelector::default() };
     cluster.world.behaviours.borrow_mut().add(target, leak);
     create(&mut cluster, deployment("leak", 1, value!({"name": "c", "image": "leak:1"})));
     cluster.sim.run_until(Instant::from_secs(300));

@@ -3,7 +3,7 @@
 //! `SEAWORTHY_HISTORIES=name,name cargo test -p seaworthy-conformance -- --nocapture` runs only some
 //! scenarios and shows every difference.
 
-use conformance::compare::{self, Merged, Outcome};
+use conformance::compare::{self, Comparison, MergedRuns};
 use conformance::play;
 use conformance::recordings::recordings;
 use controlplane::Programs;
@@ -12,11 +12,11 @@ use controlplane::Programs;
 const SEEDS: std::ops::Range<u64> = 1..6;
 
 /// The scenarios that do not match yet; `docs/DIVERGENCE.md` explains each.
-const NOT_WHOLE: &[&str] = &[];
-const OWN_NOT_WHOLE: &[&str] = &[];
+const KNOWN_MISMATCHES: &[&str] = &[];
+const OWN_KNOWN_MISMATCHES: &[&str] = &[];
 
 #[expect(clippy::print_stdout, reason = "the test shows its table of results")]
-fn play_all(folder: &str) -> Vec<Outcome> {
+fn play_all(folder: &str) -> Vec<Comparison> {
     let wanted = std::env::var("SEAWORTHY_HISTORIES").ok();
     let is_wanted = |name: &str| wanted.as_ref().is_none_or(|list| list.split(',').any(|one| one == name));
     let mut outcomes = Vec::new();
@@ -26,7 +26,7 @@ fn play_all(folder: &str) -> Vec<Outcome> {
         }
         let runs: Vec<_> =
             SEEDS.map(|seed| play::run(&real["scenario"], seed, &Programs::default())).collect();
-        let outcome = compare::compare(&name, &real, &Merged::of(runs));
+        let outcome = compare::compare(&name, &real, &MergedRuns::of(runs));
         println!("{}", outcome.line());
         if wanted.is_some() {
             println!("{}", outcome.details());
@@ -39,18 +39,18 @@ fn play_all(folder: &str) -> Vec<Outcome> {
 #[test]
 fn the_models_end_where_the_real_controllers_end() {
     let outcomes = play_all("histories");
-    let whole = outcomes.iter().filter(|outcome| outcome.is_whole()).count();
+    let whole = outcomes.iter().filter(|outcome| outcome.matches()).count();
     println!("{whole} of {} scenarios whole", outcomes.len());
     if std::env::var_os("SEAWORTHY_HISTORIES").is_some() {
         return;
     }
-    let failing: Vec<&str> = outcomes.iter().filter(|o| !o.is_whole()).map(|o| o.name.as_str()).collect();
-    assert_eq!(failing, NOT_WHOLE, "the scenarios that do not hold changed");
+    let failing: Vec<&str> = outcomes.iter().filter(|o| !o.matches()).map(|o| o.name.as_str()).collect();
+    assert_eq!(failing, KNOWN_MISMATCHES, "the scenarios that do not hold changed");
 }
 
 #[test]
 fn the_models_end_where_the_real_controllers_end_in_scenarios_recorded_after_they_were_written() {
     let outcomes = play_all("own-histories");
-    let failing: Vec<&str> = outcomes.iter().filter(|o| !o.is_whole()).map(|o| o.name.as_str()).collect();
-    assert_eq!(failing, OWN_NOT_WHOLE, "the scenarios that do not hold changed");
+    let failing: Vec<&str> = outcomes.iter().filter(|o| !o.matches()).map(|o| o.name.as_str()).collect();
+    assert_eq!(failing, OWN_KNOWN_MISMATCHES, "the scenarios that do not hold changed");
 }

@@ -1,8 +1,8 @@
 //! The history limits of a CronJob.
 
-use super::{CronJobController, Work};
+use super::{CronJobController, CronJobSync};
 use crate::kinds::JOBS;
-use crate::machinery::{DeleteOptions, Severity};
+use crate::machinery::{DeleteOptions, EventType};
 use object::{ObjectExt, Value};
 
 /// Returns whether a Job has a condition.
@@ -17,7 +17,7 @@ pub(super) fn is_finished(job: &Value) -> bool {
 
 impl CronJobController {
     /// Deletes the oldest finished Jobs beyond the history limits (`cleanupFinishedJobs`).
-    pub(super) async fn clean_up(&self, work: &mut Work, jobs: &[Value]) {
+    pub(super) async fn clean_up(&self, work: &mut CronJobSync, jobs: &[Value]) {
         for (kind, limit) in
             [("Complete", "successfulJobsHistoryLimit"), ("Failed", "failedJobsHistoryLimit")]
         {
@@ -34,7 +34,7 @@ impl CronJobController {
     }
 
     /// Deletes a Job with its pods; returns whether that was accepted.
-    pub(super) async fn delete_job(&self, work: &mut Work, job: &Value) -> bool {
+    pub(super) async fn delete_job(&self, work: &mut CronJobSync, job: &Value) -> bool {
         let options = DeleteOptions { propagation: Some("Background"), ..DeleteOptions::default() };
         if let Err(error) = self.client.delete(&JOBS, job.namespace(), job.name(), &options).await {
             let name = job.full_name();
@@ -43,7 +43,7 @@ impl CronJobController {
         }
         work.remove_active(job.uid());
         let deleted = format!("Deleted job {}", job.name());
-        self.client.record(work.cronjob(), "", Severity::Normal, "SuccessfulDelete", deleted);
+        self.client.record(work.cronjob(), "", EventType::Normal, "SuccessfulDelete", deleted);
         true
     }
 }

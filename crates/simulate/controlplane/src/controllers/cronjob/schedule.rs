@@ -17,7 +17,7 @@ const MISSED_MAX: usize = 100;
 pub(super) struct NeverDue;
 
 /// The result of `mostRecentScheduleTime`.
-struct Recent {
+struct RecentSchedule {
     /// The earliest time to consider.
     earliest: Time,
     /// The latest time that has passed.
@@ -30,7 +30,7 @@ fn most_recent(
     (since, now): (Time, Time),
     schedule: &Schedule,
     with_deadline: bool,
-) -> Result<Recent, NeverDue> {
+) -> Result<RecentSchedule, NeverDue> {
     let read = |value: &Value| Time::parse(value.str()).ok();
     let created = read(&cronjob["metadata"]["creationTimestamp"]).unwrap_or(now);
     let mut earliest = read(&cronjob["status"]["lastScheduleTime"]).unwrap_or(created);
@@ -40,11 +40,11 @@ fn most_recent(
     }
     let first = schedule.next(earliest).ok_or(NeverDue)?;
     if now < first {
-        return Ok(Recent { earliest, latest: None, has_missed: false });
+        return Ok(RecentSchedule { earliest, latest: None, has_missed: false });
     }
     let second = schedule.next(first).ok_or(NeverDue)?;
     if now < second {
-        return Ok(Recent { earliest, latest: Some(first), has_missed: false });
+        return Ok(RecentSchedule { earliest, latest: Some(first), has_missed: false });
     }
     // Both are whole seconds.
     let between_s = second.since(first).as_secs();
@@ -67,7 +67,7 @@ fn most_recent(
             None => break,
         }
     }
-    Ok(Recent { earliest, latest, has_missed: true })
+    Ok(RecentSchedule { earliest, latest, has_missed: true })
 }
 
 /// Returns the scheduled time that needs a Job; `None` if there is none or it is past the deadline. Times
@@ -90,8 +90,8 @@ pub(super) fn has_missed_too_many(cronjob: &Value, (since, now): (Time, Time), s
 /// Returns the time until the next run, plus a margin for clock skew.
 pub(super) fn until_next(cronjob: &Value, (since, now): (Time, Time), schedule: &Schedule) -> Duration {
     let from = match most_recent(cronjob, (since, now), schedule, false) {
-        Ok(Recent { latest: Some(latest), .. }) => latest,
-        Ok(Recent { earliest, has_missed: false, .. }) => earliest,
+        Ok(RecentSchedule { latest: Some(latest), .. }) => latest,
+        Ok(RecentSchedule { earliest, has_missed: false, .. }) => earliest,
         _ => now,
     };
     schedule.next(from).map_or(Duration::ZERO, |next| (next + CRONJOB_SCHEDULE_DELTA).since(now))

@@ -20,9 +20,9 @@ impl Entry {
 /// Backoffs by DaemonSet, generation and node. Without them, a kubelet that rejects a pod would cause a hot
 /// loop (kubernetes#65309).
 #[derive(Default)]
-pub(super) struct FailedPods(RefCell<BTreeMap<String, Entry>>);
+pub(super) struct FailedPodBackoff(RefCell<BTreeMap<String, Entry>>);
 
-impl FailedPods {
+impl FailedPodBackoff {
     /// Returns how long the next deletion must wait; `None` if it may happen now.
     pub(super) fn holding(&self, key: &str, now: Instant) -> Option<Duration> {
         let entries = self.0.borrow();
@@ -46,7 +46,7 @@ mod tests {
 
     #[test]
     fn each_deletion_waits_twice_as_long_as_the_one_before_until_all_is_quiet() {
-        let pods = FailedPods::default();
+        let pods = FailedPodBackoff::default();
         let mut now = Instant::START;
         assert_eq!(pods.holding("a", now), None);
         for expected_s in [1, 2, 4, 8] {

@@ -3,7 +3,7 @@
 
 use super::placement::{HASH, placement, pod_for};
 use super::rolling::max_surge;
-use super::{DaemonSetController, Sync, SyncError, oldest_first};
+use super::{DaemonSetController, DaemonSetSync, SyncError, oldest_first};
 use crate::constants::DAEMONSET_BURST;
 use crate::machinery::{ObjectKey, is_pod_ready, slow_start};
 use futures_util::future::join_all;
@@ -12,17 +12,17 @@ use std::collections::BTreeSet;
 
 /// The pods to create and delete.
 #[derive(Default)]
-struct Plan {
+struct PodChanges {
     nodes: Vec<String>,
     doomed: Vec<Value>,
 }
 
 impl DaemonSetController {
     /// Creates missing pods and deletes surplus ones.
-    pub(super) async fn manage(&self, sync: &Sync<'_>) -> Result<(), SyncError> {
+    pub(super) async fn manage(&self, sync: &DaemonSetSync<'_>) -> Result<(), SyncError> {
         let by_node = self.pods_by_node(sync.ds, sync.selector, false).await?;
         let now = self.context.now();
-        let mut plan = Plan::default();
+        let mut plan = PodChanges::default();
         for node in sync.nodes {
             self.plan_node(sync, node, by_node.get(node.name()), now, &mut plan);
         }
@@ -38,11 +38,11 @@ impl DaemonSetController {
 
     fn plan_node(
         &self,
-        sync: &Sync<'_>,
+        sync: &DaemonSetSync<'_>,
         node: &Value,
         pods: Option<&Vec<Value>>,
         now: Time,
-        plan: &mut Plan,
+        plan: &mut PodChanges,
     ) {
         let placement = placement(sync.ds, node);
         let staying = |pod: &&Value| !pod.is_deleting();
@@ -75,7 +75,7 @@ impl DaemonSetController {
     }
 
     /// Returns whether deleting a node's failed pod must wait, to avoid a hot loop with the kubelet.
-    fn waits_to_delete(&self, sync: &Sync<'_>, node: &Value) -> bool {
+    fn waits_to_delete(&self, sync: &DaemonSetSync<'_>, node: &Value) -> bool {
         let generation = sync.ds["status"]["observedGeneration"].int();
         let key = format!("{}/{generation}/{}", sync.ds.uid(), node.name());
         let now = self.context.sim().now();
@@ -94,7 +94,7 @@ impl DaemonSetController {
     /// Creates and deletes pods, up to the burst limit.
     pub(super) async fn sync_nodes(
         &self,
-        sync: &Sync<'_>,
+        sync: &DaemonSetSync<'_>,
         doomed: &[Value],
         nodes: &[String],
     ) -> Result<(), SyncError> {
@@ -129,7 +129,7 @@ impl DaemonSetController {
 
 /// During a surge, a node keeps its oldest new pod and its oldest old pod. The old one is deleted when it is
 /// no longer ready or the new one is available.
-fn prune_surge(sync: &Sync<'_>, running: &[Value], now: Time, doomed: &mut Vec<Value>) {
+fn prune_surge(sync: &DaemonSetSync<'_>, running: &[Value], now: Time, doomed: &mut Vec<Value>) {
     let (new, old): (Vec<&Value>, Vec<&Value>) =
         running.iter().partition(|pod| pod.label(HASH) == Some(sync.hash));
     doomed.extend(new.iter().skip(1).chain(old.iter().skip(1)).map(|pod| (*pod).clone()));

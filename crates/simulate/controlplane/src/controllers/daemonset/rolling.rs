@@ -2,7 +2,7 @@
 //! (`pkg/controller/daemon/update.go`).
 
 use super::placement::{is_updated, placement};
-use super::{ByNode, DaemonSetController, Sync, SyncError};
+use super::{ByNode, DaemonSetController, DaemonSetSync, SyncError};
 use crate::machinery::is_pod_available;
 use object::{ObjectExt, Time, Value, int_or_percent};
 use std::collections::BTreeMap;
@@ -22,15 +22,15 @@ fn max_unavailable(ds: &Value, nodes: i64) -> i64 {
 }
 
 /// The new and old pod of a node, ignoring terminating ones.
-struct OnNode<'a> {
+struct NodePods<'a> {
     new: Option<&'a Value>,
     old: Option<&'a Value>,
 }
 
 /// Returns the pods of a node; `None` if it has several new or several old ones, which the next sync prunes
 /// first.
-fn on_node<'a>(ds: &Value, pods: &'a [Value], hash: &str) -> Option<OnNode<'a>> {
-    let mut found = OnNode { new: None, old: None };
+fn on_node<'a>(ds: &Value, pods: &'a [Value], hash: &str) -> Option<NodePods<'a>> {
+    let mut found = NodePods { new: None, old: None };
     for pod in pods.iter().filter(|pod| !pod.is_deleting()) {
         let slot = if is_updated(pod, ds, hash) { &mut found.new } else { &mut found.old };
         if slot.replace(pod).is_some() {
@@ -41,7 +41,7 @@ fn on_node<'a>(ds: &Value, pods: &'a [Value], hash: &str) -> Option<OnNode<'a>> 
 }
 
 impl DaemonSetController {
-    pub(super) async fn roll(&self, sync: &Sync<'_>) -> Result<(), SyncError> {
+    pub(super) async fn roll(&self, sync: &DaemonSetSync<'_>) -> Result<(), SyncError> {
         let mut by_node = self.pods_by_node(sync.ds, sync.selector, false).await?;
         let wanted: Vec<&Value> =
             sync.nodes.iter().filter(|node| placement(sync.ds, node).should_run).collect();
@@ -66,7 +66,7 @@ impl DaemonSetController {
     /// Chooses the pods to delete and the nodes that get a second pod.
     fn surge(
         &self,
-        sync: &Sync<'_>,
+        sync: &DaemonSetSync<'_>,
         by_node: &ByNode,
         max_surge: i64,
         wanted: i64,
@@ -79,7 +79,7 @@ impl DaemonSetController {
         let (mut needed, mut candidates) = (Vec::new(), Vec::new());
         let (mut surging, mut available) = (0, 0);
         for (name, pods) in by_node {
-            let Some(OnNode { new, old }) = on_node(sync.ds, pods, sync.hash) else {
+            let Some(NodePods { new, old }) = on_node(sync.ds, pods, sync.hash) else {
                 surging += 1;
                 continue;
             };
@@ -113,18 +113,23 @@ impl DaemonSetController {
 }
 
 /// Chooses the old pods to delete: all unavailable ones, and as many others as `maxUnavailable` allows.
-fn pods_to_replace(sync: &Sync<'_>, by_node: &ByNode, max_unavailable: i64, now: Time) -> Vec<Value> {
+fn pods_to_replace(
+    sync: &DaemonSetSync<'_>,
+    by_node: &ByNode,
+    max_unavailable: i64,
+    now: Time,
+) -> Vec<Value> {
     let is_available = |pod: &Value| sync.is_available(pod, now);
     let mut unavailable = 0;
     let (mut doomed, mut candidates) = (Vec::new(), Vec::new());
     for pods in by_node.values() {
         match on_node(sync.ds, pods, sync.hash) {
-            Some(OnNode { new: Some(new), old: None }) => unavailable += i64::from(!is_available(new)),
-            Some(OnNode { new: None, old: Some(old) }) if !is_available(old) => {
+            Some(NodePods { new: Some(new), old: None }) => unavailable += i64::from(!is_available(new)),
+            Some(NodePods { new: None, old: Some(old) }) if !is_available(old) => {
                 doomed.push(old.clone());
                 unavailable += 1;
             }
-            Some(OnNode { new: None, old: Some(old) }) => {
+            Some(NodePods { new: None, old: Some(old) }) => {
                 if unavailable < max_unavailable {
                     candidates.push(old.clone());
                 }
@@ -137,7 +142,7 @@ fn pods_to_replace(sync: &Sync<'_>, by_node: &ByNode, max_unavailable: i64, now:
     doomed
 }
 
-impl Sync<'_> {
+impl DaemonSetSync<'_> {
     pub(super) fn is_available(&self, pod: &Value, now: Time) -> bool {
         is_pod_available(pod, self.ds["spec"]["minReadySeconds"].int(), now)
     }

@@ -3,7 +3,7 @@
 use super::{DeploymentController, Rollout, by_age, progress, scale};
 use crate::controllers::{controller_reference, hash};
 use crate::kinds::{DEPLOYMENTS, REPLICASETS};
-use crate::machinery::{ApiError, Severity};
+use crate::machinery::{ApiError, EventType};
 use object::{ObjectExt, Value, value};
 
 pub(super) const REVISION: &str = "deployment.kubernetes.io/revision";
@@ -147,7 +147,7 @@ impl DeploymentController {
         };
         if !existed && size > 0 {
             let message = format!("Scaled up replica set {} from 0 to {size}", created.name());
-            self.client.record(&deployment, "", Severity::Normal, "ScalingReplicaSet", message);
+            self.client.record(&deployment, "", EventType::Normal, "ScalingReplicaSet", message);
         }
         let mut changed = self.set_revision(rollout, revision);
         if !existed && progress::has_deadline(&deployment) {

@@ -2,7 +2,7 @@
 
 use super::{DeploymentController, Rollout, active, by_age, replicas};
 use crate::kinds::REPLICASETS;
-use crate::machinery::{ApiError, Severity};
+use crate::machinery::{ApiError, EventType};
 use object::{ObjectExt, Value, int_or_percent};
 
 pub(super) const DESIRED: &str = "deployment.kubernetes.io/desired-replicas";
@@ -157,7 +157,7 @@ impl DeploymentController {
         if resized {
             let way = if size > replicas(rs) { "up" } else { "down" };
             let message = format!("Scaled {way} replica set {} from {} to {size}", rs.name(), replicas(rs));
-            self.client.record(&rollout.deployment, "", Severity::Normal, "ScalingReplicaSet", message);
+            self.client.record(&rollout.deployment, "", EventType::Normal, "ScalingReplicaSet", message);
         }
         rollout.put(updated);
         Ok(resized)

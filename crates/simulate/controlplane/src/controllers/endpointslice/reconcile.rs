@@ -13,7 +13,7 @@ const TRIGGER: &str = "endpoints.kubernetes.io/last-change-trigger-time";
 
 /// The slices to create, update and delete.
 #[derive(Default)]
-pub(super) struct Plan {
+pub(super) struct SliceChanges {
     pub(super) create: Vec<Value>,
     pub(super) update: Vec<Value>,
     pub(super) delete: Vec<Value>,
@@ -110,7 +110,7 @@ pub(super) fn plan(
     slices: &[Value],
     trigger: Option<Time>,
     zone: &dyn Fn(&str) -> Option<String>,
-) -> Plan {
+) -> SliceChanges {
     // Endpoints that serve by the same ports share slices.
     let mut groups: BTreeMap<String, (Value, BTreeMap<String, Value>)> = BTreeMap::new();
     for pod in pods.iter().filter(|pod| belongs(pod)) {
@@ -120,7 +120,7 @@ pub(super) fn plan(
         group.1.insert(identity(&endpoint), endpoint);
     }
     let labels = labels(service);
-    let mut plan = Plan::default();
+    let mut plan = SliceChanges::default();
     let mut spare: Vec<Value> = Vec::new();
     let mut used: Vec<Value> = Vec::new();
     for slice in slices {

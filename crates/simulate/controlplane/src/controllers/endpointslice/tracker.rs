@@ -61,11 +61,11 @@ impl SliceTracker {
 
 /// When each Service and its pods last changed, for measuring network programming latency.
 #[derive(Default)]
-pub(in crate::controllers) struct TriggerTimes(RefCell<BTreeMap<ObjectKey, Seen>>);
+pub(in crate::controllers) struct TriggerTimes(RefCell<BTreeMap<ObjectKey, ServiceTimes>>);
 
 /// The times of a service and of its pods, by name.
 #[derive(Clone, Default)]
-struct Seen {
+struct ServiceTimes {
     service: Option<Time>,
     pods: BTreeMap<String, Time>,
 }
@@ -90,7 +90,7 @@ impl TriggerTimes {
         let created = service["metadata"]["creationTimestamp"].as_time();
         let service_changed = created.filter(|time| last.service.is_none_or(|before| *time > before));
         let earliest = changed.map(|(_, time)| *time).chain(service_changed).min();
-        known.insert(key.clone(), Seen { service: created, pods: now });
+        known.insert(key.clone(), ServiceTimes { service: created, pods: now });
         earliest
     }
 

@@ -1,7 +1,7 @@
 //! Applies informer events to the graph and enqueues the affected objects
 //! (`pkg/controller/garbagecollector/graph_builder.go`).
 
-use super::graph::{AbsentOwners, Graph, Identity, Node, Seen, alternate_identity};
+use super::graph::{AbsentOwners, Graph, GraphNode, ObjectIdentity, ObservedState, alternate_identity};
 use super::{FOREGROUND, ORPHAN};
 use crate::machinery::{Notification, WorkQueue};
 use object::{ObjectExt, Text, Value, value};
@@ -42,7 +42,7 @@ impl GraphEvent {
         }
     }
 
-    fn absence_of(identity: &Identity) -> Self {
+    fn absence_of(identity: &ObjectIdentity) -> Self {
         let mut object = value!({"metadata": {"name": &identity.name, "uid": &identity.uid}});
         object.set_or_omit(&["metadata", "namespace"], &identity.namespace);
         Self {
@@ -54,16 +54,16 @@ impl GraphEvent {
         }
     }
 
-    fn identity(&self) -> Identity {
-        Identity::of(&self.api_version, &self.kind, &self.object)
+    fn identity(&self) -> ObjectIdentity {
+        ObjectIdentity::of(&self.api_version, &self.kind, &self.object)
     }
 }
 
 /// Applies events to the graph, one at a time.
 pub(super) struct GraphBuilder {
     pub(super) graph: Graph,
-    pub(super) attempt_to_delete: Rc<WorkQueue<Node>>,
-    pub(super) attempt_to_orphan: Rc<WorkQueue<Node>>,
+    pub(super) attempt_to_delete: Rc<WorkQueue<GraphNode>>,
+    pub(super) attempt_to_orphan: Rc<WorkQueue<GraphNode>>,
     pub(super) absent_owners: AbsentOwners,
     /// Whether all references with one UID count as the same owner: the bug `k8s-65200`.
     pub(super) by_uid_alone: bool,
@@ -78,7 +78,7 @@ fn deletion_starts_with(old: Option<&Value>, new: &Value, finalizer: &str) -> bo
 
 impl GraphBuilder {
     /// Enqueues a deletion for an object that a request did not find.
-    pub(super) fn enqueue_virtual_delete(&self, identity: &Identity) {
+    pub(super) fn enqueue_virtual_delete(&self, identity: &ObjectIdentity) {
         let sent = self.changes.send(GraphEvent::absence_of(identity));
         assert!(sent.is_ok(), "the garbage collector's graph is too far behind");
     }
@@ -102,7 +102,7 @@ impl GraphBuilder {
     }
 
     /// Updates a virtual node with the identity of the observed object.
-    fn observe(&self, node: &Node, observed: Identity) -> Node {
+    fn observe(&self, node: &GraphNode, observed: ObjectIdentity) -> GraphNode {
         if observed == *node.identity() || self.by_uid_alone {
             return node.clone();
         }
@@ -115,7 +115,7 @@ impl GraphBuilder {
 
     fn insert(&self, event: &GraphEvent, old: Option<&Value>) {
         let object = &event.object;
-        let seen = Seen {
+        let seen = ObservedState {
             object,
             is_virtual: false,
             deleting_dependents: object.is_deleting() && object.has_finalizer(FOREGROUND),
@@ -128,7 +128,7 @@ impl GraphBuilder {
         self.process_transitions(&node, object, old);
     }
 
-    fn update(&self, node: &Node, event: &GraphEvent, old: Option<&Value>) {
+    fn update(&self, node: &GraphNode, event: &GraphEvent, old: Option<&Value>) {
         let object = &event.object;
         let before = node.owners();
         let (was, is) =
@@ -137,7 +137,7 @@ impl GraphBuilder {
             let has = |list: &[Value], uid: &Value| list.iter().any(|reference| reference["uid"] == *uid);
             let removed: Vec<&Value> = was.iter().filter(|one| !has(is, &one["uid"])).collect();
             let added: Vec<Value> = is.iter().filter(|one| !has(was, &one["uid"])).cloned().collect();
-            self.look_at_unblocked(was, is);
+            self.enqueue_unblocked(was, is);
             node.set_owners(object);
             self.add_to_owners(node, &added);
             for reference in removed {
@@ -151,7 +151,7 @@ impl GraphBuilder {
     }
 
     /// Enqueues the owners that a dependent no longer blocks (`addUnblockedOwnersToDeleteQueue`).
-    fn look_at_unblocked(&self, was: &[Value], is: &[Value]) {
+    fn enqueue_unblocked(&self, was: &[Value], is: &[Value]) {
         for reference in was.iter().filter(|reference| reference["blockOwnerDeletion"].bool()) {
             let now = is.iter().find(|now| now["uid"] == reference["uid"]);
             if now.is_some_and(|now| now["blockOwnerDeletion"].bool()) {
@@ -163,7 +163,7 @@ impl GraphBuilder {
         }
     }
 
-    fn process_transitions(&self, node: &Node, object: &Value, old: Option<&Value>) {
+    fn process_transitions(&self, node: &GraphNode, object: &Value, old: Option<&Value>) {
         if deletion_starts_with(old, object, ORPHAN) {
             self.attempt_to_orphan.add(node.clone());
             return;
@@ -180,20 +180,20 @@ impl GraphBuilder {
 
     /// Adds a node to the dependents of its owners. Unknown owners get virtual nodes, which are looked up. An
     /// invalid reference enqueues the dependent (`addDependentToOwners`).
-    fn add_to_owners(&self, node: &Node, references: &[Value]) {
+    fn add_to_owners(&self, node: &GraphNode, references: &[Value]) {
         let mut is_doubtful = false;
         let namespace = &node.identity().namespace;
         let mut holder = Value::map();
         holder.set(&["metadata", "ownerReferences"], references.to_vec());
         for reference in holder.owners() {
             let Some(owner) = self.graph.get(reference.uid) else {
-                let seen = Seen {
+                let seen = ObservedState {
                     object: &Value::Null,
                     is_virtual: true,
                     deleting_dependents: false,
                     being_deleted: false,
                 };
-                let owner = self.graph.make(Identity::of_owner(&reference, namespace), &seen);
+                let owner = self.graph.make(ObjectIdentity::of_owner(&reference, namespace), &seen);
                 self.graph.put(&owner);
                 owner.add_dependent(node);
                 self.attempt_to_delete.add(owner);
@@ -212,9 +212,9 @@ impl GraphBuilder {
         }
     }
 
-    fn delete(&self, node: &Node, event: &GraphEvent) {
+    fn delete(&self, node: &GraphNode, event: &GraphEvent) {
         let deleted = event.identity();
-        if event.is_virtual && !self.by_uid_alone && !self.believes(node, &deleted) {
+        if event.is_virtual && !self.by_uid_alone && !self.confirms_absence(node, &deleted) {
             return;
         }
         self.graph.remove(node);
@@ -227,7 +227,7 @@ impl GraphBuilder {
         }
         for reference in node.owners().owners() {
             // An owner that waits may now have nothing left to wait for.
-            let waiting = self.graph.get(reference.uid).filter(Node::is_deleting_dependents);
+            let waiting = self.graph.get(reference.uid).filter(GraphNode::is_deleting_dependents);
             if let Some(owner) = waiting {
                 self.attempt_to_delete.add(owner);
             }
@@ -237,7 +237,7 @@ impl GraphBuilder {
     /// Returns whether to remove a node whose object was not found under one identity. A virtual node stays
     /// if dependents refer to its UID with other coordinates; a node observed under another identity always
     /// stays.
-    fn believes(&self, node: &Node, absent: &Identity) -> bool {
+    fn confirms_absence(&self, node: &GraphNode, absent: &ObjectIdentity) -> bool {
         let (matching, others) = node.partition_dependents(absent);
         let stays = if node.is_observed() { node.identity() != absent } else { !others.is_empty() };
         if !stays {

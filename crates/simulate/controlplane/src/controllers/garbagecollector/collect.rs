@@ -1,7 +1,7 @@
 //! Decides whether to delete an object, and orphans the dependents of a deleted owner
 //! (`pkg/controller/garbagecollector/garbagecollector.go`).
 
-use super::graph::{Identity, Node};
+use super::graph::{GraphNode, ObjectIdentity};
 use super::{FOREGROUND, GarbageCollector, GcError, ORPHAN};
 use futures_util::future::join_all;
 use object::{ObjectExt, OwnerReference, Value};
@@ -19,7 +19,7 @@ struct Owners {
 
 impl GarbageCollector {
     /// Processes a node that may need to be deleted (`attemptToDeleteWorker`).
-    pub(super) async fn attempt_to_delete(&self, node: Node) -> Result<(), GcError> {
+    pub(super) async fn attempt_to_delete(&self, node: GraphNode) -> Result<(), GcError> {
         if !node.is_observed() {
             // The node may have been observed or removed since it was enqueued.
             let known = self.builder.graph.get(&node.identity().uid);
@@ -40,7 +40,7 @@ impl GarbageCollector {
     }
 
     /// Deletes an object if its UID still matches and none of its owners exists.
-    async fn attempt_to_delete_item(&self, node: &Node) -> Result<(), GcError> {
+    async fn attempt_to_delete_item(&self, node: &GraphNode) -> Result<(), GcError> {
         if node.is_being_deleted() && !node.is_deleting_dependents() {
             return Ok(());
         }
@@ -64,7 +64,7 @@ impl GarbageCollector {
         }
         let propagation = if !owners.waiting.is_empty() && node.has_dependents() {
             // Two objects that each wait for the other would wait forever.
-            if node.dependents().iter().any(Node::is_deleting_dependents) {
+            if node.dependents().iter().any(GraphNode::is_deleting_dependents) {
                 self.unblock_owners(node).await?;
             }
             "Foreground"
@@ -81,12 +81,12 @@ impl GarbageCollector {
         }
     }
 
-    fn found_absent(&self, node: &Node) -> Result<(), GcError> {
+    fn found_absent(&self, node: &GraphNode) -> Result<(), GcError> {
         self.builder.enqueue_virtual_delete(node.identity());
         Err(GcError::Absent)
     }
 
-    async fn process_deleting_dependents(&self, node: &Node) -> Result<(), GcError> {
+    async fn process_deleting_dependents(&self, node: &GraphNode) -> Result<(), GcError> {
         let blocking = node.blocking_dependents();
         if blocking.is_empty() {
             return self.remove_finalizer(node, FOREGROUND).await;
@@ -97,7 +97,7 @@ impl GarbageCollector {
         Ok(())
     }
 
-    async fn classify(&self, node: &Node, latest: &Value) -> Result<Owners, GcError> {
+    async fn classify(&self, node: &GraphNode, latest: &Value) -> Result<Owners, GcError> {
         let mut owners = Owners::default();
         for reference in latest.owners() {
             if self.context.is_elsewhere(reference.uid) {
@@ -120,12 +120,12 @@ impl GarbageCollector {
     async fn find_owner(
         &self,
         reference: &OwnerReference<'_>,
-        node: &Node,
+        node: &GraphNode,
     ) -> Result<Option<Value>, GcError> {
         let namespace = &*node.identity().namespace;
         let absent = &self.builder.absent_owners;
-        if absent.has(&Identity::of_owner(reference, ""))
-            || absent.has(&Identity::of_owner(reference, namespace))
+        if absent.has(&ObjectIdentity::of_owner(reference, ""))
+            || absent.has(&ObjectIdentity::of_owner(reference, namespace))
             || (self.builder.by_uid_alone && absent.has_uid(reference.uid))
         {
             return Ok(None);
@@ -139,7 +139,7 @@ impl GarbageCollector {
             Ok(owner) if owner.uid() == reference.uid => Ok(Some(owner)),
             Err(error) if !error.is_not_found() => Err(error.into()),
             _ => {
-                absent.add(Identity::of_owner(reference, namespace));
+                absent.add(ObjectIdentity::of_owner(reference, namespace));
                 Ok(None)
             }
         }
@@ -147,7 +147,7 @@ impl GarbageCollector {
 
     /// Orphans the dependents of a deleted owner, then removes the owner's finalizer
     /// (`attemptToOrphanWorker`).
-    pub(super) async fn attempt_to_orphan(&self, owner: Node) -> Result<(), GcError> {
+    pub(super) async fn attempt_to_orphan(&self, owner: GraphNode) -> Result<(), GcError> {
         let uid = owner.identity().uid.clone();
         let (dependents, uids) = (owner.dependents(), [&*uid]);
         let removals = dependents.iter().map(|dependent| self.remove_owners(dependent, &uids));

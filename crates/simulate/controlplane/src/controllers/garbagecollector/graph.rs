@@ -8,7 +8,7 @@ use std::rc::Rc;
 
 /// The coordinates and UID of an object, ordered like upstream's `referenceLessThan`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Identity {
+pub(super) struct ObjectIdentity {
     pub(super) kind: Text,
     pub(super) api_version: Text,
     pub(super) namespace: Text,
@@ -16,7 +16,7 @@ pub(super) struct Identity {
     pub(super) uid: Text,
 }
 
-impl Identity {
+impl ObjectIdentity {
     pub(super) fn of(api_version: &str, kind: &str, object: &Value) -> Self {
         Self {
             kind: kind.into(),
@@ -48,18 +48,18 @@ impl Identity {
     }
 }
 
-impl fmt::Display for Identity {
+impl fmt::Display for ObjectIdentity {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { kind, api_version, namespace, name, uid } = self;
         write!(f, "[{api_version}/{kind}, namespace: {namespace}, name: {name}, uid: {uid}]")
     }
 }
 
-struct Inner {
+struct GraphNodeState {
     /// The creation order, which identifies and sorts nodes.
     serial: u64,
-    identity: Identity,
-    dependents: RefCell<BTreeMap<u64, Node>>,
+    identity: ObjectIdentity,
+    dependents: RefCell<BTreeMap<u64, GraphNode>>,
     deleting_dependents: Cell<bool>,
     being_deleted: Cell<bool>,
     /// Whether the object is known only from an owner reference.
@@ -70,36 +70,36 @@ struct Inner {
 
 /// One object of the graph. Clones are the same node.
 #[derive(Clone)]
-pub(super) struct Node(Rc<Inner>);
+pub(super) struct GraphNode(Rc<GraphNodeState>);
 
-impl PartialEq for Node {
+impl PartialEq for GraphNode {
     fn eq(&self, other: &Self) -> bool {
         self.0.serial == other.0.serial
     }
 }
 
-impl Eq for Node {}
+impl Eq for GraphNode {}
 
-impl PartialOrd for Node {
+impl PartialOrd for GraphNode {
     fn partial_cmp(&self, other: &Self) -> Option<std::cmp::Ordering> {
         Some(self.cmp(other))
     }
 }
 
-impl Ord for Node {
+impl Ord for GraphNode {
     fn cmp(&self, other: &Self) -> std::cmp::Ordering {
         self.0.serial.cmp(&other.0.serial)
     }
 }
 
-impl fmt::Display for Node {
+impl fmt::Display for GraphNode {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.0.identity.fmt(f)
     }
 }
 
-impl Node {
-    pub(super) fn identity(&self) -> &Identity {
+impl GraphNode {
+    pub(super) fn identity(&self) -> &ObjectIdentity {
         &self.0.identity
     }
 
@@ -164,7 +164,7 @@ impl Node {
 
     /// Splits the dependents into those whose reference matches an identity and those that use its UID with
     /// other coordinates. A dependent with several references may be in both (`partitionDependents`).
-    pub(super) fn partition_dependents(&self, owner: &Identity) -> (Vec<Self>, Vec<Self>) {
+    pub(super) fn partition_dependents(&self, owner: &ObjectIdentity) -> (Vec<Self>, Vec<Self>) {
         let (mut matching, mut others) = (Vec::new(), Vec::new());
         for dependent in self.dependents() {
             let elsewhere = !owner.namespace.is_empty() && owner.namespace != dependent.0.identity.namespace;
@@ -189,7 +189,7 @@ fn owners_alone(object: &Value) -> Value {
 }
 
 /// The observed state from which a node is created.
-pub(super) struct Seen<'a> {
+pub(super) struct ObservedState<'a> {
     /// The object, or one with only its owner references.
     pub(super) object: &'a Value,
     pub(super) is_virtual: bool,
@@ -200,16 +200,16 @@ pub(super) struct Seen<'a> {
 /// All nodes by the UIDs of their objects.
 #[derive(Default)]
 pub(super) struct Graph {
-    nodes: RefCell<BTreeMap<Text, Node>>,
+    nodes: RefCell<BTreeMap<Text, GraphNode>>,
     next_serial: Cell<u64>,
 }
 
 impl Graph {
     /// Creates a node; it is not in the graph yet.
-    pub(super) fn make(&self, identity: Identity, seen: &Seen<'_>) -> Node {
+    pub(super) fn make(&self, identity: ObjectIdentity, seen: &ObservedState<'_>) -> GraphNode {
         let serial = self.next_serial.get();
         self.next_serial.set(serial + 1);
-        Node(Rc::new(Inner {
+        GraphNode(Rc::new(GraphNodeState {
             serial,
             identity,
             dependents: RefCell::default(),
@@ -221,10 +221,10 @@ impl Graph {
     }
 
     /// Replaces a node with a copy that has another identity.
-    pub(super) fn replace(&self, node: &Node, identity: Identity) -> Node {
+    pub(super) fn replace(&self, node: &GraphNode, identity: ObjectIdentity) -> GraphNode {
         let copy = self.make(
             identity,
-            &Seen {
+            &ObservedState {
                 object: &node.owners(),
                 is_virtual: node.0.is_virtual.get(),
                 deleting_dependents: node.is_deleting_dependents(),
@@ -236,16 +236,16 @@ impl Graph {
         copy
     }
 
-    pub(super) fn put(&self, node: &Node) {
+    pub(super) fn put(&self, node: &GraphNode) {
         self.nodes.borrow_mut().insert(node.0.identity.uid.clone(), node.clone());
     }
 
-    pub(super) fn get(&self, uid: &str) -> Option<Node> {
+    pub(super) fn get(&self, uid: &str) -> Option<GraphNode> {
         self.nodes.borrow().get(uid).cloned()
     }
 
     /// Removes a node from the graph and from its owners' dependents.
-    pub(super) fn remove(&self, node: &Node) {
+    pub(super) fn remove(&self, node: &GraphNode) {
         self.nodes.borrow_mut().remove(&node.0.identity.uid);
         for owner in node.owners().owners() {
             self.unlink(node, owner.uid);
@@ -253,7 +253,7 @@ impl Graph {
     }
 
     /// Removes a node from the dependents of one owner.
-    pub(super) fn unlink(&self, node: &Node, owner_uid: &str) {
+    pub(super) fn unlink(&self, node: &GraphNode, owner_uid: &str) {
         if let Some(owner) = self.get(owner_uid) {
             owner.remove_dependent(node);
         }
@@ -262,16 +262,19 @@ impl Graph {
 
 /// Finds another identity by which dependents refer to the UID of an absent owner: the next one in order, or
 /// else the first (`getAlternateOwnerIdentity`).
-pub(super) fn alternate_identity(dependents: &[Node], absent: &Identity) -> Option<Identity> {
+pub(super) fn alternate_identity(
+    dependents: &[GraphNode],
+    absent: &ObjectIdentity,
+) -> Option<ObjectIdentity> {
     let is_cluster_scoped = absent.namespace.is_empty();
-    let mut found: Vec<Identity> = Vec::new();
+    let mut found: Vec<ObjectIdentity> = Vec::new();
     for dependent in dependents {
         let namespace = &dependent.identity().namespace;
         for reference in dependent.owners().owners().filter(|reference| reference.uid == &*absent.uid) {
             if absent.is_meant_by(&reference) && (is_cluster_scoped || absent.namespace == *namespace) {
                 continue;
             }
-            let mut other = Identity::of_owner(&reference, namespace);
+            let mut other = ObjectIdentity::of_owner(&reference, namespace);
             if is_cluster_scoped && other.api_version == absent.api_version && other.kind == absent.kind {
                 other.namespace = "".into();
             }
@@ -288,8 +291,8 @@ pub(super) fn alternate_identity(dependents: &[Node], absent: &Identity) -> Opti
 pub(super) struct AbsentOwners {
     most: usize,
     clock: Cell<u64>,
-    last_use: RefCell<BTreeMap<Identity, u64>>,
-    by_use: RefCell<BTreeMap<u64, Identity>>,
+    last_use: RefCell<BTreeMap<ObjectIdentity, u64>>,
+    by_use: RefCell<BTreeMap<u64, ObjectIdentity>>,
 }
 
 impl AbsentOwners {
@@ -302,7 +305,7 @@ impl AbsentOwners {
         self.last_use.borrow().keys().any(|owner| *owner.uid == *uid)
     }
 
-    fn touch(&self, owner: Identity) {
+    fn touch(&self, owner: ObjectIdentity) {
         let now = self.clock.get() + 1;
         self.clock.set(now);
         let mut by_use = self.by_use.borrow_mut();
@@ -317,12 +320,12 @@ impl AbsentOwners {
         }
     }
 
-    pub(super) fn add(&self, owner: Identity) {
+    pub(super) fn add(&self, owner: ObjectIdentity) {
         self.touch(owner);
     }
 
     /// Returns whether an owner is known not to exist, and marks the entry as recently used.
-    pub(super) fn has(&self, owner: &Identity) -> bool {
+    pub(super) fn has(&self, owner: &ObjectIdentity) -> bool {
         let is_known = self.last_use.borrow().contains_key(owner);
         if is_known {
             self.touch(owner.clone());

@@ -1,6 +1,6 @@
 //! The requests of the garbage collector (`pkg/controller/garbagecollector/operations.go`, `patch.go`).
 
-use super::graph::{Identity, Node};
+use super::graph::{GraphNode, ObjectIdentity};
 use super::{GarbageCollector, GcError};
 use crate::constants::{RETRY_BACKOFF_FACTOR, RETRY_BACKOFF_PAUSE, RETRY_BACKOFF_TRIES};
 use crate::controllers::discovery;
@@ -25,13 +25,16 @@ impl GarbageCollector {
     }
 
     /// Returns an object's resource, and its namespace if the resource is namespaced.
-    fn place_of<'a>(&self, identity: &'a Identity) -> Result<(GroupVersionResource, &'a str), GcError> {
+    fn location_of<'a>(
+        &self,
+        identity: &'a ObjectIdentity,
+    ) -> Result<(GroupVersionResource, &'a str), GcError> {
         let (resource, namespaced) = self.resource_of(&identity.api_version, &identity.kind)?;
         Ok((resource, if namespaced { &*identity.namespace } else { "" }))
     }
 
     /// Reads the current object with this name, whatever its UID.
-    pub(super) async fn get_object(&self, identity: &Identity) -> Result<Value, GcError> {
+    pub(super) async fn get_object(&self, identity: &ObjectIdentity) -> Result<Value, GcError> {
         let (resource, namespaced) = self.resource_of(&identity.api_version, &identity.kind)?;
         if namespaced && identity.namespace.is_empty() {
             // A cluster-scoped object named this kind as its owner.
@@ -45,11 +48,11 @@ impl GarbageCollector {
     /// but its owners did not, it is deleted anyway.
     pub(super) async fn delete_object(
         &self,
-        identity: &Identity,
+        identity: &ObjectIdentity,
         latest: &Value,
         propagation: &'static str,
     ) -> Result<(), GcError> {
-        let (resource, namespace) = self.place_of(identity)?;
+        let (resource, namespace) = self.location_of(identity)?;
         let mut options = DeleteOptions {
             uid: Some(identity.uid.clone()),
             resource_version: latest["metadata"]["resourceVersion"].as_text().cloned(),
@@ -78,11 +81,11 @@ impl GarbageCollector {
 
     async fn patch_object(
         &self,
-        identity: &Identity,
+        identity: &ObjectIdentity,
         patch_type: PatchType,
         patch: Value,
     ) -> Result<Value, GcError> {
-        let (resource, namespace) = self.place_of(identity)?;
+        let (resource, namespace) = self.location_of(identity)?;
         Ok(self
             .client
             .request(Request::patch(&resource, namespace, &identity.name, patch_type, patch))
@@ -93,7 +96,7 @@ impl GarbageCollector {
     /// cache.
     async fn patch(
         &self,
-        node: &Node,
+        node: &GraphNode,
         strategic: Value,
         owners: impl Fn(&Value) -> Vec<Value>,
     ) -> Result<(), GcError> {
@@ -109,7 +112,7 @@ impl GarbageCollector {
     }
 
     /// Returns an object from the cache, or from the API server on a cache miss.
-    async fn metadata_of(&self, identity: &Identity) -> Result<Value, GcError> {
+    async fn metadata_of(&self, identity: &ObjectIdentity) -> Result<Value, GcError> {
         let (resource, _) = self.resource_of(&identity.api_version, &identity.kind)?;
         match self.cached(&resource, identity) {
             Some(object) => Ok(object),
@@ -117,14 +120,14 @@ impl GarbageCollector {
         }
     }
 
-    fn cached(&self, resource: &GroupVersionResource, identity: &Identity) -> Option<Value> {
+    fn cached(&self, resource: &GroupVersionResource, identity: &ObjectIdentity) -> Option<Value> {
         let custom = self.custom_monitors.borrow();
         let monitor = self.monitors.get(resource).or_else(|| custom.get(resource))?;
         monitor.get(&identity.namespace, &identity.name)
     }
 
     /// Removes owner references from an object.
-    pub(super) async fn remove_owners(&self, node: &Node, uids: &[&str]) -> Result<(), GcError> {
+    pub(super) async fn remove_owners(&self, node: &GraphNode, uids: &[&str]) -> Result<(), GcError> {
         let removals: Vec<Value> = uids.iter().map(|uid| value!({"$patch": "delete", "uid": *uid})).collect();
         let strategic = value!({"metadata": {"uid": &node.identity().uid, "ownerReferences": removals}});
         let kept = |object: &Value| {
@@ -135,7 +138,7 @@ impl GarbageCollector {
     }
 
     /// Clears `blockOwnerDeletion` on an object's owner references.
-    pub(super) async fn unblock_owners(&self, node: &Node) -> Result<(), GcError> {
+    pub(super) async fn unblock_owners(&self, node: &GraphNode) -> Result<(), GcError> {
         let owners = node.owners();
         let references = owners["metadata"]["ownerReferences"].items().to_vec();
         let unblocked = |reference: &Value| reference.clone().with(&["blockOwnerDeletion"], false);
@@ -146,7 +149,7 @@ impl GarbageCollector {
     }
 
     /// Removes a finalizer from an object, if both still exist.
-    pub(super) async fn remove_finalizer(&self, node: &Node, finalizer: &str) -> Result<(), GcError> {
+    pub(super) async fn remove_finalizer(&self, node: &GraphNode, finalizer: &str) -> Result<(), GcError> {
         let mut pause = RETRY_BACKOFF_PAUSE;
         let mut tries = 0;
         loop {
@@ -161,7 +164,7 @@ impl GarbageCollector {
         }
     }
 
-    async fn try_to_remove_finalizer(&self, node: &Node, finalizer: &str) -> Result<(), GcError> {
+    async fn try_to_remove_finalizer(&self, node: &GraphNode, finalizer: &str) -> Result<(), GcError> {
         let object = match self.get_object(node.identity()).await {
             Err(GcError::Api(error)) if error.is_not_found() => return Ok(()),
             other => other?,

@@ -5,7 +5,7 @@ use super::pods::{
     FAILURES, FINALIZER, IGNORED_FAILURES, INDEX, failures, has_limit_per_index, ignored_failures,
     is_indexed, replaces_only_failed, valid_index_of,
 };
-use super::state::{State, is_suspended};
+use super::state::{JobSync, is_suspended};
 use super::{JobController, policy};
 use crate::constants::{JOB_BURST, JOB_SYNC_BATCH_PERIOD};
 use crate::controllers::pod_from_template;
@@ -16,14 +16,14 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// The number of active pods afterwards, and any error.
-type Managed = (i64, Result<(), ApiError>);
+type ManageResult = (i64, Result<(), ApiError>);
 
 /// The longest prefix of a generated name (`k8s.io/apiserver/pkg/storage/names`).
 const PREFIX_MAX: usize = 58;
 
 impl JobController {
     /// Creates or deletes pods to reach the desired number.
-    pub(super) async fn manage(&self, key: &ObjectKey, state: &mut State) -> Managed {
+    pub(super) async fn manage(&self, key: &ObjectKey, state: &mut JobSync) -> ManageResult {
         let active = state.active.len() as i64;
         if is_suspended(&state.job) {
             let doomed = pods_to_remove(&state.job, &state.active, state.active.len());
@@ -45,7 +45,13 @@ impl JobController {
         self.create_pods(key, state, missing.min(JOB_BURST), active).await
     }
 
-    async fn create_pods(&self, key: &ObjectKey, state: &mut State, count: usize, active: i64) -> Managed {
+    async fn create_pods(
+        &self,
+        key: &ObjectKey,
+        state: &mut JobSync,
+        count: usize,
+        active: i64,
+    ) -> ManageResult {
         let now = self.context.now();
         let has_own_limits = has_limit_per_index(&state.job);
         let wait = if has_own_limits { Duration::ZERO } else { state.backoff.remaining(now) };
@@ -90,10 +96,10 @@ impl JobController {
     async fn remove_pods(
         &self,
         key: &ObjectKey,
-        state: &mut State,
+        state: &mut JobSync,
         doomed: &[Value],
         active: i64,
-    ) -> Managed {
+    ) -> ManageResult {
         self.expectations.set_expectations(key, 0, doomed.len() as i64, self.context.sim().now());
         let job = &state.job;
         let removals = doomed.iter().map(|pod| async move {
@@ -119,7 +125,7 @@ impl JobController {
     }
 
     /// Deletes the active pods of a Job that has ended. Their finalizers stay until they are counted as failed.
-    pub(super) async fn delete_active(&self, state: &mut State) -> (i64, Result<(), ApiError>) {
+    pub(super) async fn delete_active(&self, state: &mut JobSync) -> (i64, Result<(), ApiError>) {
         let results = join_all(state.active.iter().map(|pod| self.control.delete(pod))).await;
         let (mut deleted, mut first_error) = (0, Ok(()));
         for (pod, result) in state.active.iter().zip(results) {
@@ -135,7 +141,7 @@ impl JobController {
 }
 
 /// Returns the desired number of active pods.
-fn wanted_active(state: &State, active: i64) -> i64 {
+fn wanted_active(state: &JobSync, active: i64) -> i64 {
     let spec = &state.job["spec"];
     let parallelism = spec["parallelism"].as_i64().unwrap_or(1);
     match spec["completions"].as_i64() {
@@ -182,7 +188,7 @@ fn new_pod(job: &Value) -> Value {
 }
 
 /// Creates the pod of an index.
-fn indexed_pod(state: &State, template: &Value, index: i64) -> Value {
+fn indexed_pod(state: &JobSync, template: &Value, index: i64) -> Value {
     let job = &state.job;
     let mut pod = template.clone();
     for containers in ["initContainers", "containers"] {
@@ -213,7 +219,7 @@ fn indexed_pod(state: &State, template: &Value, index: i64) -> Value {
 /// not.
 fn failure_counts(job: &Value, replaced: Option<&Value>) -> (i64, i64) {
     let Some(replaced) = replaced else { return (0, 0) };
-    let ignored = i64::from(policy::judge(job, replaced) == policy::Verdict::Ignore);
+    let ignored = i64::from(policy::evaluate(job, replaced) == policy::FailureAction::Ignore);
     (failures(replaced) + 1 - ignored, ignored_failures(replaced) + ignored)
 }
 

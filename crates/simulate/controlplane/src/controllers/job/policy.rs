@@ -6,7 +6,7 @@ use object::{ObjectExt, Value};
 
 /// The action that the pod failure policy selects.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Verdict {
+pub(super) enum FailureAction {
     /// It counts as any failure does.
     Count,
     /// It does not count.
@@ -18,7 +18,7 @@ pub(super) enum Verdict {
 }
 
 /// Evaluates a Job's pod failure policy for a failed pod.
-pub(super) fn judge(job: &Value, pod: &Value) -> Verdict {
+pub(super) fn evaluate(job: &Value, pod: &Value) -> FailureAction {
     for (index, rule) in job["spec"]["podFailurePolicy"]["rules"].items().iter().enumerate() {
         let action = rule["action"].str();
         let matched = if rule["onExitCodes"].is_null() {
@@ -37,14 +37,14 @@ pub(super) fn judge(job: &Value, pod: &Value) -> Verdict {
         };
         let Some(message) = matched else { continue };
         match action {
-            "Ignore" => return Verdict::Ignore,
-            "FailIndex" => return Verdict::FailIndex,
-            "Count" => return Verdict::Count,
-            "FailJob" => return Verdict::FailJob(message),
+            "Ignore" => return FailureAction::Ignore,
+            "FailIndex" => return FailureAction::FailIndex,
+            "Count" => return FailureAction::Count,
+            "FailJob" => return FailureAction::FailJob(message),
             _ => {}
         }
     }
-    Verdict::Count
+    FailureAction::Count
 }
 
 fn matching_condition<'a>(pod: &'a Value, patterns: &Value) -> Option<&'a str> {
@@ -116,8 +116,8 @@ mod tests {
             value!({"action": "Ignore", "onPodConditions": [{"type": "DisruptionTarget", "status": "True"}]});
         let job = |rules: Vec<Value>| value!({"spec": {"podFailurePolicy": {"rules": rules}}});
         let fail = on_codes("FailJob", "In", value!([42]));
-        assert_eq!(judge(&job(vec![fail.clone(), on_disruption.clone()]), &pod(1)), Verdict::Ignore);
-        let Verdict::FailJob(message) = judge(&job(vec![fail, on_disruption]), &pod(42)) else {
+        assert_eq!(evaluate(&job(vec![fail.clone(), on_disruption.clone()]), &pod(1)), FailureAction::Ignore);
+        let FailureAction::FailJob(message) = evaluate(&job(vec![fail, on_disruption]), &pod(42)) else {
             panic!("it fails")
         };
         assert_eq!(
@@ -125,11 +125,14 @@ mod tests {
             "Container c for pod n/p failed with exit code 42 matching FailJob rule at index 0"
         );
         assert_eq!(
-            judge(&job(vec![on_codes("FailIndex", "NotIn", value!([1]))]), &pod(2)),
-            Verdict::FailIndex
+            evaluate(&job(vec![on_codes("FailIndex", "NotIn", value!([1]))]), &pod(2)),
+            FailureAction::FailIndex
         );
-        assert_eq!(judge(&job(vec![on_codes("FailIndex", "NotIn", value!([1]))]), &pod(1)), Verdict::Count);
-        assert_eq!(judge(&value!({"spec": {}}), &pod(1)), Verdict::Count);
+        assert_eq!(
+            evaluate(&job(vec![on_codes("FailIndex", "NotIn", value!([1]))]), &pod(1)),
+            FailureAction::Count
+        );
+        assert_eq!(evaluate(&value!({"spec": {}}), &pod(1)), FailureAction::Count);
     }
 
     #[test]

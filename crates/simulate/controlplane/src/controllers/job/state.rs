@@ -69,7 +69,7 @@ impl Uncounted {
 }
 
 /// What one sync works on.
-pub(super) struct State {
+pub(super) struct JobSync {
     /// The Job, with the status as this sync has changed it.
     pub(super) job: Value,
     pub(super) pods: Vec<Value>,
@@ -92,7 +92,7 @@ pub(super) struct State {
     pub(super) finished: Option<Value>,
 }
 
-impl State {
+impl JobSync {
     /// Counts the pods of a Job.
     pub(super) fn new(job: Value, pods: Vec<Value>, removing: BTreeSet<Text>, backoff: Backoff) -> Self {
         let active: Vec<Value> = pods.iter().filter(|pod| is_pod_active(pod)).cloned().collect();
@@ -126,7 +126,8 @@ impl State {
         };
         let succeeded = fresh(&self.uncounted.succeeded, &|pod| pod.phase() == "Succeeded");
         let failed = fresh(&self.uncounted.failed, &|pod| is_failed(job, pod));
-        let counting = failed.iter().filter(|pod| policy::judge(job, pod) != policy::Verdict::Ignore).count();
+        let counting =
+            failed.iter().filter(|pod| policy::evaluate(job, pod) != policy::FailureAction::Ignore).count();
         let status = &job["status"];
         let (was_succeeded, was_failed) = (status["succeeded"].int(), status["failed"].int());
         self.succeeded = was_succeeded + (succeeded.len() + self.uncounted.succeeded.len()) as i64;
@@ -206,9 +207,9 @@ fn is_index_failed(job: &Value, pod: &Value) -> bool {
     if !is_failed(job, pod) {
         return false;
     }
-    match policy::judge(job, pod) {
-        policy::Verdict::FailIndex => true,
-        policy::Verdict::Ignore => false,
+    match policy::evaluate(job, pod) {
+        policy::FailureAction::FailIndex => true,
+        policy::FailureAction::Ignore => false,
         _ => pods::failures(pod) >= job["spec"]["backoffLimitPerIndex"].int(),
     }
 }

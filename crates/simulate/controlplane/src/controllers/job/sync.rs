@@ -2,7 +2,7 @@
 //! (`pkg/controller/job/job_controller.go`, `syncJob`).
 
 use super::pods::{has_limit_per_index, is_failed, is_indexed};
-use super::state::{State, condition, ensure_condition, is_finished, is_suspended, true_condition};
+use super::state::{JobSync, condition, ensure_condition, is_finished, is_suspended, true_condition};
 use super::{JobController, SyncError, is_managed_elsewhere, policy};
 use crate::machinery::{ApiError, ObjectKey};
 use object::{ObjectExt, Selector, Text, Time, Value, value};
@@ -12,7 +12,7 @@ impl JobController {
     pub(super) async fn sync(&self, key: ObjectKey) -> Result<(), SyncError> {
         if let Err(stale) = self.consistency.ensure_ready(&key) {
             self.context.count("job_controller_stale_sync_skips_total");
-            return Ok(self.context.put_off(&self.queue, key, stale)?);
+            return Ok(self.context.defer_stale_sync(&self.queue, key, stale)?);
         }
         let Some(mut job) = self.jobs.get_key(&key) else {
             self.expectations.forget(&key);
@@ -44,8 +44,8 @@ impl JobController {
         if job["status"]["startTime"].is_null() && !is_suspended(&job) {
             job.set(&["status", "startTime"], now);
         }
-        let mut state = State::new(job, pods, removing, backoff);
-        self.judge(&key, &mut state, now);
+        let mut state = JobSync::new(job, pods, removing, backoff);
+        self.evaluate(&key, &mut state, now);
         self.act(&key, &mut state, satisfied).await
     }
 
@@ -64,7 +64,7 @@ impl JobController {
 
     /// Decides whether the Job has finished. An earlier decision takes precedence, then failure, then
     /// success.
-    fn judge(&self, key: &ObjectKey, state: &mut State, now: Time) {
+    fn evaluate(&self, key: &ObjectKey, state: &mut JobSync, now: Time) {
         let spec = state.job["spec"].clone();
         state.finished = self.earlier_or_policy(state, now);
         if state.finished.is_none() {
@@ -86,12 +86,12 @@ impl JobController {
         if is_indexed(&state.job) {
             state.count_indexes();
             if state.finished.is_none() {
-                state.finished = judge_indexes(state, now);
+                state.finished = evaluate_indexes(state, now);
             }
         }
     }
 
-    fn earlier_or_policy(&self, state: &State, now: Time) -> Option<Value> {
+    fn earlier_or_policy(&self, state: &JobSync, now: Time) -> Option<Value> {
         let job = &state.job;
         if let Some(earlier) = true_condition(job, "SuccessCriteriaMet") {
             return Some(earlier.clone());
@@ -100,8 +100,8 @@ impl JobController {
             let (reason, message) = (target["reason"].str(), target["message"].str());
             return Some(condition("Failed", "True", reason, message, now));
         }
-        state.pods.iter().filter(|pod| is_failed(job, pod)).find_map(|pod| match policy::judge(job, pod) {
-            policy::Verdict::FailJob(message) => {
+        state.pods.iter().filter(|pod| is_failed(job, pod)).find_map(|pod| match policy::evaluate(job, pod) {
+            policy::FailureAction::FailJob(message) => {
                 Some(condition("FailureTarget", "True", "PodFailurePolicy", &message, now))
             }
             _ => None,
@@ -109,7 +109,7 @@ impl JobController {
     }
 
     /// Deletes the active pods of a finished Job or manages those of a running one, then writes the status.
-    async fn act(&self, key: &ObjectKey, state: &mut State, satisfied: bool) -> Result<(), SyncError> {
+    async fn act(&self, key: &ObjectKey, state: &mut JobSync, satisfied: bool) -> Result<(), SyncError> {
         let mut active = state.active.len() as i64;
         let mut managed: Result<(), ApiError> = Ok(());
         let mut changed = false;
@@ -132,7 +132,7 @@ impl JobController {
                 let met = condition("SuccessCriteriaMet", "True", "CompletionsReached", message, now);
                 state.finished = Some(met);
             } else if manages {
-                changed = self.note_suspension(state, now);
+                changed = self.update_suspended(state, now);
             }
         }
         let needs_write = self.set_counts(state, active) || changed;
@@ -141,7 +141,7 @@ impl JobController {
     }
 
     /// Updates the Suspended condition. Returns whether it changed.
-    fn note_suspension(&self, state: &mut State, now: Time) -> bool {
+    fn update_suspended(&self, state: &mut JobSync, now: Time) -> bool {
         let job = &mut state.job;
         if is_suspended(job) {
             let changed =
@@ -161,7 +161,7 @@ impl JobController {
     }
 
     /// Sets the pod counts in the status. Returns whether they changed.
-    fn set_counts(&self, state: &mut State, active: i64) -> bool {
+    fn set_counts(&self, state: &mut JobSync, active: i64) -> bool {
         let status = state.job.slot(&["status"]);
         let before = status.clone();
         status.set_or_omit(&["active"], active);
@@ -172,7 +172,7 @@ impl JobController {
     }
 }
 
-fn is_complete(state: &State, active: i64) -> bool {
+fn is_complete(state: &JobSync, active: i64) -> bool {
     let has_enough = match state.job["spec"]["completions"].as_i64() {
         Some(completions) => state.succeeded >= completions,
         None => state.succeeded > 0,
@@ -202,7 +202,7 @@ fn time_left(job: &Value, now: Time) -> Option<Duration> {
 }
 
 /// Finds out from the indexes whether the Job has finished.
-fn judge_indexes(state: &State, now: Time) -> Option<Value> {
+fn evaluate_indexes(state: &JobSync, now: Time) -> Option<Value> {
     let job = &state.job;
     let spec = &job["spec"];
     let failed = state.failed_indexes.as_ref().filter(|_| has_limit_per_index(job));

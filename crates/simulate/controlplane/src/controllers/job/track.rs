@@ -4,7 +4,7 @@
 //! taken off the list. After a crash, the list and the finalizers show how far this got.
 
 use super::pods::{FINALIZER, has_limit_per_index, index_of, is_failed, is_indexed, valid_index_of};
-use super::state::{State, condition, ensure_condition, true_condition};
+use super::state::{JobSync, condition, ensure_condition, true_condition};
 use super::{JobController, policy};
 use crate::constants::JOB_UNCOUNTED_MAX;
 use crate::machinery::{ApiError, ObjectKey};
@@ -17,7 +17,7 @@ const FAILED: [&str; 3] = ["status", "uncountedTerminatedPods", "failed"];
 
 /// The result of scanning the pods.
 #[derive(Default)]
-struct Walk {
+struct FinishedPodScan {
     /// Pods whose finalizer can be removed.
     released: Vec<Value>,
     new_indexes: Vec<i64>,
@@ -30,7 +30,7 @@ impl JobController {
     pub(super) async fn track(
         &self,
         key: &ObjectKey,
-        state: &mut State,
+        state: &mut JobSync,
         needs_write: bool,
     ) -> Result<(), ApiError> {
         if is_indexed(&state.job) {
@@ -70,7 +70,7 @@ impl JobController {
 
     /// Adds the interim condition for the Job's outcome before finalizers are removed; the terminal one
     /// follows when all pods are gone. Returns whether anything changed.
-    fn announce_end(&self, state: &mut State) -> bool {
+    fn announce_end(&self, state: &mut JobSync) -> bool {
         let Some(interim) = state.finished.clone() else { return false };
         let now = self.context.now();
         let finally =
@@ -97,7 +97,7 @@ impl JobController {
     async fn release(
         &self,
         key: &ObjectKey,
-        state: &State,
+        state: &JobSync,
         pods: &[Value],
         with_finalizer: &mut BTreeSet<Text>,
     ) -> Result<(), ApiError> {
@@ -127,7 +127,7 @@ impl JobController {
 /// Adds the UIDs of finished pods to the status and collects the pods whose finalizer can be removed.
 ///
 /// The mutant `jobs_count_at_once` counts them immediately instead.
-fn list_ended(state: &mut State, counts_at_once: bool) -> Walk {
+fn list_ended(state: &mut JobSync, counts_at_once: bool) -> FinishedPodScan {
     let note = |job: &mut Value, path: &[&str; 3], uid: &str| {
         if counts_at_once {
             let count = job["status"][path[2]].int() + 1;
@@ -136,7 +136,7 @@ fn list_ended(state: &mut State, counts_at_once: bool) -> Walk {
             job.push(path, uid);
         }
     };
-    let mut walk = Walk::default();
+    let mut walk = FinishedPodScan::default();
     let mut listed = state.job["status"]["uncountedTerminatedPods"]["succeeded"].items().len()
         + state.job["status"]["uncountedTerminatedPods"]["failed"].items().len();
     for pod in state.pods.clone() {
@@ -162,7 +162,7 @@ fn list_ended(state: &mut State, counts_at_once: bool) -> Walk {
         } else if (is_failed(&state.job, &pod) || fails_with_job)
             && !was_failed
             && (!is_indexed || index.is_some())
-            && policy::judge(&state.job, &pod) != policy::Verdict::Ignore
+            && policy::evaluate(&state.job, &pod) != policy::FailureAction::Ignore
         {
             note(&mut state.job, &FAILED, pod.uid());
             listed += 1;
@@ -179,7 +179,7 @@ fn list_ended(state: &mut State, counts_at_once: bool) -> Walk {
 }
 
 /// Returns whether a pod's finalizer can be removed once the pod is listed in the status.
-fn may_be_released(state: &State, pod: &Value) -> bool {
+fn may_be_released(state: &JobSync, pod: &Value) -> bool {
     if state.job.is_deleting() || state.finished.is_some() || pod.phase() == "Succeeded" {
         return true;
     }
@@ -209,7 +209,7 @@ fn count_released(job: &mut Value, with_finalizer: &BTreeSet<Text>) -> bool {
 }
 
 /// Writes the indexes that have succeeded and failed into the status; returns whether that changed it.
-fn write_indexes(state: &mut State, new: &[i64]) -> bool {
+fn write_indexes(state: &mut JobSync, new: &[i64]) -> bool {
     let before = state.job["status"].clone();
     state.succeeded_indexes = state.succeeded_indexes.union(&new.iter().copied().collect());
     let status = state.job.slot(&["status"]);
@@ -224,7 +224,7 @@ fn write_indexes(state: &mut State, new: &[i64]) -> bool {
 }
 
 /// Adds the terminal condition if all pods are counted and none is terminating. Returns whether it did.
-fn end(state: &mut State) -> bool {
+fn end(state: &mut JobSync) -> bool {
     let Some(finished) = state.finished.clone() else { return false };
     let is_uncounted = [SUCCEEDED, FAILED].iter().any(|path| !state.job.at(path).is_empty());
     if is_uncounted || state.terminating > 0 {

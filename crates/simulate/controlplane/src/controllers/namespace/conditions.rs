@@ -30,16 +30,16 @@ pub(super) struct Remaining {
 
 /// What a round of deletion found.
 #[derive(Debug, Default)]
-pub(super) struct Findings {
+pub(super) struct DeletionStatus {
     /// Why content could not be deleted.
     pub(super) errors: Vec<String>,
     /// What is left, if that was counted.
     pub(super) remaining: Option<Remaining>,
 }
 
-impl Findings {
+impl DeletionStatus {
     /// Returns the reason and message of a condition that reports a problem.
-    fn fault(&self, condition: &str) -> Option<(&'static str, String)> {
+    fn problem(&self, condition: &str) -> Option<(&'static str, String)> {
         match condition {
             "NamespaceDeletionContentFailure" if !self.errors.is_empty() => {
                 let mut errors = self.errors.clone();
@@ -72,10 +72,10 @@ impl Findings {
     }
 
     /// Writes the findings into a namespace's status. Returns whether that changed it.
-    pub(super) fn show_in(&self, namespace: &mut Value, now: Time) -> bool {
+    pub(super) fn write_to(&self, namespace: &mut Value, now: Time) -> bool {
         let mut changed = false;
         for (kind, good_reason, good_message) in CONDITIONS {
-            let (status, reason, message) = match self.fault(kind) {
+            let (status, reason, message) = match self.problem(kind) {
                 Some((reason, message)) => ("True", reason, message),
                 None => ("False", good_reason, good_message.to_owned()),
             };
@@ -113,12 +113,12 @@ mod tests {
 
     const NOW: Time = Time::from_unix_seconds(1_000);
 
-    fn check(findings: &Findings, kind: &str, status: &str, message: &str) {
+    fn check(findings: &DeletionStatus, kind: &str, status: &str, message: &str) {
         let mut namespace = value!({"status": {"phase": "Terminating"}});
-        assert!(findings.show_in(&mut namespace, NOW));
+        assert!(findings.write_to(&mut namespace, NOW));
         let condition = namespace.condition(kind);
         assert_eq!((condition["status"].str(), condition["message"].str()), (status, message));
-        assert!(!findings.show_in(&mut namespace, NOW), "the same findings change nothing");
+        assert!(!findings.write_to(&mut namespace, NOW), "the same findings change nothing");
     }
 
     #[test]
@@ -127,7 +127,7 @@ mod tests {
         remaining.by_resource.insert(GroupVersionResource::new("", "v1", "configmaps"), 2);
         remaining.by_resource.insert(GroupVersionResource::new("apps", "v1", "deployments"), 1);
         remaining.by_finalizer.insert("x.io/hold".to_owned(), 2);
-        let found = Findings { errors: vec!["b".into(), "a".into()], remaining: Some(remaining) };
+        let found = DeletionStatus { errors: vec!["b".into(), "a".into()], remaining: Some(remaining) };
         check(
             &found,
             "NamespaceContentRemaining",
@@ -147,6 +147,11 @@ mod tests {
             "True",
             "Failed to delete all resource types, 2 remaining: a, b",
         );
-        check(&Findings::default(), "NamespaceContentRemaining", "False", "All content successfully removed");
+        check(
+            &DeletionStatus::default(),
+            "NamespaceContentRemaining",
+            "False",
+            "All content successfully removed",
+        );
     }
 }

@@ -1,6 +1,6 @@
 //! Deletes the contents of a namespace (`pkg/controller/namespace/deletion/namespaced_resources_deleter.go`).
 
-use super::conditions::{Findings, Remaining};
+use super::conditions::{DeletionStatus, Remaining};
 use super::{NamespaceController, NamespaceError};
 use crate::constants::NAMESPACE_FINALIZER_ESTIMATE_S;
 use crate::controllers::discovery;
@@ -23,15 +23,15 @@ struct Deletion {
 
 /// A round of deletion over all resources.
 #[derive(Default)]
-struct Round {
+struct DeletionRound {
     estimate_s: u64,
     /// The error messages to return to the caller.
     errors: Vec<String>,
-    findings: Findings,
+    findings: DeletionStatus,
     remaining: Remaining,
 }
 
-impl Round {
+impl DeletionRound {
     fn take_in(&mut self, resource: &GroupVersionResource, deletion: Deletion) {
         self.estimate_s = self.estimate_s.max(deletion.estimate_s);
         if deletion.left > 0 {
@@ -47,7 +47,7 @@ impl NamespaceController {
     /// Deletes the contents of a namespace and updates its status. Returns the estimated seconds until the
     /// rest is gone, or zero if it is empty.
     pub(super) async fn delete_content(&self, namespace: &mut Value) -> Result<u64, NamespaceError> {
-        let mut round = Round::default();
+        let mut round = DeletionRound::default();
         let pods_first = self.context.gates.enabled("OrderedNamespaceDeletion");
         if pods_first {
             let (deletion, error) = self.delete_all(&PODS, Verb::ALL.as_slice(), namespace).await;
@@ -92,8 +92,8 @@ impl NamespaceController {
         ordered
     }
 
-    async fn end(&self, namespace: &mut Value, round: Round) -> Result<u64, NamespaceError> {
-        if round.findings.show_in(namespace, self.context.now())
+    async fn end(&self, namespace: &mut Value, round: DeletionRound) -> Result<u64, NamespaceError> {
+        if round.findings.write_to(namespace, self.context.now())
             && let Err(error) = self.client.update_status(&NAMESPACES, namespace).await
         {
             // The next round reports it.

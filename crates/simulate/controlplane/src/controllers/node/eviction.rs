@@ -17,7 +17,7 @@ use std::time::Duration;
 const TRIES_MAX: u32 = 5;
 const RETRY_PAUSE: Duration = Duration::from_millis(10);
 
-struct Planned {
+struct ScheduledEviction {
     uid: String,
     since: Instant,
     due: Instant,
@@ -28,7 +28,7 @@ struct Evictor {
     client: Rc<Client>,
     pods: Lister,
     nodes: Lister,
-    planned: RefCell<BTreeMap<ObjectKey, Planned>>,
+    planned: RefCell<BTreeMap<ObjectKey, ScheduledEviction>>,
 }
 
 pub(in crate::controllers) async fn run(context: ControllerContext) {
@@ -111,7 +111,9 @@ impl Evictor {
             Some((true, since, _)) => since,
             _ => now,
         };
-        self.planned.borrow_mut().insert(key.clone(), Planned { uid: pod.uid().to_owned(), since, due });
+        self.planned
+            .borrow_mut()
+            .insert(key.clone(), ScheduledEviction { uid: pod.uid().to_owned(), since, due });
         let evictor = self.clone();
         self.context.sim().spawn("evict", async move { evictor.evict(key, due).await });
     }

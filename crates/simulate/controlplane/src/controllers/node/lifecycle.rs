@@ -4,13 +4,13 @@
 //! A node's health depends on when this process last *observed* a change of its Lease or status, on its own
 //! clock.
 
-use super::zones::{Zone, rate, states, zone_of};
+use super::zones::{ZoneState, rate, states, zone_of};
 use crate::constants::{
     NODE_MONITOR_GRACE, NODE_MONITOR_GRACE_BEFORE_1_32, NODE_MONITOR_PERIOD, NODE_STARTUP_GRACE,
 };
 use crate::controllers::ControllerContext;
-use crate::controllers::start::Start;
-use crate::idle::whole;
+use crate::controllers::start::ControllerRunner;
+use crate::idle::whole_periods;
 use crate::kinds::{LEASES, NODES, PODS};
 use crate::machinery::{
     ApiError, Client, ConsistencyError, ConsistencyStore, Lister, Notification, ObjectKey, WorkQueue,
@@ -46,7 +46,7 @@ const LABELS: [(&str, &str); 2] =
     [("kubernetes.io/os", "beta.kubernetes.io/os"), ("kubernetes.io/arch", "beta.kubernetes.io/arch")];
 
 /// What this process has seen of one node.
-struct Health {
+struct NodeHealth {
     /// The Node and its zone at the last check, if it needed no action.
     well: Option<(Value, Rc<str>)>,
     probed: Instant,
@@ -59,12 +59,12 @@ struct Health {
     lease_revision: u64,
 }
 
-impl Health {
+impl NodeHealth {
     /// Records the last renewal that an idle node skipped, as observed at the first monitor period after it,
     /// even if that period was skipped too.
-    fn hear(&mut self, unsent: Option<Instant>, now: Instant) {
+    fn record_skipped_renewal(&mut self, unsent: Option<Instant>, now: Instant) {
         if let Some(renewed) = unsent.filter(|_| self.unsent < unsent) {
-            let looks = whole(now.since(renewed), NODE_MONITOR_PERIOD);
+            let looks = whole_periods(now.since(renewed), NODE_MONITOR_PERIOD);
             self.probed = self.probed.max(now - NODE_MONITOR_PERIOD * looks);
             self.unsent = unsent;
         }
@@ -73,7 +73,7 @@ impl Health {
 
 /// Why a node's health could not be evaluated.
 #[derive(Debug, thiserror::Error)]
-enum JudgeError {
+enum NodeHealthError {
     #[error(transparent)]
     Stale(#[from] ConsistencyError),
     #[error(transparent)]
@@ -99,7 +99,7 @@ struct Lifecycle {
     leases: Lister,
     /// Tracks whether the cache has caught up with live Lease reads; one record for all nodes.
     consistency: Rc<ConsistencyStore>,
-    health: RefCell<BTreeMap<String, Health>>,
+    health: RefCell<BTreeMap<String, NodeHealth>>,
     /// The number of Lease changes at the last check.
     leases_seen: Cell<u64>,
     zones: RefCell<BTreeMap<String, ZoneQueue>>,
@@ -121,15 +121,15 @@ pub(in crate::controllers) async fn run(context: ControllerContext) {
         queue: WorkQueue::new(&ctx, "node-lifecycle"),
         context,
     });
-    Start::of(&ctx, &lifecycle)
-        .hears(&lifecycle.nodes, |lifecycle, notification| {
+    ControllerRunner::of(&ctx, &lifecycle)
+        .on_event(&lifecycle.nodes, |lifecycle, notification| {
             if !matches!(notification, Notification::Delete(_)) {
                 lifecycle.queue.add(notification.object().name().to_owned());
             }
         })
-        .once_filled([&lifecycle.nodes, &lifecycle.pods, &lifecycle.leases])
+        .wait_for_caches([&lifecycle.nodes, &lifecycle.pods, &lifecycle.leases])
         .await
-        .works(&lifecycle.queue, 1, async |lifecycle, name| lifecycle.process(&name).await);
+        .workers(&lifecycle.queue, 1, async |lifecycle, name| lifecycle.process(&name).await);
     ctx.spawn("taint", lifecycle.clone().taint_regularly());
     loop {
         lifecycle.monitor().await;
@@ -212,11 +212,11 @@ impl Lifecycle {
         self.health.borrow_mut().retain(|name, _| names.contains(name.as_str()));
         let mut observed: Vec<(Rc<str>, bool)> = Vec::new();
         for node in &nodes {
-            if !are_renewed && let Some(zone) = self.still_well(node) {
+            if !are_renewed && let Some(zone) = self.zone_if_healthy(node) {
                 observed.push((zone, true));
                 continue;
             }
-            match self.judge(node).await {
+            match self.evaluate(node).await {
                 Ok((before, after)) => {
                     if after != "True" && before == "True" {
                         self.mark_pods_not_ready(node.name()).await;
@@ -237,7 +237,7 @@ impl Lifecycle {
         }
         let states = states(observed.iter().map(|(zone, ready)| (&**zone, *ready)));
         let all_full =
-            states.values().all(|(state, _)| *state == Zone::Full) && !self.context.has_bug("k8s-24200");
+            states.values().all(|(state, _)| *state == ZoneState::Full) && !self.context.has_bug("k8s-24200");
         let mut zones = self.zones.borrow_mut();
         for (zone, (state, size)) in states {
             zones.entry(zone).or_default().rate = rate(state, size, all_full);
@@ -245,10 +245,10 @@ impl Lifecycle {
     }
 
     /// Returns the zone of a node that is unchanged, healthy and has a recent heartbeat.
-    fn still_well(&self, node: &Value) -> Option<Rc<str>> {
+    fn zone_if_healthy(&self, node: &Value) -> Option<Rc<str>> {
         self.consistency.ensure_ready(&ObjectKey::new("", "")).ok()?;
         let now = self.context.sim().now();
-        let unsent = self.context.world.rest.last_renewal(node.name(), now);
+        let unsent = self.context.world.idle.last_renewal(node.name(), now);
         let mut health = self.health.borrow_mut();
         let seen = health.get_mut(node.name())?;
         let (known, zone) = seen.well.as_ref()?;
@@ -256,7 +256,7 @@ impl Lifecycle {
             return None;
         }
         let zone = zone.clone();
-        seen.hear(unsent, now);
+        seen.record_skipped_renewal(unsent, now);
         (now <= seen.probed + self.monitor_grace()).then_some(zone)
     }
 
@@ -269,7 +269,7 @@ impl Lifecycle {
     }
 
     /// Evaluates one node. Returns its reported and its current Ready status.
-    async fn judge(&self, node: &Value) -> Result<(String, String), JudgeError> {
+    async fn evaluate(&self, node: &Value) -> Result<(String, String), NodeHealthError> {
         // While the cache is behind a live Lease read, no cached Lease can be trusted.
         self.consistency.ensure_ready(&ObjectKey::new("", ""))?;
         let before = ready_status(node).to_owned();
@@ -283,7 +283,7 @@ impl Lifecycle {
         let now = self.context.now();
         let mut conditions = node["status"]["conditions"].clone();
         for kind in CONDITIONS {
-            conditions = silence(&conditions, kind, node, now);
+            conditions = set_unknown(&conditions, kind, node, now);
         }
         if conditions == node["status"]["conditions"] {
             return Ok((before.clone(), before));
@@ -299,7 +299,7 @@ impl Lifecycle {
     }
 
     /// If the gate is on, confirms with a live read that a cached Lease has expired.
-    async fn check_lease(&self, node: &str) -> Result<(), JudgeError> {
+    async fn check_lease(&self, node: &str) -> Result<(), NodeHealthError> {
         if !self.context.gates.enabled(BREAKER) {
             return Ok(());
         }
@@ -324,9 +324,9 @@ impl Lifecycle {
         let lease = self.leases.get("kube-node-lease", node.name());
         let lease_revision = lease.as_ref().map_or(0, ObjectExt::revision);
         let renewed = lease.map_or(Value::Null, |lease| lease["spec"]["renewTime"].clone());
-        let unsent = self.context.world.rest.last_renewal(node.name(), now);
+        let unsent = self.context.world.idle.last_renewal(node.name(), now);
         let mut health = self.health.borrow_mut();
-        let seen = health.entry(node.name().to_owned()).or_insert_with(|| Health {
+        let seen = health.entry(node.name().to_owned()).or_insert_with(|| NodeHealth {
             well: None,
             probed: now,
             heartbeat: ready["lastHeartbeatTime"].clone(),
@@ -347,7 +347,7 @@ impl Lifecycle {
             ready_status(node).clone_into(&mut seen.ready);
             seen.renewed = renewed;
         }
-        seen.hear(unsent, now);
+        seen.record_skipped_renewal(unsent, now);
         seen.probed
     }
 
@@ -460,7 +460,7 @@ impl Lifecycle {
 }
 
 /// Returns the conditions of an unreachable node with one of them set to Unknown.
-fn silence(conditions: &Value, kind: &str, node: &Value, now: Time) -> Value {
+fn set_unknown(conditions: &Value, kind: &str, node: &Value, now: Time) -> Value {
     let present = node.condition(kind);
     let condition = if present.is_null() {
         value!({

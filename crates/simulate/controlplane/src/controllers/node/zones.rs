@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 
 /// The state of one zone.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Zone {
+pub(super) enum ZoneState {
     /// Enough nodes are ready.
     Normal,
     /// More than half of at least three are not.
@@ -25,7 +25,9 @@ pub(super) fn zone_of(node: &Value) -> String {
 }
 
 /// Returns the state and size of each zone, given each node's zone and readiness.
-pub(super) fn states<'a>(nodes: impl Iterator<Item = (&'a str, bool)>) -> BTreeMap<String, (Zone, usize)> {
+pub(super) fn states<'a>(
+    nodes: impl Iterator<Item = (&'a str, bool)>,
+) -> BTreeMap<String, (ZoneState, usize)> {
     let mut counts: BTreeMap<String, (usize, usize)> = BTreeMap::new();
     for (zone, is_ready) in nodes {
         let entry = counts.entry(zone.to_owned()).or_default();
@@ -38,26 +40,26 @@ pub(super) fn states<'a>(nodes: impl Iterator<Item = (&'a str, bool)>) -> BTreeM
     let judge = |(ready, not_ready): (usize, usize)| {
         let total = ready + not_ready;
         let state = if ready == 0 && not_ready > 0 {
-            Zone::Full
+            ZoneState::Full
         } else if not_ready > 2 && not_ready as f64 / total as f64 >= UNHEALTHY_ZONE_THRESHOLD {
-            Zone::Partial
+            ZoneState::Partial
         } else {
-            Zone::Normal
+            ZoneState::Normal
         };
         (state, total)
     };
-    counts.into_iter().map(|(zone, count)| (zone, judge(count))).collect()
+    counts.into_iter().map(|(zone, count)| (zone, evaluate(count))).collect()
 }
 
 /// Returns how many nodes per second may be tainted in a zone; zero stops it.
-pub(super) fn rate(state: Zone, size: usize, all_full: bool) -> f64 {
+pub(super) fn rate(state: ZoneState, size: usize, all_full: bool) -> f64 {
     match state {
         // No node is ready: it is more likely that this controller is partitioned than that every node is
         // down.
         _ if all_full => 0.0,
-        Zone::Normal | Zone::Full => NODE_EVICTION_QPS,
-        Zone::Partial if size > LARGE_CLUSTER_NODES => NODE_EVICTION_QPS_SECONDARY,
-        Zone::Partial => 0.0,
+        ZoneState::Normal | ZoneState::Full => NODE_EVICTION_QPS,
+        ZoneState::Partial if size > LARGE_CLUSTER_NODES => NODE_EVICTION_QPS_SECONDARY,
+        ZoneState::Partial => 0.0,
     }
 }
 
@@ -68,17 +70,17 @@ mod tests {
     #[test]
     fn a_cluster_without_any_ready_node_stops_evictions() {
         let states = states([("a", false), ("a", false), ("b", false)].into_iter());
-        let all_full = states.values().all(|(state, _)| *state == Zone::Full);
+        let all_full = states.values().all(|(state, _)| *state == ZoneState::Full);
         assert!(all_full);
-        assert!(rate(Zone::Full, 2, all_full) == 0.0);
-        assert!(rate(Zone::Full, 2, false) > 0.0);
+        assert!(rate(ZoneState::Full, 2, all_full) == 0.0);
+        assert!(rate(ZoneState::Full, 2, false) > 0.0);
     }
 
     #[test]
     fn a_small_zone_with_most_nodes_gone_stops_and_a_large_one_slows_down() {
         let three_of_four = [("a", true), ("a", false), ("a", false), ("a", false)];
-        assert_eq!(states(three_of_four.into_iter())["a"], (Zone::Partial, 4));
-        assert!(rate(Zone::Partial, 4, false) == 0.0);
-        assert!(rate(Zone::Partial, 51, false) < NODE_EVICTION_QPS);
+        assert_eq!(states(three_of_four.into_iter())["a"], (ZoneState::Partial, 4));
+        assert!(rate(ZoneState::Partial, 4, false) == 0.0);
+        assert!(rate(ZoneState::Partial, 51, false) < NODE_EVICTION_QPS);
     }
 }

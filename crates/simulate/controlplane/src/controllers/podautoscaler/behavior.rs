@@ -9,7 +9,7 @@ const MOMENTS_MAX: usize = 1_000;
 
 /// The recent recommendations and scale events of one target.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Memory {
+pub(super) struct ScaleHistory {
     recommendations: Vec<(Time, i64)>,
     ups: Vec<(Time, i64)>,
     downs: Vec<(Time, i64)>,
@@ -17,7 +17,7 @@ pub(super) struct Memory {
 
 /// A recommendation after all limits.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Limited {
+pub(super) struct LimitedReplicas {
     pub replicas: i64,
     /// The conditions that explain it: type, status, reason and message.
     pub conditions: [(&'static str, bool, &'static str, &'static str); 2],
@@ -34,7 +34,7 @@ const TOO_FAST_UP: (&str, &str) =
 const TOO_FAST_DOWN: (&str, &str) =
     ("ScaleDownLimit", "the desired replica count is decreasing faster than the maximum scale rate");
 
-impl Memory {
+impl ScaleHistory {
     /// Starts the history with the current replica count.
     pub fn new(current: i64, now: Time) -> Self {
         Self { recommendations: vec![(now, current)], ..Self::default() }
@@ -48,7 +48,7 @@ impl Memory {
         current: i64,
         wanted: i64,
         range: (i64, i64),
-    ) -> Limited {
+    ) -> LimitedReplicas {
         let behavior = &spec["behavior"];
         let (stable, why_stable) = if behavior.is_null() {
             let within = self.within(now, HPA_DOWNSCALE_STABILIZATION);
@@ -66,7 +66,7 @@ impl Memory {
             self.by_policies(behavior, now, current, stable, range)
         };
         let (stable_reason, stable_why) = if stable == wanted { READY } else { why_stable };
-        Limited {
+        LimitedReplicas {
             replicas,
             conditions: [
                 ("AbleToScale", true, stable_reason, stable_why),
@@ -196,7 +196,7 @@ mod tests {
 
     #[test]
     fn without_a_behavior_it_grows_twofold_at_most_and_shrinks_after_five_minutes() {
-        let (spec, mut memory) = (value!({}), Memory::new(5, at(0)));
+        let (spec, mut memory) = (value!({}), ScaleHistory::new(5, at(0)));
         let mut step =
             |seconds, current, wanted| memory.limit(&spec, at(seconds), current, wanted, (1, 50)).replicas;
         assert_eq!([step(15, 5, 40), step(30, 10, 40), step(45, 20, 40)], [10, 20, 40]);
@@ -208,7 +208,7 @@ mod tests {
         let rules =
             value!({"policies": [{"type": "Pods", "value": 2, "periodSeconds": 60}], "selectPolicy": "Max"});
         let spec = value!({"behavior": {"scaleUp": &rules, "scaleDown": &rules}});
-        let mut memory = Memory::new(4, at(0));
+        let mut memory = ScaleHistory::new(4, at(0));
         let first = memory.limit(&spec, at(15), 4, 20, (1, 50));
         assert_eq!((first.replicas, first.conditions[1].2), (6, "ScaleUpLimit"));
         memory.scaled(&spec, at(15), 4, 6);

@@ -1,7 +1,7 @@
 //! Computes a replica proposal for each metric (`computeReplicasForMetric` and what it calls).
 
 use super::error::{CalculationError, MetricError, MetricFailure};
-use super::replicas::{Measured, group, with_missing};
+use super::replicas::{PodGroups, group, with_missing};
 use object::{Format, ObjectExt, Quantity, Text, Time, Value, value};
 use std::collections::BTreeMap;
 
@@ -29,7 +29,7 @@ impl Tolerance {
 }
 
 /// The inputs for all metrics of one HPA.
-pub(super) struct Source<'a> {
+pub(super) struct MetricInputs<'a> {
     pub pods: &'a [Value],
     /// Returns each pod's value of a metric in milli-units; `None` if the metric is unknown.
     pub uses: &'a dyn Fn(&str) -> Option<BTreeMap<Text, i64>>,
@@ -48,7 +48,7 @@ pub(super) struct Proposal {
     pub status: Value,
 }
 
-impl Source<'_> {
+impl MetricInputs<'_> {
     /// Computes the replica count that a metric proposes.
     pub fn propose(&self, metric: &Value) -> Result<Proposal, MetricFailure> {
         let fail = |reason| move |error| MetricFailure { reason, error };
@@ -58,7 +58,7 @@ impl Source<'_> {
                 let measured = self.resource(name, "", &metric["resource"]["target"]);
                 let (replicas, current) = measured.map_err(fail("FailedGetResourceMetric"))?;
                 let status = value!({"type": "Resource", "resource": {"name": name, "current": &current}});
-                Ok(Proposal { replicas, metric: resource_words(name, "", &current), status })
+                Ok(Proposal { replicas, metric: describe_resource(name, "", &current), status })
             }
             "ContainerResource" => {
                 let source = &metric["containerResource"];
@@ -67,7 +67,7 @@ impl Source<'_> {
                 let (replicas, current) = measured.map_err(fail("FailedGetContainerResourceMetric"))?;
                 let shown = value!({"name": name, "container": container, "current": &current});
                 let status = value!({"type": "ContainerResource", "containerResource": shown});
-                Ok(Proposal { replicas, metric: resource_words(name, container, &current), status })
+                Ok(Proposal { replicas, metric: describe_resource(name, container, &current), status })
             }
             "Pods" => {
                 let name = metric["pods"]["metric"]["name"].str();
@@ -169,7 +169,7 @@ impl Source<'_> {
     /// Converts a usage ratio into replicas, conservatively if pods are unready or lack metrics.
     fn settle(
         &self,
-        grouped: &Measured,
+        grouped: &PodGroups,
         ratio: f64,
         missing: impl Fn(&Text) -> i64,
         again: impl Fn(&BTreeMap<Text, i64>) -> Result<f64, CalculationError>,
@@ -192,7 +192,7 @@ impl Source<'_> {
     }
 }
 
-fn resource_words(name: &str, container: &str, current: &Value) -> String {
+fn describe_resource(name: &str, container: &str, current: &Value) -> String {
     let of_container = if container.is_empty() { "" } else { "container " };
     if current["averageUtilization"].is_null() {
         format!("{name} resource")

@@ -1,7 +1,7 @@
 //! Decides which pods count, and what to assume for those without metrics
 //! (`pkg/controller/podautoscaler/replica_calculator.go`).
 
-use super::Names;
+use super::PodNames;
 use super::error::CalculationError;
 use crate::constants::{HPA_CPU_INITIALIZATION, HPA_INITIAL_READINESS_DELAY, HPA_METRIC_WINDOW};
 use object::{ObjectExt, Text, Time, Value};
@@ -9,15 +9,15 @@ use std::collections::BTreeMap;
 
 /// The pods of a target, grouped by readiness and available metrics.
 #[derive(Debug)]
-pub(super) struct Measured {
+pub(super) struct PodGroups {
     /// The usage of the pods that count, in milli-units.
     pub uses: BTreeMap<Text, i64>,
     /// How many of them are ready.
     pub ready: usize,
     /// Those that are not ready yet.
-    pub unready: Names,
+    pub unready: PodNames,
     /// Those that run but have no metrics.
-    pub missing: Names,
+    pub missing: PodNames,
 }
 
 /// Groups pods (`groupPods`).
@@ -26,11 +26,11 @@ pub(super) fn group(
     mut uses: BTreeMap<Text, i64>,
     resource: &str,
     now: Time,
-) -> Result<Measured, CalculationError> {
+) -> Result<PodGroups, CalculationError> {
     if pods.is_empty() {
         return Err(CalculationError::NoPods);
     }
-    let (mut ready, mut unready, mut missing) = (0, Names::new(), Names::new());
+    let (mut ready, mut unready, mut missing) = (0, PodNames::new(), PodNames::new());
     for pod in pods {
         let name: Text = pod.name().into();
         if pod.is_deleting() || pod.phase() == "Failed" {
@@ -49,7 +49,7 @@ pub(super) fn group(
     if uses.is_empty() {
         return Err(CalculationError::NoMetrics);
     }
-    Ok(Measured { uses, ready, unready, missing })
+    Ok(PodGroups { uses, ready, unready, missing })
 }
 
 /// Returns whether a pod's CPU usage still reflects its startup.
@@ -71,7 +71,7 @@ fn is_starting(pod: &Value, now: Time) -> bool {
 
 /// Fills in conservative values for pods without metrics, which dampen any scaling.
 pub(super) fn with_missing(
-    measured: &Measured,
+    measured: &PodGroups,
     ratio: f64,
     missing: impl Fn(&Text) -> i64,
 ) -> BTreeMap<Text, i64> {

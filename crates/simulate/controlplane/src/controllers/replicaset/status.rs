@@ -5,7 +5,7 @@ use object::{ObjectExt, Selector, Time, Value, value};
 
 /// A failure to create or delete pods.
 #[derive(Debug)]
-pub(super) struct Failure {
+pub(super) struct ReplicaFailure {
     /// Whether pods were being created, not deleted.
     pub(super) creating: bool,
     pub(super) error: ApiError,
@@ -21,7 +21,7 @@ pub(super) fn compute(
     rs: &Value,
     pods: &[Value],
     terminating: Option<usize>,
-    failure: Option<&Failure>,
+    failure: Option<&ReplicaFailure>,
     now: Time,
 ) -> Value {
     let template = Selector::from_map(&rs["spec"]["template"]["metadata"]["labels"]);

@@ -30,12 +30,12 @@ pub(super) fn of_pod(set: &Value, pod: &Value) -> Vec<Value> {
 }
 
 /// A set's PVC retention policy. Unknown values mean Retain.
-struct Policy {
+struct RetentionPolicy {
     deletes_when_scaled: bool,
     deletes_when_deleted: bool,
 }
 
-impl Policy {
+impl RetentionPolicy {
     fn of(set: &Value) -> Self {
         let policy = &set["spec"]["persistentVolumeClaimRetentionPolicy"];
         Self {
@@ -51,20 +51,20 @@ impl Policy {
 
 /// The owner that a PVC needs, so that the garbage collector deletes it at the right time.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum WantedOwner {
+enum DesiredOwner {
     Nobody,
     Set,
     Pod,
 }
 
-fn wanted_owner(set: &Value, pod: &Value) -> WantedOwner {
-    let policy = Policy::of(set);
+fn wanted_owner(set: &Value, pod: &Value) -> DesiredOwner {
+    let policy = RetentionPolicy::of(set);
     if policy.deletes_when_scaled && !is_wanted(set, pod) {
-        WantedOwner::Pod
+        DesiredOwner::Pod
     } else if policy.deletes_when_deleted {
-        WantedOwner::Set
+        DesiredOwner::Set
     } else {
-        WantedOwner::Nobody
+        DesiredOwner::Nobody
     }
 }
 
@@ -90,12 +90,12 @@ fn has_stale_owner(claim: &Value, owner: &Value, kind: (&str, &str)) -> bool {
 /// Returns whether creating a pod must wait, because a PVC still belongs to its predecessor and will be
 /// deleted with it.
 pub(super) fn is_stale(set: &Value, pod: &Value, claim: &Value) -> bool {
-    Policy::of(set).deletes_when_scaled && has_stale_owner(claim, pod, POD)
+    RetentionPolicy::of(set).deletes_when_scaled && has_stale_owner(claim, pod, POD)
 }
 
 /// Returns whether a PVC has a controller other than the set or the pod.
 fn has_other_controller(claim: &Value, set: &Value, pod: &Value) -> bool {
-    if Policy::of(set).retains_always() {
+    if RetentionPolicy::of(set).retains_always() {
         return false;
     }
     references(claim).iter().any(|reference| {
@@ -127,7 +127,7 @@ pub(super) fn matches_policy(claim: &Value, set: &Value, pod: &Value) -> bool {
         return false;
     }
     let wanted = wanted_owner(set, pod);
-    by_set == (wanted == WantedOwner::Set) && by_pod == (wanted == WantedOwner::Pod)
+    by_set == (wanted == DesiredOwner::Set) && by_pod == (wanted == DesiredOwner::Pod)
 }
 
 /// Returns a PVC with the owners that the retention policy requires.
@@ -137,9 +137,9 @@ pub(super) fn with_policy(claim: &Value, set: &Value, pod: &Value) -> Value {
     let mut owners: Vec<Value> = references(claim).iter().filter(is_other).cloned().collect();
     if !has_other {
         match wanted_owner(set, pod) {
-            WantedOwner::Nobody => {}
-            WantedOwner::Set => owners.push(controller_reference(set)),
-            WantedOwner::Pod => owners.push(controller_reference(pod)),
+            DesiredOwner::Nobody => {}
+            DesiredOwner::Set => owners.push(controller_reference(set)),
+            DesiredOwner::Pod => owners.push(controller_reference(pod)),
         }
     }
     let mut claim = claim.clone();

@@ -110,14 +110,14 @@ fn new_pod(set: &Value, ordinal: i64, revision: &str) -> Value {
 }
 
 /// A set at one of its revisions, and that revision's name.
-pub(super) struct SetAt {
+pub(super) struct SetAtRevision {
     pub(super) set: Value,
     pub(super) revision: String,
 }
 
 /// Creates the pod of an ordinal, at the current revision where the update does not reach it, else at the new
 /// one.
-pub(super) fn new_versioned_pod(current: &SetAt, update: &SetAt, ordinal: i64) -> Value {
+pub(super) fn new_versioned_pod(current: &SetAtRevision, update: &SetAtRevision, ordinal: i64) -> Value {
     let strategy = &current.set["spec"]["updateStrategy"];
     let kept = match &strategy["rollingUpdate"] {
         Value::Null if strategy["type"] == "RollingUpdate" => current.set["status"]["currentReplicas"].int(),
@@ -164,8 +164,8 @@ mod tests {
                 },
             })
         };
-        let current = SetAt { set: set("app:1"), revision: "db-old".to_owned() };
-        let update = SetAt { set: set("app:2"), revision: "db-new".to_owned() };
+        let current = SetAtRevision { set: set("app:1"), revision: "db-old".to_owned() };
+        let update = SetAtRevision { set: set("app:2"), revision: "db-new".to_owned() };
         let image = |pod: &Value| pod["spec"]["containers"][0]["image"].str().to_owned();
         let old = new_versioned_pod(&current, &update, 1);
         let new = new_versioned_pod(&current, &update, 2);

@@ -3,8 +3,8 @@
 
 use super::history::Revisions;
 use super::identity::{
-    SetAt, first_ordinal, identity_matches, is_created, is_wanted, new_versioned_pod, ordinal, replicas,
-    revision_of, storage_matches,
+    SetAtRevision, first_ordinal, identity_matches, is_created, is_wanted, new_versioned_pod, ordinal,
+    replicas, revision_of, storage_matches,
 };
 use super::status::{Status, is_running_and_ready, is_unavailable};
 use super::{StatefulSetController, SyncError};
@@ -23,7 +23,7 @@ enum Next {
 /// What one step works on.
 struct Step<'a> {
     set: &'a Value,
-    update: &'a SetAt,
+    update: &'a SetAtRevision,
     /// Whether each pod must be healthy before the next is touched.
     in_order: bool,
     /// The desired pods by ordinal, including those not yet created.
@@ -42,7 +42,12 @@ impl Step<'_> {
 }
 
 /// Splits the pods into the desired ones, including those to create, and the condemned ones, highest first.
-fn partition(set: &Value, pods: &[Value], current: &SetAt, update: &SetAt) -> (Vec<Value>, Vec<Value>) {
+fn partition(
+    set: &Value,
+    pods: &[Value],
+    current: &SetAtRevision,
+    update: &SetAtRevision,
+) -> (Vec<Value>, Vec<Value>) {
     let first = first_ordinal(set);
     let wanted = (first..first + replicas(set)).map(|n| {
         let present = pods.iter().find(|pod| ordinal(pod) == n);
@@ -63,7 +68,7 @@ impl StatefulSetController {
         pods: &[Value],
         now: Time,
     ) -> (Status, Result<(), SyncError>) {
-        let at = |revision: &Value| SetAt {
+        let at = |revision: &Value| SetAtRevision {
             set: revisions::restored(set, revision),
             revision: revision.name().to_owned(),
         };

@@ -1,6 +1,6 @@
 //! The status of a StatefulSet (`pkg/controller/statefulset/stateful_set_control.go`).
 
-use super::identity::{SetAt, is_created, replicas, revision_of};
+use super::identity::{SetAtRevision, is_created, replicas, revision_of};
 use crate::machinery::{is_pod_available, is_pod_ready};
 use object::{ObjectExt, Time, Value, value};
 
@@ -30,7 +30,7 @@ pub(super) struct Status {
 
 impl Status {
     /// Creates a status without numbers.
-    pub(super) fn new(set: &Value, current: &SetAt, update: &SetAt, collisions: i64) -> Self {
+    pub(super) fn new(set: &Value, current: &SetAtRevision, update: &SetAtRevision, collisions: i64) -> Self {
         Self {
             observed_generation: set.generation(),
             replicas: 0,

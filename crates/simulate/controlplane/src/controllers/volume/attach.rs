@@ -17,7 +17,7 @@ use crate::kinds::{ATTACHMENTS, CLAIMS, CSIDRIVERS, CSINODES, NODES, PODS, VOLUM
 use crate::machinery::{Client, Lister, Notification, ObjectKey, WorkQueue, is_pod_terminal, run_workers};
 use crate::scheduler::claim_names;
 use crate::volumes::{needs_attach, unique_name};
-use actual::{ActualState, State};
+use actual::{ActualState, AttachState};
 use desired::DesiredState;
 use object::{ObjectExt, Text, Value};
 use operations::Operations;
@@ -87,8 +87,8 @@ pub(in crate::controllers) async fn run(context: ControllerContext) {
     }
     controller.populate_actual();
     controller.populate_desired();
-    ctx.spawn("reconciler", controller.clone().reconcile_for_ever());
-    ctx.spawn("populator", controller.clone().populate_for_ever());
+    ctx.spawn("reconciler", controller.clone().reconcile_forever());
+    ctx.spawn("populator", controller.clone().populate_forever());
     run_workers(&ctx, &queue, 1, move |key| {
         controller.claim_changed(&key);
         std::future::ready(Ok::<(), String>(()))
@@ -204,7 +204,7 @@ impl Controller {
             let Some(volume) = self.volumes.get("", volume) else { continue };
             let Some(name) = self.attachable_name(&volume) else { continue };
             // A VolumeAttachment that no node status shows is left over: it is attached again, or detached.
-            if self.actual.borrow().state(&name, &node) == State::Detached {
+            if self.actual.borrow().state(&name, &node) == AttachState::Detached {
                 self.actual.borrow_mut().mark(&name, &volume, &node, false);
             }
         }
@@ -216,7 +216,7 @@ impl Controller {
             let node: Text = pod.node_name().into();
             for volume in self.volumes_of(&pod) {
                 let Some(name) = self.attachable_name(&volume) else { continue };
-                if self.actual.borrow().state(&name, &node) == State::Attached {
+                if self.actual.borrow().state(&name, &node) == AttachState::Attached {
                     self.actual.borrow_mut().mark(&name, &volume, &node, true);
                 }
             }
@@ -227,7 +227,7 @@ impl Controller {
 
     /// Removes deleted pods every minute, and rescans all pods every three
     /// (`populator/desired_state_of_world_populator.go`).
-    async fn populate_for_ever(self: Rc<Self>) {
+    async fn populate_forever(self: Rc<Self>) {
         let ctx = self.context.sim().clone();
         let mut listed = None;
         loop {

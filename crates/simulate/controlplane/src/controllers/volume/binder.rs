@@ -16,7 +16,7 @@ use crate::constants::VOLUME_RESYNC;
 use crate::controllers::ControllerContext;
 use crate::kinds::{CLAIMS, STORAGECLASSES, VOLUMES};
 use crate::machinery::{ApiError, Client, Lister, ObjectKey, WorkQueue};
-use object_cache::Newest;
+use object_cache::ObjectCache;
 use operations::Operations;
 use std::rc::Rc;
 
@@ -35,8 +35,8 @@ struct Binder {
     claims: Lister,
     volumes: Lister,
     classes: Lister,
-    known_claims: Newest,
-    known_volumes: Newest,
+    known_claims: ObjectCache,
+    known_volumes: ObjectCache,
     claim_queue: Rc<WorkQueue<ObjectKey>>,
     volume_queue: Rc<WorkQueue<ObjectKey>>,
     operations: Rc<Operations>,
@@ -49,8 +49,8 @@ pub(in crate::controllers) async fn run(context: ControllerContext) {
         claims: context.lister(&CLAIMS),
         volumes: context.lister(&VOLUMES),
         classes: context.lister(&STORAGECLASSES),
-        known_claims: Newest::default(),
-        known_volumes: Newest::default(),
+        known_claims: ObjectCache::default(),
+        known_volumes: ObjectCache::default(),
         claim_queue: WorkQueue::new(&ctx, "claims"),
         volume_queue: WorkQueue::new(&ctx, "volumes"),
         operations: Operations::new(&ctx),
@@ -68,13 +68,13 @@ pub(in crate::controllers) async fn run(context: ControllerContext) {
     ctx.spawn("volume-worker", binder.clone().work_on_volumes());
     ctx.spawn("claim-worker", binder.clone().work_on_claims());
     loop {
-        binder.look_at_everything();
+        binder.resync();
         binder.context.pause(VOLUME_RESYNC).await;
     }
 }
 
 impl Binder {
-    fn look_at_everything(&self) {
+    fn resync(&self) {
         for claim in self.claims.list() {
             self.claim_queue.add(ObjectKey::of(&claim));
         }
@@ -86,7 +86,7 @@ impl Binder {
     async fn work_on_claims(self: Rc<Self>) {
         loop {
             let key = self.claim_queue.get().await;
-            self.tell(&key, self.process_claim(&key).await);
+            self.record_event(&key, self.process_claim(&key).await);
             self.claim_queue.done(&key);
         }
     }
@@ -94,12 +94,12 @@ impl Binder {
     async fn work_on_volumes(self: Rc<Self>) {
         loop {
             let key = self.volume_queue.get().await;
-            self.tell(&key, self.process_volume(&key).await);
+            self.record_event(&key, self.process_volume(&key).await);
             self.volume_queue.done(&key);
         }
     }
 
-    fn tell(&self, key: &ObjectKey, outcome: Result<(), SyncError>) {
+    fn record_event(&self, key: &ObjectKey, outcome: Result<(), SyncError>) {
         if let Err(error) = outcome {
             self.context.sim().trace("sync-failed", "persistentvolume-binder", || format!("{key}: {error}"));
         }

@@ -1,7 +1,7 @@
 //! Each end of a Job's pod is counted once, whatever crashes between the writes that count it.
 
 use super::*;
-use controlplane::behaviour::{Behaviour, Course, Span, Target};
+use controlplane::behaviour::{Behaviour, ContainerSelector, DurationRange, ExitBehaviour};
 use object::value;
 
 /// Five pods that must succeed, two at a time.
@@ -24,9 +24,11 @@ fn run(nth: u32, change: impl Fn(&mut ClusterConfig)) -> (Cluster, bool, [usize;
     change(&mut config);
     let mut cluster = Cluster::new(config).expect("a cluster");
     // The first programs fail, the later ones succeed.
-    let course =
-        |code| Behaviour { course: Course::Exits { after: Span::secs(1, 3), code }, ..Behaviour::default() };
-    let target = Target { image: "sums:1".into(), ..Target::default() };
+    let course = |code| Behaviour {
+        course: ExitBehaviour::Exits { after: DurationRange::secs(1, 3), code },
+        ..Behaviour::default()
+    };
+    let target = ContainerSelector { image: "sums:1".into(), ..ContainerSelector::default() };
     cluster.world.behaviours.borrow_mut().add(target.clone(), course(1));
     let world = cluster.world.clone();
     cluster.sim.at(seconds(8), move |_| world.behaviours.borrow_mut().add(target.clone(), course(0)));

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 /// What is known of a volume on a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum State {
+pub(super) enum AttachState {
     Attached,
     /// It may be attached: an operation failed, or an attachment was found that the node's status does not show.
     Uncertain,
@@ -29,7 +29,7 @@ struct Volume {
 
 /// The pending value of one node's `status.volumesAttached`.
 #[derive(Default)]
-struct Report {
+struct PendingNodeStatus {
     is_due: bool,
     volumes: BTreeSet<Text>,
 }
@@ -50,7 +50,7 @@ pub(super) struct Attached {
 pub(super) struct ActualState {
     volumes: BTreeMap<Text, Volume>,
     in_use: BTreeMap<Text, BTreeSet<Text>>,
-    reports: BTreeMap<Text, Report>,
+    reports: BTreeMap<Text, PendingNodeStatus>,
 }
 
 impl ActualState {
@@ -83,11 +83,11 @@ impl ActualState {
         }
     }
 
-    pub(super) fn state(&self, volume: &Text, node: &Text) -> State {
+    pub(super) fn state(&self, volume: &Text, node: &Text) -> AttachState {
         match self.volumes.get(volume).and_then(|entry| entry.nodes.get(node)) {
-            Some(on_node) if on_node.is_confirmed => State::Attached,
-            Some(_) => State::Uncertain,
-            None => State::Detached,
+            Some(on_node) if on_node.is_confirmed => AttachState::Attached,
+            Some(_) => AttachState::Uncertain,
+            None => AttachState::Detached,
         }
     }
 
@@ -143,11 +143,13 @@ impl ActualState {
     // ----- node status -----
 
     pub(super) fn add_to_report(&mut self, volume: &Text, node: &Text) {
-        if self.state(volume, node) == State::Detached {
+        if self.state(volume, node) == AttachState::Detached {
             return;
         }
-        let report =
-            self.reports.entry(node.clone()).or_insert_with(|| Report { is_due: true, ..Report::default() });
+        let report = self
+            .reports
+            .entry(node.clone())
+            .or_insert_with(|| PendingNodeStatus { is_due: true, ..PendingNodeStatus::default() });
         report.is_due |= report.volumes.insert(volume.clone());
     }
 

@@ -1,7 +1,7 @@
 //! Attaching and detaching by VolumeAttachments, which a driver's attacher carries out (`pkg/volume/csi/csi_attacher.go`).
 
 use super::Controller;
-use super::actual::State;
+use super::actual::AttachState;
 use crate::constants::{CSI_POLL_FACTOR, CSI_POLL_JITTER, CSI_POLL_MAX, CSI_POLL_MIN, CSI_TIMEOUT};
 use crate::kinds::{ATTACHMENTS, NODES};
 use crate::machinery::{ApiError, DeleteOptions};
@@ -166,7 +166,8 @@ impl Controller {
                 None => self.client.get(&ATTACHMENTS, "", &name).await.ok(),
             };
             let is_attached = attachment.is_some_and(|attachment| attachment["status"]["attached"].bool());
-            let is_held = self.actual.borrow().state(&attached.volume, &attached.node) != State::Detached;
+            let is_held =
+                self.actual.borrow().state(&attached.volume, &attached.node) != AttachState::Detached;
             if !is_attached && is_held {
                 self.actual.borrow_mut().remove(&attached.volume, &attached.node);
                 self.changed.notify_one();

@@ -5,26 +5,26 @@ use object::{ObjectExt, Text, Value};
 use std::collections::BTreeMap;
 
 #[derive(Default)]
-struct Wanted {
+struct DesiredVolume {
     spec: Value,
     /// The pods that use the volume on this node, by UID.
     pods: BTreeMap<Text, Value>,
-    is_refusal_told: bool,
+    is_multi_attach_reported: bool,
 }
 
 /// A volume that should be attached to a node.
 #[derive(Clone, Debug)]
-pub(super) struct ToAttach {
+pub(super) struct VolumeToAttach {
     pub(super) volume: Text,
     pub(super) spec: Value,
     pub(super) node: Text,
     /// Whether the Multi-Attach error has been reported.
-    pub(super) is_refusal_told: bool,
+    pub(super) is_multi_attach_reported: bool,
 }
 
 /// One pod's use of one volume.
 #[derive(Clone, Debug)]
-pub(super) struct Use {
+pub(super) struct VolumeUse {
     pub(super) pod: Value,
     pub(super) volume: Text,
     pub(super) node: Text,
@@ -33,7 +33,7 @@ pub(super) struct Use {
 #[derive(Default)]
 pub(super) struct DesiredState {
     /// The managed nodes, with the desired volumes of each.
-    nodes: BTreeMap<Text, BTreeMap<Text, Wanted>>,
+    nodes: BTreeMap<Text, BTreeMap<Text, DesiredVolume>>,
 }
 
 impl DesiredState {
@@ -54,7 +54,7 @@ impl DesiredState {
 
     pub(super) fn add(&mut self, pod: &Value, volume: &Text, spec: &Value, node: &Text) {
         let Some(volumes) = self.nodes.get_mut(node) else { return };
-        let fresh = || Wanted { spec: spec.clone(), ..Wanted::default() };
+        let fresh = || DesiredVolume { spec: spec.clone(), ..DesiredVolume::default() };
         let wanted = volumes.entry(volume.clone()).or_insert_with(fresh);
         wanted.pods.entry(pod.uid().into()).or_insert_with(|| pod.clone());
     }
@@ -74,13 +74,13 @@ impl DesiredState {
     }
 
     /// Returns every desired volume with its node.
-    pub(super) fn to_attach(&self) -> Vec<ToAttach> {
-        let of = |(node, volumes): (&Text, &BTreeMap<Text, Wanted>)| -> Vec<ToAttach> {
-            let wanted = |(volume, wanted): (&Text, &Wanted)| ToAttach {
+    pub(super) fn to_attach(&self) -> Vec<VolumeToAttach> {
+        let of = |(node, volumes): (&Text, &BTreeMap<Text, DesiredVolume>)| -> Vec<VolumeToAttach> {
+            let wanted = |(volume, wanted): (&Text, &DesiredVolume)| VolumeToAttach {
                 volume: volume.clone(),
                 spec: wanted.spec.clone(),
                 node: node.clone(),
-                is_refusal_told: wanted.is_refusal_told,
+                is_multi_attach_reported: wanted.is_multi_attach_reported,
             };
             volumes.iter().map(wanted).collect()
         };
@@ -88,12 +88,12 @@ impl DesiredState {
     }
 
     /// Returns every pod's use of every volume.
-    pub(super) fn uses(&self) -> Vec<Use> {
+    pub(super) fn uses(&self) -> Vec<VolumeUse> {
         let mut uses = Vec::new();
         for (node, volumes) in &self.nodes {
             for (volume, wanted) in volumes {
                 let (node, volume) = (node.clone(), volume.clone());
-                uses.extend(wanted.pods.values().map(|pod| Use {
+                uses.extend(wanted.pods.values().map(|pod| VolumeUse {
                     pod: pod.clone(),
                     volume: volume.clone(),
                     node: node.clone(),
@@ -104,10 +104,10 @@ impl DesiredState {
     }
 
     /// Records that the Multi-Attach error has been reported.
-    pub(super) fn refusal_told(&mut self, volume: &Text, node: &Text) {
+    pub(super) fn mark_multi_attach_reported(&mut self, volume: &Text, node: &Text) {
         let wanted = self.nodes.get_mut(node).and_then(|volumes| volumes.get_mut(volume));
         if let Some(wanted) = wanted {
-            wanted.is_refusal_told = true;
+            wanted.is_multi_attach_reported = true;
         }
     }
 }

@@ -11,21 +11,21 @@ use std::rc::Rc;
 use std::time::Duration;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Kind {
+pub(super) enum OperationKind {
     Attach,
     Detach,
 }
 
 /// The subject of an operation. No node means any node.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Key {
+pub(super) struct OperationKey {
     pub(super) volume: Text,
     pub(super) node: Option<Text>,
 }
 
 struct Operation {
     node: Option<Text>,
-    kind: Kind,
+    kind: OperationKind,
     is_pending: bool,
     pause: Duration,
     /// Until when, inclusively, an operation of the same kind is refused.
@@ -52,25 +52,25 @@ impl Operations {
         at(&|o| o.is_pending).or_else(|| at(&|o| o.node.as_ref() == node)).or_else(|| at(&|_| true))
     }
 
-    fn with<T>(&self, key: &Key, read: impl FnOnce(&Operation) -> T) -> Option<T> {
+    fn with<T>(&self, key: &OperationKey, read: impl FnOnce(&Operation) -> T) -> Option<T> {
         let all = self.by_volume.borrow();
         let operations = all.get(&key.volume)?;
         Self::find(operations, key.node.as_ref()).map(|at| read(&operations[at]))
     }
 
-    pub(super) fn is_pending(&self, key: &Key) -> bool {
+    pub(super) fn is_pending(&self, key: &OperationKey) -> bool {
         self.with(key, |operation| operation.is_pending).unwrap_or(false)
     }
 
     /// Returns when the backoff of this kind of operation ends; `None` if there is none.
-    pub(super) fn refused_until(&self, key: &Key, kind: Kind) -> Option<Instant> {
+    pub(super) fn refused_until(&self, key: &OperationKey, kind: OperationKind) -> Option<Instant> {
         let now = self.ctx.now();
         let until = self.with(key, |o| o.refused_until.filter(|_| o.kind == kind)).flatten();
         until.filter(|until| now <= *until)
     }
 
     /// Starts an operation; false when one is pending or it has to wait after an error.
-    pub(super) fn start<F>(self: &Rc<Self>, key: Key, kind: Kind, operation: F) -> bool
+    pub(super) fn start<F>(self: &Rc<Self>, key: OperationKey, kind: OperationKind, operation: F) -> bool
     where
         F: Future<Output = Result<(), CsiError>> + 'static,
     {
@@ -109,7 +109,7 @@ impl Operations {
         true
     }
 
-    fn finished(&self, key: &Key, outcome: Result<(), CsiError>) {
+    fn finished(&self, key: &OperationKey, outcome: Result<(), CsiError>) {
         let mut all = self.by_volume.borrow_mut();
         let operations = all.get_mut(&key.volume).expect("it was started");
         let at = operations.iter().position(|o| o.node == key.node).expect("it was started");

@@ -5,9 +5,9 @@
 //! anything.
 
 use super::Controller;
-use super::actual::{Attached, State};
-use super::desired::ToAttach;
-use super::operations::{Key, Kind};
+use super::actual::{AttachState, Attached};
+use super::desired::VolumeToAttach;
+use super::operations::{OperationKey, OperationKind};
 use crate::constants::{ATTACH_RECONCILE_PERIOD, ATTACH_VERIFY_PERIOD, FORCE_DETACH};
 use crate::kinds::NODES;
 use crate::machinery::ApiError;
@@ -18,12 +18,12 @@ use std::rc::Rc;
 
 const OUT_OF_SERVICE: &str = "node.kubernetes.io/out-of-service";
 
-fn key_of(volume: &Text, spec: &Value, node: &Text) -> Key {
-    Key { volume: volume.clone(), node: may_be_attached_twice(spec).then(|| node.clone()) }
+fn key_of(volume: &Text, spec: &Value, node: &Text) -> OperationKey {
+    OperationKey { volume: volume.clone(), node: may_be_attached_twice(spec).then(|| node.clone()) }
 }
 
 impl Controller {
-    pub(super) async fn reconcile_for_ever(self: Rc<Self>) {
+    pub(super) async fn reconcile_forever(self: Rc<Self>) {
         let ctx = self.context.sim().clone();
         let mut verified = ctx.now();
         loop {
@@ -68,7 +68,7 @@ impl Controller {
         let unwanted = held.iter().filter(|a| !self.desired.borrow().wants(&a.volume, &a.node));
         let detaches = unwanted.filter_map(|attached| {
             let key = key_of(&attached.volume, &attached.spec, &attached.node);
-            match (self.operations.refused_until(&key, Kind::Detach), attached.detach_requested) {
+            match (self.operations.refused_until(&key, OperationKind::Detach), attached.detach_requested) {
                 // A finished operation notifies the reconciler.
                 _ if self.operations.is_pending(&key) => None,
                 (Some(until), _) => Some(until),
@@ -82,12 +82,13 @@ impl Controller {
         });
         let attaches = wanted.iter().filter_map(|wanted| {
             let key = key_of(&wanted.volume, &wanted.spec, &wanted.node);
-            let is_attached = self.actual.borrow().state(&wanted.volume, &wanted.node) == State::Attached;
-            let waits_for_another = wanted.is_refusal_told && self.is_elsewhere(wanted);
+            let is_attached =
+                self.actual.borrow().state(&wanted.volume, &wanted.node) == AttachState::Attached;
+            let waits_for_another = wanted.is_multi_attach_reported && self.is_elsewhere(wanted);
             if is_attached || waits_for_another || self.operations.is_pending(&key) {
                 return None;
             }
-            Some(self.operations.refused_until(&key, Kind::Attach).unwrap_or(now))
+            Some(self.operations.refused_until(&key, OperationKind::Attach).unwrap_or(now))
         });
         detaches.chain(attaches).min()
     }
@@ -125,7 +126,9 @@ impl Controller {
     async fn detach_if_possible(self: &Rc<Self>, attached: Attached) {
         let Attached { volume, spec, node, .. } = &attached;
         let key = key_of(volume, spec, node);
-        if self.operations.is_pending(&key) || self.operations.refused_until(&key, Kind::Detach).is_some() {
+        if self.operations.is_pending(&key)
+            || self.operations.refused_until(&key, OperationKind::Detach).is_some()
+        {
             return;
         }
         let now = self.context.sim().now();
@@ -143,7 +146,7 @@ impl Controller {
         let is_out_of_service = is_out_of_service(self.nodes.get("", node).as_ref());
         let is_to_be_verified = !is_over && !is_out_of_service;
         let detaching = self.clone().detach(volume.clone(), spec.clone(), node.clone(), is_to_be_verified);
-        if !self.operations.start(key, Kind::Detach, detaching) {
+        if !self.operations.start(key, OperationKind::Detach, detaching) {
             return self.actual.borrow_mut().add_to_report(volume, node);
         }
         if !is_to_be_verified {
@@ -153,30 +156,30 @@ impl Controller {
         }
     }
 
-    fn attach_if_possible(self: &Rc<Self>, wanted: &ToAttach) {
-        let ToAttach { volume, spec, node, is_refusal_told } = wanted;
+    fn attach_if_possible(self: &Rc<Self>, wanted: &VolumeToAttach) {
+        let VolumeToAttach { volume, spec, node, is_multi_attach_reported } = wanted;
         let key = key_of(volume, spec, node);
         if self.operations.is_pending(&key) {
             return;
         }
-        if self.actual.borrow().state(volume, node) == State::Attached {
+        if self.actual.borrow().state(volume, node) == AttachState::Attached {
             return self.actual.borrow_mut().reset_detach_request(volume, node);
         }
         if self.is_elsewhere(wanted) {
-            if !is_refusal_told {
+            if !is_multi_attach_reported {
                 self.context.count("multi_attach_errors");
                 self.context.sim().trace("multi-attach-error", volume, || format!("wanted on {node}"));
-                self.desired.borrow_mut().refusal_told(volume, node);
+                self.desired.borrow_mut().mark_multi_attach_reported(volume, node);
             }
             return;
         }
         let attaching = self.clone().attach(volume.clone(), spec.clone(), node.clone());
         // An operation that cannot start yet is retried on the next tick.
-        self.operations.start(key, Kind::Attach, attaching);
+        self.operations.start(key, OperationKind::Attach, attaching);
     }
 
     /// Returns whether a single-attach volume is attached to another node.
-    fn is_elsewhere(&self, wanted: &ToAttach) -> bool {
+    fn is_elsewhere(&self, wanted: &VolumeToAttach) -> bool {
         !may_be_attached_twice(&wanted.spec) && !self.actual.borrow().nodes_of(&wanted.volume).is_empty()
     }
 

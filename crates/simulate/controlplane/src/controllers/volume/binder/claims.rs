@@ -19,8 +19,8 @@ impl Binder {
             return self.sync_bound(claim).await;
         }
         match claim["spec"]["volumeName"].str() {
-            "" => self.sync_open(claim).await,
-            name => self.sync_asking_for(name, claim).await,
+            "" => self.sync_unbound(claim).await,
+            name => self.sync_prebound(name, claim).await,
         }
     }
 
@@ -33,7 +33,7 @@ impl Binder {
     }
 
     /// Syncs a PVC that accepts any PV, existing or newly provisioned.
-    async fn sync_open(self: &Rc<Self>, claim: &Value) -> Result<(), SyncError> {
+    async fn sync_unbound(self: &Rc<Self>, claim: &Value) -> Result<(), SyncError> {
         let waits = self.waits_for_consumer(claim);
         if let Some(volume) = best_match(&self.known_volumes.list(), claim, waits) {
             return Ok(self.bind(&volume, claim).await?);
@@ -50,7 +50,7 @@ impl Binder {
     }
 
     /// Syncs a PVC that requests a PV by name.
-    async fn sync_asking_for(&self, name: &str, claim: &Value) -> Result<(), SyncError> {
+    async fn sync_prebound(&self, name: &str, claim: &Value) -> Result<(), SyncError> {
         let Some(volume) = self.known_volumes.get("", name) else {
             self.update_claim_status(claim, "Pending", None).await?;
             return Ok(());
@@ -118,10 +118,10 @@ impl Binder {
     fn provision(self: &Rc<Self>, claim: &Value) {
         let (binder, claim) = (self.clone(), claim.clone());
         let name = format!("provision-{}[{}]", claim.full_name(), claim.uid());
-        self.operations.start(name, async move { binder.ask_provisioner(&claim).await });
+        self.operations.start(name, async move { binder.request_provisioning(&claim).await });
     }
 
-    async fn ask_provisioner(&self, claim: &Value) -> Result<(), ApiError> {
+    async fn request_provisioning(&self, claim: &Value) -> Result<(), ApiError> {
         let Some(class) = self.classes.get("", class_of(claim)) else { return Ok(()) };
         let provisioner = class["provisioner"].str();
         let is_told = |key| claim.annotation(key) == Some(provisioner);

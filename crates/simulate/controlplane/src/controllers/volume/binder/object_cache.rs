@@ -6,9 +6,9 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 
 #[derive(Default)]
-pub(super) struct Newest(RefCell<BTreeMap<ObjectKey, Value>>);
+pub(super) struct ObjectCache(RefCell<BTreeMap<ObjectKey, Value>>);
 
-impl Newest {
+impl ObjectCache {
     pub(super) fn fill(&self, objects: &[Value]) {
         self.0.borrow_mut().extend(objects.iter().map(|object| (ObjectKey::of(object), object.clone())));
     }

@@ -3,7 +3,7 @@
 use super::{Binder, SyncError};
 use crate::kinds::CLAIMS;
 use crate::machinery::{ApiError, ObjectKey};
-use crate::volumes::{PROVISIONED_BY, is_let_go};
+use crate::volumes::{PROVISIONED_BY, is_released_or_failed};
 use object::{ObjectExt, Value};
 use std::rc::Rc;
 
@@ -16,7 +16,7 @@ impl Binder {
             return Ok(());
         }
         let Some(claim) = self.holder_of(&volume).await? else {
-            return Ok(self.let_go(volume).await?);
+            return Ok(self.release_and_reclaim(volume).await?);
         };
         let bound = claim["spec"]["volumeName"].str();
         if bound.is_empty() {
@@ -25,7 +25,7 @@ impl Binder {
         } else if bound == volume.name() {
             self.update_volume_phase(&volume, "Bound", "").await?;
         } else if is_surplus(&volume) {
-            self.let_go(volume).await?;
+            self.release_and_reclaim(volume).await?;
         } else {
             self.unbind(&volume).await?;
         }
@@ -47,7 +47,7 @@ impl Binder {
         let (namespace, name) = (holder["namespace"].str(), holder["name"].str());
         let is_it = |claim: &Value| holder["uid"] == claim.uid();
         let mut claim = self.known_claims.get(namespace, name);
-        if claim.is_none() && is_let_go(volume) {
+        if claim.is_none() && is_released_or_failed(volume) {
             return Ok(None);
         }
         if claim.is_none() {
@@ -64,9 +64,9 @@ impl Binder {
     }
 
     /// Marks a PV as Released and applies its reclaim policy.
-    async fn let_go(self: &Rc<Self>, volume: Value) -> Result<(), ApiError> {
+    async fn release_and_reclaim(self: &Rc<Self>, volume: Value) -> Result<(), ApiError> {
         // A failure stays visible, although the reclaim is retried.
-        let released = if is_let_go(&volume) {
+        let released = if is_released_or_failed(&volume) {
             volume
         } else {
             self.update_volume_phase(&volume, "Released", "").await?

@@ -5,7 +5,7 @@
 
 use super::{may_lose, needs, with_finalizer, without_finalizer};
 use crate::controllers::ControllerContext;
-use crate::controllers::start::Start;
+use crate::controllers::start::ControllerRunner;
 use crate::kinds::{CLAIMS, PODS};
 use crate::machinery::{
     ApiError, Client, ListScope, Lister, Notification, ObjectKey, WorkQueue, is_pod_terminal,
@@ -40,10 +40,10 @@ pub(in crate::controllers) async fn run(context: ControllerContext) {
         namespaces: WorkQueue::new(&ctx, "pvc-protection-namespaces"),
         context,
     });
-    Start::of(&ctx, &protection)
-        .hears(&protection.claims, Protection::claim_changed)
-        .hears(&protection.pods, Protection::pod_changed)
-        .once_filled([&protection.claims, &protection.pods])
+    ControllerRunner::of(&ctx, &protection)
+        .on_event(&protection.claims, Protection::claim_changed)
+        .on_event(&protection.pods, Protection::pod_changed)
+        .wait_for_caches([&protection.claims, &protection.pods])
         .await;
     ctx.spawn("pvc-protection", protection.clone().gather());
     loop {
