@@ -1,10 +1,6 @@
-//! `seaworthy up`: a simulated cluster that real clients talk to.
+//! `seaworthy up`: a simulated cluster for real clients.
 
-mod contents;
-mod kubeconfig;
-mod manifests;
-mod past;
-mod plan;
+mod recorded_run;
 
 use super::Answer;
 use crate::console::Console;
@@ -13,12 +9,14 @@ use crate::output::{complain, print};
 use crate::sources::parse_duration;
 use clap::{Args, ValueEnum};
 use object::{ObjectExt, Value};
-use plan::Plan;
 use schema::{KubernetesVersion, Schema};
-use sim_server::{Options, ServeError, Served, Speed};
+use sim_server::{
+    ClusterPlan, ClusterSpec, Connection, KubeconfigFile, OmittedComponents, PlanError, RecordedRun,
+    ServeError, ServeOptions, SimServer, Speed,
+};
 use std::fmt::Write as _;
 use std::net::SocketAddr;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 /// Simulate a cluster and serve its API to kubectl and every other client.
@@ -100,7 +98,7 @@ pub(crate) struct UpArgs {
     speed: Speed,
 
     #[command(flatten)]
-    past: past::PastArgs,
+    recorded: recorded_run::RecordedRunArgs,
 }
 
 /// A part of the cluster that can be left out.
@@ -127,77 +125,125 @@ pub(crate) enum Clock {
     Dump,
 }
 
-/// Reads where to listen.
+/// Parses the address to listen on.
 fn address(text: &str) -> Result<SocketAddr, String> {
     let local = text.strip_prefix("localhost:").map(|port| format!("127.0.0.1:{port}"));
     let parsed = local.as_deref().unwrap_or(text).parse();
     parsed.map_err(|_| "it is no IP address with a port, such as 127.0.0.1:6443".to_owned())
 }
 
-/// Runs the command.
 pub(super) fn run(args: &UpArgs, console: &Console) -> Result<Answer, Failure> {
-    let target = args.kubeconfig.as_deref().map(kubeconfig::Target::open).transpose()?;
-    let past = args
-        .past
-        .run
-        .as_ref()
-        .map(|key| past::Past::open(&args.past, key, args.scenario.as_deref(), console))
+    let kubeconfig = args.kubeconfig.as_deref().map(open_kubeconfig).transpose()?;
+    let key = args.recorded.run.as_ref();
+    let recorded = key
+        .map(|key| recorded_run::open(&args.recorded, key, args.scenario.as_deref(), console))
         .transpose()?;
-    let (mut plan, state) = Plan::of(args)?;
-    if let Some(past) = &past {
-        plan.serve_only(past.version);
+    let (mut plan, state) = ClusterPlan::new(&spec(args)?).map_err(plan_failure)?;
+    if let Some(run) = &recorded {
+        plan.for_recorded_run(run.version());
     }
+    let version_note = plan.detected_version.and_then(super::programs::simulated_as);
     let stand_ins = plan.stand_ins.as_deref().and_then(super::programs::stand_ins_note);
-    for note in
-        plan.version_note.iter().chain(&plan.contents.note()).chain(&stand_ins).filter(|_| !console.quiet)
+    for note in version_note.iter().chain(&plan.manifests.note()).chain(&stand_ins).filter(|_| !console.quiet)
     {
         complain(&format!("note: {note}"));
     }
-    let options = Options {
+    let options = ServeOptions {
         listen: args.listen,
         speed: args.speed,
         authority: Some(plan.authority.clone()),
         state,
         streams_max: args.http2_max_streams_per_connection,
-        objects: plan.contents.restored.len(),
+        objects: plan.manifests.restored.len(),
     };
     let made = plan.clone();
-    let mut served = Served::start(options, move || made.make()).map_err(failure)?;
-    create(&served, &plan)?;
-    if !served.wait_for_nodes() && !console.quiet {
+    let mut server =
+        SimServer::start(crate::runtime::handle(), options, move || made.build()).map_err(failure)?;
+    server.stop_on_signal();
+    create(&server, &plan)?;
+    if !server.wait_for_nodes() && !console.quiet {
         complain("note: not every node has registered yet");
     }
     if let Some(time) = args.after {
-        served.pass(time);
+        server.advance(time);
     }
-    if let Some((state, now)) = past.as_ref().map(past::Past::shown) {
-        served.projector()(state, now);
+    if let Some((state, now)) = recorded.as_ref().map(RecordedRun::visible_state) {
+        server.projector()(state, now);
     }
-    let url = format!("https://{}", served.address());
-    let access = kubeconfig::Access { url: &url, authority: &plan.authority.certificate, token: &plan.token };
-    if let Some(target) = &target {
-        target.write(&access)?;
+    let url = format!("https://{}", server.address());
+    let access = Connection { url: &url, authority: &plan.authority.certificate, token: &plan.token };
+    if let Some(file) = &kubeconfig {
+        crate::files::write_private(file.path(), &file.render(&access))?;
     }
     if !console.quiet {
         print(&welcome(args, &plan, &access))?;
     }
-    if let Some(past) = past {
-        print(&redact::text(&past.status()))?;
-        let (show, stopper) = (served.projector(), served.stopper());
-        std::thread::spawn(move || past.converse(show).then(|| stopper.stop()));
+    if let Some(run) = recorded {
+        print(&redact::text(&run.status()))?;
+        let (show, stopper) = (server.projector(), server.stop_handle());
+        std::thread::spawn(move || recorded_run::interact(run, show).then(|| stopper.stop()));
     }
-    served.until_stopped().map_err(failure)?;
+    server.until_stopped().map_err(failure)?;
     Ok(Answer::Text(if console.quiet { String::new() } else { "stopped\n".to_owned() }))
 }
 
-/// Creates what the manifests hold.
-fn create(served: &Served, plan: &Plan) -> Result<(), Failure> {
-    let objects: Vec<Value> = plan.contents.to_create.iter().map(|given| given.object.clone()).collect();
-    let refused = served.create(Schema::for_version(plan.version), &objects);
+fn spec(args: &UpArgs) -> Result<ClusterSpec, Failure> {
+    let omits = |component| args.without.contains(&component);
+    Ok(ClusterSpec {
+        version: args.kubernetes_version,
+        scenario: args.scenario.as_deref().map(super::scenario::read).transpose()?,
+        manifests: args.manifests.clone(),
+        token_file: args.token_auth_file.clone(),
+        state_directory: args.state.clone(),
+        nodes: args.nodes,
+        without: OmittedComponents {
+            kubelets: omits(Component::Kubelets),
+            provisioner: omits(Component::Provisioner),
+            scheduler: omits(Component::Scheduler),
+            controllers: omits(Component::Controllers),
+            stand_ins: omits(Component::StandIns),
+        },
+        allow_privileged: args.allow_privileged,
+        starts_at_dump_time: args.clock == Clock::Dump,
+        min_request_timeout: Duration::from_secs(args.min_request_timeout),
+        seed: args.seed,
+    })
+}
+
+fn open_kubeconfig(path: &Path) -> Result<KubeconfigFile, Failure> {
+    KubeconfigFile::open(path).map_err(|error| {
+        Failure::usage(format!("{}: {error}", path.display()))
+            .hint("name another file by --kubeconfig, or remove this one")
+    })
+}
+
+fn plan_failure(error: PlanError) -> Failure {
+    let usage = Failure::usage(error.to_string());
+    match error {
+        PlanError::Source(error) => error.into(),
+        PlanError::Authority(error) => Failure::internal(error.to_string()),
+        PlanError::Manifests { more: more @ 1.., .. } => {
+            usage.hint(format!("{more} more things are wrong with what was given"))
+        }
+        PlanError::OpenState(_) => usage.hint("--state takes a folder of its own for each cluster"),
+        PlanError::NodesWithoutKubelets(_) => {
+            usage.hint("leave out --nodes and create Nodes through the API, as their kubelets do")
+        }
+        PlanError::NoDumpTime => usage.hint(
+            "give what was exported from a cluster by --manifests, or the --state of a cluster made of it",
+        ),
+        _ => usage,
+    }
+}
+
+/// Creates the objects of the manifests.
+fn create(server: &SimServer, plan: &ClusterPlan) -> Result<(), Failure> {
+    let objects: Vec<Value> = plan.manifests.to_create.iter().map(|given| given.object.clone()).collect();
+    let refused = server.create(Schema::for_version(plan.version), &objects);
     let Some(first) = refused.first() else { return Ok(()) };
-    let given = &plan.contents.to_create[first.index];
+    let given = &plan.manifests.to_create[first.index];
     let what = format!("{} {}", given.object.kind(), given.object.full_name());
-    let message = format!("{}: {what} was refused: {}", given.place, first.why);
+    let message = format!("{}: {what} was refused: {}", given.place, first.error);
     let failure = Failure::usage(message);
     Err(match refused.len() {
         1 => failure,
@@ -205,14 +251,14 @@ fn create(served: &Served, plan: &Plan) -> Result<(), Failure> {
     })
 }
 
-/// Says that the cluster is there, and how it is used.
-fn welcome(args: &UpArgs, plan: &Plan, access: &kubeconfig::Access<'_>) -> String {
+/// Returns the startup message, which shows how to use the cluster.
+fn welcome(args: &UpArgs, plan: &ClusterPlan, access: &Connection<'_>) -> String {
     let what = match (&args.scenario, plan.nodes().map_or(0, |nodes| nodes.len())) {
         (Some(scenario), _) => format!("scenario {scenario}"),
         (None, 1) => "1 node".to_owned(),
         (None, nodes) => format!("{nodes} nodes"),
     };
-    let what = match args.past.run {
+    let what = match args.recorded.run {
         Some(_) => "a recorded run, read-only; type step, continue or help".to_owned(),
         None => format!("simulated, {what}, seed {}, speed {}", args.seed, args.speed),
     };
@@ -241,10 +287,10 @@ fn failure(error: ServeError) -> Failure {
         ServeError::Listen { .. } => {
             Failure::usage(message).hint("--listen takes an address of this machine, such as 127.0.0.1:6443")
         }
-        ServeError::Cluster(_) | ServeError::Make(_) | ServeError::State(_) => Failure::usage(message),
-        ServeError::Silent { .. } => {
+        ServeError::Cluster(_) | ServeError::Scenario(_) | ServeError::ThreadDied | ServeError::EndedEarly | ServeError::State(_) => Failure::usage(message),
+        ServeError::StartTimeout { .. } => {
             Failure::usage(message).hint("a fault that a scenario puts in force at its beginning may keep it from that")
         }
-        ServeError::BrokenOff(_) | ServeError::System(_) | ServeError::Authority(_) => Failure::internal(message),
+        ServeError::Aborted(_) | ServeError::System(_) | ServeError::Authority(_) => Failure::internal(message),
     }
 }

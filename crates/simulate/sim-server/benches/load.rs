@@ -18,7 +18,7 @@ use controlplane::{Cluster, ClusterConfig};
 use http_body_util::BodyExt;
 use object::{GroupVersionResource, Time, Value, json, value};
 use schema::KubernetesVersion;
-use sim_server::{Options, Served};
+use sim_server::{ServeOptions, SimServer};
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 use tokio::task::JoinSet;
@@ -80,13 +80,13 @@ fn pod(index: usize) -> Value {
 const PODS_PATH: &str = "/api/v1/namespaces/default/pods";
 
 /// A server that is measured.
-struct Target {
+struct KubeconfigFile {
     name: String,
     address: SocketAddr,
     tls: TlsConnector,
 }
 
-impl Target {
+impl KubeconfigFile {
     async fn client(&self) -> Client {
         Client::connect(self.address, &self.tls, Protocol::Http2).await.with_token(Some(TOKEN))
     }
@@ -197,7 +197,7 @@ fn list(_: usize) -> (&'static str, String, Vec<u8>) {
     ("GET", PODS_PATH.to_owned(), Vec::new())
 }
 
-async fn over_https(target: &Target) {
+async fn over_https(target: &KubeconfigFile) {
     let name = &target.name;
     target.measure(PODS, CLIENTS, create).await.row(name, "create a pod");
     target.measure(GETS, CLIENTS, get).await.row(name, "get a pod");
@@ -230,7 +230,7 @@ fn without_a_network() {
     measure(LISTS, "list 10,000 pods", &|_| Request::list(&pods, "default"));
 }
 
-fn serve_here() -> Served {
+fn serve_here(runtime: &tokio::runtime::Handle) -> SimServer {
     let make = || {
         let mut sim = sim::Config::with_seed(1);
         let near = sim::LinkConfig::latency(Duration::ZERO, Duration::ZERO);
@@ -241,7 +241,7 @@ fn serve_here() -> Served {
         (config.etcd.write_min, config.etcd.write_max) = (Duration::ZERO, Duration::ZERO);
         Ok(Cluster::new(config)?)
     };
-    Served::start(Options::default(), make).expect("up")
+    SimServer::start(runtime, ServeOptions::default(), make).expect("up")
 }
 
 /// Gives the certificates in a file, of a kubeconfig those of its first cluster.
@@ -259,12 +259,13 @@ fn main() {
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build().expect("a runtime");
     without_a_network();
     if servers.is_empty() {
-        let served = serve_here();
-        let tls = client::tls(&served.authority().certificate, Protocol::Http2, None);
-        let target = Target { name: "seaworthy over HTTPS".to_owned(), address: served.address(), tls };
+        let server = serve_here(runtime.handle());
+        let tls = client::tls(&server.authority().certificate, Protocol::Http2, None);
+        let target =
+            KubeconfigFile { name: "seaworthy over HTTPS".to_owned(), address: server.address(), tls };
         runtime.block_on(over_https(&target));
-        served.stopper().stop();
-        served.until_stopped().expect("a good end");
+        server.stop_handle().stop();
+        server.until_stopped().expect("a good end");
     }
     for server in servers {
         let (name, rest) = server.split_once('=').expect("NAME=PORT,FILE");
@@ -272,7 +273,7 @@ fn main() {
         let address = SocketAddr::from(([127, 0, 0, 1], port.parse().expect("a port")));
         let tls =
             client::tls(&authority(&std::fs::read_to_string(file).expect("a file")), Protocol::Http2, None);
-        let target = Target { name: name.to_owned(), address, tls };
+        let target = KubeconfigFile { name: name.to_owned(), address, tls };
         runtime.block_on(over_https(&target));
     }
 }

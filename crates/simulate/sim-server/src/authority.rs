@@ -5,8 +5,9 @@ use rcgen::{
     BasicConstraints, CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer,
     KeyPair, KeyUsagePurpose, SanType,
 };
+use rustls::pki_types::pem::{self, PemObject};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer};
-use rustls::server::WebPkiClientVerifier;
+use rustls::server::{VerifierBuilderError, WebPkiClientVerifier};
 use rustls::{RootCertStore, ServerConfig};
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -33,21 +34,24 @@ pub enum AuthorityError {
     /// The system gives no random bytes.
     #[error("the system gives no random bytes")]
     Entropy,
-    /// TLS does not accept what was made.
     #[error("TLS cannot be set up: {0}")]
-    Tls(String),
+    Pem(#[from] pem::Error),
+    #[error("TLS cannot be set up: {0}")]
+    Verifier(#[from] VerifierBuilderError),
+    #[error("TLS cannot be set up: {0}")]
+    Tls(#[from] rustls::Error),
 }
 
 /// A certificate authority with its key, as text that can be kept in files.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Authority {
+pub struct CertificateAuthority {
     /// The certificate, in PEM.
     pub certificate: String,
     /// The private key, in PEM.
     pub key: String,
 }
 
-impl Authority {
+impl CertificateAuthority {
     /// Makes a new one.
     ///
     /// # Errors
@@ -80,24 +84,18 @@ impl Authority {
         }
         let certificate = params.signed_by(&key, &issuer)?;
 
-        let refuse = |error: &dyn std::fmt::Display| AuthorityError::Tls(error.to_string());
-        let authority = rustls::pki_types::pem::PemObject::from_pem_slice(self.certificate.as_bytes());
-        let authority: CertificateDer<'static> =
-            authority.map_err(|error: rustls::pki_types::pem::Error| refuse(&error))?;
+        let authority = CertificateDer::from_pem_slice(self.certificate.as_bytes())?;
         let mut roots = RootCertStore::empty();
-        roots.add(authority).map_err(|error| refuse(&error))?;
+        roots.add(authority)?;
         let provider = Arc::new(rustls::crypto::ring::default_provider());
         let clients = WebPkiClientVerifier::builder_with_provider(Arc::new(roots), provider.clone())
             .allow_unauthenticated()
-            .build()
-            .map_err(|error| refuse(&error))?;
+            .build()?;
         let key = PrivateKeyDer::Pkcs8(PrivatePkcs8KeyDer::from(key.serialize_der()));
         let mut tls = ServerConfig::builder_with_provider(provider)
-            .with_safe_default_protocol_versions()
-            .map_err(|error| refuse(&error))?
+            .with_safe_default_protocol_versions()?
             .with_client_cert_verifier(clients)
-            .with_single_cert(vec![certificate.der().clone()], key)
-            .map_err(|error| refuse(&error))?;
+            .with_single_cert(vec![certificate.der().clone()], key)?;
         tls.alpn_protocols = vec![b"h2".to_vec(), b"http/1.1".to_vec()];
         Ok(tls)
     }
@@ -132,7 +130,7 @@ mod tests {
 
     #[test]
     fn a_certificate_names_a_user_and_its_groups() {
-        let authority = Authority::generate().expect("made");
+        let authority = CertificateAuthority::generate().expect("made");
         let issuer = Issuer::from_ca_cert_pem(
             &authority.certificate,
             KeyPair::from_pem(&authority.key).expect("a key"),
@@ -148,10 +146,10 @@ mod tests {
 
     #[test]
     fn tls_is_made_from_an_authority_that_was_kept() {
-        let authority = Authority::generate().expect("made");
+        let authority = CertificateAuthority::generate().expect("made");
         let tls = authority.tls(IpAddr::from([10, 0, 0, 7])).expect("a configuration");
         assert_eq!(tls.alpn_protocols[0], b"h2");
-        let broken = Authority { key: "none".to_owned(), ..authority };
+        let broken = CertificateAuthority { key: "none".to_owned(), ..authority };
         assert!(broken.tls(IpAddr::from([127, 0, 0, 1])).is_err());
     }
 }

@@ -1,8 +1,8 @@
 //! The bodies of answers: written whole, or the events of a watch as they come.
 
-use crate::engine::Order;
+use crate::engine::Command;
 use crate::events::EventReceiver;
-use crate::frontend::Front;
+use crate::frontend::Frontend;
 use apiserver::HttpBody;
 use bytes::{Bytes, BytesMut};
 use controlplane::EVENTS_UNREAD_MAX;
@@ -24,52 +24,52 @@ const BATCH_BYTES_MAX: usize = 64 * 1024;
 
 /// Tells the simulation that nobody waits any more for an answer, when it is dropped.
 pub(crate) struct Cancellation {
-    front: Option<Front>,
+    frontend: Option<Frontend>,
     id: u64,
 }
 
 impl Cancellation {
-    pub(crate) fn new(front: Front, id: u64) -> Self {
-        Self { front: Some(front), id }
+    pub(crate) fn new(frontend: Frontend, id: u64) -> Self {
+        Self { frontend: Some(frontend), id }
     }
 
     /// Says that the answer is complete.
-    pub(crate) fn not_needed(mut self) {
-        self.front = None;
+    pub(crate) fn disarm(mut self) {
+        self.frontend = None;
     }
 
     fn grant(&self, events: u64) {
-        if let Some(front) = &self.front {
-            front.order(Order::Grant { id: self.id, events });
+        if let Some(frontend) = &self.frontend {
+            frontend.send(Command::Grant { id: self.id, events });
         }
     }
 }
 
 impl Drop for Cancellation {
     fn drop(&mut self) {
-        if let Some(front) = self.front.take() {
-            front.order(Order::Cancel { id: self.id });
+        if let Some(frontend) = self.frontend.take() {
+            frontend.send(Command::Cancel { id: self.id });
         }
     }
 }
 
 /// The body of an answer.
-pub(crate) enum Answered {
+pub(crate) enum ResponseBody {
     /// All of it, until it is taken.
     Whole(Option<Bytes>),
     /// The events of a watch.
-    Watch(Box<Watching>),
+    Watch(Box<WatchBody>),
 }
 
 /// A watch that is being written.
-pub(crate) struct Watching {
+pub(crate) struct WatchBody {
     events: EventReceiver,
     cancellation: Cancellation,
     /// Events taken and not granted anew.
     taken: u64,
 }
 
-impl Answered {
+impl ResponseBody {
     /// Makes the body of an answer that is complete, compressed if that is wanted and worth it; tells whether it is.
     pub(crate) fn whole(body: HttpBody, takes_gzip: bool) -> (Self, bool) {
         // What was written out beforehand, such as the description of the API, is sent as it is.
@@ -87,11 +87,11 @@ impl Answered {
 
     /// Makes the body of a watch.
     pub(crate) fn watch(events: EventReceiver, cancellation: Cancellation) -> Self {
-        Self::Watch(Box::new(Watching { events, cancellation, taken: 0 }))
+        Self::Watch(Box::new(WatchBody { events, cancellation, taken: 0 }))
     }
 }
 
-impl Watching {
+impl WatchBody {
     /// Gives what waits, together; none when the watch is over.
     fn poll_batch(&mut self, cx: &mut Context<'_>) -> Poll<Option<Bytes>> {
         let Poll::Ready(first) = self.events.poll_next(cx) else { return Poll::Pending };
@@ -117,7 +117,7 @@ impl Watching {
     }
 }
 
-impl Body for Answered {
+impl Body for ResponseBody {
     type Data = Bytes;
     type Error = Infallible;
 

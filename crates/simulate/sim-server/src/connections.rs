@@ -1,8 +1,8 @@
 //! Connections: accepted, made secure, and served until their client or the server ends.
 
 use crate::authority::user_of;
-use crate::body::Answered;
-use crate::frontend::Front;
+use crate::body::ResponseBody;
+use crate::frontend::Frontend;
 use apiserver::User;
 use bytes::Bytes;
 use hyper::body::{Body, Frame, SizeHint};
@@ -46,24 +46,24 @@ const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 pub(crate) async fn accept(
     listener: TcpListener,
     (tls, streams_max): (TlsAcceptor, u32),
-    front: Front,
+    frontend: Frontend,
     mut stopping: watch::Receiver<bool>,
 ) {
-    let places = Arc::new(Semaphore::new(CONNECTIONS_MAX));
+    let permits = Arc::new(Semaphore::new(CONNECTIONS_MAX));
     loop {
         let accepted = tokio::select! {
             _ = stopping.changed() => return,
             accepted = async {
-                let place = places.clone().acquire_owned().await;
-                (place, listener.accept().await)
+                let permit = permits.clone().acquire_owned().await;
+                (permit, listener.accept().await)
             } => accepted,
         };
         match accepted {
-            (Ok(place), Ok((stream, _))) => {
-                let serving = serve(stream, (tls.clone(), streams_max), front.clone(), stopping.clone());
+            (Ok(permit), Ok((stream, _))) => {
+                let serving = serve(stream, (tls.clone(), streams_max), frontend.clone(), stopping.clone());
                 tokio::spawn(async move {
                     serving.await;
-                    drop(place);
+                    drop(permit);
                 });
             }
             _ => tokio::time::sleep(ACCEPT_PAUSE).await,
@@ -75,7 +75,7 @@ pub(crate) async fn accept(
 async fn serve(
     stream: TcpStream,
     (tls, streams_max): (TlsAcceptor, u32),
-    front: Front,
+    frontend: Frontend,
     mut stopping: watch::Receiver<bool>,
 ) {
     // Answers are written whole; waiting for more to send would only delay them.
@@ -86,8 +86,10 @@ async fn serve(
     let user: Option<User> = certificates.and_then(|certificates| user_of(certificates.first()?));
     let (requests, open) = watch::channel(0);
     let service = service_fn(move |request| {
-        let (front, user, busy) = (front.clone(), user.clone(), Busy::new(&requests));
-        async move { front.answer(request, user).await.map(|answer| answer.map(|body| Answering(body, busy))) }
+        let (frontend, user, busy) = (frontend.clone(), user.clone(), ActiveRequest::new(&requests));
+        async move {
+            frontend.handle(request, user).await.map(|answer| answer.map(|body| TrackedBody(body, busy)))
+        }
     });
     let builder = builder(streams_max);
     let mut connection = pin!(builder.serve_connection_with_upgrades(TokioIo::new(stream), service));
@@ -114,25 +116,25 @@ async fn idle(mut open: watch::Receiver<usize>) {
 }
 
 /// Counts a request of a connection until its answer is written; a watch is one for long.
-struct Busy(watch::Sender<usize>);
+struct ActiveRequest(watch::Sender<usize>);
 
-impl Busy {
+impl ActiveRequest {
     fn new(requests: &watch::Sender<usize>) -> Self {
         requests.send_modify(|requests| *requests += 1);
         Self(requests.clone())
     }
 }
 
-impl Drop for Busy {
+impl Drop for ActiveRequest {
     fn drop(&mut self) {
         self.0.send_modify(|requests| *requests -= 1);
     }
 }
 
 /// The body of an answer, which keeps its connection from being idle.
-struct Answering(Answered, #[expect(dead_code, reason = "it counts by being there")] Busy);
+struct TrackedBody(ResponseBody, #[expect(dead_code, reason = "it counts by being there")] ActiveRequest);
 
-impl Body for Answering {
+impl Body for TrackedBody {
     type Data = Bytes;
     type Error = Infallible;
 
@@ -185,12 +187,12 @@ mod tests {
         let runtime = Builder::new_current_thread().enable_time().start_paused(true).build();
         runtime.expect("a runtime").block_on(async {
             let (requests, open) = watch::channel(0);
-            let (begin, answering) = (Instant::now(), Busy::new(&requests));
+            let (begin, answering) = (Instant::now(), ActiveRequest::new(&requests));
             tokio::spawn(async move {
                 sleep(Duration::from_hours(1)).await;
                 drop(answering);
                 sleep(Duration::from_secs(80)).await;
-                drop(Busy::new(&requests));
+                drop(ActiveRequest::new(&requests));
                 // The connection stays open.
                 std::future::pending::<()>().await;
             });

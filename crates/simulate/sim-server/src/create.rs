@@ -1,8 +1,8 @@
 //! Objects that are created through the API when the cluster is up, as an administrator would.
 
-use crate::frontend::Front;
+use crate::frontend::{Frontend, NoResponse};
 use apiserver::{HttpBody, HttpRequest, User};
-use object::{GroupVersionKind, ObjectExt, Value, json, value};
+use object::{GroupVersionError, GroupVersionKind, ObjectExt, Value, json, value};
 use schema::Schema;
 use std::time::Duration;
 
@@ -28,16 +28,36 @@ const FIRST: &[&str] = &[
 ];
 
 /// An object that could not be created.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct NotCreated {
-    /// The object's place among those given.
+#[derive(Debug)]
+pub struct CreateFailure {
+    /// The object's index among those given.
     pub index: usize,
-    /// What the server said.
-    pub why: String,
+    pub error: CreateError,
+}
+
+/// Why an object could not be created.
+#[derive(Debug, thiserror::Error)]
+pub enum CreateError {
+    #[error(transparent)]
+    InvalidKind(#[from] GroupVersionError),
+    #[error("no matches for kind {kind:?} in version {api_version:?}")]
+    UnknownKind { kind: String, api_version: String },
+    #[error(transparent)]
+    NoResponse(#[from] NoResponse),
+    /// The API server responded with an error.
+    #[error("{message}")]
+    Rejected { code: u16, message: String },
+}
+
+impl CreateError {
+    /// Returns whether a later attempt may succeed, because something that the object needs may still appear.
+    fn is_retryable(&self) -> bool {
+        !matches!(self, Self::InvalidKind(_) | Self::Rejected { code: 400 | 413 | 415 | 422, .. })
+    }
 }
 
 /// Creates objects; those that exist stay as they are. Gives what was refused in the end, in the order given.
-pub(crate) async fn create(front: &Front, schema: &Schema, objects: &[Value]) -> Vec<NotCreated> {
+pub(crate) async fn create(frontend: &Frontend, schema: &Schema, objects: &[Value]) -> Vec<CreateFailure> {
     let rank = |object: &Value| FIRST.iter().position(|kind| object.kind() == *kind).unwrap_or(FIRST.len());
     let mut left: Vec<usize> = (0..objects.len()).collect();
     left.sort_by_key(|index| (rank(&objects[*index]), *index));
@@ -45,10 +65,10 @@ pub(crate) async fn create(front: &Front, schema: &Schema, objects: &[Value]) ->
     for tried in 1..=TRIES_MAX {
         let mut later = Vec::new();
         for index in left {
-            match create_one(front, schema, &objects[index]).await {
+            match create_one(frontend, schema, &objects[index]).await {
                 Ok(()) => {}
-                Err(Refused::ForNow(_)) if tried < TRIES_MAX => later.push(index),
-                Err(Refused::ForNow(why) | Refused::ForGood(why)) => refused.push(NotCreated { index, why }),
+                Err(error) if error.is_retryable() && tried < TRIES_MAX => later.push(index),
+                Err(error) => refused.push(CreateFailure { index, error }),
             }
         }
         left = later;
@@ -61,50 +81,47 @@ pub(crate) async fn create(front: &Front, schema: &Schema, objects: &[Value]) ->
     refused
 }
 
-/// Why an object was not created.
-enum Refused {
-    /// What it needs may come yet.
-    ForNow(String),
-    /// Trying again would not help.
-    ForGood(String),
-}
-
-async fn create_one(front: &Front, schema: &Schema, object: &Value) -> Result<(), Refused> {
-    let kind = GroupVersionKind::of(object).map_err(|error| Refused::ForGood(error.to_string()))?;
+async fn create_one(frontend: &Frontend, schema: &Schema, object: &Value) -> Result<(), CreateError> {
+    let kind = GroupVersionKind::of(object)?;
     let built_in = schema.resource_for_kind(&kind.group, &kind.version, &kind.kind);
     let (plural, is_namespaced) = match built_in {
         Some(resource) => (resource.plural.to_string(), resource.namespaced),
-        None => custom(front, &kind).await.map_err(Refused::ForNow)?,
+        None => custom(frontend, &kind).await?,
     };
     let root = if kind.group.is_empty() { "/api".to_owned() } else { format!("/apis/{}", kind.group) };
     let namespace = if object.namespace().is_empty() { "default" } else { object.namespace() };
-    let place = if is_namespaced { format!("/namespaces/{namespace}") } else { String::new() };
-    let path = format!("{root}/{}{place}/{plural}", kind.version);
-    let (code, answer) = ask(front, "POST", &path, Some(object)).await.map_err(Refused::ForNow)?;
-    let why = answer["message"].str().to_owned();
+    let scope = if is_namespaced { format!("/namespaces/{namespace}") } else { String::new() };
+    let path = format!("{root}/{}{scope}/{plural}", kind.version);
+    let (code, answer) = send(frontend, "POST", &path, Some(object)).await?;
     match (code, answer["reason"].str()) {
         (200..300, _) | (_, "AlreadyExists") => Ok(()),
-        (400 | 413 | 415 | 422, _) => Err(Refused::ForGood(why)),
-        _ => Err(Refused::ForNow(why)),
+        _ => Err(CreateError::Rejected { code, message: answer["message"].str().to_owned() }),
     }
 }
 
 /// Finds the resource of a custom kind among the definitions that the server holds.
-async fn custom(front: &Front, kind: &GroupVersionKind) -> Result<(String, bool), String> {
+async fn custom(frontend: &Frontend, kind: &GroupVersionKind) -> Result<(String, bool), CreateError> {
     let path = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";
-    let (_, definitions) = ask(front, "GET", path, None).await?;
+    let (_, definitions) = send(frontend, "GET", path, None).await?;
     let is_meant = |definition: &&Value| {
         let spec = &definition["spec"];
         spec["group"] == *kind.group && spec["names"]["kind"] == *kind.kind
     };
     let found = definitions["items"].items().iter().find(is_meant);
-    let found = found
-        .ok_or_else(|| format!("no matches for kind {:?} in version {:?}", kind.kind, kind.api_version()))?;
+    let found = found.ok_or_else(|| CreateError::UnknownKind {
+        kind: kind.kind.to_string(),
+        api_version: kind.api_version().to_string(),
+    })?;
     let spec = &found["spec"];
     Ok((spec["names"]["plural"].str().to_owned(), spec["scope"] == "Namespaced"))
 }
 
-async fn ask(front: &Front, method: &str, path: &str, body: Option<&Value>) -> Result<(u16, Value), String> {
+async fn send(
+    frontend: &Frontend,
+    method: &str,
+    path: &str,
+    body: Option<&Value>,
+) -> Result<(u16, Value), NoResponse> {
     let request = HttpRequest {
         method: method.into(),
         target: path.into(),
@@ -112,9 +129,9 @@ async fn ask(front: &Front, method: &str, path: &str, body: Option<&Value>) -> R
         body: body.map(json::to_vec).unwrap_or_default(),
         certificate_user: Some(User::new("admin", &["system:masters"])),
     };
-    let answered = front.ask("seaworthy".to_owned(), request).await;
-    let (answer, cancellation) = answered.map_err(|lost| lost.to_string())?;
-    cancellation.not_needed();
+    let answered = frontend.request("seaworthy".to_owned(), request).await;
+    let (answer, cancellation) = answered?;
+    cancellation.disarm();
     let body = match answer.response.body {
         HttpBody::Object(object) => object,
         HttpBody::List(list) => list.to_value(),

@@ -3,11 +3,11 @@
 //! The simulation is single-threaded, and nothing of it leaves this thread but messages. How long it takes to write an
 //! answer out is not its concern: the connections' threads do that.
 
-use crate::events::{EventSender, Recent};
+use crate::events::{EventSender, RecentEvents};
 use crate::pace::{Pace, Speed};
-use crate::webhooks::Question;
+use crate::webhooks::ExternalCall;
 use apiserver::{HttpRequest, HttpResponse, WebhookCall, WebhookError};
-use controlplane::{Asked, Cluster, Gateway, Heard};
+use controlplane::{Cluster, Gateway, HttpEvent, WebhookResponder};
 use object::{ObjectExt, Text, Time, Value};
 use sim::Outcome;
 use std::cell::{Cell, RefCell};
@@ -27,11 +27,11 @@ const SLEEP_MAX: Duration = Duration::from_secs(60);
 const DRAIN_MAX: Duration = Duration::from_secs(2);
 
 /// What the connections want of the simulation.
-pub(crate) enum Order {
+pub(crate) enum Command {
     /// Does something to the cluster, between two of its events.
     Change(Box<dyn FnOnce(&mut Cluster) + Send>),
     /// Answer a request.
-    Ask {
+    Request {
         /// Names the request.
         id: u64,
         /// The program that asks.
@@ -39,7 +39,7 @@ pub(crate) enum Order {
         /// The request.
         request: Box<HttpRequest>,
         /// Where the answer goes; of a watch, with its events. Dropped without an answer when there is none.
-        answer: oneshot::Sender<Answer>,
+        answer: oneshot::Sender<SimResponse>,
     },
     /// Whoever watches has taken events.
     Grant {
@@ -54,14 +54,14 @@ pub(crate) enum Order {
         id: u64,
     },
     /// A webhook outside has answered, or is not going to.
-    Answered {
+    WebhookResponse {
         /// The question.
         id: u64,
         /// The answer.
         answer: Result<Value, WebhookError>,
     },
     /// Let time pass, and say when it has.
-    Pass {
+    Advance {
         /// How much.
         time: Duration,
         /// Is told.
@@ -73,7 +73,7 @@ pub(crate) enum Order {
 
 /// What the simulation answers.
 #[derive(Debug)]
-pub(crate) struct Answer {
+pub(crate) struct SimResponse {
     /// The answer.
     pub(crate) response: HttpResponse,
     /// When it was given, by the server's clock.
@@ -86,13 +86,13 @@ pub(crate) struct Answer {
 pub(crate) struct Engine {
     cluster: Cluster,
     gateway: Gateway,
-    orders: Receiver<Order>,
-    recent: Rc<RefCell<Recent>>,
+    commands: Receiver<Command>,
+    recent: Rc<RefCell<RecentEvents>>,
     /// The requests that wait for an answer.
-    unanswered: Rc<RefCell<BTreeSet<u64>>>,
-    abroad: Rc<Abroad>,
+    pending: Rc<RefCell<BTreeSet<u64>>>,
+    webhooks: Rc<ExternalWebhooks>,
     /// Whether any request was answered: before, the cluster is still starting.
-    has_answered: Rc<Cell<bool>>,
+    has_responded: Rc<Cell<bool>>,
     /// How much further virtual time is than it would be at its pace, and where it is to go at once.
     ahead: Duration,
     passing: Option<(sim::Instant, oneshot::Sender<()>)>,
@@ -102,8 +102,8 @@ pub(crate) struct Engine {
 
 /// The webhooks outside that are being asked.
 #[derive(Default)]
-struct Abroad {
-    waiting: RefCell<BTreeMap<u64, Asked>>,
+struct ExternalWebhooks {
+    waiting: RefCell<BTreeMap<u64, WebhookResponder>>,
     /// How many were asked so far, which numbers them.
     count: Cell<u64>,
     /// The newest request that waited when the last of them was asked.
@@ -115,32 +115,33 @@ impl Engine {
     /// Gives the way in, and what tells once all nodes have registered.
     pub(crate) fn new(
         cluster: Cluster,
-        questions: UnboundedSender<Question>,
-    ) -> (Self, Sender<Order>, oneshot::Receiver<()>) {
-        let (sender, orders) = mpsc::channel();
+        calls: UnboundedSender<ExternalCall>,
+    ) -> (Self, Sender<Command>, oneshot::Receiver<()>) {
+        let (sender, commands) = mpsc::channel();
         let gateway = cluster.gateway();
-        let (abroad, unanswered) = (Rc::<Abroad>::default(), Rc::<RefCell<BTreeSet<u64>>>::default());
-        let (asking, requests) = (abroad.clone(), unanswered.clone());
-        let ask = move |call: WebhookCall, asked: Asked| {
+        let (webhooks, pending) =
+            (Rc::<ExternalWebhooks>::default(), Rc::<RefCell<BTreeSet<u64>>>::default());
+        let (asking, requests) = (webhooks.clone(), pending.clone());
+        let ask = move |call: WebhookCall, asked: WebhookResponder| {
             let id = asking.count.get();
             asking.count.set(id + 1);
             asking.newest_request.set(requests.borrow().last().copied());
             // When nobody is left who could ask, the answer is dropped, and that is noticed.
-            if questions.send((id, call)).is_ok() {
+            if calls.send((id, call)).is_ok() {
                 asking.waiting.borrow_mut().insert(id, asked);
             }
         };
-        *cluster.world.outside.borrow_mut() = Some(Box::new(ask));
+        *cluster.world.external_webhooks.borrow_mut() = Some(Box::new(ask));
         let (registered, told) = oneshot::channel();
         let engine = Self {
             awaited: Some((cluster.nodes().to_vec(), registered)),
             cluster,
             gateway,
-            orders,
+            commands,
             recent: Rc::default(),
-            unanswered,
-            abroad,
-            has_answered: Rc::default(),
+            pending,
+            webhooks,
+            has_responded: Rc::default(),
             ahead: Duration::ZERO,
             passing: None,
         };
@@ -157,45 +158,45 @@ impl Engine {
         loop {
             // Everything that waits comes in at the present instant.
             loop {
-                match self.orders.try_recv() {
+                match self.commands.try_recv() {
                     Err(TryRecvError::Disconnected) => return Ok(()),
-                    Ok(Order::Stop) => stops_at = Some(Instant::now() + DRAIN_MAX),
-                    Ok(order) => self.carry_out(order),
+                    Ok(Command::Stop) => stops_at = Some(Instant::now() + DRAIN_MAX),
+                    Ok(command) => self.execute(command),
                     Err(TryRecvError::Empty) => break,
                 }
             }
-            if stops_at.is_some_and(|at| self.unanswered.borrow().is_empty() || Instant::now() >= at) {
+            if stops_at.is_some_and(|at| self.pending.borrow().is_empty() || Instant::now() >= at) {
                 return Ok(());
             }
-            self.look_for_nodes();
+            self.check_nodes();
             if self.pass()? {
                 continue;
             }
             let sleep = match speed {
                 Speed::Times(times) => self.keep_pace(Pace::new(times), began)?,
                 Speed::Max => self.jump(|_| true)?,
-                Speed::Step => self.jump(Self::is_asked)?,
+                Speed::Step => self.jump(Self::has_waiters)?,
             };
             if sleep.is_zero() {
                 continue;
             }
             let drains = stops_at.map_or(SLEEP_MAX, |at| at.saturating_duration_since(Instant::now()));
-            match self.orders.recv_timeout(sleep.min(SLEEP_MAX).min(drains)) {
+            match self.commands.recv_timeout(sleep.min(SLEEP_MAX).min(drains)) {
                 Err(RecvTimeoutError::Disconnected) => return Ok(()),
-                Ok(Order::Stop) => stops_at = Some(Instant::now() + DRAIN_MAX),
-                Ok(order) => self.carry_out(order),
+                Ok(Command::Stop) => stops_at = Some(Instant::now() + DRAIN_MAX),
+                Ok(command) => self.execute(command),
                 Err(RecvTimeoutError::Timeout) => {}
             }
         }
     }
 
     /// Tells whether somebody waits for something: an answer, or the cluster's start.
-    fn is_asked(&self) -> bool {
-        !self.unanswered.borrow().is_empty() || !self.has_answered.get() || self.awaited.is_some()
+    fn has_waiters(&self) -> bool {
+        !self.pending.borrow().is_empty() || !self.has_responded.get() || self.awaited.is_some()
     }
 
     /// Tells whoever waits for it when all nodes have registered.
-    fn look_for_nodes(&mut self) {
+    fn check_nodes(&mut self) {
         let Some((missing, waiting)) = &mut self.awaited else { return };
         let state = self.cluster.world.snapshot();
         let is_there =
@@ -248,7 +249,7 @@ impl Engine {
         let now = self.cluster.sim.now();
         advance(&mut self.cluster.sim, now)?;
         match self.cluster.sim.next_event() {
-            Some(next) if may_move(self) && !self.waits_for_outside() => {
+            Some(next) if may_move(self) && !self.waits_for_webhook() => {
                 advance(&mut self.cluster.sim, next).map(|()| Duration::ZERO)
             }
             _ => Ok(SLEEP_MAX),
@@ -257,9 +258,9 @@ impl Engine {
 
     /// Tells whether time stands still because a webhook outside is being asked: time that jumps would have passed
     /// every limit before an answer can come. It goes on for requests that came since, which the webhook may wait for.
-    fn waits_for_outside(&self) -> bool {
-        let is_asked = !self.abroad.waiting.borrow().is_empty();
-        is_asked && self.unanswered.borrow().last().copied() <= self.abroad.newest_request.get()
+    fn waits_for_webhook(&self) -> bool {
+        let is_asked = !self.webhooks.waiting.borrow().is_empty();
+        is_asked && self.pending.borrow().last().copied() <= self.webhooks.newest_request.get()
     }
 
     /// Gives the clock of the first API server.
@@ -269,22 +270,23 @@ impl Engine {
         move || Time::from_nanos(server.map_or(0, |server| control.wall(server)))
     }
 
-    fn carry_out(&mut self, order: Order) {
-        match order {
-            Order::Pass { time, passed } => {
+    fn execute(&mut self, command: Command) {
+        match command {
+            Command::Advance { time, passed } => {
                 self.ahead += time;
                 self.passing = Some((self.cluster.sim.now() + time, passed));
             }
-            Order::Ask { id, program, request, answer } => {
-                self.unanswered.borrow_mut().insert(id);
-                let mut waiting = Some(Waiting { answer, _counted: Counted(self.unanswered.clone(), id) });
+            Command::Request { id, program, request, answer } => {
+                self.pending.borrow_mut().insert(id);
+                let mut waiting =
+                    Some(PendingRequest { answer, _counted: PendingGuard(self.pending.clone(), id) });
                 let mut events: Option<EventSender> = None;
                 let (recent, clock) = (self.recent.clone(), self.clock());
-                let has_answered = self.has_answered.clone();
-                let listener = move |heard: Heard| match heard {
-                    Heard::Answer(response) => {
+                let has_responded = self.has_responded.clone();
+                let listener = move |event: HttpEvent| match event {
+                    HttpEvent::Response(response) => {
                         let Some(waiting) = waiting.take() else { return };
-                        has_answered.set(true);
+                        has_responded.set(true);
                         let received = if let Some(form) = response.body.events() {
                             let (sender, receiver) = crate::events::channel(form.clone());
                             events = Some(sender);
@@ -293,44 +295,44 @@ impl Engine {
                             None
                         };
                         // Whoever asked may have gone; the cancellation is on its way then.
-                        let answer = Answer { response: *response, at: clock(), events: received };
+                        let answer = SimResponse { response: *response, at: clock(), events: received };
                         let _ = waiting.answer.send(answer);
                     }
-                    Heard::Event(event) => {
+                    HttpEvent::Event(event) => {
                         if let Some(events) = &events {
                             events.send(recent.borrow_mut().share(event, clock()));
                         }
                     }
-                    Heard::End | Heard::Lost => {
+                    HttpEvent::End | HttpEvent::Lost => {
                         waiting = None;
                         events = None;
                     }
                 };
-                self.gateway.ask(id, &program, *request, Box::new(listener));
+                self.gateway.send_request(id, &program, *request, Box::new(listener));
             }
-            Order::Grant { id, events } => self.gateway.grant(id, events),
-            Order::Cancel { id } => self.gateway.cancel(id),
-            Order::Answered { id, answer } => {
-                let asked = self.abroad.waiting.borrow_mut().remove(&id);
+            Command::Grant { id, events } => self.gateway.grant(id, events),
+            Command::Cancel { id } => self.gateway.cancel(id),
+            Command::WebhookResponse { id, answer } => {
+                let asked = self.webhooks.waiting.borrow_mut().remove(&id);
                 // Who asked may have given up, as when its client has gone.
                 let _ = asked.map(|asked| asked.send(answer));
             }
-            Order::Change(change) => change(&mut self.cluster),
-            Order::Stop => {}
+            Command::Change(change) => change(&mut self.cluster),
+            Command::Stop => {}
         }
     }
 }
 
 /// Who waits for an answer.
-struct Waiting {
-    answer: oneshot::Sender<Answer>,
-    _counted: Counted,
+struct PendingRequest {
+    answer: oneshot::Sender<SimResponse>,
+    _counted: PendingGuard,
 }
 
 /// Counts a request until it is answered, or nobody waits any more.
-struct Counted(Rc<RefCell<BTreeSet<u64>>>, u64);
+struct PendingGuard(Rc<RefCell<BTreeSet<u64>>>, u64);
 
-impl Drop for Counted {
+impl Drop for PendingGuard {
     fn drop(&mut self) {
         self.0.borrow_mut().remove(&self.1);
     }

@@ -25,9 +25,9 @@ pub(crate) struct SharedEvent {
 
 /// The events of the last moments.
 #[derive(Default)]
-pub(crate) struct Recent(VecDeque<Arc<SharedEvent>>);
+pub(crate) struct RecentEvents(VecDeque<Arc<SharedEvent>>);
 
-impl Recent {
+impl RecentEvents {
     /// Gives an event, shared with all who were told the same lately.
     pub(crate) fn share(&mut self, event: WatchEvent, at: Time) -> Arc<SharedEvent> {
         let is_same = |known: &&Arc<SharedEvent>| {
@@ -97,7 +97,7 @@ mod tests {
         let object = value!({"metadata": {"name": "a"}});
         let event = |kind| WatchEvent { kind, object: object.clone() };
         let now = Time::from_unix_seconds(1_790_000_000);
-        let mut recent = Recent::default();
+        let mut recent = RecentEvents::default();
         let first = recent.share(event(WatchEventKind::Added), now);
         assert!(Arc::ptr_eq(&first, &recent.share(event(WatchEventKind::Added), now)));
         assert!(!Arc::ptr_eq(&first, &recent.share(event(WatchEventKind::Deleted), now)));

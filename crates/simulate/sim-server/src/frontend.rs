@@ -1,18 +1,17 @@
 //! The HTTP side: from a request on a connection to an order for the simulation, and back.
 
-use crate::body::{Answered, Cancellation};
-use crate::engine::{Answer, Order};
-use crate::websocket::Upgrading;
+use crate::body::{Cancellation, ResponseBody};
+use crate::engine::{Command, SimResponse};
+use crate::websocket::WebSocketUpgrade;
 use apiserver::{BODY_BYTES_MAX, HttpRequest, User};
 use http_body_util::{BodyExt, Limited};
 use hyper::body::{Body, Incoming};
 use hyper::header::{ACCEPT_ENCODING, HeaderMap, HeaderName, HeaderValue, USER_AGENT};
 use hyper::{Request, Response, StatusCode};
-use std::fmt;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::Sender;
-use std::time::{Duration, SystemTime};
+use std::time::{Duration, Instant, SystemTime};
 use tokio::sync::oneshot;
 
 /// How long a client may take to send the body of a request.
@@ -20,40 +19,34 @@ const BODY_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The way to the simulation, shared by all connections.
 #[derive(Clone)]
-pub(crate) struct Front {
-    orders: Sender<Order>,
+pub(crate) struct Frontend {
+    commands: Sender<Command>,
     next: Arc<AtomicU64>,
 }
 
 /// A request that gets no answer: its connection, or its stream, ends.
-#[derive(Debug)]
-pub(crate) struct Lost;
+#[derive(Debug, thiserror::Error)]
+#[error("no answer from the simulated API server")]
+pub struct NoResponse;
 
-impl fmt::Display for Lost {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(out, "no answer from the simulated API server")
-    }
-}
-
-impl std::error::Error for Lost {}
-
-impl Front {
-    pub(crate) fn new(orders: Sender<Order>) -> Self {
-        Self { orders, next: Arc::new(AtomicU64::new(1)) }
+impl Frontend {
+    pub(crate) fn new(commands: Sender<Command>) -> Self {
+        Self { commands, next: Arc::new(AtomicU64::new(1)) }
     }
 
     /// Sends an order. When the simulation has ended, the server ends with it, and nobody needs to be told here.
-    pub(crate) fn order(&self, order: Order) {
-        let _ = self.orders.send(order);
+    pub(crate) fn send(&self, command: Command) {
+        let _ = self.commands.send(command);
     }
 
     /// Answers a request of a client that may have shown a certificate.
-    pub(crate) async fn answer(
+    pub(crate) async fn handle(
         &self,
         mut request: Request<Incoming>,
         certificate_user: Option<User>,
-    ) -> Result<Response<Answered>, Lost> {
-        let upgrading = Upgrading::new(hyper::upgrade::on(&mut request), request.headers());
+    ) -> Result<Response<ResponseBody>, NoResponse> {
+        let began = Instant::now();
+        let upgrading = WebSocketUpgrade::new(hyper::upgrade::on(&mut request), request.headers());
         let (head, body) = request.into_parts();
         let body = read(body).await?;
         let target = head.uri.path_and_query().map_or("/", |target| target.as_str());
@@ -66,37 +59,46 @@ impl Front {
             body,
             certificate_user,
         };
-        let (answer, cancellation) = self.ask(program.to_owned(), request).await?;
+        let outcome = self.request(program.to_owned(), request).await;
+        // The query may contain the arguments of an exec command, so only the path is logged.
+        tracing::debug!(
+            method = %head.method,
+            path = head.uri.path(),
+            status = outcome.as_ref().ok().map(|(answer, _)| answer.response.code),
+            duration = ?began.elapsed(),
+            "served a request"
+        );
+        let (answer, cancellation) = outcome?;
         Ok(write(answer, cancellation, upgrading, takes_gzip))
     }
 
     /// Has the simulation answer a request.
-    pub(crate) async fn ask(
+    pub(crate) async fn request(
         &self,
         program: String,
         request: HttpRequest,
-    ) -> Result<(Answer, Cancellation), Lost> {
+    ) -> Result<(SimResponse, Cancellation), NoResponse> {
         let (answer, answered) = oneshot::channel();
         let id = self.next.fetch_add(1, Ordering::Relaxed);
-        self.order(Order::Ask { id, program, request: Box::new(request), answer });
+        self.send(Command::Request { id, program, request: Box::new(request), answer });
         // A client that goes while it waits drops this future, and with it the guard.
         let cancellation = Cancellation::new(self.clone(), id);
-        let answer = answered.await.map_err(|_| Lost)?;
+        let answer = answered.await.map_err(|_| NoResponse)?;
         Ok((answer, cancellation))
     }
 }
 
 /// Reads a body; of one that is too large, only as much as shows that it is.
-async fn read(body: Incoming) -> Result<Vec<u8>, Lost> {
+async fn read(body: Incoming) -> Result<Vec<u8>, NoResponse> {
     if body.is_end_stream() {
         return Ok(Vec::new());
     }
     let limit = BODY_BYTES_MAX + 1;
     let read = tokio::time::timeout(BODY_TIMEOUT, Limited::new(body, limit).collect()).await;
-    match read.map_err(|_| Lost)? {
+    match read.map_err(|_| NoResponse)? {
         Ok(collected) => Ok(collected.to_bytes().into()),
         Err(error) if error.is::<http_body_util::LengthLimitError>() => Ok(vec![b' '; limit]),
-        Err(_) => Err(Lost),
+        Err(_) => Err(NoResponse),
     }
 }
 
@@ -119,21 +121,21 @@ fn takes_gzip(headers: &HeaderMap) -> bool {
 
 /// Makes the answer of the simulation one over HTTP.
 fn write(
-    answer: Answer,
+    answer: SimResponse,
     cancellation: Cancellation,
-    upgrading: Upgrading,
+    upgrading: WebSocketUpgrade,
     takes_gzip: bool,
-) -> Response<Answered> {
-    let Answer { response, at, events } = answer;
+) -> Response<ResponseBody> {
+    let SimResponse { response, at, events } = answer;
     let status = StatusCode::from_u16(response.code).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
     let switches = status == StatusCode::SWITCHING_PROTOCOLS;
-    let (mut written, mut is_gzip) = (Response::new(Answered::Whole(None)), false);
+    let (mut written, mut is_gzip) = (Response::new(ResponseBody::Whole(None)), false);
     match events {
-        Some(events) if switches => upgrading.go_on(&mut written, events, cancellation),
-        Some(events) => *written.body_mut() = Answered::watch(events, cancellation),
+        Some(events) if switches => upgrading.accept(&mut written, events, cancellation),
+        Some(events) => *written.body_mut() = ResponseBody::watch(events, cancellation),
         None => {
-            cancellation.not_needed();
-            (*written.body_mut(), is_gzip) = Answered::whole(response.body, takes_gzip);
+            cancellation.disarm();
+            (*written.body_mut(), is_gzip) = ResponseBody::whole(response.body, takes_gzip);
         }
     }
     *written.status_mut() = status;

@@ -1,6 +1,5 @@
 //! The file by which clients find the cluster.
 
-use crate::failure::Failure;
 use base64ct::{Base64, Encoding};
 use object::{Value, value, yaml};
 use std::path::{Path, PathBuf};
@@ -10,59 +9,70 @@ const NAME: &str = "seaworthy";
 /// The largest kubeconfig that is read, in bytes.
 const BYTES_MAX: u64 = 16 << 20;
 
+/// Why a path cannot be used as a kubeconfig. The texts are written to follow the path.
+#[derive(Debug, thiserror::Error)]
+pub enum KubeconfigError {
+    #[error("there is no folder {}", .0.display())]
+    NoDirectory(PathBuf),
+    #[error(transparent)]
+    Io(#[from] std::io::Error),
+    #[error("it has {bytes} bytes, which no kubeconfig has")]
+    TooLarge { bytes: u64 },
+    #[error("it is no kubeconfig: {0}")]
+    Yaml(#[from] yaml::YamlError),
+    #[error("it is no kubeconfig: its kind is not Config")]
+    WrongKind,
+}
+
 /// How a cluster is reached.
-pub(super) struct Access<'a> {
-    pub(super) url: &'a str,
+pub struct Connection<'a> {
+    pub url: &'a str,
     /// The certificate of its authority, in PEM.
-    pub(super) authority: &'a str,
-    pub(super) token: &'a str,
+    pub authority: &'a str,
+    pub token: &'a str,
 }
 
 /// A file that is to be written, with what it holds already.
-pub(super) struct Target {
+pub struct KubeconfigFile {
     path: PathBuf,
-    present: Value,
+    existing: Value,
 }
 
-impl Target {
+impl KubeconfigFile {
     /// Looks at the file before anything starts: one that is no kubeconfig is not written over.
-    pub(super) fn open(path: &Path) -> Result<Self, Failure> {
-        let refuse = |why: String| {
-            Failure::usage(format!("{}: {why}", path.display()))
-                .hint("name another file by --kubeconfig, or remove this one")
-        };
-        let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty());
-        if let Some(folder) = folder.filter(|folder| !folder.is_dir()) {
-            return Err(refuse(format!("there is no folder {}", folder.display())));
+    pub fn open(path: &Path) -> Result<Self, KubeconfigError> {
+        let directory = path.parent().filter(|directory| !directory.as_os_str().is_empty());
+        if let Some(directory) = directory.filter(|directory| !directory.is_dir()) {
+            return Err(KubeconfigError::NoDirectory(directory.to_owned()));
         }
         let size = match std::fs::metadata(path) {
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => 0,
-            Err(error) => return Err(refuse(error.to_string())),
+            Err(error) => return Err(error.into()),
             Ok(found) => found.len(),
         };
         if size > BYTES_MAX {
-            return Err(refuse(format!("it has {size} bytes, which no kubeconfig has")));
+            return Err(KubeconfigError::TooLarge { bytes: size });
         }
-        let text = if size == 0 {
-            String::new()
-        } else {
-            std::fs::read_to_string(path).map_err(|e| refuse(e.to_string()))?
-        };
-        let present = yaml::parse(&text).map_err(|error| refuse(format!("it is no kubeconfig: {error}")))?;
-        if !present.is_null() && present["kind"] != "Config" {
-            return Err(refuse("it is no kubeconfig: its kind is not Config".to_owned()));
+        let text = if size == 0 { String::new() } else { std::fs::read_to_string(path)? };
+        let existing = yaml::parse(&text)?;
+        if !existing.is_null() && existing["kind"] != "Config" {
+            return Err(KubeconfigError::WrongKind);
         }
-        Ok(Self { path: path.to_owned(), present })
+        Ok(Self { path: path.to_owned(), existing })
     }
 
-    /// Writes the file at once: whoever waits for it finds all of it.
-    pub(super) fn write(&self, access: &Access<'_>) -> Result<(), Failure> {
-        crate::files::write_private(&self.path, &yaml::to_string(&merged(&self.present, access)))
+    pub fn path(&self) -> &Path {
+        &self.path
+    }
+
+    /// Returns the new contents of the file, with this cluster as the current context.
+    pub fn render(&self, access: &Connection<'_>) -> String {
+        yaml::to_string(&merged(&self.existing, access))
     }
 }
 
 /// Gives a kubeconfig with this cluster as the current one, and all others it had.
-fn merged(present: &Value, access: &Access<'_>) -> Value {
+fn merged(existing: &Value, access: &Connection<'_>) -> Value {
     let authority = Base64::encode_string(access.authority.as_bytes());
     let entries = [
         (
@@ -73,7 +83,7 @@ fn merged(present: &Value, access: &Access<'_>) -> Value {
         ("contexts", value!({"name": NAME, "context": {"cluster": NAME, "user": NAME}})),
     ];
     let mut config =
-        if present.is_null() { value!({"apiVersion": "v1", "kind": "Config"}) } else { present.clone() };
+        if existing.is_null() { value!({"apiVersion": "v1", "kind": "Config"}) } else { existing.clone() };
     for (list, entry) in entries {
         let others = config[list].items().iter().filter(|other| other["name"] != NAME).cloned();
         let all: Value = others.chain([entry]).collect();
@@ -87,7 +97,7 @@ fn merged(present: &Value, access: &Access<'_>) -> Value {
 mod tests {
     use super::*;
 
-    const ACCESS: Access<'_> = Access { url: "https://127.0.0.1:7", authority: "PEM", token: "t" };
+    const ACCESS: Connection<'_> = Connection { url: "https://127.0.0.1:7", authority: "PEM", token: "t" };
 
     #[test]
     fn a_new_file_holds_all_that_a_client_needs() {
@@ -106,7 +116,7 @@ mod tests {
             &value!({"kind": "Config", "clusters": [{"name": "work"}], "current-context": "work"}),
             &ACCESS,
         );
-        let again = merged(&first, &Access { url: "https://127.0.0.1:8", ..ACCESS });
+        let again = merged(&first, &Connection { url: "https://127.0.0.1:8", ..ACCESS });
         let names: Vec<&str> =
             again["clusters"].items().iter().map(|cluster| cluster["name"].str()).collect();
         assert_eq!(names, ["work", "seaworthy"]);

@@ -28,12 +28,12 @@ impl Default for Speed {
 /// A speed was not understood.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0:?} is no speed: give a number of times such as 1x or 10x, max, or step")]
-pub struct NoSpeed(String);
+pub struct ParseSpeedError(String);
 
 impl FromStr for Speed {
-    type Err = NoSpeed;
+    type Err = ParseSpeedError;
 
-    fn from_str(text: &str) -> Result<Self, NoSpeed> {
+    fn from_str(text: &str) -> Result<Self, ParseSpeedError> {
         let times = || {
             let number: f64 = text.strip_suffix('x').unwrap_or(text).parse().ok()?;
             (number > 0.0 && number <= TIMES_MAX).then_some(Self::Times(number))
@@ -41,7 +41,7 @@ impl FromStr for Speed {
         match text {
             "max" => Ok(Self::Max),
             "step" => Ok(Self::Step),
-            _ => times().ok_or_else(|| NoSpeed(text.to_owned())),
+            _ => times().ok_or_else(|| ParseSpeedError(text.to_owned())),
         }
     }
 }

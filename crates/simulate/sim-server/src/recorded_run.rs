@@ -1,15 +1,10 @@
 //! `seaworthy up --run`: a run that is over, served at any of its moments.
 
-use crate::commands::{programs, scenario_input};
-use crate::console::Console;
-use crate::failure::Failure;
-use crate::output::{complain, print};
-use clap::Args;
-use explore::story::describe;
+use explore::story::{clock, describe};
+use explore::{History, RunResult};
 use object::{GoDuration, ObjectExt, Time, name_fits};
 use report::duration::timestamp;
 use rules::likeness::is_sign_of_life;
-use scenario::{History, RecordOptions, RunResult};
 use schema::{KubernetesVersion, Schema};
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -25,37 +20,37 @@ quit";
 /// The most changes that one command prints.
 const LISTED_MAX: usize = 20;
 
-#[derive(Args, Debug)]
-#[command(next_help_heading = "Back in time")]
-pub(super) struct PastArgs {
-    /// Serve the past of a run, read-only: its key, or the folder of a bug. Type step, continue or help
-    #[arg(long, value_name = "KEY", conflicts_with_all = ["kubernetes_version", "nodes", "without", "manifests", "state", "clock", "seed", "after", "speed"])]
-    pub(super) run: Option<String>,
-
-    /// The time in the run [default: its beginning]
-    #[arg(long, value_name = "TIME", requires = "run", value_parser = time)]
-    at: Option<Duration>,
-
-    /// Show what the watches of a process had told it by then
-    #[arg(long, value_name = "PROCESS", requires = "run")]
-    as_seen_by: Option<String>,
-
-    /// Go on to the violation of a property, or to the next change of KIND/NAME
-    #[arg(long, value_name = "WHAT", requires = "run")]
-    stop_at: Vec<String>,
+/// Why a command cannot be executed.
+#[derive(Debug, thiserror::Error)]
+pub enum NavigationError {
+    #[error("{0:?} is no time; write it as in 12m30s")]
+    InvalidTime(String),
+    #[error("{0:?} is no number of changes")]
+    InvalidCount(String),
+    #[error("{} is after the end of the run, at {}", clock(*time), clock(*end))]
+    AfterEnd { time: Duration, end: Duration },
+    #[error("no process {process} watches anything in this run; these do: {}", known.join(", "))]
+    UnknownProcess { process: String, known: Vec<String> },
+    #[error("there is no command {0:?}\n{HELP}")]
+    UnknownCommand(String),
+    #[error("{property} is not violated in this run")]
+    NotViolated { property: String },
+    #[error("{what} is no object that changes in this run, and none of its properties: {}", properties.join(", "))]
+    UnknownStop { what: String, properties: Vec<String> },
 }
 
-fn time(text: &str) -> Result<Duration, String> {
+/// Parses a time within a run, such as `12m30s`.
+pub fn parse_run_time(text: &str) -> Result<Duration, NavigationError> {
     let time = GoDuration::parse(text).ok().filter(|time| time.as_nanos() >= 0);
-    time.map(GoDuration::to_std).ok_or_else(|| format!("{text:?} is no time; write it as in 12m30s"))
+    time.map(GoDuration::to_std).ok_or_else(|| NavigationError::InvalidTime(text.to_owned()))
 }
 
 /// A place in the history, and the time there.
 type Position = (usize, Duration);
 
 /// A run, and where in it the viewer is.
-pub(super) struct Past {
-    pub(super) version: KubernetesVersion,
+pub struct RecordedRun {
+    version: KubernetesVersion,
     history: History,
     result: RunResult,
     here: Position,
@@ -63,52 +58,18 @@ pub(super) struct Past {
     stops: BTreeSet<Position>,
 }
 
-impl Past {
-    /// Runs a key again, and goes where the arguments say.
-    pub(super) fn open(
-        args: &PastArgs,
-        key: &str,
-        file: Option<&str>,
-        console: &Console,
-    ) -> Result<Self, Failure> {
-        let (mut key, file) = scenario_input::find_run(key, file)?;
-        programs::load(&file, &mut key.settings, console)?;
-        let version = file.resolve(&key.settings).map_err(scenario::RunError::from)?.version;
-        sim::quiet_panics();
-        let run = scenario::replay_keeping(
-            &file,
-            &key,
-            &RecordOptions { history: true, ..RecordOptions::default() },
-        );
-        let run = run.map_err(|error| Failure::usage(error.to_string()))?;
-        let (history, mut result) = (run.history.expect("it was kept"), run.result);
-        if let Some((at, _)) = history.entries.last().filter(|_| !history.is_whole()) {
-            complain(&format!("note: the run is too long to keep; it is shown up to {}", timestamp(*at)));
-            result.virtual_time = *at;
-        }
-        let mut past = Self {
-            version,
-            history,
-            result,
-            here: Position::default(),
-            viewer: None,
-            stops: BTreeSet::new(),
-        };
-        past.go_to(args.at.unwrap_or_default()).map_err(Failure::usage)?;
-        let viewer = args.as_seen_by.iter().map(|name| ("as", name.as_str()));
-        let stops = args
-            .stop_at
-            .iter()
-            .map(|what| ("stop", what.as_str()))
-            .chain(args.stop_at.first().map(|_| ("continue", "")));
-        for (command, what) in viewer.chain(stops) {
-            past.obey(command, what).map_err(Failure::usage)?;
-        }
-        Ok(past)
+impl RecordedRun {
+    /// Starts at the beginning of a run.
+    pub fn new(version: KubernetesVersion, history: History, result: RunResult) -> Self {
+        Self { version, history, result, here: Position::default(), viewer: None, stops: BTreeSet::new() }
+    }
+
+    pub fn version(&self) -> KubernetesVersion {
+        self.version
     }
 
     /// Gives what clients are to see.
-    pub(super) fn shown(&self) -> (Snapshot, Time) {
+    pub fn visible_state(&self) -> (Snapshot, Time) {
         let truth = self.history.state(self.here.0);
         let seen =
             self.viewer.as_ref().map(|process| self.history.beliefs(process, self.here.0).state(truth));
@@ -116,7 +77,7 @@ impl Past {
     }
 
     /// Says where the viewer is.
-    pub(super) fn status(&self) -> String {
+    pub fn status(&self) -> String {
         let ((place, now), result) = (self.here, &self.result);
         let truth = self.history.state(place);
         let mut text = format!(
@@ -145,23 +106,6 @@ impl Past {
         text + "\n"
     }
 
-    /// Obeys the standard input until it ends; tells whether it said to quit.
-    pub(super) fn converse(mut self, show: impl Fn(Snapshot, Time)) -> bool {
-        for line in std::io::stdin().lines().map_while(Result::ok).filter(|line| !line.trim().is_empty()) {
-            let (command, what) = line.trim().split_once(' ').unwrap_or((line.trim(), ""));
-            if matches!(command, "quit" | "q") {
-                return true;
-            }
-            let said = self.obey(command, what.trim()).unwrap_or_else(|why| format!("error: {why}\n"));
-            let (state, now) = self.shown();
-            show(state, now);
-            if print(&redact::text(&(said + &self.status()))).is_err() {
-                break;
-            }
-        }
-        false
-    }
-
     /// Gives the changes, each with the position just after it and its writer.
     fn changes(&self) -> impl DoubleEndedIterator<Item = (Position, &str, &Event)> {
         self.history.commits().flat_map(|(place, it)| {
@@ -169,16 +113,18 @@ impl Past {
         })
     }
 
-    fn go_to(&mut self, time: Duration) -> Result<(), String> {
+    /// Moves to a time in the run.
+    pub fn go_to(&mut self, time: Duration) -> Result<(), NavigationError> {
         let end = self.result.virtual_time;
         if time > end {
-            return Err(format!("{} is after the end of the run, at {}", timestamp(time), timestamp(end)));
+            return Err(NavigationError::AfterEnd { time, end });
         }
         self.here = (self.history.place(time), time);
         Ok(())
     }
 
-    fn obey(&mut self, command: &str, what: &str) -> Result<String, String> {
+    /// Executes a command, such as `step` or `stop`, with its argument. Returns the text to print.
+    pub fn execute(&mut self, command: &str, what: &str) -> Result<String, NavigationError> {
         let (from, end) = (self.here, (self.history.entries.len(), self.result.virtual_time));
         let skip = || {
             if what.is_empty() {
@@ -186,7 +132,7 @@ impl Past {
             } else {
                 what.parse::<std::num::NonZeroUsize>()
                     .map(|count| count.get() - 1)
-                    .map_err(|_| format!("{what:?} is no number of changes"))
+                    .map_err(|_| NavigationError::InvalidCount(what.to_owned()))
             }
         };
         let steps: Vec<Position> =
@@ -198,7 +144,7 @@ impl Past {
                 self.here = steps[..passed].iter().rev().skip(1).nth(skip()?).copied().unwrap_or_default()
             }
             "continue" | "c" => self.here = self.stops.iter().copied().find(|at| *at > from).unwrap_or(end),
-            "at" => self.go_to(time(what)?)?,
+            "at" => self.go_to(parse_run_time(what)?)?,
             "stop" if what.is_empty() => self.stops.clear(),
             "stop" => self.stops.extend(self.stops_at(what)?),
             "as" if what.is_empty() || what == "etcd" => self.viewer = None,
@@ -206,19 +152,16 @@ impl Past {
                 let watches = self
                     .history
                     .receipts()
-                    .filter(|(_, it)| matches!(it.what, controlplane::Received::Watch { .. }));
+                    .filter(|(_, it)| matches!(it.what, controlplane::ReceiptKind::Watch { .. }));
                 let known: BTreeSet<&str> = watches.map(|(_, it)| &*it.client).collect();
                 if !known.contains(what) {
-                    let some: Vec<&str> = known.into_iter().take(LISTED_MAX).collect();
-                    return Err(format!(
-                        "no process {what} watches anything in this run; these do: {}",
-                        some.join(", ")
-                    ));
+                    let some = known.into_iter().take(LISTED_MAX).map(str::to_owned).collect();
+                    return Err(NavigationError::UnknownProcess { process: what.to_owned(), known: some });
                 }
                 self.viewer = Some(what.to_owned());
             }
             "help" => return Ok(format!("{HELP}\n")),
-            _ => return Err(format!("there is no command {command:?}\n{HELP}")),
+            _ => return Err(NavigationError::UnknownCommand(command.to_owned())),
         }
         let is_stepped = |at: &Position| {
             matches!(command, "step" | "s")
@@ -226,19 +169,21 @@ impl Past {
                 && *at < self.here
                 && steps.binary_search(at).is_ok()
         };
-        let told =
+        let listed =
             self.changes().rev().filter(|(at, ..)| (*at == self.here && from != self.here) || is_stepped(at));
-        let told: Vec<String> = told
+        let listed: Vec<String> = listed
             .take(LISTED_MAX)
             .map(|(at, who, event)| format!("  {} {who} {}\n", timestamp(at.1), describe(event)))
             .collect();
-        Ok(told.into_iter().rev().collect())
+        Ok(listed.into_iter().rev().collect())
     }
 
-    fn stops_at(&self, what: &str) -> Result<Vec<Position>, String> {
+    fn stops_at(&self, what: &str) -> Result<Vec<Position>, NavigationError> {
         if let Some(verdict) = self.result.verdict(what) {
-            let violation =
-                verdict.violation.as_ref().ok_or_else(|| format!("{what} is not violated in this run"))?;
+            let violation = verdict
+                .violation
+                .as_ref()
+                .ok_or_else(|| NavigationError::NotViolated { property: what.to_owned() })?;
             let commit = self
                 .changes()
                 .find(|(at, _, event)| at.1 == violation.at && event.revision == violation.revision);
@@ -254,13 +199,11 @@ impl Past {
         };
         let stops: Vec<Position> =
             self.changes().filter(|(.., event)| is_it(event)).map(|(at, ..)| at).collect();
-        let known: Vec<&str> = self.result.verdicts.iter().map(|verdict| &*verdict.property).collect();
-        let none = || {
-            format!(
-                "{what} is no object that changes in this run, and none of its properties: {}",
-                known.join(", ")
-            )
-        };
-        if stops.is_empty() { Err(none()) } else { Ok(stops) }
+        if stops.is_empty() {
+            let properties =
+                self.result.verdicts.iter().map(|verdict| verdict.property.to_string()).collect();
+            return Err(NavigationError::UnknownStop { what: what.to_owned(), properties });
+        }
+        Ok(stops)
     }
 }

@@ -4,8 +4,8 @@
 //! to the system as soon as it is committed, so that it survives the end of the process, however sudden; that of the
 //! machine may cost the last moments. `objects` is written anew when `changes` has grown.
 
-use crate::authority::Authority;
-use crate::server::Stopper;
+use crate::authority::CertificateAuthority;
+use crate::server::StopHandle;
 use controlplane::World;
 use object::json::{self, Limits};
 use object::{GroupResource, ObjectExt, Text, Value, value};
@@ -41,38 +41,46 @@ pub enum StateError {
     #[error("{} is in use by another cluster", .0.display())]
     InUse(PathBuf),
     /// A file holds what was not written by this program.
-    #[error("{}, line {line}: {why}", path.display())]
-    Broken {
-        /// The file.
-        path: PathBuf,
-        /// The line, from 1.
-        line: usize,
-        /// What is wrong.
-        why: String,
-    },
+    #[error("{}, line {line}: {source}", path.display())]
+    Corrupt { path: PathBuf, line: usize, source: RecordError },
+}
+
+/// Why a line of a state file is invalid.
+#[derive(Debug, thiserror::Error)]
+pub enum RecordError {
+    #[error(transparent)]
+    Json(#[from] json::JsonError),
+    #[error("it is not written in format {FORMAT}, which this version reads")]
+    UnsupportedFormat,
+    #[error("it has no revision")]
+    NoRevision,
+    #[error("it names no resource")]
+    NoResource,
+    #[error("it holds no object with a name")]
+    NoObject,
 }
 
 /// What a folder held.
 #[derive(Clone, Debug, Default)]
-pub struct Kept {
+pub struct SavedState {
     /// Every object; none if the folder is new.
     pub state: Option<Snapshot>,
     /// The authority by which clients know the cluster.
-    pub authority: Option<Authority>,
+    pub authority: Option<CertificateAuthority>,
     /// The token that was made for the cluster.
     pub token: Option<String>,
 }
 
 /// A folder that this process has for itself, until everything is written.
 #[derive(Debug)]
-pub struct StateFolder {
-    folder: PathBuf,
+pub struct StateDirectory {
+    directory: PathBuf,
     /// Locked as long as it is open.
     _lock: File,
 }
 
 /// What is on its way to the disk.
-pub(crate) enum Written {
+pub(crate) enum WriterMessage {
     /// Everything, to begin with.
     State(Snapshot),
     /// One commit, with the state after it.
@@ -83,76 +91,78 @@ pub(crate) enum Written {
 
 /// The thread that writes a cluster's commits, until it is closed.
 #[derive(Debug)]
-pub(crate) struct Writer {
-    waiting: SyncSender<Written>,
+pub(crate) struct StateWriter {
+    waiting: SyncSender<WriterMessage>,
     thread: JoinHandle<Result<(), StateError>>,
 }
 
-impl StateFolder {
+impl StateDirectory {
     /// Opens a folder, makes it if there is none, and reads what it holds.
     ///
     /// # Errors
     /// When it cannot be used; nothing has been changed then.
-    pub fn open(folder: &Path) -> Result<(Self, Kept), StateError> {
-        let at = |name: &str| folder.join(name);
-        std::fs::create_dir_all(folder).map_err(in_file(folder))?;
+    pub fn open(directory: &Path) -> Result<(Self, SavedState), StateError> {
+        let at = |name: &str| directory.join(name);
+        std::fs::create_dir_all(directory).map_err(in_file(directory))?;
         let lock = OpenOptions::new()
             .create(true)
             .truncate(false)
             .write(true)
             .open(at("lock"))
-            .map_err(in_file(folder))?;
-        lock.try_lock().map_err(|_| StateError::InUse(folder.to_owned()))?;
-        let this = Self { folder: folder.to_owned(), _lock: lock };
+            .map_err(in_file(directory))?;
+        lock.try_lock().map_err(|_| StateError::InUse(directory.to_owned()))?;
+        let this = Self { directory: directory.to_owned(), _lock: lock };
         let certificate = read_if_there(&at("ca.crt"))?;
         let key = read_if_there(&at("ca.key"))?;
-        let authority = certificate.zip(key).map(|(certificate, key)| Authority { certificate, key });
+        let authority =
+            certificate.zip(key).map(|(certificate, key)| CertificateAuthority { certificate, key });
         let token = read_if_there(&at("token"))?.map(|token| token.trim().to_owned());
         let state = read_state(&at("objects"), &at("changes"))?;
-        Ok((this, Kept { state, authority, token }))
+        Ok((this, SavedState { state, authority, token }))
     }
 
     /// Keeps how clients know the cluster.
     ///
     /// # Errors
     /// When a file cannot be written.
-    pub fn keep_access(&self, authority: &Authority, token: &str) -> Result<(), StateError> {
+    pub fn save_credentials(&self, authority: &CertificateAuthority, token: &str) -> Result<(), StateError> {
         let files = [("ca.crt", &*authority.certificate), ("ca.key", &*authority.key), ("token", token)];
         files.iter().try_for_each(|(name, text)| {
-            let path = self.folder.join(name);
+            let path = self.directory.join(name);
             replace(&path, |file| file.write_all(text.as_bytes()))
         })
     }
 
     /// Starts the thread that writes; it stops the server when it cannot go on, for what is not kept is lost.
-    pub(crate) fn writer(self, stop: Stopper) -> std::io::Result<Writer> {
+    pub(crate) fn writer(self, stop: StopHandle) -> std::io::Result<StateWriter> {
         let (waiting, received) = sync_channel(WAITING_MAX);
         let thread = std::thread::Builder::new().name("state".to_owned()).spawn(move || {
-            let written = write_all(&self.folder, &received);
-            if written.is_err() {
+            let written = write_all(&self.directory, &received);
+            if let Err(error) = &written {
+                tracing::warn!(%error, "cannot write the state directory; stopping");
                 stop.stop();
             }
             written
         })?;
-        Ok(Writer { waiting, thread })
+        Ok(StateWriter { waiting, thread })
     }
 }
 
 /// Writes what comes until the end is told.
-fn write_all(folder: &Path, received: &Receiver<Written>) -> Result<(), StateError> {
-    let mut log: Option<Log> = None;
+fn write_all(directory: &Path, received: &Receiver<WriterMessage>) -> Result<(), StateError> {
+    let mut log: Option<ChangeLog> = None;
     while let Ok(first) = received.recv() {
         let mut last = None;
         // What waits is handed to the system together.
         for written in std::iter::once(first).chain(received.try_iter().take(WAITING_MAX)) {
             match (written, &mut log) {
-                (Written::State(state), _) => log = Some(Log::begin(folder, &state)?),
-                (Written::Commit(events, after), Some(log)) => {
+                (WriterMessage::State(state), _) => log = Some(ChangeLog::begin(directory, &state)?),
+                (WriterMessage::Commit(events, after), Some(log)) => {
                     log.add(&events)?;
                     last = Some(after);
                 }
-                (Written::Commit(..), None) => {}
-                (Written::End, _) => return log.map_or(Ok(()), Log::end),
+                (WriterMessage::Commit(..), None) => {}
+                (WriterMessage::End, _) => return log.map_or(Ok(()), ChangeLog::end),
             }
         }
         if let (Some(log), Some(last)) = (&mut log, last) {
@@ -162,18 +172,18 @@ fn write_all(folder: &Path, received: &Receiver<Written>) -> Result<(), StateErr
     Ok(())
 }
 
-impl Writer {
+impl StateWriter {
     /// Writes what a world holds, and everything that is committed in it from now on.
-    pub(crate) fn follow(waiting: SyncSender<Written>, world: &World) {
+    pub(crate) fn follow(waiting: SyncSender<WriterMessage>, world: &World) {
         // A writer that has failed takes nothing more, and has told so.
-        let _ = waiting.send(Written::State(world.snapshot()));
+        let _ = waiting.send(WriterMessage::State(world.snapshot()));
         world.observe(Box::new(move |commit| {
-            let _ = waiting.send(Written::Commit(commit.events.clone(), commit.after.clone()));
+            let _ = waiting.send(WriterMessage::Commit(commit.events.clone(), commit.after.clone()));
         }));
     }
 
-    /// Gives the way to the writer, for another thread to [`Writer::follow`] a world.
-    pub(crate) fn entrance(&self) -> SyncSender<Written> {
+    /// Gives the way to the writer, for another thread to [`StateWriter::follow`] a world.
+    pub(crate) fn sender(&self) -> SyncSender<WriterMessage> {
         self.waiting.clone()
     }
 
@@ -182,7 +192,7 @@ impl Writer {
     /// # Errors
     /// When something could not be written, now or earlier.
     pub(crate) fn close(self) -> Result<(), StateError> {
-        let _ = self.waiting.send(Written::End);
+        let _ = self.waiting.send(WriterMessage::End);
         self.thread.join().unwrap_or(Ok(()))
     }
 }
@@ -235,7 +245,7 @@ fn read_state(objects: &Path, changes: &Path) -> Result<Option<Snapshot>, StateE
         if !has_head {
             has_head = true;
             if line["format"] != FORMAT {
-                return Err(format!("it is not written in format {FORMAT}, which this version reads"));
+                return Err(RecordError::UnsupportedFormat);
             }
             revision = revision_of(line)?;
             return Ok(());
@@ -268,28 +278,24 @@ fn read_state(objects: &Path, changes: &Path) -> Result<Option<Snapshot>, StateE
     Ok(Some(state))
 }
 
-fn revision_of(line: &Value) -> Result<u64, String> {
+fn revision_of(line: &Value) -> Result<u64, RecordError> {
     let revision = line["revision"].as_i64().and_then(|revision| u64::try_from(revision).ok());
-    revision.ok_or_else(|| "it has no revision".to_owned())
+    revision.ok_or(RecordError::NoRevision)
 }
 
 fn text(line: &Value, field: &str) -> Text {
     line[field].str().into()
 }
 
-fn resource_of(line: &Value) -> Result<GroupResource, String> {
+fn resource_of(line: &Value) -> Result<GroupResource, RecordError> {
     let (resource, group) = (line["resource"].str(), line["group"].str());
-    if resource.is_empty() {
-        Err("it names no resource".to_owned())
-    } else {
-        Ok(GroupResource::new(group, resource))
-    }
+    if resource.is_empty() { Err(RecordError::NoResource) } else { Ok(GroupResource::new(group, resource)) }
 }
 
-fn put(objects: &mut Objects, line: &Value) -> Result<(), String> {
+fn put(objects: &mut Objects, line: &Value) -> Result<(), RecordError> {
     let object = &line["object"];
     if object.name().is_empty() {
-        return Err("it holds no object with a name".to_owned());
+        return Err(RecordError::NoObject);
     }
     let key = (resource_of(line)?, object.namespace().into(), object.name().into());
     objects.insert(key, object.clone());
@@ -298,7 +304,10 @@ fn put(objects: &mut Objects, line: &Value) -> Result<(), String> {
 
 /// Reads a file line by line; a last line without its end was being written when the process ended, and is left out.
 /// Tells whether the file is there.
-fn each_line(path: &Path, mut take: impl FnMut(&Value) -> Result<(), String>) -> Result<bool, StateError> {
+fn each_line(
+    path: &Path,
+    mut take: impl FnMut(&Value) -> Result<(), RecordError>,
+) -> Result<bool, StateError> {
     let file = match File::open(path) {
         Ok(file) => file,
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(false),
@@ -312,9 +321,9 @@ fn each_line(path: &Path, mut take: impl FnMut(&Value) -> Result<(), String>) ->
         if bytes.last() != Some(&b'\n') {
             break;
         }
-        let broken = |why: String| StateError::Broken { path: path.to_owned(), line, why };
+        let broken = |source| StateError::Corrupt { path: path.to_owned(), line, source };
         let limits = Limits { bytes_max: LINE_BYTES_MAX, ..Limits::default() };
-        let value = json::parse_within(&bytes, limits).map_err(|error| broken(error.to_string()))?;
+        let value = json::parse_within(&bytes, limits).map_err(|error| broken(error.into()))?;
         take(&value).map_err(broken)?;
     }
     Ok(true)
@@ -323,7 +332,7 @@ fn each_line(path: &Path, mut take: impl FnMut(&Value) -> Result<(), String>) ->
 // ----- writing -----
 
 /// The two files while they are written.
-struct Log {
+struct ChangeLog {
     objects: PathBuf,
     changes: PathBuf,
     file: BufWriter<File>,
@@ -332,9 +341,9 @@ struct Log {
     limit: u64,
 }
 
-impl Log {
-    fn begin(folder: &Path, state: &Snapshot) -> Result<Self, StateError> {
-        let (objects, changes) = (folder.join("objects"), folder.join("changes"));
+impl ChangeLog {
+    fn begin(directory: &Path, state: &Snapshot) -> Result<Self, StateError> {
+        let (objects, changes) = (directory.join("objects"), directory.join("changes"));
         write_objects(&objects, state)?;
         let file = create_private(&changes).map_err(in_file(&changes))?;
         let size = std::fs::metadata(&objects).map_err(in_file(&objects))?.len();
@@ -370,8 +379,8 @@ impl Log {
     fn flush(&mut self, state: &Snapshot) -> Result<(), StateError> {
         self.file.flush().map_err(in_file(&self.changes))?;
         if self.written > self.limit {
-            let folder = self.objects.parent().unwrap_or(Path::new("")).to_owned();
-            *self = Self::begin(&folder, state)?;
+            let directory = self.objects.parent().unwrap_or(Path::new("")).to_owned();
+            *self = Self::begin(&directory, state)?;
         }
         Ok(())
     }
@@ -401,23 +410,23 @@ mod tests {
         value!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"namespace": "a", "name": name}, "data": {"k": data}})
     }
 
-    fn write(folder: &Path, store: &mut Store, transactions: Vec<Transaction>) {
-        let (state, _) = StateFolder::open(folder).expect("a folder");
-        let writer = state.writer(Stopper::default()).expect("a thread");
-        let send = |written| writer.entrance().send(written).expect("the thread lives");
-        send(Written::State(store.snapshot()));
+    fn write(directory: &Path, store: &mut Store, transactions: Vec<Transaction>) {
+        let (state, _) = StateDirectory::open(directory).expect("a folder");
+        let writer = state.writer(StopHandle::default()).expect("a thread");
+        let send = |written| writer.sender().send(written).expect("the thread lives");
+        send(WriterMessage::State(store.snapshot()));
         for transaction in transactions {
             let before = store.revision();
             store.commit(transaction).expect("committed");
             let events: Vec<Event> = store.events_after(before).expect("kept").cloned().collect();
-            send(Written::Commit(events, store.snapshot()));
+            send(WriterMessage::Commit(events, store.snapshot()));
         }
         writer.close().expect("closed");
     }
 
     #[test]
     fn what_was_committed_is_there_again() {
-        let scratch = testkit::Scratch::new();
+        let temporary = host::files::temporary_directory("state").expect("a directory");
         let maps = GroupResource::new("", "configmaps");
         let mut store = Store::new();
         store.commit(Transaction::create(&maps, config_map("old", "1"))).expect("committed");
@@ -426,8 +435,8 @@ mod tests {
             Transaction::create(&maps, config_map("gone", "1")),
             Transaction::delete(&maps, "a", "gone"),
         ];
-        write(scratch.path(), &mut store, steps);
-        let (_, kept) = StateFolder::open(scratch.path()).expect("a folder");
+        write(temporary.path(), &mut store, steps);
+        let (_, kept) = StateDirectory::open(temporary.path()).expect("a folder");
         let state = kept.state.expect("there is one");
         assert_eq!(state.revision(), store.revision());
         assert!(state.iter().eq(store.current().iter()));
@@ -435,26 +444,30 @@ mod tests {
 
     #[test]
     fn a_line_that_was_cut_off_is_left_out_and_a_broken_one_is_named() {
-        let scratch = testkit::Scratch::new();
+        let temporary = host::files::temporary_directory("state").expect("a directory");
         let maps = GroupResource::new("", "configmaps");
-        write(scratch.path(), &mut Store::new(), vec![Transaction::create(&maps, config_map("whole", "1"))]);
-        let changes = scratch.path().join("changes");
+        write(
+            temporary.path(),
+            &mut Store::new(),
+            vec![Transaction::create(&maps, config_map("whole", "1"))],
+        );
+        let changes = temporary.path().join("changes");
         let whole = std::fs::read_to_string(&changes).expect("text");
         std::fs::write(&changes, format!("{whole}{{\"revision\": 3, \"obj")).expect("written");
-        let (folder, kept) = StateFolder::open(scratch.path()).expect("a folder");
+        let (directory, kept) = StateDirectory::open(temporary.path()).expect("a folder");
         assert_eq!(kept.state.expect("there is one").len(), 1);
-        drop(folder);
+        drop(directory);
         std::fs::write(&changes, format!("{whole}nonsense\n")).expect("written");
-        let error = StateFolder::open(scratch.path()).expect_err("broken").to_string();
+        let error = StateDirectory::open(temporary.path()).expect_err("broken").to_string();
         assert!(error.contains("changes, line 2: "), "{error}");
     }
 
     #[test]
     fn a_folder_belongs_to_one_process() {
-        let scratch = testkit::Scratch::new();
-        let first = StateFolder::open(scratch.path()).expect("a folder");
-        assert!(matches!(StateFolder::open(scratch.path()), Err(StateError::InUse(_))));
+        let temporary = host::files::temporary_directory("state").expect("a directory");
+        let first = StateDirectory::open(temporary.path()).expect("a folder");
+        assert!(matches!(StateDirectory::open(temporary.path()), Err(StateError::InUse(_))));
         drop(first);
-        StateFolder::open(scratch.path()).expect("free again");
+        StateDirectory::open(temporary.path()).expect("free again");
     }
 }

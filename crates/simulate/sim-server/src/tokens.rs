@@ -4,18 +4,23 @@
 
 use crate::authority::AuthorityError;
 use apiserver::{TokenTable, User};
+use std::path::Path;
+
+const FILE_BYTES_MAX: u64 = 16 << 20;
 
 /// A token file cannot be used.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[derive(Debug, thiserror::Error)]
 pub enum TokenFileError {
-    /// A line is not as it must be.
-    #[error("line {line}: {why}")]
-    Line {
-        /// The line, from 1.
-        line: usize,
-        /// What is wrong.
-        why: String,
-    },
+    #[error(transparent)]
+    Io(#[from] std::io::Error),
+    #[error("it has {bytes} bytes, more than {FILE_BYTES_MAX}")]
+    TooLarge { bytes: u64 },
+    #[error("line {line}: a quotation mark is missing or stands within a field")]
+    Quoting { line: usize },
+    #[error("line {line}: {fields} {}, and token, user and uid are needed", if *fields == 1 { "field" } else { "fields" })]
+    MissingFields { line: usize, fields: usize },
+    #[error("line {line}: the token is empty")]
+    EmptyToken { line: usize },
     /// There is no token at all.
     #[error("it holds no token: write lines of token,user,uid,\"group1,group2\"")]
     Empty,
@@ -25,33 +30,42 @@ pub enum TokenFileError {
 ///
 /// # Errors
 /// If the system gives no entropy.
-pub fn generate_token() -> Result<String, AuthorityError> {
+pub(crate) fn generate_token() -> Result<String, AuthorityError> {
     let mut bytes = [0; 16];
     let provider = rustls::crypto::ring::default_provider();
     provider.secure_random.fill(&mut bytes).map_err(|_| AuthorityError::Entropy)?;
     Ok(bytes.iter().map(|byte| format!("{byte:02x}")).collect())
 }
 
+/// Reads a token file. Also returns the first token of a `system:masters` user, or else the first token.
+pub(crate) fn read_tokens(file: &Path) -> Result<(TokenTable, String), TokenFileError> {
+    let bytes = std::fs::metadata(file)?.len();
+    if bytes > FILE_BYTES_MAX {
+        return Err(TokenFileError::TooLarge { bytes });
+    }
+    let text = std::fs::read_to_string(file)?;
+    let tokens = parse_tokens(&text)?;
+    let names: Vec<&str> = text.lines().filter_map(|line| line.split(',').next()).map(str::trim).collect();
+    let is_admin = |token: &&&str| tokens.user(token).is_some_and(|user| user.is_in("system:masters"));
+    let token = names.iter().find(is_admin).or_else(|| names.iter().find(|name| !name.is_empty()));
+    let token = token.map_or(String::new(), ToString::to_string);
+    Ok((tokens, token))
+}
+
 /// Reads lines of `token,user,uid[,"group1,group2"]`, as CSV; of a token that comes twice, the last line holds.
 ///
 /// # Errors
 /// With the line that is wrong.
-pub fn parse_tokens(text: &str) -> Result<TokenTable, TokenFileError> {
+fn parse_tokens(text: &str) -> Result<TokenTable, TokenFileError> {
     let mut tokens = TokenTable::default();
     let mut is_empty = true;
     for (at, line) in text.lines().enumerate().filter(|(_, line)| !line.trim().is_empty()) {
-        let refuse = |why: String| TokenFileError::Line { line: at + 1, why };
-        let fields = fields(line)
-            .ok_or_else(|| refuse("a quotation mark is missing or stands within a field".to_owned()))?;
+        let fields = fields(line).ok_or(TokenFileError::Quoting { line: at + 1 })?;
         let [token, name, uid, rest @ ..] = &fields[..] else {
-            let needed = "token, user and uid are needed";
-            return Err(refuse(match fields.len() {
-                1 => format!("1 field, and {needed}"),
-                fields => format!("{fields} fields, and {needed}"),
-            }));
+            return Err(TokenFileError::MissingFields { line: at + 1, fields: fields.len() });
         };
         if token.is_empty() {
-            return Err(refuse("the token is empty".to_owned()));
+            return Err(TokenFileError::EmptyToken { line: at + 1 });
         }
         let groups: Vec<&str> =
             rest.first().map_or(Vec::new(), |groups| groups.split(',').map(str::trim).collect());
@@ -122,6 +136,7 @@ mod tests {
     fn a_wrong_line_is_named() {
         let said = |text: &str| parse_tokens(text).expect_err(text).to_string();
         assert_eq!(said("a,b,c\nd,e\n"), "line 2: 2 fields, and token, user and uid are needed");
+        assert_eq!(said("a"), "line 1: 1 field, and token, user and uid are needed");
         assert_eq!(said(",b,c"), "line 1: the token is empty");
         assert_eq!(said("a,b,c,\"devs"), "line 1: a quotation mark is missing or stands within a field");
         assert_eq!(said("a,b\"x,c"), "line 1: a quotation mark is missing or stands within a field");

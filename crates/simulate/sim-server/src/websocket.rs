@@ -1,6 +1,6 @@
 //! Connections that go on as a WebSocket: the output of containers, which clients ask for in this protocol.
 
-use crate::body::{Answered, Cancellation};
+use crate::body::{Cancellation, ResponseBody};
 use crate::events::EventReceiver;
 use futures_util::{SinkExt, StreamExt};
 use hyper::header::{HeaderValue, SEC_WEBSOCKET_ACCEPT, SEC_WEBSOCKET_KEY};
@@ -19,21 +19,21 @@ use tokio_tungstenite::tungstenite::protocol::{Message, Role};
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// What is needed of a request to go on with its connection.
-pub(crate) struct Upgrading {
+pub(crate) struct WebSocketUpgrade {
     connection: OnUpgrade,
     key: Option<HeaderValue>,
 }
 
-impl Upgrading {
+impl WebSocketUpgrade {
     /// Takes it from a request.
     pub(crate) fn new(connection: OnUpgrade, headers: &HeaderMap) -> Self {
         Self { connection, key: headers.get(SEC_WEBSOCKET_KEY).cloned() }
     }
 
     /// Completes the answer that says so, and sends the events once the client has it.
-    pub(crate) fn go_on(
+    pub(crate) fn accept(
         self,
-        answer: &mut Response<Answered>,
+        answer: &mut Response<ResponseBody>,
         events: EventReceiver,
         cancellation: Cancellation,
     ) {
@@ -61,7 +61,7 @@ async fn send(mut socket: WebSocketStream<TokioIo<hyper::upgrade::Upgraded>>, mu
                 Some(bytes) => if socket.send(Message::Binary(bytes)).await.is_err() { return },
                 None => break,
             },
-            heard = socket.next() => if !matches!(heard, Some(Ok(_))) { return },
+            event = socket.next() => if !matches!(event, Some(Ok(_))) { return },
         }
     }
     let end = CloseFrame { code: CloseCode::Normal, reason: "".into() };

@@ -1,11 +1,11 @@
 //! What manifests make of a cluster: what is there as it was, what is created, and what no API server would hold.
 
-use super::manifests::Given;
 use apiserver::{ANSWER_ANNOTATION, Exports, NotRestored, Server};
 use object::{ObjectExt, Text, Time, Value, value};
 use schema::{KubernetesVersion, split_api_version};
+use source::PlacedObject;
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::IpAddr;
+use url::{Host, Url};
 use view::{newest_time, shift_times};
 
 /// So many kinds that were left out are named.
@@ -15,23 +15,23 @@ const METRICS: &str = "metrics.k8s.io";
 
 /// Manifests, sorted.
 #[derive(Clone, Default)]
-pub(super) struct Contents {
+pub struct Manifests {
     /// Objects that were exported from a cluster.
-    pub(super) restored: Vec<Value>,
+    pub restored: Vec<Value>,
     /// All others.
-    pub(super) to_create: Vec<Given>,
+    pub to_create: Vec<PlacedObject>,
     /// How many objects of which kinds were left out.
-    left_out: BTreeMap<String, usize>,
+    skipped: BTreeMap<String, usize>,
 }
 
-impl Contents {
+impl Manifests {
     /// Sorts what was given to a cluster of a release.
-    pub(super) fn of(version: KubernetesVersion, given: Vec<Given>) -> Self {
+    pub(super) fn of(version: KubernetesVersion, given: Vec<PlacedObject>) -> Self {
         let server = Server::new(version);
         let exports = Exports::of(server.schema(), given.iter().map(|given| &given.object));
         let now = newest_time(given.iter().map(|given| &given.object)).unwrap_or_default();
         let aggregated = aggregated_groups(&given);
-        let mut contents = Self::default();
+        let mut manifests = Self::default();
         for one in given {
             let object = &one.object;
             let (group, _) = split_api_version(object.api_version());
@@ -43,26 +43,26 @@ impl Contents {
             let restored = is_exported.then(|| server.restored(object.clone(), now));
             match (restored, exports.place(object)) {
                 (Some(Ok(restored)), _) if exports.place(&restored).is_some() => {
-                    contents.restored.push(restored)
+                    manifests.restored.push(restored)
                 }
-                (Some(Err(NotRestored::NotServed(_))), Some(_)) => contents.restored.push(one.object),
-                (None, Some(_)) => contents.to_create.push(one),
+                (Some(Err(NotRestored::NotServed(_))), Some(_)) => manifests.restored.push(one.object),
+                (None, Some(_)) => manifests.to_create.push(one),
                 (None, None) if !was_served && !is_elsewhere && !exports.is_built_in(object) => {
-                    contents.to_create.push(one);
+                    manifests.to_create.push(one);
                 }
                 _ => {
                     let what = format!("{} ({})", object.kind(), object.api_version());
-                    *contents.left_out.entry(what).or_default() += 1;
+                    *manifests.skipped.entry(what).or_default() += 1;
                 }
             }
         }
-        contents.add_namespaces();
-        contents.keep_to_itself();
-        contents
+        manifests.add_namespaces();
+        manifests.stub_external_webhooks();
+        manifests
     }
 
     /// Has no program asked that lies outside of the cluster that was copied: it would take the copy for the original.
-    fn keep_to_itself(&mut self) {
+    fn stub_external_webhooks(&mut self) {
         let leads_out = |service: &&Value| {
             service["spec"]["type"] == "ExternalName" || service["spec"]["selector"].is_empty()
         };
@@ -71,7 +71,7 @@ impl Contents {
         let is_outside = |hook: &Value| {
             let (client, service) = (&hook["clientConfig"], &hook["clientConfig"]["service"]);
             match client["url"].as_str() {
-                Some(url) => !is_here(url),
+                Some(url) => !is_loopback(url),
                 None => {
                     outside.contains(&format!("{}/{}", service["namespace"].str(), service["name"].str()))
                 }
@@ -98,7 +98,7 @@ impl Contents {
         let used = self.restored.iter().map(ObjectExt::namespace).filter(|name| !name.is_empty());
         let missing: BTreeSet<String> =
             used.filter(|name| !given.contains(name)).map(str::to_owned).collect();
-        let make = |name: String| Given {
+        let make = |name: String| PlacedObject {
             place: format!("namespace {name}"),
             object: value!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}}),
         };
@@ -106,13 +106,13 @@ impl Contents {
     }
 
     /// Says what was left out, if anything was.
-    pub(super) fn note(&self) -> Option<String> {
-        let total: usize = self.left_out.values().sum();
+    pub fn note(&self) -> Option<String> {
+        let total: usize = self.skipped.values().sum();
         if total == 0 {
             return None;
         }
-        let named = self.left_out.iter().take(KINDS_NAMED_MAX).map(|(kind, count)| format!("{count} {kind}"));
-        let more = self.left_out.len().saturating_sub(KINDS_NAMED_MAX);
+        let named = self.skipped.iter().take(KINDS_NAMED_MAX).map(|(kind, count)| format!("{count} {kind}"));
+        let more = self.skipped.len().saturating_sub(KINDS_NAMED_MAX);
         let more = if more > 0 { format!(" and {more} other kinds") } else { String::new() };
         let objects = if total == 1 { "object was" } else { "objects were" };
         let named = named.collect::<Vec<_>>().join(", ");
@@ -133,11 +133,13 @@ impl Contents {
 }
 
 /// Tells whether a URL leads to this machine.
-fn is_here(url: &str) -> bool {
-    let place = url.split_once("://").map_or(url, |(_, place)| place);
-    let authority = place.split(['/', '?']).next().unwrap_or_default();
-    let host = authority.rsplit_once(':').map_or(authority, |(host, _)| host).trim_matches(['[', ']']);
-    host == "localhost" || host.parse::<IpAddr>().is_ok_and(|address| address.is_loopback())
+fn is_loopback(url: &str) -> bool {
+    Url::parse(url).is_ok_and(|url| match url.host() {
+        Some(Host::Domain(name)) => name == "localhost",
+        Some(Host::Ipv4(address)) => address.is_loopback(),
+        Some(Host::Ipv6(address)) => address.is_loopback(),
+        None => false,
+    })
 }
 
 /// Gives the uids of owners that are not among the objects, as when a part of a cluster was exported: what they own is
@@ -157,7 +159,7 @@ pub(super) fn lacks_nodes(objects: &[&Value]) -> bool {
 }
 
 /// Finds the groups that another program answers for, by the APIServices among the objects.
-fn aggregated_groups(given: &[Given]) -> BTreeSet<String> {
+fn aggregated_groups(given: &[PlacedObject]) -> BTreeSet<String> {
     let services = given.iter().map(|given| &given.object).filter(|object| object.kind() == "APIService");
     let aggregated = services.filter(|service| !service["spec"]["service"].is_null());
     aggregated.map(|service| service["spec"]["group"].str().to_owned()).collect()
@@ -167,9 +169,10 @@ fn aggregated_groups(given: &[Given]) -> BTreeSet<String> {
 mod tests {
     use super::*;
 
-    fn sorted(objects: Vec<Value>) -> Contents {
-        let given = objects.into_iter().map(|object| Given { object, place: "dump".to_owned() }).collect();
-        Contents::of(KubernetesVersion::V1_36, given)
+    fn classified(objects: Vec<Value>) -> Manifests {
+        let given =
+            objects.into_iter().map(|object| PlacedObject { object, place: "dump".to_owned() }).collect();
+        Manifests::of(KubernetesVersion::V1_36, given)
     }
 
     fn object(api_version: &str, kind: &str, metadata: Value) -> Value {
@@ -178,7 +181,7 @@ mod tests {
 
     #[test]
     fn what_a_cluster_only_showed_is_left_out_and_told_once() {
-        let contents = sorted(vec![
+        let manifests = classified(vec![
             object("v1", "ComponentStatus", value!({"name": "etcd-0"})),
             object("metrics.k8s.io/v1beta1", "NodeMetrics", value!({"name": "n"})),
             object("metrics.k8s.io/v1beta1", "NodeMetrics", value!({"name": "m"})),
@@ -189,7 +192,7 @@ mod tests {
             object("apps/v1", "Deploymnet", value!({"name": "new", "namespace": "a"})),
         ]);
         assert_eq!(
-            contents.note().as_deref(),
+            manifests.note().as_deref(),
             Some(
                 "4 objects were left out, for no API server would store them here: 1 ComponentStatus (v1), \
                  2 NodeMetrics (metrics.k8s.io/v1beta1), 1 Ship (sea.io/v1)"
@@ -198,8 +201,8 @@ mod tests {
         let names = |objects: &mut dyn Iterator<Item = &Value>| -> Vec<String> {
             objects.map(|object| format!("{} {}", object.kind(), object.full_name())).collect()
         };
-        assert_eq!(names(&mut contents.restored.iter()), ["ConfigMap a/kept"]);
-        let created = names(&mut contents.to_create.iter().map(|given| &given.object));
+        assert_eq!(names(&mut manifests.restored.iter()), ["ConfigMap a/kept"]);
+        let created = names(&mut manifests.to_create.iter().map(|given| &given.object));
         assert_eq!(created, ["ConfigMap a/new", "Deploymnet a/new", "Namespace a"]);
     }
 
@@ -220,9 +223,9 @@ mod tests {
         let mut service = object("v1", "Service", value!({"name": "away", "namespace": "a", "uid": "2"}));
         service.set(&["spec"], value!({"type": "ExternalName", "externalName": "policy.sea.io"}));
         let answers = |client: Value| {
-            let contents = sorted(vec![configuration(client), service.clone()]);
+            let manifests = classified(vec![configuration(client), service.clone()]);
             let copied =
-                contents.restored.iter().find(|object| object.name() == "policy").expect("it is there");
+                manifests.restored.iter().find(|object| object.name() == "policy").expect("it is there");
             copied.annotation(ANSWER_ANNOTATION).map(str::to_owned)
         };
         assert_eq!(answers(value!({"url": "https://policy.sea.io/judge"})).as_deref(), Some("allow"));
@@ -233,10 +236,24 @@ mod tests {
         let named = value!({"name": "ships.sea.io", "uid": "3"});
         let definition = object("apiextensions.k8s.io/v1", "CustomResourceDefinition", named)
             .with(&["spec", "conversion", "webhook", "clientConfig", "url"], "https://policy.sea.io/convert");
-        let mut contents = sorted(Vec::new());
-        contents.restored = vec![definition];
-        contents.keep_to_itself();
-        assert_eq!(contents.restored[0].annotation(ANSWER_ANNOTATION), Some("allow"));
+        let mut manifests = classified(Vec::new());
+        manifests.restored = vec![definition];
+        manifests.stub_external_webhooks();
+        assert_eq!(manifests.restored[0].annotation(ANSWER_ANNOTATION), Some("allow"));
+    }
+
+    #[test]
+    fn only_loopback_urls_are_local() {
+        assert!(
+            ["https://localhost/a", "https://127.0.0.2:9443", "https://[::1]:9443/a"]
+                .into_iter()
+                .all(is_loopback)
+        );
+        assert!(
+            !["https://localhost.sea.io", "https://localhost:1@sea.io/", "nonsense"]
+                .into_iter()
+                .any(is_loopback)
+        );
     }
 
     #[test]
@@ -250,10 +267,10 @@ mod tests {
             }),
         );
         pod.set(&["spec", "nodeName"], "n");
-        let mut contents = sorted(vec![pod]);
-        let restored: Vec<&Value> = contents.restored.iter().collect();
+        let mut manifests = classified(vec![pod]);
+        let restored: Vec<&Value> = manifests.restored.iter().collect();
         assert!(lacks_nodes(&restored) && owners_elsewhere(&restored).contains("gone"));
-        contents.move_to(Time::parse("2026-02-01T00:00:00Z").expect("a time"));
-        assert_eq!(contents.restored[0]["metadata"]["creationTimestamp"], "2026-02-01T00:00:00Z");
+        manifests.move_to(Time::parse("2026-02-01T00:00:00Z").expect("a time"));
+        assert_eq!(manifests.restored[0]["metadata"]["creationTimestamp"], "2026-02-01T00:00:00Z");
     }
 }

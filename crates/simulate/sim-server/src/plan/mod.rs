@@ -1,19 +1,25 @@
 //! From arguments to a cluster: everything that can be wrong with them is found here, before anything starts.
 
-use super::contents::{Contents, lacks_nodes, owners_elsewhere};
-use super::{Clock, Component, UpArgs, manifests};
-use crate::commands::programs::simulated_as;
-use crate::commands::scenario_input::read;
-use crate::failure::Failure;
+mod default_objects;
+mod manifests;
+
+pub use manifests::Manifests;
+
+use crate::authority::{AuthorityError, CertificateAuthority};
+use crate::server::ServeError;
+use crate::state::{SavedState, StateDirectory, StateError};
+use crate::tokens::{TokenFileError, generate_token, read_tokens};
 use apiserver::{ServerOptions, TokenTable, User};
 use controlplane::{Cluster, ClusterConfig, NodeConfig, StandIns};
-use object::{GroupVersionKind, ObjectExt, Time, Value, value};
-use scenario::{ScenarioFile, Settings};
+use default_objects::{DRIVER, default_class, initial_objects, server_endpoints};
+use explore::{ScenarioError, ScenarioFile, Settings};
+use manifests::{lacks_nodes, owners_elsewhere};
+use object::{ObjectExt, Time, Value};
 use schema::{ClusterVersion, KubernetesVersion, Schema};
 use sim::{Limits, LinkConfig};
-use sim_server::{Authority, Kept, ServeError, StateFolder};
+use source::{Objects, SourceError, Trouble};
 use std::collections::BTreeSet;
-use std::path::Path;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use store::Snapshot;
@@ -25,66 +31,121 @@ const NODES_DEFAULT: usize = 3;
 const NODES_MAX: usize = 5_000;
 /// How much of 10.96.0.0 services get their addresses from, as the ServiceCIDR `kubernetes` says.
 const SERVICE_RANGE_PREFIX: u8 = 16;
-/// The largest token file, in bytes.
-const TOKEN_FILE_BYTES_MAX: u64 = 16 << 20;
+
+/// What `seaworthy up` was asked for.
+#[derive(Clone)]
+pub struct ClusterSpec {
+    /// Defaults to the version of the scenario, the manifests or the saved state.
+    pub version: Option<KubernetesVersion>,
+    pub scenario: Option<ScenarioFile>,
+    /// Files and directories with manifests or exported objects.
+    pub manifests: Vec<PathBuf>,
+    /// A `--token-auth-file`. Without one, an admin token is generated.
+    pub token_file: Option<PathBuf>,
+    pub state_directory: Option<PathBuf>,
+    /// The number of nodes to create.
+    pub nodes: Option<usize>,
+    pub without: OmittedComponents,
+    pub allow_privileged: bool,
+    /// Whether the clock starts at the time of the dump. Otherwise it starts now, and timestamps are shifted to match.
+    pub starts_at_dump_time: bool,
+    pub min_request_timeout: Duration,
+    pub seed: u64,
+}
+
+/// The components that do not run.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct OmittedComponents {
+    pub kubelets: bool,
+    /// The CSI provisioner and attacher.
+    pub provisioner: bool,
+    pub scheduler: bool,
+    pub controllers: bool,
+    pub stand_ins: bool,
+}
+
+/// Why a [`ClusterSpec`] cannot be used.
+#[derive(Debug, thiserror::Error)]
+pub enum PlanError {
+    #[error(transparent)]
+    Scenario(#[from] ScenarioError),
+    #[error(transparent)]
+    Source(#[from] SourceError),
+    /// Some manifests are invalid: the first problem, and the number of further ones.
+    #[error("{first}")]
+    Manifests { first: Box<Trouble>, more: usize },
+    #[error("{}: {source}", path.display())]
+    TokenFile { path: PathBuf, source: TokenFileError },
+    #[error("{}: it is a file, and --state takes a folder", .0.display())]
+    StateIsFile(PathBuf),
+    #[error(transparent)]
+    OpenState(StateError),
+    #[error(transparent)]
+    SaveCredentials(StateError),
+    #[error(transparent)]
+    Authority(#[from] AuthorityError),
+    #[error("--nodes {0}: more than {NODES_MAX}, which Kubernetes supports")]
+    TooManyNodes(usize),
+    #[error("--nodes {0}: a node needs its kubelet, and --without leaves those out")]
+    NodesWithoutKubelets(usize),
+    #[error("--clock dump: no object says when it was read")]
+    NoDumpTime,
+}
 
 /// What is to be made.
 #[derive(Clone)]
-pub(super) struct Plan {
-    pub(super) version: KubernetesVersion,
-    /// Says so if the dump's version cannot be served.
-    pub(super) version_note: Option<String>,
+pub struct ClusterPlan {
+    pub version: KubernetesVersion,
+    /// The version that the dump or the saved state shows, if `version` was derived from it.
+    pub detected_version: Option<ClusterVersion>,
     seed: u64,
-    without: Vec<Component>,
+    without: OmittedComponents,
     allow_privileged: bool,
-    pub(super) authority: Authority,
+    pub authority: CertificateAuthority,
     tokens: TokenTable,
     /// A token that may do everything, as far as there is one.
-    pub(super) token: String,
+    pub token: String,
     /// How many nodes are made; a scenario's own without it.
     nodes: Option<usize>,
-    clock: Clock,
+    starts_at_dump_time: bool,
     min_request_timeout: Duration,
     scenario: Option<ScenarioFile>,
     /// What the cluster held when it was last up.
     state: Option<Snapshot>,
     /// What it is to hold when it is up for the first time.
-    pub(super) contents: Contents,
+    pub manifests: Manifests,
     /// The stand-ins, if the manifests were exported from a cluster.
-    pub(super) stand_ins: Option<Arc<StandIns>>,
+    pub stand_ins: Option<Arc<StandIns>>,
 }
 
-impl Plan {
+impl ClusterPlan {
     /// Checks the arguments; gives also the folder in which the cluster is kept.
-    pub(super) fn of(args: &UpArgs) -> Result<(Self, Option<StateFolder>), Failure> {
-        let scenario = args.scenario.as_deref().map(read).transpose()?;
-        let of_scenario = scenario.as_ref().map(|file| file.resolve(&Settings::default())).transpose();
-        let of_scenario = of_scenario.map_err(|error| Failure::usage(error.to_string()))?;
-        let version = args.kubernetes_version.or(of_scenario.map(|scenario| scenario.version));
-        let source::Objects { objects: given, record, .. } = manifests::read(&args.manifests)?;
-        let table = args.token_auth_file.as_deref().map(read_tokens).transpose()?;
-        if let Some(file) = args.state.as_deref().filter(|path| path.exists() && !path.is_dir()) {
-            return Err(Failure::usage(format!(
-                "{}: it is a file, and --state takes a folder",
-                file.display()
-            )));
+    pub fn new(spec: &ClusterSpec) -> Result<(Self, Option<StateDirectory>), PlanError> {
+        let scenario = spec.scenario.clone();
+        let of_scenario = scenario.as_ref().map(|file| file.resolve(&Settings::default())).transpose()?;
+        let version = spec.version.or(of_scenario.map(|scenario| scenario.version));
+        let Objects { objects: given, record, .. } = read_manifests(&spec.manifests)?;
+        let table = spec.token_file.as_ref().map(|path| {
+            read_tokens(path).map_err(|source| PlanError::TokenFile { path: path.clone(), source })
+        });
+        let table = table.transpose()?;
+        if let Some(file) = spec.state_directory.as_ref().filter(|path| path.exists() && !path.is_dir()) {
+            return Err(PlanError::StateIsFile(file.clone()));
         }
-        let opened = args.state.as_deref().map(StateFolder::open).transpose();
-        let opened = opened.map_err(|error| {
-            Failure::usage(error.to_string()).hint("--state takes a folder of its own for each cluster")
-        })?;
-        let (folder, kept) = opened.map_or((None, Kept::default()), |(folder, kept)| (Some(folder), kept));
-        let internal = |error: sim_server::AuthorityError| Failure::internal(error.to_string());
-        let authority = kept.authority.map_or_else(Authority::generate, Ok).map_err(internal)?;
+        let opened = spec.state_directory.as_deref().map(StateDirectory::open).transpose();
+        let opened = opened.map_err(PlanError::OpenState)?;
+        let (directory, kept) =
+            opened.map_or((None, SavedState::default()), |(directory, kept)| (Some(directory), kept));
+        let authority = kept.authority.map_or_else(CertificateAuthority::generate, Ok)?;
         let (tokens, token) = match table {
             Some(table) => table,
             None => {
-                let token = kept.token.map_or_else(sim_server::generate_token, Ok).map_err(internal)?;
+                let token = kept.token.map_or_else(generate_token, Ok)?;
                 (TokenTable::default().with(&token, User::new("admin", &["system:masters"])), token)
             }
         };
-        if let Some(folder) = &folder {
-            folder.keep_access(&authority, &token).map_err(|error| Failure::usage(error.to_string()))?;
+        if let Some(directory) = &directory {
+            directory.save_credentials(&authority, &token).map_err(PlanError::SaveCredentials)?;
         }
         let nodes_given = given.iter().map(|given| &given.object).filter(|object| object.kind() == "Node");
         let nodes_kept = kept.state.iter().flat_map(|state| state.list("nodes", None));
@@ -93,49 +154,52 @@ impl Plan {
         let runs = dumped.or_else(|| ClusterVersion::of(None, nodes_kept)).filter(|_| version.is_none());
         let version =
             version.or(runs.map(ClusterVersion::nearest_supported)).unwrap_or(KubernetesVersion::V1_36);
-        let version_note = runs.and_then(simulated_as);
-        let mut contents = Contents::of(version, given);
-        let exported_at = contents.moment().filter(|_| !args.without.contains(&Component::StandIns));
+        let mut manifests = Manifests::of(version, given);
+        let exported_at = manifests.moment().filter(|_| !spec.without.stand_ins);
         let stand_ins =
-            exported_at.map(|now| Arc::new(StandIns::learn_for_clients(&mut contents.restored, now)));
+            exported_at.map(|now| Arc::new(StandIns::learn_for_clients(&mut manifests.restored, now)));
         if kept.state.is_some() {
             // A cluster that was up before holds them already, or has deleted them since.
-            contents = Contents::default();
+            manifests = Manifests::default();
         }
         let own_nodes = match &kept.state {
             Some(state) => state.count("nodes"),
-            None => contents.restored.iter().filter(|object| object.kind() == "Node").count(),
+            None => manifests.restored.iter().filter(|object| object.kind() == "Node").count(),
         };
-        let nodes = nodes(args, own_nodes)?;
+        let nodes = node_count(spec, own_nodes)?;
         let plan = Self {
             version,
-            version_note,
+            detected_version: runs,
             scenario,
-            seed: args.seed,
-            without: args.without.clone(),
+            seed: spec.seed,
+            without: spec.without,
             // A scenario's own pods are whatever it says.
-            allow_privileged: args.allow_privileged || args.scenario.is_some(),
+            allow_privileged: spec.allow_privileged || spec.scenario.is_some(),
             authority,
             tokens,
             token,
             nodes,
-            clock: args.clock,
-            min_request_timeout: Duration::from_secs(args.min_request_timeout),
+            starts_at_dump_time: spec.starts_at_dump_time,
+            min_request_timeout: spec.min_request_timeout,
             state: kept.state,
-            contents,
+            manifests,
             stand_ins,
         };
-        if plan.clock == Clock::Dump && plan.moment().is_none() {
-            return Err(Failure::usage("--clock dump: no object says when it was read")
-                .hint("give what was exported from a cluster by --manifests, or the --state of a cluster made of it"));
+        if plan.starts_at_dump_time && plan.moment().is_none() {
+            return Err(PlanError::NoDumpTime);
         }
-        Ok((plan, folder))
+        Ok((plan, directory))
     }
 
     /// Leaves etcd and an API server, to show a recorded run.
-    pub(super) fn serve_only(&mut self, version: KubernetesVersion) {
-        self.without =
-            vec![Component::Kubelets, Component::Provisioner, Component::Scheduler, Component::Controllers];
+    pub fn for_recorded_run(&mut self, version: KubernetesVersion) {
+        self.without = OmittedComponents {
+            kubelets: true,
+            provisioner: true,
+            scheduler: true,
+            controllers: true,
+            stand_ins: true,
+        };
         (self.version, self.scenario, self.nodes) = (version, None, Some(0));
         self.stand_ins = None;
     }
@@ -144,26 +208,26 @@ impl Plan {
     fn moment(&self) -> Option<Time> {
         match &self.state {
             Some(state) => newest_time(state.iter().map(|(_, object)| object)),
-            None => self.contents.moment(),
+            None => self.manifests.moment(),
         }
     }
 
     /// Gives the names of the nodes that the cluster has from the beginning; none if a scenario says it.
-    pub(super) fn nodes(&self) -> Option<BTreeSet<String>> {
+    pub fn nodes(&self) -> Option<BTreeSet<String>> {
         let made = (1..=self.nodes?).map(|n| format!("node-{n}"));
         let kept = self.state.iter().flat_map(|state| state.list("nodes", None));
-        let restored = self.contents.restored.iter().filter(|object| object.kind() == "Node");
+        let restored = self.manifests.restored.iter().filter(|object| object.kind() == "Node");
         Some(kept.chain(restored).map(|node| node.name().to_owned()).chain(made).collect())
     }
 
     /// Makes the cluster.
-    pub(super) fn make(self) -> Result<Cluster, ServeError> {
+    pub fn build(self) -> Result<Cluster, ServeError> {
         // Names and uids follow from the seed: a cluster that goes on must not invent the same ones again.
         let revision = self.state.as_ref().map_or(0, Snapshot::revision);
         let seed = self.seed.wrapping_add(revision << 32);
         if let Some(file) = self.scenario.clone() {
-            let made = scenario::set_up(&file, &Settings::default(), seed, |config| self.complete(config));
-            return made.map_err(|error| ServeError::Make(error.to_string()));
+            let made = explore::set_up(&file, &Settings::default(), seed, |config| self.complete(config));
+            return Ok(made?);
         }
         let mut sim = sim::Config::with_seed(seed);
         // Clients outside are a network away already.
@@ -183,12 +247,11 @@ impl Plan {
     fn complete(mut self, config: &mut ClusterConfig) -> Option<Arc<StandIns>> {
         let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
         let now = Time::from_nanos(i64::try_from(now.as_nanos()).unwrap_or(i64::MAX));
-        let start = match self.clock {
-            Clock::Now => {
-                self.contents.move_to(now);
-                now
-            }
-            Clock::Dump => self.moment().unwrap_or(now),
+        let start = if self.starts_at_dump_time {
+            self.moment().unwrap_or(now)
+        } else {
+            self.manifests.move_to(now);
+            now
         };
         config.sim.epoch_unix_ns = start.as_nanos();
         config.sim.limits = Limits {
@@ -207,7 +270,7 @@ impl Plan {
             // Tokens of service accounts hold for as long as the cluster's certificate is known.
             token_key: self.authority.key.as_str().into(),
             // Nobody makes the accounts then, and there should be pods all the same.
-            assumes_service_accounts: self.without.contains(&Component::Controllers),
+            assumes_service_accounts: self.without.controllers,
             service_range_prefix: SERVICE_RANGE_PREFIX,
             allow_privileged: self.allow_privileged,
             ..ServerOptions::default()
@@ -216,19 +279,22 @@ impl Plan {
             let version = Schema::for_version(self.version).patch_version();
             config.nodes = (1..=nodes).map(|n| NodeConfig::new(&format!("node-{n}"), version)).collect();
         }
-        for component in self.without {
-            match component {
-                Component::Kubelets => config.kubelets = false,
-                Component::Provisioner => (config.provisioner, config.attacher) = (false, false),
-                Component::Scheduler => config.schedulers = 0,
-                Component::Controllers => config.controller_managers = 0,
-                Component::StandIns => {}
-            }
+        if self.without.kubelets {
+            config.kubelets = false;
+        }
+        if self.without.provisioner {
+            (config.provisioner, config.attacher) = (false, false);
+        }
+        if self.without.scheduler {
+            config.schedulers = 0;
+        }
+        if self.without.controllers {
+            config.controller_managers = 0;
         }
         config.min_request_timeout = self.min_request_timeout;
         config.storage.installed.push(DRIVER.to_owned());
-        let has_class = self.contents.to_create.iter().any(|given| given.object.kind() == "StorageClass");
-        let (state, restored) = (self.state, self.contents.restored);
+        let has_class = self.manifests.to_create.iter().any(|given| given.object.kind() == "StorageClass");
+        let (state, restored) = (self.state, self.manifests.restored);
         let kept = state.iter().flat_map(Snapshot::iter).map(|(_, object)| object);
         let present: Vec<&Value> = kept.chain(&restored).collect();
         config.owners_elsewhere = owners_elsewhere(&present);
@@ -254,89 +320,27 @@ impl Plan {
     }
 }
 
-/// The driver of the storage class that every cluster here has, unless it was given others.
-const DRIVER: &str = "storage.seaworthy.dev";
-
-/// Gives the class from which claims get their volumes that name none, under the name that it has with kind and minikube.
-fn default_class(now: Time) -> Value {
-    value!({
-        "apiVersion": "storage.k8s.io/v1", "kind": "StorageClass",
-        "metadata": {
-            "name": "standard", "uid": "00000000-0000-4000-8000-5707a9ec1a55", "creationTimestamp": now,
-            "annotations": {"storageclass.kubernetes.io/is-default-class": "true"},
-        },
-        "provisioner": DRIVER, "reclaimPolicy": "Delete", "volumeBindingMode": "Immediate",
-    })
-}
-
-/// Gives the endpoints of the service `kubernetes`, as the API server keeps them itself: its address in the network of the
-/// simulated nodes.
-fn server_endpoints(now: Time) -> [Value; 2] {
-    const ADDRESS: &str = "10.0.255.1";
-    let ports = value!([{"name": "https", "port": 6443, "protocol": "TCP"}]);
-    let metadata = |label: &str, value: &str, uid: &str| {
-        value!({
-            "name": "kubernetes", "namespace": "default", "creationTimestamp": now, "uid": uid, "labels": {label: value},
-        })
-    };
-    let (skips, of) = ("endpointslice.kubernetes.io/skip-mirror", "kubernetes.io/service-name");
-    [
-        value!({
-            "apiVersion": "v1", "kind": "Endpoints",
-            "metadata": metadata(skips, "true", "00000000-0000-4000-8000-00000000e001"),
-            "subsets": [{"addresses": [{"ip": ADDRESS}], "ports": &ports}],
-        }),
-        value!({
-            "apiVersion": "discovery.k8s.io/v1", "kind": "EndpointSlice",
-            "metadata": metadata(of, "kubernetes", "00000000-0000-4000-8000-00000000e002"),
-            "addressType": "IPv4", "endpoints": [{"addresses": [ADDRESS], "conditions": {"ready": true}}], "ports": &ports,
-        }),
-    ]
-}
-
-/// Gives what an API server of a release creates when it starts, but for what is there already.
-fn initial_objects(version: KubernetesVersion, now: Time, given: &[Value]) -> Vec<Value> {
-    let schema = Schema::for_version(version);
-    let identity = |object: &Value| {
-        let kind = GroupVersionKind::of(object).ok()?;
-        schema.resource_for_kind(&kind.group, &kind.version, &kind.kind)?;
-        Some((kind.group, kind.kind, object.full_name()))
-    };
-    let given: BTreeSet<_> = given.iter().filter_map(identity).collect();
-    let is_missing = |object: &Value| identity(object).is_some_and(|identity| !given.contains(&identity));
-    apiserver::initial_objects_of(version, now).into_iter().filter(is_missing).collect()
-}
-
 /// Gives how many nodes are made: those that were asked for, else some if there would be none.
-fn nodes(args: &UpArgs, own: usize) -> Result<Option<usize>, Failure> {
-    let has_kubelets = !args.without.contains(&Component::Kubelets);
-    match args.nodes {
-        Some(nodes) if nodes > NODES_MAX => {
-            Err(Failure::usage(format!("--nodes {nodes}: more than {NODES_MAX}, which Kubernetes supports")))
-        }
-        Some(nodes) if nodes > 0 && !has_kubelets => Err(Failure::usage(format!(
-            "--nodes {nodes}: a node needs its kubelet, and --without leaves those out"
-        ))
-        .hint("leave out --nodes and create Nodes through the API, as their kubelets do")),
+fn node_count(spec: &ClusterSpec, own: usize) -> Result<Option<usize>, PlanError> {
+    let has_kubelets = !spec.without.kubelets;
+    match spec.nodes {
+        Some(nodes) if nodes > NODES_MAX => Err(PlanError::TooManyNodes(nodes)),
+        Some(nodes) if nodes > 0 && !has_kubelets => Err(PlanError::NodesWithoutKubelets(nodes)),
         Some(nodes) => Ok(Some(nodes)),
-        None if args.scenario.is_some() => Ok(None),
+        None if spec.scenario.is_some() => Ok(None),
         None if has_kubelets && own == 0 => Ok(Some(NODES_DEFAULT)),
         None => Ok(Some(0)),
     }
 }
 
-/// Reads a token file; gives also the first token of somebody who may do everything, else the first.
-fn read_tokens(file: &Path) -> Result<(TokenTable, String), Failure> {
-    let refuse = |why: String| Failure::usage(format!("{}: {why}", file.display()));
-    let size = std::fs::metadata(file).map_err(|error| refuse(error.to_string()))?.len();
-    if size > TOKEN_FILE_BYTES_MAX {
-        return Err(refuse(format!("it has {size} bytes, more than {TOKEN_FILE_BYTES_MAX}")));
+/// Reads all manifests, and fails if any is invalid.
+fn read_manifests(paths: &[PathBuf]) -> Result<Objects, PlanError> {
+    if paths.is_empty() {
+        return Ok(Objects::default());
     }
-    let text = std::fs::read_to_string(file).map_err(|error| refuse(error.to_string()))?;
-    let tokens = sim_server::parse_tokens(&text).map_err(|error| refuse(error.to_string()))?;
-    let names: Vec<&str> = text.lines().filter_map(|line| line.split(',').next()).map(str::trim).collect();
-    let is_admin = |token: &&&str| tokens.user(token).is_some_and(|user| user.is_in("system:masters"));
-    let token = names.iter().find(is_admin).or_else(|| names.iter().find(|name| !name.is_empty()));
-    let token = token.map_or(String::new(), ToString::to_string);
-    Ok((tokens, token))
+    let mut given = source::read_objects(paths, None)?;
+    match given.troubles.len().checked_sub(1) {
+        None => Ok(given),
+        Some(more) => Err(PlanError::Manifests { first: Box::new(given.troubles.swap_remove(0)), more }),
+    }
 }

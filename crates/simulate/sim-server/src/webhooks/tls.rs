@@ -1,28 +1,28 @@
 //! Which certificates of webhooks are trusted, with the words of Go's `crypto/x509` for those that are not.
 
+use super::error::TransportError;
 use base64ct::{Base64, Encoding};
+use host::tls::Trust;
 use object::Time;
 use rustls::pki_types::{ServerName, UnixTime};
 use rustls::{CertificateError, ClientConfig, Error};
-use source::tls::Trust;
 use std::net::IpAddr;
 use std::sync::Arc;
 
 /// Gives the name that a certificate must have.
-pub(super) fn name(host: &str) -> Result<ServerName<'static>, String> {
-    ServerName::try_from(host.to_owned()).map_err(|_| format!("dial tcp: lookup {host}: no such host"))
+pub(super) fn name(host: &str) -> Result<ServerName<'static>, TransportError> {
+    ServerName::try_from(host.to_owned()).map_err(|_| TransportError::NoSuchHost { host: host.to_owned() })
 }
 
 /// Makes TLS that trusts the certificates of a `caBundle`; those of the system if it is empty.
-pub(super) fn client(ca_bundle: &str) -> Result<Arc<ClientConfig>, String> {
-    let bundle = Base64::decode_vec(ca_bundle).map_err(|error| error.to_string())?;
-    let trust = Trust { authorities: (!bundle.is_empty()).then_some(bundle), anybody: false };
-    source::tls::client(&trust, None)
-        .map_err(|_| "unable to load root certificates: no certificate in it".to_owned())
+pub(super) fn client(ca_bundle: &str) -> Result<Arc<ClientConfig>, TransportError> {
+    let bundle = Base64::decode_vec(ca_bundle).map_err(TransportError::CaBundleEncoding)?;
+    let trust = Trust { ca_bundle: (!bundle.is_empty()).then_some(bundle), insecure_skip_verify: false };
+    host::tls::client(&trust, None).map_err(TransportError::CaBundle)
 }
 
 /// Words why a handshake failed, as Go does.
-pub(super) fn word(error: &std::io::Error) -> String {
+pub(super) fn handshake_error_text(error: &std::io::Error) -> String {
     let Some(error) = error.get_ref().and_then(|inner| inner.downcast_ref::<Error>()) else {
         return if error.kind() == std::io::ErrorKind::UnexpectedEof {
             "EOF".to_owned()
@@ -52,7 +52,7 @@ pub(super) fn word(error: &std::io::Error) -> String {
             outdated(time, "before", not_before)
         }
         Error::InvalidCertificate(CertificateError::NotValidForNameContext { expected, presented }) => {
-            unverified(misnamed(&expected.to_str(), presented))
+            unverified(hostname_error_text(&expected.to_str(), presented))
         }
         // A server without TLS answers the handshake in plain text.
         Error::InvalidMessage(_) => "http: server gave HTTP response to HTTPS client".to_owned(),
@@ -61,7 +61,7 @@ pub(super) fn word(error: &std::io::Error) -> String {
 }
 
 /// Words that a certificate has other names (`HostnameError` of Go's `crypto/x509`).
-fn misnamed(host: &str, presented: &[String]) -> String {
+fn hostname_error_text(host: &str, presented: &[String]) -> String {
     let is_address = host.parse::<IpAddr>().is_ok();
     let kind = if is_address { "IpAddress(" } else { "DnsName(" };
     let named = presented.iter().filter_map(|name| name.strip_prefix(kind)?.strip_suffix(')'));
@@ -83,9 +83,15 @@ mod tests {
     fn names_that_do_not_fit_are_told_as_go_tells_them() {
         let presented =
             ["DnsName(\"a.io\")", "DnsName(\"*.b.io\")", "IpAddress(10.0.0.1)"].map(str::to_owned);
-        assert_eq!(misnamed("c.io", &presented), "certificate is valid for a.io, *.b.io, not c.io");
-        assert_eq!(misnamed("127.0.0.1", &presented), "certificate is valid for 10.0.0.1, not 127.0.0.1");
+        assert_eq!(
+            hostname_error_text("c.io", &presented),
+            "certificate is valid for a.io, *.b.io, not c.io"
+        );
+        assert_eq!(
+            hostname_error_text("127.0.0.1", &presented),
+            "certificate is valid for 10.0.0.1, not 127.0.0.1"
+        );
         let none = "cannot validate certificate for 127.0.0.1 because it doesn't contain any IP SANs";
-        assert_eq!(misnamed("127.0.0.1", &presented[..2]), none);
+        assert_eq!(hostname_error_text("127.0.0.1", &presented[..2]), none);
     }
 }

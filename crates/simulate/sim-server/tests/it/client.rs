@@ -9,7 +9,7 @@ use hyper_util::rt::{TokioExecutor, TokioIo};
 use object::{Value, json};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, pem::PemObject};
 use rustls::{ClientConfig, RootCertStore};
-use sim_server::Served;
+use sim_server::SimServer;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use tokio::net::TcpStream;
@@ -67,9 +67,9 @@ pub fn tls(authorities: &str, protocol: Protocol, identity: Option<Identity<'_>>
 
 impl Client {
     /// Connects to a cluster as its admin.
-    pub async fn new(served: &Served, protocol: Protocol) -> Self {
-        let tls = tls(&served.authority().certificate, protocol, None);
-        Self::connect(served.address(), &tls, protocol).await.with_token(Some(TOKEN))
+    pub async fn new(server: &SimServer, protocol: Protocol) -> Self {
+        let tls = tls(&server.authority().certificate, protocol, None);
+        Self::connect(server.address(), &tls, protocol).await.with_token(Some(TOKEN))
     }
 
     /// Connects without any credentials but those of TLS.

@@ -8,9 +8,13 @@ use controlplane::{Cluster, ClusterConfig};
 use http_body_util::BodyExt;
 use object::{ObjectExt, Value, value};
 use schema::KubernetesVersion;
-use sim_server::{Options, ServeError, Served, Speed, StateFolder};
+use sim_server::{ServeError, ServeOptions, SimServer, Speed, StateDirectory};
 use std::pin::pin;
+use std::sync::LazyLock;
 use std::time::{Duration, Instant};
+use tokio::runtime::Runtime;
+
+static RUNTIME: LazyLock<Runtime> = LazyLock::new(|| Runtime::new().expect("a runtime"));
 
 /// An API server and etcd alone.
 fn small(state: Option<store::Snapshot>) -> ClusterConfig {
@@ -31,14 +35,13 @@ fn bare(state: Option<store::Snapshot>) -> Result<Cluster, ServeError> {
     Ok(Cluster::new(small(state))?)
 }
 
-fn up() -> Served {
-    Served::start(Options::default(), || bare(None)).expect("up")
+fn up() -> SimServer {
+    SimServer::start(RUNTIME.handle(), ServeOptions::default(), || bare(None)).expect("up")
 }
 
 fn block_on<T>(future: impl Future<Output = T>) -> T {
-    let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build().expect("a runtime");
     let within = async { tokio::time::timeout(Duration::from_secs(60), future).await };
-    runtime.block_on(within).expect("it is over within a minute")
+    RUNTIME.block_on(within).expect("it is over within a minute")
 }
 
 fn config_map(name: &str, data: &str) -> Value {
@@ -47,17 +50,17 @@ fn config_map(name: &str, data: &str) -> Value {
 
 const MAPS: &str = "/api/v1/namespaces/default/configmaps";
 
-fn stop(served: Served) {
-    served.stopper().stop();
-    served.until_stopped().expect("a good end");
+fn stop(server: SimServer) {
+    server.stop_handle().stop();
+    server.until_stopped().expect("a good end");
 }
 
 #[test]
 fn both_versions_of_http_are_spoken() {
-    let served = up();
+    let server = up();
     for (protocol, name) in [(Protocol::Http1, "one"), (Protocol::Http2, "two")] {
         block_on(async {
-            let mut client = Client::new(&served, protocol).await;
+            let mut client = Client::new(&server, protocol).await;
             let (code, created) = client.ask("POST", MAPS, Some(&config_map(name, "x"))).await;
             assert_eq!((code, created.name()), (201, name), "{protocol:?}");
             // A second request on the same connection.
@@ -65,25 +68,25 @@ fn both_versions_of_http_are_spoken() {
             assert_eq!((code, found["data"]["k"].str()), (200, "x"), "{protocol:?}");
         });
     }
-    stop(served);
+    stop(server);
 }
 
 #[test]
 fn nobody_is_let_in_without_credentials_that_are_known() {
-    let served = up();
+    let server = up();
     block_on(async {
-        let mut client = Client::new(&served, Protocol::Http2).await.with_token(Some("wrong"));
+        let mut client = Client::new(&server, Protocol::Http2).await.with_token(Some("wrong"));
         assert_eq!(client.ask("GET", MAPS, None).await.0, 401);
         let mut client = client.with_token(None);
         assert_eq!(client.ask("GET", MAPS, None).await.0, 403);
     });
-    stop(served);
+    stop(server);
 }
 
 #[test]
 fn a_certificate_of_the_clusters_authority_names_a_user() {
-    let served = up();
-    let authority = served.authority();
+    let server = up();
+    let authority = server.authority();
     let key = rcgen::KeyPair::generate().expect("a key");
     let issuer = rcgen::Issuer::from_ca_cert_pem(
         &authority.certificate,
@@ -98,19 +101,19 @@ fn a_certificate_of_the_clusters_authority_names_a_user() {
     block_on(async {
         let identity = (certificate.pem(), key.serialize_pem());
         let tls = client::tls(&authority.certificate, Protocol::Http2, Some((&identity.0, &identity.1)));
-        let mut client = Client::connect(served.address(), &tls, Protocol::Http2).await;
+        let mut client = Client::connect(server.address(), &tls, Protocol::Http2).await;
         assert_eq!(client.ask("GET", MAPS, None).await.0, 200);
     });
-    stop(served);
+    stop(server);
 }
 
 #[test]
 fn a_watch_tells_of_changes_as_they_happen() {
-    let served = up();
+    let server = up();
     for protocol in [Protocol::Http1, Protocol::Http2] {
         block_on(async {
             let (mut reader, mut writer) =
-                (Client::new(&served, protocol).await, Client::new(&served, protocol).await);
+                (Client::new(&server, protocol).await, Client::new(&server, protocol).await);
             let (_, list) = writer.ask("GET", MAPS, None).await;
             let revision = list["metadata"]["resourceVersion"].str();
             let path = format!("{MAPS}?watch=true&resourceVersion={revision}");
@@ -123,14 +126,14 @@ fn a_watch_tells_of_changes_as_they_happen() {
             assert_eq!(events.next().await.expect("an event")["type"], "DELETED");
         });
     }
-    stop(served);
+    stop(server);
 }
 
 #[test]
 fn a_connection_carries_a_hundred_requests_at_once_and_the_next_one_waits() {
-    let served = up();
+    let server = up();
     block_on(async {
-        let mut client = Client::new(&served, Protocol::Http2).await;
+        let mut client = Client::new(&server, Protocol::Http2).await;
         let mut watches = Vec::new();
         for _ in 0..100 {
             watches.push(client.send("GET", &format!("{MAPS}?watch=true"), &[], "").await.expect("a watch"));
@@ -141,7 +144,7 @@ fn a_connection_carries_a_hundred_requests_at_once_and_the_next_one_waits() {
         watches.pop();
         assert_eq!(next.await.0, 200);
     });
-    stop(served);
+    stop(server);
 }
 
 #[test]
@@ -150,9 +153,9 @@ fn a_watch_without_a_limit_of_its_own_ends_after_that_of_the_server() {
         let min_request_timeout = Duration::from_secs(1);
         Ok(Cluster::new(ClusterConfig { min_request_timeout, ..small(None) })?)
     };
-    let served = Served::start(Options::default(), start).expect("up");
+    let server = SimServer::start(RUNTIME.handle(), ServeOptions::default(), start).expect("up");
     block_on(async {
-        let mut client = Client::new(&served, Protocol::Http1).await;
+        let mut client = Client::new(&server, Protocol::Http1).await;
         let (_, list) = client.ask("GET", MAPS, None).await;
         let revision = list["metadata"]["resourceVersion"].str();
         let begin = Instant::now();
@@ -161,19 +164,19 @@ fn a_watch_without_a_limit_of_its_own_ends_after_that_of_the_server() {
         assert_eq!(Lines::new(watch.expect("a watch")).next().await, None);
         assert!(begin.elapsed() >= Duration::from_secs(1), "{:?}", begin.elapsed());
     });
-    stop(served);
+    stop(server);
 }
 
 #[test]
 fn a_reader_that_stands_still_holds_up_nobody_and_loses_its_watch() {
-    let served = up();
+    let server = up();
     block_on(async {
-        let mut slow = Client::new(&served, Protocol::Http1).await;
+        let mut slow = Client::new(&server, Protocol::Http1).await;
         let path = format!("{MAPS}?watch=true");
         let mut stuck = Lines::new(slow.send("GET", &path, &[], "").await.expect("a watch"));
-        let mut quick = Client::new(&served, Protocol::Http1).await;
+        let mut quick = Client::new(&server, Protocol::Http1).await;
         let mut events = Lines::new(quick.send("GET", &path, &[], "").await.expect("a watch"));
-        let mut writer = Client::new(&served, Protocol::Http2).await;
+        let mut writer = Client::new(&server, Protocol::Http2).await;
         // Far more than sockets and buffers hold.
         let (rounds, data) = (1500, "x".repeat(50_000));
         writer.ask("POST", MAPS, Some(&config_map("big", "0"))).await;
@@ -191,14 +194,14 @@ fn a_reader_that_stands_still_holds_up_nobody_and_loses_its_watch() {
             "the slow reader was told of {told} changes, which must have been kept for it"
         );
     });
-    stop(served);
+    stop(server);
 }
 
 #[test]
 fn large_answers_are_compressed_for_those_who_take_it() {
-    let served = up();
+    let server = up();
     block_on(async {
-        let mut client = Client::new(&served, Protocol::Http2).await;
+        let mut client = Client::new(&server, Protocol::Http2).await;
         client.ask("POST", MAPS, Some(&config_map("large", &"seaworthy ".repeat(30_000)))).await;
         client.ask("POST", MAPS, Some(&config_map("small", "x"))).await;
         let gzip = [("accept-encoding", "gzip")];
@@ -211,60 +214,65 @@ fn large_answers_are_compressed_for_those_who_take_it() {
             assert!(!plain.headers().contains_key("content-encoding"), "{path}");
         }
     });
-    stop(served);
+    stop(server);
 }
 
 #[test]
 fn a_body_that_is_too_large_is_refused_as_such() {
-    let served = up();
+    let server = up();
     block_on(async {
-        let mut client = Client::new(&served, Protocol::Http1).await;
+        let mut client = Client::new(&server, Protocol::Http1).await;
         let (code, status) = client.ask("POST", MAPS, Some(&config_map("huge", &"x".repeat(4 << 20)))).await;
         assert_eq!((code, status["reason"].str()), (413, "RequestEntityTooLarge"));
     });
-    stop(served);
+    stop(server);
 }
 
 #[test]
 fn what_a_cluster_held_is_there_when_it_is_up_again() {
-    let folder = testkit::Scratch::new();
-    let open = || StateFolder::open(folder.path()).expect("a folder");
+    let directory = host::files::temporary_directory("state").expect("a directory");
+    let open = || StateDirectory::open(directory.path()).expect("a folder");
     let (state, kept) = open();
     assert!(kept.state.is_none());
-    let options = |state| Options { state: Some(state), ..Options::default() };
-    let served = Served::start(options(state), || bare(None)).expect("up");
+    let options = |state| ServeOptions { state: Some(state), ..ServeOptions::default() };
+    let server = SimServer::start(RUNTIME.handle(), options(state), || bare(None)).expect("up");
     let revision = block_on(async {
-        let mut client = Client::new(&served, Protocol::Http1).await;
+        let mut client = Client::new(&server, Protocol::Http1).await;
         client.ask("POST", MAPS, Some(&config_map("kept", "1"))).await;
         client.ask("POST", MAPS, Some(&config_map("gone", "1"))).await;
         client.ask("DELETE", &format!("{MAPS}/gone"), None).await;
         client.ask("GET", MAPS, None).await.1["metadata"]["resourceVersion"].str().to_owned()
     });
-    stop(served);
+    stop(server);
     let (state, kept) = open();
-    let served = Served::start(options(state), move || bare(kept.state)).expect("up again");
+    let server =
+        SimServer::start(RUNTIME.handle(), options(state), move || bare(kept.state)).expect("up again");
     block_on(async {
-        let mut client = Client::new(&served, Protocol::Http1).await;
+        let mut client = Client::new(&server, Protocol::Http1).await;
         let (_, list) = client.ask("GET", MAPS, None).await;
         let names: Vec<&str> = list["items"].items().iter().map(ObjectExt::name).collect();
         assert_eq!(names, ["kept"]);
         assert_eq!(list["metadata"]["resourceVersion"], *revision);
     });
-    stop(served);
+    stop(server);
 }
 
 #[test]
 fn time_goes_as_fast_as_asked() {
     for (speed, passes) in [(Speed::Times(1000.0), true), (Speed::Max, true), (Speed::Step, false)] {
-        let served = Served::start(Options { speed, ..Options::default() }, || bare(None)).expect("up");
+        let server =
+            SimServer::start(RUNTIME.handle(), ServeOptions { speed, ..ServeOptions::default() }, || {
+                bare(None)
+            })
+            .expect("up");
         block_on(async {
-            let mut client = Client::new(&served, Protocol::Http1).await;
+            let mut client = Client::new(&server, Protocol::Http1).await;
             let (_, first) = client.ask("POST", MAPS, Some(&config_map("first", "1"))).await;
             tokio::time::sleep(Duration::from_millis(100)).await;
             let (_, second) = client.ask("POST", MAPS, Some(&config_map("second", "1"))).await;
             let differ = first["metadata"]["creationTimestamp"] != second["metadata"]["creationTimestamp"];
             assert_eq!(differ, passes, "{speed}: {first} {second}");
         });
-        stop(served);
+        stop(server);
     }
 }

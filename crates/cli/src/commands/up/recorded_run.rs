@@ -1,0 +1,88 @@
+//! `seaworthy up --run`: serves a finished run at any point of its history.
+
+use crate::commands::{programs, scenario};
+use crate::console::Console;
+use crate::failure::Failure;
+use crate::output::{complain, print};
+use clap::Args;
+use explore::Keep;
+use explore::story::clock;
+use object::Time;
+use sim_server::{NavigationError, RecordedRun, parse_run_time};
+use std::time::Duration;
+use store::Snapshot;
+
+#[derive(Args, Debug)]
+#[command(next_help_heading = "Back in time")]
+pub(super) struct RecordedRunArgs {
+    /// Serve the past of a run, read-only: its key, or the folder of a bug. Type step, continue or help
+    #[arg(long, value_name = "KEY", conflicts_with_all = ["kubernetes_version", "nodes", "without", "manifests", "state", "clock", "seed", "after", "speed"])]
+    pub(super) run: Option<String>,
+
+    /// The time in the run [default: its beginning]
+    #[arg(long, value_name = "TIME", requires = "run", value_parser = parse_run_time)]
+    at: Option<Duration>,
+
+    /// Show what the watches of a process had told it by then
+    #[arg(long, value_name = "PROCESS", requires = "run")]
+    as_seen_by: Option<String>,
+
+    /// Go on to the violation of a property, or to the next change of KIND/NAME
+    #[arg(long, value_name = "WHAT", requires = "run")]
+    stop_at: Vec<String>,
+}
+
+/// Replays a run key and moves to the position that the arguments select.
+pub(super) fn open(
+    args: &RecordedRunArgs,
+    key: &str,
+    file: Option<&str>,
+    console: &Console,
+) -> Result<RecordedRun, Failure> {
+    let (mut key, file) = scenario::find_run(key, file)?;
+    programs::load(&file, &mut key.settings, console)?;
+    let version = file.resolve(&key.settings).map_err(explore::RunError::from)?.version;
+    sim::quiet_panics();
+    let run = explore::replay_keeping(&file, &key, &Keep { history: true, ..Keep::default() });
+    let run = run.map_err(|error| Failure::usage(error.to_string()))?;
+    let (history, mut result) = (run.history.expect("it was kept"), run.result);
+    if let Some((at, _)) = history.entries.last().filter(|_| !history.is_whole()) {
+        complain(&format!("note: the run is too long to keep; it is shown up to {}", clock(*at)));
+        result.virtual_time = *at;
+    }
+    let mut run = RecordedRun::new(version, history, result);
+    navigate(&mut run, args).map_err(|error| Failure::usage(error.to_string()))?;
+    Ok(run)
+}
+
+fn navigate(run: &mut RecordedRun, args: &RecordedRunArgs) -> Result<(), NavigationError> {
+    run.go_to(args.at.unwrap_or_default())?;
+    if let Some(process) = &args.as_seen_by {
+        run.execute("as", process)?;
+    }
+    for what in &args.stop_at {
+        run.execute("stop", what)?;
+    }
+    if !args.stop_at.is_empty() {
+        run.execute("continue", "")?;
+    }
+    Ok(())
+}
+
+/// Executes commands from standard input until it ends. Returns whether the user quit.
+pub(super) fn interact(mut run: RecordedRun, show: impl Fn(Snapshot, Time)) -> bool {
+    for line in std::io::stdin().lines().map_while(Result::ok).filter(|line| !line.trim().is_empty()) {
+        let (command, argument) = line.trim().split_once(' ').unwrap_or((line.trim(), ""));
+        if matches!(command, "quit" | "q") {
+            return true;
+        }
+        let output =
+            run.execute(command, argument.trim()).unwrap_or_else(|error| format!("error: {error}\n"));
+        let (state, now) = run.visible_state();
+        show(state, now);
+        if print(&redact::text(&(output + &run.status()))).is_err() {
+            break;
+        }
+    }
+    false
+}

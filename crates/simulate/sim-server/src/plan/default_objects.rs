@@ -1,0 +1,58 @@
+//! The objects that a new cluster has without any manifests.
+
+use object::{GroupVersionKind, ObjectExt, Time, Value, value};
+use schema::{KubernetesVersion, Schema};
+use std::collections::BTreeSet;
+
+/// The driver of the storage class that every cluster here has, unless it was given others.
+pub(super) const DRIVER: &str = "storage.seaworthy.dev";
+
+/// Gives the class from which claims get their volumes that name none, under the name that it has with kind and minikube.
+pub(super) fn default_class(now: Time) -> Value {
+    value!({
+        "apiVersion": "storage.k8s.io/v1", "kind": "StorageClass",
+        "metadata": {
+            "name": "standard", "uid": "00000000-0000-4000-8000-5707a9ec1a55", "creationTimestamp": now,
+            "annotations": {"storageclass.kubernetes.io/is-default-class": "true"},
+        },
+        "provisioner": DRIVER, "reclaimPolicy": "Delete", "volumeBindingMode": "Immediate",
+    })
+}
+
+/// Gives the endpoints of the service `kubernetes`, as the API server keeps them itself: its address in the network of the
+/// simulated nodes.
+pub(super) fn server_endpoints(now: Time) -> [Value; 2] {
+    const ADDRESS: &str = "10.0.255.1";
+    let ports = value!([{"name": "https", "port": 6443, "protocol": "TCP"}]);
+    let metadata = |label: &str, value: &str, uid: &str| {
+        value!({
+            "name": "kubernetes", "namespace": "default", "creationTimestamp": now, "uid": uid, "labels": {label: value},
+        })
+    };
+    let (skips, of) = ("endpointslice.kubernetes.io/skip-mirror", "kubernetes.io/service-name");
+    [
+        value!({
+            "apiVersion": "v1", "kind": "Endpoints",
+            "metadata": metadata(skips, "true", "00000000-0000-4000-8000-00000000e001"),
+            "subsets": [{"addresses": [{"ip": ADDRESS}], "ports": &ports}],
+        }),
+        value!({
+            "apiVersion": "discovery.k8s.io/v1", "kind": "EndpointSlice",
+            "metadata": metadata(of, "kubernetes", "00000000-0000-4000-8000-00000000e002"),
+            "addressType": "IPv4", "endpoints": [{"addresses": [ADDRESS], "conditions": {"ready": true}}], "ports": &ports,
+        }),
+    ]
+}
+
+/// Gives what an API server of a release creates when it starts, but for what is there already.
+pub(super) fn initial_objects(version: KubernetesVersion, now: Time, given: &[Value]) -> Vec<Value> {
+    let schema = Schema::for_version(version);
+    let identity = |object: &Value| {
+        let kind = GroupVersionKind::of(object).ok()?;
+        schema.resource_for_kind(&kind.group, &kind.version, &kind.kind)?;
+        Some((kind.group, kind.kind, object.full_name()))
+    };
+    let given: BTreeSet<_> = given.iter().filter_map(identity).collect();
+    let is_missing = |object: &Value| identity(object).is_some_and(|identity| !given.contains(&identity));
+    apiserver::initial_objects_of(version, now).into_iter().filter(is_missing).collect()
+}
