@@ -244,7 +244,7 @@ fn serve_here(runtime: &tokio::runtime::Handle) -> SimServer {
     SimServer::start(runtime, ServeOptions::default(), make).expect("up")
 }
 
-/// Gives the certificates in a file, of a kubeconfig those of its first cluster.
+/// Returns the certificates in a file, of a kubeconfig those of its first cluster.
 fn authority(text: &str) -> String {
     if text.contains("BEGIN CERTIFICATE") {
         return text.to_owned();

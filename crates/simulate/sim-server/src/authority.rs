@@ -1,4 +1,4 @@
-//! Certificates: the cluster's own authority, the server's certificate, and the users whom clients' certificates name.
+//! Certificates: the cluster's CA, the serving certificate, and the users in client certificates.
 
 use apiserver::User;
 use rcgen::{
@@ -14,9 +14,9 @@ use std::sync::Arc;
 use x509_cert::der::Decode;
 use x509_cert::der::oid::db::rfc4519;
 
-/// What the authority calls itself, as kubeadm's does.
+/// The CA's common name, as with kubeadm.
 const AUTHORITY_NAME: &str = "kubernetes";
-/// The names by which clients inside a cluster call its API.
+/// The DNS names by which in-cluster clients reach the API server.
 const SERVICE_NAMES: &[&str] = &[
     "localhost",
     "kubernetes",
@@ -25,13 +25,11 @@ const SERVICE_NAMES: &[&str] = &[
     "kubernetes.default.svc.cluster.local",
 ];
 
-/// Certificates cannot be made or read.
+/// Why a certificate cannot be generated or used.
 #[derive(Debug, thiserror::Error)]
 pub enum AuthorityError {
-    /// A certificate or key cannot be made, or is none.
     #[error("no certificate can be made: {0}")]
     Certificate(#[from] rcgen::Error),
-    /// The system gives no random bytes.
     #[error("the system gives no random bytes")]
     Entropy,
     #[error("TLS cannot be set up: {0}")]
@@ -42,7 +40,7 @@ pub enum AuthorityError {
     Tls(#[from] rustls::Error),
 }
 
-/// A certificate authority with its key, as text that can be kept in files.
+/// A CA certificate and its key, as text that can be saved in files.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CertificateAuthority {
     /// The certificate, in PEM.
@@ -52,10 +50,7 @@ pub struct CertificateAuthority {
 }
 
 impl CertificateAuthority {
-    /// Makes a new one.
-    ///
-    /// # Errors
-    /// If the system gives no entropy.
+    /// Generates a new CA.
     pub fn generate() -> Result<Self, AuthorityError> {
         let key = KeyPair::generate()?;
         let mut params = CertificateParams::default();
@@ -67,7 +62,7 @@ impl CertificateAuthority {
         Ok(Self { certificate: certificate.pem(), key: key.serialize_pem() })
     }
 
-    /// Makes TLS for a server at an address, which asks clients for certificates and does without.
+    /// Builds the TLS configuration for a server at an address. Client certificates are optional.
     pub(crate) fn tls(&self, address: IpAddr) -> Result<ServerConfig, AuthorityError> {
         let issuer = Issuer::from_ca_cert_pem(&self.certificate, KeyPair::from_pem(&self.key)?)?;
         let key = KeyPair::generate()?;
@@ -75,7 +70,7 @@ impl CertificateAuthority {
         let mut params = CertificateParams::new(names)?;
         params.distinguished_name = named("kube-apiserver");
         params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth];
-        // Clients that verify strictly, as Python's do since 3.13, want to know which key has signed.
+        // Strict clients, such as Python's since 3.13, require the authority key identifier.
         params.use_authority_key_identifier_extension = true;
         let loopback = [IpAddr::from([127, 0, 0, 1]), IpAddr::from([0, 0, 0, 0, 0, 0, 0, 1])];
         params.subject_alt_names.extend(loopback.map(SanType::IpAddress));
@@ -107,8 +102,9 @@ fn named(name: &str) -> DistinguishedName {
     distinguished
 }
 
-/// Gives the user whom a client's certificate names: the common name, and the organisations as groups
-/// (`CommonNameUserConversion` of `k8s.io/apiserver/pkg/authentication/request/x509`). None without a common name.
+/// Returns the user of a client certificate: the common name, with the organizations as groups
+/// (`CommonNameUserConversion` of `k8s.io/apiserver/pkg/authentication/request/x509`). `None` without a
+/// common name.
 pub(crate) fn user_of(certificate: &CertificateDer<'_>) -> Option<User> {
     let certificate = x509_cert::Certificate::from_der(certificate).ok()?;
     let (mut name, mut groups) = (None, Vec::new());

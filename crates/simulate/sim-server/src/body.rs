@@ -1,4 +1,4 @@
-//! The bodies of answers: written whole, or the events of a watch as they come.
+//! Response bodies: complete, or the streamed events of a watch.
 
 use crate::engine::Command;
 use crate::events::EventReceiver;
@@ -14,15 +14,15 @@ use std::io::Write;
 use std::pin::Pin;
 use std::task::{Context, Poll};
 
-/// Answers below this size are not compressed (`defaultGzipThresholdBytes` in
+/// Responses below this size are not compressed (`defaultGzipThresholdBytes` in
 /// `k8s.io/apiserver/pkg/endpoints/handlers/responsewriters/writers.go`).
 const GZIP_BYTES_MIN: usize = 128 * 1024;
 /// The level of compression (`defaultGzipContentEncodingLevel`, same file).
 const GZIP_LEVEL: u32 = 1;
-/// Events that wait are written together up to this size.
+/// Pending events are written in batches up to this size.
 const BATCH_BYTES_MAX: usize = 64 * 1024;
 
-/// Tells the simulation that nobody waits any more for an answer, when it is dropped.
+/// Cancels a request in the simulation when dropped.
 pub(crate) struct Cancellation {
     frontend: Option<Frontend>,
     id: u64,
@@ -33,7 +33,7 @@ impl Cancellation {
         Self { frontend: Some(frontend), id }
     }
 
-    /// Says that the answer is complete.
+    /// Marks the response as complete, so that dropping this cancels nothing.
     pub(crate) fn disarm(mut self) {
         self.frontend = None;
     }
@@ -53,9 +53,8 @@ impl Drop for Cancellation {
     }
 }
 
-/// The body of an answer.
 pub(crate) enum ResponseBody {
-    /// All of it, until it is taken.
+    /// The complete body, until it is taken.
     Whole(Option<Bytes>),
     /// The events of a watch.
     Watch(Box<WatchBody>),
@@ -65,14 +64,15 @@ pub(crate) enum ResponseBody {
 pub(crate) struct WatchBody {
     events: EventReceiver,
     cancellation: Cancellation,
-    /// Events taken and not granted anew.
+    /// Events consumed and not yet acknowledged.
     taken: u64,
 }
 
 impl ResponseBody {
-    /// Makes the body of an answer that is complete, compressed if that is wanted and worth it; tells whether it is.
+    /// Builds a complete body, compressed if the client accepts that and it is large enough. Also returns
+    /// whether it is compressed.
     pub(crate) fn whole(body: HttpBody, takes_gzip: bool) -> (Self, bool) {
-        // What was written out beforehand, such as the description of the API, is sent as it is.
+        // Pre-encoded bodies, such as the OpenAPI document, are sent unchanged.
         let may_be_packed = takes_gzip && !matches!(body, HttpBody::Bytes(_));
         let bytes = body.into_bytes();
         if may_be_packed && bytes.len() > GZIP_BYTES_MIN {
@@ -85,20 +85,20 @@ impl ResponseBody {
         (Self::Whole(Some(bytes.into())), false)
     }
 
-    /// Makes the body of a watch.
+    /// Creates the body of a watch.
     pub(crate) fn watch(events: EventReceiver, cancellation: Cancellation) -> Self {
         Self::Watch(Box::new(WatchBody { events, cancellation, taken: 0 }))
     }
 }
 
 impl WatchBody {
-    /// Gives what waits, together; none when the watch is over.
+    /// Returns the pending events as one chunk; `None` when the watch has ended.
     fn poll_batch(&mut self, cx: &mut Context<'_>) -> Poll<Option<Bytes>> {
         let Poll::Ready(first) = self.events.poll_next(cx) else { return Poll::Pending };
         let Some(first) = first else { return Poll::Ready(None) };
         self.took_one();
         let mut batch: Option<BytesMut> = None;
-        // The end shows again at the next call.
+        // The next call sees the end again.
         while batch.as_ref().map_or(first.len(), BytesMut::len) < BATCH_BYTES_MAX
             && let Poll::Ready(Some(next)) = self.events.poll_next(cx)
         {

@@ -1,4 +1,5 @@
-//! Connections: accepted, made secure, and served until their client or the server ends.
+//! Accepts connections, performs the TLS handshake, and serves them until the client or the server closes
+//! them.
 
 use crate::authority::user_of;
 use crate::body::ResponseBody;
@@ -19,30 +20,29 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{Semaphore, watch};
 use tokio_rustls::TlsAcceptor;
 
-/// The most connections at once; those beyond wait until one ends.
+/// The maximum number of concurrent connections. Further ones wait until one closes.
 const CONNECTIONS_MAX: usize = 10_000;
-/// How long a client may take over the handshake of TLS (`tlsHandshakeTimeout` is 10 s for Go's clients).
+/// The timeout of the TLS handshake (`tlsHandshakeTimeout` is 10 s for Go's clients).
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
-/// How long a connection stays open on which nothing is asked (`IdleTimeout` in
-/// `k8s.io/apiserver/pkg/server/secure_serving.go`). A client that begins a request may take as long over its head.
+/// How long an idle connection stays open (`IdleTimeout` in `k8s.io/apiserver/pkg/server/secure_serving.go`).
+/// This is also the timeout for request headers.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(90);
-/// After how long without a word the system asks whether the other side is still there (`defaultKeepAlivePeriod`, same
-/// file). The server sends no pings of HTTP/2, and answers those of clients.
+/// The TCP keepalive period (`defaultKeepAlivePeriod`, same file). The server sends no HTTP/2 pings, but
+/// responds to those of clients.
 const KEEP_ALIVE: Duration = Duration::from_secs(180);
-/// The largest head of a request, in bytes (`DefaultMaxHeaderBytes` of Go's `net/http`).
+/// The maximum size of request headers, in bytes (`DefaultMaxHeaderBytes` of Go's `net/http`).
 const HEAD_BYTES_MAX: u32 = 1 << 20;
-/// The most headers of a request.
+/// The maximum number of headers of a request.
 const HEADERS_MAX: usize = 1000;
-/// How much of a body may be on its way before the server has read it, for each stream, and the longest frame
-/// (`resourceBody99Percentile`, same file).
+/// The HTTP/2 stream window and maximum frame size (`resourceBody99Percentile`, same file).
 const HTTP2_WINDOW_BYTES: u32 = 256 << 10;
 /// The largest window that HTTP/2 knows (RFC 9113, 6.9.1).
 const HTTP2_WINDOW_BYTES_MAX: u32 = (1 << 31) - 1;
-/// How long the server waits before it accepts again when the system has no more connections to give.
+/// The delay before accepting again after an error, such as running out of file descriptors.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 
-/// Accepts connections until `stopping` says so, or its other end is gone. `streams_max` is the most requests at once on
-/// one of HTTP/2.
+/// Accepts connections until `stopping` changes or closes. `streams_max` limits the concurrent requests of an
+/// HTTP/2 connection.
 pub(crate) async fn accept(
     listener: TcpListener,
     (tls, streams_max): (TlsAcceptor, u32),
@@ -71,14 +71,14 @@ pub(crate) async fn accept(
     }
 }
 
-/// Serves one connection to its end. What goes wrong on it is its client's concern, who notices it.
+/// Serves one connection until it closes. Errors are not reported, because the client sees them.
 async fn serve(
     stream: TcpStream,
     (tls, streams_max): (TlsAcceptor, u32),
     frontend: Frontend,
     mut stopping: watch::Receiver<bool>,
 ) {
-    // Answers are written whole; waiting for more to send would only delay them.
+    // Responses are written whole, so Nagle's algorithm would only delay them.
     let _ = stream.set_nodelay(true);
     let _ = SockRef::from(&stream).set_tcp_keepalive(&TcpKeepalive::new().with_time(KEEP_ALIVE));
     let Ok(Ok(stream)) = tokio::time::timeout(HANDSHAKE_TIMEOUT, tls.accept(stream)).await else { return };
@@ -102,11 +102,11 @@ async fn serve(
     let _ = connection.await;
 }
 
-/// Waits until nothing has been asked for a while and nothing is being answered.
+/// Waits until the connection has had no open request for the idle timeout.
 async fn idle(mut open: watch::Receiver<usize>) {
     loop {
         if open.wait_for(|requests| *requests == 0).await.is_err() {
-            // The connection is over, which whoever serves it notices.
+            // The connection has closed, which its own task notices.
             return std::future::pending().await;
         }
         if tokio::time::timeout(IDLE_TIMEOUT, open.changed()).await.is_err() {
@@ -115,7 +115,7 @@ async fn idle(mut open: watch::Receiver<usize>) {
     }
 }
 
-/// Counts a request of a connection until its answer is written; a watch is one for long.
+/// Counts a request as open until its response is written, which takes long for a watch.
 struct ActiveRequest(watch::Sender<usize>);
 
 impl ActiveRequest {
@@ -131,7 +131,7 @@ impl Drop for ActiveRequest {
     }
 }
 
-/// The body of an answer, which keeps its connection from being idle.
+/// A response body that keeps its connection from being idle.
 struct TrackedBody(ResponseBody, #[expect(dead_code, reason = "it counts by being there")] ActiveRequest);
 
 impl Body for TrackedBody {

@@ -1,4 +1,4 @@
-//! Objects that are created through the API when the cluster is up, as an administrator would.
+//! Creates objects through the API once the cluster is up, as an administrator would.
 
 use crate::frontend::{Frontend, NoResponse};
 use apiserver::{HttpBody, HttpRequest, User};
@@ -6,10 +6,10 @@ use object::{GroupVersionError, GroupVersionKind, ObjectExt, Value, json, value}
 use schema::Schema;
 use std::time::Duration;
 
-/// How often what could not be created is tried again: a pod waits for its service account, an object of a custom kind
-/// for its definition.
+/// Maximum attempts per object. A pod may have to wait for its ServiceAccount, and a custom resource for its
+/// CRD.
 const TRIES_MAX: usize = 40;
-/// How long between two tries.
+/// The delay between attempts.
 const PAUSE: Duration = Duration::from_millis(250);
 /// The kinds that others need, in the order in which they are created.
 const FIRST: &[&str] = &[
@@ -56,7 +56,7 @@ impl CreateError {
     }
 }
 
-/// Creates objects; those that exist stay as they are. Gives what was refused in the end, in the order given.
+/// Creates objects, leaving existing ones unchanged. Returns the final failures in input order.
 pub(crate) async fn create(frontend: &Frontend, schema: &Schema, objects: &[Value]) -> Vec<CreateFailure> {
     let rank = |object: &Value| FIRST.iter().position(|kind| object.kind() == *kind).unwrap_or(FIRST.len());
     let mut left: Vec<usize> = (0..objects.len()).collect();
@@ -99,7 +99,7 @@ async fn create_one(frontend: &Frontend, schema: &Schema, object: &Value) -> Res
     }
 }
 
-/// Finds the resource of a custom kind among the definitions that the server holds.
+/// Looks up the plural and the scope of a custom kind in the server's CRDs.
 async fn custom(frontend: &Frontend, kind: &GroupVersionKind) -> Result<(String, bool), CreateError> {
     let path = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";
     let (_, definitions) = send(frontend, "GET", path, None).await?;

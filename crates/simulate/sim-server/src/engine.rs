@@ -1,7 +1,7 @@
-//! The thread that owns the simulation: it moves virtual time and hands in what comes from outside.
+//! The thread that owns the simulation: it advances virtual time and injects external requests.
 //!
-//! The simulation is single-threaded, and nothing of it leaves this thread but messages. How long it takes to write an
-//! answer out is not its concern: the connections' threads do that.
+//! The simulation is single-threaded, and only messages leave this thread. The connection tasks encode and
+//! write the responses.
 
 use crate::events::{EventSender, RecentEvents};
 use crate::pace::{Pace, Speed};
@@ -18,101 +18,91 @@ use std::time::{Duration, Instant};
 use tokio::sync::mpsc::UnboundedSender;
 use tokio::sync::oneshot;
 
-/// The most virtual time that passes before orders are looked at again: a simulation that is behind still answers.
+/// The maximum number of virtual time to simulate between checks for commands, so that a lagging simulation
+/// still responds.
 const SLICE: Duration = Duration::from_millis(5);
-/// The longest the thread sleeps without looking.
+/// The longest that the thread sleeps.
 const SLEEP_MAX: Duration = Duration::from_secs(60);
-/// How long requests may take that are being answered when the server stops; a real one gives them a minute
-/// (`ShutdownTimeout` in `k8s.io/apiserver/pkg/server/config.go`), and a person who presses ctrl-c less.
+/// How long open requests may take during shutdown. A real server allows a minute (`ShutdownTimeout` in
+/// `k8s.io/apiserver/pkg/server/config.go`), which is too long after Ctrl-C.
 const DRAIN_MAX: Duration = Duration::from_secs(2);
 
-/// What the connections want of the simulation.
+/// A message to the simulation thread.
 pub(crate) enum Command {
-    /// Does something to the cluster, between two of its events.
+    /// Modifies the cluster between two events.
     Change(Box<dyn FnOnce(&mut Cluster) + Send>),
-    /// Answer a request.
+    /// Handles a request.
     Request {
-        /// Names the request.
         id: u64,
-        /// The program that asks.
+        /// The client's `User-Agent`.
         program: String,
-        /// The request.
         request: Box<HttpRequest>,
-        /// Where the answer goes; of a watch, with its events. Dropped without an answer when there is none.
+        /// Receives the response, and for a watch its events. Dropped if there is no response.
         answer: oneshot::Sender<SimResponse>,
     },
-    /// Whoever watches has taken events.
+    /// Acknowledges that a client has consumed watch events.
     Grant {
-        /// The request.
         id: u64,
-        /// How many.
         events: u64,
     },
-    /// Nobody waits for a request any more.
+    /// Cancels a request.
     Cancel {
-        /// The request.
         id: u64,
     },
-    /// A webhook outside has answered, or is not going to.
+    /// Delivers the result of an external webhook call.
     WebhookResponse {
-        /// The question.
         id: u64,
-        /// The answer.
         answer: Result<Value, WebhookError>,
     },
-    /// Let time pass, and say when it has.
+    /// Advances virtual time as fast as possible, and signals when done.
     Advance {
-        /// How much.
         time: Duration,
-        /// Is told.
         passed: oneshot::Sender<()>,
     },
-    /// End.
     Stop,
 }
 
-/// What the simulation answers.
+/// A response from the simulation.
 #[derive(Debug)]
 pub(crate) struct SimResponse {
-    /// The answer.
     pub(crate) response: HttpResponse,
-    /// When it was given, by the server's clock.
+    /// The time of the response, on the server's clock.
     pub(crate) at: Time,
     /// The events that follow, if it is a watch.
     pub(crate) events: Option<crate::events::EventReceiver>,
 }
 
-/// The simulation as its thread holds it.
+/// The state of the simulation thread.
 pub(crate) struct Engine {
     cluster: Cluster,
     gateway: Gateway,
     commands: Receiver<Command>,
     recent: Rc<RefCell<RecentEvents>>,
-    /// The requests that wait for an answer.
+    /// The requests that have no response yet.
     pending: Rc<RefCell<BTreeSet<u64>>>,
     webhooks: Rc<ExternalWebhooks>,
-    /// Whether any request was answered: before, the cluster is still starting.
+    /// Whether any request has had a response. Until then the cluster is starting.
     has_responded: Rc<Cell<bool>>,
-    /// How much further virtual time is than it would be at its pace, and where it is to go at once.
+    /// How far virtual time is ahead of its pace, and the target of the current fast-forward.
     ahead: Duration,
     passing: Option<(sim::Instant, oneshot::Sender<()>)>,
-    /// The nodes that have not registered, and who waits for them.
+    /// The nodes that have not registered, and the channel to signal when all have.
     awaited: Option<(Vec<Text>, oneshot::Sender<()>)>,
 }
 
-/// The webhooks outside that are being asked.
+/// The open calls to external webhooks.
 #[derive(Default)]
 struct ExternalWebhooks {
     waiting: RefCell<BTreeMap<u64, WebhookResponder>>,
-    /// How many were asked so far, which numbers them.
+    /// The number of calls so far, which is the next call's ID.
     count: Cell<u64>,
-    /// The newest request that waited when the last of them was asked.
+    /// The newest pending request at the time of the latest call.
     newest_request: Cell<Option<u64>>,
 }
 
 impl Engine {
-    /// Takes a cluster over; what its API servers ask of webhooks outside goes to `questions`.
-    /// Gives the way in, and what tells once all nodes have registered.
+    /// Takes ownership of a cluster, whose external webhook calls go to `calls`. Also returns the command
+    /// sender and a signal for when all nodes have registered.
     pub(crate) fn new(
         cluster: Cluster,
         calls: UnboundedSender<ExternalCall>,
@@ -126,7 +116,7 @@ impl Engine {
             let id = asking.count.get();
             asking.count.set(id + 1);
             asking.newest_request.set(requests.borrow().last().copied());
-            // When nobody is left who could ask, the answer is dropped, and that is noticed.
+            // If the receiver is gone, the responder is dropped, which fails the call.
             if calls.send((id, call)).is_ok() {
                 asking.waiting.borrow_mut().insert(id, asked);
             }
@@ -148,15 +138,13 @@ impl Engine {
         (engine, sender, told)
     }
 
-    /// Runs until it is told to stop and has answered what was asked before, or nobody is left who could tell it; virtual
-    /// time `began` then.
-    ///
-    /// # Errors
-    /// With what ended the simulation, if it cannot go on.
+    /// Runs until it is stopped and has finished the open requests, or until all command senders are dropped.
+    /// `began` is the real time at which virtual time started. Fails with the outcome that aborted the
+    /// simulation.
     pub(crate) fn run(&mut self, speed: Speed, began: Instant) -> Result<(), Outcome> {
         let mut stops_at: Option<Instant> = None;
         loop {
-            // Everything that waits comes in at the present instant.
+            // All queued commands take effect at the current instant.
             loop {
                 match self.commands.try_recv() {
                     Err(TryRecvError::Disconnected) => return Ok(()),
@@ -190,12 +178,12 @@ impl Engine {
         }
     }
 
-    /// Tells whether somebody waits for something: an answer, or the cluster's start.
+    /// Returns whether a request is pending or the cluster is still starting.
     fn has_waiters(&self) -> bool {
         !self.pending.borrow().is_empty() || !self.has_responded.get() || self.awaited.is_some()
     }
 
-    /// Tells whoever waits for it when all nodes have registered.
+    /// Signals when all nodes have registered.
     fn check_nodes(&mut self) {
         let Some((missing, waiting)) = &mut self.awaited else { return };
         let state = self.cluster.world.snapshot();
@@ -206,12 +194,12 @@ impl Engine {
         }
         let is_over = missing.is_empty() || waiting.is_closed();
         if let Some((_, waiting)) = self.awaited.take_if(|_| is_over) {
-            // Who waited may have given up.
+            // The receiver may have timed out.
             let _ = waiting.send(());
         }
     }
 
-    /// Lets time pass that somebody wants to be over, a slice at a time; tells whether more is to come.
+    /// Advances one slice of a requested fast-forward. Returns whether there was one.
     fn pass(&mut self) -> Result<bool, Outcome> {
         let Some((until, passed)) = self.passing.take() else { return Ok(false) };
         let sim = &mut self.cluster.sim;
@@ -220,13 +208,13 @@ impl Engine {
         if next < until {
             self.passing = Some((until, passed));
         } else {
-            // Who waited may have given up.
+            // The receiver may be gone.
             let _ = passed.send(());
         }
         Ok(true)
     }
 
-    /// Runs what is due by the clock on the wall; gives how long nothing will be.
+    /// Runs the events that are due by the real clock. Returns how long to sleep.
     fn keep_pace(&mut self, pace: Pace, began: Instant) -> Result<Duration, Outcome> {
         let sim = &mut self.cluster.sim;
         let present = pace.virtual_at(began.elapsed()) + self.ahead;
@@ -244,7 +232,7 @@ impl Engine {
         Ok(next.saturating_sub(began.elapsed()))
     }
 
-    /// Finishes the present instant and then goes on to the next event, if it may; gives how long nothing will be.
+    /// Finishes the current instant and, if allowed, jumps to the next event. Returns how long to sleep.
     fn jump(&mut self, may_move: fn(&Self) -> bool) -> Result<Duration, Outcome> {
         let now = self.cluster.sim.now();
         advance(&mut self.cluster.sim, now)?;
@@ -256,14 +244,15 @@ impl Engine {
         }
     }
 
-    /// Tells whether time stands still because a webhook outside is being asked: time that jumps would have passed
-    /// every limit before an answer can come. It goes on for requests that came since, which the webhook may wait for.
+    /// Returns whether time is stopped for an external webhook call, because jumping ahead would expire every
+    /// timeout before it can respond. Time still advances for newer requests, which the webhook may depend
+    /// on.
     fn waits_for_webhook(&self) -> bool {
         let is_asked = !self.webhooks.waiting.borrow().is_empty();
         is_asked && self.pending.borrow().last().copied() <= self.webhooks.newest_request.get()
     }
 
-    /// Gives the clock of the first API server.
+    /// Returns the clock of the first API server.
     fn clock(&self) -> impl Fn() -> Time + 'static {
         let control = self.cluster.sim.control().clone();
         let server = self.cluster.servers().first().and_then(|name| control.find(name));
@@ -294,7 +283,7 @@ impl Engine {
                         } else {
                             None
                         };
-                        // Whoever asked may have gone; the cancellation is on its way then.
+                        // The client may be gone, in which case its cancellation is on the way.
                         let answer = SimResponse { response: *response, at: clock(), events: received };
                         let _ = waiting.answer.send(answer);
                     }
@@ -314,7 +303,7 @@ impl Engine {
             Command::Cancel { id } => self.gateway.cancel(id),
             Command::WebhookResponse { id, answer } => {
                 let asked = self.webhooks.waiting.borrow_mut().remove(&id);
-                // Who asked may have given up, as when its client has gone.
+                // The caller may have given up, for example because its client disconnected.
                 let _ = asked.map(|asked| asked.send(answer));
             }
             Command::Change(change) => change(&mut self.cluster),
@@ -323,13 +312,13 @@ impl Engine {
     }
 }
 
-/// Who waits for an answer.
+/// A request that has no response yet.
 struct PendingRequest {
     answer: oneshot::Sender<SimResponse>,
     _counted: PendingGuard,
 }
 
-/// Counts a request until it is answered, or nobody waits any more.
+/// Keeps a request in the pending set until it is completed or cancelled.
 struct PendingGuard(Rc<RefCell<BTreeSet<u64>>>, u64);
 
 impl Drop for PendingGuard {

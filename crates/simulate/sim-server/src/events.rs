@@ -1,7 +1,7 @@
-//! The events of watches on their way from the simulation's thread to the connections.
+//! Carries watch events from the simulation thread to the connections.
 //!
-//! Thousands of watches may be told of one change. They share the event, and whoever writes it out first writes it for
-//! all.
+//! Thousands of watches may receive the same change. They share the event, and the first to encode it does so
+//! for all.
 
 use apiserver::{EventForm, WatchEvent};
 use bytes::Bytes;
@@ -10,25 +10,25 @@ use std::collections::VecDeque;
 use std::sync::{Arc, OnceLock};
 use tokio::sync::mpsc;
 
-/// How many events are remembered, to find that another watch is told the same.
+/// How many recent events are kept for sharing between watches.
 const RECENT_MAX: usize = 16;
 
-/// An event that several watches are told of.
+/// An event that several watches receive.
 #[derive(Debug)]
 pub(crate) struct SharedEvent {
     event: WatchEvent,
-    /// When it came, by the server's clock: tables show ages.
+    /// When it arrived, on the server's clock. Tables need this to show ages.
     at: Time,
-    /// As it is written for all who want it plainly.
+    /// The cached encoding in the default format.
     plain: OnceLock<Bytes>,
 }
 
-/// The events of the last moments.
+/// The maximum number of recent events.
 #[derive(Default)]
 pub(crate) struct RecentEvents(VecDeque<Arc<SharedEvent>>);
 
 impl RecentEvents {
-    /// Gives an event, shared with all who were told the same lately.
+    /// Returns the shared instance of an event, reusing a recent identical one.
     pub(crate) fn share(&mut self, event: WatchEvent, at: Time) -> Arc<SharedEvent> {
         let is_same = |known: &&Arc<SharedEvent>| {
             known.event.kind == event.kind && known.event.object.same(&event.object)
@@ -45,25 +45,25 @@ impl RecentEvents {
     }
 }
 
-/// Makes the way of one watch's events. It needs no limit of its own: the simulation sends no more than
-/// [`controlplane::EVENTS_UNREAD_MAX`] that were not granted.
+/// Creates the event channel of one watch. It needs no bound, because the simulation sends at most
+/// [`controlplane::EVENTS_UNREAD_MAX`] unacknowledged events.
 pub(crate) fn channel(form: EventForm) -> (EventSender, EventReceiver) {
     let (sender, receiver) = mpsc::unbounded_channel();
     let is_plain = form == EventForm::default();
     (EventSender(sender), EventReceiver { events: receiver, form, is_plain })
 }
 
-/// The end at the simulation; dropping it ends the watch.
+/// The simulation's end of the channel. Dropping it ends the watch.
 pub(crate) struct EventSender(mpsc::UnboundedSender<Arc<SharedEvent>>);
 
 impl EventSender {
-    /// Sends an event; one that nobody wants any more is dropped.
+    /// Sends an event, or drops it if the receiver is gone.
     pub(crate) fn send(&self, event: Arc<SharedEvent>) {
         let _ = self.0.send(event);
     }
 }
 
-/// The end at the connection.
+/// The connection's end of the channel.
 #[derive(Debug)]
 pub(crate) struct EventReceiver {
     events: mpsc::UnboundedReceiver<Arc<SharedEvent>>,
@@ -72,7 +72,7 @@ pub(crate) struct EventReceiver {
 }
 
 impl EventReceiver {
-    /// Gives the next event as it goes over the wire; none when the watch is over.
+    /// Returns the next encoded event; `None` when the watch has ended.
     pub(crate) fn poll_next(&mut self, cx: &mut std::task::Context<'_>) -> std::task::Poll<Option<Bytes>> {
         self.events.poll_recv(cx).map(|event| event.map(|event| self.write(&event)))
     }

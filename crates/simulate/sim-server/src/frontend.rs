@@ -1,4 +1,4 @@
-//! The HTTP side: from a request on a connection to an order for the simulation, and back.
+//! Translates HTTP requests into commands for the simulation, and its responses back.
 
 use crate::body::{Cancellation, ResponseBody};
 use crate::engine::{Command, SimResponse};
@@ -14,17 +14,17 @@ use std::sync::mpsc::Sender;
 use std::time::{Duration, Instant, SystemTime};
 use tokio::sync::oneshot;
 
-/// How long a client may take to send the body of a request.
+/// The timeout for receiving a request body.
 const BODY_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// The way to the simulation, shared by all connections.
+/// The handle on the simulation that all connections share.
 #[derive(Clone)]
 pub(crate) struct Frontend {
     commands: Sender<Command>,
     next: Arc<AtomicU64>,
 }
 
-/// A request that gets no answer: its connection, or its stream, ends.
+/// A request got no response. Its connection or stream is closed.
 #[derive(Debug, thiserror::Error)]
 #[error("no answer from the simulated API server")]
 pub struct NoResponse;
@@ -34,12 +34,12 @@ impl Frontend {
         Self { commands, next: Arc::new(AtomicU64::new(1)) }
     }
 
-    /// Sends an order. When the simulation has ended, the server ends with it, and nobody needs to be told here.
+    /// Sends a command. Errors are ignored, because the server stops when the simulation has ended.
     pub(crate) fn send(&self, command: Command) {
         let _ = self.commands.send(command);
     }
 
-    /// Answers a request of a client that may have shown a certificate.
+    /// Handles a request. `certificate_user` is the user of the client certificate, if there was one.
     pub(crate) async fn handle(
         &self,
         mut request: Request<Incoming>,
@@ -72,7 +72,7 @@ impl Frontend {
         Ok(write(answer, cancellation, upgrading, takes_gzip))
     }
 
-    /// Has the simulation answer a request.
+    /// Sends a request to the simulation and waits for the response.
     pub(crate) async fn request(
         &self,
         program: String,
@@ -81,14 +81,14 @@ impl Frontend {
         let (answer, answered) = oneshot::channel();
         let id = self.next.fetch_add(1, Ordering::Relaxed);
         self.send(Command::Request { id, program, request: Box::new(request), answer });
-        // A client that goes while it waits drops this future, and with it the guard.
+        // If the client disconnects, this future is dropped, and the guard cancels the request.
         let cancellation = Cancellation::new(self.clone(), id);
         let answer = answered.await.map_err(|_| NoResponse)?;
         Ok((answer, cancellation))
     }
 }
 
-/// Reads a body; of one that is too large, only as much as shows that it is.
+/// Reads a body. Of an oversized one it reads only enough to detect that.
 async fn read(body: Incoming) -> Result<Vec<u8>, NoResponse> {
     if body.is_end_stream() {
         return Ok(Vec::new());
@@ -102,7 +102,7 @@ async fn read(body: Incoming) -> Result<Vec<u8>, NoResponse> {
     }
 }
 
-/// Gives headers as text; what is none is read as Latin-1, as Go does.
+/// Converts headers to text. Non-ASCII values are read as Latin-1, as Go does.
 fn texts(headers: &HeaderMap) -> Vec<(object::Text, object::Text)> {
     let text = |value: &HeaderValue| match value.to_str() {
         Ok(text) => text.into(),
@@ -119,7 +119,7 @@ fn takes_gzip(headers: &HeaderMap) -> bool {
     })
 }
 
-/// Makes the answer of the simulation one over HTTP.
+/// Converts a response of the simulation to HTTP.
 fn write(
     answer: SimResponse,
     cancellation: Cancellation,
@@ -141,12 +141,12 @@ fn write(
     *written.status_mut() = status;
     let headers = written.headers_mut();
     for (name, value) in response.headers {
-        // A header that HTTP cannot carry would be a fault of the server's texts: leave it out rather than the answer.
+        // An invalid header would be a bug in the server; drop the header and not the response.
         if let (Ok(name), Ok(value)) = (HeaderName::try_from(name), HeaderValue::try_from(value)) {
             headers.append(name, value);
         }
     }
-    // The cluster's clock, not this machine's: they may go apart.
+    // The cluster's clock, which may differ from this machine's.
     let since_1970 = Duration::from_secs(u64::try_from(at.unix_seconds()).unwrap_or(0));
     if let Ok(date) = HeaderValue::try_from(httpdate::fmt_http_date(SystemTime::UNIX_EPOCH + since_1970)) {
         headers.insert(hyper::header::DATE, date);

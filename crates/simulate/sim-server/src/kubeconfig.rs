@@ -1,10 +1,10 @@
-//! The file by which clients find the cluster.
+//! Adds the served cluster to a kubeconfig file.
 
 use base64ct::{Base64, Encoding};
 use object::{Value, value, yaml};
 use std::path::{Path, PathBuf};
 
-/// What the cluster, its user and their context are called.
+/// The name of the cluster, user and context entries.
 const NAME: &str = "seaworthy";
 /// The largest kubeconfig that is read, in bytes.
 const BYTES_MAX: u64 = 16 << 20;
@@ -24,22 +24,23 @@ pub enum KubeconfigError {
     WrongKind,
 }
 
-/// How a cluster is reached.
+/// What a client needs to connect to the cluster.
 pub struct Connection<'a> {
     pub url: &'a str,
-    /// The certificate of its authority, in PEM.
+    /// The CA certificate, in PEM.
     pub authority: &'a str,
     pub token: &'a str,
 }
 
-/// A file that is to be written, with what it holds already.
+/// A kubeconfig file to write, with its existing contents.
 pub struct KubeconfigFile {
     path: PathBuf,
     existing: Value,
 }
 
 impl KubeconfigFile {
-    /// Looks at the file before anything starts: one that is no kubeconfig is not written over.
+    /// Reads the file, if it exists. Call this before starting the cluster, so that a file that is not a
+    /// kubeconfig is never overwritten.
     pub fn open(path: &Path) -> Result<Self, KubeconfigError> {
         let directory = path.parent().filter(|directory| !directory.as_os_str().is_empty());
         if let Some(directory) = directory.filter(|directory| !directory.is_dir()) {
@@ -71,7 +72,7 @@ impl KubeconfigFile {
     }
 }
 
-/// Gives a kubeconfig with this cluster as the current one, and all others it had.
+/// Returns a kubeconfig with this cluster as the current context, keeping all other entries.
 fn merged(existing: &Value, access: &Connection<'_>) -> Value {
     let authority = Base64::encode_string(access.authority.as_bytes());
     let entries = [

@@ -1,22 +1,22 @@
-//! How virtual time keeps pace with the clock on the wall.
+//! The relation between virtual and real time.
 
 use sim::Instant;
 use std::fmt;
 use std::str::FromStr;
 use std::time::Duration;
 
-/// How fast virtual time goes.
+/// How fast virtual time advances.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Speed {
-    /// So many times as fast as real time.
+    /// A multiple of real time.
     Times(f64),
     /// From event to event, without waiting.
     Max,
-    /// Only as far as requests need to be answered.
+    /// Only while a request is pending.
     Step,
 }
 
-/// The fastest that time may be asked to go; beyond that it is [`Speed::Max`] in all but name.
+/// The highest allowed multiple. Anything faster is effectively [`Speed::Max`].
 const TIMES_MAX: f64 = 1e6;
 
 impl Default for Speed {
@@ -25,7 +25,6 @@ impl Default for Speed {
     }
 }
 
-/// A speed was not understood.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0:?} is no speed: give a number of times such as 1x or 10x, max, or step")]
 pub struct ParseSpeedError(String);
@@ -67,18 +66,18 @@ impl Pace {
         Self { times }
     }
 
-    /// Gives the virtual time that belongs to a real one.
+    /// Converts elapsed real time to virtual time.
     pub(crate) fn virtual_at(self, real: Duration) -> Instant {
         Instant::START + scaled(real, self.times)
     }
 
-    /// Gives the real time at which a virtual one comes.
+    /// Converts virtual time to elapsed real time.
     pub(crate) fn real_at(self, instant: Instant) -> Duration {
         scaled(instant.elapsed(), self.times.recip())
     }
 }
 
-/// Multiplies a duration; what is too long for one becomes the longest.
+/// Multiplies a duration, saturating on overflow.
 fn scaled(duration: Duration, by: f64) -> Duration {
     if by.to_bits() == 1f64.to_bits() {
         return duration;

@@ -1,4 +1,4 @@
-//! `seaworthy up --run`: a run that is over, served at any of its moments.
+//! Navigates the history of a finished run, for `seaworthy up --run`.
 
 use explore::story::{clock, describe};
 use explore::{History, RunResult};
@@ -17,7 +17,7 @@ stop WHAT            stop at the violation of a property, or at changes of KIND[
 at TIME              go to a time
 as PROCESS           show what its watches have told it; alone it shows etcd again
 quit";
-/// The most changes that one command prints.
+/// The maximum number of changes that one command prints.
 const LISTED_MAX: usize = 20;
 
 /// Why a command cannot be executed.
@@ -45,10 +45,10 @@ pub fn parse_run_time(text: &str) -> Result<Duration, NavigationError> {
     time.map(GoDuration::to_std).ok_or_else(|| NavigationError::InvalidTime(text.to_owned()))
 }
 
-/// A place in the history, and the time there.
+/// An index into the history, and the time there.
 type Position = (usize, Duration);
 
-/// A run, and where in it the viewer is.
+/// A finished run and the current position in it.
 pub struct RecordedRun {
     version: KubernetesVersion,
     history: History,
@@ -68,7 +68,7 @@ impl RecordedRun {
         self.version
     }
 
-    /// Gives what clients are to see.
+    /// Returns the state and the time that clients should see.
     pub fn visible_state(&self) -> (Snapshot, Time) {
         let truth = self.history.state(self.here.0);
         let seen =
@@ -76,7 +76,7 @@ impl RecordedRun {
         (seen.unwrap_or_else(|| truth.clone()), self.history.epoch + self.here.1)
     }
 
-    /// Says where the viewer is.
+    /// Describes the current position.
     pub fn status(&self) -> String {
         let ((place, now), result) = (self.here, &self.result);
         let truth = self.history.state(place);
@@ -106,7 +106,7 @@ impl RecordedRun {
         text + "\n"
     }
 
-    /// Gives the changes, each with the position just after it and its writer.
+    /// Returns the changes, each with the position just after it and its writer.
     fn changes(&self) -> impl DoubleEndedIterator<Item = (Position, &str, &Event)> {
         self.history.commits().flat_map(|(place, it)| {
             it.events.iter().map(move |event| ((place + 1, it.at.elapsed()), &*it.user_agent, event))

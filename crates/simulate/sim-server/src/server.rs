@@ -1,4 +1,4 @@
-//! The server as its owner holds it: started, ready, and stopped in good order.
+//! Starts the server, waits until it is ready, and stops it gracefully.
 
 use crate::authority::{AuthorityError, CertificateAuthority};
 use crate::connections::accept;
@@ -23,14 +23,14 @@ use tokio::runtime::Handle;
 use tokio::sync::{Notify, oneshot, watch};
 use tokio_rustls::TlsAcceptor;
 
-/// How long connections may take to end when the server stops.
+/// How long connections may take to close when the server stops.
 const STOP_TIMEOUT: Duration = Duration::from_secs(2);
-/// How long a cluster may take to answer for the first time, and how much longer for each object that it begins with.
+/// The timeout for the first response of a cluster, and its increase per initial object.
 const START_TIMEOUT: Duration = Duration::from_secs(60);
 const START_TIMEOUT_PER_OBJECT: Duration = Duration::from_millis(5);
-/// How long its nodes may take to register, with as much more for each object.
+/// The timeout for nodes to register, with the same increase per object.
 const NODES_TIMEOUT: Duration = Duration::from_secs(10);
-/// How often is looked whether the cluster answers.
+/// How often `/readyz` is polled during startup.
 const READY_POLL: Duration = Duration::from_millis(10);
 
 /// How a cluster is served.
@@ -38,20 +38,18 @@ const READY_POLL: Duration = Duration::from_millis(10);
 pub struct ServeOptions {
     /// Where to listen; port 0 lets the system choose.
     pub listen: SocketAddr,
-    /// How fast virtual time goes.
     pub speed: Speed,
-    /// The certificate authority; a new one without it.
+    /// The CA; a new one is generated if there is none.
     pub authority: Option<CertificateAuthority>,
-    /// Where what the cluster holds is kept.
+    /// Where the cluster's state is saved.
     pub state: Option<StateDirectory>,
-    /// The most requests at once on one HTTP/2 connection.
+    /// The maximum number of concurrent requests on one HTTP/2 connection.
     pub streams_max: u32,
-    /// How many objects the cluster begins with, which decides how long it may take to start.
+    /// The number of initial objects, which extends the startup timeout.
     pub objects: usize,
 }
 
-/// The most requests at once on one HTTP/2 connection unless `--http2-max-streams-per-connection` says otherwise
-/// (`k8s.io/apiserver/pkg/server/secure_serving.go`).
+/// The default of `--http2-max-streams-per-connection` (`k8s.io/apiserver/pkg/server/secure_serving.go`).
 const STREAMS_MAX: u32 = 100;
 
 impl Default for ServeOptions {
@@ -67,24 +65,19 @@ impl Default for ServeOptions {
     }
 }
 
-/// The cluster cannot be served, or not any longer.
+/// Why the server cannot start or continue.
 #[derive(Debug, thiserror::Error)]
 pub enum ServeError {
-    /// The address cannot be listened on.
     #[error("cannot listen on {address}: {source}")]
     Listen {
-        /// The address.
         address: SocketAddr,
-        /// Why not.
         source: std::io::Error,
     },
-    /// The system gives no threads, or no way to wait for connections.
+    /// A thread or a socket cannot be set up.
     #[error("cannot start: {0}")]
     System(#[from] std::io::Error),
-    /// Certificates.
     #[error(transparent)]
     Authority(#[from] AuthorityError),
-    /// The cluster cannot be made.
     #[error(transparent)]
     Cluster(#[from] ClusterError),
     /// The scenario cannot be set up.
@@ -94,21 +87,18 @@ pub enum ServeError {
     ThreadDied,
     #[error("the simulation ended before it began")]
     EndedEarly,
-    /// What the cluster holds cannot be kept.
     #[error("the cluster's state cannot be kept: {0}")]
     State(#[from] StateError),
-    /// The API does not answer, as when a fault keeps it from that.
+    /// The API server does not respond, for example because of a fault.
     #[error("the simulated API server did not answer within {seconds} s")]
     StartTimeout {
-        /// How long it had.
         seconds: u64,
     },
-    /// The simulation broke off.
     #[error("the simulation broke off: {0}")]
     Aborted(Outcome),
 }
 
-/// A cluster that is being served.
+/// A running HTTPS server for a simulated cluster. Its methods block, so call them outside the runtime.
 pub struct SimServer {
     address: SocketAddr,
     authority: CertificateAuthority,
@@ -118,7 +108,7 @@ pub struct SimServer {
     stop: StopHandle,
     stopping: watch::Sender<bool>,
     writer: Option<StateWriter>,
-    /// Tells when all nodes have registered, and how long that may take.
+    /// Signals when all nodes have registered, and the timeout for that.
     nodes: (oneshot::Receiver<()>, Duration),
 }
 
@@ -127,17 +117,14 @@ pub struct SimServer {
 pub struct StopHandle(Arc<Notify>);
 
 impl StopHandle {
-    /// Asks the server to stop.
     pub fn stop(&self) {
         self.0.notify_one();
     }
 }
 
 impl SimServer {
-    /// Starts to serve the cluster that `make` gives, and returns once its API answers.
-    ///
-    /// # Errors
-    /// [`ServeError`] when it cannot be started.
+    /// Serves the cluster that `make` builds, and returns once its API server responds. `runtime` must be
+    /// multi-threaded.
     pub fn start(
         runtime: &Handle,
         options: ServeOptions,
@@ -155,14 +142,14 @@ impl SimServer {
         let (ended, entrance) = (stop.clone(), writer.as_ref().map(StateWriter::sender));
         let (call_sender, calls) = tokio::sync::mpsc::unbounded_channel();
         let simulation = std::thread::Builder::new().name("simulation".to_owned()).spawn(move || {
-            // The cluster's clock is set while it is made, and must not be late by how long that takes.
+            // The cluster's clock is set while it is built, and must not lag by the time that takes.
             let began = Instant::now();
             let cluster = make()?;
             if let Some(entrance) = entrance {
                 StateWriter::follow(entrance, &cluster.world);
             }
             let (mut engine, commands, registered) = Engine::new(cluster, call_sender);
-            // Whoever started this has given up if nobody listens.
+            // The caller may have given up.
             let _ = started.send((commands, registered));
             let outcome = engine.run(speed, began).map_err(ServeError::Aborted);
             ended.stop();
@@ -211,41 +198,41 @@ impl SimServer {
         });
     }
 
-    /// Gives the address that is listened on.
     pub fn address(&self) -> SocketAddr {
         self.address
     }
 
-    /// Gives the certificate authority by which clients know the server.
+    /// Returns the CA with which clients verify the server.
     pub fn authority(&self) -> &CertificateAuthority {
         &self.authority
     }
 
-    /// Creates objects through the API; those that exist stay as they are. Gives what was refused.
+    /// Creates objects through the API, leaving existing ones unchanged. Returns the failures.
     pub fn create(&self, schema: &Schema, objects: &[Value]) -> Vec<CreateFailure> {
         self.runtime.block_on(create(&self.frontend, schema, objects))
     }
 
-    /// Waits until every node that has a kubelet has registered; false if some take too long, as when a fault keeps them
-    /// from it.
+    /// Waits until every node with a kubelet has registered; false on timeout, for example because of a
+    /// fault.
     pub fn wait_for_nodes(&mut self) -> bool {
         let (registered, allowed) = &mut self.nodes;
         let waiting = async { tokio::time::timeout(*allowed, &mut *registered).await };
         let is_registered = self.runtime.block_on(waiting).is_ok();
-        // Time need not go on for them any more.
+        // Virtual time no longer needs to advance for them.
         registered.close();
         is_registered
     }
 
-    /// Lets time pass, as fast as it can.
+    /// Advances virtual time as fast as possible.
     pub fn advance(&self, time: Duration) {
         let (passed, done) = oneshot::channel();
         self.frontend.send(Command::Advance { time, passed });
-        // The simulation may have ended, which is done to who waits for its end.
+        // If the simulation has ended, `until_stopped` reports that.
         let _ = done.blocking_recv();
     }
 
-    /// Gives a function that has the cluster show a recorded state at a time of day, and returns once it does.
+    /// Returns a function that makes the cluster show a recorded state at a given time, and blocks until it
+    /// does.
     pub fn projector(&self) -> impl Fn(store::Snapshot, object::Time) + Send + use<> {
         let frontend = self.frontend.clone();
         move |state, now| {
@@ -259,19 +246,17 @@ impl SimServer {
         }
     }
 
-    /// Gives what stops the server from another thread.
+    /// Returns a handle that stops the server from another thread.
     pub fn stop_handle(&self) -> StopHandle {
         self.stop.clone()
     }
 
-    /// Serves until it is asked to stop, by [`StopHandle`], SIGINT or SIGTERM; lets open requests end for a moment.
-    ///
-    /// # Errors
-    /// When the simulation broke off.
+    /// Serves until a [`StopHandle`] or [`Self::stop_on_signal`] stops it, then gives open requests a moment
+    /// to finish. Fails if the simulation aborted or the state could not be saved.
     pub fn until_stopped(self) -> Result<(), ServeError> {
         let Self { runtime, simulation, frontend, stop, stopping, writer, .. } = self;
         runtime.block_on(stop.0.notified());
-        // Nobody new is let in, what was asked is answered, and then all watches end.
+        // Stop accepting connections, finish the open requests, and then end all watches.
         let _ = stopping.send(true);
         frontend.send(Command::Stop);
         let outcome = simulation.join().unwrap_or_else(|_| Err(ServeError::ThreadDied));
@@ -283,7 +268,7 @@ impl SimServer {
     }
 }
 
-/// Tells why the simulation ended before it began.
+/// Returns why the simulation ended during startup.
 fn ended_early(simulation: JoinHandle<Result<(), ServeError>>) -> ServeError {
     match simulation.join() {
         Ok(Err(error)) => error,
@@ -291,7 +276,7 @@ fn ended_early(simulation: JoinHandle<Result<(), ServeError>>) -> ServeError {
     }
 }
 
-/// Waits until the API answers; false if the simulation ends before.
+/// Waits until the API server is ready; false if the simulation ends first.
 async fn is_ready(frontend: &Frontend, stop: &StopHandle) -> bool {
     let ask = async {
         loop {

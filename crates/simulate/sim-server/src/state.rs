@@ -1,8 +1,8 @@
-//! The folder in which a cluster outlives its process: what it holds, and how clients know it.
+//! The state directory, which keeps a cluster's objects and credentials across restarts.
 //!
-//! `objects` holds every object at one revision, `changes` what was written since, a line each. A change is on its way
-//! to the system as soon as it is committed, so that it survives the end of the process, however sudden; that of the
-//! machine may cost the last moments. `objects` is written anew when `changes` has grown.
+//! `objects` is a snapshot of all objects at one revision, and `changes` a log of later writes, one per line.
+//! Each change is handed to the operating system as soon as it is committed, so it survives a crash of the
+//! process; a crash of the machine may lose the last ones. `objects` is rewritten when `changes` grows large.
 
 use crate::authority::CertificateAuthority;
 use crate::server::StopHandle;
@@ -17,30 +17,27 @@ use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::thread::JoinHandle;
 use store::{Event, EventKind, Indexes, Snapshot};
 
-/// The form in which the folder is written.
+/// The version of the file format.
 const FORMAT: i64 = 1;
-/// The most commits that wait to be written; the simulation waits for a slower disk.
+/// The maximum number of queued commits. Beyond that, the simulation waits for the disk.
 const WAITING_MAX: usize = 10_000;
-/// How large `changes` gets before `objects` is written anew, in bytes, unless that is larger itself.
+/// `objects` is rewritten when `changes` exceeds both this many bytes and the size of `objects`.
 const CHANGES_BYTES_MIN: u64 = 16 << 20;
 /// The longest line, in bytes: far above the largest object that etcd takes.
 const LINE_BYTES_MAX: usize = 64 << 20;
 
-/// A folder cannot be used.
+/// Why a state directory cannot be used.
 #[derive(Debug, thiserror::Error)]
 pub enum StateError {
-    /// A file cannot be read or written.
     #[error("{}: {source}", path.display())]
     File {
-        /// The file.
         path: PathBuf,
-        /// Why not.
         source: std::io::Error,
     },
-    /// Another process uses the folder.
+    /// Another process uses the directory.
     #[error("{} is in use by another cluster", .0.display())]
     InUse(PathBuf),
-    /// A file holds what was not written by this program.
+    /// A file was not written by this program, or is damaged.
     #[error("{}, line {line}: {source}", path.display())]
     Corrupt { path: PathBuf, line: usize, source: RecordError },
 }
@@ -60,18 +57,18 @@ pub enum RecordError {
     NoObject,
 }
 
-/// What a folder held.
+/// The contents of a state directory.
 #[derive(Clone, Debug, Default)]
 pub struct SavedState {
-    /// Every object; none if the folder is new.
+    /// Every object; `None` if the directory is new.
     pub state: Option<Snapshot>,
-    /// The authority by which clients know the cluster.
+    /// The cluster's CA.
     pub authority: Option<CertificateAuthority>,
-    /// The token that was made for the cluster.
+    /// The cluster's token.
     pub token: Option<String>,
 }
 
-/// A folder that this process has for itself, until everything is written.
+/// A state directory, locked by this process until everything is written.
 #[derive(Debug)]
 pub struct StateDirectory {
     directory: PathBuf,
@@ -79,13 +76,13 @@ pub struct StateDirectory {
     _lock: File,
 }
 
-/// What is on its way to the disk.
+/// A message to the writer thread.
 pub(crate) enum WriterMessage {
-    /// Everything, to begin with.
+    /// The initial snapshot.
     State(Snapshot),
     /// One commit, with the state after it.
     Commit(Vec<Event>, Snapshot),
-    /// Nothing more.
+    /// Flush and stop.
     End,
 }
 
@@ -97,10 +94,8 @@ pub(crate) struct StateWriter {
 }
 
 impl StateDirectory {
-    /// Opens a folder, makes it if there is none, and reads what it holds.
-    ///
-    /// # Errors
-    /// When it cannot be used; nothing has been changed then.
+    /// Opens a directory, creating it if necessary, and reads its contents. Existing state is unchanged on
+    /// failure.
     pub fn open(directory: &Path) -> Result<(Self, SavedState), StateError> {
         let at = |name: &str| directory.join(name);
         std::fs::create_dir_all(directory).map_err(in_file(directory))?;
@@ -121,10 +116,7 @@ impl StateDirectory {
         Ok((this, SavedState { state, authority, token }))
     }
 
-    /// Keeps how clients know the cluster.
-    ///
-    /// # Errors
-    /// When a file cannot be written.
+    /// Saves the CA and the token.
     pub fn save_credentials(&self, authority: &CertificateAuthority, token: &str) -> Result<(), StateError> {
         let files = [("ca.crt", &*authority.certificate), ("ca.key", &*authority.key), ("token", token)];
         files.iter().try_for_each(|(name, text)| {
@@ -133,7 +125,7 @@ impl StateDirectory {
         })
     }
 
-    /// Starts the thread that writes; it stops the server when it cannot go on, for what is not kept is lost.
+    /// Starts the writer thread. If it fails, it stops the server, because unsaved changes would be lost.
     pub(crate) fn writer(self, stop: StopHandle) -> std::io::Result<StateWriter> {
         let (waiting, received) = sync_channel(WAITING_MAX);
         let thread = std::thread::Builder::new().name("state".to_owned()).spawn(move || {
@@ -148,12 +140,12 @@ impl StateDirectory {
     }
 }
 
-/// Writes what comes until the end is told.
+/// Writes messages until `End`.
 fn write_all(directory: &Path, received: &Receiver<WriterMessage>) -> Result<(), StateError> {
     let mut log: Option<ChangeLog> = None;
     while let Ok(first) = received.recv() {
         let mut last = None;
-        // What waits is handed to the system together.
+        // Queued messages are flushed together.
         for written in std::iter::once(first).chain(received.try_iter().take(WAITING_MAX)) {
             match (written, &mut log) {
                 (WriterMessage::State(state), _) => log = Some(ChangeLog::begin(directory, &state)?),
@@ -173,24 +165,21 @@ fn write_all(directory: &Path, received: &Receiver<WriterMessage>) -> Result<(),
 }
 
 impl StateWriter {
-    /// Writes what a world holds, and everything that is committed in it from now on.
+    /// Saves a world's current state and every later commit.
     pub(crate) fn follow(waiting: SyncSender<WriterMessage>, world: &World) {
-        // A writer that has failed takes nothing more, and has told so.
+        // A writer that has failed has already stopped the server.
         let _ = waiting.send(WriterMessage::State(world.snapshot()));
         world.observe(Box::new(move |commit| {
             let _ = waiting.send(WriterMessage::Commit(commit.events.clone(), commit.after.clone()));
         }));
     }
 
-    /// Gives the way to the writer, for another thread to [`StateWriter::follow`] a world.
+    /// Returns a sender with which another thread can [`StateWriter::follow`] a world.
     pub(crate) fn sender(&self) -> SyncSender<WriterMessage> {
         self.waiting.clone()
     }
 
-    /// Waits until everything is written.
-    ///
-    /// # Errors
-    /// When something could not be written, now or earlier.
+    /// Waits until everything is written. Returns any write error, including earlier ones.
     pub(crate) fn close(self) -> Result<(), StateError> {
         let _ = self.waiting.send(WriterMessage::End);
         self.thread.join().unwrap_or(Ok(()))
@@ -209,7 +198,7 @@ fn read_if_there(path: &Path) -> Result<Option<String>, StateError> {
     }
 }
 
-/// Writes a file beside its place and moves it there: it is the old one or the new one, never a part.
+/// Replaces a file atomically.
 fn replace(
     path: &Path,
     write: impl FnOnce(&mut BufWriter<File>) -> std::io::Result<()>,
@@ -224,7 +213,7 @@ fn replace(
     written.map_err(in_file(path))
 }
 
-/// Makes an empty file that only its owner may read: there are Secrets among the objects.
+/// Creates an empty file that only its owner can read, because the objects include Secrets.
 fn create_private(path: &Path) -> std::io::Result<File> {
     let mut options = OpenOptions::new();
     options.write(true).create(true).truncate(true);
@@ -237,7 +226,7 @@ fn create_private(path: &Path) -> std::io::Result<File> {
 
 type Objects = BTreeMap<(GroupResource, Text, Text), Value>;
 
-/// Reads everything; none if there is no file of objects.
+/// Reads everything; `None` if there is no file of objects.
 fn read_state(objects: &Path, changes: &Path) -> Result<Option<Snapshot>, StateError> {
     let (mut held, mut revision) = (Objects::new(), 0);
     let mut has_head = false;
@@ -259,7 +248,7 @@ fn read_state(objects: &Path, changes: &Path) -> Result<Option<Snapshot>, StateE
     each_line(changes, |line| {
         let at = revision_of(line)?;
         last = last.max(at);
-        // What was written before the objects were written anew may still stand there.
+        // The log may still contain changes from before the snapshot.
         if at > revision {
             if line["object"].is_null() {
                 held.remove(&(resource_of(line)?, text(line, "namespace"), text(line, "name")));
@@ -272,7 +261,7 @@ fn read_state(objects: &Path, changes: &Path) -> Result<Option<Snapshot>, StateE
     let mut state = Snapshot::empty_at(last);
     let indexes = Indexes::kubernetes();
     for ((resource, ..), object) in held {
-        // Every object had its place when it was written.
+        // Every object had a valid key when it was written.
         let _ = state.insert(&resource, object, &indexes);
     }
     Ok(Some(state))
@@ -302,8 +291,8 @@ fn put(objects: &mut Objects, line: &Value) -> Result<(), RecordError> {
     Ok(())
 }
 
-/// Reads a file line by line; a last line without its end was being written when the process ended, and is left out.
-/// Tells whether the file is there.
+/// Reads a file line by line, ignoring a last line that was cut off by a crash. Returns whether the file
+/// exists.
 fn each_line(
     path: &Path,
     mut take: impl FnMut(&Value) -> Result<(), RecordError>,
@@ -331,7 +320,7 @@ fn each_line(
 
 // ----- writing -----
 
-/// The two files while they are written.
+/// The snapshot and the open log of changes.
 struct ChangeLog {
     objects: PathBuf,
     changes: PathBuf,
@@ -375,7 +364,7 @@ impl ChangeLog {
         Ok(())
     }
 
-    /// Hands everything to the system; begins anew from the state just reached when there is much of it.
+    /// Flushes the log, and starts a new snapshot from `state` if the log is too large.
     fn flush(&mut self, state: &Snapshot) -> Result<(), StateError> {
         self.file.flush().map_err(in_file(&self.changes))?;
         if self.written > self.limit {

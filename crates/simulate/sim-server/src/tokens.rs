@@ -26,10 +26,7 @@ pub enum TokenFileError {
     Empty,
 }
 
-/// Makes a token that nobody can guess.
-///
-/// # Errors
-/// If the system gives no entropy.
+/// Generates a random token.
 pub(crate) fn generate_token() -> Result<String, AuthorityError> {
     let mut bytes = [0; 16];
     let provider = rustls::crypto::ring::default_provider();
@@ -52,10 +49,7 @@ pub(crate) fn read_tokens(file: &Path) -> Result<(TokenTable, String), TokenFile
     Ok((tokens, token))
 }
 
-/// Reads lines of `token,user,uid[,"group1,group2"]`, as CSV; of a token that comes twice, the last line holds.
-///
-/// # Errors
-/// With the line that is wrong.
+/// Parses CSV lines of `token,user,UID[,"group1,group2"]`. For a duplicate token, the last line wins.
 fn parse_tokens(text: &str) -> Result<TokenTable, TokenFileError> {
     let mut tokens = TokenTable::default();
     let mut is_empty = true;
@@ -76,7 +70,7 @@ fn parse_tokens(text: &str) -> Result<TokenTable, TokenFileError> {
     if is_empty { Err(TokenFileError::Empty) } else { Ok(tokens) }
 }
 
-/// Takes a line of CSV apart; none if its quotation marks do not match.
+/// Splits a CSV line; `None` if its quotes do not match.
 fn fields(line: &str) -> Option<Vec<String>> {
     let (mut fields, mut rest) = (Vec::new(), line);
     loop {

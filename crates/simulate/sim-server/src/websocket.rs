@@ -1,4 +1,4 @@
-//! Connections that go on as a WebSocket: the output of containers, which clients ask for in this protocol.
+//! Upgrades connections to WebSocket, over which clients receive the output of containers.
 
 use crate::body::{Cancellation, ResponseBody};
 use crate::events::EventReceiver;
@@ -15,22 +15,21 @@ use tokio_tungstenite::tungstenite::protocol::frame::CloseFrame;
 use tokio_tungstenite::tungstenite::protocol::frame::coding::CloseCode;
 use tokio_tungstenite::tungstenite::protocol::{Message, Role};
 
-/// How long a client may take to agree to the end.
+/// How long a client may take to acknowledge the close.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// What is needed of a request to go on with its connection.
+/// The parts of a request that are needed to upgrade its connection.
 pub(crate) struct WebSocketUpgrade {
     connection: OnUpgrade,
     key: Option<HeaderValue>,
 }
 
 impl WebSocketUpgrade {
-    /// Takes it from a request.
     pub(crate) fn new(connection: OnUpgrade, headers: &HeaderMap) -> Self {
         Self { connection, key: headers.get(SEC_WEBSOCKET_KEY).cloned() }
     }
 
-    /// Completes the answer that says so, and sends the events once the client has it.
+    /// Completes the upgrade response, and streams the events once the client has received it.
     pub(crate) fn accept(
         self,
         answer: &mut Response<ResponseBody>,
@@ -42,7 +41,7 @@ impl WebSocketUpgrade {
             answer.headers_mut().insert(SEC_WEBSOCKET_ACCEPT, accepted);
         }
         tokio::spawn(async move {
-            // A client that goes away meanwhile is noticed by whoever serves the connection.
+            // The connection's own task notices a client that disconnects.
             if let Ok(connection) = self.connection.await {
                 let socket =
                     WebSocketStream::from_raw_socket(TokioIo::new(connection), Role::Server, None).await;
@@ -53,7 +52,7 @@ impl WebSocketUpgrade {
     }
 }
 
-/// Sends all events; what the client says to a program that reads nothing is dropped.
+/// Sends all events. Input from the client is dropped, because simulated containers read nothing.
 async fn send(mut socket: WebSocketStream<TokioIo<hyper::upgrade::Upgraded>>, mut events: EventReceiver) {
     loop {
         tokio::select! {

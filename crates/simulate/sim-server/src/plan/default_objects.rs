@@ -4,10 +4,10 @@ use object::{GroupVersionKind, ObjectExt, Time, Value, value};
 use schema::{KubernetesVersion, Schema};
 use std::collections::BTreeSet;
 
-/// The driver of the storage class that every cluster here has, unless it was given others.
+/// The driver of the default StorageClass.
 pub(super) const DRIVER: &str = "storage.seaworthy.dev";
 
-/// Gives the class from which claims get their volumes that name none, under the name that it has with kind and minikube.
+/// Returns the default StorageClass, named as in kind and minikube.
 pub(super) fn default_class(now: Time) -> Value {
     value!({
         "apiVersion": "storage.k8s.io/v1", "kind": "StorageClass",
@@ -19,8 +19,8 @@ pub(super) fn default_class(now: Time) -> Value {
     })
 }
 
-/// Gives the endpoints of the service `kubernetes`, as the API server keeps them itself: its address in the network of the
-/// simulated nodes.
+/// Returns the Endpoints and EndpointSlice of the `kubernetes` Service, which a real API server maintains
+/// itself. The address is in the network of the simulated nodes.
 pub(super) fn server_endpoints(now: Time) -> [Value; 2] {
     const ADDRESS: &str = "10.0.255.1";
     let ports = value!([{"name": "https", "port": 6443, "protocol": "TCP"}]);
@@ -44,7 +44,7 @@ pub(super) fn server_endpoints(now: Time) -> [Value; 2] {
     ]
 }
 
-/// Gives what an API server of a release creates when it starts, but for what is there already.
+/// Returns the objects that an API server of this version creates at startup, except those already given.
 pub(super) fn initial_objects(version: KubernetesVersion, now: Time, given: &[Value]) -> Vec<Value> {
     let schema = Schema::for_version(version);
     let identity = |object: &Value| {

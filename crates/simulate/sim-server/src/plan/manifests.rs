@@ -1,4 +1,5 @@
-//! What manifests make of a cluster: what is there as it was, what is created, and what no API server would hold.
+//! Classifies manifests into objects to restore, objects to create, and objects that no API server would
+//! store.
 
 use apiserver::{ANSWER_ANNOTATION, Exports, NotRestored, Server};
 use object::{ObjectExt, Text, Time, Value, value};
@@ -8,24 +9,24 @@ use std::collections::{BTreeMap, BTreeSet};
 use url::{Host, Url};
 use view::{newest_time, shift_times};
 
-/// So many kinds that were left out are named.
+/// The maximum number of skipped kinds to name in the note.
 const KINDS_NAMED_MAX: usize = 8;
-/// The groups of metrics, which programs beside the API server answer for wherever they are served.
+/// The suffix of the metrics API groups, which are always served by aggregated servers.
 const METRICS: &str = "metrics.k8s.io";
 
-/// Manifests, sorted.
+/// The classified manifests.
 #[derive(Clone, Default)]
 pub struct Manifests {
-    /// Objects that were exported from a cluster.
+    /// Objects that were exported from a cluster. They are written to etcd directly.
     pub restored: Vec<Value>,
-    /// All others.
+    /// The objects to create through the API.
     pub to_create: Vec<PlacedObject>,
-    /// How many objects of which kinds were left out.
+    /// The number of skipped objects by kind.
     skipped: BTreeMap<String, usize>,
 }
 
 impl Manifests {
-    /// Sorts what was given to a cluster of a release.
+    /// Classifies objects for a cluster of the given version.
     pub(super) fn of(version: KubernetesVersion, given: Vec<PlacedObject>) -> Self {
         let server = Server::new(version);
         let exports = Exports::of(server.schema(), given.iter().map(|given| &given.object));
@@ -35,11 +36,12 @@ impl Manifests {
         for one in given {
             let object = &one.object;
             let (group, _) = split_api_version(object.api_version());
-            // Only a server writes these. What neither was on one nor can be on this one is a mistake to be told.
+            // Only a server sets these. An unknown object that never came from a server is a mistake, which
+            // must be reported.
             let was_served = !object.uid().is_empty() || !object["metadata"]["creationTimestamp"].is_null();
             let is_elsewhere = aggregated.contains(group) || group.ends_with(METRICS);
             let is_exported = !object.uid().is_empty();
-            // Fields that an older server did not know get their defaults, and versions that are gone become today's.
+            // Fields that an older server lacked get their defaults, and removed API versions are converted.
             let restored = is_exported.then(|| server.restored(object.clone(), now));
             match (restored, exports.place(object)) {
                 (Some(Ok(restored)), _) if exports.place(&restored).is_some() => {
@@ -61,7 +63,7 @@ impl Manifests {
         manifests
     }
 
-    /// Has no program asked that lies outside of the cluster that was copied: it would take the copy for the original.
+    /// Stubs out the webhooks outside the copied cluster, which would mistake the copy for the original.
     fn stub_external_webhooks(&mut self) {
         let leads_out = |service: &&Value| {
             service["spec"]["type"] == "ExternalName" || service["spec"]["selector"].is_empty()
@@ -89,7 +91,7 @@ impl Manifests {
         }
     }
 
-    /// Has the namespaces made in which objects lie that were exported without them.
+    /// Adds the namespaces of objects that were exported without them.
     fn add_namespaces(&mut self) {
         let created = self.to_create.iter().map(|given| &given.object);
         let is_namespace = |object: &&Value| object.kind() == "Namespace";
@@ -105,7 +107,7 @@ impl Manifests {
         self.to_create.extend(missing.into_iter().map(make));
     }
 
-    /// Says what was left out, if anything was.
+    /// Describes the skipped objects, if there are any.
     pub fn note(&self) -> Option<String> {
         let total: usize = self.skipped.values().sum();
         if total == 0 {
@@ -119,12 +121,12 @@ impl Manifests {
         Some(format!("{total} {objects} left out, for no API server would store them here: {named}{more}"))
     }
 
-    /// Gives the moment at which the exported objects were read, if there are any.
+    /// Returns the time of the export, if there are exported objects.
     pub(super) fn moment(&self) -> Option<Time> {
         newest_time(&self.restored)
     }
 
-    /// Moves the times of the exported objects so that they are as old at `now` as they were when they were read.
+    /// Shifts the timestamps of exported objects so that their age at `now` equals their age at the export.
     pub(super) fn move_to(&mut self, now: Time) {
         let Some(moment) = self.moment() else { return };
         let seconds = now.unix_seconds() - moment.unix_seconds();
@@ -132,7 +134,7 @@ impl Manifests {
     }
 }
 
-/// Tells whether a URL leads to this machine.
+/// Returns whether a URL points to this machine.
 fn is_loopback(url: &str) -> bool {
     Url::parse(url).is_ok_and(|url| match url.host() {
         Some(Host::Domain(name)) => name == "localhost",
@@ -142,15 +144,15 @@ fn is_loopback(url: &str) -> bool {
     })
 }
 
-/// Gives the uids of owners that are not among the objects, as when a part of a cluster was exported: what they own is
-/// no garbage.
+/// Returns the UIDs of owners that are not among the objects, as after a partial export. Their dependents
+/// must not be garbage-collected.
 pub(super) fn owners_elsewhere(objects: &[&Value]) -> BTreeSet<Text> {
     let known: BTreeSet<&str> = objects.iter().map(|object| object.uid()).collect();
     let owners = objects.iter().flat_map(|object| object.owners()).map(|owner| owner.uid);
     owners.filter(|uid| !known.contains(uid)).map(Text::from).collect()
 }
 
-/// Tells whether there are pods without the nodes that they run on.
+/// Returns whether there are pods without the nodes that they run on.
 pub(super) fn lacks_nodes(objects: &[&Value]) -> bool {
     let of_kind = |kind: &'static str| objects.iter().filter(move |object| object.kind() == kind);
     let nodes: BTreeSet<&str> = of_kind("Node").map(|node| node.name()).collect();
@@ -158,7 +160,7 @@ pub(super) fn lacks_nodes(objects: &[&Value]) -> bool {
     used.any(|node| !node.is_empty() && !nodes.contains(node))
 }
 
-/// Finds the groups that another program answers for, by the APIServices among the objects.
+/// Returns the API groups that aggregated servers serve, according to the APIServices among the objects.
 fn aggregated_groups(given: &[PlacedObject]) -> BTreeSet<String> {
     let services = given.iter().map(|given| &given.object).filter(|object| object.kind() == "APIService");
     let aggregated = services.filter(|service| !service["spec"]["service"].is_null());
@@ -188,7 +190,7 @@ mod tests {
             object("sea.io/v1", "Ship", value!({"name": "s", "uid": "1"})),
             object("v1", "ConfigMap", value!({"name": "kept", "namespace": "a", "uid": "2"})),
             object("v1", "ConfigMap", value!({"name": "new", "namespace": "a"})),
-            // A word that is wrong is no reason to be silent.
+            // A typo must be reported and not skipped.
             object("apps/v1", "Deploymnet", value!({"name": "new", "namespace": "a"})),
         ]);
         assert_eq!(

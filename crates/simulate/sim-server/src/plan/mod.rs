@@ -1,4 +1,4 @@
-//! From arguments to a cluster: everything that can be wrong with them is found here, before anything starts.
+//! Validates the inputs of `seaworthy up` before anything starts, and builds the cluster from them.
 
 mod default_objects;
 mod manifests;
@@ -25,14 +25,14 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use store::Snapshot;
 use view::newest_time;
 
-/// The nodes of a cluster of which nothing else was said.
+/// The default number of nodes.
 const NODES_DEFAULT: usize = 3;
-/// The most nodes: as many as Kubernetes supports.
+/// The largest cluster that Kubernetes supports.
 const NODES_MAX: usize = 5_000;
-/// How much of 10.96.0.0 services get their addresses from, as the ServiceCIDR `kubernetes` says.
+/// The prefix length of the Service range at 10.96.0.0, as in the ServiceCIDR `kubernetes`.
 const SERVICE_RANGE_PREFIX: u8 = 16;
 
-/// What `seaworthy up` was asked for.
+/// The inputs of `seaworthy up`.
 #[derive(Clone)]
 pub struct ClusterSpec {
     /// Defaults to the version of the scenario, the manifests or the saved state.
@@ -92,7 +92,7 @@ pub enum PlanError {
     NoDumpTime,
 }
 
-/// What is to be made.
+/// A validated [`ClusterSpec`] with everything that it refers to loaded.
 #[derive(Clone)]
 pub struct ClusterPlan {
     pub version: KubernetesVersion,
@@ -103,23 +103,23 @@ pub struct ClusterPlan {
     allow_privileged: bool,
     pub authority: CertificateAuthority,
     tokens: TokenTable,
-    /// A token that may do everything, as far as there is one.
+    /// An admin token, or any token if the token file has no admin.
     pub token: String,
-    /// How many nodes are made; a scenario's own without it.
+    /// The number of nodes to create; none to use the scenario's.
     nodes: Option<usize>,
     starts_at_dump_time: bool,
     min_request_timeout: Duration,
     scenario: Option<ScenarioFile>,
-    /// What the cluster held when it was last up.
+    /// The saved state of an earlier start.
     state: Option<Snapshot>,
-    /// What it is to hold when it is up for the first time.
+    /// The objects for the first start.
     pub manifests: Manifests,
     /// The stand-ins, if the manifests were exported from a cluster.
     pub stand_ins: Option<Arc<StandIns>>,
 }
 
 impl ClusterPlan {
-    /// Checks the arguments; gives also the folder in which the cluster is kept.
+    /// Validates and loads the inputs. Also returns the opened state directory, if any.
     pub fn new(spec: &ClusterSpec) -> Result<(Self, Option<StateDirectory>), PlanError> {
         let scenario = spec.scenario.clone();
         let of_scenario = scenario.as_ref().map(|file| file.resolve(&Settings::default())).transpose()?;
@@ -159,7 +159,7 @@ impl ClusterPlan {
         let stand_ins =
             exported_at.map(|now| Arc::new(StandIns::learn_for_clients(&mut manifests.restored, now)));
         if kept.state.is_some() {
-            // A cluster that was up before holds them already, or has deleted them since.
+            // A cluster with saved state already has these objects, or has deleted them since.
             manifests = Manifests::default();
         }
         let own_nodes = match &kept.state {
@@ -173,7 +173,7 @@ impl ClusterPlan {
             scenario,
             seed: spec.seed,
             without: spec.without,
-            // A scenario's own pods are whatever it says.
+            // A scenario may contain privileged pods.
             allow_privileged: spec.allow_privileged || spec.scenario.is_some(),
             authority,
             tokens,
@@ -191,7 +191,7 @@ impl ClusterPlan {
         Ok((plan, directory))
     }
 
-    /// Leaves etcd and an API server, to show a recorded run.
+    /// Reduces the cluster to etcd and an API server, for showing a recorded run.
     pub fn for_recorded_run(&mut self, version: KubernetesVersion) {
         self.without = OmittedComponents {
             kubelets: true,
@@ -204,7 +204,7 @@ impl ClusterPlan {
         self.stand_ins = None;
     }
 
-    /// Gives the moment that the objects tell which are there from the beginning.
+    /// Returns the newest timestamp in the initial objects.
     fn moment(&self) -> Option<Time> {
         match &self.state {
             Some(state) => newest_time(state.iter().map(|(_, object)| object)),
@@ -212,7 +212,7 @@ impl ClusterPlan {
         }
     }
 
-    /// Gives the names of the nodes that the cluster has from the beginning; none if a scenario says it.
+    /// Returns the names of the initial nodes; `None` if a scenario defines them.
     pub fn nodes(&self) -> Option<BTreeSet<String>> {
         let made = (1..=self.nodes?).map(|n| format!("node-{n}"));
         let kept = self.state.iter().flat_map(|state| state.list("nodes", None));
@@ -220,9 +220,10 @@ impl ClusterPlan {
         Some(kept.chain(restored).map(|node| node.name().to_owned()).chain(made).collect())
     }
 
-    /// Makes the cluster.
+    /// Builds the cluster.
     pub fn build(self) -> Result<Cluster, ServeError> {
-        // Names and uids follow from the seed: a cluster that goes on must not invent the same ones again.
+        // Names and UIDs derive from the seed, so a resumed cluster needs another one to avoid repeating
+        // them.
         let revision = self.state.as_ref().map_or(0, Snapshot::revision);
         let seed = self.seed.wrapping_add(revision << 32);
         if let Some(file) = self.scenario.clone() {
@@ -230,7 +231,7 @@ impl ClusterPlan {
             return Ok(made?);
         }
         let mut sim = sim::Config::with_seed(seed);
-        // Clients outside are a network away already.
+        // External clients already have real network latency.
         let near = LinkConfig::latency(Duration::ZERO, Duration::ZERO);
         (sim.network.link, sim.network.loopback) = (near, near);
         let mut config = ClusterConfig::new(self.version, sim);
@@ -243,7 +244,7 @@ impl ClusterPlan {
         Ok(cluster)
     }
 
-    /// Puts into a configuration what was asked for, and what a cluster needs that is up for months.
+    /// Applies the plan to a configuration, with the limits lifted so that the cluster can run for months.
     fn complete(mut self, config: &mut ClusterConfig) -> Option<Arc<StandIns>> {
         let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
         let now = Time::from_nanos(i64::try_from(now.as_nanos()).unwrap_or(i64::MAX));
@@ -267,9 +268,9 @@ impl ClusterPlan {
         config.records_events = true;
         config.api = ServerOptions {
             tokens: self.tokens,
-            // Tokens of service accounts hold for as long as the cluster's certificate is known.
+            // ServiceAccount tokens stay valid as long as the CA does.
             token_key: self.authority.key.as_str().into(),
-            // Nobody makes the accounts then, and there should be pods all the same.
+            // Without controllers no ServiceAccounts are created, but pods should still be admitted.
             assumes_service_accounts: self.without.controllers,
             service_range_prefix: SERVICE_RANGE_PREFIX,
             allow_privileged: self.allow_privileged,
@@ -299,16 +300,16 @@ impl ClusterPlan {
         let present: Vec<&Value> = kept.chain(&restored).collect();
         config.owners_elsewhere = owners_elsewhere(&present);
         if lacks_nodes(&present) {
-            // It would take the pods of nodes that were not exported for those of nodes that are gone.
+            // It would delete the pods of nodes that were merely not exported.
             config.without_controllers.push("pod-garbage-collector-controller".to_owned());
         }
         config.objects.extend(restored);
         if state.is_some() {
-            // What a cluster begins with was there when it was first up.
+            // The saved state already contains the initial objects.
             config.objects.clear();
         } else {
             let own = initial_objects(self.version, start, &config.objects);
-            // The export of a cluster is complete, and has the classes and the endpoints that it had.
+            // An export has its own StorageClasses and endpoints.
             if config.objects.is_empty() {
                 config.objects.extend((config.provisioner && !has_class).then(|| default_class(start)));
                 config.objects.extend(server_endpoints(start));
@@ -320,7 +321,7 @@ impl ClusterPlan {
     }
 }
 
-/// Gives how many nodes are made: those that were asked for, else some if there would be none.
+/// Returns how many nodes to create: the requested number, or the default if there would be none.
 fn node_count(spec: &ClusterSpec, own: usize) -> Result<Option<usize>, PlanError> {
     let has_kubelets = !spec.without.kubelets;
     match spec.nodes {

@@ -1,7 +1,7 @@
-//! Webhooks on this machine, or wherever their URL leads: asked over HTTPS, as the real API server asks them.
+//! Calls external webhooks over HTTPS, as the real API server does.
 //!
-//! Nothing is asked that no configuration in the cluster names. The simulation's thread hands out what is to be asked and
-//! goes on; the answer comes back as an order.
+//! Only URLs that the cluster's own configuration names are called. The simulation thread hands a call over
+//! and continues; the result comes back as a command.
 
 mod error;
 mod tls;
@@ -23,17 +23,17 @@ use tokio::sync::mpsc::UnboundedReceiver;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 
-/// How the API server calls itself to webhooks.
+/// The `User-Agent` of webhook calls.
 const AGENT: &str = "kube-apiserver-admission";
-/// The largest answer, in bytes; the API server takes no larger body from its clients either.
+/// The largest response in bytes, which equals the API server's limit for request bodies.
 const ANSWER_BYTES_MAX: usize = apiserver::BODY_BYTES_MAX;
-/// How much of an answer that is none is repeated, in bytes (`maxUnstructuredResponseTextBytes` in client-go's `rest`).
+/// How many bytes of an error response are quoted (`maxUnstructuredResponseTextBytes` in client-go's `rest`).
 const ERROR_BODY_BYTES_MAX: usize = 2048;
 
-/// What is to be asked, and the number by which the simulation knows it.
+/// A webhook call and its ID.
 pub(crate) type ExternalCall = (u64, WebhookCall);
 
-/// Asks what the simulation wants to know, until that ends.
+/// Performs the simulation's webhook calls until it ends.
 pub(crate) async fn call_all(mut calls: UnboundedReceiver<ExternalCall>, frontend: Frontend) {
     while let Some((id, call)) = calls.recv().await {
         let frontend = frontend.clone();
@@ -45,7 +45,7 @@ pub(crate) async fn call_all(mut calls: UnboundedReceiver<ExternalCall>, fronten
     }
 }
 
-/// Asks one webhook, for no longer than it may take.
+/// Calls one webhook within its timeout.
 async fn call_webhook(call: &WebhookCall) -> Result<Value, WebhookError> {
     match tokio::time::timeout(call.timeout, post(call)).await {
         Ok(Ok(answer)) => Ok(answer),
@@ -60,7 +60,7 @@ async fn post(call: &WebhookCall) -> Result<Value, CallError> {
     let stream = connect(call, &url).await?;
     let (mut sender, connection) =
         http1::handshake(TokioIo::new(stream)).await.map_err(TransportError::Http)?;
-    // It ends with the sender, and what goes wrong on it the sender is told.
+    // The connection ends with the sender, which also reports its errors.
     let connection = tokio::spawn(connection);
     let target = url.path_and_query().map_or("/", |target| target.as_str());
     let request = Request::post(target)
@@ -78,7 +78,7 @@ async fn post(call: &WebhookCall) -> Result<Value, CallError> {
     answer
 }
 
-/// Connects as Go's HTTP client does, and says in its words why not.
+/// Connects as Go's HTTP client does.
 async fn connect(call: &WebhookCall, url: &Uri) -> Result<TlsStream<TcpStream>, TransportError> {
     let name = tls::name(unbracketed(url.host().unwrap_or_default()))?;
     let connector = TlsConnector::from(tls::client(&call.ca_bundle)?);
@@ -86,12 +86,12 @@ async fn connect(call: &WebhookCall, url: &Uri) -> Result<TlsStream<TcpStream>, 
     connector.connect(name, stream).await.map_err(TransportError::Handshake)
 }
 
-/// Gives the host as names and addresses are written elsewhere than in URLs.
+/// Removes the brackets of an IPv6 host.
 fn unbracketed(host: &str) -> &str {
     host.trim_matches(['[', ']'])
 }
 
-/// Tries what a host's name leads to, one address after another; the first error is told.
+/// Tries each address of a host in turn, and reports the first error.
 async fn dial(address: &str) -> Result<TcpStream, TransportError> {
     let host = unbracketed(address.rsplit_once(':').map_or(address, |(host, _)| host));
     let unknown = || TransportError::NoSuchHost { host: host.to_owned() };
@@ -108,7 +108,7 @@ async fn dial(address: &str) -> Result<TcpStream, TransportError> {
     Err(first.unwrap_or_else(unknown))
 }
 
-/// Reads an answer as client-go's `rest.Request` does.
+/// Reads a response as client-go's `rest.Request` does.
 async fn read(response: Response<Incoming>) -> Result<Value, ResponseError> {
     let (head, body) = response.into_parts();
     let body = Limited::new(body, ANSWER_BYTES_MAX).collect().await.map_err(|error| {

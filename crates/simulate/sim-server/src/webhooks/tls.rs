@@ -1,4 +1,4 @@
-//! Which certificates of webhooks are trusted, with the words of Go's `crypto/x509` for those that are not.
+//! TLS for webhook calls, with the error texts of Go's `crypto/x509`.
 
 use super::error::TransportError;
 use base64ct::{Base64, Encoding};
@@ -9,19 +9,19 @@ use rustls::{CertificateError, ClientConfig, Error};
 use std::net::IpAddr;
 use std::sync::Arc;
 
-/// Gives the name that a certificate must have.
+/// Returns the name that a certificate must have.
 pub(super) fn name(host: &str) -> Result<ServerName<'static>, TransportError> {
     ServerName::try_from(host.to_owned()).map_err(|_| TransportError::NoSuchHost { host: host.to_owned() })
 }
 
-/// Makes TLS that trusts the certificates of a `caBundle`; those of the system if it is empty.
+/// Builds a TLS configuration that trusts a `caBundle`, or the system's CAs if it is empty.
 pub(super) fn client(ca_bundle: &str) -> Result<Arc<ClientConfig>, TransportError> {
     let bundle = Base64::decode_vec(ca_bundle).map_err(TransportError::CaBundleEncoding)?;
     let trust = Trust { ca_bundle: (!bundle.is_empty()).then_some(bundle), insecure_skip_verify: false };
     host::tls::client(&trust, None).map_err(TransportError::CaBundle)
 }
 
-/// Words why a handshake failed, as Go does.
+/// Returns Go's text for a failed handshake.
 pub(super) fn handshake_error_text(error: &std::io::Error) -> String {
     let Some(error) = error.get_ref().and_then(|inner| inner.downcast_ref::<Error>()) else {
         return if error.kind() == std::io::ErrorKind::UnexpectedEof {
@@ -54,13 +54,13 @@ pub(super) fn handshake_error_text(error: &std::io::Error) -> String {
         Error::InvalidCertificate(CertificateError::NotValidForNameContext { expected, presented }) => {
             unverified(hostname_error_text(&expected.to_str(), presented))
         }
-        // A server without TLS answers the handshake in plain text.
+        // A server without TLS responds to the handshake in plain text.
         Error::InvalidMessage(_) => "http: server gave HTTP response to HTTPS client".to_owned(),
         other => format!("tls: {other}"),
     }
 }
 
-/// Words that a certificate has other names (`HostnameError` of Go's `crypto/x509`).
+/// Returns Go's text for a certificate with the wrong names (`HostnameError` of Go's `crypto/x509`).
 fn hostname_error_text(host: &str, presented: &[String]) -> String {
     let is_address = host.parse::<IpAddr>().is_ok();
     let kind = if is_address { "IpAddress(" } else { "DnsName(" };

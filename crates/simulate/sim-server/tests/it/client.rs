@@ -40,7 +40,7 @@ pub struct Client {
 /// What a client shows of itself in the handshake: certificate and key, in PEM.
 pub type Identity<'a> = (&'a str, &'a str);
 
-/// Makes TLS for clients that trust some authorities, in PEM.
+/// Creates TLS for clients that trust some authorities, in PEM.
 pub fn tls(authorities: &str, protocol: Protocol, identity: Option<Identity<'_>>) -> TlsConnector {
     let mut roots = RootCertStore::empty();
     for certificate in CertificateDer::pem_slice_iter(authorities.as_bytes()) {
@@ -100,7 +100,7 @@ impl Client {
         Self { token: token.map(str::to_owned), ..self }
     }
 
-    /// Sends a request and gives the answer as it begins.
+    /// Sends a request and returns the response as it begins.
     pub async fn send(
         &mut self,
         method: &str,
@@ -132,7 +132,7 @@ impl Client {
         }
     }
 
-    /// Sends JSON, or nothing, and gives the status and the whole answer.
+    /// Sends JSON, or nothing, and returns the status and the whole answer.
     pub async fn ask(&mut self, method: &str, path: &str, body: Option<&Value>) -> (u16, Value) {
         let headers: &[(&str, &str)] =
             if body.is_some() { &[("content-type", "application/json")] } else { &[] };
@@ -148,7 +148,7 @@ impl Client {
     }
 }
 
-/// The lines of an answer that goes on.
+/// The lines of a response that goes on.
 pub struct Lines {
     body: Incoming,
     waiting: Vec<u8>,
@@ -159,7 +159,7 @@ impl Lines {
         Self { body: answer.into_body(), waiting: Vec::new() }
     }
 
-    /// Gives the next line; none when the answer is over.
+    /// Returns the next line; `None` when the response is over.
     pub async fn next(&mut self) -> Option<Value> {
         loop {
             if let Some(end) = self.waiting.iter().position(|byte| *byte == b'\n') {
