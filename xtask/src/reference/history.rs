@@ -314,7 +314,7 @@ impl ScenarioRunner {
             let live = locked(&self.seen).live.clone();
             let (at, alive) = (self.began.elapsed(), locked(&self.alive).clone());
             for ((resource, _), object) in live.iter().filter(|(_, object)| object.namespace() == NAMESPACE) {
-                let is_alive = || alive.get(object["spec"]["nodeName"].str()).copied().unwrap_or(false);
+                let is_alive = || alive.get(object.node_name()).copied().unwrap_or(false);
                 if *resource == pods && is_alive() {
                     self.carry_out(all.sync_pod(at, &now(), object));
                 } else if *resource == claims {

@@ -69,10 +69,7 @@ impl Default for ServeOptions {
 #[derive(Debug, thiserror::Error)]
 pub enum ServeError {
     #[error("cannot listen on {address}: {source}")]
-    Listen {
-        address: SocketAddr,
-        source: std::io::Error,
-    },
+    Listen { address: SocketAddr, source: std::io::Error },
     /// A thread or a socket cannot be set up.
     #[error("cannot start: {0}")]
     System(#[from] std::io::Error),
@@ -91,9 +88,7 @@ pub enum ServeError {
     State(#[from] StateError),
     /// The API server does not respond, for example because of a fault.
     #[error("the simulated API server did not answer within {seconds} s")]
-    StartTimeout {
-        seconds: u64,
-    },
+    StartTimeout { seconds: u64 },
     #[error("the simulation broke off: {0}")]
     Aborted(Outcome),
 }

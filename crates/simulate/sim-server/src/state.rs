@@ -30,10 +30,7 @@ const LINE_BYTES_MAX: usize = 64 << 20;
 #[derive(Debug, thiserror::Error)]
 pub enum StateError {
     #[error("{}: {source}", path.display())]
-    File {
-        path: PathBuf,
-        source: std::io::Error,
-    },
+    File { path: PathBuf, source: std::io::Error },
     /// Another process uses the directory.
     #[error("{} is in use by another cluster", .0.display())]
     InUse(PathBuf),

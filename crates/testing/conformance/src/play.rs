@@ -162,8 +162,7 @@ impl ScenarioRunner {
                 snapshot.list(&resource.group_resource(), Some(NAMESPACE)).cloned().collect()
             };
             for pod in list(&kinds::PODS) {
-                let is_alive =
-                    self.alive.borrow().get(pod["spec"]["nodeName"].str()).copied().unwrap_or(false);
+                let is_alive = self.alive.borrow().get(pod.node_name()).copied().unwrap_or(false);
                 let deed = if is_alive { all.sync_pod(at, &self.now(), &pod) } else { None };
                 self.carry_out(deed).await;
             }

@@ -74,7 +74,7 @@ pub fn summarise(scenario: &Value, played: RawRun) -> RunSummary {
             continue;
         }
         if plural == "pods" {
-            *pods_per_node.entry(object["spec"]["nodeName"].str().to_owned()).or_default() += 1;
+            *pods_per_node.entry(object.node_name().to_owned()).or_default() += 1;
         }
         let mut reduced = names.reduce(object, "");
         let was_seen = events.iter().any(|e| e.resource == *resource && e.name() == object.name());

@@ -105,7 +105,7 @@ pub(super) async fn run(context: ControllerContext) {
 fn oldest_first(pods: &mut [Value]) {
     pods.sort_by(|a, b| {
         let key = |pod: &Value| {
-            let is_waiting = pod["spec"]["nodeName"].is_empty();
+            let is_waiting = pod.node_name().is_empty();
             (is_waiting, pod["metadata"]["creationTimestamp"].str().to_owned(), pod.name().to_owned())
         };
         key(a).cmp(&key(b))

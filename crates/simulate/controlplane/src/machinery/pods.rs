@@ -41,7 +41,7 @@ pub fn is_pod_available(pod: &Value, min_ready_s: i64, now: Time) -> bool {
 /// Orders pods by deletion preference: unscheduled, not running, not ready, ready for the shortest time, most
 /// restarts, youngest (`ActivePods`).
 pub fn by_deletion_order(a: &Value, b: &Value) -> Ordering {
-    let is_bound = |pod: &Value| !pod["spec"]["nodeName"].is_empty();
+    let is_bound = |pod: &Value| !pod.node_name().is_empty();
     let phase = |pod: &Value| match pod.phase() {
         "Pending" => 0,
         "Unknown" => 1,

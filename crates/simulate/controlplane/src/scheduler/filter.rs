@@ -5,7 +5,7 @@ use super::affinity;
 use super::cache::NodeInfo;
 use super::spread;
 use super::volumes::VolumeView;
-use object::Value;
+use object::{ObjectExt, Value};
 use view::placement::{Resources, matches_node, requests, tolerated};
 
 /// Rejection messages of the plugins that kubelets also run.
@@ -58,7 +58,7 @@ impl<'a> PreFilter<'a> {
     pub(super) fn check(&self, node: &NodeInfo) -> Result<(), Rejection> {
         let pod = self.pod;
         unschedulable(pod, node)?;
-        let wanted = pod["spec"]["nodeName"].str();
+        let wanted = pod.node_name();
         if !wanted.is_empty() && wanted != node.name() {
             return Err(Rejection::for_good("node(s) didn't match the requested node name"));
         }

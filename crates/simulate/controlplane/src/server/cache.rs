@@ -7,7 +7,7 @@ use crate::constants::{
     WATCH_CACHE_CAPACITY_MIN, WATCH_CACHE_WINDOW,
 };
 use crate::costs::Backlog;
-use object::{GroupResource, Text, Value};
+use object::{GroupResource, ObjectExt, Text, Value};
 use sim::Instant;
 use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -267,5 +267,5 @@ impl Watchers {
 
 /// Returns the node of a pod, or `""` for other objects.
 fn node_of(pod: &Value) -> &str {
-    pod["spec"]["nodeName"].str()
+    pod.node_name()
 }

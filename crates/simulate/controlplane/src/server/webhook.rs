@@ -9,7 +9,7 @@ use crate::constants::{WEBHOOK_DELAY_MAX, WEBHOOK_DELAY_MIN};
 use crate::dataplane::{Backend, Reachability, of_service};
 use crate::webhooks::{PodWebhook, SERVING, WebhookRequest, WebhookResponse, status_error_text};
 use apiserver::{Driver, ReadAt, WebhookCall, WebhookService};
-use object::{GroupResource, Value};
+use object::{GroupResource, ObjectExt, Value};
 use sim::ConnectError;
 use sim::sync::oneshot;
 use std::future::pending;
@@ -194,7 +194,7 @@ impl RequestDriver {
             let pods = GroupResource::new("", "pods");
             let pod = self.get(&pods, &backend.pod.namespace, &backend.pod.name, ReadAt::Any).await;
             let Some(pod) = pod.ok().flatten() else { return false };
-            let machine = ctx.control().find(&format!("kubelet-{}", pod["spec"]["nodeName"].str()));
+            let machine = ctx.control().find(&format!("kubelet-{}", pod.node_name()));
             let is_down = machine.is_some_and(|machine| ctx.control().is_machine_down(machine));
             return if is_down { pending().await } else { true };
         }

@@ -129,7 +129,7 @@ impl Controller {
             return Ok(());
         }
         let Some(pod) = self.pods.get(wanted.namespace(), wanted.name()) else {
-            let has_node = wanted["spec"]["nodeName"].is_empty()
+            let has_node = wanted.node_name().is_empty()
                 || self.node_of(wanted).condition("Ready")["status"] == "True" && !self.is_cordoned(wanted);
             self.ctx.sleep(RECREATE_AFTER).await;
             return if has_node { idempotent(self.client.create(&PODS, wanted).await) } else { Ok(()) };
@@ -175,7 +175,7 @@ impl Controller {
             self.recreate(wanted).await?;
         }
         let Some(pod) = self.pods.get_key(key).filter(is_pod_active) else { return Ok(()) };
-        if pod["spec"]["nodeName"].is_empty() {
+        if pod.node_name().is_empty() {
             self.create_ephemeral_claims(&pod).await?;
             return self.bind_to_fargate(&pod).await;
         }

@@ -29,7 +29,7 @@ impl DaemonSetController {
         // An unscheduled pod for a deleted node will never be bound, and no other controller deletes it.
         let known: BTreeSet<&str> = sync.nodes.iter().map(ObjectExt::name).collect();
         let elsewhere = by_node.iter().filter(|(name, _)| !known.contains(name.as_str()));
-        let waiting = elsewhere.flat_map(|(_, pods)| pods).filter(|pod| pod["spec"]["nodeName"].is_empty());
+        let waiting = elsewhere.flat_map(|(_, pods)| pods).filter(|pod| pod.node_name().is_empty());
         if !self.context.has_bug("k8s-71349") {
             plan.doomed.extend(waiting.cloned());
         }
