@@ -152,7 +152,7 @@ impl Stage {
                 let (log, control, epoch) = (self.log.clone(), self.control.clone(), self.epoch);
                 let listener =
                     move |heard| caller.hear(heard, &mut log.borrow_mut(), control.now().elapsed(), epoch);
-                self.gateway.ask(id, &program, *request, Box::new(listener));
+                self.gateway.send_request(id, &program, *request, Box::new(listener));
             }
             Order::Grant { id, events } => self.gateway.grant(id, events),
             Order::Cancel { id } => self.gateway.cancel(id),
@@ -309,7 +309,7 @@ struct Caller {
 impl Caller {
     fn hear(&mut self, heard: Heard, log: &mut Log, at: Duration, epoch: Time) {
         match heard {
-            Heard::Answer(response) => {
+            Heard::Response(response) => {
                 let (code, headers) = (response.code, response.headers);
                 let content = if let Some(form) = response.body.events() {
                     let (sender, events) = unbounded_channel();

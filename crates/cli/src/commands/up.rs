@@ -191,7 +191,7 @@ fn spec(args: &UpArgs) -> Result<ClusterSpec, Failure> {
     let omits = |component| args.without.contains(&component);
     Ok(ClusterSpec {
         version: args.kubernetes_version,
-        scenario: args.scenario.as_deref().map(super::scenario::read).transpose()?,
+        scenario: args.scenario.as_deref().map(super::scenario_input::read).transpose()?,
         manifests: args.manifests.clone(),
         token_file: args.token_auth_file.clone(),
         state_directory: args.state.clone(),

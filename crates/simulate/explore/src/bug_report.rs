@@ -259,7 +259,7 @@ fn trace(run: &Run) -> String {
                 Received::Event(event) => {
                     add("event", &it.client, about(&event.object).with(&["event"], event.kind.as_str()))
                 }
-                Received::Answer { verb, name, code } => {
+                Received::Response { verb, name, code } => {
                     add(
                         "refusal",
                         &it.client,

@@ -76,7 +76,7 @@ impl Program for LoadedProgram {
         let actor = GuestExecutor::start(&self.template, &self.booted, seed, past, name);
         let draws = ctx.choose("guest-draws", &process, DRAWS_MAX) as u32;
         let mailbox = Rc::new(Mailbox::of(self.container.user(&process)));
-        HostMessage::Start { draws, args: &self.arguments(&place.orders), environment: &[] }
+        Heard::Start { draws, args: &self.arguments(&place.options), environment: &[] }
             .write(&mut mailbox.frames.borrow_mut());
         let actor = Rc::new(RefCell::new(actor));
         // The metrics of a crashed process are lost with it.
@@ -84,7 +84,7 @@ impl Program for LoadedProgram {
         let ask = move || asked.upgrade().and_then(|actor| actor.borrow_mut().ask("/metrics"));
         place.world.metrics_of_programs.borrow_mut().push(Box::new(ask));
         Box::pin(async move {
-            if place.orders.component.is_none() {
+            if place.options.component.is_none() {
                 ctx.spawn("serving", take_questions(ctx.clone(), mailbox.clone()));
             }
             let TerminationWithLog { end, mut log, lines } = run(&ctx, &actor, &place, &mailbox).await;
@@ -92,7 +92,7 @@ impl Program for LoadedProgram {
             // A component that lost its Lease exits by design, and is restarted (`leaderElectAndRun`
             // upstream).
             let lost_lease =
-                place.orders.elect && log.iter().rev().take(3).any(|line| line.contains(LOST_LEASE));
+                place.options.elect && log.iter().rev().take(3).any(|line| line.contains(LOST_LEASE));
             let panic = lines.iter().position(|line| is_panic(line));
             // A panic message precedes its stack trace, which may be longer than the tail of the log.
             if let Some(at) = panic.filter(|at| lines.len() - at > log.len()) {
@@ -218,7 +218,7 @@ fn log(ctx: &Ctx, place: &Place, lines: &[String]) {
         let why = "the program panicked, and went on".to_owned();
         failures.push(Failure { process, at: ctx.now(), why, log: vec![line.clone()], is_crash: true });
     }
-    let mut logged = place.world.logged.borrow_mut();
+    let mut logged = place.world.program_logs.borrow_mut();
     let kept = logged.entry((*ctx.process_name()).into()).or_default();
     // A stack frame is two lines, of which the second is indented.
     let is_frame = |at: usize| lines[at..].iter().take(2).any(|line| line.starts_with('\t'));
@@ -250,12 +250,12 @@ fn carry_out(ctx: &Ctx, said: GuestMessage, place: &Place, mailbox: &Rc<Mailbox>
         }
         GuestMessage::Request { id, mut request } => {
             let asked = (Text::from(&*ctx.process_name()), described(&request));
-            *place.world.asked.borrow_mut().entry(asked).or_default() += 1;
+            *place.world.program_requests.borrow_mut().entry(asked).or_default() += 1;
             request.certificate_user = Some(mailbox.user.clone());
             let (ctx, mailbox) = (ctx.clone(), mailbox.clone());
             let mut form = EventForm::default();
             let listener = move |heard: controlplane::Heard| match heard {
-                controlplane::Heard::Answer(response) => {
+                controlplane::Heard::Response(response) => {
                     let HttpResponse { code, headers, body } = *response;
                     mailbox.put(&HostMessage::Head { id, code, headers: &headers });
                     if let Some(wanted) = body.events() {
@@ -277,7 +277,7 @@ fn carry_out(ctx: &Ctx, said: GuestMessage, place: &Place, mailbox: &Rc<Mailbox>
                 controlplane::Heard::End => mailbox.put(&HostMessage::End { id }),
                 controlplane::Heard::Lost => mailbox.put(&HostMessage::Lost { id }),
             };
-            place.client.ask(u64::from(id), request, Box::new(listener));
+            place.client.send_request(u64::from(id), request, Box::new(listener));
         }
     }
 }
@@ -316,6 +316,6 @@ async fn browse(ctx: Ctx, world: Rc<World>, id: u32, request: HttpRequest, mailb
             mailbox.put(&HostMessage::Body { id, bytes: body.as_bytes() });
             mailbox.put(&HostMessage::End { id });
         }
-        Err(why) => mailbox.put(&HostMessage::Failed { id, why: &why }),
+        Err(error) => mailbox.put(&Heard::Failed { id, why: &error.to_string() }),
     }
 }

@@ -67,7 +67,8 @@ impl History {
         world.observe_receipts(Box::new(move |at, receipt| {
             if !matches!(
                 receipt.what,
-                Received::Answer { code: ..400, .. } | Received::Answer { verb: Verb::Get, code: 404, .. }
+                Received::Response { code: ..400, .. }
+                    | Received::Response { verb: Verb::Get, code: 404, .. }
             ) {
                 receipts.borrow_mut().push(at.elapsed(), HistoryEntry::Receipt(receipt.clone()));
             }
@@ -127,7 +128,7 @@ impl History {
         let mut beliefs = InformerCaches::default();
         let own =
             self.receipts().take_while(|(place, _)| *place < end).filter(|(_, it)| *it.client == *process);
-        for (place, receipt) in own.filter(|(_, it)| !matches!(it.what, Received::Answer { .. })) {
+        for (place, receipt) in own.filter(|(_, it)| !matches!(it.what, Received::Response { .. })) {
             let watched = beliefs.0.entry(receipt.resource.clone()).or_default();
             match &receipt.what {
                 Received::Watch { filter, after } => {

@@ -1,10 +1,10 @@
 //! Navigates the history of a finished run, for `seaworthy up --run`.
 
 use explore::story::{clock, describe};
-use explore::{History, RunResult};
 use object::{GoDuration, ObjectExt, Time, name_fits};
 use report::duration::timestamp;
 use rules::likeness::is_sign_of_life;
+use scenario::{History, RunResult};
 use schema::{KubernetesVersion, Schema};
 use std::collections::BTreeSet;
 use std::time::Duration;

@@ -1,13 +1,13 @@
 //! `seaworthy up --run`: serves a finished run at any point of its history.
 
-use crate::commands::{programs, scenario};
+use crate::commands::{programs, scenario_input};
 use crate::console::Console;
 use crate::failure::Failure;
 use crate::output::{complain, print};
 use clap::Args;
-use explore::Keep;
 use explore::story::clock;
 use object::Time;
+use scenario::RecordOptions;
 use sim_server::{NavigationError, RecordedRun, parse_run_time};
 use std::time::Duration;
 use store::Snapshot;
@@ -39,11 +39,12 @@ pub(super) fn open(
     file: Option<&str>,
     console: &Console,
 ) -> Result<RecordedRun, Failure> {
-    let (mut key, file) = scenario::find_run(key, file)?;
+    let (mut key, file) = scenario_input::find_run(key, file)?;
     programs::load(&file, &mut key.settings, console)?;
-    let version = file.resolve(&key.settings).map_err(explore::RunError::from)?.version;
+    let version = file.resolve(&key.settings).map_err(scenario::RunError::from)?.version;
     sim::quiet_panics();
-    let run = explore::replay_keeping(&file, &key, &Keep { history: true, ..Keep::default() });
+    let run =
+        scenario::replay_keeping(&file, &key, &RecordOptions { history: true, ..RecordOptions::default() });
     let run = run.map_err(|error| Failure::usage(error.to_string()))?;
     let (history, mut result) = (run.history.expect("it was kept"), run.result);
     if let Some((at, _)) = history.entries.last().filter(|_| !history.is_whole()) {

@@ -190,7 +190,7 @@ pub(super) fn acts(history: &History, users: &BTreeSet<&str>) -> Vec<Operation> 
             HistoryEntry::Receipt(receipt)
                 if !receipt.client.starts_with('(') && !users.contains(&*receipt.client) =>
             {
-                if let Received::Answer { verb, name, code } = &receipt.what
+                if let Received::Response { verb, name, code } = &receipt.what
                     && !receipt.resource.starts_with("events")
                 {
                     let text = format!(

@@ -259,7 +259,7 @@ fn hosted(command: &str, hosting: Hosting, seconds: u64) -> Option<(Cluster, Vec
         Cluster::new(ClusterConfig { programs, ..ClusterConfig::new(KubernetesVersion::LATEST, sim) })
             .expect("a cluster");
     cluster.sim.run_until(Instant::from_secs(seconds));
-    let logged = cluster.world.logged.borrow().values().flatten().cloned().collect();
+    let logged = cluster.world.program_logs.borrow().values().flatten().cloned().collect();
     Some((cluster, logged))
 }
 

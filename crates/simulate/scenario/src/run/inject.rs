@@ -222,9 +222,9 @@ impl Injector {
             return;
         }
         control.note("fault-begins", || format!("{name}: {}", kind.name()));
-        self.world.rest.begin_fault(control.now(), kind.meets_nodes());
+        self.world.idle.begin_fault(control.now(), kind.meets_nodes());
         if is_momentary {
-            self.world.rest.end_fault(control.now(), kind.meets_nodes());
+            self.world.idle.end_fault(control.now(), kind.meets_nodes());
         }
         if let Some(fault) = at_the_api(&kind) {
             let state = self.world.snapshot();
@@ -351,7 +351,7 @@ impl Injector {
             (state.fault.clone(), state.id)
         };
         control.note("fault-ends", || format!("{}: {}", fault.name, fault.kind.name()));
-        self.world.rest.end_fault(control.now(), fault.kind.meets_nodes());
+        self.world.idle.end_fault(control.now(), fault.kind.meets_nodes());
 
         if let Some(id) = id {
             self.world.faults.borrow_mut().remove(id);

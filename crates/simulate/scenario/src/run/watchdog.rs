@@ -45,7 +45,7 @@ impl Watchdog {
     /// Detects a program that keeps sending writes that change nothing.
     fn idle(&mut self, world: &World, at: Duration) -> Option<String> {
         let mut asked: BTreeMap<String, u64> = BTreeMap::new();
-        for ((process, request), count) in world.asked.borrow().iter() {
+        for ((process, request), count) in world.program_requests.borrow().iter() {
             if !request.starts_with("GET ") && !request.starts_with("WATCH ") {
                 *asked.entry(process.to_string()).or_default() += count;
             }

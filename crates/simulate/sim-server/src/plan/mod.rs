@@ -12,12 +12,12 @@ use crate::tokens::{TokenFileError, generate_token, read_tokens};
 use apiserver::{ServerOptions, TokenTable, User};
 use controlplane::{Cluster, ClusterConfig, NodeConfig, StandIns};
 use default_objects::{DRIVER, default_class, initial_objects, server_endpoints};
-use explore::{ScenarioError, ScenarioFile, Settings};
 use manifests::{lacks_nodes, owners_elsewhere};
 use object::{ObjectExt, Time, Value};
+use scenario::{ScenarioError, ScenarioFile, Settings};
 use schema::{ClusterVersion, KubernetesVersion, Schema};
 use sim::{Limits, LinkConfig};
-use source::{Objects, SourceError, Trouble};
+use source::{LoadProblem, Objects, SourceError};
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -73,7 +73,7 @@ pub enum PlanError {
     Source(#[from] SourceError),
     /// Some manifests are invalid: the first problem, and the number of further ones.
     #[error("{first}")]
-    Manifests { first: Box<Trouble>, more: usize },
+    Manifests { first: Box<LoadProblem>, more: usize },
     #[error("{}: {source}", path.display())]
     TokenFile { path: PathBuf, source: TokenFileError },
     #[error("{}: it is a file, and --state takes a folder", .0.display())]
@@ -227,7 +227,7 @@ impl ClusterPlan {
         let revision = self.state.as_ref().map_or(0, Snapshot::revision);
         let seed = self.seed.wrapping_add(revision << 32);
         if let Some(file) = self.scenario.clone() {
-            let made = explore::set_up(&file, &Settings::default(), seed, |config| self.complete(config));
+            let made = scenario::set_up(&file, &Settings::default(), seed, |config| self.complete(config));
             return Ok(made?);
         }
         let mut sim = sim::Config::with_seed(seed);
