@@ -37,7 +37,7 @@ pub(super) fn states<'a>(
             entry.1 += 1;
         }
     }
-    let judge = |(ready, not_ready): (usize, usize)| {
+    let evaluate = |(ready, not_ready): (usize, usize)| {
         let total = ready + not_ready;
         let state = if ready == 0 && not_ready > 0 {
             ZoneState::Full
