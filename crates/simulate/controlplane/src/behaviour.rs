@@ -208,9 +208,9 @@ impl Behaviours {
         } else {
             ExitBehaviour::Forever
         };
-        let told = Script::of(&words(container), Time::default()).and_then(|script| script.course());
+        let scripted = Script::of(&words(container), Time::default()).and_then(|script| script.course());
         let image_missing = is_obviously_missing(image);
-        Behaviour { course: told.unwrap_or(course), image_missing, ..Behaviour::default() }
+        Behaviour { course: scripted.unwrap_or(course), image_missing, ..Behaviour::default() }
     }
 
     /// Returns the rule that applies to a container.

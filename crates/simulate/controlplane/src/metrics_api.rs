@@ -25,9 +25,9 @@ impl World {
 
     /// Returns each running pod's value of a metric in milli-units, by name; `None` if the metric is unknown.
     pub(crate) fn used(&self, pods: &[Value], metric: &str, now: Time) -> Option<BTreeMap<Text, i64>> {
-        let told = self.metrics.borrow().of(pods, metric);
+        let configured = self.metrics.borrow().of(pods, metric);
         if !self.behaviours.borrow().are_measured() {
-            return told;
+            return configured;
         }
         let by_programs = pods.iter().filter_map(|pod| {
             let used = self.used_by_containers(pod, metric, now);
@@ -35,8 +35,8 @@ impl World {
             is_known.then(|| (pod.name().into(), used.into_iter().flatten().sum()))
         });
         let mut uses: BTreeMap<Text, i64> = by_programs.collect();
-        let is_known = told.is_some() || !uses.is_empty();
-        uses.extend(told.unwrap_or_default());
+        let is_known = configured.is_some() || !uses.is_empty();
+        uses.extend(configured.unwrap_or_default());
         is_known.then_some(uses)
     }
 

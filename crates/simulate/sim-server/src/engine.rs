@@ -112,13 +112,13 @@ impl Engine {
         let (webhooks, pending) =
             (Rc::<ExternalWebhooks>::default(), Rc::<RefCell<BTreeSet<u64>>>::default());
         let (asking, requests) = (webhooks.clone(), pending.clone());
-        let ask = move |call: WebhookCall, asked: WebhookResponder| {
+        let ask = move |call: WebhookCall, responder: WebhookResponder| {
             let id = asking.count.get();
             asking.count.set(id + 1);
             asking.newest_request.set(requests.borrow().last().copied());
             // If the receiver is gone, the responder is dropped, which fails the call.
             if calls.send((id, call)).is_ok() {
-                asking.waiting.borrow_mut().insert(id, asked);
+                asking.waiting.borrow_mut().insert(id, responder);
             }
         };
         *cluster.world.external_webhooks.borrow_mut() = Some(Box::new(ask));
@@ -302,9 +302,9 @@ impl Engine {
             Command::Grant { id, events } => self.gateway.grant(id, events),
             Command::Cancel { id } => self.gateway.cancel(id),
             Command::WebhookResponse { id, answer } => {
-                let asked = self.webhooks.waiting.borrow_mut().remove(&id);
+                let responder = self.webhooks.waiting.borrow_mut().remove(&id);
                 // The caller may have given up, for example because its client disconnected.
-                let _ = asked.map(|asked| asked.send(answer));
+                let _ = responder.map(|responder| responder.send(answer));
             }
             Command::Change(change) => change(&mut self.cluster),
             Command::Stop => {}

@@ -64,8 +64,8 @@ pub(super) struct PodWorker {
 fn hook_before_stop(container: &Value) -> Duration {
     let hook = &container["lifecycle"]["preStop"];
     let command: Vec<&str> = hook["exec"]["command"].items().iter().map(Value::str).collect();
-    let told = Script::of(&command, Time::default()).and_then(|script| script.lasts);
-    Duration::from_secs(hook["sleep"]["seconds"].int().unsigned_abs()) + told.unwrap_or_default()
+    let scripted = Script::of(&command, Time::default()).and_then(|script| script.lasts);
+    Duration::from_secs(hook["sleep"]["seconds"].int().unsigned_abs()) + scripted.unwrap_or_default()
 }
 
 /// Returns the containers of a pod as they are before any starts.

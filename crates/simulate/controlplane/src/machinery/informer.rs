@@ -231,9 +231,9 @@ impl Informer {
                 self.filled.notified().await;
                 continue;
             }
-            let mut told = Vec::new();
+            let mut notifications = Vec::new();
             for delta in batch {
-                self.apply(delta, &mut told);
+                self.apply(delta, &mut notifications);
             }
             for handler in self.handlers.borrow().iter() {
                 let mut queue = handler.queue.borrow_mut();
@@ -242,7 +242,7 @@ impl Informer {
                     "a handler of {} is too far behind",
                     self.resource.resource
                 );
-                queue.extend(told.iter().cloned());
+                queue.extend(notifications.iter().cloned());
                 handler.filled.notify_one();
             }
             // Handlers run as tasks of their own: between the store's update and their calls others may run.
@@ -251,13 +251,13 @@ impl Informer {
     }
 
     /// Applies one delta to the store; the revision is assigned, never raised to a maximum, as upstream does.
-    fn apply(&self, delta: Delta, told: &mut Vec<Notification>) {
+    fn apply(&self, delta: Delta, notifications: &mut Vec<Notification>) {
         let mut contents = self.contents.borrow_mut();
         match delta {
             Delta::Put(object) => {
                 contents.revision = Some(object.revision());
                 let old = contents.put(ObjectKey::of(&object), object.clone());
-                told.push(old.map_or_else(
+                notifications.push(old.map_or_else(
                     || Notification::Add(object.clone()),
                     |old| Notification::Update(old, object.clone()),
                 ));
@@ -265,35 +265,36 @@ impl Informer {
             Delta::Gone(object) => {
                 contents.revision = Some(object.revision());
                 if contents.take(&ObjectKey::of(&object)).is_some() {
-                    told.push(Notification::Delete(object));
+                    notifications.push(Notification::Delete(object));
                 }
             }
             Delta::Bookmark(revision) => contents.revision = Some(revision),
             Delta::Replace(objects, revision) => {
                 let mut gone = contents.objects.clone();
-                let told_before = told.len();
+                let count_before = notifications.len();
                 for object in objects {
                     let key = ObjectKey::of(&object);
                     gone.remove(&key);
                     let old = contents.put(key, object.clone());
-                    told.push(old.map_or_else(
+                    notifications.push(old.map_or_else(
                         || Notification::Add(object.clone()),
                         |old| Notification::Update(old, object.clone()),
                     ));
                 }
                 if self.synced.get() && crate::bugs::has(&self.ctx, "k8s-86015") {
-                    told.truncate(told_before);
+                    notifications.truncate(count_before);
                 }
                 for (key, object) in gone {
                     contents.take(&key);
-                    told.push(Notification::Delete(object));
+                    notifications.push(Notification::Delete(object));
                 }
                 contents.revision = Some(revision);
                 self.synced.set(true);
                 self.sync_changed.notify_all();
             }
             Delta::Resync => {
-                told.extend(contents.objects.values().map(|o| Notification::Update(o.clone(), o.clone())));
+                notifications
+                    .extend(contents.objects.values().map(|o| Notification::Update(o.clone(), o.clone())));
             }
         }
     }

@@ -16,7 +16,7 @@ const OK: &str = "ok";
 /// Returns the arguments of the program, if it is ours.
 fn arguments(container: &Value) -> Option<Vec<&str>> {
     match &words(container)[..] {
-        [program, "canary", told @ ..] if program.ends_with("seaworthy") => Some(told.to_vec()),
+        [program, "canary", words @ ..] if program.ends_with("seaworthy") => Some(words.to_vec()),
         _ => None,
     }
 }
@@ -24,13 +24,13 @@ fn arguments(container: &Value) -> Option<Vec<&str>> {
 impl ApiServer {
     /// Returns the log of an active check's pod; `None` for any other pod.
     pub(super) async fn active_check_log(&self, pod: &Value, container: &Value) -> Option<String> {
-        let told = arguments(container)?;
+        let arguments = arguments(container)?;
         let resources = [("", "services"), ("discovery.k8s.io", "endpointslices"), ("", "pods")];
         let mut states = Vec::new();
         for (group, resource) in resources {
             states.push(self.cached(&GroupResource::new(group, resource), 0).await.ok()?);
         }
-        let said = match told[..] {
+        let said = match arguments[..] {
             ["ask", ref questions @ ..] => {
                 let line = |question: &&str| format!("{question}\t{}\n", self.check_url(&states, question));
                 questions.iter().map(line).collect()

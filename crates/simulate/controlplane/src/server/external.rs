@@ -22,12 +22,12 @@ impl ApiServer {
         // A request that names no resource counts as a read; `apiserver` reports what is wrong with it.
         let about = Request::parse(&request.method, &request.target, "", None)
             .unwrap_or_else(|_| Request::new(Verb::Get, &GroupVersionResource::new("", "", ""), ""));
-        let asked = self.request_info(&connection, &about);
+        let info = self.request_info(&connection, &about);
         let now = Time::from_nanos(self.ctx.wall());
-        let response: HttpResponse = match self.admit(&asked).await {
+        let response: HttpResponse = match self.admit(&info).await {
             Some(refusal) => HttpResponse::of(refusal, &request, now),
             None => {
-                let driver = RequestDriver::for_http(self.clone(), asked.client.clone(), &about);
+                let driver = RequestDriver::for_http(self.clone(), info.client.clone(), &about);
                 let target = request.target.clone();
                 let handled = self.in_time(Box::pin(self.config.api.handle_http(&driver, request))).await;
                 handled.unwrap_or_else(|| {
@@ -35,7 +35,7 @@ impl ApiServer {
                 })
             }
         };
-        if self.loses_response(&asked).await {
+        if self.loses_response(&info).await {
             let _ = connection.send(ServerFrame::Reset { id }, "reset");
             return;
         }
@@ -43,12 +43,12 @@ impl ApiServer {
         let watch = if let Some(HttpBody::Watch(start, _)) = &follows { Some(&**start) } else { None };
         let code = response.code;
         let answer = ServerFrame::Http { id, response: Box::new(response) }
-            .with_receipt(&self.world, || asked.receipt(code, watch));
+            .with_receipt(&self.world, || info.receipt(code, watch));
         if connection.send(answer, "response").is_err() {
             return;
         }
         match follows {
-            Some(HttpBody::Watch(start, _)) => self.watch(&connection, id, asked, *start, window).await,
+            Some(HttpBody::Watch(start, _)) => self.watch(&connection, id, info, *start, window).await,
             Some(HttpBody::Container(call, _)) => self.send_output(&connection, id, *call, window).await,
             _ => {}
         }

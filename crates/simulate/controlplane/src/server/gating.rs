@@ -57,14 +57,14 @@ impl ApiServer {
     }
 
     /// Waits for a request's turn. Returns a response if the request is rejected.
-    pub(super) async fn admit(self: &Rc<Self>, asked: &RequestInfo) -> Option<Response> {
-        self.hold(asked, false).await;
-        if asked.is_write() {
-            self.world.holds.turn(&self.ctx, &asked.client, "writes", &asked.resource).await;
+    pub(super) async fn admit(self: &Rc<Self>, info: &RequestInfo) -> Option<Response> {
+        self.hold(info, false).await;
+        if info.is_write() {
+            self.world.holds.turn(&self.ctx, &info.client, "writes", &info.resource).await;
         }
-        let obstacle = self.obstacle(asked);
+        let obstacle = self.obstacle(info);
         if let (None, Some(costs)) = (&obstacle, self.world.work.costs.get()) {
-            let objects = asked.scans.as_ref().map_or(0, |namespace| self.count(&asked.resource, namespace));
+            let objects = info.scans.as_ref().map_or(0, |namespace| self.count(&info.resource, namespace));
             let cost = (costs.request + costs.object * objects) / costs.cores;
             let wait =
                 self.world.work.enter(QueueKind::Server, &mut self.cores.borrow_mut(), self.ctx.now(), cost);
@@ -81,9 +81,9 @@ impl ApiServer {
         self.seen.borrow().as_ref().map_or(0, count) as u32
     }
 
-    async fn hold(&self, asked: &RequestInfo, is_answer: bool) {
+    async fn hold(&self, info: &RequestInfo, is_answer: bool) {
         if let Some(delay) =
-            self.world.holds.delay(&asked.client, &asked.resource, asked.verb.as_str(), is_answer)
+            self.world.holds.delay(&info.client, &info.resource, info.verb.as_str(), is_answer)
         {
             self.ctx.sleep(delay).await;
         }
@@ -91,15 +91,15 @@ impl ApiServer {
 
     /// Returns the response for a fault, for too many requests in flight, or for caches that are
     /// reinitializing.
-    fn obstacle(self: &Rc<Self>, asked: &RequestInfo) -> Option<Response> {
-        let RequestInfo { client, resource, verb, .. } = asked;
-        let draw = self.drawing("refuse", asked);
+    fn obstacle(self: &Rc<Self>, info: &RequestInfo) -> Option<Response> {
+        let RequestInfo { client, resource, verb, .. } = info;
+        let draw = self.drawing("refuse", info);
         let refused = self.world.faults.borrow_mut().refuses(client, resource, verb.as_str(), draw);
         if let Some(code) = refused {
             return Some(injected(code));
         }
         // Reviews store nothing.
-        if self.world.is_recording.get() && asked.is_write() && !resource.contains("reviews.auth") {
+        if self.world.is_recording.get() && info.is_write() && !resource.contains("reviews.auth") {
             return Some(
                 Refusal::new(403, "Forbidden", "this is a recorded run: it can only be read").into(),
             );
@@ -147,15 +147,14 @@ impl ApiServer {
     }
 
     /// Waits until a response may be sent. Returns whether a fault drops it.
-    pub(super) async fn loses_response(&self, asked: &RequestInfo) -> bool {
-        self.hold(asked, true).await;
-        let draw = self.drawing("lose-response", asked);
-        asked.is_write()
-            && self.world.faults.borrow_mut().loses_response(&asked.client, &asked.resource, draw)
+    pub(super) async fn loses_response(&self, info: &RequestInfo) -> bool {
+        self.hold(info, true).await;
+        let draw = self.drawing("lose-response", info);
+        info.is_write() && self.world.faults.borrow_mut().loses_response(&info.client, &info.resource, draw)
     }
 
-    fn drawing(&self, site: &'static str, asked: &RequestInfo) -> impl Fn(u64) -> u64 {
-        move |n| self.ctx.choose(site, &format!("{} {}", asked.client, asked.resource), n)
+    fn drawing(&self, site: &'static str, info: &RequestInfo) -> impl Fn(u64) -> u64 {
+        move |n| self.ctx.choose(site, &format!("{} {}", info.client, info.resource), n)
     }
 }
 

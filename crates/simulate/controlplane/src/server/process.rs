@@ -414,17 +414,17 @@ impl ApiServer {
         by_reflector: bool,
         request: Request,
     ) {
-        let asked = self.request_info(&connection, &request);
-        let handled = match self.admit(&asked).await {
+        let info = self.request_info(&connection, &request);
+        let handled = match self.admit(&info).await {
             Some(refusal) => refusal,
             None => {
-                let driver = RequestDriver::new(self.clone(), asked.client.clone(), by_reflector, &request);
+                let driver = RequestDriver::new(self.clone(), info.client.clone(), by_reflector, &request);
                 // It is large, and would be copied each time it is handed on.
                 let handled = self.in_time(Box::pin(self.config.api.handle(&driver, request))).await;
                 handled.unwrap_or_else(|| injected(504))
             }
         };
-        if self.loses_response(&asked).await {
+        if self.loses_response(&info).await {
             let _ = connection.send(ServerFrame::Reset { id }, "reset");
             return;
         }
@@ -434,12 +434,12 @@ impl ApiServer {
         };
         let code = handled.code;
         let answer = ServerFrame::Response { id, response: Box::new(handled) }
-            .with_receipt(&self.world, || asked.receipt(code, watch.as_ref()));
+            .with_receipt(&self.world, || info.receipt(code, watch.as_ref()));
         if connection.send_wait(answer, "response").await.is_err() {
             return;
         }
         if let Some(start) = watch {
-            self.watch(&connection, id, asked, start, FlowWindow::unlimited()).await;
+            self.watch(&connection, id, info, start, FlowWindow::unlimited()).await;
         }
     }
 
@@ -454,12 +454,12 @@ impl ApiServer {
         self: &Rc<Self>,
         connection: &Rc<Connection>,
         id: u64,
-        asked: RequestInfo,
+        info: RequestInfo,
         start: WatchStart,
         window: Rc<FlowWindow>,
     ) {
         let ctx = &self.ctx;
-        let RequestInfo { client, resource, .. } = asked;
+        let RequestInfo { client, resource, .. } = info;
         let timeout = match start.timeout_s {
             Some(seconds) => Duration::from_secs(seconds),
             None => {

@@ -14,7 +14,6 @@ mod gateway;
 mod hot_loop;
 mod idle;
 mod kubelet;
-mod main;
 mod namespaces;
 mod preemption;
 mod quotas;

@@ -200,7 +200,7 @@ fn an_endpoint_without_a_pod_leads_out_of_the_cluster() {
     let mut cluster = cluster(1);
     let asked: Rc<RefCell<Vec<String>>> = Rc::default();
     let heard = asked.clone();
-    *cluster.world.outside.borrow_mut() = Some(Box::new(move |call, answer| {
+    *cluster.world.external_webhooks.borrow_mut() = Some(Box::new(move |call, answer| {
         heard.borrow_mut().push(format!("{} at {}", call.url, call.address));
         drop(answer.send(Err(apiserver::WebhookError::BadResponse { message: "no time".to_owned() })));
     }));
