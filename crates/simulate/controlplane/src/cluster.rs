@@ -22,7 +22,7 @@ use crate::provisioner::{self, StorageConfig};
 use crate::scheduler;
 use crate::server::{self, ServerConfig};
 use crate::world::{PortGuard, World};
-use apiserver::{Exports, ServerOptions};
+use apiserver::{ServerOptions, StorageLocator};
 use object::{ObjectExt, Text, Time, Value, value};
 use schema::KubernetesVersion;
 use sim::{Ctx, Instant, Sim};
@@ -488,7 +488,7 @@ fn load(world: &World, api: &apiserver::Server, objects: &[Value], now: Time) ->
             "spec": {"finalizers": ["kubernetes"]}, "status": {"phase": "Active"},
         })
     });
-    let exports = Exports::of(api.schema(), objects);
+    let exports = StorageLocator::of(api.schema(), objects);
     for object in system.chain(objects.iter().cloned()) {
         let describe = || format!("{} {}", object.kind(), object.full_name());
         let (resource, stored) = exports.place(&object).ok_or_else(|| ClusterError::UnknownKind {

@@ -12,7 +12,7 @@ use std::time::Duration;
 pub const DELAY_ANNOTATION: &str = "webhook.seaworthy.dev/delay";
 
 /// Receives the response of an external webhook.
-pub type WebhookResponder = oneshot::Sender<Result<Value, String>>;
+pub type WebhookResponder = oneshot::Sender<Result<Value, WebhookError>>;
 
 /// Calls webhooks outside the simulation. It is called while the kernel runs and must not block.
 pub type ExternalWebhookCaller = Box<dyn Fn(WebhookCall, WebhookResponder)>;

@@ -76,7 +76,7 @@ impl Program for LoadedProgram {
         let actor = GuestExecutor::start(&self.template, &self.booted, seed, past, name);
         let draws = ctx.choose("guest-draws", &process, DRAWS_MAX) as u32;
         let mailbox = Rc::new(Mailbox::of(self.container.user(&process)));
-        Heard::Start { draws, args: &self.arguments(&place.options), environment: &[] }
+        HostMessage::Start { draws, args: &self.arguments(&place.options), environment: &[] }
             .write(&mut mailbox.frames.borrow_mut());
         let actor = Rc::new(RefCell::new(actor));
         // The metrics of a crashed process are lost with it.
@@ -316,6 +316,6 @@ async fn browse(ctx: Ctx, world: Rc<World>, id: u32, request: HttpRequest, mailb
             mailbox.put(&HostMessage::Body { id, bytes: body.as_bytes() });
             mailbox.put(&HostMessage::End { id });
         }
-        Err(error) => mailbox.put(&Heard::Failed { id, why: &error.to_string() }),
+        Err(error) => mailbox.put(&HostMessage::Failed { id, why: &error.to_string() }),
     }
 }

@@ -3,7 +3,7 @@
 //! Thousands of watches may receive the same change. They share the event, and the first to encode it does so
 //! for all.
 
-use apiserver::{EventForm, WatchEvent};
+use apiserver::{EventEncoder, WatchEvent};
 use bytes::Bytes;
 use object::Time;
 use std::collections::VecDeque;
@@ -47,9 +47,9 @@ impl RecentEvents {
 
 /// Creates the event channel of one watch. It needs no bound, because the simulation sends at most
 /// [`controlplane::EVENTS_UNREAD_MAX`] unacknowledged events.
-pub(crate) fn channel(form: EventForm) -> (EventSender, EventReceiver) {
+pub(crate) fn channel(form: EventEncoder) -> (EventSender, EventReceiver) {
     let (sender, receiver) = mpsc::unbounded_channel();
-    let is_plain = form == EventForm::default();
+    let is_plain = form == EventEncoder::default();
     (EventSender(sender), EventReceiver { events: receiver, form, is_plain })
 }
 
@@ -67,7 +67,7 @@ impl EventSender {
 #[derive(Debug)]
 pub(crate) struct EventReceiver {
     events: mpsc::UnboundedReceiver<Arc<SharedEvent>>,
-    form: EventForm,
+    form: EventEncoder,
     is_plain: bool,
 }
 
@@ -79,7 +79,7 @@ impl EventReceiver {
 
     fn write(&mut self, event: &SharedEvent) -> Bytes {
         if self.is_plain {
-            event.plain.get_or_init(|| EventForm::default().write(&event.event, event.at).into()).clone()
+            event.plain.get_or_init(|| EventEncoder::default().write(&event.event, event.at).into()).clone()
         } else {
             self.form.write(&event.event, event.at).into()
         }

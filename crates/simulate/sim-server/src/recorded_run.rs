@@ -1,6 +1,6 @@
 //! Navigates the history of a finished run, for `seaworthy up --run`.
 
-use explore::story::{clock, describe};
+use explore::story::describe;
 use object::{GoDuration, ObjectExt, Time, name_fits};
 use report::duration::timestamp;
 use rules::likeness::is_sign_of_life;
@@ -27,7 +27,7 @@ pub enum NavigationError {
     InvalidTime(String),
     #[error("{0:?} is no number of changes")]
     InvalidCount(String),
-    #[error("{} is after the end of the run, at {}", clock(*time), clock(*end))]
+    #[error("{} is after the end of the run, at {}", timestamp(*time), timestamp(*end))]
     AfterEnd { time: Duration, end: Duration },
     #[error("no process {process} watches anything in this run; these do: {}", known.join(", "))]
     UnknownProcess { process: String, known: Vec<String> },

@@ -5,8 +5,8 @@ use crate::console::Console;
 use crate::failure::Failure;
 use crate::output::{complain, print};
 use clap::Args;
-use explore::story::clock;
 use object::Time;
+use report::duration::timestamp;
 use scenario::RecordOptions;
 use sim_server::{NavigationError, RecordedRun, parse_run_time};
 use std::time::Duration;
@@ -44,11 +44,11 @@ pub(super) fn open(
     let version = file.resolve(&key.settings).map_err(scenario::RunError::from)?.version;
     sim::quiet_panics();
     let run =
-        scenario::replay_keeping(&file, &key, &RecordOptions { history: true, ..RecordOptions::default() });
+        scenario::replay_with(&file, &key, &RecordOptions { history: true, ..RecordOptions::default() });
     let run = run.map_err(|error| Failure::usage(error.to_string()))?;
     let (history, mut result) = (run.history.expect("it was kept"), run.result);
     if let Some((at, _)) = history.entries.last().filter(|_| !history.is_whole()) {
-        complain(&format!("note: the run is too long to keep; it is shown up to {}", clock(*at)));
+        complain(&format!("note: the run is too long to keep; it is shown up to {}", timestamp(*at)));
         result.virtual_time = *at;
     }
     let mut run = RecordedRun::new(version, history, result);

@@ -7,7 +7,7 @@ use super::driver::RequestDriver;
 use super::process::ApiServer;
 use super::watcher::FlowWindow;
 use crate::wire::ServerFrame;
-use apiserver::{Channel, ContainerCall, LogOptions, Wants, WatchEvent};
+use apiserver::{Channel, ContainerRequest, ContainerStream, LogOptions, WatchEvent};
 use object::{GroupResource, ObjectExt, Time, Value};
 use sim::{ConnectError, Connection};
 use std::rc::Rc;
@@ -52,15 +52,15 @@ impl ApiServer {
         &self,
         connection: &Connection,
         id: u64,
-        call: ContainerCall,
+        call: ContainerRequest,
         window: Rc<FlowWindow>,
     ) {
         let stream = OutputStream { connection, id, window };
         match &call.wants {
-            Wants::Log(log) => {
+            ContainerStream::Log(log) => {
                 self.send_log(&stream, &call, log).await;
             }
-            Wants::Output => {
+            ContainerStream::Output => {
                 let now = Time::from_nanos(self.ctx.wall());
                 let started =
                     call.status(&call.pod)["state"]["running"]["startedAt"].as_time().unwrap_or(now);
@@ -76,13 +76,13 @@ impl ApiServer {
                     stream.send(WatchEvent::end(0)).await;
                 }
             }
-            Wants::Command(words) => self.run_command(&stream, &call, words).await,
+            ContainerStream::Command(words) => self.run_command(&stream, &call, words).await,
         }
         let _ = connection.send(ServerFrame::End { id }, "output-end");
     }
 
     /// Runs an exec command, if its result is configured or trivial.
-    async fn run_command(&self, stream: &OutputStream<'_>, call: &ContainerCall, words: &[object::Text]) {
+    async fn run_command(&self, stream: &OutputStream<'_>, call: &ContainerRequest, words: &[object::Text]) {
         let words: Vec<&str> = words.iter().map(|word| &**word).collect();
         let (began, now) = (self.ctx.now(), Time::from_nanos(self.ctx.wall()));
         let answer = self.world.behaviours.borrow().answer(&call.pod, call.spec(), &words, now);
@@ -113,7 +113,7 @@ impl ApiServer {
     }
 
     /// Sends a log and, with `follow`, new lines until the container exits; false once the client is gone.
-    async fn send_log(&self, stream: &OutputStream<'_>, call: &ContainerCall, log: &LogOptions) -> bool {
+    async fn send_log(&self, stream: &OutputStream<'_>, call: &ContainerRequest, log: &LogOptions) -> bool {
         let lines = match self.active_check_log(&call.pod, call.spec()).await {
             Some(text) => vec![(Duration::ZERO, text)],
             None => self.world.behaviours.borrow().log(&call.pod, call.spec(), log.started),

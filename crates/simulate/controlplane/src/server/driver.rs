@@ -123,7 +123,7 @@ impl Driver for RequestDriver {
         self.server.world.is_listening(port)
     }
 
-    async fn call_webhook(&self, call: WebhookCall) -> Result<Value, String> {
+    async fn call_webhook(&self, call: WebhookCall) -> Result<Value, WebhookError> {
         self.dispatch_webhook(call).await
     }
 

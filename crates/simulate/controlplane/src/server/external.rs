@@ -20,7 +20,7 @@ impl ApiServer {
         window: Rc<FlowWindow>,
     ) {
         // A request that names no resource counts as a read; `apiserver` reports what is wrong with it.
-        let about = Request::parse(&request.method, &request.target, "", None)
+        let about = apiserver::parse_request(&request.method, &request.target, "", None)
             .unwrap_or_else(|_| Request::new(Verb::Get, &GroupVersionResource::new("", "", ""), ""));
         let info = self.request_info(&connection, &about);
         let now = Time::from_nanos(self.ctx.wall());

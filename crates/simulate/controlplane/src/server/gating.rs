@@ -4,7 +4,7 @@ use super::process::ApiServer;
 use crate::costs::QueueKind;
 use crate::receipt::{Receipt, ReceiptKind};
 use crate::wire::{EtcdReply, EtcdRequest};
-use apiserver::{Refusal, Request, Response, Verb, WatchFrom, WatchStart};
+use apiserver::{Request, Response, StatusError, Verb, WatchFrom, WatchStart};
 use object::{GroupResource, Text};
 use sim::Connection;
 use std::rc::Rc;
@@ -101,7 +101,7 @@ impl ApiServer {
         // Reviews store nothing.
         if self.world.is_recording.get() && info.is_write() && !resource.contains("reviews.auth") {
             return Some(
-                Refusal::new(403, "Forbidden", "this is a recorded run: it can only be read").into(),
+                StatusError::new(403, "Forbidden", "this is a recorded run: it can only be read").into(),
             );
         }
         let in_flight = self.in_flight.get() + self.cores.borrow_mut().length(self.ctx.now());
@@ -165,14 +165,14 @@ pub(super) fn injected(code: u16) -> Response {
             retry_after_s: Some(1),
             ..Response::text(429, "Too many requests, please try again later.")
         },
-        409 => Refusal::new(
+        409 => StatusError::new(
             409,
             "Conflict",
             "the object has been modified; please apply your changes to the latest version and try again",
         )
         .into(),
-        503 => Refusal::unavailable("the server is currently unable to handle the request").into(),
-        504 => Refusal::timeout("request did not complete within the allotted timeout", 0).into(),
-        code => Refusal::new(code, "InternalError", "injected failure").into(),
+        503 => StatusError::unavailable("the server is currently unable to handle the request").into(),
+        504 => StatusError::timeout("request did not complete within the allotted timeout", 0).into(),
+        code => StatusError::new(code, "InternalError", "injected failure").into(),
     }
 }

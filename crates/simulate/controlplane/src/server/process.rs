@@ -14,7 +14,7 @@ use crate::feature_gates::FeatureGates;
 use crate::machinery::SERVER_PORT;
 use crate::wire::{ClientFrame, EtcdCall, EtcdFrame, EtcdReply, EtcdRequest, ServerFrame};
 use crate::world::World;
-use apiserver::{Body, ReadAt, Refusal, Request, WatchEvent, WatchFrom, WatchStart};
+use apiserver::{Body, ReadAt, Request, StatusError, WatchEvent, WatchFrom, WatchStart};
 use object::{GroupResource, Text};
 use sim::sync::{Notify, oneshot};
 use sim::{Connection, Ctx, JoinHandle};
@@ -504,7 +504,7 @@ impl ApiServer {
         };
         let initial = match initial {
             Some(Err(reached)) => {
-                let event = WatchEvent::error(&Refusal::future_revision(reached + 1, reached));
+                let event = WatchEvent::error(&StatusError::future_revision(reached + 1, reached));
                 let _ = connection.send(ServerFrame::Event { id, event }, "watch-error");
                 let _ = connection.send(ServerFrame::End { id }, "watch-end");
                 return;

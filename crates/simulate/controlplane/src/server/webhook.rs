@@ -8,7 +8,7 @@ use crate::StandIns;
 use crate::constants::{WEBHOOK_DELAY_MAX, WEBHOOK_DELAY_MIN};
 use crate::dataplane::{Backend, Reachability, of_service};
 use crate::webhooks::{PodWebhook, SERVING, WebhookRequest, WebhookResponse, status_error_text};
-use apiserver::{Driver, ReadAt, WebhookCall, WebhookService};
+use apiserver::{Driver, ReadAt, WebhookCall, WebhookError, WebhookService};
 use object::{GroupResource, ObjectExt, Value};
 use sim::ConnectError;
 use sim::sync::oneshot;
@@ -30,7 +30,7 @@ enum PodCallError {
 
 impl RequestDriver {
     /// Calls a webhook in a pod, in a simulated process or outside the simulation.
-    pub(super) async fn dispatch_webhook(&self, call: WebhookCall) -> Result<Value, String> {
+    pub(super) async fn dispatch_webhook(&self, call: WebhookCall) -> Result<Value, WebhookError> {
         let Some(service) = &call.service else {
             return match self.on_loopback(&call) {
                 Some((process, port)) => self.call_process(&process, port, &call).await,
@@ -106,13 +106,18 @@ impl RequestDriver {
     }
 
     /// Calls a program that runs as a simulated process.
-    async fn call_process(&self, process: &str, port: u16, call: &WebhookCall) -> Result<Value, String> {
+    async fn call_process(
+        &self,
+        process: &str,
+        port: u16,
+        call: &WebhookCall,
+    ) -> Result<Value, WebhookError> {
         let asked = self.server.ctx.timeout(call.timeout, self.post(process, port, call)).await;
         asked.unwrap_or_else(|_| Err(call.failed("context deadline exceeded")))
     }
 
     /// Sends a request to a process. Never returns if there is no response.
-    async fn post(&self, process: &str, port: u16, call: &WebhookCall) -> Result<Value, String> {
+    async fn post(&self, process: &str, port: u16, call: &WebhookCall) -> Result<Value, WebhookError> {
         let connection = loop {
             match self.server.ctx.connect(process, SERVING).await {
                 Ok(connection) => break connection,
@@ -127,14 +132,15 @@ impl RequestDriver {
         let WebhookResponse(code, body) = connection.recv().await.map_err(lost)?.take();
         match code {
             0 => Err(call.failed(body)),
-            200..=206 => object::json::parse(body.as_bytes())
-                .map_err(|error| format!("couldn't get version/kind; json parse error: {error}")),
-            code => Err(status_error_text(code, body.trim())),
+            200..=206 => object::json::parse(body.as_bytes()).map_err(|error| WebhookError::BadResponse {
+                message: format!("couldn't get version/kind; json parse error: {error}"),
+            }),
+            code => Err(WebhookError::BadResponse { message: status_error_text(code, body.trim()) }),
         }
     }
 
     /// Calls an external webhook through the driver of the simulation, which also enforces the timeout.
-    async fn call_external(&self, call: WebhookCall) -> Result<Value, String> {
+    async fn call_external(&self, call: WebhookCall) -> Result<Value, WebhookError> {
         if self.server.world.stand_ins().is_some_and(StandIns::answers_for_webhooks) {
             // In a copy, the external webhooks of the real cluster allow everything.
             return PodWebhook::of(&Value::Null).answer(&call.body).ok_or_else(|| call.refused());

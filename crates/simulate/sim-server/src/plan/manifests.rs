@@ -1,7 +1,7 @@
 //! Classifies manifests into objects to restore, objects to create, and objects that no API server would
 //! store.
 
-use apiserver::{ANSWER_ANNOTATION, Exports, NotRestored, Server};
+use apiserver::{ANSWER_ANNOTATION, RestoreError, Server, StorageLocator};
 use object::{ObjectExt, Text, Time, Value, value};
 use schema::{KubernetesVersion, split_api_version};
 use source::PlacedObject;
@@ -29,7 +29,7 @@ impl Manifests {
     /// Classifies objects for a cluster of the given version.
     pub(super) fn of(version: KubernetesVersion, given: Vec<PlacedObject>) -> Self {
         let server = Server::new(version);
-        let exports = Exports::of(server.schema(), given.iter().map(|given| &given.object));
+        let exports = StorageLocator::of(server.schema(), given.iter().map(|given| &given.object));
         let now = newest_time(given.iter().map(|given| &given.object)).unwrap_or_default();
         let aggregated = aggregated_groups(&given);
         let mut manifests = Self::default();
@@ -47,7 +47,7 @@ impl Manifests {
                 (Some(Ok(restored)), _) if exports.place(&restored).is_some() => {
                     manifests.restored.push(restored)
                 }
-                (Some(Err(NotRestored::NotServed(_))), Some(_)) => manifests.restored.push(one.object),
+                (Some(Err(RestoreError::NotServed(_))), Some(_)) => manifests.restored.push(one.object),
                 (None, Some(_)) => manifests.to_create.push(one),
                 (None, None) if !was_served && !is_elsewhere && !exports.is_built_in(object) => {
                     manifests.to_create.push(one);
