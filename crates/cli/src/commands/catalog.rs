@@ -1,6 +1,8 @@
 //! `seaworthy catalog`: the workflows that come with this program.
 
+#[path = "../../../validate/workflow/src/catalog/fixture.rs"]
 mod fixture;
+#[path = "../../../validate/workflow/src/catalog/roles.rs"]
 mod roles;
 mod verify;
 

@@ -14,7 +14,7 @@ use object::Value;
 use report::{Chapter, Draft, Finding, ObjectRef, Outcome, Source, Table, plural};
 use std::path::PathBuf;
 use workflow::expression::Names;
-use workflow::run::inside;
+use workflow::run::agent;
 use workflow::{Library, Plan, Written};
 
 /// Run Test Workflows, Testkube's kinds, on this machine, in containers or in a cluster.
@@ -170,7 +170,7 @@ pub(super) fn run(args: &WorkflowArgs, console: &Console) -> Result<Answer, Fail
         What::List(args) => list(args),
         What::Show(args) => show::run(args),
         What::Inside { words } => {
-            inside::run(words).map(|()| Answer::Text(String::new())).map_err(Failure::usage)
+            agent::run(words).map(|()| Answer::Text(String::new())).map_err(Failure::usage)
         }
     }
 }

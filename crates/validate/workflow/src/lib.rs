@@ -27,12 +27,12 @@
 //!
 //! This crate must never know a simulation, or pass a step that could not run.
 
-pub mod baseline;
 pub mod catalog;
-mod check;
+pub use catalog::policy as baseline; // TRANSITION
+mod validate;
 pub mod expression;
 mod fields;
-mod fill;
+mod interpolate;
 mod library;
 mod merge;
 mod parameters;

@@ -1,6 +1,6 @@
 //! Files of workflows, and what else is in them.
 
-use crate::check::Checker;
+use crate::validate::Checker;
 use crate::fields::{Kind, RUN_SPEC, SPEC, Shape};
 use document::{Document, DocumentError, unknown};
 use object::{ObjectExt, Selector, Value};

@@ -2,7 +2,7 @@
 
 use crate::expression::Names;
 use crate::fields::{SERVICE, SPEC, STEP, Shape};
-use crate::fill::fill;
+use crate::interpolate::fill;
 use crate::library::Library;
 use crate::parameters::settle;
 use object::{Value, value};

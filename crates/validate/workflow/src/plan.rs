@@ -2,7 +2,7 @@
 
 use crate::expression::Names;
 use crate::fields::SPEC;
-use crate::fill::fill;
+use crate::interpolate::fill;
 use crate::library::{Library, Written};
 use crate::merge::{Merger, merge};
 use crate::parameters::settle;

@@ -6,7 +6,8 @@ use crate::console::Console;
 use crate::failure::Failure;
 use crate::output::{OutputArgs, complain};
 use crate::{commands::Answer, files};
-use ::workflow::{Library, Written, baseline};
+use ::workflow::catalog::policy;
+use ::workflow::{Library, Written};
 use clap::Args;
 use report::{Chapter, CheckResult, Draft, Finding, ObjectRef, Outcome, Source, plural};
 use std::path::{Path, PathBuf};
@@ -107,7 +108,7 @@ pub(super) fn run(args: &VerifyArgs, console: &Console) -> Result<Answer, Failur
 }
 
 fn judge(library: &Library, workflow: &Written) -> CheckResult {
-    let objections = baseline::object_to(library, workflow).into_iter();
+    let objections = policy::object_to(library, workflow).into_iter();
     let findings = objections.map(|objection| finding(workflow, objection.code, &objection.message));
     CheckResult::new(&workflow.name, "catalogue", "others may run it in their clusters")
         .with_findings(findings)

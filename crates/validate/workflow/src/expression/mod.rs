@@ -7,7 +7,7 @@
 //! in Testkube, because a workflow must mean the same there.
 
 mod functions;
-mod names;
+mod scope;
 mod parse;
 mod template;
 mod token;
@@ -15,7 +15,7 @@ mod value;
 
 pub(crate) use functions::{absolute, quote};
 pub use functions::{is_function, known_functions};
-pub use names::Names;
+pub use scope::Names;
 pub use template::{Piece, Template};
 pub use value::{count, plain, text, truth};
 
@@ -69,7 +69,7 @@ impl Expression {
             Self::Value(_) => self.clone(),
             Self::Name(name) => names.find(name).map_or_else(|| self.clone(), Self::Value),
             Self::Part(of, part) => match of.resolve(names)? {
-                Self::Value(value) => match names::part(&value, std::iter::once(part.as_str())) {
+                Self::Value(value) => match scope::part(&value, std::iter::once(part.as_str())) {
                     Some(found) => Self::Value(found),
                     None => Self::Part(Box::new(Self::Value(value)), part.clone()),
                 },

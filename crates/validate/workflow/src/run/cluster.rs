@@ -7,7 +7,7 @@ mod objects;
 
 use super::IMAGE;
 use super::output::of_code;
-use super::place::{Ended, Files, Place, Pod, Runner, Stop, Task};
+use super::sandbox::{Ended, Files, Place, Pod, Runner, Stop, Task};
 use active_checks::{lacks_image, why};
 use http::Method;
 use object::{GroupVersionResource, ObjectExt, Value, value};
@@ -125,7 +125,7 @@ impl Runner for Cluster {
         // From here on the Job goes with the place, whatever happens.
         let made = Made { lines: lines.clone(), namespace: namespace.clone(), job };
         let limit = pod.settings["timeouts"]["initialization"].as_str().filter(|limit| !limit.is_empty());
-        let started = made.await_pod(limit.map(super::flow::wait).transpose()?.unwrap_or(START_MAX))?;
+        let started = made.await_pod(limit.map(super::executor::wait).transpose()?.unwrap_or(START_MAX))?;
         let keeper = Keeper { lines, namespace, pod: started.name().to_owned() };
         let done = Stop::new(super::Why::Done, None);
         let (beating, until) = (keeper.clone(), done.clone());

@@ -1,8 +1,8 @@
 //! Steps in containers of this machine, by the command line that podman and docker share.
 
-use super::folders::{Folders, open_to_all, set_mode};
+use super::directories::{Folders, open_to_all, set_mode};
 use super::output::Output;
-use super::place::{Ended, Files, Place, Pod, Runner, Stop, Task};
+use super::sandbox::{Ended, Files, Place, Pod, Runner, Stop, Task};
 use super::{IMAGE, shell};
 use object::{Quantity, Value};
 use std::collections::VecDeque;

@@ -1,7 +1,7 @@
 //! Files that workflows bring along: from a Git repository, written out, or packed somewhere.
 
-use super::flow::{Flow, wait};
-use super::place::{Files, Place, Runner, Stop};
+use super::executor::{Flow, wait};
+use super::sandbox::{Files, Place, Runner, Stop};
 use super::task::{finished, kept};
 use crate::expression::{Names, absolute, text};
 use host::files::Readers;

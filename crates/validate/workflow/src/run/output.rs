@@ -1,6 +1,6 @@
 //! A command of this machine, line by line, until it ends or must.
 
-use super::place::{Ended, Stop};
+use super::sandbox::{Ended, Stop};
 use host::process::Child;
 use std::io::{BufRead, BufReader, Read};
 use std::os::unix::process::ExitStatusExt;

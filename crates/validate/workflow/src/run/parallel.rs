@@ -1,8 +1,8 @@
 //! Copies that run at once: workers of one step, each in a place of its own, and other workflows.
 
-use super::copies::copies;
-use super::flow::Flow;
-use super::place::{Files, Pod, Stop, Why};
+use super::matrix::copies;
+use super::executor::Flow;
+use super::sandbox::{Files, Pod, Stop, Why};
 use super::result::{Status, StepResult};
 use super::task::{self, finished};
 use crate::expression::{Names, text};
@@ -153,7 +153,7 @@ impl Flow<'_> {
         for transfer in list.items() {
             let source = finished(transfer["from"].str(), names)?;
             let target = finished(transfer["to"].as_str().unwrap_or(&source), names)?;
-            let files = super::copies::items(&transfer["files"], names)?;
+            let files = super::matrix::items(&transfer["files"], names)?;
             let files: Vec<String> =
                 if files.is_empty() { vec!["**/*".to_owned()] } else { files.iter().map(text).collect() };
             let mut packed = Vec::new();

@@ -1,8 +1,8 @@
 //! Steps as processes of this machine, without images: in folders of their own that lie where a pod would have them.
 
-use super::folders::{Folders, set_mode};
+use super::directories::{Folders, set_mode};
 use super::output::Output;
-use super::place::{Ended, Files, Place, Pod, Runner, Stop, Task};
+use super::sandbox::{Ended, Files, Place, Pod, Runner, Stop, Task};
 use super::shell;
 use crate::expression::quote;
 use std::fs;

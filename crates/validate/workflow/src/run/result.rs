@@ -1,7 +1,7 @@
 //! How steps end, and what a report says of it.
 
 use super::junit::Tests;
-use super::place::{Ended, Why};
+use super::sandbox::{Ended, Why};
 use report::{Chapter, CheckResult, Evidence, Finding, ObjectRef, Outcome, Table, plural};
 use std::time::Duration;
 

@@ -1,8 +1,8 @@
 //! Servers that a step needs: started before it, and ended with it.
 
-use super::copies::copies;
-use super::flow::{Flow, wait};
-use super::place::{Ended, Place, Pod, Stop, Task, Why};
+use super::matrix::copies;
+use super::executor::{Flow, wait};
+use super::sandbox::{Ended, Place, Pod, Stop, Task, Why};
 use super::result::{Status, StepResult};
 use super::task::{finished, task};
 use super::{Event, content};

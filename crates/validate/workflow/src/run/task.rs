@@ -1,9 +1,9 @@
 //! Containers as they are written, made into commands.
 
-use super::place::{Place, Runner, Task};
+use super::sandbox::{Place, Runner, Task};
 use crate::expression::{Names, Template, text};
 use crate::fields::CONTAINER;
-use crate::fill::fill;
+use crate::interpolate::fill;
 use object::{Value, value};
 
 /// Makes a container a command, with all that is known now.

@@ -1,7 +1,7 @@
 //! The objects that are made in a cluster: a Job for each pod, and for each step a container with its Secret.
 
-use super::super::folders::SHARED;
-use super::super::place::{Pod, Task};
+use super::super::directories::SHARED;
+use super::super::sandbox::{Pod, Task};
 use super::super::{IMAGE, shell};
 use super::{KEEPER, LABEL, OWN, PROGRAM, SECONDS_MAX};
 use crate::fields::POD;

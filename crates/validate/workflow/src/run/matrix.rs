@@ -1,7 +1,7 @@
 //! Copies of a service, a worker or a workflow: a matrix of all combinations, and shards of what is distributed.
 
 use crate::expression::{Expression, Names, count, plain};
-use crate::fill::fill_any;
+use crate::interpolate::fill_any;
 use object::Value;
 
 /// The most copies of one thing.

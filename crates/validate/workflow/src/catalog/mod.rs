@@ -1,5 +1,7 @@
 //! The workflows that come with this program.
 
+pub mod policy;
+
 /// One of them, as its file has it.
 #[derive(Clone, Copy, Debug)]
 pub struct Entry {
@@ -16,7 +18,7 @@ macro_rules! entries {
         &[$(Entry {
             layer: $layer,
             name: $name,
-            text: include_str!(concat!("../../../../catalog/", $layer, "/", $name, ".yaml")),
+            text: include_str!(concat!("../../../../../catalog/", $layer, "/", $name, ".yaml")),
         }),*]
     };
 }

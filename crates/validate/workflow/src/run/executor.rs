@@ -2,7 +2,7 @@
 
 use super::junit::Tests;
 use super::output::not_found;
-use super::place::{Ended, Place, Stop, Why};
+use super::sandbox::{Ended, Place, Stop, Why};
 use super::result::{LINES_KEPT, Status, StepResult};
 use super::shell;
 use super::task::{finished, task};
@@ -421,7 +421,7 @@ impl<'f> Flow<'f> {
 
 /// Reads a length of time.
 pub(crate) fn wait(text: &str) -> Result<Duration, String> {
-    let read = GoDuration::parse(text).ok().filter(|_| crate::check::is_wait(text));
+    let read = GoDuration::parse(text).ok().filter(|_| crate::validate::is_wait(text));
     read.map(GoDuration::to_std).ok_or_else(|| format!("{text:?} is no length of time such as 90s"))
 }
 

@@ -1,6 +1,6 @@
 //! Files that the containers of one place share, as they lie on this machine.
 
-use super::place::Files;
+use super::sandbox::Files;
 use object::Value;
 use regex::Regex;
 use std::fs;

@@ -1,6 +1,6 @@
 //! Groups of runs of which only so many go on at once (`concurrency`), on this machine: each holds a locked file.
 
-use super::place::{Stop, Why};
+use super::sandbox::{Stop, Why};
 use crate::expression::text;
 use object::Value;
 use std::fs::{self, File, OpenOptions, TryLockError};

@@ -43,7 +43,7 @@ pub trait Place: Send + Sync {
 
     /// Tells whether something answers at an address of [`probe`].
     fn answers(&self, url: &str, limit: Duration) -> bool {
-        super::inside::answers(url, limit)
+        super::agent::answers(url, limit)
     }
 
     /// Tells whether it has the volumes that its pod names.

@@ -1,7 +1,7 @@
 //! What this program does in the pods of workflows: it keeps them, and gives and takes their files.
 
-use super::folders::{Folders, open_to_all};
-use super::place::Files;
+use super::directories::{Folders, open_to_all};
+use super::sandbox::Files;
 use probe::Target;
 use std::fs;
 use std::io::{Read, Write};

@@ -1,0 +1,4 @@
+//! Integration tests of the workflow crate.
+
+mod expressions;
+mod public;
