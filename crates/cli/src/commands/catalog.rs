@@ -13,7 +13,7 @@ use crate::console::Console;
 use crate::failure::Failure;
 use crate::output::{Output, OutputArgs};
 use ::workflow::catalog::{ENTRIES, Entry};
-use ::workflow::{Library, Written};
+use ::workflow::{Library, Manifest};
 use clap::{Args, Subcommand};
 use object::{Value, yaml};
 use report::{Chapter, Draft, Source, Table};
@@ -117,7 +117,7 @@ fn read(entry: &Entry) -> Library {
 }
 
 /// Gives what an annotation or label of a workflow says.
-fn says(workflow: &Written, key: &str) -> String {
+fn says(workflow: &Manifest, key: &str) -> String {
     let metadata = &workflow.value["metadata"];
     metadata["annotations"][key].as_str().unwrap_or_else(|| metadata["labels"][key].str()).to_owned()
 }

@@ -13,9 +13,9 @@ use clap::{Args, Subcommand};
 use object::Value;
 use report::{Chapter, Draft, Finding, ObjectRef, Outcome, Source, Table, plural};
 use std::path::PathBuf;
-use workflow::expression::Names;
+use workflow::expression::Scope;
 use workflow::run::agent;
-use workflow::{Library, Plan, Written};
+use workflow::{Library, Plan, Manifest};
 
 /// Run Test Workflows, Testkube's kinds, on this machine, in containers or in a cluster.
 ///
@@ -100,16 +100,16 @@ type Given = Vec<(String, Value)>;
 
 impl ChoiceArgs {
     /// Gives the workflows that are meant, each with its parameters.
-    fn choose<'a>(&self, library: &'a Library) -> Result<Vec<(&'a Written, Given)>, Failure> {
+    fn choose<'a>(&self, library: &'a Library) -> Result<Vec<(&'a Manifest, Given)>, Failure> {
         let own = &library.workflows[..library.own];
-        let mut chosen: Vec<&Written> = Vec::new();
+        let mut chosen: Vec<&Manifest> = Vec::new();
         for name in &self.only {
             chosen.push(library.workflow(name).map_err(Failure::usage)?);
         }
         let given: Vec<(String, Value)> =
             self.config.iter().map(|(name, value)| (name.clone(), Value::from(value))).collect();
         if !library.executions.is_empty() && self.only.is_empty() {
-            let run = |execution: &'a Written| {
+            let run = |execution: &'a Manifest| {
                 let spec = &execution.value["spec"];
                 let workflow = library
                     .workflow(spec["testWorkflow"]["name"].str())
@@ -189,7 +189,7 @@ fn lint(args: &LintArgs) -> Result<Answer, Failure> {
         let given: Vec<(String, Value)> = given
             .map(|(name, _)| (name.as_str().to_owned(), Value::from(format!("{{{{config.{name}}}}}"))))
             .collect();
-        if let Err(why) = Plan::make(&library, workflow, &given, &Names::default())
+        if let Err(why) = Plan::new(&library, workflow, &given, &Scope::default())
             && !is_known_bad
         {
             // What is not among these files may be in the cluster.

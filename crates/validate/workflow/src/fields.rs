@@ -5,13 +5,13 @@
 
 /// What a field holds.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Kind {
+pub(crate) enum FieldType {
     /// Text in which expressions may stand.
     Text,
     /// Text as it is.
     Plain,
     /// Text that is an expression.
-    Code,
+    Expression,
     /// A number, or an expression that gives one.
     Count,
     /// A text, number or truth value; a text may hold expressions.
@@ -20,9 +20,9 @@ pub(crate) enum Kind {
     Int(i64, i64),
     Bool,
     /// A length of time such as `1h30m`, perhaps by an expression.
-    Wait,
+    Duration,
     /// One of a few words.
-    Word(&'static [&'static str]),
+    OneOf(&'static [&'static str]),
     /// Texts with expressions; one that is a list stands for its items.
     Texts,
     /// Scalars by their names.
@@ -37,41 +37,41 @@ pub(crate) enum Kind {
     Api(&'static str),
     Apis(&'static str),
     ApisByName(&'static str),
-    One(&'static Shape),
-    Many(&'static Shape),
-    ByName(&'static Shape),
+    One(&'static ObjectType),
+    Many(&'static ObjectType),
+    ByName(&'static ObjectType),
 }
 
 /// A map with known fields, which stand in groups that several shapes share.
 #[derive(Debug)]
-pub(crate) struct Shape {
+pub(crate) struct ObjectType {
     /// What messages call it.
     pub name: &'static str,
     pub groups: &'static [&'static [Field]],
 }
 
 /// A field's name and what it holds.
-pub(crate) type Field = (&'static str, Kind);
+pub(crate) type Field = (&'static str, FieldType);
 
-impl Shape {
+impl ObjectType {
     /// Gives all fields.
     pub(crate) fn fields(&self) -> impl Iterator<Item = &'static Field> {
         self.groups.iter().copied().flatten()
     }
 
     /// Gives what a field holds.
-    pub(crate) fn kind(&self, name: &str) -> Option<Kind> {
-        self.fields().find(|(known, _)| *known == name).map(|(_, kind)| *kind)
+    pub(crate) fn field_type(&self, name: &str) -> Option<FieldType> {
+        self.fields().find(|(known, _)| *known == name).map(|(_, field_type)| *field_type)
     }
 }
 
-use Kind::{
-    Any, Api, Apis, ApisByName, Bool, ByName, Code, Count, Int, Items, ItemsByName, Many, One, Plain, Scalar,
-    Scalars, Text, Texts, Wait, Word,
+use FieldType::{
+    Any, Api, Apis, ApisByName, Bool, ByName, Expression, Count, Int, Items, ItemsByName, Many, One, Plain, Scalar,
+    Scalars, Text, Texts, Duration, OneOf,
 };
 
 /// `use` and `template`, which templates themselves have not.
-pub(crate) const OF_WORKFLOWS: [&str; 2] = ["use", "template"];
+pub(crate) const TEMPLATE_REFERENCES: [&str; 2] = ["use", "template"];
 
 static USE: [Field; 1] = [("use", Many(&TEMPLATE))];
 
@@ -94,10 +94,10 @@ static SPEC_FIELDS: [Field; 15] = [
 ];
 
 static CONTROL: [Field; 5] =
-    [("negative", Bool), ("optional", Bool), ("paused", Bool), ("retry", One(&RETRY)), ("timeout", Wait)];
+    [("negative", Bool), ("optional", Bool), ("paused", Bool), ("retry", One(&RETRY)), ("timeout", Duration)];
 
 static OPERATIONS: [Field; 7] = [
-    ("delay", Wait),
+    ("delay", Duration),
     ("shell", Text),
     ("run", One(&RUN)),
     ("execute", One(&EXECUTE)),
@@ -106,7 +106,7 @@ static OPERATIONS: [Field; 7] = [
     ("template", One(&TEMPLATE)),
 ];
 
-static COPIES: [Field; 5] = [
+static MATRIX: [Field; 5] = [
     ("matrix", ItemsByName),
     ("count", Count),
     ("maxCount", Count),
@@ -127,16 +127,16 @@ static CONTAINER_FIELDS: [Field; 10] = [
     ("volumeMounts", Apis("core.v1.VolumeMount")),
 ];
 
-pub(crate) static SPEC: Shape =
-    Shape { name: "spec", groups: &[&SPEC_FIELDS, &USE, &[("concurrency", One(&CONCURRENCY))]] };
+pub(crate) static SPEC: ObjectType =
+    ObjectType { name: "spec", groups: &[&SPEC_FIELDS, &USE, &[("concurrency", One(&CONCURRENCY))]] };
 
-pub(crate) static STEP: Shape = Shape {
+pub(crate) static STEP: ObjectType = ObjectType {
     name: "a step",
     groups: &[
         &[
             ("id", Plain),
             ("name", Text),
-            ("condition", Code),
+            ("condition", Expression),
             ("pure", Bool),
             ("content", One(&CONTENT)),
             ("services", ByName(&SERVICE)),
@@ -152,17 +152,17 @@ pub(crate) static STEP: Shape = Shape {
     ],
 };
 
-pub(crate) static PARALLEL: Shape = Shape {
+pub(crate) static PARALLEL: ObjectType = ObjectType {
     name: "parallel",
     groups: &[
         &[
             ("parallelism", Int(1, 1000)),
             ("failFast", Bool),
-            ("logs", Code),
+            ("logs", Expression),
             ("transfer", Many(&TRANSFER)),
             ("fetch", Many(&TRANSFER)),
         ],
-        &COPIES,
+        &MATRIX,
         &CONTROL,
         &OPERATIONS,
         &SPEC_FIELDS,
@@ -170,38 +170,38 @@ pub(crate) static PARALLEL: Shape = Shape {
     ],
 };
 
-pub(crate) static SERVICE: Shape = Shape {
+pub(crate) static SERVICE: ObjectType = ObjectType {
     name: "a service",
     groups: &[
         &[
-            ("logs", Code),
-            ("timeout", Wait),
+            ("logs", Expression),
+            ("timeout", Duration),
             ("transfer", Many(&TRANSFER)),
             ("content", One(&CONTENT)),
             // The documentation's own examples have it, too.
             ("container", One(&CONTAINER)),
             ("pod", One(&POD)),
             ("shell", Text),
-            ("restartPolicy", Word(&["Never", "OnFailure"])),
+            ("restartPolicy", OneOf(&["Never", "OnFailure"])),
             ("readinessProbe", Api("core.v1.Probe")),
             ("pvcs", ApisByName("core.v1.PersistentVolumeClaimSpec")),
         ],
-        &COPIES,
+        &MATRIX,
         &CONTAINER_FIELDS,
         &USE,
     ],
 };
 
-pub(crate) static TEMPLATE: Shape =
-    Shape { name: "a template", groups: &[&[("name", Plain), ("config", Scalars)]] };
-pub(crate) static CONTAINER: Shape = Shape { name: "container", groups: &[&CONTAINER_FIELDS] };
-static RUN: Shape = Shape { name: "run", groups: &[&CONTAINER_FIELDS, &[("shell", Text)]] };
-static SYSTEM: Shape =
-    Shape { name: "system", groups: &[&[("pureByDefault", Bool), ("isolatedContainers", Bool)]] };
-static NOTIFICATIONS: Shape = Shape { name: "notifications", groups: &[&[("disableWebhooks", Bool)]] };
-static TIMEOUTS: Shape = Shape { name: "timeouts", groups: &[&[("queue", Wait), ("initialization", Wait)]] };
-static RETRY: Shape = Shape { name: "retry", groups: &[&[("count", Int(1, 1000)), ("until", Code)]] };
-static VARIABLE: Shape = Shape {
+pub(crate) static TEMPLATE: ObjectType =
+    ObjectType { name: "a template", groups: &[&[("name", Plain), ("config", Scalars)]] };
+pub(crate) static CONTAINER: ObjectType = ObjectType { name: "container", groups: &[&CONTAINER_FIELDS] };
+static RUN: ObjectType = ObjectType { name: "run", groups: &[&CONTAINER_FIELDS, &[("shell", Text)]] };
+static SYSTEM: ObjectType =
+    ObjectType { name: "system", groups: &[&[("pureByDefault", Bool), ("isolatedContainers", Bool)]] };
+static NOTIFICATIONS: ObjectType = ObjectType { name: "notifications", groups: &[&[("disableWebhooks", Bool)]] };
+static TIMEOUTS: ObjectType = ObjectType { name: "timeouts", groups: &[&[("queue", Duration), ("initialization", Duration)]] };
+static RETRY: ObjectType = ObjectType { name: "retry", groups: &[&[("count", Int(1, 1000)), ("until", Expression)]] };
+static VARIABLE: ObjectType = ObjectType {
     name: "a variable",
     groups: &[&[
         ("name", Text),
@@ -210,11 +210,11 @@ static VARIABLE: Shape = Shape {
         ("global", Bool),
     ]],
 };
-static RESOURCES: Shape =
-    Shape { name: "resources", groups: &[&[("limits", Scalars), ("requests", Scalars)]] };
+static RESOURCES: ObjectType =
+    ObjectType { name: "resources", groups: &[&[("limits", Scalars), ("requests", Scalars)]] };
 
-static EVENT: Shape = Shape { name: "an event", groups: &[&[("cronjob", One(&SCHEDULE))]] };
-static SCHEDULE: Shape = Shape {
+static EVENT: ObjectType = ObjectType { name: "an event", groups: &[&[("cronjob", One(&SCHEDULE))]] };
+static SCHEDULE: ObjectType = ObjectType {
     name: "cronjob",
     groups: &[&[
         ("cron", Text),
@@ -225,21 +225,21 @@ static SCHEDULE: Shape = Shape {
         ("timezone", Text),
     ]],
 };
-static TARGET: Shape = Shape {
+static TARGET: ObjectType = ObjectType {
     name: "target",
     groups: &[&[
         ("match", ItemsByName),
         ("not", ItemsByName),
         ("replicate", Items),
-        ("schedulerPolicy", Word(&["OnlyWhenMatches"])),
+        ("schedulerPolicy", OneOf(&["OnlyWhenMatches"])),
     ]],
 };
 
-pub(crate) static PARAMETER: Shape = Shape {
+pub(crate) static PARAMETER: ObjectType = ObjectType {
     name: "a parameter",
     groups: &[&[
         ("description", Plain),
-        ("type", Word(&["string", "integer", "number", "boolean"])),
+        ("type", OneOf(&["string", "integer", "number", "boolean"])),
         ("enum", Items),
         ("example", Scalar),
         ("default", Scalar),
@@ -256,11 +256,11 @@ pub(crate) static PARAMETER: Shape = Shape {
     ]],
 };
 
-static CONTENT: Shape = Shape {
+static CONTENT: ObjectType = ObjectType {
     name: "content",
     groups: &[&[("git", One(&GIT)), ("files", Many(&FILE)), ("tarball", Many(&TARBALL))]],
 };
-static GIT: Shape = Shape {
+static GIT: ObjectType = ObjectType {
     name: "git",
     groups: &[&[
         ("uri", Text),
@@ -271,16 +271,16 @@ static GIT: Shape = Shape {
         ("tokenFrom", Api("core.v1.EnvVarSource")),
         ("sshKey", Text),
         ("sshKeyFrom", Api("core.v1.EnvVarSource")),
-        ("authType", Word(&["basic", "header", "github"])),
+        ("authType", OneOf(&["basic", "header", "github"])),
         ("mountPath", Text),
         ("cone", Bool),
         ("paths", Texts),
-        ("verbosity", Word(&["quiet", "normal", "verbose"])),
+        ("verbosity", OneOf(&["quiet", "normal", "verbose"])),
         ("retry", One(&GIT_RETRY)),
     ]],
 };
-static GIT_RETRY: Shape = Shape { name: "retry", groups: &[&[("count", Int(1, 20)), ("delay", Wait)]] };
-static FILE: Shape = Shape {
+static GIT_RETRY: ObjectType = ObjectType { name: "retry", groups: &[&[("count", Int(1, 20)), ("delay", Duration)]] };
+static FILE: ObjectType = ObjectType {
     name: "a file",
     groups: &[&[
         ("path", Text),
@@ -289,14 +289,14 @@ static FILE: Shape = Shape {
         ("mode", Int(0, 0o7777)),
     ]],
 };
-static TARBALL: Shape =
-    Shape { name: "a tarball", groups: &[&[("url", Text), ("path", Text), ("mount", Bool)]] };
-static TRANSFER: Shape = Shape {
+static TARBALL: ObjectType =
+    ObjectType { name: "a tarball", groups: &[&[("url", Text), ("path", Text), ("mount", Bool)]] };
+static TRANSFER: ObjectType = ObjectType {
     name: "a transfer",
     groups: &[&[("from", Text), ("files", Items), ("to", Text), ("mount", Bool)]],
 };
 
-static JOB: Shape = Shape {
+static JOB: ObjectType = ObjectType {
     name: "job",
     groups: &[&[
         ("labels", Scalars),
@@ -305,7 +305,7 @@ static JOB: Shape = Shape {
         ("activeDeadlineSeconds", Int(1, i64::MAX)),
     ]],
 };
-pub(crate) static POD: Shape = Shape {
+pub(crate) static POD: ObjectType = ObjectType {
     name: "pod",
     groups: &[&[
         ("serviceAccountName", Text),
@@ -338,21 +338,21 @@ pub(crate) static POD: Shape = Shape {
         ("resources", One(&RESOURCES)),
     ]],
 };
-static CONCURRENCY: Shape = Shape {
+static CONCURRENCY: ObjectType = ObjectType {
     name: "concurrency",
     groups: &[&[("group", Text), ("max", Int(1, 10_000)), ("cancelInProgress", Bool)]],
 };
-static EXECUTION: Shape = Shape {
+static EXECUTION: ObjectType = ObjectType {
     name: "execution",
     groups: &[&[
         ("tags", Scalars),
         ("target", One(&TARGET)),
         ("silent", Bool),
-        ("retry", One(&Shape { name: "retry", groups: &[&[("count", Int(1, 10)), ("on", Items)]] })),
+        ("retry", One(&ObjectType { name: "retry", groups: &[&[("count", Int(1, 10)), ("on", Items)]] })),
     ]],
 };
 
-static EXECUTE: Shape = Shape {
+static EXECUTE: ObjectType = ObjectType {
     name: "execute",
     groups: &[&[
         ("parallelism", Int(1, 1000)),
@@ -361,7 +361,7 @@ static EXECUTE: Shape = Shape {
         ("workflows", Many(&EXECUTED)),
     ]],
 };
-pub(crate) static EXECUTED: Shape = Shape {
+pub(crate) static EXECUTED: ObjectType = ObjectType {
     name: "a workflow to execute",
     groups: &[
         &[
@@ -373,20 +373,20 @@ pub(crate) static EXECUTED: Shape = Shape {
             ("target", One(&TARGET)),
             ("executionRequest", Any),
         ],
-        &COPIES,
+        &MATRIX,
     ],
 };
 
-static ARTIFACTS: Shape = Shape {
+static ARTIFACTS: ObjectType = ObjectType {
     name: "artifacts",
     groups: &[&[
         ("workingDir", Text),
-        ("compress", One(&Shape { name: "compress", groups: &[&[("name", Text)]] })),
+        ("compress", One(&ObjectType { name: "compress", groups: &[&[("name", Text)]] })),
         ("paths", Texts),
     ]],
 };
 
-static REQUEST: Shape = Shape {
+static REQUEST: ObjectType = ObjectType {
     name: "executionRequest",
     groups: &[&[
         ("name", Text),
@@ -398,7 +398,7 @@ static REQUEST: Shape = Shape {
         ("runningContext", Any),
     ]],
 };
-pub(crate) static RUN_SPEC: Shape = Shape {
+pub(crate) static RUN_SPEC: ObjectType = ObjectType {
     name: "spec",
     groups: &[&[("testWorkflow", Api("core.v1.LocalObjectReference")), ("executionRequest", One(&REQUEST))]],
 };

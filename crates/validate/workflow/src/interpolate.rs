@@ -1,18 +1,18 @@
 //! Expressions filled in, wherever the table of fields says that they stand.
 
-use crate::expression::{Expression, Names, Template, plain};
-use crate::fields::{Kind, Shape};
+use crate::expression::{Expression, Scope, Template, normalize_numbers};
+use crate::fields::{FieldType, ObjectType};
 use object::{Key, Value};
 
 /// Fills in what is known in a map with known fields; what is not, stays as it was written.
 ///
 /// # Errors
 /// With the field and what cannot be computed.
-pub(crate) fn fill(value: &Value, shape: &Shape, names: &Names) -> Result<Value, String> {
+pub(crate) fn interpolate(value: &Value, object_type: &ObjectType, scope: &Scope) -> Result<Value, String> {
     let mut filled = Value::map();
     for (key, value) in value.entries() {
-        let value = match shape.kind(key.as_str()) {
-            Some(kind) => fill_kind(value, kind, names).map_err(|error| within(key, &error))?,
+        let value = match object_type.field_type(key.as_str()) {
+            Some(field_type) => interpolate_field(value, field_type, scope).map_err(|error| within(key, &error))?,
             None => value.clone(),
         };
         filled.set(&[key.as_str()], value);
@@ -25,61 +25,61 @@ fn within(key: &Key, error: &str) -> String {
     format!(".{}{separator}{error}", key.as_str())
 }
 
-fn fill_kind(value: &Value, kind: Kind, names: &Names) -> Result<Value, String> {
-    let by_name = |fill: &dyn Fn(&Value) -> Result<Value, String>| {
+fn interpolate_field(value: &Value, field_type: FieldType, scope: &Scope) -> Result<Value, String> {
+    let by_name = |interpolate: &dyn Fn(&Value) -> Result<Value, String>| {
         // Names may hold expressions, too, as those of labels do.
         let entry = |(key, value): (&Key, &Value)| {
-            let name = fill_text(key.as_str(), names)?;
-            Ok((Key::new(name.str()), fill(value).map_err(|error| within(key, &error))?))
+            let name = interpolate_string(key.as_str(), scope)?;
+            Ok((Key::new(name.str()), interpolate(value).map_err(|error| within(key, &error))?))
         };
         value.entries().map(entry).collect::<Result<Value, String>>()
     };
-    let in_list = |fill: &dyn Fn(&Value) -> Result<Value, String>| {
+    let in_list = |interpolate: &dyn Fn(&Value) -> Result<Value, String>| {
         let items = value.items().iter().enumerate();
         items
             .map(|(at, item)| {
-                fill(item).map_err(|error| {
+                interpolate(item).map_err(|error| {
                     format!("[{at}]{}{error}", if error.starts_with('.') { "" } else { ": " })
                 })
             })
             .collect()
     };
-    match kind {
-        Kind::Plain | Kind::Int(..) | Kind::Bool => Ok(value.clone()),
-        Kind::Text | Kind::Scalar | Kind::Wait | Kind::Word(_) => fill_any(value, names),
-        Kind::Code | Kind::Count | Kind::Items if value.as_str().is_some() => {
-            let expression = Expression::parse(value.str()).map_err(|flaw| flaw.message)?;
-            Ok(Value::from(expression.resolve(names)?.to_string()))
+    match field_type {
+        FieldType::Plain | FieldType::Int(..) | FieldType::Bool => Ok(value.clone()),
+        FieldType::Text | FieldType::Scalar | FieldType::Duration | FieldType::OneOf(_) => interpolate_any(value, scope),
+        FieldType::Expression | FieldType::Count | FieldType::Items if value.as_str().is_some() => {
+            let expression = Expression::parse(value.str()).map_err(|error| error.message)?;
+            Ok(Value::from(expression.resolve(scope)?.to_string()))
         }
-        Kind::Code | Kind::Count => Ok(value.clone()),
-        Kind::Texts => {
+        FieldType::Expression | FieldType::Count => Ok(value.clone()),
+        FieldType::Texts => {
             let mut items = Vec::new();
             for item in value.items() {
-                match listed(item, names)? {
+                match spread_items(item, scope)? {
                     Some(list) => items.extend(list),
-                    None => items.push(fill_any(item, names)?),
+                    None => items.push(interpolate_any(item, scope)?),
                 }
             }
             Ok(items.into())
         }
-        Kind::Items | Kind::Any | Kind::Api(_) | Kind::Apis(_) | Kind::ApisByName(_) => {
-            fill_any(value, names)
+        FieldType::Items | FieldType::Any | FieldType::Api(_) | FieldType::Apis(_) | FieldType::ApisByName(_) => {
+            interpolate_any(value, scope)
         }
-        Kind::One(shape) => fill(value, shape, names),
-        Kind::Many(shape) if value.as_map().is_some() => fill(value, shape, names),
-        Kind::Many(shape) => in_list(&|item| fill(item, shape, names)),
-        Kind::Scalars => by_name(&|item| fill_any(item, names)),
-        Kind::ItemsByName => by_name(&|item| fill_kind(item, Kind::Items, names)),
-        Kind::ByName(shape) => by_name(&|item| fill(item, shape, names)),
+        FieldType::One(object_type) => interpolate(value, object_type, scope),
+        FieldType::Many(object_type) if value.as_map().is_some() => interpolate(value, object_type, scope),
+        FieldType::Many(object_type) => in_list(&|item| interpolate(item, object_type, scope)),
+        FieldType::Scalars => by_name(&|item| interpolate_any(item, scope)),
+        FieldType::ItemsByName => by_name(&|item| interpolate_field(item, FieldType::Items, scope)),
+        FieldType::ByName(object_type) => by_name(&|item| interpolate(item, object_type, scope)),
     }
 }
 
 /// Gives the items of a list for which an expression stands alone.
-fn listed(item: &Value, names: &Names) -> Result<Option<Vec<Value>>, String> {
-    let template = Template::parse(item.str()).map_err(|flaw| flaw.message)?;
-    let Some(expression) = template.only() else { return Ok(None) };
+fn spread_items(item: &Value, scope: &Scope) -> Result<Option<Vec<Value>>, String> {
+    let template = Template::parse(item.str()).map_err(|error| error.message)?;
+    let Some(expression) = template.single_expression() else { return Ok(None) };
     let list = expression
-        .resolve(names)?
+        .resolve(scope)?
         .value()
         .and_then(Value::as_list)
         .map(|list| list.iter().map(as_text).collect());
@@ -90,30 +90,30 @@ fn as_text(value: &Value) -> Value {
     Value::from(crate::expression::text(value).replace("{{", "{{\"{{\"}}"))
 }
 
-fn fill_text(text: &str, names: &Names) -> Result<Value, String> {
+fn interpolate_string(text: &str, scope: &Scope) -> Result<Value, String> {
     if !text.contains("{{") {
         return Ok(Value::from(text));
     }
-    let template = Template::parse(text).map_err(|flaw| flaw.message)?;
-    Ok(Value::from(&template.resolve(names)?))
+    let template = Template::parse(text).map_err(|error| error.message)?;
+    Ok(Value::from(&template.resolve(scope)?))
 }
 
 /// Fills in every text of a value. One that is a single expression becomes what that gives, if it is no text.
-pub(crate) fn fill_any(value: &Value, names: &Names) -> Result<Value, String> {
+pub(crate) fn interpolate_any(value: &Value, scope: &Scope) -> Result<Value, String> {
     match value {
         Value::Str(text) => {
-            let only = Template::parse(text).ok().and_then(|template| template.only().cloned());
+            let single_expression = Template::parse(text).ok().and_then(|template| template.single_expression().cloned());
             if let Some(found) =
-                only.map(|only| only.resolve(names)).transpose()?.and_then(|only| only.value().cloned())
+                single_expression.map(|single_expression| single_expression.resolve(scope)).transpose()?.and_then(|single_expression| single_expression.value().cloned())
                 && !matches!(found, Value::Str(_))
             {
-                return Ok(plain(&found));
+                return Ok(normalize_numbers(&found));
             }
-            fill_text(text, names)
+            interpolate_string(text, scope)
         }
-        Value::List(list) => list.iter().map(|item| fill_any(item, names)).collect(),
+        Value::List(list) => list.iter().map(|item| interpolate_any(item, scope)).collect(),
         Value::Map(map) => {
-            map.iter().map(|(key, value)| Ok((key.clone(), fill_any(value, names)?))).collect()
+            map.iter().map(|(key, value)| Ok((key.clone(), interpolate_any(value, scope)?))).collect()
         }
         other => Ok(other.clone()),
     }

@@ -5,7 +5,7 @@
 //! machine, containers, or pods. What came of it is a chapter of a report.
 //!
 //! ```
-//! use workflow::expression::Names;
+//! use workflow::expression::Scope;
 //! use workflow::{Library, Plan};
 //!
 //! let mut library = Library::default();
@@ -20,7 +20,7 @@
 //!   - shell: curl -f https://{{ config.host }}/
 //! ");
 //! let smoke = library.workflow("smoke")?;
-//! let plan = Plan::make(&library, smoke, &[("host".to_owned(), "shop.example".into())], &Names::default())?;
+//! let plan = Plan::new(&library, smoke, &[("host".to_owned(), "shop.example".into())], &Scope::default())?;
 //! assert_eq!(plan.spec["steps"][0]["shell"], "curl -f https://shop.example/");
 //! # Ok::<(), String>(())
 //! ```
@@ -39,5 +39,5 @@ mod parameters;
 mod plan;
 pub mod run;
 
-pub use library::{Library, Written};
-pub use plan::{Act, Plan, Step};
+pub use library::{Library, Manifest};
+pub use plan::{Action, Plan, Step};

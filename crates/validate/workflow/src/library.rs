@@ -1,7 +1,7 @@
 //! Files of workflows, and what else is in them.
 
-use crate::validate::Checker;
-use crate::fields::{Kind, RUN_SPEC, SPEC, Shape};
+use crate::validate::Validator;
+use crate::fields::{FieldType, RUN_SPEC, SPEC, ObjectType};
 use document::{Document, DocumentError, unknown};
 use object::{ObjectExt, Selector, Value};
 use std::collections::BTreeSet;
@@ -13,19 +13,19 @@ const API_VERSION: &str = "testworkflows.testkube.io/v1";
 const BYTES_MAX: u64 = 4 << 20;
 const FILES_MAX: usize = 10_000;
 
-static WORKFLOW: Shape = Shape { name: "a workflow", groups: &[&HEAD, &[("spec", Kind::One(&SPEC))]] };
-static RUN: Shape = Shape { name: "an execution", groups: &[&HEAD, &[("spec", Kind::One(&RUN_SPEC))]] };
-static HEAD: [(&str, Kind); 5] = [
-    ("apiVersion", Kind::Plain),
-    ("kind", Kind::Plain),
-    ("metadata", Kind::Api("meta.v1.ObjectMeta")),
-    ("description", Kind::Plain),
-    ("status", Kind::Any),
+static WORKFLOW: ObjectType = ObjectType { name: "a workflow", groups: &[&HEAD, &[("spec", FieldType::One(&SPEC))]] };
+static RUN: ObjectType = ObjectType { name: "an execution", groups: &[&HEAD, &[("spec", FieldType::One(&RUN_SPEC))]] };
+static HEAD: [(&str, FieldType); 5] = [
+    ("apiVersion", FieldType::Plain),
+    ("kind", FieldType::Plain),
+    ("metadata", FieldType::Api("meta.v1.ObjectMeta")),
+    ("description", FieldType::Plain),
+    ("status", FieldType::Any),
 ];
 
 /// A workflow, a template or an execution, as it was written.
 #[derive(Clone, Debug)]
-pub struct Written {
+pub struct Manifest {
     /// The file that holds it.
     pub file: String,
     /// Its name.
@@ -38,13 +38,13 @@ pub struct Written {
 #[derive(Debug, Default)]
 pub struct Library {
     /// Workflows, in the order of the files.
-    pub workflows: Vec<Written>,
+    pub workflows: Vec<Manifest>,
     /// How many of them are meant; the others are only there to be used.
     pub own: usize,
     /// Templates.
-    pub templates: Vec<Written>,
+    pub templates: Vec<Manifest>,
     /// Executions: a workflow's name with parameters.
-    pub executions: Vec<Written>,
+    pub executions: Vec<Manifest>,
     /// ConfigMaps and Secrets, which steps may refer to.
     pub kept: Vec<Value>,
     /// What is wrong, with its place.
@@ -79,7 +79,7 @@ impl Library {
         let refuse = |error: &dyn std::fmt::Display| format!("{} could not be read: {error}", path.display());
         let mut files = Vec::new();
         if path.is_dir() {
-            gather(path, &mut files).map_err(|error| refuse(&error))?;
+            collect_files(path, &mut files).map_err(|error| refuse(&error))?;
             files.sort();
         } else {
             files.push(path.to_owned());
@@ -123,13 +123,13 @@ impl Library {
     }
 
     fn add_object(&mut self, file: &str, text: &str, document: &Document, value: &Value, pointer: &str) {
-        let is_ours = value.api_version().starts_with("testworkflows.testkube.io/");
-        let (shape, list) = match value.kind() {
-            "Secret" | "ConfigMap" if !is_ours => return self.kept.push(value.clone()),
+        let is_testkube = value.api_version().starts_with("testworkflows.testkube.io/");
+        let (object_type, list) = match value.kind() {
+            "Secret" | "ConfigMap" if !is_testkube => return self.kept.push(value.clone()),
             "TestWorkflow" => (&WORKFLOW, &mut self.workflows),
             "TestWorkflowTemplate" => (&WORKFLOW, &mut self.templates),
             "TestWorkflowExecution" => (&RUN, &mut self.executions),
-            kind if is_ours => {
+            kind if is_testkube => {
                 let known = ["TestWorkflow", "TestWorkflowTemplate", "TestWorkflowExecution"];
                 return self
                     .errors
@@ -140,28 +140,28 @@ impl Library {
         };
         let parameters = value["spec"]["config"].entries().map(|(name, _)| name.as_str()).collect();
         let is_template = value.kind() == "TestWorkflowTemplate";
-        let mut checker = Checker { document, text, is_template, parameters, errors: Vec::new() };
+        let mut validator = Validator { document, text, is_template, parameters, errors: Vec::new() };
         if value.api_version() != API_VERSION {
-            checker.errors.push(
+            validator.errors.push(
                 document.error(&format!("{pointer}/apiVersion"), format!("apiVersion must be {API_VERSION}")),
             );
         }
         if value.name().is_empty() && value["metadata"]["generateName"].is_null() {
-            checker.errors.push(document.error(pointer, "metadata.name is missing"));
+            validator.errors.push(document.error(pointer, "metadata.name is missing"));
         }
         if value["spec"].is_null() {
-            checker.errors.push(document.error(pointer, "spec is missing"));
+            validator.errors.push(document.error(pointer, "spec is missing"));
         }
-        checker.shape(value, pointer, shape);
-        self.errors.append(&mut checker.errors);
-        list.push(Written { file: file.to_owned(), name: value.name().to_owned(), value: value.clone() });
+        validator.object_type(value, pointer, object_type);
+        self.errors.append(&mut validator.errors);
+        list.push(Manifest { file: file.to_owned(), name: value.name().to_owned(), value: value.clone() });
     }
 
     /// Finds a workflow by its name.
     ///
     /// # Errors
     /// When there is none, with the name that was probably meant.
-    pub fn workflow(&self, name: &str) -> Result<&Written, String> {
+    pub fn workflow(&self, name: &str) -> Result<&Manifest, String> {
         find(&self.workflows, name, "workflow")
     }
 
@@ -169,7 +169,7 @@ impl Library {
     ///
     /// # Errors
     /// When there is none, with the name that was probably meant.
-    pub fn template(&self, name: &str) -> Result<&Written, String> {
+    pub fn template(&self, name: &str) -> Result<&Manifest, String> {
         find(&self.templates, &name.replace('/', "--"), "template").map_err(|error| {
             let hint = if name.starts_with("official") || name.starts_with("distribute") {
                 ": it comes with Testkube; give its file by --with"
@@ -184,7 +184,7 @@ impl Library {
     ///
     /// # Errors
     /// When it is none.
-    pub fn selected(&self, selector: &Value) -> Result<Vec<&Written>, String> {
+    pub fn selected(&self, selector: &Value) -> Result<Vec<&Manifest>, String> {
         let selector = Selector::from_label_selector(selector).map_err(|error| error.to_string())?;
         Ok(self
             .workflows
@@ -194,13 +194,13 @@ impl Library {
     }
 }
 
-fn find<'a>(written: &'a [Written], name: &str, what: &str) -> Result<&'a Written, String> {
+fn find<'a>(written: &'a [Manifest], name: &str, what: &str) -> Result<&'a Manifest, String> {
     let known: Vec<&str> = written.iter().map(|written| written.name.as_str()).collect();
     written.iter().find(|written| written.name == name).ok_or_else(|| unknown(what, name, &known))
 }
 
-fn gather(folder: &Path, files: &mut Vec<PathBuf>) -> std::io::Result<()> {
-    for entry in std::fs::read_dir(folder)? {
+fn collect_files(directory: &Path, files: &mut Vec<PathBuf>) -> std::io::Result<()> {
+    for entry in std::fs::read_dir(directory)? {
         let path = entry?.path();
         let is_hidden = path.file_name().is_some_and(|name| name.to_string_lossy().starts_with('.'));
         let extension = path.extension().map(|extension| extension.to_string_lossy().to_lowercase());
@@ -208,7 +208,7 @@ fn gather(folder: &Path, files: &mut Vec<PathBuf>) -> std::io::Result<()> {
             return Err(std::io::Error::other(format!("there are more than {FILES_MAX} files")));
         }
         if path.is_dir() && !is_hidden {
-            gather(&path, files)?;
+            collect_files(&path, files)?;
         } else if matches!(extension.as_deref(), Some("yaml" | "yml" | "json")) {
             files.push(path);
         }

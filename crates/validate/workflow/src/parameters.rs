@@ -1,6 +1,6 @@
 //! The values of parameters: their types, patterns and bounds are held to, which Testkube itself does not do.
 
-use crate::expression::{Names, text};
+use crate::expression::{Scope, text};
 use document::unknown;
 use object::{Value, json};
 use regex::Regex;
@@ -9,16 +9,16 @@ use regex::Regex;
 ///
 /// # Errors
 /// With all that is wrong.
-pub(crate) fn settle(parameters: &Value, given: &[(String, Value)], names: &Names) -> Result<Names, String> {
-    let (mut settled, mut errors) = (names.clone(), Vec::new());
+pub(crate) fn bind_parameters(parameters: &Value, overrides: &[(String, Value)], scope: &Scope) -> Result<Scope, String> {
+    let (mut bound_scope, mut errors) = (scope.clone(), Vec::new());
     let known: Vec<&str> = parameters.entries().map(|(name, _)| name.as_str()).collect();
-    for (name, _) in given.iter().filter(|(name, _)| !known.contains(&name.as_str())) {
+    for (name, _) in overrides.iter().filter(|(name, _)| !known.contains(&name.as_str())) {
         errors.push(unknown("parameter", name, &known));
     }
     for (name, parameter) in parameters.entries() {
         let name = name.as_str();
-        let own = given.iter().rfind(|(given, _)| given == name).map(|(_, value)| value.clone());
-        let value = match (own, &parameter["default"]) {
+        let provided = overrides.iter().rfind(|(overrides, _)| overrides == name).map(|(_, value)| value.clone());
+        let value = match (provided, &parameter["default"]) {
             (Some(value), _) => value,
             (None, Value::Null) => {
                 let about =
@@ -34,8 +34,8 @@ pub(crate) fn settle(parameters: &Value, given: &[(String, Value)], names: &Name
             // A parameter such as `tlsSecret` holds the name of a Secret.
             redact::learn_variable(name, &text(&value));
         }
-        match fit(parameter, &value) {
-            Ok(value) => settled.set(format!("config.{name}"), value),
+        match coerce(parameter, &value) {
+            Ok(value) => bound_scope.set(format!("config.{name}"), value),
             Err(why) => {
                 let value = if parameter["sensitive"].bool() {
                     "its value".to_owned()
@@ -46,37 +46,37 @@ pub(crate) fn settle(parameters: &Value, given: &[(String, Value)], names: &Name
             }
         }
     }
-    if errors.is_empty() { Ok(settled) } else { Err(errors.join("; ")) }
+    if errors.is_empty() { Ok(bound_scope) } else { Err(errors.join("; ")) }
 }
 
 /// Gives the value as the parameter has it.
 ///
 /// # Errors
 /// With what is wrong about it.
-pub(crate) fn fit(parameter: &Value, value: &Value) -> Result<Value, String> {
-    let value = typed(parameter, value)?;
-    bounded(parameter, &value).map(|()| value)
+pub(crate) fn coerce(parameter: &Value, value: &Value) -> Result<Value, String> {
+    let value = convert(parameter, value)?;
+    check_bounds(parameter, &value).map(|()| value)
 }
 
 /// Gives the value as the type that the parameter has.
-fn typed(parameter: &Value, value: &Value) -> Result<Value, String> {
-    let written = text(value);
-    let number = || written.trim().parse::<f64>().ok().filter(|number| number.is_finite());
+fn convert(parameter: &Value, value: &Value) -> Result<Value, String> {
+    let string = text(value);
+    let number = || string.trim().parse::<f64>().ok().filter(|number| number.is_finite());
     // What is only known later cannot be looked at now.
-    if written.contains("{{") {
+    if string.contains("{{") {
         return Ok(value.clone());
     }
     match parameter["type"].str() {
         "integer" => {
-            let whole = written.trim().parse::<i64>().ok();
+            let whole = string.trim().parse::<i64>().ok();
             whole
                 .or(number().filter(|number| number.fract() == 0.0).map(|number| number as i64))
                 .map(Value::Int)
                 .ok_or("is no whole number")
         }
         "number" => number().map(Value::Float).ok_or("is no number"),
-        "boolean" => written.trim().parse().map(Value::Bool).map_err(|_| "is neither true nor false"),
-        _ => Ok(Value::from(written)),
+        "boolean" => string.trim().parse().map(Value::Bool).map_err(|_| "is neither true nor false"),
+        _ => Ok(Value::from(string)),
     }
     .map_err(str::to_owned)
 }
@@ -84,22 +84,22 @@ fn typed(parameter: &Value, value: &Value) -> Result<Value, String> {
 /// Whether a size keeps to a bound.
 type Holds = fn(f64, f64) -> bool;
 
-fn bounded(parameter: &Value, value: &Value) -> Result<(), String> {
-    let written = text(value);
-    if written.contains("{{") {
+fn check_bounds(parameter: &Value, value: &Value) -> Result<(), String> {
+    let string = text(value);
+    if string.contains("{{") {
         return Ok(());
     }
     let allowed = parameter["enum"].items();
-    if !allowed.is_empty() && !allowed.iter().any(|one| text(one) == written) {
+    if !allowed.is_empty() && !allowed.iter().any(|one| text(one) == string) {
         return Err(format!("is none of {}", allowed.iter().map(text).collect::<Vec<_>>().join(", ")));
     }
     if let Some(pattern) = parameter["pattern"].as_str() {
         let pattern = Regex::new(pattern).map_err(|error| error.to_string())?;
-        if !pattern.is_match(&written) {
+        if !pattern.is_match(&string) {
             return Err(format!("does not match {pattern}"));
         }
     }
-    let (length, size) = (written.chars().count() as f64, written.trim().parse::<f64>().unwrap_or(f64::NAN));
+    let (length, size) = (string.chars().count() as f64, string.trim().parse::<f64>().unwrap_or(f64::NAN));
     let bounds: [(&str, Holds, f64, &str); 7] = [
         ("minLength", |it, bound| it >= bound, length, "is shorter than"),
         ("maxLength", |it, bound| it <= bound, length, "is longer than"),

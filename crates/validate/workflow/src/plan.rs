@@ -1,11 +1,11 @@
 //! What is done, in which order: a workflow with its templates and parameters filled in, taken apart into steps.
 
-use crate::expression::Names;
+use crate::expression::Scope;
 use crate::fields::SPEC;
-use crate::interpolate::fill;
-use crate::library::{Library, Written};
-use crate::merge::{Merger, merge};
-use crate::parameters::settle;
+use crate::interpolate::interpolate;
+use crate::library::{Library, Manifest};
+use crate::merge::{TemplateExpander, merge};
+use crate::parameters::bind_parameters;
 use object::{Value, value};
 use std::collections::BTreeSet;
 
@@ -32,12 +32,12 @@ pub struct Step {
     /// How long it may take.
     pub timeout: Option<String>,
     /// What it does, one after the other.
-    pub acts: Vec<Act>,
+    pub actions: Vec<Action>,
 }
 
 /// One thing that a step does.
 #[derive(Clone, Debug)]
-pub enum Act {
+pub enum Action {
     /// Waits.
     Delay(String),
     /// Brings files: `git`, `files` and `tarball`.
@@ -72,21 +72,21 @@ impl Plan {
     ///
     /// # Errors
     /// With what is missing or wrong.
-    pub fn make(
+    pub fn new(
         library: &Library,
-        workflow: &Written,
-        given: &[(String, Value)],
-        names: &Names,
+        workflow: &Manifest,
+        overrides: &[(String, Value)],
+        scope: &Scope,
     ) -> Result<Self, String> {
-        let mut names = names.clone().with("workflow.name", workflow.name.as_str());
+        let mut scope = scope.clone().with("workflow.name", workflow.name.as_str());
         for (label, text) in workflow.value["metadata"]["labels"].entries() {
-            names.set(format!("labels.{}", label.as_str().replace(['.', '-', '/'], "_")), text.clone());
+            scope.set(format!("labels.{}", label.as_str().replace(['.', '-', '/'], "_")), text.clone());
         }
         let spec = &workflow.value["spec"];
-        let own = settle(&spec["config"], given, &names)?;
-        let spec = fill(spec, &SPEC, &own).map_err(|error| format!("spec{error}"))?;
-        let spec = Merger { library, names: &names }.spec(&spec)?;
-        let root = Self::steps_of(&spec, &Value::Null)?;
+        let own = bind_parameters(&spec["config"], overrides, &scope)?;
+        let spec = interpolate(spec, &SPEC, &own).map_err(|error| format!("spec{error}"))?;
+        let spec = TemplateExpander { library, scope: &scope }.spec(&spec)?;
+        let root = Self::build_steps(&spec, &Value::Null)?;
         Ok(Self { name: workflow.name.clone(), spec, root })
     }
 
@@ -94,16 +94,16 @@ impl Plan {
     ///
     /// # Errors
     /// When a step does nothing, or what nobody knows.
-    pub fn steps_of(spec: &Value, container: &Value) -> Result<Vec<Step>, String> {
-        let mut reader = Reader { ids: BTreeSet::new() };
+    pub fn build_steps(spec: &Value, container: &Value) -> Result<Vec<Step>, String> {
+        let mut builder = StepBuilder { ids: BTreeSet::new() };
         let main = value!({
             "name": "", "content": spec["content"].clone(), "services": spec["services"].clone(),
             "container": spec["container"].clone(), "setup": spec["setup"].clone(), "steps": spec["steps"].clone(),
         });
-        let mut steps = vec![reader.step(&main, container)?];
+        let mut steps = vec![builder.step(&main, container)?];
         if !spec["after"].items().is_empty() {
             let after = value!({"condition": "always", "container": spec["container"].clone(), "steps": spec["after"].clone()});
-            steps.push(reader.step(&after, container)?);
+            steps.push(builder.step(&after, container)?);
         }
         Ok(steps)
     }
@@ -137,16 +137,16 @@ impl Plan {
                 [own].into_iter().chain(parallel["steps"].items().iter().cloned()).collect::<Value>(),
             );
         }
-        Self::steps_of(&spec, &Value::Null)
+        Self::build_steps(&spec, &Value::Null)
     }
 }
 
 /// What is read of all steps.
-struct Reader {
+struct StepBuilder {
     ids: BTreeSet<String>,
 }
 
-impl Reader {
+impl StepBuilder {
     fn steps(&mut self, list: &Value, container: &Value) -> Result<Vec<Step>, String> {
         let steps = list.items().iter().enumerate();
         steps
@@ -157,52 +157,52 @@ impl Reader {
     fn step(&mut self, step: &Value, container: &Value) -> Result<Step, String> {
         let text = |name: &str| step[name].as_str().map(str::to_owned);
         let mut container = merge(container, &step["container"]);
-        if let Some(folder) = text("workingDir") {
-            container.set(&["workingDir"], folder);
+        if let Some(directory) = text("workingDir") {
+            container.set(&["workingDir"], directory);
         }
         if !step["testCases"].is_null() {
             return Err("testCases is known to Testkube's commercial edition alone".to_owned());
         }
-        let mut acts = Vec::new();
-        acts.extend(text("delay").map(Act::Delay));
-        let mut add = |name: &str, make: fn(Value) -> Act| {
+        let mut actions = Vec::new();
+        actions.extend(text("delay").map(Action::Delay));
+        let mut add = |name: &str, make: fn(Value) -> Action| {
             if !step[name].is_empty() {
-                acts.push(make(step[name].clone()));
+                actions.push(make(step[name].clone()));
             }
         };
-        add("content", Act::Content);
-        add("services", Act::Services);
+        add("content", Action::Content);
+        add("services", Action::Services);
         let setup = self.steps(&step["setup"], &container)?;
-        acts.extend((!setup.is_empty()).then_some(Act::Steps(setup)));
+        actions.extend((!setup.is_empty()).then_some(Action::Steps(setup)));
         if step["run"].as_map().is_some() {
-            acts.push(Act::Run(merge(&container, &step["run"])));
+            actions.push(Action::Run(merge(&container, &step["run"])));
         }
         if let Some(script) = text("shell") {
-            acts.push(Act::Run(merge(&container, &value!({"shell": script}))));
+            actions.push(Action::Run(merge(&container, &value!({"shell": script}))));
         }
         if step["execute"].as_map().is_some() {
-            acts.push(Act::Execute(step["execute"].clone()));
+            actions.push(Action::Execute(step["execute"].clone()));
         }
         if step["parallel"].as_map().is_some() {
             let mut parallel = step["parallel"].clone();
             parallel.set(&["container"], merge(&container, &parallel["container"]));
-            acts.push(Act::Parallel(parallel));
+            actions.push(Action::Parallel(parallel));
         }
         let steps = self.steps(&step["steps"], &container)?;
-        acts.extend((!steps.is_empty()).then_some(Act::Steps(steps)));
+        actions.extend((!steps.is_empty()).then_some(Action::Steps(steps)));
         if step["artifacts"].as_map().is_some() {
             let mut artifacts = step["artifacts"].clone();
             if artifacts["workingDir"].is_null() {
                 artifacts.set(&["workingDir"], container["workingDir"].clone());
             }
-            acts.push(Act::Artifacts(artifacts));
+            actions.push(Action::Artifacts(artifacts));
         }
-        let keeps_only = matches!(acts.as_slice(), [Act::Artifacts(_)]);
+        let only_saves_artifacts = matches!(actions.as_slice(), [Action::Artifacts(_)]);
         let retry = &step["retry"];
-        let name = text("name").unwrap_or_else(|| title(&acts));
+        let name = text("name").unwrap_or_else(|| title(&actions));
         Ok(Step {
             id: self.id(text("id"), &name),
-            condition: text("condition").or_else(|| keeps_only.then(|| "always".to_owned())),
+            condition: text("condition").or_else(|| only_saves_artifacts.then(|| "always".to_owned())),
             is_negative: step["negative"].bool(),
             is_optional: step["optional"].bool(),
             is_paused: step["paused"].bool(),
@@ -211,16 +211,16 @@ impl Reader {
                 .map(|count| (count as u32, retry["until"].as_str().unwrap_or("passed").to_owned())),
             timeout: text("timeout").filter(|timeout| !timeout.is_empty()),
             name,
-            acts,
+            actions,
         })
     }
 
     fn id(&mut self, own: Option<String>, name: &str) -> String {
         let derive = || {
-            let letters = name.to_lowercase();
-            let letters =
-                letters.chars().map(|letter| if letter.is_ascii_alphanumeric() { letter } else { '_' });
-            letters.collect::<String>().trim_matches('_').to_owned()
+            let characters = name.to_lowercase();
+            let characters =
+                characters.chars().map(|character| if character.is_ascii_alphanumeric() { character } else { '_' });
+            characters.collect::<String>().trim_matches('_').to_owned()
         };
         let id = own.unwrap_or_else(derive);
         let numbered = (0..).map(|at| if at == 0 { id.clone() } else { format!("{id}_{at}") });
@@ -231,26 +231,26 @@ impl Reader {
 }
 
 /// Names a step after what it does.
-fn title(acts: &[Act]) -> String {
-    let of = |act: &Act| match act {
-        Act::Delay(time) => format!("wait {time}"),
-        Act::Content(_) => "fetch content".to_owned(),
-        Act::Services(_) => "start services".to_owned(),
-        Act::Run(container) => match container["shell"].as_str() {
-            Some(script) => short(script.trim().lines().next().unwrap_or_default()),
+fn title(actions: &[Action]) -> String {
+    let of = |action: &Action| match action {
+        Action::Delay(time) => format!("wait {time}"),
+        Action::Content(_) => "fetch content".to_owned(),
+        Action::Services(_) => "start services".to_owned(),
+        Action::Run(container) => match container["shell"].as_str() {
+            Some(script) => truncate(script.trim().lines().next().unwrap_or_default()),
             None => container["image"].str().to_owned(),
         },
-        Act::Execute(_) => "run workflows".to_owned(),
-        Act::Parallel(_) => "run in parallel".to_owned(),
-        Act::Steps(_) => String::new(),
-        Act::Artifacts(_) => "save artifacts".to_owned(),
+        Action::Execute(_) => "run workflows".to_owned(),
+        Action::Parallel(_) => "run in parallel".to_owned(),
+        Action::Steps(_) => String::new(),
+        Action::Artifacts(_) => "save artifacts".to_owned(),
     };
     // Waiting is the least that a step does.
-    let (waits, others): (Vec<&Act>, Vec<&Act>) = acts.iter().partition(|act| matches!(act, Act::Delay(_)));
+    let (waits, others): (Vec<&Action>, Vec<&Action>) = actions.iter().partition(|action| matches!(action, Action::Delay(_)));
     others.into_iter().chain(waits).map(of).find(|title| !title.is_empty()).unwrap_or_default()
 }
 
-fn short(line: &str) -> String {
+fn truncate(line: &str) -> String {
     let line = redact::text(line);
     let cut: String = line.chars().take(TITLE_LENGTH).collect();
     if cut.len() < line.len() { cut + "…" } else { cut }

@@ -1,15 +1,15 @@
 //! What is wrong with a file, on all of its levels.
 
-use crate::expression::{Expression, Flaw, Template, is_function, known_functions};
-use crate::fields::{Field, Kind, OF_WORKFLOWS, PARAMETER, Shape, TEMPLATE};
-use crate::parameters::fit;
+use crate::expression::{Expression, ParseError, Template, is_function, known_functions};
+use crate::fields::{Field, FieldType, TEMPLATE_REFERENCES, PARAMETER, ObjectType, TEMPLATE};
+use crate::parameters::coerce;
 use document::{Document, DocumentError, unknown};
 use object::yaml::Position;
 use object::{GoDuration, Value, json};
 use schema::{Form, KubernetesVersion, Scalar, Schema, TypeRef};
 
 /// What names may begin with, beside those of parameters.
-const NAMES: [&str; 29] = [
+const BUILTIN_VARIABLES: [&str; 29] = [
     "config",
     "always",
     "never",
@@ -42,7 +42,7 @@ const NAMES: [&str; 29] = [
 ];
 
 /// Looks at one document.
-pub(crate) struct Checker<'a> {
+pub(crate) struct Validator<'a> {
     pub document: &'a Document,
     /// The text of its file.
     pub text: &'a str,
@@ -53,18 +53,18 @@ pub(crate) struct Checker<'a> {
     pub errors: Vec<DocumentError>,
 }
 
-impl Checker<'_> {
-    fn refuse(&mut self, pointer: &str, message: impl Into<String>) {
+impl Validator<'_> {
+    fn report(&mut self, pointer: &str, message: impl Into<String>) {
         self.errors.push(self.document.error(pointer, message));
     }
 
     /// Says what is wrong at a place within a text.
-    fn refuse_text(&mut self, pointer: &str, text: &str, flaw: &Flaw) {
-        let mut error = self.document.error(pointer, flaw.message.clone());
+    fn report_syntax_error(&mut self, pointer: &str, text: &str, error: &ParseError) {
+        let mut error = self.document.error(pointer, error.message.clone());
         if let Some(position) = &mut error.position {
             let (lines, last) = (
-                text[..flaw.at].matches('\n').count(),
-                text[..flaw.at].rsplit('\n').next().unwrap_or_default(),
+                text[..error.at].matches('\n').count(),
+                text[..error.at].rsplit('\n').next().unwrap_or_default(),
             );
             let line = self.text.lines().nth(position.line.saturating_sub(1)).unwrap_or_default();
             // The lines of a block stand below its sign, each as it is.
@@ -80,39 +80,39 @@ impl Checker<'_> {
     }
 
     /// Looks at a map with known fields.
-    pub(crate) fn shape(&mut self, value: &Value, pointer: &str, shape: &Shape) {
+    pub(crate) fn object_type(&mut self, value: &Value, pointer: &str, object_type: &ObjectType) {
         let Some(map) = value.as_map() else {
-            return self.refuse(pointer, format!("{} must be a map, not {}", shape.name, brief(value)));
+            return self.report(pointer, format!("{} must be a map, not {}", object_type.name, describe(value)));
         };
         for (key, value) in map.iter() {
             let name = key.as_str();
             let below = format!("{pointer}/{}", name.replace('~', "~0").replace('/', "~1"));
-            let kind = shape.kind(name);
-            if self.is_template && OF_WORKFLOWS.contains(&name) && !value.is_null() {
+            let field_type = object_type.field_type(name);
+            if self.is_template && TEMPLATE_REFERENCES.contains(&name) && !value.is_null() {
                 self.errors.push(
                     self.document.key_error(&below, format!("{name}: a template cannot use another one")),
                 );
                 continue;
             }
-            match kind {
-                Some(kind) if !value.is_null() => self.value(value, &below, kind),
+            match field_type {
+                Some(field_type) if !value.is_null() => self.value(value, &below, field_type),
                 Some(_) => {}
                 None => {
-                    let known: Vec<&str> = shape.fields().map(|(name, _): &Field| *name).collect();
+                    let known: Vec<&str> = object_type.fields().map(|(name, _): &Field| *name).collect();
                     let message = unknown("field", name, &known);
                     let (head, tail) = message.split_once(';').unwrap_or((&message, ""));
                     self.errors
-                        .push(self.document.key_error(&below, format!("{head} in {};{tail}", shape.name)));
+                        .push(self.document.key_error(&below, format!("{head} in {};{tail}", object_type.name)));
                 }
             }
         }
-        self.together(value, pointer, shape);
+        self.together(value, pointer, object_type);
     }
 
     /// Looks at what only holds of several fields together.
-    fn together(&mut self, value: &Value, pointer: &str, shape: &Shape) {
+    fn together(&mut self, value: &Value, pointer: &str, object_type: &ObjectType) {
         let has = |name: &str| !value[name].is_null();
-        let required = match shape.name {
+        let required = match object_type.name {
             "a variable" | "a template" => "name",
             "a file" => "path",
             "cronjob" => "cron",
@@ -123,71 +123,71 @@ impl Checker<'_> {
             _ => "",
         };
         if !required.is_empty() && !has(required) && !pointer.contains("/git/") {
-            self.refuse(pointer, format!("{required} is missing in {}", shape.name));
+            self.report(pointer, format!("{required} is missing in {}", object_type.name));
         }
-        if shape.name == "run" && has("shell") && (has("command") || has("args")) {
-            self.refuse(pointer, "run has either a shell script, or command and args, not both");
+        if object_type.name == "run" && has("shell") && (has("command") || has("args")) {
+            self.report(pointer, "run has either a shell script, or command and args, not both");
         }
-        if shape.name == "a workflow to execute" && has("name") == has("selector") {
-            self.refuse(pointer, "a workflow to execute has either a name or a selector");
+        if object_type.name == "a workflow to execute" && has("name") == has("selector") {
+            self.report(pointer, "a workflow to execute has either a name or a selector");
         }
-        if std::ptr::eq(shape, &raw const PARAMETER) {
+        if std::ptr::eq(object_type, &raw const PARAMETER) {
             if let Some(error) =
                 value["pattern"].as_str().and_then(|pattern| regex::Regex::new(pattern).err())
             {
                 return self
-                    .refuse(&format!("{pointer}/pattern"), format!("it is no regular expression: {error}"));
+                    .report(&format!("{pointer}/pattern"), format!("it is no regular expression: {error}"));
             }
             let default = &value["default"];
-            if let Some(why) = fit(value, default).err().filter(|_| !default.is_null()) {
-                self.refuse(&format!("{pointer}/default"), format!("{} {why}", brief(default)));
+            if let Some(error) = coerce(value, default).err().filter(|_| !default.is_null()) {
+                self.report(&format!("{pointer}/default"), format!("{} {error}", describe(default)));
             }
         }
     }
 
-    fn value(&mut self, value: &Value, pointer: &str, kind: Kind) {
+    fn value(&mut self, value: &Value, pointer: &str, field_type: FieldType) {
         let name = pointer.rsplit('/').next().unwrap_or_default().to_owned();
-        let mut expect = |holds: bool, what: &str| {
-            if !holds {
+        let mut expect = |is_valid: bool, what: &str| {
+            if !is_valid {
                 self.errors.push(
-                    self.document.error(pointer, format!("{name} must be {what}, not {}", brief(value))),
+                    self.document.error(pointer, format!("{name} must be {what}, not {}", describe(value))),
                 );
             }
-            holds
+            is_valid
         };
-        match kind {
-            Kind::Text => {
+        match field_type {
+            FieldType::Text => {
                 if expect(value.as_str().is_some(), "a text, in quotes if it looks like a number") {
                     self.template(value.str(), pointer);
                 }
             }
-            Kind::Plain if name == "id" => {
+            FieldType::Plain if name == "id" => {
                 let is_id = |id: &str| {
-                    let mut letters = id.bytes();
-                    let is_first = |letter: u8| letter.is_ascii_lowercase() || letter.is_ascii_digit();
-                    letters.next().is_some_and(is_first)
-                        && letters.all(|letter| is_first(letter) || letter == b'_')
+                    let mut characters = id.bytes();
+                    let is_first = |character: u8| character.is_ascii_lowercase() || character.is_ascii_digit();
+                    characters.next().is_some_and(is_first)
+                        && characters.all(|character| is_first(character) || character == b'_')
                 };
                 expect(value.as_str().is_some_and(is_id), "lower-case letters, digits and underscores");
             }
-            Kind::Plain => drop(expect(value.as_str().is_some(), "a text")),
-            Kind::Code => {
+            FieldType::Plain => drop(expect(value.as_str().is_some(), "a text")),
+            FieldType::Expression => {
                 if expect(value.as_str().is_some(), "an expression, in quotes") {
                     self.code(value.str(), pointer);
                 }
             }
-            Kind::Count if value.as_i64().is_some() => {}
-            Kind::Count => {
+            FieldType::Count if value.as_i64().is_some() => {}
+            FieldType::Count => {
                 if expect(value.as_str().is_some(), "a whole number or an expression") {
                     self.code(value.str(), pointer);
                 }
             }
-            Kind::Scalar => {
+            FieldType::Scalar => {
                 if expect(value.as_map().is_none() && value.as_list().is_none(), "a single value") {
                     self.template(value.str(), pointer);
                 }
             }
-            Kind::Int(min, max) => {
+            FieldType::Int(min, max) => {
                 let what = if max == i64::MAX {
                     "a whole number".to_owned()
                 } else {
@@ -195,60 +195,60 @@ impl Checker<'_> {
                 };
                 expect(value.as_i64().is_some_and(|number| (min..=max).contains(&number)), &what);
             }
-            Kind::Bool => drop(expect(value.as_bool().is_some(), "true or false")),
-            Kind::Wait => {
+            FieldType::Bool => drop(expect(value.as_bool().is_some(), "true or false")),
+            FieldType::Duration => {
                 let text = value.str();
                 if expect(is_wait(text) || text.contains("{{"), "a length of time such as 90s or 1h30m") {
                     self.template(text, pointer);
                 }
             }
-            Kind::Word(words) => {
+            FieldType::OneOf(words) => {
                 let text = value.str();
                 if !text.contains("{{") && !words.contains(&text) {
-                    self.refuse(pointer, unknown(&name, text, words));
+                    self.report(pointer, unknown(&name, text, words));
                 }
             }
-            Kind::Texts | Kind::Items if value.as_str().is_some() && matches!(kind, Kind::Items) => {
+            FieldType::Texts | FieldType::Items if value.as_str().is_some() && matches!(field_type, FieldType::Items) => {
                 self.code(value.str(), pointer)
             }
-            Kind::Texts | Kind::Items => {
+            FieldType::Texts | FieldType::Items => {
                 if expect(value.as_list().is_some(), "a list") {
                     for (at, item) in value.items().iter().enumerate() {
-                        let kind = if matches!(kind, Kind::Texts) { Kind::Text } else { Kind::Any };
-                        self.value(item, &format!("{pointer}/{at}"), kind);
+                        let field_type = if matches!(field_type, FieldType::Texts) { FieldType::Text } else { FieldType::Any };
+                        self.value(item, &format!("{pointer}/{at}"), field_type);
                     }
                 }
             }
-            Kind::Any => match value {
+            FieldType::Any => match value {
                 Value::Str(text) => self.template(text, pointer),
-                _ => each(value, pointer, |item, below| self.value(item, below, Kind::Any)),
+                _ => for_each_child(value, pointer, |item, below| self.value(item, below, FieldType::Any)),
             },
-            Kind::Api(name) => self.api(value, pointer, type_of(name)),
-            Kind::One(shape) => self.shape(value, pointer, shape),
-            Kind::Scalars | Kind::ItemsByName | Kind::ApisByName(_) | Kind::ByName(_) => {
+            FieldType::Api(name) => self.api(value, pointer, type_of(name)),
+            FieldType::One(object_type) => self.object_type(value, pointer, object_type),
+            FieldType::Scalars | FieldType::ItemsByName | FieldType::ApisByName(_) | FieldType::ByName(_) => {
                 if expect(value.as_map().is_some(), "a map") {
-                    let kind = match kind {
-                        Kind::Scalars => Kind::Scalar,
-                        Kind::ItemsByName => Kind::Items,
-                        Kind::ApisByName(name) => Kind::Api(name),
-                        Kind::ByName(shape) => Kind::One(shape),
+                    let field_type = match field_type {
+                        FieldType::Scalars => FieldType::Scalar,
+                        FieldType::ItemsByName => FieldType::Items,
+                        FieldType::ApisByName(name) => FieldType::Api(name),
+                        FieldType::ByName(object_type) => FieldType::One(object_type),
                         other => other,
                     };
-                    each(value, pointer, |item, below| self.value(item, below, kind));
+                    for_each_child(value, pointer, |item, below| self.value(item, below, field_type));
                 }
             }
             // Testkube's own documentation writes one template without the list around it.
-            Kind::Many(shape) if std::ptr::eq(shape, &raw const TEMPLATE) && value.as_map().is_some() => {
-                self.shape(value, pointer, shape)
+            FieldType::Many(object_type) if std::ptr::eq(object_type, &raw const TEMPLATE) && value.as_map().is_some() => {
+                self.object_type(value, pointer, object_type)
             }
-            Kind::Apis(_) | Kind::Many(_) => {
+            FieldType::Apis(_) | FieldType::Many(_) => {
                 if expect(value.as_list().is_some(), "a list") {
-                    let kind = match kind {
-                        Kind::Apis(name) => Kind::Api(name),
-                        Kind::Many(shape) => Kind::One(shape),
+                    let field_type = match field_type {
+                        FieldType::Apis(name) => FieldType::Api(name),
+                        FieldType::Many(object_type) => FieldType::One(object_type),
                         other => other,
                     };
-                    each(value, pointer, |item, below| self.value(item, below, kind));
+                    for_each_child(value, pointer, |item, below| self.value(item, below, field_type));
                 }
             }
         }
@@ -272,9 +272,9 @@ impl Checker<'_> {
                 }
             }
             (Form::List(ty), Value::List(_)) | (Form::Map(ty), Value::Map(_)) => {
-                each(value, pointer, |item, below| self.api(item, below, ty))
+                for_each_child(value, pointer, |item, below| self.api(item, below, ty))
             }
-            (Form::Scalar(scalar), _) if fits(scalar, value) => {}
+            (Form::Scalar(scalar), _) if matches_scalar(scalar, value) => {}
             (form, _) => {
                 let what = match form {
                     Form::Object | Form::Map(_) => "a map".to_owned(),
@@ -282,51 +282,51 @@ impl Checker<'_> {
                     Form::Scalar(_) => ty.go_type().into_owned(),
                 };
                 let name = pointer.rsplit('/').next().unwrap_or_default();
-                self.refuse(pointer, format!("{name} must be {what}, not {}", brief(value)));
+                self.report(pointer, format!("{name} must be {what}, not {}", describe(value)));
             }
         }
     }
 
     fn template(&mut self, text: &str, pointer: &str) {
         match Template::parse(text) {
-            Ok(template) => template.expressions().for_each(|expression| self.names(expression, pointer)),
-            Err(flaw) => self.refuse_text(pointer, text, &flaw),
+            Ok(template) => template.expressions().for_each(|expression| self.scope(expression, pointer)),
+            Err(error) => self.report_syntax_error(pointer, text, &error),
         }
     }
 
     fn code(&mut self, text: &str, pointer: &str) {
         let inner = text.trim().strip_prefix("{{").and_then(|text| text.strip_suffix("}}"));
         if let Some(inner) = inner {
-            return self.refuse(
+            return self.report(
                 pointer,
                 format!("it is an expression itself: write {:?}, without braces", inner.trim()),
             );
         }
         match Expression::parse(text) {
-            Ok(expression) => self.names(&expression, pointer),
-            Err(flaw) => self.refuse_text(pointer, text, &flaw),
+            Ok(expression) => self.scope(&expression, pointer),
+            Err(error) => self.report_syntax_error(pointer, text, &error),
         }
     }
 
     /// Looks whether names and functions can ever be known.
-    fn names(&mut self, expression: &Expression, pointer: &str) {
-        let mut open = Vec::new();
-        expression.open(&mut open);
-        for (name, is_call) in open {
+    fn scope(&mut self, expression: &Expression, pointer: &str) {
+        let mut collect_references = Vec::new();
+        expression.collect_references(&mut collect_references);
+        for (name, is_call) in collect_references {
             let (first, rest) = name.split_once('.').unwrap_or((&name, ""));
             if is_call {
                 if !is_function(&name) {
                     let known: Vec<&str> = known_functions().collect();
-                    self.refuse(pointer, unknown("function", &name, &known));
+                    self.report(pointer, unknown("function", &name, &known));
                 }
             } else if first == "config" && !pointer.contains("/config/") {
                 let parameter = rest.split('.').next().unwrap_or_default();
                 if !self.parameters.contains(&parameter) {
                     let message = unknown("parameter", parameter, &self.parameters);
-                    self.refuse(pointer, message);
+                    self.report(pointer, message);
                 }
-            } else if !NAMES.contains(&first) && !["matrix", "shard", "_"].contains(&first) {
-                self.refuse(pointer, unknown("name", &name, &NAMES));
+            } else if !BUILTIN_VARIABLES.contains(&first) && !["matrix", "shard", "_"].contains(&first) {
+                self.report(pointer, unknown("name", &name, &BUILTIN_VARIABLES));
             }
         }
     }
@@ -337,16 +337,16 @@ fn type_of(name: &str) -> TypeRef<'static> {
     ty.unwrap_or_else(|| panic!("the table of fields names {name}, which Kubernetes has"))
 }
 
-fn each(value: &Value, pointer: &str, mut look: impl FnMut(&Value, &str)) {
+fn for_each_child(value: &Value, pointer: &str, mut visit: impl FnMut(&Value, &str)) {
     for (at, item) in value.items().iter().enumerate() {
-        look(item, &format!("{pointer}/{at}"));
+        visit(item, &format!("{pointer}/{at}"));
     }
     for (key, item) in value.entries() {
-        look(item, &format!("{pointer}/{}", key.as_str().replace('~', "~0").replace('/', "~1")));
+        visit(item, &format!("{pointer}/{}", key.as_str().replace('~', "~0").replace('/', "~1")));
     }
 }
 
-fn fits(scalar: Scalar, value: &Value) -> bool {
+fn matches_scalar(scalar: Scalar, value: &Value) -> bool {
     match scalar {
         Scalar::String | Scalar::Byte | Scalar::Time | Scalar::MicroTime => value.as_str().is_some(),
         Scalar::Int32 | Scalar::Int64 => value.as_i64().is_some(),
@@ -364,7 +364,7 @@ pub(crate) fn is_wait(text: &str) -> bool {
     !text.is_empty() && !text.starts_with('-') && GoDuration::parse(text).is_ok()
 }
 
-fn brief(value: &Value) -> String {
+fn describe(value: &Value) -> String {
     match value {
         Value::Map(_) => "a map".to_owned(),
         Value::List(_) => "a list".to_owned(),

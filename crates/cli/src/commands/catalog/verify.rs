@@ -7,7 +7,7 @@ use crate::failure::Failure;
 use crate::output::{OutputArgs, complain};
 use crate::{commands::Answer, files};
 use ::workflow::catalog::policy;
-use ::workflow::{Library, Written};
+use ::workflow::{Library, Manifest};
 use clap::Args;
 use report::{Chapter, CheckResult, Draft, Finding, ObjectRef, Outcome, Source, plural};
 use std::path::{Path, PathBuf};
@@ -41,8 +41,8 @@ pub(super) fn run(args: &VerifyArgs, console: &Console) -> Result<Answer, Failur
     if let Some(error) = library.errors.iter().chain(&library.warnings).next() {
         return Err(Failure::usage(error.to_string()).hint("seaworthy workflow lint tells all that is wrong"));
     }
-    let chosen = |workflow: &&Written| args.only.is_empty() || args.only.contains(&workflow.name);
-    let workflows: Vec<&Written> = library.workflows.iter().filter(chosen).collect();
+    let chosen = |workflow: &&Manifest| args.only.is_empty() || args.only.contains(&workflow.name);
+    let workflows: Vec<&Manifest> = library.workflows.iter().filter(chosen).collect();
     if workflows.is_empty() {
         return Err(Failure::usage("there is no such workflow"));
     }
@@ -69,7 +69,7 @@ pub(super) fn run(args: &VerifyArgs, console: &Console) -> Result<Answer, Failur
             scope.spawn(|| {
                 while let Some((workflow, fixture)) = proofs.get(next.fetch_add(1, Ordering::Relaxed)) {
                     let began = Instant::now();
-                    let proved = Folder::new().and_then(|folder| fixture.prove(&library, workflow, &folder));
+                    let proved = Folder::new().and_then(|directory| fixture.prove(&library, workflow, &directory));
                     if !console.quiet {
                         let how = if proved.is_ok() { "as it should" } else { "not as it should" };
                         let seconds = began.elapsed().as_secs_f64();
@@ -107,19 +107,19 @@ pub(super) fn run(args: &VerifyArgs, console: &Console) -> Result<Answer, Failur
     Ok(Answer::Report(Box::new(draft.conclude())))
 }
 
-fn judge(library: &Library, workflow: &Written) -> CheckResult {
-    let objections = policy::object_to(library, workflow).into_iter();
+fn judge(library: &Library, workflow: &Manifest) -> CheckResult {
+    let objections = policy::check(library, workflow).into_iter();
     let findings = objections.map(|objection| finding(workflow, objection.code, &objection.message));
     CheckResult::new(&workflow.name, "catalogue", "others may run it in their clusters")
         .with_findings(findings)
 }
 
-fn finding(workflow: &Written, code: &'static str, message: &str) -> Finding {
+fn finding(workflow: &Manifest, code: &'static str, message: &str) -> Finding {
     let object = ObjectRef::new("testworkflows.testkube.io/v1", "TestWorkflow", "", &workflow.name);
     Finding::new(code, Outcome::Fail, object, message)
 }
 
-fn broken(workflow: &Written, name: &str, code: &'static str, why: &str) -> CheckResult {
+fn broken(workflow: &Manifest, name: &str, code: &'static str, why: &str) -> CheckResult {
     let check = CheckResult::new(&format!("{} / {name}", workflow.name), "catalogue", "");
     check.with_findings([finding(workflow, code, &format!("{name}: {why}"))])
 }

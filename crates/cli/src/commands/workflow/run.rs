@@ -15,7 +15,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use workflow::Library;
-use workflow::run::{Cluster, Containers, Event, Kept, Processes, RIGHTS, Run, Runner, Stop, Why, break_off};
+use workflow::run::{ClusterRunner, ContainerRunner, RunEvent, Kept, ProcessRunner, RIGHTS, RunContext, Runner, CancelToken, CancelReason, break_off};
 
 /// How long one request to the cluster may take.
 const REQUEST_MAX: Duration = Duration::from_secs(30);
@@ -127,7 +127,7 @@ pub(in crate::commands) fn run_workflows(
         .map_err(|error| Failure::usage(format!("a temporary directory could not be created: {error}")))?;
     let runner = args.runner(&library, scratch.path())?;
     let shown = Mutex::new(String::new());
-    let say = |event: Event<'_>| {
+    let say = |event: RunEvent<'_>| {
         if !console.quiet {
             tell(event, &mut shown.lock().unwrap_or_else(PoisonError::into_inner));
         }
@@ -138,12 +138,12 @@ pub(in crate::commands) fn run_workflows(
         }
         std::io::stdin().read_line(&mut String::new()).map(drop).map_err(|error| error.to_string())
     };
-    let stop = Stop::new(Why::Canceled, None);
+    let stop = CancelToken::new(CancelReason::Canceled, None);
     break_off(&stop);
-    let run = Run::new(&library, runner, stop.clone(), args.artifacts.clone(), &args.namespace, &say, &pause);
+    let run = RunContext::new(&library, runner, stop.clone(), args.artifacts.clone(), &args.namespace, &say, &pause);
     let mut draft = Draft::new("workflow run", Source::new("workflows", source));
     for (workflow, given) in chosen {
-        if stop.due().is_some() {
+        if stop.reason().is_some() {
             draft.notes.push(format!("{} was not run any more.", workflow.name));
             continue;
         }
@@ -154,14 +154,14 @@ pub(in crate::commands) fn run_workflows(
 }
 
 /// Tells people what happens. What several steps write at once is told apart by their names.
-fn tell(event: Event<'_>, shown: &mut String) {
+fn tell(event: RunEvent<'_>, shown: &mut String) {
     match event {
-        Event::Begun(step) => {
+        RunEvent::Started(step) => {
             shown.clear();
             shown.push_str(step);
             complain(&format!("> {step}"));
         }
-        Event::Line(step, line) => {
+        RunEvent::Line(step, line) => {
             if shown != step {
                 shown.clear();
                 shown.push_str(step);
@@ -169,11 +169,11 @@ fn tell(event: Event<'_>, shown: &mut String) {
             }
             complain(&format!("  {line}"));
         }
-        Event::Ended(step, result) => {
-            let why = if result.why.is_empty() { String::new() } else { format!(": {}", result.why) };
-            complain(&format!("< {step} {}{why}", result.status.word()));
+        RunEvent::Ended(step, result) => {
+            let why = if result.reason.is_empty() { String::new() } else { format!(": {}", result.reason) };
+            complain(&format!("< {step} {}{why}", result.status.as_str()));
         }
-        Event::Paused(step) => complain(&format!("> {step} is paused; press Enter to let it go on")),
+        RunEvent::Paused(step) => complain(&format!("> {step} is paused; press Enter to let it go on")),
     }
 }
 
@@ -204,8 +204,8 @@ impl RunArgs {
         let kept = self.kept(library);
         let scratch = scratch.to_owned();
         let runner: Arc<dyn Runner> = match self.runner {
-            Where::Process => Arc::new(Processes::new(scratch, passed, kept).map_err(Failure::usage)?),
-            Where::Container => Arc::new(Containers::new(scratch, passed, kept).map_err(Failure::usage)?),
+            Where::Process => Arc::new(ProcessRunner::new(scratch, passed, kept).map_err(Failure::usage)?),
+            Where::Container => Arc::new(ContainerRunner::new(scratch, passed, kept).map_err(Failure::usage)?),
             Where::Cluster if !self.env.is_empty() => {
                 return Err(Failure::usage(
                     "--env is of this machine: in a cluster, steps get what the workflow gives them by env",
@@ -213,7 +213,7 @@ impl RunArgs {
             }
             Where::Cluster => {
                 let (access, namespace, image) = (self.access(), self.namespace.clone(), self.image.clone());
-                Arc::new(Cluster { access, namespace, image, kept })
+                Arc::new(ClusterRunner { access, namespace, image, kept })
             }
         };
         Ok(runner)

@@ -4,8 +4,8 @@ use super::{Answer, ChoiceArgs, FilesArgs};
 use crate::failure::Failure;
 use clap::Args;
 use object::{Value, yaml};
-use workflow::expression::{Names, text};
-use workflow::{Act, Plan, Step};
+use workflow::expression::{Scope, text};
+use workflow::{Action, Plan, Step};
 
 /// Show what a workflow would do: its steps in their order, with templates and parameters filled in
 #[derive(Args, Debug)]
@@ -25,7 +25,7 @@ pub(super) fn run(args: &ShowArgs) -> Result<Answer, Failure> {
     let library = args.files.read_whole()?;
     let mut written = String::new();
     for (workflow, given) in args.choice.choose(&library)? {
-        let plan = Plan::make(&library, workflow, &given, &Names::default());
+        let plan = Plan::new(&library, workflow, &given, &Scope::default());
         let plan = plan
             .map_err(|why| Failure::usage(format!("{}: workflow {}: {why}", workflow.file, workflow.name)))?;
         if args.yaml {
@@ -51,8 +51,8 @@ fn steps(steps: &[Step], depth: usize, out: &mut String) {
             *out += &format!("{indent}- {}{}\n", step.name, control(step));
             depth + 1
         };
-        for act in &step.acts {
-            tell(act, depth, out);
+        for action in &step.actions {
+            tell(action, depth, out);
         }
     }
 }
@@ -71,12 +71,12 @@ fn control(step: &Step) -> String {
     if words.is_empty() { String::new() } else { format!(" ({})", words.join(", ")) }
 }
 
-fn tell(act: &Act, depth: usize, out: &mut String) {
+fn tell(action: &Action, depth: usize, out: &mut String) {
     let indent = "  ".repeat(depth);
     let mut line = |text: String| *out += &format!("{indent}{text}\n");
-    match act {
-        Act::Delay(time) => line(format!("waits {time}")),
-        Act::Content(content) => {
+    match action {
+        Action::Delay(time) => line(format!("waits {time}")),
+        Action::Content(content) => {
             if content["git"].as_map().is_some() {
                 line(
                     format!("fetches {} {}", content["git"]["uri"].str(), content["git"]["revision"].str())
@@ -91,12 +91,12 @@ fn tell(act: &Act, depth: usize, out: &mut String) {
                 line(format!("unpacks {} into {}", tarball["url"].str(), tarball["path"].str()));
             }
         }
-        Act::Services(services) => {
+        Action::Services(services) => {
             for (name, service) in services.entries() {
                 line(format!("starts service {name}: {}", service["image"].str()));
             }
         }
-        Act::Run(container) => {
+        Action::Run(container) => {
             let image = container["image"].as_str().unwrap_or("the usual image");
             let words = |name: &str| container[name].items().iter().map(text).collect::<Vec<_>>().join(" ");
             let command = match container["shell"].as_str() {
@@ -108,7 +108,7 @@ fn tell(act: &Act, depth: usize, out: &mut String) {
             };
             line(format!("runs in {image}: {command}"));
         }
-        Act::Execute(execute) => {
+        Action::Execute(execute) => {
             for entry in execute["workflows"].items() {
                 let name = entry["name"]
                     .as_str()
@@ -116,14 +116,14 @@ fn tell(act: &Act, depth: usize, out: &mut String) {
                 line(format!("runs workflow {name}{}", copies(entry)));
             }
         }
-        Act::Parallel(parallel) => {
+        Action::Parallel(parallel) => {
             line(format!("runs in parallel{}:", copies(parallel)));
             if let Ok(inner) = Plan::worker_steps(parallel) {
                 steps(&inner, depth + 1, out);
             }
         }
-        Act::Steps(inner) => steps(inner, depth, out),
-        Act::Artifacts(artifacts) => line(format!(
+        Action::Steps(inner) => steps(inner, depth, out),
+        Action::Artifacts(artifacts) => line(format!(
             "keeps {}",
             artifacts["paths"].items().iter().map(text).collect::<Vec<_>>().join(", ")
         )),

@@ -1,7 +1,8 @@
 //! Clusters on which an entry must show that it sees what is wrong, and only that.
 
 use super::{Folder, roles};
-use ::workflow::{Library, Written};
+use ::workflow::{Library, Manifest};
+use explore::ScenarioBuilder;
 use host::process::Child;
 use object::{Value, value, yaml};
 use scenario::ScenarioBuilder;
@@ -74,7 +75,7 @@ impl Fixture {
     ///
     /// # Errors
     /// With what it should have made of it, and what it said.
-    pub(super) fn prove(&self, library: &Library, workflow: &Written, folder: &Folder) -> Result<(), String> {
+    pub(super) fn prove(&self, library: &Library, workflow: &Manifest, directory: &Folder) -> Result<(), String> {
         let mut config: Vec<(String, String)> = self.spec["config"]
             .entries()
             .map(|(name, value)| (name.as_str().to_owned(), ::workflow::expression::text(value)))
@@ -87,30 +88,30 @@ impl Fixture {
         let given: Vec<(String, Value)> =
             config.iter().map(|(name, value)| (name.clone(), Value::from(value))).collect();
         let roles = roles::of(library, workflow, &given)?;
-        let cluster = self.start(folder, &roles)?;
-        let admin = std::fs::read_to_string(folder.join("admin.yaml")).map_err(|error| error.to_string())?;
-        let least = folder.write("least.yaml", &admin.replace("token-of-admin", "token-of-entry"))?;
+        let cluster = self.start(directory, &roles)?;
+        let admin = std::fs::read_to_string(directory.join("admin.yaml")).map_err(|error| error.to_string())?;
+        let least = directory.write("least.yaml", &admin.replace("token-of-admin", "token-of-entry"))?;
         let program = std::env::current_exe().map_err(|error| error.to_string())?;
         let operator = if self.spec["operator"].is_null() {
             None
         } else {
             let steps = value!({"apiVersion": "seaworthy.dev/v1alpha1", "kind": "Steps", "steps": self.spec["operator"].clone()});
-            let file = folder.write("operator.yaml", &yaml::to_string(&steps))?;
+            let file = directory.write("operator.yaml", &yaml::to_string(&steps))?;
             let mut play = Command::new(&program);
-            play.args(["--quiet", "steps"]).arg(file).arg("--kubeconfig").arg(folder.join("admin.yaml"));
-            Some(Running::start(&mut play, &folder.join("operator.log"))?)
+            play.args(["--quiet", "steps"]).arg(file).arg("--kubeconfig").arg(directory.join("admin.yaml"));
+            Some(Running::start(&mut play, &directory.join("operator.log"))?)
         };
         let mut run = Command::new(&program);
-        run.args(["workflow", "run"]).arg(folder.write("entry.yaml", &yaml::to_string(&workflow.value))?);
-        run.arg("--kubeconfig").arg(least).arg("--artifacts").arg(folder.join("artifacts"));
+        run.args(["workflow", "run"]).arg(directory.write("entry.yaml", &yaml::to_string(&workflow.value))?);
+        run.arg("--kubeconfig").arg(least).arg("--artifacts").arg(directory.join("artifacts"));
         for (name, value) in &config {
             run.arg("--config").arg(format!("{name}={value}"));
         }
-        let code = Running::start(&mut run, &folder.join("run.log"))?.wait(RUN_MAX)?;
-        let said = std::fs::read_to_string(folder.join("run.log")).unwrap_or_default();
+        let code = Running::start(&mut run, &directory.join("run.log"))?.wait(RUN_MAX)?;
+        let said = std::fs::read_to_string(directory.join("run.log")).unwrap_or_default();
         let played = operator.map(|operator| {
             drop(operator);
-            std::fs::read_to_string(folder.join("operator.log")).unwrap_or_default()
+            std::fs::read_to_string(directory.join("operator.log")).unwrap_or_default()
         });
         drop((cluster, server));
         let whole = || {
@@ -130,7 +131,7 @@ impl Fixture {
         }
     }
 
-    fn start(&self, folder: &Folder, roles: &[Value]) -> Result<Running, String> {
+    fn start(&self, directory: &Folder, roles: &[Value]) -> Result<Running, String> {
         let mut objects: Vec<Value> =
             self.common.items().iter().chain(self.spec["objects"].items()).cloned().collect();
         for role in roles {
@@ -141,9 +142,9 @@ impl Fixture {
         let text: String = objects.iter().map(|object| format!("---\n{}", yaml::to_string(object))).collect();
         let tokens = "token-of-admin,admin,1,\"system:masters\"\ntoken-of-entry,entry,2\n";
         let mut up = Command::new(std::env::current_exe().map_err(|error| error.to_string())?);
-        up.args(["up", "--listen", "127.0.0.1:0", "--kubeconfig"]).arg(folder.join("admin.yaml"));
-        up.arg("--manifests").arg(folder.write("objects.yaml", &text)?);
-        up.arg("--token-auth-file").arg(folder.write("tokens.csv", tokens)?);
+        up.args(["up", "--listen", "127.0.0.1:0", "--kubeconfig"]).arg(directory.join("admin.yaml"));
+        up.arg("--manifests").arg(directory.write("objects.yaml", &text)?);
+        up.arg("--token-auth-file").arg(directory.write("tokens.csv", tokens)?);
         up.args(["--after", self.spec["after"].as_str().unwrap_or("20m")]);
         if let Some(speed) = self.spec["speed"].as_str() {
             up.args(["--speed", speed]);
@@ -163,14 +164,14 @@ impl Fixture {
             let scenario = self.spec["cluster"]
                 .entries()
                 .fold(scenario, |scenario, (name, section)| scenario.section(name.as_str(), section.clone()));
-            up.arg("--scenario").arg(folder.write("scenario.yaml", &scenario.to_text())?);
+            up.arg("--scenario").arg(directory.write("scenario.yaml", &scenario.to_text())?);
         }
-        let mut running = Running::start(&mut up, &folder.join("up.log"))?;
-        let began = Instant::now();
-        while !folder.join("admin.yaml").exists() {
+        let mut running = Running::start(&mut up, &directory.join("up.log"))?;
+        let started = Instant::now();
+        while !directory.join("admin.yaml").exists() {
             let has_ended = running.child.try_wait().map_err(|error| error.to_string())?.is_some();
-            if has_ended || began.elapsed() > START_MAX {
-                let said = std::fs::read_to_string(folder.join("up.log")).unwrap_or_default();
+            if has_ended || started.elapsed() > START_MAX {
+                let said = std::fs::read_to_string(directory.join("up.log")).unwrap_or_default();
                 return Err(format!("its cluster does not start: {}", said.trim()));
             }
             std::thread::sleep(POLL);

@@ -1,7 +1,7 @@
 //! What a workflow must keep to before others run it in their clusters: judged on what was read, not on the text.
 
 use crate::expression::text;
-use crate::library::{Library, Written};
+use crate::library::{Library, Manifest};
 use object::Value;
 use regex::Regex;
 use std::sync::LazyLock;
@@ -19,7 +19,7 @@ pub const REPOSITORIES: [&str; 9] = [
     "nvcr.io/nvidia/",
 ];
 /// The annotation that says why a workflow may do more than others.
-pub const REASON: &str = "seaworthy.dev/privileges";
+pub const PRIVILEGE_REASON: &str = "seaworthy.dev/privileges";
 /// What every entry of a catalogue says of itself, as in Testkube's marketplace.
 pub const LABELS: [&str; 3] = [
     "marketplace.testkube.io/category",
@@ -32,7 +32,7 @@ pub const ANNOTATIONS: [&str; 2] =
 
 /// What is held against a workflow.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Objection {
+pub struct Violation {
     /// Its code.
     pub code: &'static str,
     /// What it is about.
@@ -40,26 +40,26 @@ pub struct Objection {
 }
 
 /// Gives all that a workflow does not keep to, templates that it uses included.
-pub fn object_to(library: &Library, workflow: &Written) -> Vec<Objection> {
-    let mut judge = Judge { library, objections: Vec::new(), is_excused: false };
+pub fn check(library: &Library, workflow: &Manifest) -> Vec<Violation> {
+    let mut checker = PolicyChecker { library, violations: Vec::new(), has_privilege_reason: false };
     let metadata = &workflow.value["metadata"];
-    judge.is_excused = !metadata["annotations"][REASON].str().trim().is_empty();
+    checker.has_privilege_reason = !metadata["annotations"][PRIVILEGE_REASON].str().trim().is_empty();
     for (field, wanted) in [("labels", &LABELS[..]), ("annotations", &ANNOTATIONS)] {
         for key in wanted.iter().filter(|key| metadata[field][**key].str().is_empty()) {
-            judge.refuse("LABEL_MISSING", format!("it has no {key} among its {field}"));
+            checker.report("LABEL_MISSING", format!("it has no {key} among its {field}"));
         }
     }
-    judge.parameters(&workflow.value["spec"]["config"]);
-    judge.look(&workflow.value["spec"], "spec");
-    judge.objections.sort();
-    judge.objections.dedup();
-    judge.objections
+    checker.parameters(&workflow.value["spec"]["config"]);
+    checker.visit(&workflow.value["spec"], "spec");
+    checker.violations.sort();
+    checker.violations.dedup();
+    checker.violations
 }
 
-struct Judge<'a> {
+struct PolicyChecker<'a> {
     library: &'a Library,
-    objections: Vec<Objection>,
-    is_excused: bool,
+    violations: Vec<Violation>,
+    has_privilege_reason: bool,
 }
 
 /// What installs something, or runs what it has just fetched.
@@ -75,23 +75,23 @@ static FETCHES: LazyLock<Regex> = LazyLock::new(|| {
 });
 static DIGEST: LazyLock<Regex> = LazyLock::new(|| Regex::new("^sha256:[0-9a-f]{64}$").expect("it is tested"));
 /// A part of a repository's name (`distribution/reference`).
-static PART: LazyLock<Regex> =
+static PATH_COMPONENT: LazyLock<Regex> =
     LazyLock::new(|| Regex::new(r"^[a-z0-9]+((\.|_|__|-+)[a-z0-9]+)*$").expect("it is tested"));
 
-impl Judge<'_> {
-    fn refuse(&mut self, code: &'static str, message: String) {
-        self.objections.push(Objection { code, message });
+impl PolicyChecker<'_> {
+    fn report(&mut self, code: &'static str, message: String) {
+        self.violations.push(Violation { code, message });
     }
 
     fn parameters(&mut self, parameters: &Value) {
         for (name, parameter) in parameters.entries() {
             for field in ["type", "description"] {
                 if parameter[field].str().is_empty() {
-                    self.refuse("PARAMETER_UNTOLD", format!("parameter {} has no {field}", name.as_str()));
+                    self.report("PARAMETER_UNTOLD", format!("parameter {} has no {field}", name.as_str()));
                 }
             }
             if parameter["sensitive"].bool() && !text(&parameter["default"]).is_empty() {
-                self.refuse(
+                self.report(
                     "SECRET_WRITTEN",
                     format!("parameter {} is sensitive, and its default stands in the file", name.as_str()),
                 );
@@ -100,43 +100,43 @@ impl Judge<'_> {
     }
 
     /// Looks at everything below a value.
-    fn look(&mut self, value: &Value, at: &str) {
-        for (key, below) in value.entries() {
-            let place = format!("{at}.{}", key.as_str());
-            match (key.as_str(), below) {
-                ("image", Value::Str(image)) => self.image(image, &place),
-                ("shell", Value::Str(script)) => self.script(script, &place),
+    fn visit(&mut self, value: &Value, at: &str) {
+        for (key, child) in value.entries() {
+            let field_path = format!("{at}.{}", key.as_str());
+            match (key.as_str(), child) {
+                ("image", Value::Str(image)) => self.image(image, &field_path),
+                ("shell", Value::Str(script)) => self.script(script, &field_path),
                 ("command" | "args", Value::List(words)) => {
                     let words: Vec<String> = words.iter().map(text).collect();
-                    self.script(&words.join(" "), &place);
+                    self.script(&words.join(" "), &field_path);
                 }
                 (
                     "privileged" | "allowPrivilegeEscalation" | "hostNetwork" | "hostPID" | "hostIPC",
                     Value::Bool(true),
                 ) => {
-                    self.privilege(&place);
+                    self.privilege(&field_path);
                 }
-                ("runAsUser", user) if text(user) == "0" => self.privilege(&place),
-                ("hostPath", Value::Map(_)) => self.privilege(&place),
+                ("runAsUser", user) if text(user) == "0" => self.privilege(&field_path),
+                ("hostPath", Value::Map(_)) => self.privilege(&field_path),
                 ("add", Value::List(capabilities))
                     if at.ends_with("capabilities") && !capabilities.is_empty() =>
                 {
-                    self.privilege(&place)
+                    self.privilege(&field_path)
                 }
                 ("tarball", Value::List(tarballs)) if !tarballs.is_empty() => {
-                    self.refuse(
+                    self.report(
                         "FETCHES_UNFIXED",
-                        format!("{place}: what is fetched there may be another thing tomorrow"),
+                        format!("{field_path}: what is fetched there may be another thing tomorrow"),
                     );
                 }
-                ("use", Value::List(used)) => used.iter().for_each(|used| self.template(used, &place)),
-                ("template", Value::Map(_)) => self.template(below, &place),
+                ("use", Value::List(used)) => used.iter().for_each(|used| self.template(used, &field_path)),
+                ("template", Value::Map(_)) => self.template(child, &field_path),
                 _ => {}
             }
-            self.look(below, &place);
+            self.visit(child, &field_path);
         }
-        for (index, below) in value.items().iter().enumerate() {
-            self.look(below, &format!("{at}[{index}]"));
+        for (index, child) in value.items().iter().enumerate() {
+            self.visit(child, &format!("{at}[{index}]"));
         }
     }
 
@@ -145,18 +145,18 @@ impl Judge<'_> {
         match self.library.template(&name) {
             Ok(template) => {
                 let spec = template.value["spec"].clone();
-                self.look(&spec, &format!("{at}: template {name}"));
+                self.visit(&spec, &format!("{at}: template {name}"));
             }
-            Err(why) => self.refuse("TEMPLATE_UNKNOWN", format!("{at}: {why}")),
+            Err(reason) => self.report("TEMPLATE_UNKNOWN", format!("{at}: {reason}")),
         }
     }
 
     fn privilege(&mut self, at: &str) {
-        if !self.is_excused {
-            self.refuse(
+        if !self.has_privilege_reason {
+            self.report(
                 "PRIVILEGED",
                 format!(
-                    "{at} gives it more than others have; if it must, say why in the annotation {REASON}"
+                    "{at} gives it more than others have; if it must, say why in the annotation {PRIVILEGE_REASON}"
                 ),
             );
         }
@@ -165,30 +165,30 @@ impl Judge<'_> {
     fn script(&mut self, script: &str, at: &str) {
         if let Some(found) = INSTALLS.find(script) {
             let what = found.as_str().split_whitespace().collect::<Vec<_>>().join(" ");
-            self.refuse("INSTALLS_WHILE_IT_RUNS", format!("{at}: {what:?} brings what no digest fixes"));
+            self.report("INSTALLS_WHILE_IT_RUNS", format!("{at}: {what:?} brings what no digest fixes"));
         } else if FETCHES.is_match(script) && !script.contains("sha256sum") {
-            self.refuse("FETCHES_UNFIXED", format!("{at} fetches a file and never compares its digest"));
+            self.report("FETCHES_UNFIXED", format!("{at} fetches a file and never compares its digest"));
         }
     }
 
     fn image(&mut self, image: &str, at: &str) {
-        let mut refuse = |code, why: &str| self.refuse(code, format!("{at}: {image}: {why}"));
+        let mut report = |code, reason: &str| self.report(code, format!("{at}: {image}: {reason}"));
         if image.contains("{{") {
-            return refuse("IMAGE_OPEN", "which image runs must stand in the file");
+            return report("IMAGE_OPEN", "which image runs must stand in the file");
         }
         let Some((name, digest)) = image.split_once('@') else {
-            return refuse("IMAGE_NOT_FIXED", "it has no digest: write NAME@sha256:…");
+            return report("IMAGE_NOT_FIXED", "it has no digest: write NAME@sha256:…");
         };
         if !DIGEST.is_match(digest) {
-            refuse("IMAGE_NOT_FIXED", "a digest is sha256: and 64 hexadecimal digits");
+            report("IMAGE_NOT_FIXED", "a digest is sha256: and 64 hexadecimal digits");
         }
         let (host, path) = match name.split_once('/') {
             Some((host, path)) if host.contains(['.', ':']) || host == "localhost" => (host, path),
             _ => ("docker.io", name),
         };
         let path = path.rsplit_once(':').map_or(path, |(path, _)| path);
-        if !path.split('/').all(|part| PART.is_match(part)) {
-            return refuse("IMAGE_INVALID", "that is no name of a repository");
+        if !path.split('/').all(|part| PATH_COMPONENT.is_match(part)) {
+            return report("IMAGE_INVALID", "that is no name of a repository");
         }
         let path = if host == "docker.io" && !path.contains('/') {
             format!("library/{path}")
@@ -200,7 +200,7 @@ impl Judge<'_> {
             .iter()
             .any(|known| whole == *known || known.ends_with('/') && whole.starts_with(known))
         {
-            refuse("IMAGE_FROM_ELSEWHERE", "its repository is none of those that are looked after");
+            report("IMAGE_FROM_ELSEWHERE", "its repository is none of those that are looked after");
         }
     }
 }
@@ -216,16 +216,16 @@ mod tests {
         let head =
             "apiVersion: testworkflows.testkube.io/v1\nkind: TestWorkflow\nmetadata:\n  name: a\n  labels:\n";
         let labels: String = LABELS.iter().map(|label| format!("    {label}: x\n")).collect();
-        let told: String = ANNOTATIONS.iter().map(|label| format!("    {label}: x\n")).collect();
+        let annotations: String = ANNOTATIONS.iter().map(|label| format!("    {label}: x\n")).collect();
         let text = format!(
-            "{head}{labels}  annotations:\n{told}spec:\n  config: {{image: {{type: string, description: x, default: x}}}}\n  steps:\n{}",
+            "{head}{labels}  annotations:\n{annotations}spec:\n  config: {{image: {{type: string, description: x, default: x}}}}\n  steps:\n{}",
             steps.replace("DIGEST", DIGEST)
         );
         library.add("a.yaml", &text);
         assert_eq!(library.errors, [], "{text}");
-        object_to(&library, library.workflow("a").unwrap())
+        check(&library, library.workflow("a").unwrap())
             .into_iter()
-            .map(|objection| objection.code)
+            .map(|violation| violation.code)
             .collect()
     }
 

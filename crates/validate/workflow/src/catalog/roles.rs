@@ -1,9 +1,9 @@
 //! The least roles of a workflow: those that the commands of this program name for themselves, put together.
 
 use super::Folder;
-use ::workflow::expression::{Names, text};
-use ::workflow::run::finished;
-use ::workflow::{Act, Library, Plan, Step, Written};
+use ::workflow::expression::{Scope, text};
+use ::workflow::run::render;
+use ::workflow::{Action, Library, Plan, Step, Manifest};
 use object::{Value, value, yaml};
 use std::collections::BTreeMap;
 use std::process::Command;
@@ -18,18 +18,18 @@ const ANY: &str = "any-run";
 /// When a step runs another program, of which nobody knows what it needs.
 pub(super) fn of(
     library: &Library,
-    workflow: &Written,
+    workflow: &Manifest,
     given: &[(String, Value)],
 ) -> Result<Vec<Value>, String> {
-    let folder = Folder::new()?;
-    let names = Names::default()
+    let directory = Folder::new()?;
+    let scope = Scope::default()
         .with("execution.id", ANY)
         .with("execution.name", ANY)
         .with("execution.scheduledAt", "2026-01-01T00:00:00Z")
         .with("namespace", "default");
-    let plan = Plan::make(library, workflow, given, &names)?;
+    let plan = Plan::new(library, workflow, given, &scope)?;
     let mut commands = Vec::new();
-    gather(&plan.root, &names, &folder, &mut commands)?;
+    gather(&plan.root, &scope, &directory, &mut commands)?;
     let mut rules: BTreeMap<(String, String), Vec<Value>> = BTreeMap::new();
     for words in commands {
         let program = std::env::current_exe().map_err(|error| error.to_string())?;
@@ -99,23 +99,23 @@ pub(super) fn binding(role: &Value, name: &str, subject: Value) -> Value {
 /// Gathers the commands of steps, and writes the files that they name.
 fn gather(
     steps: &[Step],
-    names: &Names,
-    folder: &Folder,
+    scope: &Scope,
+    directory: &Folder,
     commands: &mut Vec<Vec<String>>,
 ) -> Result<(), String> {
-    for act in steps.iter().flat_map(|step| &step.acts) {
-        match act {
-            Act::Steps(inner) => gather(inner, names, folder, commands)?,
-            Act::Content(content) => {
+    for action in steps.iter().flat_map(|step| &step.actions) {
+        match action {
+            Action::Steps(inner) => gather(inner, scope, directory, commands)?,
+            Action::Content(content) => {
                 for file in content["files"].items() {
-                    folder.write(file["path"].str(), &finished(file["content"].str(), names)?)?;
+                    directory.write(file["path"].str(), &render(file["content"].str(), scope)?)?;
                 }
             }
-            Act::Run(container) => {
+            Action::Run(container) => {
                 let words = ["command", "args"].into_iter().flat_map(|field| container[field].items());
                 let words = words.map(|word| {
-                    let word = finished(&text(word), names)?;
-                    let own = folder.join(&word);
+                    let word = render(&text(word), scope)?;
+                    let own = directory.join(&word);
                     Ok(if word.starts_with('/') && own.is_file() { own.display().to_string() } else { word })
                 });
                 let words: Vec<String> = words.collect::<Result<_, String>>()?;

@@ -1,59 +1,59 @@
 //! The functions of expressions.
 
-use super::value::{number, plain, text, truth};
-use super::{Expression, Names};
+use super::value::{number, normalize_numbers, text, is_truthy};
+use super::{Expression, Scope};
 use object::{Value, json, yaml};
 use std::io::Write;
 use std::process::{Command, Stdio};
 
-type Function = fn(&[Value], &Names) -> Result<Value, String>;
+type Function = fn(&[Value], &Scope) -> Result<Value, String>;
 
 /// Functions that only answer where a step runs.
-const IN_PLACE: [&str; 6] = ["file", "glob", "secret", "credential", "execution", "parallel"];
+const RUNTIME_FUNCTIONS: [&str; 6] = ["file", "glob", "secret", "credential", "execution", "parallel"];
 
 /// The most items that a range has.
 const RANGE_MAX: usize = 100_000;
 
 const FUNCTIONS: &[(&str, Function)] = &[
-    ("string", |given, _| Ok(Value::from(text(one(given)?)))),
-    ("list", |given, _| Ok(given.iter().cloned().collect())),
-    ("int", |given, _| Ok(Value::Int(number(one(given)?)?.trunc() as i64))),
-    ("float", |given, _| Ok(Value::Float(number(one(given)?)?))),
-    ("bool", |given, _| Ok(Value::Bool(truth(one(given)?)))),
-    ("tojson", |given, _| Ok(Value::from(json::to_string(&plain(one(given)?))))),
-    ("json", |given, _| json::parse(text(one(given)?).as_bytes()).map_err(|error| error.to_string())),
-    ("toyaml", |given, _| Ok(Value::from(yaml::to_string(&plain(one(given)?))))),
-    ("yaml", |given, _| yaml::parse(&text(one(given)?)).map_err(|error| error.to_string())),
-    ("join", |given, _| {
-        let items: Vec<String> = list(given)?.iter().map(text).collect();
-        Ok(Value::from(items.join(&second(given, ","))))
+    ("string", |args, _| Ok(Value::from(text(only_arg(args)?)))),
+    ("list", |args, _| Ok(args.iter().cloned().collect())),
+    ("int", |args, _| Ok(Value::Int(number(only_arg(args)?)?.trunc() as i64))),
+    ("float", |args, _| Ok(Value::Float(number(only_arg(args)?)?))),
+    ("bool", |args, _| Ok(Value::Bool(is_truthy(only_arg(args)?)))),
+    ("tojson", |args, _| Ok(Value::from(json::to_string(&normalize_numbers(only_arg(args)?))))),
+    ("json", |args, _| json::parse(text(only_arg(args)?).as_bytes()).map_err(|error| error.to_string())),
+    ("toyaml", |args, _| Ok(Value::from(yaml::to_string(&normalize_numbers(only_arg(args)?))))),
+    ("yaml", |args, _| yaml::parse(&text(only_arg(args)?)).map_err(|error| error.to_string())),
+    ("join", |args, _| {
+        let items: Vec<String> = list(args)?.iter().map(text).collect();
+        Ok(Value::from(items.join(&second_arg_or(args, ","))))
     }),
-    ("split", |given, _| Ok(text(first(given)?).split(&second(given, ",")).collect::<Vec<_>>().into())),
-    ("trim", |given, _| Ok(Value::from(text(one(given)?).trim()))),
-    ("shellquote", |given, _| {
-        Ok(Value::from(given.iter().map(|word| quote(&text(word))).collect::<Vec<_>>().join(" ")))
+    ("split", |args, _| Ok(text(first_arg(args)?).split(&second_arg_or(args, ",")).collect::<Vec<_>>().into())),
+    ("trim", |args, _| Ok(Value::from(text(only_arg(args)?).trim()))),
+    ("shellquote", |args, _| {
+        Ok(Value::from(args.iter().map(|word| shell_quote(&text(word))).collect::<Vec<_>>().join(" ")))
     }),
-    ("shellparse", |given, _| Ok(words(&text(one(given)?))?.into())),
-    ("len", |given, _| {
-        Ok(Value::from(match one(given)? {
+    ("shellparse", |args, _| Ok(shell_split(&text(only_arg(args)?))?.into())),
+    ("len", |args, _| {
+        Ok(Value::from(match only_arg(args)? {
             Value::List(list) => list.len(),
             Value::Map(map) => map.len(),
             other => text(other).len(),
         }))
     }),
-    ("floor", |given, _| Ok(Value::Float(number(one(given)?)?.floor()))),
-    ("ceil", |given, _| Ok(Value::Float(number(one(given)?)?.ceil()))),
-    ("round", |given, _| Ok(Value::Float(number(one(given)?)?.round()))),
-    ("chunk", |given, _| {
-        let size = given.get(1).map_or(Ok(0.0), number)?;
+    ("floor", |args, _| Ok(Value::Float(number(only_arg(args)?)?.floor()))),
+    ("ceil", |args, _| Ok(Value::Float(number(only_arg(args)?)?.ceil()))),
+    ("round", |args, _| Ok(Value::Float(number(only_arg(args)?)?.round()))),
+    ("chunk", |args, _| {
+        let size = args.get(1).map_or(Ok(0.0), number)?;
         if size < 1.0 {
             Err("chunks have at least one item".to_owned())
         } else {
-            Ok(chunks(list(given)?, size as usize))
+            Ok(chunks(list(args)?, size as usize))
         }
     }),
-    ("at", |given, _| {
-        let (of, place) = (first(given)?, given.get(1).unwrap_or(&Value::Null));
+    ("at", |args, _| {
+        let (of, place) = (first_arg(args)?, args.get(1).unwrap_or(&Value::Null));
         let index = || Ok::<_, String>(number(place)?.trunc() as usize);
         match of {
             Value::Map(map) => Ok(map.get(&text(place)).cloned().unwrap_or_default()),
@@ -62,43 +62,43 @@ const FUNCTIONS: &[(&str, Function)] = &[
                 item.ok_or_else(|| format!("there is no item {}, only {}", text(place), items.len()))
             }
             other => {
-                let letter = text(other).chars().nth(index()?).map(|letter| Value::from(letter.to_string()));
-                letter.ok_or_else(|| format!("there is no letter {}", text(place)))
+                let character = text(other).chars().nth(index()?).map(|character| Value::from(character.to_string()));
+                character.ok_or_else(|| format!("there is no letter {}", text(place)))
             }
         }
     }),
-    ("map", |given, names| {
-        let each = each(given, names)?;
-        match first(given)? {
+    ("map", |args, scope| {
+        let item_evaluator = item_evaluator(args, scope)?;
+        match first_arg(args)? {
             Value::Map(map) => map
                 .iter()
-                .map(|(key, item)| Ok((key.clone(), each("key", Value::from(key.as_str()), item)?)))
+                .map(|(key, item)| Ok((key.clone(), item_evaluator("key", Value::from(key.as_str()), item)?)))
                 .collect(),
-            _ => list(given)?
+            _ => list(args)?
                 .iter()
                 .enumerate()
-                .map(|(at, item)| each("index", Value::from(at), item))
+                .map(|(at, item)| item_evaluator("index", Value::from(at), item))
                 .collect(),
         }
     }),
-    ("filter", |given, names| {
-        let each = each(given, names)?;
-        let mut kept = Vec::new();
-        for (at, item) in list(given)?.iter().enumerate() {
-            if truth(&each("index", Value::from(at), item)?) {
-                kept.push(item.clone());
+    ("filter", |args, scope| {
+        let item_evaluator = item_evaluator(args, scope)?;
+        let mut matching = Vec::new();
+        for (at, item) in list(args)?.iter().enumerate() {
+            if is_truthy(&item_evaluator("index", Value::from(at), item)?) {
+                matching.push(item.clone());
             }
         }
-        Ok(kept.into())
+        Ok(matching.into())
     }),
-    ("entries", |given, _| {
+    ("entries", |args, _| {
         let entry = |(key, value): (&object::Key, &Value)| object::value!({"key": key.as_str(), "value": value.clone()});
-        Ok(one(given)?.entries().map(entry).collect())
+        Ok(only_arg(args)?.entries().map(entry).collect())
     }),
-    ("jq", |given, _| jq(first(given)?, &second(given, "."))),
-    ("range", |given, _| {
-        let from = if given.len() > 1 { number(&given[0])? } else { 0.0 } as i64;
-        let to = number(given.last().unwrap_or(&Value::Null))? as i64;
+    ("jq", |args, _| jq(first_arg(args)?, &second_arg_or(args, "."))),
+    ("range", |args, _| {
+        let from = if args.len() > 1 { number(&args[0])? } else { 0.0 } as i64;
+        let to = number(args.last().unwrap_or(&Value::Null))? as i64;
         let count = usize::try_from(to.saturating_sub(from)).unwrap_or(0);
         if count > RANGE_MAX {
             Err(format!("more than {RANGE_MAX} numbers"))
@@ -106,23 +106,23 @@ const FUNCTIONS: &[(&str, Function)] = &[
             Ok((from..to.max(from)).collect::<Vec<_>>().into())
         }
     }),
-    ("any", |given, _| Ok(given.iter().find(|value| !value.is_null()).cloned().unwrap_or_default())),
-    ("date", |given, _| date(&second(&[&[Value::Null], given].concat(), "2006-01-02T15:04:05.000Z07:00"))),
-    ("abspath", |given, names| {
-        Ok(Value::from(absolute(&text(first(given)?), &second(given, &names.text("workingDir")))))
+    ("any", |args, _| Ok(args.iter().find(|value| !value.is_null()).cloned().unwrap_or_default())),
+    ("date", |args, _| date(&second_arg_or(&[&[Value::Null], args].concat(), "2006-01-02T15:04:05.000Z07:00"))),
+    ("abspath", |args, scope| {
+        Ok(Value::from(absolute_path(&text(first_arg(args)?), &second_arg_or(args, &scope.text("workingDir")))))
     }),
-    ("makepath", |given, names| {
-        Ok(Value::from(absolute(&text(first(given)?), &second(given, &names.text("workingDir")))))
+    ("makepath", |args, scope| {
+        Ok(Value::from(absolute_path(&text(first_arg(args)?), &second_arg_or(args, &scope.text("workingDir")))))
     }),
-    ("relpath", |given, names| {
-        let base = second(given, &names.text("workingDir"));
-        Ok(Value::from(relative(&absolute(&text(first(given)?), "/"), &absolute(&base, "/"))))
+    ("relpath", |args, scope| {
+        let base = second_arg_or(args, &scope.text("workingDir"));
+        Ok(Value::from(relative_path(&absolute_path(&text(first_arg(args)?), "/"), &absolute_path(&base, "/"))))
     }),
 ];
 
 /// Gives the names of all functions.
 pub fn known_functions() -> impl Iterator<Item = &'static str> {
-    FUNCTIONS.iter().map(|(name, _)| *name).chain(["eval"]).chain(IN_PLACE)
+    FUNCTIONS.iter().map(|(name, _)| *name).chain(["eval"]).chain(RUNTIME_FUNCTIONS)
 }
 
 /// Tells whether there is such a function.
@@ -130,29 +130,29 @@ pub fn is_function(name: &str) -> bool {
     known_functions().any(|known| known == name)
 }
 
-pub(super) fn call(name: &str, given: &[Value], names: &Names) -> Option<Result<Expression, String>> {
+pub(super) fn call(name: &str, args: &[Value], scope: &Scope) -> Option<Result<Expression, String>> {
     if name == "eval" {
-        let evaluate = || Expression::parse(&text(one(given)?)).map_err(|flaw| flaw.message)?.resolve(names);
+        let evaluate = || Expression::parse(&text(only_arg(args)?)).map_err(|error| error.message)?.resolve(scope);
         return Some(evaluate());
     }
     let (_, function) = FUNCTIONS.iter().find(|(known, _)| *known == name)?;
-    Some(function(given, names).map(Expression::Value))
+    Some(function(args, scope).map(Expression::Value))
 }
 
-fn first(given: &[Value]) -> Result<&Value, String> {
-    given.first().ok_or_else(|| "an argument is missing".to_owned())
+fn first_arg(args: &[Value]) -> Result<&Value, String> {
+    args.first().ok_or_else(|| "an argument is missing".to_owned())
 }
 
-fn one(given: &[Value]) -> Result<&Value, String> {
-    if given.len() > 1 { Err(format!("it takes one argument, not {}", given.len())) } else { first(given) }
+fn only_arg(args: &[Value]) -> Result<&Value, String> {
+    if args.len() > 1 { Err(format!("it takes one argument, not {}", args.len())) } else { first_arg(args) }
 }
 
-fn second(given: &[Value], default: &str) -> String {
-    given.get(1).map_or_else(|| default.to_owned(), text)
+fn second_arg_or(args: &[Value], default: &str) -> String {
+    args.get(1).map_or_else(|| default.to_owned(), text)
 }
 
-fn list(given: &[Value]) -> Result<&[Value], String> {
-    match first(given)? {
+fn list(args: &[Value]) -> Result<&[Value], String> {
+    match first_arg(args)? {
         Value::List(list) => Ok(list.as_slice()),
         Value::Null => Ok(&[]),
         other => Err(format!("{} is no list", json::to_string(other))),
@@ -164,21 +164,21 @@ fn chunks(items: &[Value], size: usize) -> Value {
 }
 
 /// Gives what computes the expression of `map` and `filter` for an item and its place.
-fn each<'a>(
-    given: &[Value],
-    names: &'a Names,
+fn item_evaluator<'a>(
+    args: &[Value],
+    scope: &'a Scope,
 ) -> Result<impl Fn(&str, Value, &Value) -> Result<Value, String> + 'a, String> {
-    let expression = Expression::parse(&second(given, "_.value")).map_err(|flaw| flaw.message)?;
+    let expression = Expression::parse(&second_arg_or(args, "_.value")).map_err(|error| error.message)?;
     Ok(move |place: &str, at: Value, item: &Value| {
-        let names = names.clone().with(format!("_.{place}"), at).with("_.value", item.clone());
-        let computed = expression.resolve(&names)?;
+        let scope = scope.clone().with(format!("_.{place}"), at).with("_.value", item.clone());
+        let computed = expression.resolve(&scope)?;
         computed.value().cloned().ok_or_else(|| format!("{computed} is not known"))
     })
 }
 
 /// Writes a word so that a shell reads it as it is.
-pub(crate) fn quote(word: &str) -> String {
-    let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "@%+=:,./-_".contains(letter);
+pub(crate) fn shell_quote(word: &str) -> String {
+    let is_plain = |character: char| character.is_ascii_alphanumeric() || "@%+=:,./-_".contains(character);
     if !word.is_empty() && word.chars().all(is_plain) {
         word.to_owned()
     } else {
@@ -187,23 +187,23 @@ pub(crate) fn quote(word: &str) -> String {
 }
 
 /// Takes a line apart as a shell does, without any expansion.
-fn words(line: &str) -> Result<Vec<String>, String> {
-    let (mut words, mut word, mut quoted) = (Vec::new(), None::<String>, None);
-    let mut letters = line.chars();
-    while let Some(letter) = letters.next() {
-        match (letter, quoted) {
-            (_, Some(quote)) if letter == quote => quoted = None,
-            ('\\', quote) if quote != Some('\'') => word.get_or_insert_default().extend(letters.next()),
+fn shell_split(line: &str) -> Result<Vec<String>, String> {
+    let (mut shell_split, mut word, mut quoted) = (Vec::new(), None::<String>, None);
+    let mut characters = line.chars();
+    while let Some(character) = characters.next() {
+        match (character, quoted) {
+            (_, Some(shell_quote)) if character == shell_quote => quoted = None,
+            ('\\', shell_quote) if shell_quote != Some('\'') => word.get_or_insert_default().extend(characters.next()),
             ('\'' | '"', None) => {
-                quoted = Some(letter);
+                quoted = Some(character);
                 word.get_or_insert_default();
             }
-            (' ' | '\t' | '\n', None) => words.extend(word.take()),
-            _ => word.get_or_insert_default().push(letter),
+            (' ' | '\t' | '\n', None) => shell_split.extend(word.take()),
+            _ => word.get_or_insert_default().push(character),
         }
     }
-    words.extend(word);
-    if quoted.is_some() { Err("a quote has no end".to_owned()) } else { Ok(words) }
+    shell_split.extend(word);
+    if quoted.is_some() { Err("a quote has no end".to_owned()) } else { Ok(shell_split) }
 }
 
 const JQ_TIME_MAX: std::time::Duration = std::time::Duration::from_secs(60);
@@ -218,7 +218,7 @@ fn jq(value: &Value, filter: &str) -> Result<Value, String> {
         .stderr(Stdio::piped());
     let mut running = host::process::Child::spawn(&mut command)
         .map_err(|error| format!("the program jq is needed for it: {error}"))?;
-    let (input, text) = (running.take_stdin(), json::to_string(&plain(value)));
+    let (input, text) = (running.take_stdin(), json::to_string(&normalize_numbers(value)));
     // jq reports a wrong filter before it reads anything.
     std::thread::spawn(move || input.map(|mut input| input.write_all(text.as_bytes())));
     let ended = running.output(JQ_TIME_MAX, &|| false).map_err(|error| format!("jq {error}"))?;
@@ -230,7 +230,7 @@ fn jq(value: &Value, filter: &str) -> Result<Value, String> {
 }
 
 /// How Go's layouts write the parts of a time, the longer first, and how `strftime` does.
-const LAYOUT: [(&str, &str); 23] = [
+const GO_LAYOUT: [(&str, &str); 23] = [
     ("2006", "%Y"),
     ("January", "%B"),
     ("Monday", "%A"),
@@ -258,14 +258,14 @@ const LAYOUT: [(&str, &str); 23] = [
 
 fn date(layout: &str) -> Result<Value, String> {
     let (mut format, mut rest) = (String::new(), layout);
-    while let Some(letter) = rest.chars().next() {
-        let part = LAYOUT.iter().find(|(part, _)| rest.starts_with(part));
-        let (length, written) =
-            part.map_or((letter.len_utf8(), ""), |(part, written)| (part.len(), *written));
-        match (written, letter) {
+    while let Some(character) = rest.chars().next() {
+        let part = GO_LAYOUT.iter().find(|(part, _)| rest.starts_with(part));
+        let (length, directive) =
+            part.map_or((character.len_utf8(), ""), |(part, directive)| (part.len(), *directive));
+        match (directive, character) {
             ("", '%') => format.push_str("%%"),
-            ("", letter) => format.push(letter),
-            (written, _) => format.push_str(written),
+            ("", character) => format.push(character),
+            (directive, _) => format.push_str(directive),
         }
         rest = &rest[length..];
     }
@@ -277,7 +277,7 @@ fn date(layout: &str) -> Result<Value, String> {
 }
 
 /// Gives a path from the root on, without `.` and `..`.
-pub(crate) fn absolute(path: &str, base: &str) -> String {
+pub(crate) fn absolute_path(path: &str, base: &str) -> String {
     let whole = if path.starts_with('/') { path.to_owned() } else { format!("{base}/{path}") };
     let mut steps: Vec<&str> = Vec::new();
     for step in whole.split('/') {
@@ -290,11 +290,11 @@ pub(crate) fn absolute(path: &str, base: &str) -> String {
     format!("/{}", steps.join("/"))
 }
 
-fn relative(path: &str, base: &str) -> String {
+fn relative_path(path: &str, base: &str) -> String {
     let steps =
         |path: &str| path.split('/').filter(|step| !step.is_empty()).map(str::to_owned).collect::<Vec<_>>();
     let (path, base) = (steps(path), steps(base));
-    let common = path.iter().zip(&base).take_while(|(one, other)| one == other).count();
+    let common = path.iter().zip(&base).take_while(|(only_arg, other)| only_arg == other).count();
     let up = base[common..].iter().map(|_| "..");
     let steps: Vec<&str> = up.chain(path[common..].iter().map(String::as_str)).collect();
     if steps.is_empty() { ".".to_owned() } else { steps.join("/") }

@@ -13,11 +13,11 @@ mod template;
 mod token;
 mod value;
 
-pub(crate) use functions::{absolute, quote};
+pub(crate) use functions::{absolute_path, quote};
 pub use functions::{is_function, known_functions};
-pub use scope::Names;
-pub use template::{Piece, Template};
-pub use value::{count, plain, text, truth};
+pub use scope::Scope;
+pub use template::{Segment, Template};
+pub use value::{count, normalize_numbers, text, is_truthy};
 
 use object::{Value, json};
 use std::fmt;
@@ -25,7 +25,7 @@ use value::number;
 
 /// What is wrong with a text, and where in it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Flaw {
+pub struct ParseError {
     /// The byte at which it shows.
     pub at: usize,
     /// What is wrong.
@@ -40,15 +40,15 @@ pub enum Expression {
     /// A name with its parts.
     Name(String),
     /// A part of something.
-    Part(Box<Self>, String),
+    Member(Box<Self>, String),
     /// A function with its arguments, and whether each stands for several.
     Call(String, Vec<(Self, bool)>),
     /// The opposite.
     Not(Box<Self>),
     /// Two sides with an operator between them.
-    Pair(&'static str, Box<Self>, Box<Self>),
+    Binary(&'static str, Box<Self>, Box<Self>),
     /// One of two, by a condition.
-    Choice(Box<Self>, Box<Self>, Box<Self>),
+    Conditional(Box<Self>, Box<Self>, Box<Self>),
 }
 
 /// How deeply expressions may lead to others.
@@ -64,35 +64,35 @@ impl Expression {
     ///
     /// # Errors
     /// When something cannot be computed.
-    pub fn resolve(&self, names: &Names) -> Result<Self, String> {
+    pub fn resolve(&self, scope: &Scope) -> Result<Self, String> {
         Ok(match self {
             Self::Value(_) => self.clone(),
-            Self::Name(name) => names.find(name).map_or_else(|| self.clone(), Self::Value),
-            Self::Part(of, part) => match of.resolve(names)? {
-                Self::Value(value) => match scope::part(&value, std::iter::once(part.as_str())) {
+            Self::Name(name) => scope.find(name).map_or_else(|| self.clone(), Self::Value),
+            Self::Member(operand, member) => match operand.resolve(scope)? {
+                Self::Value(value) => match scope::member(&value, std::iter::once(member.as_str())) {
                     Some(found) => Self::Value(found),
-                    None => Self::Part(Box::new(Self::Value(value)), part.clone()),
+                    None => Self::Member(Box::new(Self::Value(value)), member.clone()),
                 },
-                of => Self::Part(Box::new(of), part.clone()),
+                operand => Self::Member(Box::new(operand), member.clone()),
             },
-            Self::Not(of) => match of.resolve(names)? {
-                Self::Value(value) => Self::Value(Value::Bool(!truth(&value))),
-                of => Self::Not(Box::new(of)),
+            Self::Not(operand) => match operand.resolve(scope)? {
+                Self::Value(value) => Self::Value(Value::Bool(!is_truthy(&value))),
+                operand => Self::Not(Box::new(operand)),
             },
-            Self::Choice(condition, yes, no) => match condition.resolve(names)? {
-                Self::Value(value) => if truth(&value) { yes } else { no }.resolve(names)?,
+            Self::Conditional(condition, yes, no) => match condition.resolve(scope)? {
+                Self::Value(value) => if is_truthy(&value) { yes } else { no }.resolve(scope)?,
                 condition => {
-                    Self::Choice(Box::new(condition), yes.resolve(names)?.into(), no.resolve(names)?.into())
+                    Self::Conditional(Box::new(condition), yes.resolve(scope)?.into(), no.resolve(scope)?.into())
                 }
             },
-            Self::Pair(operator, left, right) => {
-                pair(operator, left.resolve(names)?, || right.resolve(names))?
+            Self::Binary(operator, left, right) => {
+                apply_operator(operator, left.resolve(scope)?, || right.resolve(scope))?
             }
             Self::Call(name, arguments) => {
                 let arguments =
-                    arguments.iter().map(|(argument, spreads)| Ok((argument.resolve(names)?, *spreads)));
+                    arguments.iter().map(|(argument, is_spread)| Ok((argument.resolve(scope)?, *is_spread)));
                 let arguments = arguments.collect::<Result<Vec<_>, String>>()?;
-                match given(&arguments).and_then(|given| names.call(name, &given)) {
+                match argument_values(&arguments).and_then(|argument_values| scope.call(name, &argument_values)) {
                     Some(result) => result.map_err(|error| format!("{name}: {error}"))?,
                     None => Self::Call(name.clone(), arguments),
                 }
@@ -101,21 +101,21 @@ impl Expression {
     }
 
     /// Gives every name and every function that is still to be known.
-    pub fn open(&self, found: &mut Vec<(String, bool)>) {
+    pub fn collect_references(&self, found: &mut Vec<(String, bool)>) {
         match self {
             Self::Value(_) => {}
             Self::Name(name) => found.push((name.clone(), false)),
-            Self::Part(of, _) | Self::Not(of) => of.open(found),
-            Self::Pair(_, left, right) => [left, right].into_iter().for_each(|side| side.open(found)),
-            Self::Choice(condition, yes, no) => {
-                for of in [condition, yes, no] {
-                    of.open(found);
+            Self::Member(operand, _) | Self::Not(operand) => operand.collect_references(found),
+            Self::Binary(_, left, right) => [left, right].into_iter().for_each(|side| side.collect_references(found)),
+            Self::Conditional(condition, yes, no) => {
+                for operand in [condition, yes, no] {
+                    operand.collect_references(found);
                 }
             }
             Self::Call(name, arguments) => {
                 found.push((name.clone(), true));
                 for (argument, _) in arguments {
-                    argument.open(found);
+                    argument.collect_references(found);
                 }
             }
         }
@@ -123,10 +123,10 @@ impl Expression {
 }
 
 /// Gives the values of arguments, if all are known.
-fn given(arguments: &[(Expression, bool)]) -> Option<Vec<Value>> {
+fn argument_values(arguments: &[(Expression, bool)]) -> Option<Vec<Value>> {
     let mut values = Vec::new();
-    for (argument, spreads) in arguments {
-        match (argument.value()?, spreads) {
+    for (argument, is_spread) in arguments {
+        match (argument.value()?, is_spread) {
             (Value::List(list), true) => values.extend(list.iter().cloned()),
             (value, _) => values.push(value.clone()),
         }
@@ -135,17 +135,17 @@ fn given(arguments: &[(Expression, bool)]) -> Option<Vec<Value>> {
 }
 
 /// Computes two sides. The right one may not be needed.
-fn pair(
+fn apply_operator(
     operator: &'static str,
     left: Expression,
     right: impl FnOnce() -> Result<Expression, String>,
 ) -> Result<Expression, String> {
     if let (Some(value), "&&" | "||") = (left.value(), operator) {
-        return if truth(value) == (operator == "&&") { right() } else { Ok(left) };
+        return if is_truthy(value) == (operator == "&&") { right() } else { Ok(left) };
     }
     let right = right()?;
     let (Some(a), Some(b)) = (left.value(), right.value()) else {
-        return Ok(Expression::Pair(operator, Box::new(left), Box::new(right)));
+        return Ok(Expression::Binary(operator, Box::new(left), Box::new(right)));
     };
     let value = match operator {
         "=" | "==" => Value::Bool(text(a) == text(b)),
@@ -180,16 +180,16 @@ fn pair(
 impl fmt::Display for Expression {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Value(value) => out.write_str(&json::to_string(&plain(value))),
+            Self::Value(value) => out.write_str(&json::to_string(&normalize_numbers(value))),
             Self::Name(name) => out.write_str(name),
-            Self::Part(of, part) => write!(out, "({of}).{part}"),
-            Self::Not(of) => write!(out, "!({of})"),
-            Self::Pair(operator, left, right) => write!(out, "({left}){operator}({right})"),
-            Self::Choice(condition, yes, no) => write!(out, "({condition})?({yes}):({no})"),
+            Self::Member(operand, member) => write!(out, "({operand}).{member}"),
+            Self::Not(operand) => write!(out, "!({operand})"),
+            Self::Binary(operator, left, right) => write!(out, "({left}){operator}({right})"),
+            Self::Conditional(condition, yes, no) => write!(out, "({condition})?({yes}):({no})"),
             Self::Call(name, arguments) => {
                 let arguments = arguments
                     .iter()
-                    .map(|(argument, spreads)| format!("{argument}{}", if *spreads { "..." } else { "" }));
+                    .map(|(argument, is_spread)| format!("{argument}{}", if *is_spread { "..." } else { "" }));
                 write!(out, "{name}({})", arguments.collect::<Vec<_>>().join(","))
             }
         }

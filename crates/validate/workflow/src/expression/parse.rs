@@ -1,7 +1,7 @@
 //! Tokens, put together.
 
 use super::token::{Token, tokens};
-use super::{DEPTH_MAX, Expression, Flaw};
+use super::{DEPTH_MAX, Expression, ParseError};
 use object::Value;
 
 impl Expression {
@@ -9,16 +9,16 @@ impl Expression {
     ///
     /// # Errors
     /// With the place of what is wrong.
-    pub fn parse(text: &str) -> Result<Self, Flaw> {
+    pub fn parse(text: &str) -> Result<Self, ParseError> {
         let (found, end) = tokens(text, 0)?;
         if end < text.len() {
-            return Err(Flaw { at: end, message: "a brace closes that was never opened".to_owned() });
+            return Err(ParseError { at: end, message: "a brace closes that was never opened".to_owned() });
         }
-        Self::of_tokens(&found, end)
+        Self::from_tokens(&found, end)
     }
 
     /// Puts tokens together that end at a place; of none comes nothing.
-    pub(super) fn of_tokens(found: &[(Token, usize)], end: usize) -> Result<Self, Flaw> {
+    pub(super) fn from_tokens(found: &[(Token, usize)], end: usize) -> Result<Self, ParseError> {
         if found.is_empty() {
             return Ok(Self::Value(Value::Null));
         }
@@ -26,7 +26,7 @@ impl Expression {
         let expression = parser.operation(None)?;
         match parser.found.get(parser.at) {
             Some((token, at)) => {
-                Err(Flaw { at: *at, message: format!("{} is not expected here", named(token)) })
+                Err(ParseError { at: *at, message: format!("{} is not expected here", named(token)) })
             }
             None => Ok(expression),
         }
@@ -35,10 +35,10 @@ impl Expression {
 
 fn named(token: &Token) -> String {
     match token {
-        Token::Sign(sign) => format!("{sign:?}"),
+        Token::Punctuation(punctuation) => format!("{punctuation:?}"),
         Token::Operator(operator, _) => format!("{operator:?}"),
         Token::Value(value) => value.to_string(),
-        Token::Name(name) | Token::Part(name) => name.clone(),
+        Token::Name(name) | Token::Member(name) => name.clone(),
     }
 }
 
@@ -54,27 +54,27 @@ impl Parser<'_> {
         self.found.get(self.at).map(|(token, _)| token)
     }
 
-    fn flaw<T>(&self, message: impl Into<String>) -> Result<T, Flaw> {
+    fn fail<T>(&self, message: impl Into<String>) -> Result<T, ParseError> {
         let at = self.found.get(self.at).map_or(self.end, |(_, at)| *at);
-        Err(Flaw { at, message: message.into() })
+        Err(ParseError { at, message: message.into() })
     }
 
     /// Takes a sign if it is the next one.
-    fn takes(&mut self, sign: &str) -> bool {
-        let is_next = matches!(self.peek(), Some(Token::Sign(next)) if *next == sign);
+    fn accept(&mut self, punctuation: &str) -> bool {
+        let is_next = matches!(self.peek(), Some(Token::Punctuation(next)) if *next == punctuation);
         self.at += usize::from(is_next);
         is_next
     }
 
-    fn expect(&mut self, sign: &str) -> Result<(), Flaw> {
-        if self.takes(sign) { Ok(()) } else { self.flaw(format!("{sign:?} is missing")) }
+    fn expect(&mut self, punctuation: &str) -> Result<(), ParseError> {
+        if self.accept(punctuation) { Ok(()) } else { self.fail(format!("{punctuation:?} is missing")) }
     }
 
     /// Reads what binds more tightly than a level; nothing stands for all, a choice included.
-    fn operation(&mut self, level: Option<u8>) -> Result<Expression, Flaw> {
+    fn operation(&mut self, level: Option<u8>) -> Result<Expression, ParseError> {
         self.depth += 1;
         if self.depth > DEPTH_MAX {
-            return self.flaw("it is nested too deeply");
+            return self.fail("it is nested too deeply");
         }
         let mut left = self.operand()?;
         loop {
@@ -82,19 +82,19 @@ impl Parser<'_> {
                 Some(Token::Operator(operator, next)) if level.is_none_or(|level| *next > level) => {
                     let (operator, next) = (*operator, *next);
                     self.at += 1;
-                    left = Expression::Pair(operator, Box::new(left), Box::new(self.operation(Some(next))?));
+                    left = Expression::Binary(operator, Box::new(left), Box::new(self.operation(Some(next))?));
                 }
-                Some(Token::Part(part)) => {
-                    left = Expression::Part(Box::new(left), part.clone());
+                Some(Token::Member(member)) => {
+                    left = Expression::Member(Box::new(left), member.clone());
                     self.at += 1;
                 }
                 // The two answers reach as far as `&&`: what needs more has parentheses.
-                Some(Token::Sign("?")) if level.is_none() => {
+                Some(Token::Punctuation("?")) if level.is_none() => {
                     self.at += 1;
                     let yes = self.operation(Some(1))?;
                     self.expect(":")?;
                     left =
-                        Expression::Choice(Box::new(left), Box::new(yes), Box::new(self.operation(Some(1))?));
+                        Expression::Conditional(Box::new(left), Box::new(yes), Box::new(self.operation(Some(1))?));
                 }
                 _ => break,
             }
@@ -103,39 +103,39 @@ impl Parser<'_> {
         Ok(left)
     }
 
-    fn operand(&mut self) -> Result<Expression, Flaw> {
-        let Some(token) = self.peek().cloned() else { return self.flaw("it ends too early") };
+    fn operand(&mut self) -> Result<Expression, ParseError> {
+        let Some(token) = self.peek().cloned() else { return self.fail("it ends too early") };
         self.at += 1;
         Ok(match token {
             Token::Value(value) => Expression::Value(value),
-            Token::Name(name) if self.takes("(") => Expression::Call(name, self.arguments()?),
+            Token::Name(name) if self.accept("(") => Expression::Call(name, self.arguments()?),
             Token::Name(name) => Expression::Name(name),
-            Token::Sign("(") => {
+            Token::Punctuation("(") => {
                 let inner = self.operation(None)?;
                 self.expect(")")?;
                 inner
             }
-            Token::Sign("!") => Expression::Not(Box::new(self.operation(Some(u8::MAX))?)),
+            Token::Punctuation("!") => Expression::Not(Box::new(self.operation(Some(u8::MAX))?)),
             // It takes all that follows, as in Testkube.
             Token::Operator("-", _) => {
                 let zero = Expression::Value(Value::Float(0.0));
-                Expression::Pair("-", Box::new(zero), Box::new(self.operation(None)?))
+                Expression::Binary("-", Box::new(zero), Box::new(self.operation(None)?))
             }
             other => {
                 self.at -= 1;
-                return self.flaw(format!("{} is not expected here", named(&other)));
+                return self.fail(format!("{} is not expected here", named(&other)));
             }
         })
     }
 
-    fn arguments(&mut self) -> Result<Vec<(Expression, bool)>, Flaw> {
+    fn arguments(&mut self) -> Result<Vec<(Expression, bool)>, ParseError> {
         let mut arguments = Vec::new();
-        while !self.takes(")") {
+        while !self.accept(")") {
             if !arguments.is_empty() {
                 self.expect(",")?;
             }
             let argument = self.operation(None)?;
-            arguments.push((argument, self.takes("...")));
+            arguments.push((argument, self.accept("...")));
         }
         Ok(arguments)
     }

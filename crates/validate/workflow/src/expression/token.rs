@@ -1,6 +1,6 @@
 //! Texts of expressions, taken apart.
 
-use super::Flaw;
+use super::ParseError;
 use object::{Value, json};
 
 /// Operators by their text, with how tightly they bind. All of one level are taken from the left.
@@ -26,20 +26,20 @@ pub(super) const OPERATORS: [(&str, u8); 16] = [
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Token {
     /// `,`, `(`, `)`, `:`, `?`, `!` or `...`.
-    Sign(&'static str),
+    Punctuation(&'static str),
     Operator(&'static str, u8),
     Value(Value),
     /// A name with its parts, such as `services.db.*.ip`.
     Name(String),
     /// A part of what stands before it, such as `.ip`.
-    Part(String),
+    Member(String),
 }
 
-const SIGNS: [&str; 7] = [",", "(", ")", ":", "?", "!", "..."];
+const PUNCTUATION: [&str; 7] = [",", "(", ")", ":", "?", "!", "..."];
 
 /// Gives the tokens from a place on with where each begins, and where they end: at the end of the text, or at a brace that
 /// closes more than was opened.
-pub(super) fn tokens(text: &str, from: usize) -> Result<(Vec<(Token, usize)>, usize), Flaw> {
+pub(super) fn tokens(text: &str, from: usize) -> Result<(Vec<(Token, usize)>, usize), ParseError> {
     let mut found = Vec::new();
     let mut at = from;
     loop {
@@ -48,7 +48,7 @@ pub(super) fn tokens(text: &str, from: usize) -> Result<(Vec<(Token, usize)>, us
         if rest.is_empty() || rest.starts_with('}') {
             return Ok((found, at));
         }
-        let (token, length) = next(rest).map_err(|message| Flaw { at, message })?;
+        let (token, length) = next(rest).map_err(|message| ParseError { at, message })?;
         found.push((token, at));
         at += length;
     }
@@ -58,8 +58,8 @@ fn next(rest: &str) -> Result<(Token, usize), String> {
     if let Some((operator, level)) = OPERATORS.iter().find(|(operator, _)| rest.starts_with(operator)) {
         return Ok((Token::Operator(operator, *level), operator.len()));
     }
-    if let Some(sign) = SIGNS.iter().find(|sign| rest.starts_with(**sign)) {
-        return Ok((Token::Sign(sign), sign.len()));
+    if let Some(sign) = PUNCTUATION.iter().find(|sign| rest.starts_with(**sign)) {
+        return Ok((Token::Punctuation(sign), sign.len()));
     }
     let first = rest.chars().next().unwrap_or_default();
     match first {
@@ -73,21 +73,21 @@ fn next(rest: &str) -> Result<(Token, usize), String> {
             if name.is_empty() {
                 Err("a name is missing after the dot".to_owned())
             } else {
-                Ok((Token::Part(name.to_owned()), length))
+                Ok((Token::Member(name.to_owned()), length))
             }
         }
-        _ if first.is_ascii_alphabetic() || first == '_' => Ok(named(rest)),
+        _ if first.is_ascii_alphabetic() || first == '_' => Ok(identifier(rest)),
         _ => Err(format!("{first:?} has no meaning here")),
     }
 }
 
 fn word(text: &str) -> &str {
-    let end = text.find(|letter: char| !letter.is_ascii_alphanumeric() && letter != '_');
+    let end = text.find(|character: char| !character.is_ascii_alphanumeric() && character != '_');
     &text[..end.unwrap_or(text.len())]
 }
 
 /// Reads a name with its parts, or one of the words that are values.
-fn named(rest: &str) -> (Token, usize) {
+fn identifier(rest: &str) -> (Token, usize) {
     let mut name = word(rest).to_owned();
     let mut length = name.len();
     loop {
@@ -113,20 +113,20 @@ fn named(rest: &str) -> (Token, usize) {
 /// Reads a text between single quotes, in which only the quote itself is escaped.
 fn quoted(rest: &str) -> Result<(Token, usize), String> {
     let mut text = String::new();
-    let mut letters = rest.char_indices().skip(1).peekable();
-    while let Some((at, letter)) = letters.next() {
-        match letter {
+    let mut characters = rest.char_indices().skip(1).peekable();
+    while let Some((at, character)) = characters.next() {
+        match character {
             '\'' => return Ok((Token::Value(Value::from(text)), at + 1)),
-            '\\' if matches!(letters.peek(), Some((_, '\''))) => {
-                letters.next();
+            '\\' if matches!(characters.peek(), Some((_, '\''))) => {
+                characters.next();
                 text.push('\'');
             }
             '\\' => {
-                let escaped = letters.next().map_or(' ', |(_, letter)| letter);
-                let meant = json::parse(format!("\"\\{escaped}\"").as_bytes());
-                text.push_str(meant.map_err(|_| format!("\\{escaped} is no escape"))?.str());
+                let escaped = characters.next().map_or(' ', |(_, character)| character);
+                let unescaped = json::parse(format!("\"\\{escaped}\"").as_bytes());
+                text.push_str(unescaped.map_err(|_| format!("\\{escaped} is no escape"))?.str());
             }
-            letter => text.push(letter),
+            character => text.push(character),
         }
     }
     Err("the text after ' has no end".to_owned())
@@ -135,34 +135,34 @@ fn quoted(rest: &str) -> Result<(Token, usize), String> {
 /// Reads a value as JSON has it. A text may go over several lines.
 fn literal(rest: &str) -> Result<(Token, usize), String> {
     let length = literal_length(rest).ok_or("the value has no end")?;
-    let written = &rest[..length];
-    let parsed = if written.starts_with('"') {
-        json::parse(written.replace('\n', "\\n").replace('\t', "\\t").as_bytes())
+    let source_text = &rest[..length];
+    let parsed = if source_text.starts_with('"') {
+        json::parse(source_text.replace('\n', "\\n").replace('\t', "\\t").as_bytes())
     } else {
-        json::parse(written.as_bytes())
+        json::parse(source_text.as_bytes())
     };
-    let value = parsed.map_err(|error| format!("{written} is no JSON: {error}"))?;
-    Ok((Token::Value(floating(value)), length))
+    let value = parsed.map_err(|error| format!("{source_text} is no JSON: {error}"))?;
+    Ok((Token::Value(numbers_to_floats(value)), length))
 }
 
 fn literal_length(rest: &str) -> Option<usize> {
     if rest.starts_with(|first: char| first.is_ascii_digit()) {
-        let is_part = |(at, letter): (usize, char)| {
+        let is_part = |(at, character): (usize, char)| {
             let before = &rest[..at];
             let is_exponent = before.ends_with(['e', 'E']);
-            let is_fraction = letter == '.'
+            let is_fraction = character == '.'
                 && !before.contains('.')
                 && rest[at + 1..].starts_with(|next: char| next.is_ascii_digit());
-            letter.is_ascii_digit()
+            character.is_ascii_digit()
                 || is_fraction
-                || matches!(letter, 'e' | 'E') && !before.contains(['e', 'E'])
-                || is_exponent && matches!(letter, '+' | '-')
+                || matches!(character, 'e' | 'E') && !before.contains(['e', 'E'])
+                || is_exponent && matches!(character, '+' | '-')
         };
         return Some(rest.char_indices().find(|next| !is_part(*next)).map_or(rest.len(), |(at, _)| at));
     }
     let (mut depth, mut in_text, mut is_escaped) = (0_usize, false, false);
-    for (at, letter) in rest.char_indices() {
-        match letter {
+    for (at, character) in rest.char_indices() {
+        match character {
             _ if is_escaped => is_escaped = false,
             '\\' if in_text => is_escaped = true,
             '"' => in_text = !in_text,
@@ -171,19 +171,19 @@ fn literal_length(rest: &str) -> Option<usize> {
             _ => {}
         }
         if depth == 0 && !in_text {
-            return Some(at + letter.len_utf8());
+            return Some(at + character.len_utf8());
         }
     }
     None
 }
 
 /// Makes all numbers of a literal what Go's JSON makes of them.
-fn floating(value: Value) -> Value {
+fn numbers_to_floats(value: Value) -> Value {
     match value {
         Value::Int(number) => Value::Float(number as f64),
         Value::UInt(number) => Value::Float(number as f64),
-        Value::List(list) => list.iter().cloned().map(floating).collect(),
-        Value::Map(map) => map.iter().map(|(key, value)| (key.clone(), floating(value.clone()))).collect(),
+        Value::List(list) => list.iter().cloned().map(numbers_to_floats).collect(),
+        Value::Map(map) => map.iter().map(|(key, value)| (key.clone(), numbers_to_floats(value.clone()))).collect(),
         other => other,
     }
 }

@@ -3,22 +3,22 @@
 use object::{Value, json};
 
 /// Words that are not true.
-const FALSE: [&str; 4] = ["", "0", "false", "off"];
+const FALSY: [&str; 4] = ["", "0", "false", "off"];
 
 /// Gives a value as text: of a list the items with commas between them, of a map its JSON.
 pub fn text(value: &Value) -> String {
     match value {
         Value::Null => String::new(),
         Value::Str(text) => text.to_string(),
-        Value::Float(number) => written(*number),
+        Value::Float(number) => format_float(*number),
         Value::List(list) => list.iter().map(text).collect::<Vec<_>>().join(","),
-        Value::Map(_) => json::to_string(&plain(value)),
+        Value::Map(_) => json::to_string(&normalize_numbers(value)),
         other => other.to_string(),
     }
 }
 
 /// Writes a number as Go's `%v` does: with an exponent from a million on.
-fn written(number: f64) -> String {
+fn format_float(number: f64) -> String {
     let scientific = format!("{number:e}");
     let (digits, exponent) = scientific.split_once('e').unwrap_or((&scientific, "0"));
     match exponent.parse::<i32>() {
@@ -31,11 +31,11 @@ fn written(number: f64) -> String {
 }
 
 /// Makes whole numbers integers again, as JSON and YAML write them.
-pub fn plain(value: &Value) -> Value {
+pub fn normalize_numbers(value: &Value) -> Value {
     match value {
         Value::Float(number) if number.fract() == 0.0 && number.abs() < 9e15 => Value::Int(*number as i64),
-        Value::List(list) => list.iter().map(plain).collect(),
-        Value::Map(map) => map.iter().map(|(key, value)| (key.clone(), plain(value))).collect(),
+        Value::List(list) => list.iter().map(normalize_numbers).collect(),
+        Value::Map(map) => map.iter().map(|(key, value)| (key.clone(), normalize_numbers(value))).collect(),
         other => other.clone(),
     }
 }
@@ -53,11 +53,11 @@ pub(super) fn number(value: &Value) -> Result<f64, String> {
 }
 
 /// Tells whether a value counts as true.
-pub fn truth(value: &Value) -> bool {
+pub fn is_truthy(value: &Value) -> bool {
     match value {
         Value::Null => false,
-        Value::Bool(truth) => *truth,
-        Value::Str(text) => !FALSE.contains(&&**text),
+        Value::Bool(is_truthy) => *is_truthy,
+        Value::Str(text) => !FALSY.contains(&&**text),
         Value::List(list) => !list.is_empty(),
         Value::Map(map) => !map.is_empty(),
         number_like => number(number_like).is_ok_and(|number| number != 0.0),

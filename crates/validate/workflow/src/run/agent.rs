@@ -1,7 +1,7 @@
 //! What this program does in the pods of workflows: it keeps them, and gives and takes their files.
 
-use super::directories::{Folders, open_to_all};
-use super::sandbox::Files;
+use super::directories::{SharedDirectories, make_world_writable};
+use super::sandbox::SandboxFiles;
 use probe::Target;
 use std::fs;
 use std::io::{Read, Write};
@@ -9,35 +9,35 @@ use std::path::Path;
 use std::time::{Duration, SystemTime};
 
 /// Written again and again by whoever runs the workflow.
-const ALIVE: &str = "/testkube/.alive";
+const HEARTBEAT_FILE: &str = "/testkube/.alive";
 /// After how long without that a pod ends by itself.
-const SILENCE_MAX: Duration = Duration::from_secs(180);
+const HEARTBEAT_TIMEOUT: Duration = Duration::from_secs(180);
 const POLL: Duration = Duration::from_secs(2);
 
 /// Does what the words of a command say.
 ///
 /// # Errors
 /// When it cannot be done.
-pub fn run(words: &[String]) -> Result<(), String> {
-    let folders = Folders::of_machine();
-    let words: Vec<&str> = words.iter().map(String::as_str).collect();
+pub fn run(args: &[String]) -> Result<(), String> {
+    let directories = SharedDirectories::host_root();
+    let args: Vec<&str> = args.iter().map(String::as_str).collect();
     let (mut input, mut output) = (std::io::stdin().lock(), std::io::stdout().lock());
-    match &words[..] {
+    match &args[..] {
         ["hold"] => hold().map_err(|error| error.to_string()),
-        ["beat"] => fs::write(ALIVE, "").map_err(|error| format!("{ALIVE}: {error}")),
-        ["put", folder] => folders.put(folder, &mut input),
-        ["get", folder, patterns @ ..] => {
+        ["beat"] => fs::write(HEARTBEAT_FILE, "").map_err(|error| format!("{HEARTBEAT_FILE}: {error}")),
+        ["put", directory] => directories.put(directory, &mut input),
+        ["get", directory, patterns @ ..] => {
             let patterns: Vec<String> = patterns.iter().map(|pattern| (*pattern).to_owned()).collect();
-            folders.get(folder, &patterns, &mut output)
+            directories.get(directory, &patterns, &mut output)
         }
         ["write", path, mode] => {
             let mut content = Vec::new();
             input.read_to_end(&mut content).map_err(|error| error.to_string())?;
-            folders.write(path, &content, u32::from_str_radix(mode, 8).unwrap_or(0o644))
+            directories.write(path, &content, u32::from_str_radix(mode, 8).unwrap_or(0o644))
         }
         ["outputs"] => {
             let mut packed = tar::Builder::new(output);
-            for (name, content) in folders.outputs()? {
+            for (name, content) in directories.outputs()? {
                 let mut header = tar::Header::new_gnu();
                 header.set_size(content.len() as u64);
                 header.set_mode(0o644);
@@ -47,10 +47,10 @@ pub fn run(words: &[String]) -> Result<(), String> {
             }
             packed.into_inner().and_then(|mut output| output.flush()).map_err(|error| error.to_string())
         }
-        ["end"] => end(),
+        ["end"] => kill_steps(),
         ["answers", url, seconds] => {
             let limit = Duration::from_secs(seconds.parse().unwrap_or(1));
-            if answers(url, limit) { Ok(()) } else { Err(format!("{url} does not answer")) }
+            if is_reachable(url, limit) { Ok(()) } else { Err(format!("{url} does not answer")) }
         }
         _ => Err("this is what pods of seaworthy workflow run, and of no use elsewhere".to_owned()),
     }
@@ -58,29 +58,29 @@ pub fn run(words: &[String]) -> Result<(), String> {
 
 /// Keeps a pod until nobody needs it any more.
 fn hold() -> std::io::Result<()> {
-    for folder in ["/testkube/outputs", "/testkube/results"] {
-        fs::create_dir_all(folder)?;
-        open_to_all(Path::new(folder))?;
+    for directory in ["/testkube/outputs", "/testkube/results"] {
+        fs::create_dir_all(directory)?;
+        make_world_writable(Path::new(directory))?;
     }
-    fs::write(ALIVE, "")?;
+    fs::write(HEARTBEAT_FILE, "")?;
     loop {
         std::thread::sleep(POLL);
-        let last = fs::metadata(ALIVE)?.modified()?;
-        if SystemTime::now().duration_since(last).is_ok_and(|silence| silence > SILENCE_MAX) {
+        let last = fs::metadata(HEARTBEAT_FILE)?.modified()?;
+        if SystemTime::now().duration_since(last).is_ok_and(|silence| silence > HEARTBEAT_TIMEOUT) {
             return Ok(());
         }
     }
 }
 
 /// Kills the processes of all other containers of this pod. They are told by where they see their files.
-fn end() -> Result<(), String> {
-    let sees = |process: &str| fs::read_link(format!("/proc/{process}/ns/mnt"));
-    let own = sees("self").map_err(|error| error.to_string())?;
+fn kill_steps() -> Result<(), String> {
+    let mount_namespace = |process: &str| fs::read_link(format!("/proc/{process}/ns/mnt"));
+    let own = mount_namespace("self").map_err(|error| error.to_string())?;
     for entry in fs::read_dir("/proc").map_err(|error| error.to_string())?.flatten() {
         let name = entry.file_name().to_string_lossy().into_owned();
         let id = name.parse().ok().and_then(rustix::process::Pid::from_raw);
         // Another user's cannot be seen, and the pod's own first process is one of them.
-        if let Some(id) = id.filter(|_| sees(&name).is_ok_and(|other| other != own)) {
+        if let Some(id) = id.filter(|_| mount_namespace(&name).is_ok_and(|other| other != own)) {
             // One that has ended needs no signal.
             let _ = rustix::process::kill_process(id, rustix::process::Signal::KILL);
         }
@@ -89,7 +89,7 @@ fn end() -> Result<(), String> {
 }
 
 /// Tells whether something answers at an address of [`probe`].
-pub(crate) fn answers(url: &str, limit: Duration) -> bool {
+pub(crate) fn is_reachable(url: &str, limit: Duration) -> bool {
     let Ok(mut target) = Target::parse(url) else { return false };
     target.trust_anybody();
     probe::ask_all(&[target], limit).is_ok_and(|seen| seen.iter().all(|seen| seen.failed.is_none()))

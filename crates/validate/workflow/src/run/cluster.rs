@@ -5,13 +5,13 @@
 
 mod objects;
 
-use super::IMAGE;
-use super::output::of_code;
-use super::sandbox::{Ended, Files, Place, Pod, Runner, Stop, Task};
+use super::DEFAULT_IMAGE;
+use super::output::from_exit_code;
+use super::sandbox::{ExitOutcome, SandboxFiles, Sandbox, SandboxSpec, Runner, CancelToken, ContainerTask};
 use active_checks::{lacks_image, why};
 use http::Method;
 use object::{GroupVersionResource, ObjectExt, Value, value};
-use objects::{container, job, mounts, name_of};
+use objects::{container, job, mounts, job_name};
 use ring::rand::{SecureRandom, SystemRandom};
 use source::{Access, Connection, Container, Refusal, path_of};
 use std::io::{Read, Write};
@@ -34,27 +34,27 @@ pub const RIGHTS: [(&str, &str, &str); 6] = [
 ];
 
 /// What the names of our own volumes begin with.
-const OWN: &str = "seaworthy-";
+const VOLUME_PREFIX: &str = "seaworthy-";
 /// Where pods find their service account.
-const ACCOUNT: &str = "/var/run/secrets/kubernetes.io/serviceaccount";
+const SERVICE_ACCOUNT_PATH: &str = "/var/run/secrets/kubernetes.io/serviceaccount";
 /// The container that keeps the pod.
-const KEEPER: &str = "seaworthy";
+const AGENT_CONTAINER: &str = "seaworthy";
 /// Where our image has this program.
 const PROGRAM: &str = "/usr/bin/seaworthy";
 /// Folders that a container cannot do without as its image has them.
-const NEEDED: [&str; 9] = ["", "/etc", "/usr", "/usr/bin", "/bin", "/sbin", "/lib", "/lib64", "/var"];
+const SYSTEM_DIRECTORIES: [&str; 9] = ["", "/etc", "/usr", "/usr/bin", "/bin", "/sbin", "/lib", "/lib64", "/var"];
 const POLL: Duration = Duration::from_millis(200);
 /// How long a pod may take to start, and one more container of it.
-const START_MAX: Duration = Duration::from_secs(300);
+const START_TIMEOUT: Duration = Duration::from_secs(300);
 /// How long something may take to end that was killed.
-const END_MAX: Duration = Duration::from_secs(20);
+const KILL_TIMEOUT: Duration = Duration::from_secs(20);
 /// How often a pod hears that it is still needed.
-const BEAT: Duration = Duration::from_secs(30);
+const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(30);
 /// How long a Job may last of which nothing else is said: a day.
-const SECONDS_MAX: i64 = 86_400;
+const DEFAULT_DEADLINE_SECONDS: i64 = 86_400;
 
 /// Runs steps in a cluster.
-pub struct Cluster {
+pub struct ClusterRunner {
     /// How the cluster is reached.
     pub access: Access,
     /// Where Jobs are made.
@@ -100,19 +100,19 @@ fn refused(what: &str) -> impl Fn(Refusal) -> String {
     move |refusal| format!("{what}: {}", refusal.reason)
 }
 
-impl Runner for Cluster {
-    fn open(&self, pod: &Pod) -> Result<Arc<dyn Place>, String> {
+impl Runner for ClusterRunner {
+    fn open(&self, pod: &SandboxSpec) -> Result<Arc<dyn Sandbox>, String> {
         let mut random = [0; 4];
         SystemRandom::new().fill(&mut random).expect("the operating system gives random bytes");
         let run: String = random.iter().map(|byte| format!("{byte:02x}")).collect();
-        let name = name_of(&pod.name, &run);
+        let name = job_name(&pod.name, &run);
         let namespace = pod.settings["job"]["namespace"].as_str().unwrap_or(&self.namespace).to_owned();
-        if let Some(folder) = mounts(pod)
+        if let Some(directory) = mounts(pod)
             .iter()
-            .find_map(|mount| NEEDED.into_iter().find(|needed| mount["mountPath"] == *needed))
+            .find_map(|mount| SYSTEM_DIRECTORIES.into_iter().find(|needed| mount["mountPath"] == *needed))
         {
             return Err(format!(
-                "in a cluster no files can be brought to {folder}, which images need themselves: use /data"
+                "in a cluster no files can be brought to {directory}, which images need themselves: use /data"
             ));
         }
         let job = job(pod, &name, &run, &self.image);
@@ -123,14 +123,14 @@ impl Runner for Cluster {
             made.map_err(refused(&format!("Job {namespace}/{name} could not be made")))
         })?;
         // From here on the Job goes with the place, whatever happens.
-        let made = Made { lines: lines.clone(), namespace: namespace.clone(), job };
+        let made = JobGuard { lines: lines.clone(), namespace: namespace.clone(), job };
         let limit = pod.settings["timeouts"]["initialization"].as_str().filter(|limit| !limit.is_empty());
-        let started = made.await_pod(limit.map(super::executor::wait).transpose()?.unwrap_or(START_MAX))?;
-        let keeper = Keeper { lines, namespace, pod: started.name().to_owned() };
-        let done = Stop::new(super::Why::Done, None);
-        let (beating, until) = (keeper.clone(), done.clone());
+        let started = made.await_pod(limit.map(super::executor::wait).transpose()?.unwrap_or(START_TIMEOUT))?;
+        let agent = Agent { lines, namespace, pod: started.name().to_owned() };
+        let done = CancelToken::new(super::CancelReason::Done, None);
+        let (beating, until) = (agent.clone(), done.clone());
         std::thread::spawn(move || {
-            while until.sleep(BEAT).is_none() {
+            while until.sleep(HEARTBEAT_INTERVAL).is_none() {
                 // One that is lost is made up for by the next.
                 drop(beating.command(&["beat"], &mut std::io::empty(), &mut std::io::sink()));
             }
@@ -142,8 +142,8 @@ impl Runner for Cluster {
             .items()
             .iter()
             .flat_map(|container| container["volumeMounts"].items());
-        mounts.extend(first.filter(|mount| mount["mountPath"] == ACCOUNT).cloned());
-        Ok(Arc::new(InCluster { made, keeper, address, mounts, count: AtomicUsize::new(0), done }))
+        mounts.extend(first.filter(|mount| mount["mountPath"] == SERVICE_ACCOUNT_PATH).cloned());
+        Ok(Arc::new(PodSandbox { made, agent, address, mounts, count: AtomicUsize::new(0), done }))
     }
 
     fn kept(&self, kind: &str, name: &str, key: &str) -> Option<String> {
@@ -152,16 +152,16 @@ impl Runner for Cluster {
 }
 
 /// A Job, which goes when nobody needs it any more.
-struct Made {
+struct JobGuard {
     lines: Arc<Lines>,
     namespace: String,
     job: Value,
 }
 
-impl Made {
+impl JobGuard {
     /// Waits until its pod runs.
     fn await_pod(&self, limit: Duration) -> Result<Value, String> {
-        let began = Instant::now();
+        let started = Instant::now();
         let selector = format!("?labelSelector=job-name%3D{}", self.job.name());
         let pods = path("pods", &self.namespace, None) + &selector;
         self.lines.with(async |connection| {
@@ -177,7 +177,7 @@ impl Made {
                     return Ok(pod.clone());
                 }
                 let has_ended = pod.is_some_and(|pod| pod.is_finished());
-                if has_ended || pod.is_some_and(lacks_image) || began.elapsed() > limit {
+                if has_ended || pod.is_some_and(lacks_image) || started.elapsed() > limit {
                     let none =
                         "its Job makes no pod: is there a quota, or a policy that forbids it?".to_owned();
                     let image = if pod.is_some_and(lacks_image) {
@@ -197,7 +197,7 @@ impl Made {
     }
 }
 
-impl Drop for Made {
+impl Drop for JobGuard {
     fn drop(&mut self) {
         let job = path("jobs", &self.namespace, Some(self.job.name()));
         let options = value!({"gracePeriodSeconds": 0, "propagationPolicy": "Background", "preconditions": {"uid": self.job.uid()}});
@@ -211,13 +211,13 @@ impl Drop for Made {
 
 /// The container of a pod that gives and takes its files.
 #[derive(Clone)]
-struct Keeper {
+struct Agent {
     lines: Arc<Lines>,
     namespace: String,
     pod: String,
 }
 
-impl Keeper {
+impl Agent {
     fn container<'a>(&'a self, name: &'a str) -> Container<'a> {
         Container { namespace: &self.namespace, pod: &self.pod, name }
     }
@@ -230,7 +230,7 @@ impl Keeper {
         output: &mut dyn Write,
     ) -> Result<(), String> {
         let words = [&[PROGRAM, "workflow", "inside"], words].concat();
-        let ran = connection.exec(self.container(KEEPER), &words, input, output).await;
+        let ran = connection.exec(self.container(AGENT_CONTAINER), &words, input, output).await;
         ran.map_err(|refusal| refusal.reason)
     }
 
@@ -240,36 +240,36 @@ impl Keeper {
 }
 
 /// The pod of a Job.
-struct InCluster {
-    made: Made,
-    keeper: Keeper,
+struct PodSandbox {
+    made: JobGuard,
+    agent: Agent,
     address: String,
     mounts: Vec<Value>,
     count: AtomicUsize,
     /// Set when it is needed no more.
-    done: Stop,
+    done: CancelToken,
 }
 
-impl InCluster {
+impl PodSandbox {
     async fn run_step(
         &self,
         connection: &Connection,
-        task: &Task,
-        say: &(dyn Fn(&str) + Sync),
-        stop: &Stop,
-    ) -> Result<Ended, String> {
+        task: &ContainerTask,
+        on_line: &(dyn Fn(&str) + Sync),
+        cancel: &CancelToken,
+    ) -> Result<ExitOutcome, String> {
         let name = format!("step-{}", self.count.fetch_add(1, Ordering::Relaxed));
         let (container, secret) = container(&self.made.job, &self.mounts, task, &name);
         let secrets = path("secrets", &self.made.namespace, None);
         let made = connection.send(Method::POST, &secrets, Some(("application/json", &secret))).await;
         made.map_err(refused("the Secret for its texts could not be made"))?;
-        let pod = path("pods", &self.made.namespace, Some(&self.keeper.pod));
+        let pod = path("pods", &self.made.namespace, Some(&self.agent.pod));
         let patch = value!({"spec": {"ephemeralContainers": [container]}});
         let body = Some(("application/strategic-merge-patch+json", &patch));
         let added = connection.send(Method::PATCH, &format!("{pod}/ephemeralcontainers"), body).await;
         added.map_err(refused("its container could not be added to the pod"))?;
-        let began = Instant::now();
-        let mut reader = Lined { say, second: String::new(), in_second: 0, rest: Vec::new() };
+        let started = Instant::now();
+        let mut reader = LogReader { on_line, second: String::new(), in_second: 0, rest: Vec::new() };
         let mut ending = None;
         loop {
             let object = connection
@@ -288,32 +288,32 @@ impl InCluster {
                     connection,
                     &name,
                     &mut reader,
-                    stop,
-                    &mut Some((super::Why::Done, Instant::now())),
+                    cancel,
+                    &mut Some((super::CancelReason::Done, Instant::now())),
                 )
                 .await?;
                 return Ok(
-                    ending.map_or_else(|| ended(&state["terminated"], task), |(why, _)| Ended::Stopped(why))
+                    ending.map_or_else(|| outcome(&state["terminated"], task), |(why, _)| ExitOutcome::Stopped(why))
                 );
             }
             if object.is_finished() {
                 let is_late = object["status"]["reason"] == "DeadlineExceeded";
                 let why = format!("ended with its pod: {}", why(&object));
-                return Ok(if is_late { Ended::Stopped(super::Why::TimedOut) } else { Ended::Killed(why) });
+                return Ok(if is_late { ExitOutcome::Stopped(super::CancelReason::TimedOut) } else { ExitOutcome::Killed(why) });
             }
             if state["running"].as_map().is_some() {
-                self.follow(connection, &name, &mut reader, stop, &mut ending).await?;
+                self.follow(connection, &name, &mut reader, cancel, &mut ending).await?;
             } else {
                 let alone = value!({"status": {"containerStatuses": [status.clone()], "phase": "Pending"}});
                 let reason = state["waiting"]["reason"].str();
-                if lacks_image(&alone) || reason.ends_with("Error") || began.elapsed() > START_MAX {
-                    return Ok(Ended::Broken(format!("its container does not start: {}", why(&alone))));
+                if lacks_image(&alone) || reason.ends_with("Error") || started.elapsed() > START_TIMEOUT {
+                    return Ok(ExitOutcome::Error(format!("its container does not start: {}", why(&alone))));
                 }
-                if let Some(why) = stop.due() {
-                    return Ok(Ended::Stopped(why));
+                if let Some(why) = cancel.reason() {
+                    return Ok(ExitOutcome::Stopped(why));
                 }
             }
-            if ending.is_some_and(|(_, since): (_, Instant)| since.elapsed() > END_MAX) {
+            if ending.is_some_and(|(_, since): (_, Instant)| since.elapsed() > KILL_TIMEOUT) {
                 return Err("it could not be ended: does it run as another user than its pod?".to_owned());
             }
             sleep(POLL).await;
@@ -325,26 +325,26 @@ impl InCluster {
         &self,
         connection: &Connection,
         name: &str,
-        reader: &mut Lined<'_>,
-        stop: &Stop,
-        ending: &mut Option<(super::Why, Instant)>,
+        reader: &mut LogReader<'_>,
+        cancel: &CancelToken,
+        ending: &mut Option<(super::CancelReason, Instant)>,
     ) -> Result<(), String> {
-        let log = connection.follow(self.keeper.container(name), &reader.second).await;
+        let log = connection.follow(self.agent.container(name), &reader.second).await;
         let Some(mut log) = log.map_err(refused("its output could not be read"))? else { return Ok(()) };
         let mut skips = std::mem::take(&mut reader.in_second);
         loop {
             tokio::select! {
                 bytes = log.next() => match bytes {
-                    Some(bytes) => reader.hear(&bytes, &mut skips),
+                    Some(bytes) => reader.push(&bytes, &mut skips),
                     None => return Ok(()),
                 },
                 () = sleep(POLL) => {}
             }
-            match (&ending, stop.due()) {
-                (Some((_, since)), _) if since.elapsed() > END_MAX => return Ok(()),
+            match (&ending, cancel.reason()) {
+                (Some((_, since)), _) if since.elapsed() > KILL_TIMEOUT => return Ok(()),
                 (None, Some(why)) => {
                     *ending = Some((why, Instant::now()));
-                    self.keeper
+                    self.agent
                         .run(connection, &["end"], &mut std::io::empty(), &mut std::io::sink())
                         .await?;
                 }
@@ -355,16 +355,16 @@ impl InCluster {
 }
 
 /// Makes lines of what a container writes. After a lost connection, all of a second comes again.
-struct Lined<'a> {
-    say: &'a (dyn Fn(&str) + Sync),
+struct LogReader<'a> {
+    on_line: &'a (dyn Fn(&str) + Sync),
     /// The second of the last line, and how many lines it had.
     second: String,
     in_second: usize,
     rest: Vec<u8>,
 }
 
-impl Lined<'_> {
-    fn hear(&mut self, bytes: &[u8], skips: &mut usize) {
+impl LogReader<'_> {
+    fn push(&mut self, bytes: &[u8], skips: &mut usize) {
         self.rest.extend_from_slice(bytes);
         while let Some(end) = self.rest.iter().position(|byte| *byte == b'\n') {
             let line: Vec<u8> = self.rest.drain(..=end).collect();
@@ -378,62 +378,62 @@ impl Lined<'_> {
             }
             if self.in_second > *skips {
                 *skips = 0;
-                (self.say)(text);
+                (self.on_line)(text);
             }
         }
     }
 }
 
 /// Says how a container ended.
-fn ended(terminated: &Value, task: &Task) -> Ended {
+fn outcome(terminated: &Value, task: &ContainerTask) -> ExitOutcome {
     let message = terminated["message"].str();
     match terminated["reason"].str() {
-        "OOMKilled" => Ended::Killed("killed: it needed more memory than its pod may have".to_owned()),
+        "OOMKilled" => ExitOutcome::Killed("killed: it needed more memory than its pod may have".to_owned()),
         "StartError" | "ContainerCannotRun"
             if message.contains("not found") || message.contains("no such file") =>
         {
-            let image = task.container["image"].as_str().unwrap_or(IMAGE);
+            let image = task.container["image"].as_str().unwrap_or(DEFAULT_IMAGE);
             let first = task.command.as_ref().and_then(|words| words.first().cloned());
-            Ended::Lacks(vec![format!("{} in {image}", first.unwrap_or_else(|| "/bin/sh".to_owned()))])
+            ExitOutcome::MissingPrograms(vec![format!("{} in {image}", first.unwrap_or_else(|| "/bin/sh".to_owned()))])
         }
         "StartError" | "ContainerCannotRun" => {
-            Ended::Broken(format!("its container does not start: {message}"))
+            ExitOutcome::Error(format!("its container does not start: {message}"))
         }
-        _ => of_code(terminated["exitCode"].as_i64().unwrap_or(-1) as i32),
+        _ => from_exit_code(terminated["exitCode"].as_i64().unwrap_or(-1) as i32),
     }
 }
 
-impl Place for InCluster {
-    fn run(&self, task: &Task, say: &(dyn Fn(&str) + Sync), stop: &Stop) -> Ended {
-        let ran = self.made.lines.with(async |connection| self.run_step(connection, task, say, stop).await);
-        ran.unwrap_or_else(Ended::Broken)
+impl Sandbox for PodSandbox {
+    fn run(&self, task: &ContainerTask, on_line: &(dyn Fn(&str) + Sync), cancel: &CancelToken) -> ExitOutcome {
+        let ran = self.made.lines.with(async |connection| self.run_step(connection, task, on_line, cancel).await);
+        ran.unwrap_or_else(ExitOutcome::Error)
     }
 
     fn address(&self) -> String {
         self.address.clone()
     }
 
-    fn answers(&self, url: &str, limit: Duration) -> bool {
+    fn is_reachable(&self, url: &str, limit: Duration) -> bool {
         let seconds = limit.as_secs().max(1).to_string();
-        self.keeper.command(&["answers", url, &seconds], &mut std::io::empty(), &mut std::io::sink()).is_ok()
+        self.agent.command(&["answers", url, &seconds], &mut std::io::empty(), &mut std::io::sink()).is_ok()
     }
 
     fn has_volumes(&self) -> bool {
         true
     }
 
-    fn files(&self) -> &dyn Files {
-        &self.keeper
+    fn files(&self) -> &dyn SandboxFiles {
+        &self.agent
     }
 }
 
-impl Files for Keeper {
+impl SandboxFiles for Agent {
     fn write(&self, path: &str, mut content: &[u8], mode: u32) -> Result<(), String> {
         self.command(&["write", path, &format!("{mode:o}")], &mut content, &mut std::io::sink())
     }
 
-    fn put(&self, folder: &str, tar: &mut dyn Read) -> Result<(), String> {
-        self.command(&["put", folder], tar, &mut std::io::sink())
+    fn put(&self, directory: &str, tar: &mut dyn Read) -> Result<(), String> {
+        self.command(&["put", directory], tar, &mut std::io::sink())
     }
 
     fn outputs(&self) -> Result<Vec<(String, Vec<u8>)>, String> {
@@ -442,15 +442,15 @@ impl Files for Keeper {
         super::content::unpack(&packed)
     }
 
-    fn get(&self, folder: &str, patterns: &[String], tar: &mut dyn Write) -> Result<(), String> {
+    fn get(&self, directory: &str, patterns: &[String], tar: &mut dyn Write) -> Result<(), String> {
         let words: Vec<&str> =
-            ["get", folder].into_iter().chain(patterns.iter().map(String::as_str)).collect();
+            ["get", directory].into_iter().chain(patterns.iter().map(String::as_str)).collect();
         self.command(&words, &mut std::io::empty(), tar)
     }
 }
 
-impl Drop for InCluster {
+impl Drop for PodSandbox {
     fn drop(&mut self) {
-        self.done.set();
+        self.done.cancel();
     }
 }

@@ -1,6 +1,6 @@
 //! Groups of runs of which only so many go on at once (`concurrency`), on this machine: each holds a locked file.
 
-use super::sandbox::{Stop, Why};
+use super::sandbox::{CancelToken, CancelReason};
 use crate::expression::text;
 use object::Value;
 use std::fs::{self, File, OpenOptions, TryLockError};
@@ -11,11 +11,11 @@ use std::time::{Duration, Instant};
 const POLL: Duration = Duration::from_millis(200);
 
 /// A place among those that may go on, kept for as long as this lives.
-pub(crate) struct Turn {
+pub(crate) struct ConcurrencySlot {
     locked: File,
 }
 
-impl Drop for Turn {
+impl Drop for ConcurrencySlot {
     fn drop(&mut self) {
         // Whoever comes next must not take this process for the one that holds the place.
         drop(self.locked.set_len(0));
@@ -23,12 +23,12 @@ impl Drop for Turn {
 }
 
 /// Tells whether a process is one of this program: numbers are used again.
-fn is_ours(id: i32) -> bool {
+fn is_seaworthy(id: i32) -> bool {
     let own = std::env::current_exe().ok();
     own.is_some() && fs::read_link(format!("/proc/{id}/exe")).ok() == own
 }
 
-fn folder(group: &str) -> std::io::Result<PathBuf> {
+fn directory(group: &str) -> std::io::Result<PathBuf> {
     let name: String = group.bytes().map(|byte| format!("{byte:02x}")).collect();
     Ok(host::files::shared_directory("queues")?.join(&name[..name.len().min(200)]))
 }
@@ -37,52 +37,52 @@ fn folder(group: &str) -> std::io::Result<PathBuf> {
 pub(crate) fn wait(
     concurrency: &Value,
     limit: Option<Duration>,
-    stop: &Stop,
-) -> Result<Option<Turn>, String> {
+    cancel: &CancelToken,
+) -> Result<Option<ConcurrencySlot>, String> {
     let group = concurrency["group"].str();
     if group.is_empty() {
         return Ok(None);
     }
-    let most = text(&concurrency["max"]).parse::<usize>().unwrap_or(1).max(1);
-    let folder = folder(group).map_err(|error| format!("concurrency group {group}: {error}"))?;
-    let refuse = |error: std::io::Error| format!("{}: {error}", folder.display());
-    fs::create_dir_all(&folder).map_err(refuse)?;
-    let began = Instant::now();
+    let slots = text(&concurrency["max"]).parse::<usize>().unwrap_or(1).max(1);
+    let directory = directory(group).map_err(|error| format!("concurrency group {group}: {error}"))?;
+    let io_error = |error: std::io::Error| format!("{}: {error}", directory.display());
+    fs::create_dir_all(&directory).map_err(io_error)?;
+    let started = Instant::now();
     loop {
-        for at in 0..most {
-            let path = folder.join(at.to_string());
+        for at in 0..slots {
+            let path = directory.join(at.to_string());
             let mut file = OpenOptions::new()
                 .read(true)
                 .write(true)
                 .create(true)
                 .truncate(false)
                 .open(&path)
-                .map_err(refuse)?;
+                .map_err(io_error)?;
             match file.try_lock() {
                 Ok(()) => {
                     let noted = file.set_len(0).and_then(|()| write!(file, "{}", std::process::id()));
-                    return noted.map(|()| Some(Turn { locked: file })).map_err(refuse);
+                    return noted.map(|()| Some(ConcurrencySlot { locked: file })).map_err(io_error);
                 }
                 Err(TryLockError::WouldBlock) if concurrency["cancelInProgress"].bool() => {
                     let mut other = String::new();
                     let id =
                         file.read_to_string(&mut other).ok().and_then(|_| other.trim().parse::<i32>().ok());
-                    let id = id.filter(|id| i64::from(*id) != i64::from(std::process::id()) && is_ours(*id));
+                    let id = id.filter(|id| i64::from(*id) != i64::from(std::process::id()) && is_seaworthy(*id));
                     if let Some(id) = id.and_then(rustix::process::Pid::from_raw) {
                         // It cleans up and ends; its place is free then.
                         let _ = rustix::process::kill_process(id, rustix::process::Signal::TERM);
                     }
                 }
                 Err(TryLockError::WouldBlock) => {}
-                Err(TryLockError::Error(error)) => return Err(refuse(error)),
+                Err(TryLockError::Error(error)) => return Err(io_error(error)),
             }
         }
-        if limit.is_some_and(|limit| began.elapsed() > limit) {
+        if limit.is_some_and(|limit| started.elapsed() > limit) {
             return Err(format!("concurrency group {group} had no place for it in time (timeouts.queue)"));
         }
-        if let Some(why) = stop.sleep(POLL) {
-            let why = if why == Why::TimedOut { "its time was up" } else { "it was broken off" };
-            return Err(format!("{why} while it waited for its concurrency group {group}"));
+        if let Some(reason) = cancel.sleep(POLL) {
+            let reason = if reason == CancelReason::TimedOut { "its time was up" } else { "it was broken off" };
+            return Err(format!("{reason} while it waited for its concurrency group {group}"));
         }
     }
 }

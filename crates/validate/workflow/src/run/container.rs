@@ -1,9 +1,9 @@
 //! Steps in containers of this machine, by the command line that podman and docker share.
 
-use super::directories::{Folders, open_to_all, set_mode};
+use super::directories::{SharedDirectories, make_world_writable, set_mode};
 use super::output::Output;
-use super::sandbox::{Ended, Files, Place, Pod, Runner, Stop, Task};
-use super::{IMAGE, shell};
+use super::sandbox::{ExitOutcome, SandboxFiles, Sandbox, SandboxSpec, Runner, CancelToken, ContainerTask};
+use super::{DEFAULT_IMAGE, shell};
 use object::{Quantity, Value};
 use std::collections::VecDeque;
 use std::fs;
@@ -13,18 +13,18 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
 /// The code with which both say that a container could not be made.
-const NOT_MADE: i32 = 125;
+const ENGINE_FAILURE: i32 = 125;
 /// Where containers find kubeconfigs, by their numbers.
-const CONFIG: &str = "/.seaworthy/kubeconfig-";
+const KUBECONFIG_PREFIX: &str = "/.seaworthy/kubeconfig-";
 /// Variables that the command line itself needs as they are here.
-const OWN: [&str; 5] = ["PATH", "HOME", "DOCKER_HOST", "XDG_RUNTIME_DIR", "TMPDIR"];
+const ENGINE_ENV: [&str; 5] = ["PATH", "HOME", "DOCKER_HOST", "XDG_RUNTIME_DIR", "TMPDIR"];
 
 /// Runs steps in containers of this machine.
-pub struct Containers {
+pub struct ContainerRunner {
     engine: String,
-    scratch: PathBuf,
-    configs: Vec<PathBuf>,
-    passed: Vec<(String, String)>,
+    temp_dir: PathBuf,
+    kubeconfigs: Vec<PathBuf>,
+    host_env: Vec<(String, String)>,
     kept: super::Kept,
     count: AtomicUsize,
 }
@@ -33,67 +33,67 @@ pub struct Containers {
 type Variables = Vec<(String, String)>;
 
 /// Copies the kubeconfigs that are passed on: users of containers are others than here, and may not read what is ours alone.
-fn lend(scratch: &Path, mut passed: Variables) -> Result<(Vec<PathBuf>, Variables), String> {
-    let Some((_, paths)) = passed.iter_mut().find(|(name, _)| name == "KUBECONFIG") else {
-        return Ok((Vec::new(), passed));
+fn copy_kubeconfigs(temp_dir: &Path, mut host_env: Variables) -> Result<(Vec<PathBuf>, Variables), String> {
+    let Some((_, paths)) = host_env.iter_mut().find(|(name, _)| name == "KUBECONFIG") else {
+        return Ok((Vec::new(), host_env));
     };
-    let folder = scratch.join("lent");
-    let refuse = |error: std::io::Error| format!("{}: {error}", folder.display());
-    fs::create_dir_all(&folder).and_then(|()| set_mode(&folder, 0o700)).map_err(refuse)?;
-    let mut configs = Vec::new();
+    let directory = temp_dir.join("lent");
+    let io_error = |error: std::io::Error| format!("{}: {error}", directory.display());
+    fs::create_dir_all(&directory).and_then(|()| set_mode(&directory, 0o700)).map_err(io_error)?;
+    let mut kubeconfigs = Vec::new();
     for path in std::env::split_paths(paths.as_str()).filter(|path| path.exists()) {
-        let copy = folder.join(configs.len().to_string());
-        fs::copy(path, &copy).and_then(|_| set_mode(&copy, 0o644)).map_err(refuse)?;
-        configs.push(copy);
+        let copy = directory.join(kubeconfigs.len().to_string());
+        fs::copy(path, &copy).and_then(|_| set_mode(&copy, 0o644)).map_err(io_error)?;
+        kubeconfigs.push(copy);
     }
-    *paths = (0..configs.len()).map(|at| format!("{CONFIG}{at}")).collect::<Vec<_>>().join(":");
-    Ok((configs, passed))
+    *paths = (0..kubeconfigs.len()).map(|at| format!("{KUBECONFIG_PREFIX}{at}")).collect::<Vec<_>>().join(":");
+    Ok((kubeconfigs, host_env))
 }
 
-impl Containers {
+impl ContainerRunner {
     /// Makes ready to run steps by podman or docker, whichever answers.
     ///
     /// # Errors
     /// When neither does.
-    pub fn new(scratch: PathBuf, passed: Vec<(String, String)>, kept: super::Kept) -> Result<Self, String> {
-        let mut why = Vec::new();
+    pub fn new(temp_dir: PathBuf, host_env: Vec<(String, String)>, kept: super::Kept) -> Result<Self, String> {
+        let mut reason = Vec::new();
         for engine in ["podman", "docker"] {
-            let asked =
-                host::process::output(Command::new(engine).args(["ps", "--quiet"]), super::HELPER_TIME_MAX);
-            let said = match asked {
-                Ok(ended) if ended.status.success() => {
-                    let (configs, passed) = lend(&scratch, passed)?;
+            let result =
+                host::process::output(Command::new(engine).args(["ps", "--quiet"]), super::ENGINE_TIMEOUT);
+            let stderr = match result {
+                Ok(outcome) if outcome.status.success() => {
+                    let (kubeconfigs, host_env) = copy_kubeconfigs(&temp_dir, host_env)?;
                     let engine = engine.to_owned();
-                    return Ok(Self { engine, scratch, configs, passed, kept, count: AtomicUsize::new(0) });
+                    return Ok(Self { engine, temp_dir, kubeconfigs, host_env, kept, count: AtomicUsize::new(0) });
                 }
-                Ok(ended) => {
-                    String::from_utf8_lossy(&ended.stderr).lines().last().unwrap_or("it fails").to_owned()
+                Ok(outcome) => {
+                    String::from_utf8_lossy(&outcome.stderr).lines().last().unwrap_or("it fails").to_owned()
                 }
                 Err(error) => error.to_string(),
             };
-            why.push(format!("{engine}: {said}"));
+            reason.push(format!("{engine}: {stderr}"));
         }
-        Err(format!("neither podman nor docker runs containers here ({})", why.join("; ")))
+        Err(format!("neither podman nor docker runs containers here ({})", reason.join("; ")))
     }
 }
 
-impl Runner for Containers {
-    fn open(&self, pod: &Pod) -> Result<Arc<dyn Place>, String> {
+impl Runner for ContainerRunner {
+    fn open(&self, pod: &SandboxSpec) -> Result<Arc<dyn Sandbox>, String> {
         let at = self.count.fetch_add(1, Ordering::Relaxed);
-        let root = self.scratch.join(at.to_string());
-        let folders = Folders::make(root.clone(), &pod.shared, false).and_then(|folders| {
-            open_to_all(&root)?;
-            Ok(folders)
+        let root = self.temp_dir.join(at.to_string());
+        let directories = SharedDirectories::create(root.clone(), &pod.shared, false).and_then(|directories| {
+            make_world_writable(&root)?;
+            Ok(directories)
         });
-        let folders = folders.map_err(|error| format!("{}: {error}", root.display()))?;
+        let directories = directories.map_err(|error| format!("{}: {error}", root.display()))?;
         let name = format!("seaworthy-{}-{at}", std::process::id());
-        let (engine, configs, passed) = (self.engine.clone(), self.configs.clone(), self.passed.clone());
-        Ok(Arc::new(Containered {
+        let (engine, kubeconfigs, host_env) = (self.engine.clone(), self.kubeconfigs.clone(), self.host_env.clone());
+        Ok(Arc::new(ContainerSandbox {
             engine,
             name,
-            folders,
-            configs,
-            passed,
+            directories,
+            kubeconfigs,
+            host_env,
             count: AtomicUsize::new(0),
             last: Mutex::default(),
         }))
@@ -104,34 +104,34 @@ impl Runner for Containers {
     }
 }
 
-struct Containered {
+struct ContainerSandbox {
     engine: String,
     name: String,
-    folders: Folders,
-    configs: Vec<PathBuf>,
-    passed: Vec<(String, String)>,
+    directories: SharedDirectories,
+    kubeconfigs: Vec<PathBuf>,
+    host_env: Vec<(String, String)>,
     count: AtomicUsize,
     /// The last image that has run.
     last: Mutex<String>,
 }
 
-impl Containered {
-    fn command(&self, task: &Task, name: &str) -> Command {
+impl ContainerSandbox {
+    fn command(&self, task: &ContainerTask, name: &str) -> Command {
         let container = &task.container;
         let mut command = Command::new(&self.engine);
         command.args(["run", "--rm", "--name", name, "--network", "host", "--security-opt", "label=disable"]);
-        for (path, at) in self.folders.all() {
+        for (path, at) in self.directories.all() {
             command.arg("--volume").arg(format!("{}:{path}", at.display()));
         }
-        for (at, path) in self.configs.iter().enumerate() {
-            command.arg("--volume").arg(format!("{}:{CONFIG}{at}:ro", path.display()));
+        for (at, path) in self.kubeconfigs.iter().enumerate() {
+            command.arg("--volume").arg(format!("{}:{KUBECONFIG_PREFIX}{at}:ro", path.display()));
         }
-        if !task.folder.is_empty() {
-            command.args(["--workdir", &task.folder]);
+        if !task.directory.is_empty() {
+            command.args(["--workdir", &task.directory]);
         }
         // Values stand in the environment: other users of this machine see command lines.
-        for (name, value) in self.passed.iter().chain(&task.env) {
-            if OWN.contains(&name.as_str()) {
+        for (name, value) in self.host_env.iter().chain(&task.env) {
+            if ENGINE_ENV.contains(&name.as_str()) {
                 command.args(["--env", &format!("{name}={value}")]);
             } else {
                 command.args(["--env", name]).env(name, value);
@@ -158,12 +158,12 @@ impl Containered {
             _ => "missing",
         };
         command.args(["--pull", pull]);
-        let script = task.shell.as_ref().map(|script| shell::words(script).to_vec());
+        let script = task.shell.as_ref().map(|script| shell::argv(script).to_vec());
         let words = script.as_ref().or(task.command.as_ref()).map_or(&[][..], Vec::as_slice);
         if let Some(first) = words.first() {
             command.args(["--entrypoint", first]);
         }
-        let image = container["image"].as_str().unwrap_or(IMAGE);
+        let image = container["image"].as_str().unwrap_or(DEFAULT_IMAGE);
         image.clone_into(&mut self.last.lock().unwrap_or_else(PoisonError::into_inner));
         let given = task.args.iter().flatten().filter(|_| script.is_none());
         command.arg(image).args(words.iter().skip(1)).args(given);
@@ -172,51 +172,51 @@ impl Containered {
 
     fn engine(&self, words: &[&str]) {
         // What is gone already needs no end.
-        drop(host::process::output(Command::new(&self.engine).args(words), super::HELPER_TIME_MAX));
+        drop(host::process::output(Command::new(&self.engine).args(words), super::ENGINE_TIMEOUT));
     }
 }
 
-impl Place for Containered {
-    fn run(&self, task: &Task, say: &(dyn Fn(&str) + Sync), stop: &Stop) -> Ended {
+impl Sandbox for ContainerSandbox {
+    fn run(&self, task: &ContainerTask, on_line: &(dyn Fn(&str) + Sync), cancel: &CancelToken) -> ExitOutcome {
         let name = format!("{}-{}", self.name, self.count.fetch_add(1, Ordering::Relaxed));
         let last = Mutex::new(VecDeque::new());
-        let hear = |line: &str| {
+        let record_line = |line: &str| {
             let mut last = last.lock().unwrap_or_else(PoisonError::into_inner);
             last.push_back(line.to_owned());
             if last.len() > 3 {
                 last.pop_front();
             }
-            say(line);
+            on_line(line);
         };
         let end = || self.engine(&["rm", "--force", &name]);
-        let ended = Output::run(&mut self.command(task, &name), &hear, stop, &end);
+        let outcome = Output::run(&mut self.command(task, &name), &record_line, cancel, &end);
         let last: Vec<String> = last.into_inner().unwrap_or_else(PoisonError::into_inner).into();
-        match ended {
-            Ended::Exited(NOT_MADE) => {
-                Ended::Broken(format!("no container could be made: {}", last.join("; ")))
+        match outcome {
+            ExitOutcome::Exited(ENGINE_FAILURE) => {
+                ExitOutcome::Error(format!("no container could be made: {}", last.join("; ")))
             }
-            Ended::Exited(126 | 127) if task.shell.is_none() => {
-                let image = task.container["image"].as_str().unwrap_or(IMAGE);
+            ExitOutcome::Exited(126 | 127) if task.shell.is_none() => {
+                let image = task.container["image"].as_str().unwrap_or(DEFAULT_IMAGE);
                 let first = task.command.as_ref().and_then(|words| words.first());
-                Ended::Lacks(vec![
+                ExitOutcome::MissingPrograms(vec![
                     first.map_or_else(
                         || format!("a command of {image}"),
                         |first| format!("{first} in {image}"),
                     ),
                 ])
             }
-            ended => ended,
+            outcome => outcome,
         }
     }
 
-    fn files(&self) -> &dyn Files {
-        &self.folders
+    fn files(&self) -> &dyn SandboxFiles {
+        &self.directories
     }
 }
 
-impl Drop for Containered {
+impl Drop for ContainerSandbox {
     fn drop(&mut self) {
-        let root: &Path = &self.folders.root;
+        let root: &Path = &self.directories.root;
         if fs::remove_dir_all(root).is_err() && root.exists() {
             // Files of other users go as they came.
             let volume = format!("{}:/gone", root.display());

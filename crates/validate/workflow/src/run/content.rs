@@ -1,9 +1,9 @@
 //! Files that workflows bring along: from a Git repository, written out, or packed somewhere.
 
-use super::executor::{Flow, wait};
-use super::sandbox::{Files, Place, Runner, Stop};
-use super::task::{finished, kept};
-use crate::expression::{Names, absolute, text};
+use super::executor::{Executor, wait};
+use super::sandbox::{SandboxFiles, Sandbox, Runner, CancelToken};
+use super::task::{render, kept};
+use crate::expression::{Scope, absolute_path, text};
 use host::files::Readers;
 use host::process::{Child, piped};
 use object::Value;
@@ -15,85 +15,85 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// Where a repository lies that says nothing about it.
-const REPOSITORY: &str = "/data/repo";
+const DEFAULT_MOUNT_PATH: &str = "/data/repo";
 /// How often fetching is tried, and the first pause between.
-const TRIES: i64 = 5;
-const PAUSE: Duration = Duration::from_millis(100);
+const GIT_ATTEMPTS: i64 = 5;
+const GIT_RETRY_DELAY: Duration = Duration::from_millis(100);
 /// How long git, curl and tar may take in a step without a timeout.
-const TOOL_TIME_MAX: Duration = Duration::from_mins(30);
+const TOOL_TIMEOUT: Duration = Duration::from_mins(30);
 
 /// Brings all files of a step.
-pub(crate) fn bring(flow: &mut Flow<'_>, content: &Value) -> Result<(), String> {
+pub(crate) fn fetch_content(executor: &mut Executor<'_>, content: &Value) -> Result<(), String> {
     for file in content["files"].items() {
-        let path = finished(file["path"].str(), &flow.names)?;
+        let path = render(file["path"].str(), &executor.scope)?;
         let from = &file["contentFrom"];
-        let written = if from.is_null() {
-            finished(file["content"].str(), &flow.names)?
+        let body = if from.is_null() {
+            render(file["content"].str(), &executor.scope)?
         } else {
-            kept(from, &*flow.run.runner, &flow.names)
+            kept(from, &*executor.run.runner, &executor.scope)
                 .ok_or_else(|| format!("{path}: what it holds is kept where it cannot be read"))?
         };
         let mode = file["mode"].as_i64().map_or(0o644, |mode| mode as u32);
-        flow.place.files().write(&path, written.as_bytes(), mode)?;
+        executor.sandbox.files().write(&path, body.as_bytes(), mode)?;
     }
-    let scratch = host::files::temporary_directory("content").map_err(|error| error.to_string())?;
+    let temp_dir = host::files::temporary_directory("content").map_err(|error| error.to_string())?;
     if content["git"].as_map().is_some() {
-        clone(flow, &content["git"], scratch.path())?;
+        clone(executor, &content["git"], temp_dir.path())?;
     }
     for tarball in content["tarball"].items() {
         let (url, path) =
-            (finished(tarball["url"].str(), &flow.names)?, finished(tarball["path"].str(), &flow.names)?);
-        let packed = scratch.path().join("tarball");
-        tool(
+            (render(tarball["url"].str(), &executor.scope)?, render(tarball["path"].str(), &executor.scope)?);
+        let packed = temp_dir.path().join("tarball");
+        run_tool(
             Command::new("curl")
                 .args(["--fail", "--silent", "--show-error", "--location", "--output"])
                 .arg(&packed)
                 .args(["--", &url]),
-            &flow.stop,
+            &executor.cancel,
         )?;
-        let unpacked = scratch.path().join("unpacked");
+        let unpacked = temp_dir.path().join("unpacked");
         fs::create_dir_all(&unpacked).map_err(|error| error.to_string())?;
-        tool(
+        run_tool(
             Command::new("tar").arg("--extract").arg("--file").arg(&packed).arg("--directory").arg(&unpacked),
-            &flow.stop,
+            &executor.cancel,
         )?;
-        copy(flow, &unpacked, &path)?;
+        copy(executor, &unpacked, &path)?;
         drop(fs::remove_dir_all(&unpacked));
     }
     Ok(())
 }
 
-fn copy(flow: &Flow<'_>, from: &Path, to: &str) -> Result<(), String> {
+fn copy(executor: &Executor<'_>, from: &Path, to: &str) -> Result<(), String> {
     let mut packed = tar::Builder::new(Vec::new());
     packed.follow_symlinks(false);
     let bytes = packed
         .append_dir_all(".", from)
         .and_then(|()| packed.into_inner())
         .map_err(|error| error.to_string())?;
-    flow.place.files().put(to, &mut bytes.as_slice())
+    executor.sandbox.files().put(to, &mut bytes.as_slice())
 }
 
-fn tool(command: &mut Command, stop: &Stop) -> Result<(), String> {
+fn run_tool(command: &mut Command, cancel: &CancelToken) -> Result<(), String> {
     let name = command.get_program().to_string_lossy().into_owned();
     let child = Child::spawn(piped(command))
         .map_err(|error| format!("the program {name} is needed for it: {error}"))?;
-    let ended =
-        child.output(TOOL_TIME_MAX, &|| stop.due().is_some()).map_err(|error| format!("{name} {error}"))?;
-    let said = String::from_utf8_lossy(&ended.stderr);
+    let outcome =
+        child.output(TOOL_TIMEOUT, &|| cancel.reason().is_some()).map_err(|error| format!("{name} {error}"))?;
+    let said = String::from_utf8_lossy(&outcome.stderr);
     let last: Vec<&str> = said.lines().filter(|line| !line.trim().is_empty()).collect();
     let last = last[last.len().saturating_sub(3)..].join("; ");
-    if ended.status.success() { Ok(()) } else { Err(format!("{name}: {last}")) }
+    if outcome.status.success() { Ok(()) } else { Err(format!("{name}: {last}")) }
 }
 
 /// Fetches a repository as `git` does, and gives it to the place. What proves who asks is never an argument.
-fn clone(flow: &mut Flow<'_>, git: &Value, scratch: &Path) -> Result<(), String> {
-    let field = |name: &str| finished(git[name].str(), &flow.names);
+fn clone(executor: &mut Executor<'_>, git: &Value, temp_dir: &Path) -> Result<(), String> {
+    let field = |name: &str| render(git[name].str(), &executor.scope);
     let secret = |name: &str| -> Result<String, String> {
         let from = &git[format!("{name}From").as_str()];
         if from.is_null() {
             return field(name);
         }
-        kept(from, &*flow.run.runner, &flow.names).ok_or_else(|| {
+        kept(from, &*executor.run.runner, &executor.scope).ok_or_else(|| {
             format!("git: the {name} is kept where it cannot be read: {}", object::json::to_string(from))
         })
     };
@@ -101,7 +101,7 @@ fn clone(flow: &mut Flow<'_>, git: &Value, scratch: &Path) -> Result<(), String>
     let (user, token, key) = (secret("username")?, secret("token")?, secret("sshKey")?);
     redact::register(&token);
     redact::register(&key);
-    let repository = scratch.join("repository");
+    let repository = temp_dir.join("repository");
     let mut config: Vec<(String, String)> = vec![("credential.helper".to_owned(), String::new())];
     if !token.is_empty() && git["authType"] == "header" {
         config.push(("http.extraHeader".to_owned(), format!("Authorization: Bearer {token}")));
@@ -113,7 +113,7 @@ fn clone(flow: &mut Flow<'_>, git: &Value, scratch: &Path) -> Result<(), String>
         ));
         config.push(("credential.username".to_owned(), user.to_owned()));
     }
-    let ssh = scratch.join("key");
+    let ssh = temp_dir.join("key");
     if !key.is_empty() {
         let key = key.trim_end().to_owned() + "\n";
         host::files::write(&ssh, key.as_bytes(), Readers::Owner).map_err(|error| error.to_string())?;
@@ -134,13 +134,13 @@ fn clone(flow: &mut Flow<'_>, git: &Value, scratch: &Path) -> Result<(), String>
             "GIT_SSH_COMMAND",
             format!("ssh -o BatchMode=yes -o StrictHostKeyChecking=accept-new{identity}"),
         );
-        tool(&mut command, &flow.stop)
+        run_tool(&mut command, &executor.cancel)
     };
     let at = repository.display().to_string();
     let paths = git["paths"]
         .items()
         .iter()
-        .map(|path| finished(&text(path), &flow.names))
+        .map(|path| render(&text(path), &executor.scope))
         .collect::<Result<Vec<_>, _>>()?;
     let fetch = || -> Result<(), String> {
         drop(fs::remove_dir_all(&repository));
@@ -164,36 +164,36 @@ fn clone(flow: &mut Flow<'_>, git: &Value, scratch: &Path) -> Result<(), String>
         run(&["-C", &at, "fetch", "--quiet", "--tags", "origin"])?;
         run(&["-C", &at, "checkout", "--quiet", wanted])
     };
-    let tries = git["retry"]["count"].as_i64().unwrap_or(TRIES);
+    let tries = git["retry"]["count"].as_i64().unwrap_or(GIT_ATTEMPTS);
     let mut pause =
-        git["retry"]["delay"].as_str().map_or(Ok(PAUSE), |delay| wait(&finished(delay, &flow.names)?))?;
+        git["retry"]["delay"].as_str().map_or(Ok(GIT_RETRY_DELAY), |delay| wait(&render(delay, &executor.scope)?))?;
     let mut fetched = fetch();
     for _ in 1..tries {
-        if fetched.is_ok() || flow.stop.sleep(pause).is_some() {
+        if fetched.is_ok() || executor.cancel.sleep(pause).is_some() {
             break;
         }
         pause *= 2;
         fetched = fetch();
     }
-    fetched.map_err(|why| format!("{uri} could not be fetched: {why}"))?;
+    fetched.map_err(|reason| format!("{uri} could not be fetched: {reason}"))?;
     let to = field("mountPath")?;
-    copy(flow, &repository, if to.is_empty() { REPOSITORY } else { to.trim_end_matches('/') })
+    copy(executor, &repository, if to.is_empty() { DEFAULT_MOUNT_PATH } else { to.trim_end_matches('/') })
 }
 
 /// Adds the functions that answer where a step runs.
-pub(crate) fn in_place(mut names: Names, place: &Arc<dyn Place>, runner: &Arc<dyn Runner>) -> Names {
-    let folder = names.text("workingDir");
-    let folder = if folder.is_empty() { "/data".to_owned() } else { folder };
-    let (place, runner) = (place.clone(), runner.clone());
-    names.answer_in_place(Arc::new(move |name, given| {
-        let texts: Vec<String> = given.iter().map(text).collect();
+pub(crate) fn with_runtime_functions(mut scope: Scope, sandbox: &Arc<dyn Sandbox>, runner: &Arc<dyn Runner>) -> Scope {
+    let directory = scope.text("workingDir");
+    let directory = if directory.is_empty() { "/data".to_owned() } else { directory };
+    let (sandbox, runner) = (sandbox.clone(), runner.clone());
+    scope.set_runtime_functions(Arc::new(move |name, args| {
+        let texts: Vec<String> = args.iter().map(text).collect();
         let first = texts.first().map_or("", String::as_str);
         let found = || {
             let whole = texts.iter().map(|pattern| match pattern.strip_prefix('!') {
-                Some(pattern) => format!("!{}", absolute(pattern, &folder)),
-                None => absolute(pattern, &folder),
+                Some(pattern) => format!("!{}", absolute_path(pattern, &directory)),
+                None => absolute_path(pattern, &directory),
             });
-            read(place.files(), &whole.collect::<Vec<_>>())
+            read(sandbox.files(), &whole.collect::<Vec<_>>())
         };
         Some(match name {
             "glob" => found().map(|found| found.into_iter().map(|(path, _)| Value::from(path)).collect()),
@@ -212,11 +212,11 @@ pub(crate) fn in_place(mut names: Names, place: &Arc<dyn Place>, runner: &Arc<dy
             _ => return None,
         })
     }));
-    names
+    scope
 }
 
 /// Reads the files that patterns match, by their whole paths.
-fn read(files: &dyn Files, patterns: &[String]) -> Result<Vec<(String, Vec<u8>)>, String> {
+fn read(files: &dyn SandboxFiles, patterns: &[String]) -> Result<Vec<(String, Vec<u8>)>, String> {
     let mut packed = Vec::new();
     files.get("/", patterns, &mut packed)?;
     Ok(unpack(&packed)?.into_iter().map(|(path, content)| (format!("/{path}"), content)).collect())

@@ -1,6 +1,6 @@
 //! Files that the containers of one place share, as they lie on this machine.
 
-use super::sandbox::Files;
+use super::sandbox::SandboxFiles;
 use object::Value;
 use regex::Regex;
 use std::fs;
@@ -10,72 +10,72 @@ use std::path::{Component, Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
 /// What all containers of a pod share.
-pub(crate) const SHARED: [&str; 3] = ["/data", "/testkube", "/tmp"];
+pub(crate) const SHARED_MOUNTS: [&str; 3] = ["/data", "/testkube", "/tmp"];
 /// The most files that one pattern finds.
 const FILES_MAX: usize = 200_000;
 
 /// Folders and files of a place, by the paths under which its containers see them.
 #[derive(Debug)]
-pub(crate) struct Folders {
+pub(crate) struct SharedDirectories {
     /// Where they lie.
     pub root: PathBuf,
-    seen: Mutex<Vec<String>>,
+    mounts: Mutex<Vec<String>>,
     /// Whether all other paths are those of this machine.
-    is_machine: bool,
+    falls_back_to_host: bool,
 }
 
-impl Folders {
+impl SharedDirectories {
     /// Makes them anew.
-    pub(crate) fn make(root: PathBuf, shared: &[Value], is_machine: bool) -> std::io::Result<Self> {
-        let folders = Self { root, seen: Mutex::default(), is_machine };
+    pub(crate) fn create(root: PathBuf, shared: &[Value], falls_back_to_host: bool) -> std::io::Result<Self> {
+        let directories = Self { root, mounts: Mutex::default(), falls_back_to_host };
         let shared = shared.iter().map(|mount| mount["mountPath"].str());
-        for path in SHARED.into_iter().chain(shared).chain(["/testkube/outputs", "/testkube/results"]) {
-            let folder = folders.add(path);
-            fs::create_dir_all(&folder)?;
-            open_to_all(&folder)?;
+        for path in SHARED_MOUNTS.into_iter().chain(shared).chain(["/testkube/outputs", "/testkube/results"]) {
+            let directory = directories.add(path);
+            fs::create_dir_all(&directory)?;
+            make_world_writable(&directory)?;
         }
-        Ok(folders)
+        Ok(directories)
     }
 
     /// Those of this machine, as they are.
-    pub(crate) fn of_machine() -> Self {
-        Self { root: PathBuf::from("/"), seen: Mutex::default(), is_machine: true }
+    pub(crate) fn host_root() -> Self {
+        Self { root: PathBuf::from("/"), mounts: Mutex::default(), falls_back_to_host: true }
     }
 
     /// Gives the paths that containers see, with where each lies.
     pub(crate) fn all(&self) -> Vec<(String, PathBuf)> {
-        let seen = self.seen.lock().unwrap_or_else(PoisonError::into_inner);
-        seen.iter().map(|path| (path.clone(), self.below(path))).collect()
+        let mounts = self.mounts.lock().unwrap_or_else(PoisonError::into_inner);
+        mounts.iter().map(|path| (path.clone(), self.host_path(path))).collect()
     }
 
-    fn below(&self, path: &str) -> PathBuf {
-        let mut below = self.root.clone();
+    fn host_path(&self, path: &str) -> PathBuf {
+        let mut host_path = self.root.clone();
         // A container sees nothing above its own root.
         for part in Path::new(path).components() {
             match part {
-                Component::Normal(part) => below.push(part),
-                Component::ParentDir if below != self.root => drop(below.pop()),
+                Component::Normal(part) => host_path.push(part),
+                Component::ParentDir if host_path != self.root => drop(host_path.pop()),
                 _ => {}
             }
         }
-        below
+        host_path
     }
 
     /// Fails where a link leads out: containers can make links, and what is written here follows them on this machine.
-    fn guard(&self, at: &Path) -> std::io::Result<()> {
-        if fs::symlink_metadata(at).is_ok_and(|about| about.is_symlink()) {
+    fn reject_escape(&self, at: &Path) -> std::io::Result<()> {
+        if fs::symlink_metadata(at).is_ok_and(|metadata| metadata.is_symlink()) {
             fs::remove_file(at)?;
         }
-        let there = at.ancestors().find(|above| above.exists()).unwrap_or(&self.root);
-        if there.canonicalize()?.starts_with(self.root.canonicalize()?) {
+        let existing = at.ancestors().find(|ancestor| ancestor.exists()).unwrap_or(&self.root);
+        if existing.canonicalize()?.starts_with(self.root.canonicalize()?) {
             return Ok(());
         }
         Err(std::io::Error::other("a link leads out of what the containers share"))
     }
 
-    fn holds(&self, path: &str) -> bool {
-        let seen = self.seen.lock().unwrap_or_else(PoisonError::into_inner);
-        seen.iter().any(|one| {
+    fn is_mounted(&self, path: &str) -> bool {
+        let mounts = self.mounts.lock().unwrap_or_else(PoisonError::into_inner);
+        mounts.iter().any(|one| {
             path == one || path.strip_prefix(one.as_str()).is_some_and(|rest| rest.starts_with('/'))
         })
     }
@@ -83,25 +83,25 @@ impl Folders {
     /// Gives where something lies that is to be written, so that containers will see it.
     pub(crate) fn add(&self, path: &str) -> PathBuf {
         let path = path.trim_end_matches('/');
-        if !self.holds(path) {
-            self.seen.lock().unwrap_or_else(PoisonError::into_inner).push(path.to_owned());
+        if !self.is_mounted(path) {
+            self.mounts.lock().unwrap_or_else(PoisonError::into_inner).push(path.to_owned());
         }
-        self.below(path)
+        self.host_path(path)
     }
 
     /// Gives where something lies that containers see.
     pub(crate) fn find(&self, path: &str) -> Option<PathBuf> {
-        if self.holds(path) { Some(self.below(path)) } else { self.is_machine.then(|| PathBuf::from(path)) }
+        if self.is_mounted(path) { Some(self.host_path(path)) } else { self.falls_back_to_host.then(|| PathBuf::from(path)) }
     }
 
     /// Gives the paths of all files that patterns match; those after a `!` are left out.
-    pub(crate) fn glob(&self, folder: &str, patterns: &[String]) -> Result<Vec<String>, String> {
-        let whole = |pattern: &str| crate::expression::absolute(pattern, folder);
-        let (not, yes): (Vec<&String>, Vec<&String>) =
+    pub(crate) fn glob(&self, directory: &str, patterns: &[String]) -> Result<Vec<String>, String> {
+        let whole = |pattern: &str| crate::expression::absolute_path(pattern, directory);
+        let (excluded, included): (Vec<&String>, Vec<&String>) =
             patterns.iter().partition(|pattern| pattern.starts_with('!'));
-        let not = not.iter().map(|pattern| matcher(&whole(&pattern[1..]))).collect::<Result<Vec<_>, _>>()?;
+        let excluded = excluded.iter().map(|pattern| matcher(&whole(&pattern[1..]))).collect::<Result<Vec<_>, _>>()?;
         let mut found = Vec::new();
-        for pattern in yes {
+        for pattern in included {
             let pattern = whole(pattern);
             let matcher = matcher(&pattern)?;
             let fixed = pattern
@@ -114,47 +114,47 @@ impl Folders {
                 return Err(format!("{start} is no folder that containers share: keep files below /data"));
             };
             // Who names a folder means what is in it.
-            let is_folder = fixed == pattern && at.is_dir();
+            let is_directory = fixed == pattern && at.is_dir();
             walk(
                 &at,
                 start.trim_end_matches('/'),
-                &mut |path| is_folder || matcher.is_match(path),
+                &mut |path| is_directory || matcher.is_match(path),
                 &mut found,
             )?;
         }
-        found.retain(|path| !not.iter().any(|not| not.is_match(path)));
+        found.retain(|path| !excluded.iter().any(|excluded| excluded.is_match(path)));
         found.sort();
         found.dedup();
         Ok(found)
     }
 }
 
-impl Files for Folders {
+impl SandboxFiles for SharedDirectories {
     fn write(&self, path: &str, content: &[u8], mode: u32) -> Result<(), String> {
         let at = self.add(path);
-        let made = self.guard(&at).and_then(|()| at.parent().map_or(Ok(()), fs::create_dir_all));
+        let made = self.reject_escape(&at).and_then(|()| at.parent().map_or(Ok(()), fs::create_dir_all));
         let written = made.and_then(|()| fs::write(&at, content));
         written.and_then(|()| set_mode(&at, mode)).map_err(|error| format!("{path}: {error}"))
     }
 
-    fn put(&self, folder: &str, tar: &mut dyn Read) -> Result<(), String> {
-        let to = self.add(folder);
-        let unpacked = self.guard(&to).and_then(|()| fs::create_dir_all(&to)).and_then(|()| {
+    fn put(&self, directory: &str, tar: &mut dyn Read) -> Result<(), String> {
+        let to = self.add(directory);
+        let unpacked = self.reject_escape(&to).and_then(|()| fs::create_dir_all(&to)).and_then(|()| {
             let mut archive = tar::Archive::new(tar);
             archive.set_preserve_permissions(true);
             // What leads out of the folder is left out.
             archive.unpack(&to)
         });
         // A volume of a pod belongs to root, and is open to all already.
-        let open = || open_to_all(&to).or_else(|error| if self.is_machine { Ok(()) } else { Err(error) });
-        unpacked.and_then(|()| open()).map_err(|error| format!("{folder}: {error}"))
+        let open = || make_world_writable(&to).or_else(|error| if self.falls_back_to_host { Ok(()) } else { Err(error) });
+        unpacked.and_then(|()| open()).map_err(|error| format!("{directory}: {error}"))
     }
 
     fn outputs(&self) -> Result<Vec<(String, Vec<u8>)>, String> {
         let mut taken = Vec::new();
         for path in self.glob("/testkube/outputs", &["**/*".to_owned()])? {
-            let at = self.below(&path);
-            if fs::symlink_metadata(&at).is_ok_and(|about| about.is_symlink()) {
+            let at = self.host_path(&path);
+            if fs::symlink_metadata(&at).is_ok_and(|metadata| metadata.is_symlink()) {
                 continue;
             }
             let content = fs::read(&at).and_then(|content| fs::remove_file(&at).map(|()| content));
@@ -164,14 +164,14 @@ impl Files for Folders {
         Ok(taken)
     }
 
-    fn get(&self, folder: &str, patterns: &[String], tar: &mut dyn Write) -> Result<(), String> {
+    fn get(&self, directory: &str, patterns: &[String], tar: &mut dyn Write) -> Result<(), String> {
         let mut archive = tar::Builder::new(tar);
         archive.follow_symlinks(false);
-        let files = self.glob(folder, patterns)?;
+        let files = self.glob(directory, patterns)?;
         for path in &files {
             let Some(at) = self.find(path) else { continue };
             let name = path
-                .strip_prefix(folder.trim_end_matches('/'))
+                .strip_prefix(directory.trim_end_matches('/'))
                 .filter(|rest| rest.starts_with('/'))
                 .unwrap_or(path);
             archive
@@ -183,7 +183,7 @@ impl Files for Folders {
 }
 
 /// Lets every user write there, as in a volume of a pod.
-pub(crate) fn open_to_all(path: &Path) -> std::io::Result<()> {
+pub(crate) fn make_world_writable(path: &Path) -> std::io::Result<()> {
     set_mode(path, 0o777)
 }
 
@@ -194,12 +194,12 @@ pub(crate) fn set_mode(path: &Path, mode: u32) -> std::io::Result<()> {
 fn walk(
     at: &Path,
     path: &str,
-    fits: &mut impl FnMut(&str) -> bool,
+    matches: &mut impl FnMut(&str) -> bool,
     found: &mut Vec<String>,
 ) -> Result<(), String> {
     let Ok(kind) = fs::symlink_metadata(at) else { return Ok(()) };
     if !kind.is_dir() {
-        found.extend(fits(path).then(|| path.to_owned()));
+        found.extend(matches(path).then(|| path.to_owned()));
         return if found.len() > FILES_MAX {
             Err(format!("more than {FILES_MAX} files match"))
         } else {
@@ -208,7 +208,7 @@ fn walk(
     }
     let entries = fs::read_dir(at).map_err(|error| format!("{path}: {error}"))?;
     for entry in entries.flatten() {
-        walk(&entry.path(), &format!("{path}/{}", entry.file_name().to_string_lossy()), fits, found)?;
+        walk(&entry.path(), &format!("{path}/{}", entry.file_name().to_string_lossy()), matches, found)?;
     }
     Ok(())
 }
@@ -228,10 +228,10 @@ fn matcher(pattern: &str) -> Result<Regex, String> {
         ("[", "["),
         ("]", "]"),
     ];
-    while let Some(letter) = rest.chars().next() {
+    while let Some(character) = rest.chars().next() {
         let (length, meant) = match signs.iter().find(|(sign, _)| rest.starts_with(sign)) {
             Some((sign, meant)) => (sign.len(), (*meant).to_owned()),
-            None => (letter.len_utf8(), regex::escape(letter.encode_utf8(&mut [0; 4]))),
+            None => (character.len_utf8(), regex::escape(character.encode_utf8(&mut [0; 4]))),
         };
         written.push_str(&meant);
         rest = &rest[length..];
@@ -245,14 +245,14 @@ mod tests {
 
     #[test]
     fn nothing_is_written_outside() {
-        let scratch = testkit::Scratch::new();
-        let folders = Folders::make(scratch.path().join("own"), &[], false).unwrap();
-        folders.write("/data/../../../other", b"x", 0o644).unwrap();
-        assert!(scratch.path().join("own/other").exists());
-        std::os::unix::fs::symlink(scratch.path(), folders.below("/data/out")).unwrap();
-        folders.write("/data/out/other", b"x", 0o644).unwrap_err();
-        std::os::unix::fs::symlink("/etc/hostname", folders.below("/testkube/outputs/host")).unwrap();
-        assert_eq!(folders.outputs().unwrap(), []);
-        assert!(!scratch.path().join("other").exists());
+        let temp_dir = testkit::Scratch::new();
+        let directories = SharedDirectories::create(temp_dir.path().join("own"), &[], false).unwrap();
+        directories.write("/data/../../../other", b"x", 0o644).unwrap();
+        assert!(temp_dir.path().join("own/other").exists());
+        std::os::unix::fs::symlink(temp_dir.path(), directories.host_path("/data/out")).unwrap();
+        directories.write("/data/out/other", b"x", 0o644).unwrap_err();
+        std::os::unix::fs::symlink("/etc/hostname", directories.host_path("/testkube/outputs/host")).unwrap();
+        assert_eq!(directories.outputs().unwrap(), []);
+        assert!(!temp_dir.path().join("other").exists());
     }
 }

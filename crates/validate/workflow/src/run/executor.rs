@@ -1,14 +1,14 @@
 //! Steps of one place, one after the other.
 
-use super::junit::Tests;
-use super::output::not_found;
-use super::sandbox::{Ended, Place, Stop, Why};
-use super::result::{LINES_KEPT, Status, StepResult};
+use super::junit::JunitSummary;
+use super::output::missing_command;
+use super::sandbox::{ExitOutcome, Sandbox, CancelToken, CancelReason};
+use super::result::{LOG_LINES_MAX, StepStatus, StepResult};
 use super::shell;
-use super::task::{finished, task};
-use super::{Event, Run, content};
-use crate::expression::{Expression, Names, text, truth};
-use crate::plan::{Act, Step};
+use super::task::{render, task};
+use super::{RunEvent, RunContext, content};
+use crate::expression::{Expression, Scope, text, is_truthy};
+use crate::plan::{Action, Step};
 use flate2::Compression;
 use flate2::write::GzEncoder;
 use object::{GoDuration, Value};
@@ -26,75 +26,75 @@ const EMPTY_TAR_BYTES: u64 = 1024;
 const REPORT_BYTES_MAX: u64 = 64 << 20;
 
 /// Artifacts that were kept, and reports of tests among them.
-pub(crate) type KeptFiles = Mutex<(Vec<String>, Vec<Tests>)>;
+pub(crate) type KeptFiles = Mutex<(Vec<String>, Vec<JunitSummary>)>;
 
 /// The course of steps in one place.
-pub(crate) struct Flow<'f> {
-    pub run: &'f Run<'f>,
-    pub place: Arc<dyn Place>,
+pub(crate) struct Executor<'f> {
+    pub run: &'f RunContext<'f>,
+    pub sandbox: Arc<dyn Sandbox>,
     /// What expressions know, but for how things stand.
-    pub names: Names,
-    pub stop: Stop,
+    pub scope: Scope,
+    pub cancel: CancelToken,
     /// The names of what the next step lies in, for people; and the folder for its artifacts.
     pub path: String,
-    pub folder: String,
+    pub directory: String,
     pub kept: &'f KeptFiles,
     pub depth: usize,
     /// Variables that services have, too.
     pub globals: Vec<Value>,
     /// Lets copies that run at once wait for each other.
-    pub gate: Option<Arc<super::parallel::Gate>>,
+    pub barrier: Option<Arc<super::parallel::PauseBarrier>>,
     /// Whether something has failed since the beginning, and in this group of steps.
     has_failed: bool,
-    fails_here: bool,
+    group_has_failed: bool,
 }
 
-impl<'f> Flow<'f> {
+impl<'f> Executor<'f> {
     pub(crate) fn new(
-        run: &'f Run<'f>,
-        place: Arc<dyn Place>,
-        names: Names,
-        stop: Stop,
-        folder: &str,
+        run: &'f RunContext<'f>,
+        sandbox: Arc<dyn Sandbox>,
+        scope: Scope,
+        cancel: CancelToken,
+        directory: &str,
         kept: &'f KeptFiles,
         depth: usize,
     ) -> Self {
-        let folder = folder.to_owned();
+        let directory = directory.to_owned();
         Self {
             run,
-            place,
-            names,
-            stop,
+            sandbox,
+            scope,
+            cancel,
             path: String::new(),
-            folder,
+            directory,
             kept,
             depth,
             globals: Vec::new(),
-            gate: None,
+            barrier: None,
             has_failed: false,
-            fails_here: false,
+            group_has_failed: false,
         }
     }
 
     /// Notes that something has failed.
     pub(crate) fn fail(&mut self) {
-        (self.has_failed, self.fails_here) = (true, true);
+        (self.has_failed, self.group_has_failed) = (true, true);
     }
 
     /// Runs steps, and gives what came of them together.
     pub(crate) fn steps(&mut self, steps: &[Step]) -> StepResult {
         let mut all = StepResult {
-            status: if steps.is_empty() { Status::Passed } else { Status::Skipped },
+            status: if steps.is_empty() { StepStatus::Passed } else { StepStatus::Skipped },
             ..StepResult::default()
         };
         for step in steps {
             let result = self.step(step);
-            let is_bad = result.status.is_bad();
-            if is_bad && !result.is_optional {
+            let is_failure = result.status.is_failure();
+            if is_failure && !result.is_optional {
                 self.fail();
-                all.worsen(result.status, result.why.clone());
-            } else if result.status == Status::Passed || is_bad {
-                all.worsen(Status::Passed, "");
+                all.escalate(result.status, result.reason.clone());
+            } else if result.status == StepStatus::Passed || is_failure {
+                all.escalate(StepStatus::Passed, "");
             }
             all.steps.push(result);
         }
@@ -102,8 +102,8 @@ impl<'f> Flow<'f> {
     }
 
     /// Gives all names, with how things stand.
-    fn standing(&self, own: Option<&StepResult>) -> Names {
-        let mut names = self.names.clone().with("always", true).with("never", false);
+    fn status_scope(&self, own: Option<&StepResult>) -> Scope {
+        let mut scope = self.scope.clone().with("always", true).with("never", false);
         let has_failed = self.has_failed;
         let words = [
             ("passed", !has_failed),
@@ -111,52 +111,52 @@ impl<'f> Flow<'f> {
             ("failed", has_failed),
             ("error", has_failed),
         ];
-        for (name, holds) in words {
-            names.set(name, holds);
+        for (name, evaluate_condition) in words {
+            scope.set(name, evaluate_condition);
         }
-        names.set("status", if has_failed { "failed" } else { "passed" });
+        scope.set("status", if has_failed { "failed" } else { "passed" });
         if let Some(own) = own {
-            let is_bad = own.status.is_bad();
-            let words = [("passed", !is_bad), ("success", !is_bad), ("failed", is_bad), ("error", is_bad)];
-            for (name, holds) in words {
-                names.set(name, holds);
-                names.set(format!("self.{name}"), holds);
+            let is_failure = own.status.is_failure();
+            let words = [("passed", !is_failure), ("success", !is_failure), ("failed", is_failure), ("error", is_failure)];
+            for (name, evaluate_condition) in words {
+                scope.set(name, evaluate_condition);
+                scope.set(format!("self.{name}"), evaluate_condition);
             }
-            names.set("self.status", own.status.word());
+            scope.set("self.status", own.status.as_str());
         }
-        names
+        scope
     }
 
-    fn holds(&self, condition: &str, names: Names) -> Result<bool, String> {
-        let names = content::in_place(names, &self.place, &self.run.runner);
-        let expression = Expression::parse(condition).map_err(|flaw| flaw.message)?.resolve(&names)?;
-        expression.value().map(truth).ok_or_else(|| format!("{expression} is not known here"))
+    fn evaluate_condition(&self, condition: &str, scope: Scope) -> Result<bool, String> {
+        let scope = content::with_runtime_functions(scope, &self.sandbox, &self.run.runner);
+        let expression = Expression::parse(condition).map_err(|error| error.message)?.resolve(&scope)?;
+        expression.value().map(is_truthy).ok_or_else(|| format!("{expression} is not known here"))
     }
 
     fn step(&mut self, step: &Step) -> StepResult {
-        let began = Instant::now();
-        let name = finished(&step.name, &self.names).unwrap_or_else(|_| step.name.clone());
+        let started = Instant::now();
+        let name = render(&step.name, &self.scope).unwrap_or_else(|_| step.name.clone());
         let mut result =
             StepResult { name: name.clone(), is_optional: step.is_optional, ..StepResult::default() };
         let runs = match &step.condition {
-            None if self.fails_here => Err("a step before it has failed".to_owned()),
+            None if self.group_has_failed => Err("a step before it has failed".to_owned()),
             None => Ok(()),
-            Some(condition) => match self.holds(condition, self.standing(None)) {
+            Some(condition) => match self.evaluate_condition(condition, self.status_scope(None)) {
                 Ok(true) => Ok(()),
                 Ok(false) => Err(format!("its condition does not hold: {condition}")),
-                Err(why) => {
-                    result.worsen(Status::Aborted, format!("its condition {condition}: {why}"));
+                Err(reason) => {
+                    result.escalate(StepStatus::Aborted, format!("its condition {condition}: {reason}"));
                     return result;
                 }
             },
         };
-        if let Err(why) = runs.and_then(|()| {
-            self.stop
-                .due()
+        if let Err(reason) = runs.and_then(|()| {
+            self.cancel
+                .reason()
                 .map_or(Ok(()), |_| Err("the time of the whole was up, or it was broken off".to_owned()))
         }) {
-            result.why = why;
-            self.tell(step, &result);
+            result.reason = reason;
+            self.report_skipped(step, &result);
             return result;
         }
         let path = [self.path.as_str(), &name]
@@ -165,63 +165,63 @@ impl<'f> Flow<'f> {
             .collect::<Vec<_>>()
             .join(" / ");
         if step.is_paused
-            && let Err(why) = self.pause(&path)
+            && let Err(reason) = self.pause(&path)
         {
-            result.worsen(Status::Aborted, why);
+            result.escalate(StepStatus::Aborted, reason);
             return result;
         }
         let limit = step
             .timeout
             .as_ref()
-            .map(|limit| finished(limit, &self.names).and_then(|limit| wait(&limit)))
+            .map(|limit| render(limit, &self.scope).and_then(|limit| wait(&limit)))
             .transpose();
         let limit = match limit {
             Ok(limit) => limit,
-            Err(why) => {
-                result.worsen(Status::Aborted, format!("timeout: {why}"));
+            Err(reason) => {
+                result.escalate(StepStatus::Aborted, format!("timeout: {reason}"));
                 return result;
             }
         };
-        let does = step.acts.iter().any(|act| !matches!(act, Act::Steps(_)));
-        if does && !name.is_empty() {
-            (self.run.say)(Event::Begun(&path));
+        let has_own_actions = step.actions.iter().any(|action| !matches!(action, Action::Steps(_)));
+        if has_own_actions && !name.is_empty() {
+            (self.run.on_event)(RunEvent::Started(&path));
         }
-        let stop = self.stop.within(Why::TimedOut, limit);
+        let cancel = self.cancel.child(CancelReason::TimedOut, limit);
         let outer = (
-            std::mem::replace(&mut self.stop, stop),
+            std::mem::replace(&mut self.cancel, cancel),
             std::mem::replace(&mut self.path, path),
             self.has_failed,
-            self.fails_here,
+            self.group_has_failed,
         );
         let attempts = step.retry.as_ref().map_or(0, |(count, _)| *count) + 1;
         for attempt in 1..=attempts {
-            (self.has_failed, self.fails_here) = (outer.2, false);
+            (self.has_failed, self.group_has_failed) = (outer.2, false);
             result = StepResult {
                 attempts: attempt,
                 name: name.clone(),
                 is_optional: step.is_optional,
                 ..StepResult::default()
             };
-            self.acts(step, &step.acts, &mut result);
-            if result.status == Status::Skipped && result.steps.is_empty() {
-                result.status = Status::Passed;
+            self.actions(step, &step.actions, &mut result);
+            if result.status == StepStatus::Skipped && result.steps.is_empty() {
+                result.status = StepStatus::Passed;
             }
             let until = step.retry.as_ref().map_or("always", |(_, until)| until.as_str());
-            match self.holds(until, self.standing(Some(&result))) {
-                Ok(false) if self.stop.due().is_none() => {}
+            match self.evaluate_condition(until, self.status_scope(Some(&result))) {
+                Ok(false) if self.cancel.reason().is_none() => {}
                 Ok(_) => break,
-                Err(why) => {
-                    result.worsen(Status::Aborted, format!("until {until}: {why}"));
+                Err(reason) => {
+                    result.escalate(StepStatus::Aborted, format!("until {until}: {reason}"));
                     break;
                 }
             }
         }
-        self.leave(step, &result);
+        self.publish_status(step, &result);
         if step.is_negative {
             match result.status {
-                Status::Passed => result.worsen(Status::Failed, "it passed, and should have failed"),
-                Status::Failed | Status::TimedOut => {
-                    (result.status, result.why) = (Status::Passed, String::new());
+                StepStatus::Passed => result.escalate(StepStatus::Failed, "it passed, and should have failed"),
+                StepStatus::Failed | StepStatus::TimedOut => {
+                    (result.status, result.reason) = (StepStatus::Passed, String::new());
                     // Failures that were wanted are none to report.
                     result.steps.clear();
                 }
@@ -229,189 +229,189 @@ impl<'f> Flow<'f> {
                 _ => {}
             }
         }
-        result.took = began.elapsed();
+        result.duration = started.elapsed();
         let path;
-        (self.stop, path, self.has_failed, self.fails_here) = outer;
+        (self.cancel, path, self.has_failed, self.group_has_failed) = outer;
         let own = std::mem::replace(&mut self.path, path);
-        if does && !name.is_empty() {
-            (self.run.say)(Event::Ended(&own, &result));
+        if has_own_actions && !name.is_empty() {
+            (self.run.on_event)(RunEvent::Ended(&own, &result));
         }
         result
     }
 
-    fn tell(&self, step: &Step, result: &StepResult) {
-        if !result.name.is_empty() && !step.acts.is_empty() {
-            (self.run.say)(Event::Ended(&result.name, result));
+    fn report_skipped(&self, step: &Step, result: &StepResult) {
+        if !result.name.is_empty() && !step.actions.is_empty() {
+            (self.run.on_event)(RunEvent::Ended(&result.name, result));
         }
     }
 
     /// Waits until somebody, or all other copies, let it go on.
     fn pause(&self, path: &str) -> Result<(), String> {
-        if let Some(gate) = &self.gate {
-            return gate
-                .pass(&self.stop)
+        if let Some(barrier) = &self.barrier {
+            return barrier
+                .pass(&self.cancel)
                 .map_or(Ok(()), |_| Err("it was broken off while it waited for the others".to_owned()));
         }
-        (self.run.say)(Event::Paused(path));
+        (self.run.on_event)(RunEvent::Paused(path));
         (self.run.pause)(path)
     }
 
     /// Lets later steps know how this one ended.
-    fn leave(&mut self, step: &Step, result: &StepResult) {
-        self.names.set(format!("step.{}.status", step.id), result.status.word());
+    fn publish_status(&mut self, step: &Step, result: &StepResult) {
+        self.scope.set(format!("step.{}.status", step.id), result.status.as_str());
         if let Some(code) = result.exit_code {
-            self.names.set(format!("step.{}.exitCode", step.id), code);
+            self.scope.set(format!("step.{}.exitCode", step.id), code);
         }
     }
 
     /// Does one thing after the other.
-    pub(crate) fn acts(&mut self, step: &Step, acts: &[Act], result: &mut StepResult) {
-        for (at, act) in acts.iter().enumerate() {
+    pub(crate) fn actions(&mut self, step: &Step, actions: &[Action], result: &mut StepResult) {
+        for (at, action) in actions.iter().enumerate() {
             // Steps have conditions of their own, and artifacts are most wanted of what has failed.
-            if self.fails_here && !matches!(act, Act::Steps(_) | Act::Artifacts(_)) {
+            if self.group_has_failed && !matches!(action, Action::Steps(_) | Action::Artifacts(_)) {
                 continue;
             }
-            if let Act::Services(services) = act {
-                return self.with_services(services, step, &acts[at + 1..], result);
+            if let Action::Services(services) = action {
+                return self.with_services(services, step, &actions[at + 1..], result);
             }
             let before = result.status;
-            match self.act(step, act, result) {
-                Ok(()) => result.worsen(Status::Passed, ""),
-                Err(why) => result.worsen(Status::Aborted, why),
+            match self.action(step, action, result) {
+                Ok(()) => result.escalate(StepStatus::Passed, ""),
+                Err(reason) => result.escalate(StepStatus::Aborted, reason),
             }
-            if result.status > before && result.status.is_bad() {
+            if result.status > before && result.status.is_failure() {
                 self.fail();
             }
         }
     }
 
-    fn act(&mut self, step: &Step, act: &Act, result: &mut StepResult) -> Result<(), String> {
-        match act {
-            Act::Delay(time) => {
-                let time = wait(&finished(time, &self.names)?)?;
-                if let Some(why) = self.stop.sleep(time) {
-                    result.end(Ended::Stopped(why));
+    fn action(&mut self, step: &Step, action: &Action, result: &mut StepResult) -> Result<(), String> {
+        match action {
+            Action::Delay(time) => {
+                let time = wait(&render(time, &self.scope)?)?;
+                if let Some(reason) = self.cancel.sleep(time) {
+                    result.end(ExitOutcome::Stopped(reason));
                 }
             }
-            Act::Content(content) => content::bring(self, content)?,
-            Act::Run(container) => self.command(step, container, result)?,
-            Act::Execute(execute) => self.execute(execute, result)?,
-            Act::Parallel(parallel) => self.parallel(step, parallel, result)?,
-            Act::Steps(steps) => {
+            Action::Content(content) => content::fetch_content(self, content)?,
+            Action::Run(container) => self.command(step, container, result)?,
+            Action::Execute(execute) => self.execute(execute, result)?,
+            Action::Parallel(parallel) => self.parallel(step, parallel, result)?,
+            Action::Steps(steps) => {
                 let inner = self.steps(steps);
-                result.worsen(inner.status, inner.why);
+                result.escalate(inner.status, inner.reason);
                 result.steps.extend(inner.steps);
             }
-            Act::Artifacts(artifacts) => self.keep(artifacts)?,
-            Act::Services(_) => {}
+            Action::Artifacts(artifacts) => self.keep(artifacts)?,
+            Action::Services(_) => {}
         }
         Ok(())
     }
 
     fn command(&mut self, step: &Step, container: &Value, result: &mut StepResult) -> Result<(), String> {
-        let mut names = content::in_place(self.standing(None), &self.place, &self.run.runner);
+        let mut scope = content::with_runtime_functions(self.status_scope(None), &self.sandbox, &self.run.runner);
         if container["shell"].str().contains(".results")
             || container["env"].items().iter().any(|env| env["value"].str().contains(".results"))
         {
             let results = format!("/testkube/results/{}", step.id);
-            self.place.files().put(&results, &mut empty_tar().as_slice())?;
-            names.set("step.results", results.as_str());
-            self.names.set(format!("step.{}.results", step.id), results);
+            self.sandbox.files().put(&results, &mut empty_tar().as_slice())?;
+            scope.set("step.results", results.as_str());
+            self.scope.set(format!("step.{}.results", step.id), results);
         }
-        let (task, _) = task(container, &names, &*self.run.runner)?;
-        let (last, lacks) = (Mutex::new(VecDeque::new()), Mutex::new(BTreeSet::new()));
-        let say = |line: &str| {
-            lacks.lock().unwrap_or_else(PoisonError::into_inner).extend(not_found(line).map(str::to_owned));
+        let (task, _) = task(container, &scope, &*self.run.runner)?;
+        let (last, missing) = (Mutex::new(VecDeque::new()), Mutex::new(BTreeSet::new()));
+        let on_line = |line: &str| {
+            missing.lock().unwrap_or_else(PoisonError::into_inner).extend(missing_command(line).map(str::to_owned));
             let line = redact::text(line);
-            (self.run.say)(Event::Line(&self.path, &line));
+            (self.run.on_event)(RunEvent::Line(&self.path, &line));
             let mut last = last.lock().unwrap_or_else(PoisonError::into_inner);
-            if last.len() == LINES_KEPT {
+            if last.len() == LOG_LINES_MAX {
                 last.pop_front();
             }
             last.push_back(line);
         };
-        let ended = self.place.run(&task, &say, &self.stop);
-        let mut lacks = lacks.into_inner().unwrap_or_else(PoisonError::into_inner);
+        let outcome = self.sandbox.run(&task, &on_line, &self.cancel);
+        let mut missing = missing.into_inner().unwrap_or_else(PoisonError::into_inner);
         result.log = last.into_inner().unwrap_or_else(PoisonError::into_inner).into();
-        let outputs = self.place.files().outputs();
+        let outputs = self.sandbox.files().outputs();
         for (key, value) in outputs.as_ref().map_or(&[][..], Vec::as_slice) {
             let value = String::from_utf8_lossy(value);
-            if key == shell::LACKS {
-                lacks.extend(value.lines().map(str::to_owned));
+            if key == shell::MISSING_PROGRAMS_OUTPUT {
+                missing.extend(value.lines().map(str::to_owned));
             } else if value.len() > OUTPUT_BYTES_MAX {
                 let line =
                     format!("the value of {key} has more than {OUTPUT_BYTES_MAX} bytes and is left out");
-                (self.run.say)(Event::Line(&self.path, &line));
+                (self.run.on_event)(RunEvent::Line(&self.path, &line));
             } else {
-                self.names.set(format!("step.{}.outputs.{key}", step.id), value.trim());
+                self.scope.set(format!("step.{}.outputs.{key}", step.id), value.trim());
             }
         }
         // This program says by codes of its own that it has proven nothing.
-        let is_ours = task
+        let is_seaworthy = task
             .command
             .as_ref()
             .and_then(|words| words.first())
             .is_some_and(|first| first.ends_with("seaworthy"));
-        let ended = match ended {
-            Ended::Exited(code @ 2..=4) if is_ours => {
-                Ended::Broken(format!("it could not do its work (exit code {code})"))
+        let outcome = match outcome {
+            ExitOutcome::Exited(code @ 2..=4) if is_seaworthy => {
+                ExitOutcome::Error(format!("it could not do its work (exit code {code})"))
             }
-            ended => ended,
+            outcome => outcome,
         };
         // A command that is missing ends a script, or does not.
-        let is_whole = lacks.is_empty() || !matches!(ended, Ended::Exited(_));
-        result.end(if is_whole { ended } else { Ended::Lacks(lacks.into_iter().collect()) });
+        let nothing_is_missing = missing.is_empty() || !matches!(outcome, ExitOutcome::Exited(_));
+        result.end(if nothing_is_missing { outcome } else { ExitOutcome::MissingPrograms(missing.into_iter().collect()) });
         outputs.map(drop)
     }
 
     /// Keeps files, and reads reports of tests among them.
     fn keep(&mut self, artifacts: &Value) -> Result<(), String> {
-        let folder = finished(artifacts["workingDir"].as_str().unwrap_or("/data"), &self.names)?;
+        let directory = render(artifacts["workingDir"].as_str().unwrap_or("/data"), &self.scope)?;
         let patterns = artifacts["paths"]
             .items()
             .iter()
-            .map(|path| finished(&text(path), &self.names))
+            .map(|path| render(&text(path), &self.scope))
             .collect::<Result<Vec<_>, _>>()?;
-        let packed = self.run.artifacts.join(format!(".{}.tar", self.names.text("execution.id")));
-        let refuse = |error: std::io::Error| {
+        let packed = self.run.artifacts.join(format!(".{}.tar", self.scope.text("execution.id")));
+        let io_error = |error: std::io::Error| {
             format!("artifacts cannot be kept in {}: {error}", self.run.artifacts.display())
         };
-        fs::create_dir_all(&self.run.artifacts).map_err(refuse)?;
-        self.place.files().get(&folder, &patterns, &mut fs::File::create(&packed).map_err(refuse)?)?;
-        let is_empty = fs::metadata(&packed).map_err(refuse)?.len() <= EMPTY_TAR_BYTES;
-        let to = self.run.artifacts.join(&self.folder);
+        fs::create_dir_all(&self.run.artifacts).map_err(io_error)?;
+        self.sandbox.files().get(&directory, &patterns, &mut fs::File::create(&packed).map_err(io_error)?)?;
+        let is_empty = fs::metadata(&packed).map_err(io_error)?.len() <= EMPTY_TAR_BYTES;
+        let to = self.run.artifacts.join(&self.directory);
         if !is_empty {
-            fs::create_dir_all(&to).map_err(refuse)?;
+            fs::create_dir_all(&to).map_err(io_error)?;
         }
-        let mut names = Vec::new();
+        let mut scope = Vec::new();
         if let Some(name) = artifacts["compress"]["name"].as_str().filter(|_| !is_empty) {
-            let name = finished(name, &self.names)?;
+            let name = render(name, &self.scope)?;
             let name = if name.contains('.') { name } else { format!("{name}.tar.gz") };
             if name.contains('/') || name.starts_with('.') {
                 return Err(format!("{name} is no name of a file"));
             }
             let mut out =
-                GzEncoder::new(fs::File::create(to.join(&name)).map_err(refuse)?, Compression::default());
-            std::io::copy(&mut fs::File::open(&packed).map_err(refuse)?, &mut out).map_err(refuse)?;
-            out.finish().and_then(|mut file| file.flush()).map_err(refuse)?;
-            names.push(name);
+                GzEncoder::new(fs::File::create(to.join(&name)).map_err(io_error)?, Compression::default());
+            std::io::copy(&mut fs::File::open(&packed).map_err(io_error)?, &mut out).map_err(io_error)?;
+            out.finish().and_then(|mut file| file.flush()).map_err(io_error)?;
+            scope.push(name);
         } else {
-            let mut archive = tar::Archive::new(fs::File::open(&packed).map_err(refuse)?);
-            for entry in archive.entries().map_err(refuse)? {
-                let mut entry = entry.map_err(refuse)?;
-                names.push(entry.path().map_err(refuse)?.display().to_string());
-                entry.unpack_in(&to).map_err(refuse)?;
+            let mut archive = tar::Archive::new(fs::File::open(&packed).map_err(io_error)?);
+            for entry in archive.entries().map_err(io_error)? {
+                let mut entry = entry.map_err(io_error)?;
+                scope.push(entry.path().map_err(io_error)?.display().to_string());
+                entry.unpack_in(&to).map_err(io_error)?;
             }
         }
-        fs::remove_file(&packed).map_err(refuse)?;
+        fs::remove_file(&packed).map_err(io_error)?;
         let mut kept = self.kept.lock().unwrap_or_else(PoisonError::into_inner);
-        for name in names {
-            let whole = format!("{}/{name}", self.folder);
+        for name in scope {
+            let whole = format!("{}/{name}", self.directory);
             let path = to.join(&name);
             let is_small = |about: fs::Metadata| about.is_file() && about.len() <= REPORT_BYTES_MAX;
             let is_small = fs::symlink_metadata(&path).is_ok_and(is_small);
             if path.extension().is_some_and(|extension| extension == "xml") && is_small {
-                kept.1.extend(fs::read_to_string(&path).ok().and_then(|text| Tests::read(&whole, &text)));
+                kept.1.extend(fs::read_to_string(&path).ok().and_then(|text| JunitSummary::read(&whole, &text)));
             }
             kept.0.push(whole);
         }

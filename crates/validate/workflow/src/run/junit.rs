@@ -5,7 +5,7 @@ use quick_xml::events::{BytesStart, Event};
 
 /// What a report of tests says.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Tests {
+pub struct JunitSummary {
     /// The file.
     pub name: String,
     /// How many tests there were.
@@ -16,7 +16,7 @@ pub struct Tests {
     pub skipped: usize,
 }
 
-impl Tests {
+impl JunitSummary {
     /// Reads a file, if it is such a report.
     pub(crate) fn read(name: &str, text: &str) -> Option<Self> {
         let mut reader = Reader::from_str(text);
@@ -62,14 +62,14 @@ fn attribute(tag: &BytesStart<'_>, name: &str) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
-    use super::Tests;
+    use super::JunitSummary;
 
     #[test]
     fn failures_are_counted_once_with_their_names() {
         let text = r#"<?xml version="1.0"?><testsuite><testcase classname="shop" name="buys"/>
             <testcase name="pays"><failure>no</failure><error/></testcase><testcase name="later"><skipped/></testcase></testsuite>"#;
-        let tests = Tests::read("a.xml", text).unwrap();
+        let tests = JunitSummary::read("a.xml", text).unwrap();
         assert_eq!((tests.total, tests.failed, tests.skipped), (3, vec!["pays".to_owned()], 1));
-        assert_eq!(Tests::read("pom.xml", "<project><name>a</name></project>"), None);
+        assert_eq!(JunitSummary::read("pom.xml", "<project><name>a</name></project>"), None);
     }
 }

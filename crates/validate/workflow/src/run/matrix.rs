@@ -1,21 +1,21 @@
 //! Copies of a service, a worker or a workflow: a matrix of all combinations, and shards of what is distributed.
 
-use crate::expression::{Expression, Names, count, plain};
-use crate::interpolate::fill_any;
+use crate::expression::{Expression, Scope, count, normalize_numbers};
+use crate::interpolate::interpolate_any;
 use object::Value;
 
 /// The most copies of one thing.
-const COPIES_MAX: usize = 1000;
+const INSTANCES_MAX: usize = 1000;
 
 /// Gives the names that each copy knows, in the order of their numbers.
-pub(crate) fn copies(strategy: &Value, names: &Names) -> Result<Vec<Names>, String> {
+pub(crate) fn instances(strategy: &Value, scope: &Scope) -> Result<Vec<Scope>, String> {
     let lists = |field: &str| -> Result<Vec<(String, Vec<Value>)>, String> {
         strategy[field]
             .entries()
             .map(|(key, value)| {
                 Ok((
                     key.as_str().to_owned(),
-                    items(value, names).map_err(|error| format!("{field}.{}: {error}", key.as_str()))?,
+                    items(value, scope).map_err(|error| format!("{field}.{}: {error}", key.as_str()))?,
                 ))
             })
             .collect()
@@ -23,7 +23,7 @@ pub(crate) fn copies(strategy: &Value, names: &Names) -> Result<Vec<Names>, Stri
     let (matrix, shards) = (lists("matrix")?, lists("shards")?);
     let number = |field: &str| match &strategy[field] {
         Value::Null => Ok(None),
-        given => number(given, names).map(Some).map_err(|error| format!("{field}: {error}")),
+        given => number(given, scope).map(Some).map_err(|error| format!("{field}: {error}")),
     };
     let shortest = shards.iter().map(|(_, items)| items.len()).min();
     let shard_count = match (number("count")?, number("maxCount")?) {
@@ -33,9 +33,9 @@ pub(crate) fn copies(strategy: &Value, names: &Names) -> Result<Vec<Names>, Stri
     };
     let matrix_count = matrix.iter().map(|(_, items)| items.len()).fold(1, usize::saturating_mul);
     let total = matrix_count.saturating_mul(shard_count);
-    if total > COPIES_MAX {
+    if total > INSTANCES_MAX {
         let count = if total == usize::MAX { "too many".to_owned() } else { total.to_string() };
-        return Err(format!("the matrix and the shards expand to {count} copies; the limit is {COPIES_MAX}"));
+        return Err(format!("the matrix and the shards expand to {count} copies; the limit is {INSTANCES_MAX}"));
     }
     // `count: 0` switches a step off on purpose; an empty list usually comes from a pattern that matched nothing.
     if total == 0 && number("count")? != Some(0) {
@@ -57,14 +57,14 @@ pub(crate) fn copies(strategy: &Value, names: &Names) -> Result<Vec<Names>, Stri
             ("shardIndex", shard_index),
             ("shardCount", shard_count),
         ];
-        let mut names = names.clone();
+        let mut scope = scope.clone();
         for (name, value) in counters {
-            names.set(name, value);
+            scope.set(name, value);
         }
         // The last name changes with each copy, the first one least often.
         let mut rest = matrix_index;
         for (name, items) in matrix.iter().rev() {
-            names.set(format!("matrix.{name}"), items[rest % items.len()].clone());
+            scope.set(format!("matrix.{name}"), items[rest % items.len()].clone());
             rest /= items.len();
         }
         for (name, items) in &shards {
@@ -72,28 +72,28 @@ pub(crate) fn copies(strategy: &Value, names: &Names) -> Result<Vec<Names>, Stri
             let (each, more) = (items.len() / shard_count, items.len() % shard_count);
             let from = shard_index * each + shard_index.min(more);
             let to = from + each + usize::from(shard_index < more);
-            names.set(format!("shard.{name}"), items[from..to].iter().cloned().collect::<Value>());
+            scope.set(format!("shard.{name}"), items[from..to].iter().cloned().collect::<Value>());
         }
-        names
+        scope
     };
     Ok((0..total).map(copy).collect())
 }
 
-fn number(given: &Value, names: &Names) -> Result<usize, String> {
+fn number(given: &Value, scope: &Scope) -> Result<usize, String> {
     if given.as_i64().is_some() {
         return count(given);
     }
-    let expression = Expression::parse(given.str()).map_err(|flaw| flaw.message)?.resolve(names)?;
+    let expression = Expression::parse(given.str()).map_err(|error| error.message)?.resolve(scope)?;
     count(expression.value().ok_or_else(|| format!("{expression} is not known"))?)
 }
 
 /// Gives the items of a list, or of what an expression gives. A map gives its values.
-pub(crate) fn items(given: &Value, names: &Names) -> Result<Vec<Value>, String> {
+pub(crate) fn items(given: &Value, scope: &Scope) -> Result<Vec<Value>, String> {
     let list = match given.as_str() {
-        None => fill_any(given, names)?,
+        None => interpolate_any(given, scope)?,
         Some(text) => {
-            let expression = Expression::parse(text).map_err(|flaw| flaw.message)?.resolve(names)?;
-            plain(expression.value().ok_or_else(|| format!("{expression} is not known"))?)
+            let expression = Expression::parse(text).map_err(|error| error.message)?.resolve(scope)?;
+            normalize_numbers(expression.value().ok_or_else(|| format!("{expression} is not known"))?)
         }
     };
     match &list {
@@ -106,8 +106,8 @@ pub(crate) fn items(given: &Value, names: &Names) -> Result<Vec<Value>, String> 
 
 #[cfg(test)]
 mod tests {
-    use super::copies;
-    use crate::expression::Names;
+    use super::instances;
+    use crate::expression::Scope;
     use object::value;
 
     #[test]
@@ -115,12 +115,12 @@ mod tests {
         let strategy = value!({
             "matrix": {"browser": ["chrome", "firefox"], "memory": ["1Gi", "2Gi"]}, "count": 2, "shards": {"url": ["a", "b", "c"]},
         });
-        let copies = copies(&strategy, &Names::default()).unwrap();
+        let instances = instances(&strategy, &Scope::default()).unwrap();
         let row = |at: usize| {
             ["index", "matrixIndex", "matrix.browser", "matrix.memory", "shardIndex", "shard.url"]
-                .map(|name| copies[at].text(name))
+                .map(|name| instances[at].text(name))
         };
-        assert_eq!(copies.len(), 8);
+        assert_eq!(instances.len(), 8);
         assert_eq!(row(0), ["0", "0", "chrome", "1Gi", "0", "a,b"]);
         assert_eq!(row(3), ["3", "1", "chrome", "2Gi", "1", "c"]);
         assert_eq!(row(6), ["6", "3", "firefox", "2Gi", "0", "a,b"]);
@@ -129,7 +129,7 @@ mod tests {
     #[test]
     fn no_more_copies_are_made_than_there_are_shards() {
         let strategy = value!({"maxCount": 5, "shards": {"file": "range(2)"}});
-        assert_eq!(copies(&strategy, &Names::default()).unwrap().len(), 2);
-        assert_eq!(copies(&value!({"count": "-1"}), &Names::default()).unwrap_err(), "count: -1 is no count");
+        assert_eq!(instances(&strategy, &Scope::default()).unwrap().len(), 2);
+        assert_eq!(instances(&value!({"count": "-1"}), &Scope::default()).unwrap_err(), "count: -1 is no count");
     }
 }

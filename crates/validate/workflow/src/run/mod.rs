@@ -18,18 +18,18 @@ mod services;
 mod shell;
 mod task;
 
-pub use cluster::{Cluster, RIGHTS};
-pub use container::Containers;
-pub use junit::Tests;
-pub use sandbox::{Ended, Files, Place, Pod, Runner, Stop, Task, Why, break_off};
-pub use process::Processes;
-pub use result::{Status, StepResult, WorkflowResult};
-pub use task::finished;
+pub use cluster::{ClusterRunner, RIGHTS};
+pub use container::ContainerRunner;
+pub use junit::JunitSummary;
+pub use sandbox::{ExitOutcome, SandboxFiles, Sandbox, SandboxSpec, Runner, CancelToken, ContainerTask, CancelReason, break_off};
+pub use process::ProcessRunner;
+pub use result::{StepStatus, StepResult, WorkflowResult};
+pub use task::render;
 
-use crate::expression::Names;
-use crate::library::{Library, Written};
+use crate::expression::Scope;
+use crate::library::{Library, Manifest};
 use crate::plan::Plan;
-use executor::Flow;
+use executor::Executor;
 use object::Value;
 use ring::rand::{SecureRandom, SystemRandom};
 use std::collections::BTreeMap;
@@ -41,24 +41,24 @@ use std::time::{Duration, Instant};
 pub type Kept = Arc<dyn Fn(&str, &str, &str) -> Option<String> + Send + Sync>;
 
 /// The image of steps that name none.
-const IMAGE: &str = "busybox:1";
+const DEFAULT_IMAGE: &str = "busybox:1";
 
 /// How long podman, docker and unshare may take to answer.
-const HELPER_TIME_MAX: Duration = Duration::from_secs(60);
+const ENGINE_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// How deeply workflows may run others.
 const DEPTH_MAX: usize = 10;
 
 /// Makes a name one of a folder.
-fn plain(name: &str) -> String {
+fn normalize_numbers(name: &str) -> String {
     name.trim_start_matches('.').replace(['/', '\\', '\0'], "-")
 }
 
 /// What happens while a workflow runs.
 #[derive(Clone, Copy, Debug)]
-pub enum Event<'a> {
+pub enum RunEvent<'a> {
     /// A step begins.
-    Begun(&'a str),
+    Started(&'a str),
     /// A step writes a line.
     Line(&'a str, &'a str),
     /// A step has ended.
@@ -68,19 +68,19 @@ pub enum Event<'a> {
 }
 
 /// What all workflows of one run share.
-pub struct Run<'a> {
+pub struct RunContext<'a> {
     /// What files hold.
     pub library: &'a Library,
     /// Where steps run.
     pub runner: Arc<dyn Runner>,
     /// When to stop.
-    pub stop: Stop,
+    pub cancel: CancelToken,
     /// Where artifacts are kept.
     pub artifacts: PathBuf,
     /// The namespace that expressions know.
     pub namespace: String,
     /// Is told what happens.
-    pub say: &'a (dyn Fn(Event<'_>) + Sync),
+    pub on_event: &'a (dyn Fn(RunEvent<'_>) + Sync),
     /// Waits until somebody lets a step go on.
     ///
     /// # Errors
@@ -89,35 +89,35 @@ pub struct Run<'a> {
     numbers: Mutex<BTreeMap<String, usize>>,
 }
 
-impl<'a> Run<'a> {
+impl<'a> RunContext<'a> {
     /// Makes ready to run.
     pub fn new(
         library: &'a Library,
         runner: Arc<dyn Runner>,
-        stop: Stop,
+        cancel: CancelToken,
         artifacts: PathBuf,
         namespace: &str,
-        say: &'a (dyn Fn(Event<'_>) + Sync),
+        on_event: &'a (dyn Fn(RunEvent<'_>) + Sync),
         pause: &'a (dyn Fn(&str) -> Result<(), String> + Sync),
     ) -> Self {
         let namespace = namespace.to_owned();
-        Self { library, runner, stop, artifacts, namespace, say, pause, numbers: Mutex::default() }
+        Self { library, runner, cancel, artifacts, namespace, on_event, pause, numbers: Mutex::default() }
     }
 
     /// Runs a workflow with parameters.
-    pub fn workflow(&self, workflow: &Written, given: &[(String, Value)]) -> WorkflowResult {
-        self.execute(workflow, given, None, &self.stop, 0)
+    pub fn workflow(&self, workflow: &Manifest, overrides: &[(String, Value)]) -> WorkflowResult {
+        self.execute(workflow, overrides, None, &self.cancel, 0)
     }
 
     fn execute(
         &self,
-        workflow: &Written,
-        given: &[(String, Value)],
+        workflow: &Manifest,
+        overrides: &[(String, Value)],
         name: Option<String>,
-        stop: &Stop,
+        cancel: &CancelToken,
         depth: usize,
     ) -> WorkflowResult {
-        let began = Instant::now();
+        let started = Instant::now();
         let number = {
             let mut numbers = self.numbers.lock().unwrap_or_else(PoisonError::into_inner);
             let number = numbers.entry(workflow.name.clone()).or_default();
@@ -135,7 +135,7 @@ impl<'a> Run<'a> {
         let mut random = [0; 12];
         SystemRandom::new().fill(&mut random).expect("the operating system gives random bytes");
         let id: String = random.iter().map(|byte| format!("{byte:02x}")).collect();
-        let names = Names::default()
+        let scope = Scope::default()
             .with("execution.id", id.as_str())
             .with("execution.name", execution.as_str())
             .with("execution.number", number)
@@ -146,7 +146,7 @@ impl<'a> Run<'a> {
         let planned = if depth > DEPTH_MAX {
             Err(format!("workflows run each other more than {DEPTH_MAX} deep"))
         } else {
-            Plan::make(self.library, workflow, given, &names)
+            Plan::new(self.library, workflow, overrides, &scope)
         };
         let done = planned.and_then(|plan| {
             let seconds = [&plan.spec["job"], &plan.spec["pod"]]
@@ -154,39 +154,39 @@ impl<'a> Run<'a> {
                 .filter_map(|part| part["activeDeadlineSeconds"].as_i64())
                 .min();
             let limit = seconds.map(|seconds| Duration::from_secs(seconds as u64));
-            let stop = stop.within(Why::TimedOut, limit);
-            let pod = Pod {
+            let cancel = cancel.child(CancelReason::TimedOut, limit);
+            let pod = SandboxSpec {
                 name: execution.clone(),
                 settings: plan.spec.clone(),
                 shared: task::volumes(&plan.spec)?,
                 limit,
             };
             let queue = plan.spec["timeouts"]["queue"].as_str().filter(|limit| !limit.is_empty());
-            let _turn = concurrency::wait(&plan.spec["concurrency"], queue.map(executor::wait).transpose()?, &stop)?;
-            let place = self.runner.open(&pod)?;
-            task::fill_volumes(&plan.spec, &*place, &*self.runner)?;
+            let _slot = concurrency::wait(&plan.spec["concurrency"], queue.map(executor::wait).transpose()?, &cancel)?;
+            let sandbox = self.runner.open(&pod)?;
+            task::populate_volumes(&plan.spec, &*sandbox, &*self.runner)?;
             let kept = Mutex::default();
-            let mut flow = Flow::new(
+            let mut executor = Executor::new(
                 self,
-                place,
-                names.with("workflow.name", workflow.name.as_str()),
-                stop,
-                &plain(&execution),
+                sandbox,
+                scope.with("workflow.name", workflow.name.as_str()),
+                cancel,
+                &normalize_numbers(&execution),
                 &kept,
                 depth,
             );
             let variables = plan.spec["container"]["env"].items().iter();
-            flow.globals = variables.filter(|variable| variable["global"].bool()).cloned().collect();
-            let steps = flow.steps(&plan.root);
-            drop(flow);
+            executor.globals = variables.filter(|variable| variable["global"].bool()).cloned().collect();
+            let steps = executor.steps(&plan.root);
+            drop(executor);
             (result.artifacts, result.tests) = kept.into_inner().unwrap_or_else(PoisonError::into_inner);
             Ok(steps)
         });
         match done {
             Ok(steps) => result.root = StepResult { name: String::new(), ..steps },
-            Err(why) => result.root.worsen(Status::Aborted, why),
+            Err(reason) => result.root.escalate(StepStatus::Aborted, reason),
         }
-        result.root.took = began.elapsed();
+        result.root.duration = started.elapsed();
         result
     }
 }

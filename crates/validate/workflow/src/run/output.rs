@@ -1,6 +1,6 @@
 //! A command of this machine, line by line, until it ends or must.
 
-use super::sandbox::{Ended, Stop};
+use super::sandbox::{ExitOutcome, CancelToken};
 use host::process::Child;
 use std::io::{BufRead, BufReader, Read};
 use std::os::unix::process::ExitStatusExt;
@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 /// The longest line; a longer one becomes several.
 const LINE_BYTES_MAX: u64 = 16 << 10;
 /// How long is waited for the last words of what has ended.
-const LAST_WORDS: Duration = Duration::from_millis(300);
+const DRAIN_TIMEOUT: Duration = Duration::from_millis(300);
 /// How many lines may wait to be told.
 const LINES_MAX: usize = 1024;
 const POLL: Duration = Duration::from_millis(10);
@@ -23,10 +23,10 @@ impl Output {
     /// Runs a command to its end; `end` is called before its process group is killed.
     pub(crate) fn run(
         command: &mut Command,
-        say: &(dyn Fn(&str) + Sync),
-        stop: &Stop,
-        end: &dyn Fn(),
-    ) -> Ended {
+        on_line: &(dyn Fn(&str) + Sync),
+        cancel: &CancelToken,
+        clean_up: &dyn Fn(),
+    ) -> ExitOutcome {
         let name = command.get_program().to_string_lossy().into_owned();
         let spawned = std::io::pipe().and_then(|(reader, writer)| {
             let child =
@@ -37,8 +37,8 @@ impl Output {
         });
         let (mut child, reader) = match spawned {
             Ok(spawned) => spawned,
-            Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ended::Lacks(vec![name]),
-            Err(error) => return Ended::Broken(format!("{name}: {error}")),
+            Err(error) if error.kind() == std::io::ErrorKind::NotFound => return ExitOutcome::MissingPrograms(vec![name]),
+            Err(error) => return ExitOutcome::Error(format!("{name}: {error}")),
         };
         let lines = lines(reader);
         let (mut stopped, mut is_open) = (None, true);
@@ -46,8 +46,8 @@ impl Output {
             if is_open {
                 match lines.recv_timeout(POLL) {
                     Ok(line) => {
-                        say(&line);
-                        if stop.due().is_none() {
+                        on_line(&line);
+                        if cancel.reason().is_none() {
                             continue;
                         }
                     }
@@ -60,53 +60,53 @@ impl Output {
             match child.try_wait() {
                 Ok(Some(status)) => break status,
                 Ok(None) => {}
-                Err(error) => return Ended::Broken(error.to_string()),
+                Err(error) => return ExitOutcome::Error(error.to_string()),
             }
             if stopped.is_none() {
-                stopped = stop.due();
+                stopped = cancel.reason();
                 if stopped.is_some() {
-                    end();
+                    clean_up();
                     child.kill();
                 }
             }
         };
         // What it left running in the background ends with it, as in a container.
-        end();
+        clean_up();
         child.kill();
-        let began = Instant::now();
-        while let Ok(line) = lines.recv_timeout(LAST_WORDS.saturating_sub(began.elapsed())) {
-            say(&line);
+        let started = Instant::now();
+        while let Ok(line) = lines.recv_timeout(DRAIN_TIMEOUT.saturating_sub(started.elapsed())) {
+            on_line(&line);
         }
-        stopped.map_or_else(|| how(status), Ended::Stopped)
+        stopped.map_or_else(|| from_exit_status(status), ExitOutcome::Stopped)
     }
 }
 
 /// Tells how a process ended.
-pub(crate) fn how(status: ExitStatus) -> Ended {
-    status.signal().map_or_else(|| of_code(status.code().unwrap_or(-1)), killed)
+pub(crate) fn from_exit_status(status: ExitStatus) -> ExitOutcome {
+    status.signal().map_or_else(|| from_exit_code(status.code().unwrap_or(-1)), killed)
 }
 
 /// Tells how a command ended, by its code. Shells and containers pass on by one above 128 that a signal was the cause.
-pub(crate) fn of_code(code: i32) -> Ended {
-    if [137, 143].contains(&code) { killed(code - 128) } else { Ended::Exited(code) }
+pub(crate) fn from_exit_code(code: i32) -> ExitOutcome {
+    if [137, 143].contains(&code) { killed(code - 128) } else { ExitOutcome::Exited(code) }
 }
 
-fn killed(signal: i32) -> Ended {
-    Ended::Killed(match signal {
+fn killed(signal: i32) -> ExitOutcome {
+    ExitOutcome::Killed(match signal {
         9 => "killed (signal 9): it needed more memory than there was, or somebody ended it".to_owned(),
         signal => format!("killed by signal {signal}"),
     })
 }
 
 /// Gives the program that a shell says it has not found.
-pub(crate) fn not_found(line: &str) -> Option<&str> {
-    let (shell, said) = line.split_once(": ")?;
+pub(crate) fn missing_command(line: &str) -> Option<&str> {
+    let (shell, message) = line.split_once(": ")?;
     let is_shell = ["sh", "bash", "dash", "ash"].contains(&shell.rsplit('/').next()?);
-    let said = said
+    let message = message
         .strip_suffix(": not found")
-        .or_else(|| said.strip_suffix(": command not found"))
+        .or_else(|| message.strip_suffix(": command not found"))
         .filter(|_| is_shell)?;
-    said.rsplit(": ").next()
+    message.rsplit(": ").next()
 }
 
 fn lines(reader: impl Read + Send + 'static) -> Receiver<String> {
@@ -130,12 +130,12 @@ fn lines(reader: impl Read + Send + 'static) -> Receiver<String> {
 
 #[cfg(test)]
 mod tests {
-    use super::not_found;
+    use super::missing_command;
 
     #[test]
     fn shells_name_what_they_miss() {
         let lines = ["sh: jq: not found", "/bin/sh: 1: jq: not found", "bash: line 2: jq: command not found"];
-        assert_eq!(lines.map(not_found), [Some("jq"); 3]);
-        assert_eq!(["Error: page: not found", "sh: 1: jq"].map(not_found), [None; 2]);
+        assert_eq!(lines.map(missing_command), [Some("jq"); 3]);
+        assert_eq!(["Error: page: not found", "sh: 1: jq"].map(missing_command), [None; 2]);
     }
 }

@@ -1,11 +1,11 @@
 //! Copies that run at once: workers of one step, each in a place of its own, and other workflows.
 
-use super::matrix::copies;
-use super::executor::Flow;
-use super::sandbox::{Files, Pod, Stop, Why};
-use super::result::{Status, StepResult};
-use super::task::{self, finished};
-use crate::expression::{Names, text};
+use super::matrix::instances;
+use super::executor::Executor;
+use super::sandbox::{SandboxFiles, SandboxSpec, CancelToken, CancelReason};
+use super::result::{StepStatus, StepResult};
+use super::task::{self, render};
+use crate::expression::{Scope, text};
 use crate::plan::{Plan, Step};
 use object::Value;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -17,17 +17,17 @@ const PARALLELISM: i64 = 100;
 
 /// Where copies wait until all of them have come.
 #[derive(Debug)]
-pub(crate) struct Gate {
+pub(crate) struct PauseBarrier {
     /// How many are still to come.
     awaited: AtomicUsize,
 }
 
-impl Gate {
-    pub(crate) fn pass(&self, stop: &Stop) -> Option<Why> {
+impl PauseBarrier {
+    pub(crate) fn pass(&self, cancel: &CancelToken) -> Option<CancelReason> {
         self.awaited.fetch_sub(1, Ordering::SeqCst);
         while self.awaited.load(Ordering::SeqCst) > 0 {
-            if let Some(why) = stop.sleep(Duration::from_millis(20)) {
-                return Some(why);
+            if let Some(reason) = cancel.sleep(Duration::from_millis(20)) {
+                return Some(reason);
             }
         }
         None
@@ -42,7 +42,7 @@ impl Gate {
 }
 
 /// Does something for each of many, so many at once; gives what came of each, in their order.
-fn at_once<T: Send>(count: usize, parallelism: &Value, work: impl Fn(usize) -> T + Sync) -> Vec<T> {
+fn map_parallel<T: Send>(count: usize, parallelism: &Value, work: impl Fn(usize) -> T + Sync) -> Vec<T> {
     let threads =
         usize::try_from(parallelism.as_i64().unwrap_or(PARALLELISM)).unwrap_or(1).clamp(1, count.max(1));
     let (next, done) = (AtomicUsize::new(0), Mutex::new(Vec::new()));
@@ -65,7 +65,7 @@ fn at_once<T: Send>(count: usize, parallelism: &Value, work: impl Fn(usize) -> T
     done.into_iter().map(|(_, result)| result).collect()
 }
 
-impl Flow<'_> {
+impl Executor<'_> {
     /// Runs copies of something at once.
     pub(crate) fn parallel(
         &mut self,
@@ -73,40 +73,40 @@ impl Flow<'_> {
         parallel: &Value,
         result: &mut StepResult,
     ) -> Result<(), String> {
-        let names = super::content::in_place(self.names.clone(), &self.place, &self.run.runner);
-        let copies = copies(parallel, &names)?;
-        let stop = self.stop.within(Why::FailedFast, None);
+        let scope = super::content::with_runtime_functions(self.scope.clone(), &self.sandbox, &self.run.runner);
+        let instances = instances(parallel, &scope)?;
+        let cancel = self.cancel.child(CancelReason::FailedFast, None);
         let fails_fast = parallel["failFast"].bool();
         let waits = parallel["paused"].bool()
             || object::json::to_string(&parallel["steps"]).contains("\"paused\":true");
-        let gate = waits.then(|| Arc::new(Gate { awaited: AtomicUsize::new(copies.len()) }));
-        let flow = &*self;
-        let workers = at_once(copies.len(), &parallel["parallelism"], |at| {
+        let barrier = waits.then(|| Arc::new(PauseBarrier { awaited: AtomicUsize::new(instances.len()) }));
+        let executor = &*self;
+        let workers = map_parallel(instances.len(), &parallel["parallelism"], |at| {
             let name =
-                finished(parallel["description"].str(), &copies[at]).ok().filter(|name| !name.is_empty());
+                render(parallel["description"].str(), &instances[at]).ok().filter(|name| !name.is_empty());
             let name = name.unwrap_or_else(|| format!("worker {}", at + 1));
-            let done = flow.worker(step, parallel, &copies[at], &name, &stop, gate.as_ref());
-            let mut worker = done.unwrap_or_else(|why| StepResult {
-                status: Status::Aborted,
-                why,
+            let done = executor.worker(step, parallel, &instances[at], &name, &cancel, barrier.as_ref());
+            let mut worker = done.unwrap_or_else(|reason| StepResult {
+                status: StepStatus::Aborted,
+                reason,
                 ..StepResult::default()
             });
-            if let Some(gate) = &gate {
-                gate.leave();
+            if let Some(barrier) = &barrier {
+                barrier.leave();
             }
-            if fails_fast && worker.status.is_bad() {
-                stop.set();
+            if fails_fast && worker.status.is_failure() {
+                cancel.cancel();
             }
             worker.name = name;
             worker
         });
         for worker in &workers {
-            let why = if worker.status.is_bad() {
-                format!("{}: {}", worker.name, worker.why)
+            let reason = if worker.status.is_failure() {
+                format!("{}: {}", worker.name, worker.reason)
             } else {
                 String::new()
             };
-            result.worsen(worker.status, why);
+            result.escalate(worker.status, reason);
         }
         result.steps.extend(workers);
         Ok(())
@@ -116,44 +116,44 @@ impl Flow<'_> {
         &self,
         step: &Step,
         parallel: &Value,
-        names: &Names,
+        scope: &Scope,
         name: &str,
-        stop: &Stop,
-        gate: Option<&Arc<Gate>>,
+        cancel: &CancelToken,
+        barrier: Option<&Arc<PauseBarrier>>,
     ) -> Result<StepResult, String> {
         let root = Plan::worker_steps(parallel)?;
-        let pod = Pod {
+        let pod = SandboxSpec {
             name: name.to_owned(),
             settings: parallel.clone(),
             shared: task::volumes(parallel)?,
-            ..Pod::default()
+            ..SandboxSpec::default()
         };
-        let place = self.run.runner.open(&pod)?;
-        task::fill_volumes(parallel, &*place, &*self.run.runner)?;
-        self.transfer(&parallel["transfer"], names, self.place.files(), place.files())?;
-        let folder = format!("{}/{}/{}", self.folder, step.id, names.text("index"));
-        let mut flow =
-            Flow::new(self.run, place.clone(), names.clone(), stop.clone(), &folder, self.kept, self.depth);
-        flow.path = format!("{} / {name}", self.path);
-        (flow.gate, flow.globals) = (gate.cloned(), self.globals.clone());
-        let done = flow.steps(&root);
-        let fetched = self.transfer(&parallel["fetch"], names, place.files(), self.place.files());
+        let sandbox = self.run.runner.open(&pod)?;
+        task::populate_volumes(parallel, &*sandbox, &*self.run.runner)?;
+        self.transfer(&parallel["transfer"], scope, self.sandbox.files(), sandbox.files())?;
+        let directory = format!("{}/{}/{}", self.directory, step.id, scope.text("index"));
+        let mut executor =
+            Executor::new(self.run, sandbox.clone(), scope.clone(), cancel.clone(), &directory, self.kept, self.depth);
+        executor.path = format!("{} / {name}", self.path);
+        (executor.barrier, executor.globals) = (barrier.cloned(), self.globals.clone());
+        let done = executor.steps(&root);
+        let fetched = self.transfer(&parallel["fetch"], scope, sandbox.files(), self.sandbox.files());
         // What failed has left nothing to fetch, perhaps.
-        if done.status.is_bad() { Ok(done) } else { fetched.map(|()| done) }
+        if done.status.is_failure() { Ok(done) } else { fetched.map(|()| done) }
     }
 
     /// Copies files from one place to another.
     pub(crate) fn transfer(
         &self,
         list: &Value,
-        names: &Names,
-        from: &dyn Files,
-        to: &dyn Files,
+        scope: &Scope,
+        from: &dyn SandboxFiles,
+        to: &dyn SandboxFiles,
     ) -> Result<(), String> {
         for transfer in list.items() {
-            let source = finished(transfer["from"].str(), names)?;
-            let target = finished(transfer["to"].as_str().unwrap_or(&source), names)?;
-            let files = super::matrix::items(&transfer["files"], names)?;
+            let source = render(transfer["from"].str(), scope)?;
+            let target = render(transfer["to"].as_str().unwrap_or(&source), scope)?;
+            let files = super::matrix::items(&transfer["files"], scope)?;
             let files: Vec<String> =
                 if files.is_empty() { vec!["**/*".to_owned()] } else { files.iter().map(text).collect() };
             let mut packed = Vec::new();
@@ -170,9 +170,9 @@ impl Flow<'_> {
         }
         let mut wanted = Vec::new();
         for entry in execute["workflows"].items() {
-            let names = super::content::in_place(self.names.clone(), &self.place, &self.run.runner);
+            let scope = super::content::with_runtime_functions(self.scope.clone(), &self.sandbox, &self.run.runner);
             let workflows = match entry["name"].as_str() {
-                Some(name) => vec![self.run.library.workflow(&finished(name, &names)?)?],
+                Some(name) => vec![self.run.library.workflow(&render(name, &scope)?)?],
                 None => self.run.library.selected(&entry["selector"])?,
             };
             if workflows.is_empty() {
@@ -181,29 +181,29 @@ impl Flow<'_> {
             if !entry["tarball"].is_empty() {
                 return Err("tarball: files are handed on by Testkube's control plane alone; use transfer in parallel".to_owned());
             }
-            for names in copies(entry, &names)? {
-                let given = entry["config"].entries().map(|(name, value)| {
-                    Ok((name.as_str().to_owned(), Value::from(finished(&text(value), &names)?)))
+            for scope in instances(entry, &scope)? {
+                let overrides = entry["config"].entries().map(|(name, value)| {
+                    Ok((name.as_str().to_owned(), Value::from(render(&text(value), &scope)?)))
                 });
-                let given = given.collect::<Result<Vec<(String, Value)>, String>>()?;
-                let name = entry["executionName"].as_str().map(|name| finished(name, &names)).transpose()?;
-                wanted.extend(workflows.iter().map(|workflow| (*workflow, given.clone(), name.clone())));
+                let overrides = overrides.collect::<Result<Vec<(String, Value)>, String>>()?;
+                let name = entry["executionName"].as_str().map(|name| render(name, &scope)).transpose()?;
+                wanted.extend(workflows.iter().map(|workflow| (*workflow, overrides.clone(), name.clone())));
             }
         }
         let is_awaited = !execute["async"].bool();
-        let (run, stop, depth) = (self.run, &self.stop, self.depth + 1);
-        let done = at_once(wanted.len(), &execute["parallelism"], |at| {
-            let (workflow, given, name) = &wanted[at];
-            run.execute(workflow, given, name.clone(), stop, depth)
+        let (run, cancel, depth) = (self.run, &self.cancel, self.depth + 1);
+        let done = map_parallel(wanted.len(), &execute["parallelism"], |at| {
+            let (workflow, overrides, name) = &wanted[at];
+            run.execute(workflow, overrides, name.clone(), cancel, depth)
         });
         let mut kept = self.kept.lock().unwrap_or_else(PoisonError::into_inner);
         for workflow in done {
             let name = workflow.execution;
             if is_awaited {
-                let is_bad = workflow.root.status.is_bad();
-                let why =
-                    if is_bad { format!("workflow {name}: {}", workflow.root.why) } else { String::new() };
-                result.worsen(workflow.root.status, why);
+                let is_failure = workflow.root.status.is_failure();
+                let reason =
+                    if is_failure { format!("workflow {name}: {}", workflow.root.reason) } else { String::new() };
+                result.escalate(workflow.root.status, reason);
             }
             result.steps.push(StepResult { name, is_optional: !is_awaited, ..workflow.root });
             kept.0.extend(workflow.artifacts);

@@ -1,8 +1,8 @@
 //! Steps as processes of this machine, without images: in folders of their own that lie where a pod would have them.
 
-use super::directories::{Folders, set_mode};
+use super::directories::{SharedDirectories, set_mode};
 use super::output::Output;
-use super::sandbox::{Ended, Files, Place, Pod, Runner, Stop, Task};
+use super::sandbox::{ExitOutcome, SandboxFiles, Sandbox, SandboxSpec, Runner, CancelToken, ContainerTask};
 use super::shell;
 use crate::expression::quote;
 use std::fs;
@@ -12,11 +12,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 /// Where commands find what is ours.
-const OURS: &str = "/.seaworthy";
+const TOOLS_DIRECTORY: &str = "/.seaworthy";
 /// Package managers of images, for which one script stands.
 const INSTALLERS: [&str; 8] = ["apk", "apt", "apt-get", "yum", "dnf", "microdnf", "zypper", "tdnf"];
 /// What is known of this machine to every command; all else is of the workflow.
-const KNOWN: [&str; 16] = [
+const INHERITED_ENV: [&str; 16] = [
     "HOME",
     "USER",
     "LANG",
@@ -36,72 +36,72 @@ const KNOWN: [&str; 16] = [
 ];
 
 /// Runs steps on this machine.
-pub struct Processes {
+pub struct ProcessRunner {
     /// Where places are made.
-    pub scratch: PathBuf,
+    pub temp_dir: PathBuf,
     /// Variables of this machine that commands see, too.
-    pub passed: Vec<(String, String)>,
+    pub host_env: Vec<(String, String)>,
     /// Gives what is kept in Secrets and ConfigMaps.
     pub kept: super::Kept,
     /// The words before a command that gives it folders of its own.
-    pub apart: Vec<String>,
+    pub unshare: Vec<String>,
     count: AtomicUsize,
 }
 
-impl Processes {
+impl ProcessRunner {
     /// Makes ready to run steps below a folder.
     ///
     /// # Errors
     /// When this machine gives a command no folders of its own.
-    pub fn new(scratch: PathBuf, passed: Vec<(String, String)>, kept: super::Kept) -> Result<Self, String> {
-        let ways = [vec!["unshare", "--mount"], vec!["unshare", "--map-root-user", "--mount"]];
-        let mut why = String::new();
-        let works = |way: &&Vec<&str>| {
-            let mut mount = Command::new(way[0]);
-            mount.args(&way[1..]).args(["mount", "-t", "tmpfs", "seaworthy", "/mnt"]);
-            let tried = host::process::output(&mut mount, super::HELPER_TIME_MAX);
+    pub fn new(temp_dir: PathBuf, host_env: Vec<(String, String)>, kept: super::Kept) -> Result<Self, String> {
+        let candidates = [vec!["unshare", "--mount"], vec!["unshare", "--map-root-user", "--mount"]];
+        let mut reason = String::new();
+        let works = |candidate: &&Vec<&str>| {
+            let mut mount = Command::new(candidate[0]);
+            mount.args(&candidate[1..]).args(["mount", "-t", "tmpfs", "seaworthy", "/mnt"]);
+            let tried = host::process::output(&mut mount, super::ENGINE_TIMEOUT);
             match tried {
-                Ok(ended) if ended.status.success() => return true,
-                Ok(ended) => why = String::from_utf8_lossy(&ended.stderr).trim().to_owned(),
-                Err(error) => why = error.to_string(),
+                Ok(outcome) if outcome.status.success() => return true,
+                Ok(outcome) => reason = String::from_utf8_lossy(&outcome.stderr).trim().to_owned(),
+                Err(error) => reason = error.to_string(),
             }
             false
         };
-        let apart = ways.iter().find(works).ok_or_else(|| {
+        let unshare = candidates.iter().find(works).ok_or_else(|| {
             let else_where = "run as root, or use --runner container or cluster";
             format!(
-                "this machine lets no command have folders of its own (unshare --mount: {why}): {else_where}"
+                "this machine lets no command have folders of its own (unshare --mount: {reason}): {else_where}"
             )
         })?;
-        let apart = apart.iter().map(|word| (*word).to_owned()).collect();
-        Ok(Self { scratch, passed, kept, apart, count: AtomicUsize::new(0) })
+        let unshare = unshare.iter().map(|word| (*word).to_owned()).collect();
+        Ok(Self { temp_dir, host_env, kept, unshare, count: AtomicUsize::new(0) })
     }
 }
 
-impl Runner for Processes {
-    fn open(&self, pod: &Pod) -> Result<Arc<dyn Place>, String> {
+impl Runner for ProcessRunner {
+    fn open(&self, pod: &SandboxSpec) -> Result<Arc<dyn Sandbox>, String> {
         let at = self.count.fetch_add(1, Ordering::Relaxed);
-        let root = self.scratch.join(at.to_string());
-        let refuse = |error: std::io::Error| format!("{}: {error}", root.display());
-        let folders = Folders::make(root.join("shared"), &pod.shared, true).map_err(refuse)?;
+        let root = self.temp_dir.join(at.to_string());
+        let io_error = |error: std::io::Error| format!("{}: {error}", root.display());
+        let directories = SharedDirectories::create(root.join("shared"), &pod.shared, true).map_err(io_error)?;
         let bin = root.join("ours/bin");
-        fs::create_dir_all(&bin).map_err(refuse)?;
-        fs::create_dir_all(root.join("root")).map_err(refuse)?;
-        fs::write(root.join("ours/enter.sh"), include_str!("enter.sh")).map_err(refuse)?;
+        fs::create_dir_all(&bin).map_err(io_error)?;
+        fs::create_dir_all(root.join("root")).map_err(io_error)?;
+        fs::write(root.join("ours/enter.sh"), include_str!("enter.sh")).map_err(io_error)?;
         for name in INSTALLERS {
-            fs::write(bin.join(name), include_str!("install.sh")).map_err(refuse)?;
-            set_mode(&bin.join(name), 0o755).map_err(refuse)?;
+            fs::write(bin.join(name), include_str!("install.sh")).map_err(io_error)?;
+            set_mode(&bin.join(name), 0o755).map_err(io_error)?;
         }
-        let own = std::env::current_exe().map_err(refuse)?;
+        let executable = std::env::current_exe().map_err(io_error)?;
         fs::write(
             bin.join("seaworthy"),
-            format!("#!/bin/sh\nexec {} \"$@\"\n", quote(&own.display().to_string())),
+            format!("#!/bin/sh\nexec {} \"$@\"\n", quote(&executable.display().to_string())),
         )
-        .map_err(refuse)?;
+        .map_err(io_error)?;
         for path in [&root, &root.join("ours"), &bin, &bin.join("seaworthy")] {
-            set_mode(path, 0o755).map_err(refuse)?;
+            set_mode(path, 0o755).map_err(io_error)?;
         }
-        Ok(Arc::new(Process { folders, root, own, passed: self.passed.clone(), apart: self.apart.clone() }))
+        Ok(Arc::new(ProcessSandbox { directories, root, executable, host_env: self.host_env.clone(), unshare: self.unshare.clone() }))
     }
 
     fn kept(&self, kind: &str, name: &str, key: &str) -> Option<String> {
@@ -109,66 +109,66 @@ impl Runner for Processes {
     }
 }
 
-struct Process {
-    folders: Folders,
+struct ProcessSandbox {
+    directories: SharedDirectories,
     root: PathBuf,
     /// This program.
-    own: PathBuf,
-    passed: Vec<(String, String)>,
-    apart: Vec<String>,
+    executable: PathBuf,
+    host_env: Vec<(String, String)>,
+    unshare: Vec<String>,
 }
 
-impl Process {
-    fn command(&self, task: &Task) -> Result<Command, Ended> {
-        let mut command = Command::new(&self.apart[0]);
+impl ProcessSandbox {
+    fn command(&self, task: &ContainerTask) -> Result<Command, ExitOutcome> {
+        let mut command = Command::new(&self.unshare[0]);
         command
-            .args(&self.apart[1..])
+            .args(&self.unshare[1..])
             .arg("sh")
             .arg(self.root.join("ours/enter.sh"))
             .arg(self.root.join("root"));
-        command.arg(if task.folder.is_empty() { "/data" } else { &task.folder }).arg(user(task)?);
-        for (path, at) in self.folders.all() {
+        command.arg(if task.directory.is_empty() { "/data" } else { &task.directory }).arg(user(task)?);
+        for (path, at) in self.directories.all() {
             command.arg(path).arg(at);
         }
-        command.arg(OURS).arg(self.root.join("ours"));
+        command.arg(TOOLS_DIRECTORY).arg(self.root.join("ours"));
         // A kubeconfig and this program stay where they were, even if that is in a folder that is now another.
-        let known = |name: &str| {
+        let lookup = |name: &str| {
             std::env::var(name)
                 .ok()
-                .or_else(|| self.passed.iter().find(|(own, _)| own == name).map(|(_, value)| value.clone()))
+                .or_else(|| self.host_env.iter().find(|(executable, _)| executable == name).map(|(_, value)| value.clone()))
         };
-        let configs = known("KUBECONFIG").unwrap_or_default();
-        let kept = std::env::split_paths(&configs).chain([self.own.clone()]);
-        for folder in kept.filter_map(|path| path.parent().map(Path::to_owned)) {
-            if folder.starts_with("/tmp") && folder != Path::new("/tmp")
-                || folder.starts_with("/data") && folder != Path::new("/data")
+        let configs = lookup("KUBECONFIG").unwrap_or_default();
+        let kept = std::env::split_paths(&configs).chain([self.executable.clone()]);
+        for directory in kept.filter_map(|path| path.parent().map(Path::to_owned)) {
+            if directory.starts_with("/tmp") && directory != Path::new("/tmp")
+                || directory.starts_with("/data") && directory != Path::new("/data")
             {
-                command.arg(&folder).arg(&folder);
+                command.arg(&directory).arg(&directory);
             }
         }
         command.arg("--");
         match (&task.shell, &task.command, &task.args) {
             (Some(script), ..) => {
-                command.args(shell::words(script));
+                command.args(shell::argv(script));
             }
             (None, Some(words), args) if !words.is_empty() => {
                 command.args(words).args(args.iter().flatten());
             }
             (None, _, args) => {
-                command.arg(program(task.container["image"].str())).args(args.iter().flatten());
+                command.arg(guess_entrypoint(task.container["image"].str())).args(args.iter().flatten());
             }
         }
         command.env_clear();
         let path = std::env::var("PATH").unwrap_or_else(|_| "/usr/local/bin:/usr/bin:/bin".to_owned());
-        command.env("PATH", format!("{OURS}/bin:{path}")).env("CI", "1");
-        command.envs(KNOWN.iter().filter_map(|name| Some((name, std::env::var_os(name)?))));
-        command.envs(self.passed.iter().cloned()).envs(task.env.iter().cloned());
+        command.env("PATH", format!("{TOOLS_DIRECTORY}/bin:{path}")).env("CI", "1");
+        command.envs(INHERITED_ENV.iter().filter_map(|name| Some((name, std::env::var_os(name)?))));
+        command.envs(self.host_env.iter().cloned()).envs(task.env.iter().cloned());
         Ok(command)
     }
 }
 
 /// Gives the user and group as `chroot` wants them.
-fn user(task: &Task) -> Result<String, Ended> {
+fn user(task: &ContainerTask) -> Result<String, ExitOutcome> {
     let context = &task.container["securityContext"];
     let id = |name: &str| context[name].as_i64().or_else(|| context[name].as_str()?.parse().ok());
     let (Some(user), group) = (id("runAsUser"), id("runAsGroup")) else { return Ok(String::new()) };
@@ -178,11 +178,11 @@ fn user(task: &Task) -> Result<String, Ended> {
     if user == i64::from(rustix::process::getuid().as_raw()) || user == 0 {
         return Ok(String::new());
     }
-    Err(Ended::Broken(format!("only root can run it as user {user} (securityContext.runAsUser)")))
+    Err(ExitOutcome::Error(format!("only root can run it as user {user} (securityContext.runAsUser)")))
 }
 
 /// Guesses what an image runs that says no command: mostly the program that it is named after.
-fn program(image: &str) -> String {
+fn guess_entrypoint(image: &str) -> String {
     let name = image.split('@').next().unwrap_or_default();
     let steps: Vec<&str> = name.split('/').collect();
     let last = steps.last().and_then(|last| last.split(':').next()).unwrap_or_default();
@@ -190,27 +190,27 @@ fn program(image: &str) -> String {
     if is_general { steps[steps.len() - 2].to_owned() } else { last.to_owned() }
 }
 
-impl Place for Process {
-    fn run(&self, task: &Task, say: &(dyn Fn(&str) + Sync), stop: &Stop) -> Ended {
+impl Sandbox for ProcessSandbox {
+    fn run(&self, task: &ContainerTask, on_line: &(dyn Fn(&str) + Sync), cancel: &CancelToken) -> ExitOutcome {
         let mut command = match self.command(task) {
             Ok(command) => command,
-            Err(ended) => return ended,
+            Err(outcome) => return outcome,
         };
-        match Output::run(&mut command, say, stop, &|| {}) {
-            Ended::Exited(126 | 127) if task.shell.is_none() => {
+        match Output::run(&mut command, on_line, cancel, &|| {}) {
+            ExitOutcome::Exited(126 | 127) if task.shell.is_none() => {
                 let first = task.command.as_ref().and_then(|words| words.first().cloned());
-                Ended::Lacks(vec![first.unwrap_or_else(|| program(task.container["image"].str()))])
+                ExitOutcome::MissingPrograms(vec![first.unwrap_or_else(|| guess_entrypoint(task.container["image"].str()))])
             }
-            ended => ended,
+            outcome => outcome,
         }
     }
 
-    fn files(&self) -> &dyn Files {
-        &self.folders
+    fn files(&self) -> &dyn SandboxFiles {
+        &self.directories
     }
 }
 
-impl Drop for Process {
+impl Drop for ProcessSandbox {
     fn drop(&mut self) {
         // Whatever somebody else still writes there is not ours to wait for.
         drop(fs::remove_dir_all(&self.root));

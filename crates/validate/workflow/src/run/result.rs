@@ -1,19 +1,19 @@
 //! How steps end, and what a report says of it.
 
-use super::junit::Tests;
-use super::sandbox::{Ended, Why};
+use super::junit::JunitSummary;
+use super::sandbox::{ExitOutcome, CancelReason};
 use report::{Chapter, CheckResult, Evidence, Finding, ObjectRef, Outcome, Table, plural};
 use std::time::Duration;
 
 /// How many of the last lines of a step are kept for the report.
-pub(crate) const LINES_KEPT: usize = 20;
+pub(crate) const LOG_LINES_MAX: usize = 20;
 
 /// Why copies are ended whose result matters no more.
 const FAILED_FAST: &str = "another copy had failed";
 
 /// How a step ended.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Status {
+pub enum StepStatus {
     /// It did not have to run.
     #[default]
     Skipped,
@@ -29,9 +29,9 @@ pub enum Status {
     Aborted,
 }
 
-impl Status {
+impl StepStatus {
     /// Gives the word that Testkube has for it.
-    pub fn word(self) -> &'static str {
+    pub fn as_str(self) -> &'static str {
         match self {
             Self::Skipped => "skipped",
             Self::Passed => "passed",
@@ -43,7 +43,7 @@ impl Status {
     }
 
     /// Tells whether what comes after it has a reason not to run.
-    pub(crate) fn is_bad(self) -> bool {
+    pub(crate) fn is_failure(self) -> bool {
         self > Self::Passed
     }
 }
@@ -54,15 +54,15 @@ pub struct StepResult {
     /// What people call it.
     pub name: String,
     /// How it ended.
-    pub status: Status,
+    pub status: StepStatus,
     /// Why it ended so, if it did not pass.
-    pub why: String,
+    pub reason: String,
     /// The code with which its command ended.
     pub exit_code: Option<i32>,
     /// How often it ran.
     pub attempts: u32,
     /// How long it took.
-    pub took: Duration,
+    pub duration: Duration,
     /// The last lines that it wrote.
     pub log: Vec<String>,
     /// Whether its failure matters to nobody.
@@ -73,30 +73,30 @@ pub struct StepResult {
 
 impl StepResult {
     /// Takes over how a part of it ended, if that is worse.
-    pub(crate) fn worsen(&mut self, status: Status, why: impl Into<String>) {
+    pub(crate) fn escalate(&mut self, status: StepStatus, reason: impl Into<String>) {
         if status > self.status {
-            (self.status, self.why) = (status, why.into());
+            (self.status, self.reason) = (status, reason.into());
         }
     }
 
     /// Takes over how its command ended.
-    pub(crate) fn end(&mut self, ended: Ended) {
-        if let Ended::Exited(code) = ended {
+    pub(crate) fn end(&mut self, outcome: ExitOutcome) {
+        if let ExitOutcome::Exited(code) = outcome {
             self.exit_code = Some(code);
         }
-        match ended {
-            Ended::Exited(0) => self.worsen(Status::Passed, ""),
-            Ended::Exited(code) => {
-                self.worsen(Status::Failed, format!("its command ended with exit code {code}"))
+        match outcome {
+            ExitOutcome::Exited(0) => self.escalate(StepStatus::Passed, ""),
+            ExitOutcome::Exited(code) => {
+                self.escalate(StepStatus::Failed, format!("its command ended with exit code {code}"))
             }
-            Ended::Killed(how) => self.worsen(Status::Aborted, format!("its command was {how}")),
-            Ended::Stopped(Why::TimedOut) => self.worsen(Status::TimedOut, "its time was up"),
-            Ended::Stopped(Why::FailedFast) => self.worsen(Status::Canceled, FAILED_FAST),
-            Ended::Stopped(_) => self.worsen(Status::Canceled, "it was broken off"),
-            Ended::Lacks(programs) => {
-                self.worsen(Status::Aborted, format!("it needs {}, which is not there", programs.join(", ")))
+            ExitOutcome::Killed(how) => self.escalate(StepStatus::Aborted, format!("its command was {how}")),
+            ExitOutcome::Stopped(CancelReason::TimedOut) => self.escalate(StepStatus::TimedOut, "its time was up"),
+            ExitOutcome::Stopped(CancelReason::FailedFast) => self.escalate(StepStatus::Canceled, FAILED_FAST),
+            ExitOutcome::Stopped(_) => self.escalate(StepStatus::Canceled, "it was broken off"),
+            ExitOutcome::MissingPrograms(programs) => {
+                self.escalate(StepStatus::Aborted, format!("it needs {}, which is not there", programs.join(", ")))
             }
-            Ended::Broken(why) => self.worsen(Status::Aborted, why),
+            ExitOutcome::Error(reason) => self.escalate(StepStatus::Aborted, reason),
         }
     }
 }
@@ -113,7 +113,7 @@ pub struct WorkflowResult {
     /// Files that were kept, below the folder of artifacts.
     pub artifacts: Vec<String>,
     /// Reports of tests among them.
-    pub tests: Vec<Tests>,
+    pub tests: Vec<JunitSummary>,
 }
 
 impl WorkflowResult {
@@ -124,17 +124,17 @@ impl WorkflowResult {
         add_checks(&self.root, "", false, &object, &mut checks);
         let mut chapter = Chapter::of_checks(&self.name, &format!("Workflow {}", self.name), checks);
         let count =
-            |among: &[Status]| leaves(&self.root).iter().filter(|step| among.contains(&step.status)).count();
+            |among: &[StepStatus]| leaves(&self.root).iter().filter(|step| among.contains(&step.status)).count();
         let others = [
-            (count(&[Status::Failed, Status::TimedOut]), "failed"),
-            (count(&[Status::Aborted, Status::Canceled]), "did not come to an end"),
-            (count(&[Status::Skipped]), "skipped"),
+            (count(&[StepStatus::Failed, StepStatus::TimedOut]), "failed"),
+            (count(&[StepStatus::Aborted, StepStatus::Canceled]), "did not come to an end"),
+            (count(&[StepStatus::Skipped]), "skipped"),
         ];
-        let mut parts = vec![format!("{} passed", plural(count(&[Status::Passed]), "step"))];
+        let mut parts = vec![format!("{} passed", plural(count(&[StepStatus::Passed]), "step"))];
         parts.extend(
             others.into_iter().filter(|(count, _)| *count > 0).map(|(count, word)| format!("{count} {word}")),
         );
-        chapter.headline = format!("{}, {:.1} s", parts.join(", "), self.root.took.as_secs_f64());
+        chapter.headline = format!("{}, {:.1} s", parts.join(", "), self.root.duration.as_secs_f64());
         if !self.artifacts.is_empty() {
             let shown = self.artifacts.iter().take(10).cloned().collect::<Vec<_>>().join(", ");
             let more = self.artifacts.len().saturating_sub(10);
@@ -143,7 +143,7 @@ impl WorkflowResult {
         }
         if !self.tests.is_empty() {
             let mut table = Table::new("Reports of tests", ["report", "tests", "failed", "skipped"]);
-            table.rows.extend(self.tests.iter().map(Tests::row));
+            table.rows.extend(self.tests.iter().map(JunitSummary::row));
             chapter.tables.push(table);
         }
         chapter
@@ -156,22 +156,22 @@ fn leaves(step: &StepResult) -> Vec<&StepResult> {
 
 fn add_checks(
     step: &StepResult,
-    above: &str,
+    parent: &str,
     is_optional: bool,
     object: &ObjectRef,
     checks: &mut Vec<CheckResult>,
 ) {
     let name =
-        [above, &step.name].into_iter().filter(|name| !name.is_empty()).collect::<Vec<_>>().join(" / ");
+        [parent, &step.name].into_iter().filter(|name| !name.is_empty()).collect::<Vec<_>>().join(" / ");
     let is_optional = is_optional || step.is_optional;
     for inner in &step.steps {
         add_checks(inner, &name, is_optional, object, checks);
     }
     // What only holds others is told by them, unless it ended otherwise than they did.
-    let told = step.steps.iter().map(|inner| inner.status).max().unwrap_or_default();
+    let worst_nested = step.steps.iter().map(|inner| inner.status).max().unwrap_or_default();
     if !step.steps.is_empty()
-        && (step.exit_code.is_none() || !step.status.is_bad())
-        && (told >= step.status || !step.status.is_bad())
+        && (step.exit_code.is_none() || !step.status.is_failure())
+        && (worst_nested >= step.status || !step.status.is_failure())
     {
         return;
     }
@@ -180,20 +180,20 @@ fn add_checks(
     let last = step.log.iter().rfind(|line| !line.trim().is_empty());
     let last = last.map_or(String::new(), |line| format!("; its last line was: {}", line.trim()));
     match step.status {
-        Status::Passed => {}
-        Status::Skipped => check = check.with_skipped(step.why.clone()),
-        Status::Canceled if step.why == FAILED_FAST => check = check.with_skipped(FAILED_FAST),
-        Status::Aborted | Status::Canceled => {
-            check = check.with_errors([format!("{}{last}", step.why)]);
+        StepStatus::Passed => {}
+        StepStatus::Skipped => check = check.with_skipped(step.reason.clone()),
+        StepStatus::Canceled if step.reason == FAILED_FAST => check = check.with_skipped(FAILED_FAST),
+        StepStatus::Aborted | StepStatus::Canceled => {
+            check = check.with_errors([format!("{}{last}", step.reason)]);
         }
-        Status::Failed | Status::TimedOut => {
+        StepStatus::Failed | StepStatus::TimedOut => {
             let outcome = if is_optional { Outcome::Warn } else { Outcome::Fail };
-            let (code, said) = if step.status == Status::Failed {
+            let (code, verb) = if step.status == StepStatus::Failed {
                 ("STEP_FAILED", "failed")
             } else {
                 ("STEP_TIMED_OUT", "took too long")
             };
-            let title = format!("step {label:?} {said}: {}{last}", step.why);
+            let title = format!("step {label:?} {verb}: {}{last}", step.reason);
             let mut finding = Finding::new(code, outcome, object.clone(), title)
                 .about([object.name.as_str(), label.as_str()]);
             finding.evidence.extend(step.log.iter().map(|line| Evidence::new("log", line.as_str())));

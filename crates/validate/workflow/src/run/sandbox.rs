@@ -12,7 +12,7 @@ pub trait Runner: Send + Sync {
     ///
     /// # Errors
     /// When there is no room for it.
-    fn open(&self, pod: &Pod) -> Result<Arc<dyn Place>, String>;
+    fn open(&self, pod: &SandboxSpec) -> Result<Arc<dyn Sandbox>, String>;
 
     /// Gives a value that is kept in a Secret or ConfigMap, if it can be read; without a key all of them, as JSON.
     fn kept(&self, kind: &str, name: &str, key: &str) -> Option<String>;
@@ -20,7 +20,7 @@ pub trait Runner: Send + Sync {
 
 /// What is asked of a place.
 #[derive(Clone, Debug, Default)]
-pub struct Pod {
+pub struct SandboxSpec {
     /// What it is for, in a few words.
     pub name: String,
     /// What was written of it: `pod`, `job`, `container`, `content`.
@@ -32,9 +32,9 @@ pub struct Pod {
 }
 
 /// One pod, or what stands for it. Its containers share `/data`, `/tmp` and `/testkube`.
-pub trait Place: Send + Sync {
+pub trait Sandbox: Send + Sync {
     /// Runs a command to its end, or until it must stop.
-    fn run(&self, task: &Task, say: &(dyn Fn(&str) + Sync), stop: &Stop) -> Ended;
+    fn run(&self, task: &ContainerTask, on_line: &(dyn Fn(&str) + Sync), cancel: &CancelToken) -> ExitOutcome;
 
     /// Gives the address under which others reach it: that of this machine, unless it is another.
     fn address(&self) -> String {
@@ -42,8 +42,8 @@ pub trait Place: Send + Sync {
     }
 
     /// Tells whether something answers at an address of [`probe`].
-    fn answers(&self, url: &str, limit: Duration) -> bool {
-        super::agent::answers(url, limit)
+    fn is_reachable(&self, url: &str, limit: Duration) -> bool {
+        super::agent::is_reachable(url, limit)
     }
 
     /// Tells whether it has the volumes that its pod names.
@@ -52,11 +52,11 @@ pub trait Place: Send + Sync {
     }
 
     /// Gives its files.
-    fn files(&self) -> &dyn Files;
+    fn files(&self) -> &dyn SandboxFiles;
 }
 
 /// The files that the containers of a place share.
-pub trait Files {
+pub trait SandboxFiles {
     /// Writes one file.
     ///
     /// # Errors
@@ -67,7 +67,7 @@ pub trait Files {
     ///
     /// # Errors
     /// When they cannot be written.
-    fn put(&self, folder: &str, tar: &mut dyn Read) -> Result<(), String>;
+    fn put(&self, directory: &str, tar: &mut dyn Read) -> Result<(), String>;
 
     /// Takes the values that a step has left in `/testkube/outputs`.
     ///
@@ -79,12 +79,12 @@ pub trait Files {
     ///
     /// # Errors
     /// When they cannot be read.
-    fn get(&self, folder: &str, patterns: &[String], tar: &mut dyn Write) -> Result<(), String>;
+    fn get(&self, directory: &str, patterns: &[String], tar: &mut dyn Write) -> Result<(), String>;
 }
 
 /// A command with its surroundings.
 #[derive(Clone, Debug, Default)]
-pub struct Task {
+pub struct ContainerTask {
     /// The container as it was written, with everything filled in.
     pub container: Value,
     /// The script for a shell, if it is one.
@@ -96,27 +96,27 @@ pub struct Task {
     /// Variables with their values.
     pub env: Vec<(String, String)>,
     /// The folder in which it begins; empty for the image's own.
-    pub folder: String,
+    pub directory: String,
 }
 
 /// How a command ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Ended {
+pub enum ExitOutcome {
     /// By itself, with a code.
     Exited(i32),
     /// Somebody or something killed it.
     Killed(String),
     /// It had to stop.
-    Stopped(Why),
+    Stopped(CancelReason),
     /// It needs programs that are not there.
-    Lacks(Vec<String>),
+    MissingPrograms(Vec<String>),
     /// It could not be run.
-    Broken(String),
+    Error(String),
 }
 
 /// Why something had to stop.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Why {
+pub enum CancelReason {
     /// Its time was up.
     TimedOut,
     /// Another copy of it had failed.
@@ -129,32 +129,32 @@ pub enum Why {
 
 /// Says when to stop.
 #[derive(Clone, Debug)]
-pub struct Stop(Arc<Inner>);
+pub struct CancelToken(Arc<TokenState>);
 
 #[derive(Debug)]
-struct Inner {
-    above: Option<Stop>,
+struct TokenState {
+    above: Option<CancelToken>,
     at: Option<Instant>,
-    why: Why,
+    reason: CancelReason,
     is_set: AtomicBool,
 }
 
-impl Stop {
+impl CancelToken {
     /// Makes one that stops after a time, or when it is told to.
-    pub fn new(why: Why, after: Option<Duration>) -> Self {
-        Self(Arc::new(Inner {
+    pub fn new(reason: CancelReason, after: Option<Duration>) -> Self {
+        Self(Arc::new(TokenState {
             above: None,
             at: after.map(|after| Instant::now() + after),
-            why,
+            reason,
             is_set: AtomicBool::new(false),
         }))
     }
 
     /// Makes one that stops with this one, too.
     #[must_use]
-    pub fn within(&self, why: Why, after: Option<Duration>) -> Self {
+    pub fn child(&self, reason: CancelReason, after: Option<Duration>) -> Self {
         let at = after.map(|after| Instant::now() + after);
-        Self(Arc::new(Inner { above: Some(self.clone()), at, why, is_set: AtomicBool::new(false) }))
+        Self(Arc::new(TokenState { above: Some(self.clone()), at, reason, is_set: AtomicBool::new(false) }))
     }
 
     /// Stops.
@@ -163,18 +163,18 @@ impl Stop {
     }
 
     /// Tells whether it is time to stop, and why.
-    pub fn due(&self) -> Option<Why> {
+    pub fn reason(&self) -> Option<CancelReason> {
         let own = self.0.is_set.load(Ordering::Relaxed) || self.0.at.is_some_and(|at| Instant::now() >= at);
-        self.0.above.as_ref().and_then(Self::due).or(own.then_some(self.0.why))
+        self.0.above.as_ref().and_then(Self::reason).or(own.then_some(self.0.reason))
     }
 
     /// Waits for a time, or until it is time to stop.
-    pub fn sleep(&self, time: Duration) -> Option<Why> {
+    pub fn sleep(&self, time: Duration) -> Option<CancelReason> {
         let end = Instant::now() + time;
         loop {
             let left = end.saturating_duration_since(Instant::now());
-            if let Some(why) = self.due() {
-                return Some(why);
+            if let Some(reason) = self.reason() {
+                return Some(reason);
             }
             if left.is_zero() {
                 return None;
@@ -185,18 +185,18 @@ impl Stop {
 }
 
 /// Stops when somebody wants this program to end, by Ctrl-C or as a pod is ended.
-pub fn break_off(stop: &Stop) {
-    let stop = stop.clone();
+pub fn break_off(cancel: &CancelToken) {
+    let cancel = cancel.clone();
     std::thread::spawn(move || {
         let Ok(runtime) = tokio::runtime::Builder::new_current_thread().enable_all().build() else { return };
         runtime.block_on(async {
             use tokio::signal::unix::{SignalKind, signal};
-            let Ok(mut ended) = signal(SignalKind::terminate()) else { return };
+            let Ok(mut outcome) = signal(SignalKind::terminate()) else { return };
             tokio::select! {
                 _ = tokio::signal::ctrl_c() => {}
-                _ = ended.recv() => {}
+                _ = outcome.recv() => {}
             }
         });
-        stop.set();
+        cancel.cancel();
     });
 }

@@ -1,21 +1,21 @@
 //! Containers as they are written, made into commands.
 
-use super::sandbox::{Place, Runner, Task};
-use crate::expression::{Names, Template, text};
+use super::sandbox::{Sandbox, Runner, ContainerTask};
+use crate::expression::{Scope, Template, text};
 use crate::fields::CONTAINER;
-use crate::interpolate::fill;
+use crate::interpolate::interpolate;
 use object::{Value, value};
 
 /// Makes a container a command, with all that is known now.
 ///
 /// # Errors
 /// With a name that nobody knows.
-pub(crate) fn task(container: &Value, names: &Names, runner: &dyn Runner) -> Result<(Task, Names), String> {
-    let mut names = names.clone();
-    names.begin_whole("env.");
+pub(crate) fn task(container: &Value, scope: &Scope, runner: &dyn Runner) -> Result<(ContainerTask, Scope), String> {
+    let mut scope = scope.clone();
+    scope.close_prefix("env.");
     let mut env = Vec::new();
-    let mut set = |names: &mut Names, name: String, value: String| {
-        names.set(format!("env.{name}"), value.as_str());
+    let mut set = |scope: &mut Scope, name: String, value: String| {
+        scope.set(format!("env.{name}"), value.as_str());
         env.retain(|(known, _)| *known != name);
         env.push((name, value));
     };
@@ -29,43 +29,43 @@ pub(crate) fn task(container: &Value, names: &Names, runner: &dyn Runner) -> Res
                     .or(from["optional"].bool().then(Value::map))
                     .ok_or_else(|| format!("{kind} {name} cannot be read"))?;
                 for (key, value) in whole.entries() {
-                    set(&mut names, source["prefix"].str().to_owned() + key.as_str(), text(value));
+                    set(&mut scope, source["prefix"].str().to_owned() + key.as_str(), text(value));
                 }
             }
         }
     }
     for variable in container["env"].items() {
         let value = match &variable["valueFrom"] {
-            Value::Null => finished(variable["value"].str(), &names)?,
+            Value::Null => render(variable["value"].str(), &scope)?,
             // As in Testkube: what is not there is empty.
-            from => kept(from, runner, &names).unwrap_or_default(),
+            from => kept(from, runner, &scope).unwrap_or_default(),
         };
         redact::learn_variable(variable["name"].str(), &value);
-        set(&mut names, variable["name"].str().to_owned(), value);
+        set(&mut scope, variable["name"].str().to_owned(), value);
     }
-    names.set("workingDir", container["workingDir"].str());
+    scope.set("workingDir", container["workingDir"].str());
     let mut rest = Value::map();
     for (field, _) in CONTAINER.fields().filter(|(field, _)| !["env", "envFrom"].contains(field)) {
         rest.set_or_omit(&[field], container[*field].clone());
     }
     let shell = container["shell"].as_str();
-    let container = finish(&fill(&rest, &CONTAINER, &names)?)?;
+    let container = render_all(&interpolate(&rest, &CONTAINER, &scope)?)?;
     let list = |name: &str| container[name].as_list().map(|list| list.iter().map(text).collect::<Vec<_>>());
-    let shell = shell.map(|script| finished(script, &names)).transpose()?;
-    let folder = container["workingDir"].str().to_owned();
-    let task = Task { shell, command: list("command"), args: list("args"), env, folder, container };
-    Ok((task, names))
+    let shell = shell.map(|script| render(script, &scope)).transpose()?;
+    let directory = container["workingDir"].str().to_owned();
+    let task = ContainerTask { shell, command: list("command"), args: list("args"), env, directory, container };
+    Ok((task, scope))
 }
 
 /// Gives a value that is kept elsewhere.
-pub(crate) fn kept(from: &Value, runner: &dyn Runner, names: &Names) -> Option<String> {
+pub(crate) fn kept(from: &Value, runner: &dyn Runner, scope: &Scope) -> Option<String> {
     let at = |field: &str, kind: &str| {
         let reference = &from[field];
         runner.kept(kind, reference["name"].as_str()?, reference["key"].str())
     };
     let of_pod = || match from["fieldRef"]["fieldPath"].as_str()? {
-        "metadata.namespace" => Some(names.text("namespace")),
-        "metadata.name" => Some(names.text("execution.name")),
+        "metadata.namespace" => Some(scope.text("namespace")),
+        "metadata.name" => Some(scope.text("execution.name")),
         _ => None,
     };
     at("secretKeyRef", "Secret").or_else(|| at("configMapKeyRef", "ConfigMap")).or_else(of_pod)
@@ -75,17 +75,17 @@ pub(crate) fn kept(from: &Value, runner: &dyn Runner, names: &Names) -> Option<S
 ///
 /// # Errors
 /// With what is not known.
-pub fn finished(written: &str, names: &Names) -> Result<String, String> {
-    let template = Template::parse(written).map_err(|flaw| flaw.message)?.resolve(names)?;
+pub fn render(written: &str, scope: &Scope) -> Result<String, String> {
+    let template = Template::parse(written).map_err(|error| error.message)?.resolve(scope)?;
     let open = template.expressions().next().map(|open| format!("{open} is not known here"));
     template.done().ok_or_else(|| open.unwrap_or_default())
 }
 
-fn finish(value: &Value) -> Result<Value, String> {
+fn render_all(value: &Value) -> Result<Value, String> {
     match value {
-        Value::Str(text) => finished(text, &Names::default()).map(Value::from),
-        Value::List(list) => list.iter().map(finish).collect(),
-        Value::Map(map) => map.iter().map(|(key, value)| Ok((key.clone(), finish(value)?))).collect(),
+        Value::Str(text) => render(text, &Scope::default()).map(Value::from),
+        Value::List(list) => list.iter().map(render_all).collect(),
+        Value::Map(map) => map.iter().map(|(key, value)| Ok((key.clone(), render_all(value)?))).collect(),
         other => Ok(other.clone()),
     }
 }
@@ -96,7 +96,7 @@ fn finish(value: &Value) -> Result<Value, String> {
 /// When a container wants a volume that the pod has not.
 pub(crate) fn volumes(spec: &Value) -> Result<Vec<Value>, String> {
     let mut mounts = Vec::new();
-    gather(spec, &mut mounts);
+    collect_mounts(spec, &mut mounts);
     let volumes = spec["pod"]["volumes"].items();
     for mount in &mounts {
         let name = &mount["name"];
@@ -109,27 +109,27 @@ pub(crate) fn volumes(spec: &Value) -> Result<Vec<Value>, String> {
     Ok(mounts)
 }
 
-fn gather(value: &Value, mounts: &mut Vec<Value>) {
+fn collect_mounts(value: &Value, mounts: &mut Vec<Value>) {
     for (key, value) in value.entries() {
         if key.as_str() == "volumeMounts" {
             mounts.extend(value.items().iter().cloned());
         } else if !["services", "parallel"].contains(&key.as_str()) {
-            gather(value, mounts);
+            collect_mounts(value, mounts);
         }
     }
-    value.items().iter().for_each(|item| gather(item, mounts));
+    value.items().iter().for_each(|item| collect_mounts(item, mounts));
 }
 
 /// Writes what volumes hold from the beginning, the entries of Secrets and ConfigMaps, where a place has no volumes itself.
 ///
 /// # Errors
 /// When they cannot be read.
-pub(crate) fn fill_volumes(spec: &Value, place: &dyn Place, runner: &dyn Runner) -> Result<(), String> {
-    if place.has_volumes() {
+pub(crate) fn populate_volumes(spec: &Value, sandbox: &dyn Sandbox, runner: &dyn Runner) -> Result<(), String> {
+    if sandbox.has_volumes() {
         return Ok(());
     }
     let mut mounts = Vec::new();
-    gather(spec, &mut mounts);
+    collect_mounts(spec, &mut mounts);
     for mount in mounts {
         let volume = spec["pod"]["volumes"].items().iter().find(|volume| volume["name"] == mount["name"]);
         let volume = volume.cloned().unwrap_or_else(|| value!({}));
@@ -144,7 +144,7 @@ pub(crate) fn fill_volumes(spec: &Value, place: &dyn Place, runner: &dyn Runner)
             for (key, value) in
                 whole.ok_or_else(|| format!("{kind} {name}, a volume, cannot be read"))?.entries()
             {
-                place.files().write(
+                sandbox.files().write(
                     &format!("{}/{}", mount["mountPath"].str(), key.as_str()),
                     text(value).as_bytes(),
                     0o644,

@@ -2,10 +2,10 @@
 
 use object::{Value, value};
 use testkit::Case;
-use workflow::expression::{Expression, Names, Template};
+use workflow::expression::{Expression, Scope, Template};
 
-fn names() -> Names {
-    Names::default()
+fn scope() -> Scope {
+    Scope::default()
         .with("big", 1000000)
         .with("lst", value!(["a", "b"]))
         .with("m", value!({"a": 1}))
@@ -18,12 +18,12 @@ fn answer(case: &Case) -> String {
     let given = case.input.trim_end_matches('\n');
     let said = match &*case.command {
         "expression" => Expression::parse(given)
-            .map_err(|flaw| format!("at {}: {}", flaw.at, flaw.message))
-            .and_then(|expression| expression.resolve(&names()))
+            .map_err(|error| format!("at {}: {}", error.at, error.message))
+            .and_then(|expression| expression.resolve(&scope()))
             .map(|expression| expression.to_string()),
         "template" => Template::parse(given)
-            .map_err(|flaw| format!("at {}: {}", flaw.at, flaw.message))
-            .and_then(|template| template.resolve(&names()))
+            .map_err(|error| format!("at {}: {}", error.at, error.message))
+            .and_then(|template| template.resolve(&scope()))
             .map(|template| Value::from(&template).str().to_owned()),
         other => panic!("no command {other}"),
     };

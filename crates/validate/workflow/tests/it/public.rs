@@ -2,8 +2,8 @@
 
 use object::{Value, yaml};
 use std::path::{Path, PathBuf};
-use workflow::expression::{Names, text};
-use workflow::{Act, Library, Plan, Step};
+use workflow::expression::{Scope, text};
+use workflow::{Action, Library, Plan, Step};
 
 /// Gives what steps run, in their order, as their file has it.
 fn written(spec: &Value, found: &mut Vec<String>) {
@@ -36,10 +36,10 @@ fn words(container: &Value) -> String {
 }
 
 fn planned(steps: &[Step], found: &mut Vec<String>) {
-    for act in steps.iter().flat_map(|step| &step.acts) {
-        match act {
-            Act::Steps(inner) => planned(inner, found),
-            Act::Run(container) => {
+    for action in steps.iter().flat_map(|step| &step.actions) {
+        match action {
+            Action::Steps(inner) => planned(inner, found),
+            Action::Run(container) => {
                 found.push(container["shell"].as_str().map_or_else(|| words(container), str::to_owned))
             }
             _ => {}
@@ -47,8 +47,8 @@ fn planned(steps: &[Step], found: &mut Vec<String>) {
     }
 }
 
-fn files(folder: &Path, found: &mut Vec<PathBuf>) {
-    for entry in std::fs::read_dir(folder).expect("it is a folder").flatten() {
+fn files(directory: &Path, found: &mut Vec<PathBuf>) {
+    for entry in std::fs::read_dir(directory).expect("it is a folder").flatten() {
         if entry.path().is_dir() {
             files(&entry.path(), found);
         } else {
@@ -59,9 +59,9 @@ fn files(folder: &Path, found: &mut Vec<PathBuf>) {
 
 #[test]
 fn plans_run_what_the_files_say_in_that_order() {
-    let folder =
+    let directory =
         Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../../shared").join("data").join("testkube");
-    if !folder.is_dir() {
+    if !directory.is_dir() {
         drop(std::io::Write::write_all(
             &mut std::io::stderr(),
             b"public workflows: skipped, they are not here\n",
@@ -69,7 +69,7 @@ fn plans_run_what_the_files_say_in_that_order() {
         return;
     }
     let mut paths = Vec::new();
-    files(&folder, &mut paths);
+    files(&directory, &mut paths);
     let mut compared = 0;
     for path in paths.iter().filter(|path| path.extension().is_some_and(|extension| extension == "yaml")) {
         let library = Library::read(std::slice::from_ref(path)).expect("it can be read");
@@ -79,7 +79,7 @@ fn plans_run_what_the_files_say_in_that_order() {
             if whole.contains("{{") || whole.contains("use:") || whole.contains("template:") {
                 continue;
             }
-            let plan = Plan::make(&library, workflow, &[], &Names::default());
+            let plan = Plan::new(&library, workflow, &[], &Scope::default());
             let plan = plan.unwrap_or_else(|why| panic!("{}: {}: {why}", path.display(), workflow.name));
             let (mut wanted, mut found) = (Vec::new(), Vec::new());
             written(&workflow.value["spec"], &mut wanted);

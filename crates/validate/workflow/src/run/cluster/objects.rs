@@ -1,24 +1,24 @@
 //! The objects that are made in a cluster: a Job for each pod, and for each step a container with its Secret.
 
-use super::super::directories::SHARED;
-use super::super::sandbox::{Pod, Task};
-use super::super::{IMAGE, shell};
-use super::{KEEPER, LABEL, OWN, PROGRAM, SECONDS_MAX};
+use super::super::directories::SHARED_MOUNTS;
+use super::super::sandbox::{SandboxSpec, ContainerTask};
+use super::super::{DEFAULT_IMAGE, shell};
+use super::{AGENT_CONTAINER, LABEL, VOLUME_PREFIX, PROGRAM, DEFAULT_DEADLINE_SECONDS};
 use crate::fields::POD;
 use crate::merge::merge;
 use active_checks::USER;
 use object::{ObjectExt, Value, value};
 
 /// Gives a name that a Job may have.
-pub(super) fn name_of(wanted: &str, run: &str) -> String {
-    let plain = |letter: char| if letter.is_ascii_alphanumeric() { letter.to_ascii_lowercase() } else { '-' };
-    let letters: String = wanted.chars().map(plain).take(45).collect();
-    let letters = letters.trim_matches('-');
-    if letters.is_empty() { format!("workflow-{run}") } else { format!("{letters}-{run}") }
+pub(super) fn job_name(wanted: &str, run: &str) -> String {
+    let sanitize = |character: char| if character.is_ascii_alphanumeric() { character.to_ascii_lowercase() } else { '-' };
+    let characters: String = wanted.chars().map(sanitize).take(45).collect();
+    let characters = characters.trim_matches('-');
+    if characters.is_empty() { format!("workflow-{run}") } else { format!("{characters}-{run}") }
 }
 
 /// Gives the folders that files are brought to: a container that comes later can be given folders alone, and no single files.
-fn folders_of(value: &Value, folders: &mut Vec<String>) {
+fn collect_content_directories(value: &Value, directories: &mut Vec<String>) {
     for (key, value) in value.entries() {
         if key.as_str() == "content" {
             let files = value["files"]
@@ -28,35 +28,35 @@ fn folders_of(value: &Value, folders: &mut Vec<String>) {
             let whole = [&value["git"]["mountPath"]]
                 .into_iter()
                 .chain(value["tarball"].items().iter().map(|tarball| &tarball["path"]));
-            folders.extend(files.chain(whole.filter_map(Value::as_str)).map(str::to_owned));
+            directories.extend(files.chain(whole.filter_map(Value::as_str)).map(str::to_owned));
         } else if !["services", "parallel"].contains(&key.as_str()) {
-            folders_of(value, folders);
+            collect_content_directories(value, directories);
         }
     }
-    value.items().iter().for_each(|item| folders_of(item, folders));
+    value.items().iter().for_each(|item| collect_content_directories(item, directories));
 }
 
 /// Gives where all containers of a pod see its volumes.
-pub(super) fn mounts(pod: &Pod) -> Vec<Value> {
-    let own = SHARED.into_iter().enumerate();
+pub(super) fn mounts(pod: &SandboxSpec) -> Vec<Value> {
+    let own = SHARED_MOUNTS.into_iter().enumerate();
     let mut mounts: Vec<Value> =
-        own.map(|(at, path)| value!({"name": format!("{OWN}{at}"), "mountPath": path})).collect();
+        own.map(|(at, path)| value!({"name": format!("{VOLUME_PREFIX}{at}"), "mountPath": path})).collect();
     for mount in &pod.shared {
         if !mounts.iter().any(|known| known["mountPath"] == mount["mountPath"]) {
             mounts.push(mount.clone());
         }
     }
-    let mut folders = Vec::new();
-    folders_of(&pod.settings, &mut folders);
-    folders.sort();
-    for folder in folders {
-        let folder = folder.trim_end_matches('/');
+    let mut directories = Vec::new();
+    collect_content_directories(&pod.settings, &mut directories);
+    directories.sort();
+    for directory in directories {
+        let directory = directory.trim_end_matches('/');
         let is_below = |mount: &Value| {
-            let rest = folder.strip_prefix(mount["mountPath"].str().trim_end_matches('/'));
+            let rest = directory.strip_prefix(mount["mountPath"].str().trim_end_matches('/'));
             rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
         };
-        if folder.starts_with('/') && !folder.contains("{{") && !mounts.iter().any(is_below) {
-            mounts.push(value!({"name": format!("{OWN}{}", mounts.len()), "mountPath": folder}));
+        if directory.starts_with('/') && !directory.contains("{{") && !mounts.iter().any(is_below) {
+            mounts.push(value!({"name": format!("{VOLUME_PREFIX}{}", mounts.len()), "mountPath": directory}));
         }
     }
     mounts
@@ -67,7 +67,7 @@ fn restricted(own: &Value) -> Value {
     merge(&value!({"allowPrivilegeEscalation": false, "capabilities": {"drop": ["ALL"]}}), own)
 }
 
-pub(super) fn job(pod: &Pod, name: &str, run: &str, image: &str) -> Value {
+pub(super) fn job(pod: &SandboxSpec, name: &str, run: &str, image: &str) -> Value {
     let settings = &pod.settings["pod"];
     let own = [
         "labels",
@@ -87,7 +87,7 @@ pub(super) fn job(pod: &Pod, name: &str, run: &str, image: &str) -> Value {
             &settings["securityContext"],
         ),
         "containers": [{
-            "name": KEEPER, "image": image, "imagePullPolicy": "IfNotPresent",
+            "name": AGENT_CONTAINER, "image": image, "imagePullPolicy": "IfNotPresent",
             "command": [PROGRAM, "workflow", "inside", "hold"],
             "securityContext": restricted(&Value::Null), "volumeMounts": mounts(pod),
             "resources": merge(&pod.settings["container"]["resources"], &settings["resources"]),
@@ -99,17 +99,17 @@ pub(super) fn job(pod: &Pod, name: &str, run: &str, image: &str) -> Value {
         }
     }
     let mounts = mounts(pod);
-    let folders = mounts.iter().filter(|mount| mount["name"].str().starts_with(OWN));
-    let volumes = folders.map(|mount| value!({"name": mount["name"].clone(), "emptyDir": {}}));
+    let directories = mounts.iter().filter(|mount| mount["name"].str().starts_with(VOLUME_PREFIX));
+    let volumes = directories.map(|mount| value!({"name": mount["name"].clone(), "emptyDir": {}}));
     spec.set(&["volumes"], volumes.chain(settings["volumes"].items().iter().cloned()).collect::<Value>());
     let label = value!({LABEL: run});
-    let seconds = pod.limit.and_then(|limit| i64::try_from(limit.as_secs()).ok()).unwrap_or(SECONDS_MAX);
-    let about = |own: &Value| value!({"labels": merge(&own["labels"], &label), "annotations": merge(&Value::map(), &own["annotations"])});
+    let seconds = pod.limit.and_then(|limit| i64::try_from(limit.as_secs()).ok()).unwrap_or(DEFAULT_DEADLINE_SECONDS);
+    let metadata = |own: &Value| value!({"labels": merge(&own["labels"], &label), "annotations": merge(&Value::map(), &own["annotations"])});
     let mut job = value!({
-        "apiVersion": "batch/v1", "kind": "Job", "metadata": about(&pod.settings["job"]),
+        "apiVersion": "batch/v1", "kind": "Job", "metadata": metadata(&pod.settings["job"]),
         "spec": {
             "backoffLimit": 0, "ttlSecondsAfterFinished": 60, "activeDeadlineSeconds": seconds,
-            "template": {"metadata": about(settings), "spec": spec},
+            "template": {"metadata": metadata(settings), "spec": spec},
         },
     });
     job.set(&["metadata", "name"], name);
@@ -117,31 +117,31 @@ pub(super) fn job(pod: &Pod, name: &str, run: &str, image: &str) -> Value {
 }
 
 /// Gives the container of a step, and the Secret with all of its texts: who may read pods learns none of them.
-pub(super) fn container(job: &Value, mounts: &[Value], task: &Task, name: &str) -> (Value, Value) {
+pub(super) fn container(job: &Value, mounts: &[Value], task: &ContainerTask, name: &str) -> (Value, Value) {
     let own = &task.container;
     let secret_name = format!("{}-{name}", job.name());
     let (mut texts, mut env) = (Value::map(), Vec::new());
-    let mut keep = |variable: &str, text: &str| {
+    let mut add_env = |variable: &str, text: &str| {
         let key = format!("text-{}", env.len());
         texts.set(&[&key], text);
         env.push(value!({"name": variable, "valueFrom": {"secretKeyRef": {"name": secret_name.as_str(), "key": key}}}));
     };
     for (variable, text) in &task.env {
-        keep(variable, text);
+        add_env(variable, text);
     }
     let mut words = |kind: &str, words: &[String]| -> Value {
         let word = |(at, word): (usize, &String)| {
             let variable = format!("SEAWORTHY_{kind}_{at}");
-            keep(&variable, word);
+            add_env(&variable, word);
             Value::from(format!("$({variable})"))
         };
         words.iter().enumerate().map(word).collect()
     };
     let mut container = value!({
-        "name": name, "image": own["image"].as_str().unwrap_or(IMAGE),
+        "name": name, "image": own["image"].as_str().unwrap_or(DEFAULT_IMAGE),
         "securityContext": restricted(&own["securityContext"]), "terminationMessagePolicy": "FallbackToLogsOnError",
     });
-    let script = task.shell.as_ref().map(|script| shell::words(script).to_vec());
+    let script = task.shell.as_ref().map(|script| shell::argv(script).to_vec());
     if let Some(command) = script.as_ref().or(task.command.as_ref()) {
         container.set(&["command"], words("COMMAND", command));
     }
@@ -151,8 +151,8 @@ pub(super) fn container(job: &Value, mounts: &[Value], task: &Task, name: &str) 
     container.set(&["env"], env.into_iter().collect::<Value>());
     container.set(&["volumeMounts"], mounts.iter().cloned().collect::<Value>());
     container.set_or_omit(&["imagePullPolicy"], own["imagePullPolicy"].clone());
-    if !task.folder.is_empty() {
-        container.set(&["workingDir"], task.folder.as_str());
+    if !task.directory.is_empty() {
+        container.set(&["workingDir"], task.directory.as_str());
     }
     let owner = value!({"apiVersion": "batch/v1", "kind": "Job", "name": job.name(), "uid": job.uid()});
     let secret = value!({
@@ -170,8 +170,8 @@ mod tests {
     #[test]
     fn pods_tell_nothing_and_may_do_little() {
         let settings = value!({"pod": {"nodeSelector": {"disk": "fast"}}, "content": {"files": [{"path": "/www/index.html"}]}});
-        let pod = Pod { name: "Smoke Test-1".to_owned(), settings, ..Pod::default() };
-        let job = job(&pod, &name_of(&pod.name, "0badf00d"), "0badf00d", "seaworthy:1");
+        let pod = SandboxSpec { name: "Smoke Test-1".to_owned(), settings, ..SandboxSpec::default() };
+        let job = job(&pod, &job_name(&pod.name, "0badf00d"), "0badf00d", "seaworthy:1");
         let spec = &job["spec"]["template"]["spec"];
         assert_eq!(job.name(), "smoke-test-1-0badf00d");
         assert_eq!(
@@ -182,10 +182,10 @@ mod tests {
         let (container, secret) = container(
             &job,
             &mounts(&pod),
-            &Task {
+            &ContainerTask {
                 shell: Some("echo hunter2".to_owned()),
                 env: vec![("TOKEN".to_owned(), "hunter3".to_owned())],
-                ..Task::default()
+                ..ContainerTask::default()
             },
             "step-0",
         );
