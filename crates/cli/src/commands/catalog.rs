@@ -1,23 +1,19 @@
 //! `seaworthy catalog`: the workflows that come with this program.
 
-#[path = "../../../validate/workflow/src/catalog/fixture.rs"]
-mod fixture;
-#[path = "../../../validate/workflow/src/catalog/roles.rs"]
-mod roles;
 mod verify;
 
-use super::workflow::{RunArgs, run_workflows};
+use super::workflow::{RunArgs, run_workflows, usage};
 use super::{Answer, workflow};
 use crate::args::EXIT_CODES;
 use crate::console::Console;
 use crate::failure::Failure;
 use crate::output::{Output, OutputArgs};
-use ::workflow::catalog::{ENTRIES, Entry};
-use ::workflow::{Library, Manifest};
+use ::workflow::Library;
+use ::workflow::catalog::{self, ENTRIES, Entry};
+use api::rbac::Role;
 use clap::{Args, Subcommand};
 use object::{Value, yaml};
 use report::{Chapter, Draft, Source, Table};
-use std::path::PathBuf;
 
 /// Workflows that come with Seaworthy: what a cluster promises, put to the test.
 ///
@@ -28,11 +24,11 @@ use std::path::PathBuf;
 #[command(after_help = EXIT_CODES, verbatim_doc_comment)]
 pub(crate) struct CatalogArgs {
     #[command(subcommand)]
-    what: What,
+    command: CatalogCommand,
 }
 
 #[derive(Debug, Subcommand)]
-enum What {
+enum CatalogCommand {
     /// List the entries, with what each proves
     List {
         #[command(flatten)]
@@ -71,65 +67,72 @@ struct ShowArgs {
 impl CatalogArgs {
     /// Says how and where the answer is written.
     pub(super) fn output(&self) -> Output {
-        match &self.what {
-            What::List { output } => output.output(),
-            What::Run(args) => args.output.output(),
-            What::Verify(args) => args.output.output(),
-            What::Show(_) => Output::terminal(),
+        match &self.command {
+            CatalogCommand::List { output } => output.output(),
+            CatalogCommand::Run(args) => args.output.output(),
+            CatalogCommand::Verify(args) => args.output.output(),
+            CatalogCommand::Show(_) => Output::terminal(),
         }
     }
 }
 
 pub(super) fn run(args: &CatalogArgs, console: &Console) -> Result<Answer, Failure> {
-    match &args.what {
-        What::List { .. } => Ok(list()),
-        What::Show(args) => show(args).map(Answer::Text),
-        What::Run(args) => {
+    match &args.command {
+        CatalogCommand::List { .. } => Ok(list()),
+        CatalogCommand::Show(args) => show(args).map(Answer::Text),
+        CatalogCommand::Run(args) => {
             let names: Vec<String> = args.files().iter().map(|name| name.display().to_string()).collect();
             let mut library = Library::default();
             for name in &names {
                 let entry = find(name)?;
-                library.add(entry.name, &with_image(entry.text, args.image()));
+                library.add(entry.name, &entry.text_with_image(args.image()));
             }
-            library.own = library.workflows.len();
+            library.primary_count = library.workflows.len();
             if let Some(role) = args.role() {
                 return Ok(role);
             }
             run_workflows(args, library, &names.join(", "), console)
         }
-        What::Verify(args) => verify::run(args, console),
+        CatalogCommand::Verify(args) => verify::run(args, console),
     }
 }
 
 fn find(name: &str) -> Result<&'static Entry, Failure> {
-    ENTRIES.iter().find(|entry| entry.name == name).ok_or_else(|| {
+    Entry::find(name).ok_or_else(|| {
         let failure = Failure::usage(format!("the catalogue has no entry {name:?}"));
         failure.hint("seaworthy catalog list names all; seaworthy workflow run takes files")
     })
 }
 
-/// Reads an entry.
-fn read(entry: &Entry) -> Library {
-    let mut library = Library::default();
-    library.add(entry.name, entry.text);
-    library.own = library.workflows.len();
-    library
-}
-
-/// Gives what an annotation or label of a workflow says.
-fn says(workflow: &Manifest, key: &str) -> String {
-    let metadata = &workflow.value["metadata"];
-    metadata["annotations"][key].as_str().unwrap_or_else(|| metadata["labels"][key].str()).to_owned()
+/// Returns the roles that one command line of a workflow needs.
+fn command_roles(argv: &[String]) -> Result<Vec<Role>, Box<dyn std::error::Error + Send + Sync>> {
+    // TRANSITION: the whole body becomes `super::required_roles(argv).map_err(|failure| failure.message.into())`.
+    let mut command = std::process::Command::new(std::env::current_exe()?);
+    let output =
+        host::process::output(command.args(&argv[1..]).arg("--rbac"), std::time::Duration::from_secs(60))?;
+    if !output.status.success() {
+        return Err(String::from_utf8_lossy(&output.stderr).trim().into());
+    }
+    let strings =
+        |list: &Value| -> Vec<String> { list.items().iter().map(|item| item.str().to_owned()).collect() };
+    let rule = |rule: &Value| api::rbac::PolicyRule {
+        api_group: rule["apiGroups"][0].str().to_owned(),
+        resources: strings(&rule["resources"]),
+        resource_names: strings(&rule["resourceNames"]),
+        verbs: strings(&rule["verbs"]),
+    };
+    let role = |role: &Value| {
+        Role::new("", role["metadata"]["namespace"].str(), role["rules"].items().iter().map(rule))
+    };
+    Ok(yaml::parse_all(&String::from_utf8_lossy(&output.stdout))?.iter().map(role).collect())
 }
 
 fn list() -> Answer {
     let mut table = Table::new("Entries", ["name", "layer", "stage", "proves"]);
     for entry in ENTRIES {
-        for workflow in &read(entry).workflows {
-            let (stage, proves) = (
-                says(workflow, "seaworthy.dev/stage"),
-                says(workflow, "marketplace.testkube.io/description"),
-            );
+        for workflow in &entry.library().workflows {
+            let stage = workflow.annotation_or_label("seaworthy.dev/stage").to_owned();
+            let proves = workflow.annotation_or_label("marketplace.testkube.io/description").to_owned();
             table.rows.push(vec![entry.name.to_owned(), entry.layer.to_owned(), stage, proves]);
         }
     }
@@ -144,12 +147,12 @@ fn list() -> Answer {
 fn show(args: &ShowArgs) -> Result<String, Failure> {
     let entry = find(&args.name)?;
     if args.rbac {
-        let given: Vec<(String, Value)> =
+        let overrides: Vec<(String, Value)> =
             args.config.iter().map(|(name, value)| (name.clone(), Value::from(value))).collect();
-        let library = read(entry);
-        let workflow = library.workflow(entry.name).map_err(Failure::internal)?;
-        let roles = roles::of(&library, workflow, &given).map_err(Failure::usage)?;
-        let objects = roles::bound(entry.name, &args.namespace, roles);
+        let library = entry.library();
+        let workflow = library.workflow(entry.name).map_err(|error| Failure::internal(error.to_string()))?;
+        let roles = catalog::required_roles(&library, workflow, &overrides, &command_roles).map_err(usage)?;
+        let objects = catalog::service_account_manifests(entry.name, &args.namespace, &roles);
         return Ok(objects.iter().map(|object| format!("---\n{}", yaml::to_string(object))).collect());
     }
     let Some(image) = &args.image else { return Ok(entry.text.to_owned()) };
@@ -157,35 +160,5 @@ fn show(args: &ShowArgs) -> Result<String, Failure> {
         let failure = Failure::usage(format!("{image} has no digest"));
         return Err(failure.hint("podman inspect --format '{{.Digest}}' IMAGE says it"));
     }
-    Ok(with_image(entry.text, image))
-}
-
-/// Puts another name in the place of this program's image.
-fn with_image(text: &str, image: &str) -> String {
-    let line = |line: &str| {
-        let head = line.split_once("image: seaworthy@sha256:").map(|(head, _)| head);
-        head.map_or_else(|| format!("{line}\n"), |head| format!("{head}image: {image}\n"))
-    };
-    text.lines().map(line).collect()
-}
-
-/// A folder that goes when nobody needs it.
-pub(super) struct Folder(host::files::TempDir);
-
-impl Folder {
-    pub(super) fn new() -> Result<Self, String> {
-        let created = host::files::temporary_directory("catalog");
-        created.map(Self).map_err(|error| format!("a temporary directory could not be created: {error}"))
-    }
-
-    pub(super) fn join(&self, name: &str) -> PathBuf {
-        self.0.path().join(name.trim_start_matches('/'))
-    }
-
-    pub(super) fn write(&self, name: &str, text: &str) -> Result<PathBuf, String> {
-        let path = self.join(name);
-        let made =
-            path.parent().map_or(Ok(()), std::fs::create_dir_all).and_then(|()| std::fs::write(&path, text));
-        made.map(|()| path.clone()).map_err(|error| format!("{}: {error}", path.display()))
-    }
+    Ok(entry.text_with_image(image))
 }

@@ -10,12 +10,13 @@ use crate::console::Console;
 use crate::failure::Failure;
 use crate::output::{Output, OutputArgs};
 use clap::{Args, Subcommand};
+use document::DocumentError;
 use object::Value;
-use report::{Chapter, Draft, Finding, ObjectRef, Outcome, Source, Table, plural};
+use report::{Chapter, Code, Draft, Finding, Outcome, Source, Table, plural};
 use std::path::PathBuf;
 use workflow::expression::Scope;
 use workflow::run::agent;
-use workflow::{Library, Plan, Manifest};
+use workflow::{Library, LookupError, Manifest, Plan, PlanError, workflow_ref};
 
 /// Run Test Workflows, Testkube's kinds, on this machine, in containers or in a cluster.
 ///
@@ -26,11 +27,11 @@ use workflow::{Library, Plan, Manifest};
 #[command(after_help = EXIT_CODES, verbatim_doc_comment)]
 pub(crate) struct WorkflowArgs {
     #[command(subcommand)]
-    what: What,
+    command: WorkflowCommand,
 }
 
 #[derive(Debug, Subcommand)]
-enum What {
+enum WorkflowCommand {
     Run(run::RunArgs),
     Lint(LintArgs),
     List(ListArgs),
@@ -73,16 +74,21 @@ pub(in crate::commands) fn parse_pair(text: &str) -> Result<(String, String), St
         .ok_or_else(|| "write it as NAME=VALUE".to_owned())
 }
 
+/// Turns an error of the workflow library into a usage failure.
+pub(super) fn usage(error: impl std::error::Error) -> Failure {
+    Failure::usage(error.to_string())
+}
+
 impl FilesArgs {
     /// Reads all files; what is wrong with one that is only used is told, too.
     fn read(&self) -> Result<Library, Failure> {
-        let mut library = Library::read(&self.files).map_err(Failure::usage)?;
-        library.add_all(&self.with).map_err(Failure::usage)?;
+        let mut library = Library::read(&self.files).map_err(usage)?;
+        library.add_all(&self.with).map_err(usage)?;
         Ok(library)
     }
 
     /// Reads all files, in which nothing may be wrong.
-    fn read_whole(&self) -> Result<Library, Failure> {
+    fn read_valid(&self) -> Result<Library, Failure> {
         let library = self.read()?;
         let Some(first) = library.errors.first() else { return Ok(library) };
         let more = library.errors.len() - 1;
@@ -96,28 +102,28 @@ impl FilesArgs {
 }
 
 /// Values of parameters, by their names.
-type Given = Vec<(String, Value)>;
+type Overrides = Vec<(String, Value)>;
 
 impl ChoiceArgs {
     /// Gives the workflows that are meant, each with its parameters.
-    fn choose<'a>(&self, library: &'a Library) -> Result<Vec<(&'a Manifest, Given)>, Failure> {
-        let own = &library.workflows[..library.own];
+    fn choose<'a>(&self, library: &'a Library) -> Result<Vec<(&'a Manifest, Overrides)>, Failure> {
+        let own = library.primary_workflows();
         let mut chosen: Vec<&Manifest> = Vec::new();
         for name in &self.only {
-            chosen.push(library.workflow(name).map_err(Failure::usage)?);
+            chosen.push(library.workflow(name).map_err(usage)?);
         }
-        let given: Vec<(String, Value)> =
+        let overrides: Vec<(String, Value)> =
             self.config.iter().map(|(name, value)| (name.clone(), Value::from(value))).collect();
         if !library.executions.is_empty() && self.only.is_empty() {
             let run = |execution: &'a Manifest| {
                 let spec = &execution.value["spec"];
                 let workflow = library
                     .workflow(spec["testWorkflow"]["name"].str())
-                    .map_err(|why| Failure::usage(format!("{}: {why}", execution.file)))?;
+                    .map_err(|error| Failure::usage(format!("{}: {error}", execution.file)))?;
                 let own = spec["executionRequest"]["config"]
                     .entries()
                     .map(|(name, value)| (name.as_str().to_owned(), value.clone()));
-                Ok((workflow, own.chain(given.clone()).collect()))
+                Ok((workflow, own.chain(overrides.clone()).collect()))
             };
             return library.executions.iter().map(run).collect();
         }
@@ -127,7 +133,7 @@ impl ChoiceArgs {
         if chosen.is_empty() {
             return Err(Failure::usage("these files hold no TestWorkflow"));
         }
-        Ok(chosen.into_iter().map(|workflow| (workflow, given.clone())).collect())
+        Ok(chosen.into_iter().map(|workflow| (workflow, overrides.clone())).collect())
     }
 }
 
@@ -154,57 +160,61 @@ struct ListArgs {
 impl WorkflowArgs {
     /// Says how and where the answer is written.
     pub(super) fn output(&self) -> Output {
-        match &self.what {
-            What::Run(args) => args.output.output(),
-            What::Lint(args) => args.output.output(),
-            What::List(args) => args.output.output(),
-            What::Show(_) | What::Inside { .. } => Output::terminal(),
+        match &self.command {
+            WorkflowCommand::Run(args) => args.output.output(),
+            WorkflowCommand::Lint(args) => args.output.output(),
+            WorkflowCommand::List(args) => args.output.output(),
+            WorkflowCommand::Show(_) | WorkflowCommand::Inside { .. } => Output::terminal(),
         }
     }
 }
 
 pub(super) fn run(args: &WorkflowArgs, console: &Console) -> Result<Answer, Failure> {
-    match &args.what {
-        What::Run(args) => run::run(args, console),
-        What::Lint(args) => lint(args),
-        What::List(args) => list(args),
-        What::Show(args) => show::run(args),
-        What::Inside { words } => {
-            agent::run(words).map(|()| Answer::Text(String::new())).map_err(Failure::usage)
+    match &args.command {
+        WorkflowCommand::Run(args) => run::run(args, console),
+        WorkflowCommand::Lint(args) => lint(args),
+        WorkflowCommand::List(args) => list(args),
+        WorkflowCommand::Show(args) => show::run(args),
+        WorkflowCommand::Inside { words } => {
+            agent::run(words, crate::runtime::handle()).map(|()| Answer::Text(String::new())).map_err(usage)
         }
     }
 }
 
 fn lint(args: &LintArgs) -> Result<Answer, Failure> {
     let library = args.files.read()?;
-    let mut told: Vec<(Outcome, String)> =
-        library.errors.iter().map(|error| (Outcome::Fail, error.to_string())).collect();
-    told.extend(library.warnings.iter().map(|warning| (Outcome::Warn, warning.to_string())));
-    for workflow in &library.workflows[..library.own] {
+    let of_document = |outcome: Outcome, error: &DocumentError| {
+        let position = error.position.map(|position| format!(":{}:{}", position.line, position.column));
+        (outcome, error.file.clone() + &position.unwrap_or_default(), error.message.clone())
+    };
+    let mut problems: Vec<_> = library.errors.iter().map(|error| of_document(Outcome::Fail, error)).collect();
+    problems.extend(library.warnings.iter().map(|warning| of_document(Outcome::Warn, warning)));
+    for workflow in library.primary_workflows() {
         let is_known_bad = library.errors.iter().any(|error| error.file == workflow.file);
         // A parameter without a default is given when it is run.
-        let given = workflow.value["spec"]["config"]
+        let overrides = workflow.value["spec"]["config"]
             .entries()
             .filter(|(_, parameter)| parameter["default"].is_null());
-        let given: Vec<(String, Value)> = given
+        let overrides: Vec<(String, Value)> = overrides
             .map(|(name, _)| (name.as_str().to_owned(), Value::from(format!("{{{{config.{name}}}}}"))))
             .collect();
-        if let Err(why) = Plan::new(&library, workflow, &given, &Scope::default())
+        if let Err(error) = Plan::new(&library, workflow, &overrides, &Scope::default())
             && !is_known_bad
         {
-            // What is not among these files may be in the cluster.
-            let outcome = if why.contains("unknown template") { Outcome::Warn } else { Outcome::Fail };
-            told.push((outcome, format!("{}: workflow {}: {why}", workflow.file, workflow.name)));
+            // A template that is not in these files may exist in the cluster.
+            let outcome = match error.root_cause() {
+                PlanError::Lookup(LookupError::UnknownTemplate { .. }) => Outcome::Warn,
+                _ => Outcome::Fail,
+            };
+            problems.push((outcome, workflow.file.clone(), format!("workflow {}: {error}", workflow.name)));
         }
     }
-    told.sort_by_key(|(outcome, _)| std::cmp::Reverse(*outcome));
-    let mut draft = Draft::new("workflow lint", Source::new("workflows", names(&args.files.files)));
+    problems.sort_by_key(|(outcome, ..)| std::cmp::Reverse(*outcome));
+    let mut draft = Draft::new("workflow lint", Source::new("workflows", display_paths(&args.files.files)));
     let mut chapter = Chapter::new("lint", "Files of workflows");
     chapter.headline = format!("Read were {}.", counts(&library));
-    chapter.findings.extend(told.into_iter().map(|(outcome, text)| {
-        let (place, message) = text.split_once(": ").unwrap_or(("", &text));
-        let object = ObjectRef::new("testworkflows.testkube.io/v1", "TestWorkflow", "", place);
-        Finding::new("WORKFLOW_INVALID", outcome, object, message)
+    chapter.findings.extend(problems.into_iter().map(|(outcome, location, message)| {
+        Finding::new(Code::WORKFLOW_INVALID, outcome, workflow_ref(&location), message)
     }));
     draft.chapters.push(chapter);
     Ok(Answer::Report(Box::new(draft.conclude())))
@@ -218,7 +228,7 @@ fn counts(library: &Library) -> String {
     )
 }
 
-fn names(paths: &[PathBuf]) -> String {
+pub(super) fn display_paths(paths: &[PathBuf]) -> String {
     paths.iter().map(|path| path.display().to_string()).collect::<Vec<_>>().join(", ")
 }
 
@@ -230,19 +240,19 @@ fn list(args: &ListArgs) -> Result<Answer, Failure> {
         ("template", &library.templates),
         ("execution", &library.executions),
     ];
-    for (kind, written) in
-        kinds.into_iter().flat_map(|(kind, list)| list.iter().map(move |written| (kind, written)))
+    for (kind, manifest) in
+        kinds.into_iter().flat_map(|(kind, list)| list.iter().map(move |manifest| (kind, manifest)))
     {
-        let parameters = written.value["spec"]["config"].entries().map(|(name, parameter)| {
+        let parameters = manifest.value["spec"]["config"].entries().map(|(name, parameter)| {
             if parameter["default"].is_null() { format!("{name} (required)") } else { name.to_string() }
         });
         let parameters = parameters.collect::<Vec<_>>().join(", ");
-        table.rows.push(vec![written.name.clone(), kind.to_owned(), parameters, written.file.clone()]);
+        table.rows.push(vec![manifest.name.clone(), kind.to_owned(), parameters, manifest.file.clone()]);
     }
     let mut chapter = Chapter::new("list", "Workflows");
     chapter.headline = format!("{}.", counts(&library));
     chapter.tables.push(table);
-    let mut draft = Draft::new("workflow list", Source::new("workflows", names(&args.files.files)));
+    let mut draft = Draft::new("workflow list", Source::new("workflows", display_paths(&args.files.files)));
     draft.notes.extend(
         library
             .errors

@@ -42,7 +42,7 @@ fn the_index_and_the_page_name_every_entry() {
     assert_eq!(
         files.count(),
         entries.len(),
-        "an entry is missing in crates/validate/workflow/src/catalog.rs"
+        "an entry is missing in crates/validate/workflow/src/catalog/mod.rs"
     );
     let mut page = String::from(
         "# Workflows that come with Seaworthy\n\nThose that `seaworthy catalog run NAME` runs, and Testkube as well. Written by the tests of \
@@ -65,7 +65,8 @@ fn the_index_and_the_page_name_every_entry() {
             "component": says("component"), "displayName": says("display-name"), "description": proves,
         }));
     }
-    let from: Vec<String> = workflow::baseline::REPOSITORIES.iter().map(|name| format!("`{name}`")).collect();
+    let from: Vec<String> =
+        workflow::catalog::policy::REPOSITORIES.iter().map(|name| format!("`{name}`")).collect();
     writeln!(page, "\n`seaworthy catalog verify` takes images from {}.", from.join(", "))
         .expect("it is a text");
     let index = serde_json::to_string_pretty(&index).expect("it is JSON") + "\n";

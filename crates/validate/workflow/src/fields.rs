@@ -59,6 +59,16 @@ impl ObjectType {
         self.groups.iter().copied().flatten()
     }
 
+    /// Returns the field that must be set, if there is one.
+    pub(crate) fn required_field(&self) -> Option<&'static str> {
+        REQUIRED.iter().find(|(object_type, _)| self.is(object_type)).map(|(_, field)| *field)
+    }
+
+    /// Returns whether both refer to the same entry of the table.
+    pub(crate) fn is(&self, other: &Self) -> bool {
+        std::ptr::eq(self, other)
+    }
+
     /// Gives what a field holds.
     pub(crate) fn field_type(&self, name: &str) -> Option<FieldType> {
         self.fields().find(|(known, _)| *known == name).map(|(_, field_type)| *field_type)
@@ -66,12 +76,24 @@ impl ObjectType {
 }
 
 use FieldType::{
-    Any, Api, Apis, ApisByName, Bool, ByName, Expression, Count, Int, Items, ItemsByName, Many, One, Plain, Scalar,
-    Scalars, Text, Texts, Duration, OneOf,
+    Any, Api, Apis, ApisByName, Bool, ByName, Count, Duration, Expression, Int, Items, ItemsByName, Many,
+    One, OneOf, Plain, Scalar, Scalars, Text, Texts,
 };
 
 /// `use` and `template`, which templates themselves have not.
 pub(crate) const TEMPLATE_REFERENCES: [&str; 2] = ["use", "template"];
+
+static REQUIRED: [(&ObjectType, &str); 9] = [
+    (&VARIABLE, "name"),
+    (&TEMPLATE, "name"),
+    (&FILE, "path"),
+    (&SCHEDULE, "cron"),
+    (&RETRY, "count"),
+    (&EXECUTION_RETRY, "count"),
+    (&TARBALL, "url"),
+    (&GIT, "uri"),
+    (&TRANSFER, "from"),
+];
 
 static USE: [Field; 1] = [("use", Many(&TEMPLATE))];
 
@@ -195,12 +217,16 @@ pub(crate) static SERVICE: ObjectType = ObjectType {
 pub(crate) static TEMPLATE: ObjectType =
     ObjectType { name: "a template", groups: &[&[("name", Plain), ("config", Scalars)]] };
 pub(crate) static CONTAINER: ObjectType = ObjectType { name: "container", groups: &[&CONTAINER_FIELDS] };
-static RUN: ObjectType = ObjectType { name: "run", groups: &[&CONTAINER_FIELDS, &[("shell", Text)]] };
+pub(crate) static RUN: ObjectType =
+    ObjectType { name: "run", groups: &[&CONTAINER_FIELDS, &[("shell", Text)]] };
 static SYSTEM: ObjectType =
     ObjectType { name: "system", groups: &[&[("pureByDefault", Bool), ("isolatedContainers", Bool)]] };
-static NOTIFICATIONS: ObjectType = ObjectType { name: "notifications", groups: &[&[("disableWebhooks", Bool)]] };
-static TIMEOUTS: ObjectType = ObjectType { name: "timeouts", groups: &[&[("queue", Duration), ("initialization", Duration)]] };
-static RETRY: ObjectType = ObjectType { name: "retry", groups: &[&[("count", Int(1, 1000)), ("until", Expression)]] };
+static NOTIFICATIONS: ObjectType =
+    ObjectType { name: "notifications", groups: &[&[("disableWebhooks", Bool)]] };
+static TIMEOUTS: ObjectType =
+    ObjectType { name: "timeouts", groups: &[&[("queue", Duration), ("initialization", Duration)]] };
+static RETRY: ObjectType =
+    ObjectType { name: "retry", groups: &[&[("count", Int(1, 1000)), ("until", Expression)]] };
 static VARIABLE: ObjectType = ObjectType {
     name: "a variable",
     groups: &[&[
@@ -279,7 +305,8 @@ static GIT: ObjectType = ObjectType {
         ("retry", One(&GIT_RETRY)),
     ]],
 };
-static GIT_RETRY: ObjectType = ObjectType { name: "retry", groups: &[&[("count", Int(1, 20)), ("delay", Duration)]] };
+static GIT_RETRY: ObjectType =
+    ObjectType { name: "retry", groups: &[&[("count", Int(1, 20)), ("delay", Duration)]] };
 static FILE: ObjectType = ObjectType {
     name: "a file",
     groups: &[&[
@@ -348,9 +375,11 @@ static EXECUTION: ObjectType = ObjectType {
         ("tags", Scalars),
         ("target", One(&TARGET)),
         ("silent", Bool),
-        ("retry", One(&ObjectType { name: "retry", groups: &[&[("count", Int(1, 10)), ("on", Items)]] })),
+        ("retry", One(&EXECUTION_RETRY)),
     ]],
 };
+static EXECUTION_RETRY: ObjectType =
+    ObjectType { name: "retry", groups: &[&[("count", Int(1, 10)), ("on", Items)]] };
 
 static EXECUTE: ObjectType = ObjectType {
     name: "execute",

@@ -1,6 +1,7 @@
 //! Expressions filled in, wherever the table of fields says that they stand.
 
-use crate::expression::{Expression, Scope, Template, normalize_numbers};
+use crate::error::FieldError;
+use crate::expression::{EvalError, Expression, Scope, Template, normalize_numbers};
 use crate::fields::{FieldType, ObjectType};
 use object::{Key, Value};
 
@@ -8,11 +9,17 @@ use object::{Key, Value};
 ///
 /// # Errors
 /// With the field and what cannot be computed.
-pub(crate) fn interpolate(value: &Value, object_type: &ObjectType, scope: &Scope) -> Result<Value, String> {
+pub(crate) fn interpolate(
+    value: &Value,
+    object_type: &ObjectType,
+    scope: &Scope,
+) -> Result<Value, FieldError> {
     let mut filled = Value::map();
     for (key, value) in value.entries() {
         let value = match object_type.field_type(key.as_str()) {
-            Some(field_type) => interpolate_field(value, field_type, scope).map_err(|error| within(key, &error))?,
+            Some(field_type) => {
+                interpolate_field(value, field_type, scope).map_err(|error| error.in_field(key.as_str()))?
+            }
             None => value.clone(),
         };
         filled.set(&[key.as_str()], value);
@@ -20,35 +27,26 @@ pub(crate) fn interpolate(value: &Value, object_type: &ObjectType, scope: &Scope
     Ok(filled)
 }
 
-fn within(key: &Key, error: &str) -> String {
-    let separator = if error.starts_with([':', '.', '[']) { "" } else { ": " };
-    format!(".{}{separator}{error}", key.as_str())
-}
-
-fn interpolate_field(value: &Value, field_type: FieldType, scope: &Scope) -> Result<Value, String> {
-    let by_name = |interpolate: &dyn Fn(&Value) -> Result<Value, String>| {
+fn interpolate_field(value: &Value, field_type: FieldType, scope: &Scope) -> Result<Value, FieldError> {
+    let by_name = |interpolate: &dyn Fn(&Value) -> Result<Value, FieldError>| {
         // Names may hold expressions, too, as those of labels do.
         let entry = |(key, value): (&Key, &Value)| {
             let name = interpolate_string(key.as_str(), scope)?;
-            Ok((Key::new(name.str()), interpolate(value).map_err(|error| within(key, &error))?))
+            Ok((Key::new(name.str()), interpolate(value).map_err(|error| error.in_field(key.as_str()))?))
         };
-        value.entries().map(entry).collect::<Result<Value, String>>()
+        value.entries().map(entry).collect::<Result<Value, FieldError>>()
     };
-    let in_list = |interpolate: &dyn Fn(&Value) -> Result<Value, String>| {
+    let in_list = |interpolate: &dyn Fn(&Value) -> Result<Value, FieldError>| {
         let items = value.items().iter().enumerate();
-        items
-            .map(|(at, item)| {
-                interpolate(item).map_err(|error| {
-                    format!("[{at}]{}{error}", if error.starts_with('.') { "" } else { ": " })
-                })
-            })
-            .collect()
+        items.map(|(at, item)| interpolate(item).map_err(|error| error.in_item(at))).collect()
     };
     match field_type {
         FieldType::Plain | FieldType::Int(..) | FieldType::Bool => Ok(value.clone()),
-        FieldType::Text | FieldType::Scalar | FieldType::Duration | FieldType::OneOf(_) => interpolate_any(value, scope),
+        FieldType::Text | FieldType::Scalar | FieldType::Duration | FieldType::OneOf(_) => {
+            Ok(interpolate_any(value, scope)?)
+        }
         FieldType::Expression | FieldType::Count | FieldType::Items if value.as_str().is_some() => {
-            let expression = Expression::parse(value.str()).map_err(|error| error.message)?;
+            let expression = Expression::parse(value.str())?;
             Ok(Value::from(expression.resolve(scope)?.to_string()))
         }
         FieldType::Expression | FieldType::Count => Ok(value.clone()),
@@ -62,21 +60,23 @@ fn interpolate_field(value: &Value, field_type: FieldType, scope: &Scope) -> Res
             }
             Ok(items.into())
         }
-        FieldType::Items | FieldType::Any | FieldType::Api(_) | FieldType::Apis(_) | FieldType::ApisByName(_) => {
-            interpolate_any(value, scope)
-        }
+        FieldType::Items
+        | FieldType::Any
+        | FieldType::Api(_)
+        | FieldType::Apis(_)
+        | FieldType::ApisByName(_) => Ok(interpolate_any(value, scope)?),
         FieldType::One(object_type) => interpolate(value, object_type, scope),
         FieldType::Many(object_type) if value.as_map().is_some() => interpolate(value, object_type, scope),
         FieldType::Many(object_type) => in_list(&|item| interpolate(item, object_type, scope)),
-        FieldType::Scalars => by_name(&|item| interpolate_any(item, scope)),
+        FieldType::Scalars => by_name(&|item| Ok(interpolate_any(item, scope)?)),
         FieldType::ItemsByName => by_name(&|item| interpolate_field(item, FieldType::Items, scope)),
         FieldType::ByName(object_type) => by_name(&|item| interpolate(item, object_type, scope)),
     }
 }
 
 /// Gives the items of a list for which an expression stands alone.
-fn spread_items(item: &Value, scope: &Scope) -> Result<Option<Vec<Value>>, String> {
-    let template = Template::parse(item.str()).map_err(|error| error.message)?;
+fn spread_items(item: &Value, scope: &Scope) -> Result<Option<Vec<Value>>, EvalError> {
+    let template = Template::parse(item.str())?;
     let Some(expression) = template.single_expression() else { return Ok(None) };
     let list = expression
         .resolve(scope)?
@@ -90,21 +90,24 @@ fn as_text(value: &Value) -> Value {
     Value::from(crate::expression::text(value).replace("{{", "{{\"{{\"}}"))
 }
 
-fn interpolate_string(text: &str, scope: &Scope) -> Result<Value, String> {
+fn interpolate_string(text: &str, scope: &Scope) -> Result<Value, EvalError> {
     if !text.contains("{{") {
         return Ok(Value::from(text));
     }
-    let template = Template::parse(text).map_err(|error| error.message)?;
+    let template = Template::parse(text)?;
     Ok(Value::from(&template.resolve(scope)?))
 }
 
 /// Fills in every text of a value. One that is a single expression becomes what that gives, if it is no text.
-pub(crate) fn interpolate_any(value: &Value, scope: &Scope) -> Result<Value, String> {
+pub(crate) fn interpolate_any(value: &Value, scope: &Scope) -> Result<Value, EvalError> {
     match value {
         Value::Str(text) => {
-            let single_expression = Template::parse(text).ok().and_then(|template| template.single_expression().cloned());
-            if let Some(found) =
-                single_expression.map(|single_expression| single_expression.resolve(scope)).transpose()?.and_then(|single_expression| single_expression.value().cloned())
+            let single_expression =
+                Template::parse(text).ok().and_then(|template| template.single_expression().cloned());
+            if let Some(found) = single_expression
+                .map(|single_expression| single_expression.resolve(scope))
+                .transpose()?
+                .and_then(|single_expression| single_expression.value().cloned())
                 && !matches!(found, Value::Str(_))
             {
                 return Ok(normalize_numbers(&found));

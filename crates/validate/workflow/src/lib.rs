@@ -22,14 +22,14 @@
 //! let smoke = library.workflow("smoke")?;
 //! let plan = Plan::new(&library, smoke, &[("host".to_owned(), "shop.example".into())], &Scope::default())?;
 //! assert_eq!(plan.spec["steps"][0]["shell"], "curl -f https://shop.example/");
-//! # Ok::<(), String>(())
+//! # Ok::<(), workflow::PlanError>(())
 //! ```
 //!
 //! This crate must never know a simulation, or pass a step that could not run.
 
 pub mod catalog;
-pub use catalog::policy as baseline; // TRANSITION
-mod validate;
+
+mod error;
 pub mod expression;
 mod fields;
 mod interpolate;
@@ -37,7 +37,10 @@ mod library;
 mod merge;
 mod parameters;
 mod plan;
+mod pool;
 pub mod run;
+mod validate;
 
-pub use library::{Library, Manifest};
-pub use plan::{Action, Plan, Step};
+pub use error::{ConstraintError, FieldError, LoadError, LookupError, ParameterError, PlanError};
+pub use library::{Library, Manifest, workflow_ref};
+pub use plan::{Action, Plan, Retry, Step};

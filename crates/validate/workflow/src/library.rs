@@ -1,7 +1,8 @@
 //! Files of workflows, and what else is in them.
 
+use crate::error::{LoadError, LookupError};
+use crate::fields::{FieldType, ObjectType, RUN_SPEC, SPEC};
 use crate::validate::Validator;
-use crate::fields::{FieldType, RUN_SPEC, SPEC, ObjectType};
 use document::{Document, DocumentError, unknown};
 use object::{ObjectExt, Selector, Value};
 use std::collections::BTreeSet;
@@ -9,12 +10,13 @@ use std::path::{Path, PathBuf};
 
 /// The group and version of Testkube's workflows.
 const API_VERSION: &str = "testworkflows.testkube.io/v1";
-/// The largest file, and the most files.
-const BYTES_MAX: u64 = 4 << 20;
-const FILES_MAX: usize = 10_000;
+pub(crate) const BYTES_MAX: u64 = 4 << 20;
+pub(crate) const FILES_MAX: usize = 10_000;
 
-static WORKFLOW: ObjectType = ObjectType { name: "a workflow", groups: &[&HEAD, &[("spec", FieldType::One(&SPEC))]] };
-static RUN: ObjectType = ObjectType { name: "an execution", groups: &[&HEAD, &[("spec", FieldType::One(&RUN_SPEC))]] };
+static WORKFLOW: ObjectType =
+    ObjectType { name: "a workflow", groups: &[&HEAD, &[("spec", FieldType::One(&SPEC))]] };
+static RUN: ObjectType =
+    ObjectType { name: "an execution", groups: &[&HEAD, &[("spec", FieldType::One(&RUN_SPEC))]] };
 static HEAD: [(&str, FieldType); 5] = [
     ("apiVersion", FieldType::Plain),
     ("kind", FieldType::Plain),
@@ -34,19 +36,32 @@ pub struct Manifest {
     pub value: Value,
 }
 
+impl Manifest {
+    /// Returns the annotation with this key, or else the label, or else an empty string.
+    pub fn annotation_or_label(&self, key: &str) -> &str {
+        let metadata = &self.value["metadata"];
+        metadata["annotations"][key].as_str().unwrap_or_else(|| metadata["labels"][key].str())
+    }
+}
+
+/// Returns the reference under which findings about a workflow are reported.
+pub fn workflow_ref(name: &str) -> report::ObjectRef {
+    report::ObjectRef::new(API_VERSION, "TestWorkflow", "", name)
+}
+
 /// What files hold.
 #[derive(Debug, Default)]
 pub struct Library {
     /// Workflows, in the order of the files.
     pub workflows: Vec<Manifest>,
     /// How many of them are meant; the others are only there to be used.
-    pub own: usize,
+    pub primary_count: usize,
     /// Templates.
     pub templates: Vec<Manifest>,
     /// Executions: a workflow's name with parameters.
     pub executions: Vec<Manifest>,
     /// ConfigMaps and Secrets, which steps may refer to.
-    pub kept: Vec<Value>,
+    pub config_objects: Vec<Value>,
     /// What is wrong, with its place.
     pub errors: Vec<DocumentError>,
     /// What works and is probably not meant.
@@ -60,10 +75,10 @@ impl Library {
     ///
     /// # Errors
     /// When one cannot be read. What is wrong within them is told by [`Library::errors`].
-    pub fn read(paths: &[PathBuf]) -> Result<Self, String> {
+    pub fn read(paths: &[PathBuf]) -> Result<Self, LoadError> {
         let mut library = Self::default();
         library.add_all(paths)?;
-        library.own = library.workflows.len();
+        library.primary_count = library.workflows.len();
         Ok(library)
     }
 
@@ -71,15 +86,14 @@ impl Library {
     ///
     /// # Errors
     /// When one cannot be read.
-    pub fn add_all(&mut self, paths: &[PathBuf]) -> Result<(), String> {
+    pub fn add_all(&mut self, paths: &[PathBuf]) -> Result<(), LoadError> {
         paths.iter().try_for_each(|path| self.read_path(path))
     }
 
-    fn read_path(&mut self, path: &Path) -> Result<(), String> {
-        let refuse = |error: &dyn std::fmt::Display| format!("{} could not be read: {error}", path.display());
+    fn read_path(&mut self, path: &Path) -> Result<(), LoadError> {
         let mut files = Vec::new();
         if path.is_dir() {
-            collect_files(path, &mut files).map_err(|error| refuse(&error))?;
+            collect_files(path, path, &mut files)?;
             files.sort();
         } else {
             files.push(path.to_owned());
@@ -88,15 +102,7 @@ impl Library {
             if !self.files.insert(std::path::absolute(&file).unwrap_or_else(|_| file.clone())) {
                 continue;
             }
-            let refuse =
-                |error: &dyn std::fmt::Display| format!("{} could not be read: {error}", file.display());
-            let length = std::fs::metadata(&file).map_err(|error| refuse(&error))?.len();
-            if length > BYTES_MAX {
-                return Err(refuse(&format!("it has more than {BYTES_MAX} bytes")));
-            }
-            let bytes = std::fs::read(&file).map_err(|error| refuse(&error))?;
-            let text = source::read_text(bytes).map_err(|error| refuse(&error))?;
-            self.add(&file.display().to_string(), &text);
+            self.add(&file.display().to_string(), &host::files::read_text(&file, BYTES_MAX)?);
         }
         Ok(())
     }
@@ -125,7 +131,7 @@ impl Library {
     fn add_object(&mut self, file: &str, text: &str, document: &Document, value: &Value, pointer: &str) {
         let is_testkube = value.api_version().starts_with("testworkflows.testkube.io/");
         let (object_type, list) = match value.kind() {
-            "Secret" | "ConfigMap" if !is_testkube => return self.kept.push(value.clone()),
+            "Secret" | "ConfigMap" if !is_testkube => return self.config_objects.push(value.clone()),
             "TestWorkflow" => (&WORKFLOW, &mut self.workflows),
             "TestWorkflowTemplate" => (&WORKFLOW, &mut self.templates),
             "TestWorkflowExecution" => (&RUN, &mut self.executions),
@@ -152,40 +158,40 @@ impl Library {
         if value["spec"].is_null() {
             validator.errors.push(document.error(pointer, "spec is missing"));
         }
-        validator.object_type(value, pointer, object_type);
+        validator.check_object(value, pointer, object_type);
         self.errors.append(&mut validator.errors);
         list.push(Manifest { file: file.to_owned(), name: value.name().to_owned(), value: value.clone() });
+    }
+
+    /// Returns the workflows that the user asked for, without those that are only referenced.
+    pub fn primary_workflows(&self) -> &[Manifest] {
+        &self.workflows[..self.primary_count]
     }
 
     /// Finds a workflow by its name.
     ///
     /// # Errors
     /// When there is none, with the name that was probably meant.
-    pub fn workflow(&self, name: &str) -> Result<&Manifest, String> {
-        find(&self.workflows, name, "workflow")
+    pub fn workflow(&self, name: &str) -> Result<&Manifest, LookupError> {
+        find(&self.workflows, name)
+            .map_err(|known| LookupError::UnknownWorkflow { name: name.to_owned(), known })
     }
 
     /// Finds a template by its name, in which a slash stands for two dashes.
     ///
     /// # Errors
     /// When there is none, with the name that was probably meant.
-    pub fn template(&self, name: &str) -> Result<&Manifest, String> {
-        find(&self.templates, &name.replace('/', "--"), "template").map_err(|error| {
-            let hint = if name.starts_with("official") || name.starts_with("distribute") {
-                ": it comes with Testkube; give its file by --with"
-            } else {
-                ""
-            };
-            format!("{error}{hint}")
-        })
+    pub fn template(&self, name: &str) -> Result<&Manifest, LookupError> {
+        let name = name.replace('/', "--");
+        find(&self.templates, &name).map_err(|known| LookupError::UnknownTemplate { name, known })
     }
 
     /// Gives the workflows whose labels a selector matches.
     ///
     /// # Errors
     /// When it is none.
-    pub fn selected(&self, selector: &Value) -> Result<Vec<&Manifest>, String> {
-        let selector = Selector::from_label_selector(selector).map_err(|error| error.to_string())?;
+    pub fn selected(&self, selector: &Value) -> Result<Vec<&Manifest>, LookupError> {
+        let selector = Selector::from_label_selector(selector)?;
         Ok(self
             .workflows
             .iter()
@@ -194,21 +200,24 @@ impl Library {
     }
 }
 
-fn find<'a>(written: &'a [Manifest], name: &str, what: &str) -> Result<&'a Manifest, String> {
-    let known: Vec<&str> = written.iter().map(|written| written.name.as_str()).collect();
-    written.iter().find(|written| written.name == name).ok_or_else(|| unknown(what, name, &known))
+/// Finds a manifest by name, or returns the names that exist.
+fn find<'a>(manifests: &'a [Manifest], name: &str) -> Result<&'a Manifest, Vec<String>> {
+    let found = manifests.iter().find(|manifest| manifest.name == name);
+    found.ok_or_else(|| manifests.iter().map(|manifest| manifest.name.clone()).collect())
 }
 
-fn collect_files(directory: &Path, files: &mut Vec<PathBuf>) -> std::io::Result<()> {
-    for entry in std::fs::read_dir(directory)? {
-        let path = entry?.path();
+/// Collects the YAML and JSON files below a directory. Errors name `root`, the path that the user gave.
+fn collect_files(root: &Path, directory: &Path, files: &mut Vec<PathBuf>) -> Result<(), LoadError> {
+    let unreadable = |source| LoadError::Directory { path: root.to_owned(), source };
+    for entry in std::fs::read_dir(directory).map_err(unreadable)? {
+        let path = entry.map_err(unreadable)?.path();
         let is_hidden = path.file_name().is_some_and(|name| name.to_string_lossy().starts_with('.'));
         let extension = path.extension().map(|extension| extension.to_string_lossy().to_lowercase());
         if files.len() > FILES_MAX {
-            return Err(std::io::Error::other(format!("there are more than {FILES_MAX} files")));
+            return Err(LoadError::TooManyFiles { path: root.to_owned() });
         }
         if path.is_dir() && !is_hidden {
-            collect_files(&path, files)?;
+            collect_files(root, &path, files)?;
         } else if matches!(extension.as_deref(), Some("yaml" | "yml" | "json")) {
             files.push(path);
         }

@@ -1,7 +1,8 @@
 //! Templates, put into what uses them.
 
+use crate::error::PlanError;
 use crate::expression::Scope;
-use crate::fields::{SERVICE, SPEC, STEP, ObjectType};
+use crate::fields::{ObjectType, SERVICE, SPEC, STEP};
 use crate::interpolate::interpolate;
 use crate::library::Library;
 use crate::parameters::bind_parameters;
@@ -59,36 +60,39 @@ pub(crate) struct TemplateExpander<'a> {
 
 impl TemplateExpander<'_> {
     /// Gives what a template says, with its parameters.
-    fn template(&self, used: &Value) -> Result<Value, String> {
+    fn template(&self, used: &Value) -> Result<Value, PlanError> {
         let name = used["name"].str();
         let manifest = self.library.template(name)?;
         let spec = &manifest.value["spec"];
         let overrides: Vec<(String, Value)> =
             used["config"].entries().map(|(name, value)| (name.as_str().to_owned(), value.clone())).collect();
-        let scope = bind_parameters(&spec["config"], &overrides, self.scope)
-            .map_err(|error| format!("template {name}: {error}"))?;
-        let mut spec = interpolate(spec, &SPEC, &scope).map_err(|error| format!("template {name}: spec{error}"))?;
+        let in_template =
+            |error: PlanError| PlanError::InTemplate { name: name.to_owned(), source: Box::new(error) };
+        let scope = bind_parameters(&spec["config"], &overrides, self.scope).map_err(in_template)?;
+        let mut spec = interpolate(spec, &SPEC, &scope).map_err(|error| in_template(error.into()))?;
         spec.remove(&["config"]);
         spec.remove(&["events"]);
         Ok(spec)
     }
 
     /// Gives what several templates say together.
-    fn templates(&self, value: &mut Value) -> Result<Value, String> {
+    fn templates(&self, value: &mut Value) -> Result<Value, PlanError> {
         let used = value.remove(&["use"]).unwrap_or_default();
         let used = if used.as_map().is_some() { value!([used]) } else { used };
-        used.items().iter().try_fold(Value::map(), |base_value, used| Ok(merge(&base_value, &self.template(used)?)))
+        used.items()
+            .iter()
+            .try_fold(Value::map(), |base_value, used| Ok(merge(&base_value, &self.template(used)?)))
     }
 
     /// Puts templates into a workflow, or into what runs in parallel like one.
-    pub(crate) fn spec(&self, spec: &Value) -> Result<Value, String> {
+    pub(crate) fn spec(&self, spec: &Value) -> Result<Value, PlanError> {
         let mut own = spec.clone();
         let base = self.templates(&mut own)?;
         self.expand_nested(merge(&base, &own))
     }
 
     /// Looks into steps and services.
-    fn expand_nested(&self, mut value: Value) -> Result<Value, String> {
+    fn expand_nested(&self, mut value: Value) -> Result<Value, PlanError> {
         for list in ["setup", "steps", "after"] {
             if value[list].as_list().is_some() {
                 let steps =
@@ -98,11 +102,13 @@ impl TemplateExpander<'_> {
         }
         if value["services"].as_map().is_some() {
             let services = value["services"].entries().map(|(name, service)| {
-                let service =
-                    self.service(service).map_err(|error| format!("service {}: {error}", name.as_str()))?;
+                let service = self.service(service).map_err(|error| PlanError::InService {
+                    name: name.as_str().to_owned(),
+                    source: Box::new(error),
+                })?;
                 Ok((name.clone(), service))
             });
-            let services = services.collect::<Result<Value, String>>()?;
+            let services = services.collect::<Result<Value, PlanError>>()?;
             value.set(&["services"], services);
         }
         if let Some(used) = value.remove(&["template"]) {
@@ -112,7 +118,8 @@ impl TemplateExpander<'_> {
             let steps = group["steps"].items().iter().chain(after.items()).cloned().collect::<Value>();
             group.set(&["steps"], steps);
             retain_step_fields(&mut group);
-            let setup = value["setup"].items().iter().cloned().chain([self.expand_nested(group)?]).collect::<Value>();
+            let setup =
+                value["setup"].items().iter().cloned().chain([self.expand_nested(group)?]).collect::<Value>();
             value.set(&["setup"], setup);
         }
         if value["parallel"].as_map().is_some() {
@@ -122,9 +129,9 @@ impl TemplateExpander<'_> {
         Ok(value)
     }
 
-    fn step(&self, step: &Value) -> Result<Value, String> {
+    fn step(&self, step: &Value) -> Result<Value, PlanError> {
         let mut own = step.clone();
-        let mut base = self.templates(&mut own).map_err(|error| told(step, &error))?;
+        let mut base = self.templates(&mut own).map_err(|error| in_step(step, error))?;
         // What would come after a workflow comes after the step's own.
         let after = base.remove(&["after"]).unwrap_or_default();
         retain_step_fields(&mut base);
@@ -133,16 +140,16 @@ impl TemplateExpander<'_> {
             let steps = merged["steps"].items().iter().chain(after.items()).cloned().collect::<Value>();
             merged.set(&["steps"], steps);
         }
-        self.expand_nested(merged).map_err(|error| told(step, &error))
+        self.expand_nested(merged).map_err(|error| in_step(step, error))
     }
 
-    fn service(&self, service: &Value) -> Result<Value, String> {
+    fn service(&self, service: &Value) -> Result<Value, PlanError> {
         let mut own = service.clone();
         let mut base = self.templates(&mut own)?;
-        if let Some(list) =
-            ["setup", "steps", "after", "services"].iter().find(|list| !base[**list].is_empty())
+        if let Some(field) =
+            ["setup", "steps", "after", "services"].into_iter().find(|field| !base[*field].is_empty())
         {
-            return Err(format!("a service cannot use a template that has {list}"));
+            return Err(PlanError::UnsuitableServiceTemplate { field });
         }
         let container = merge(
             &base.remove(&["container"]).unwrap_or_default(),
@@ -169,9 +176,12 @@ fn retain_fields(value: &mut Value, object_type: &ObjectType) {
     }
 }
 
-fn told(step: &Value, error: &str) -> String {
+/// Adds the name of a step to an error, unless a nested step is already named.
+fn in_step(step: &Value, error: PlanError) -> PlanError {
     match step["name"].as_str() {
-        Some(name) if !error.starts_with("step ") => format!("step {name:?}: {error}"),
-        _ => error.to_owned(),
+        Some(name) if !matches!(error, PlanError::InNamedStep { .. }) => {
+            PlanError::InNamedStep { name: name.to_owned(), source: Box::new(error) }
+        }
+        _ => error,
     }
 }

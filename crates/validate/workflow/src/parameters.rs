@@ -1,29 +1,33 @@
 //! The values of parameters: their types, patterns and bounds are held to, which Testkube itself does not do.
 
+use crate::error::{ConstraintError, ParameterError, PlanError};
 use crate::expression::{Scope, text};
-use document::unknown;
-use object::{Value, json};
+use object::Value;
 use regex::Regex;
 
 /// Adds the names of all parameters to `names`, with what was given or their defaults.
 ///
 /// # Errors
 /// With all that is wrong.
-pub(crate) fn bind_parameters(parameters: &Value, overrides: &[(String, Value)], scope: &Scope) -> Result<Scope, String> {
+pub(crate) fn bind_parameters(
+    parameters: &Value,
+    overrides: &[(String, Value)],
+    scope: &Scope,
+) -> Result<Scope, PlanError> {
     let (mut bound_scope, mut errors) = (scope.clone(), Vec::new());
-    let known: Vec<&str> = parameters.entries().map(|(name, _)| name.as_str()).collect();
-    for (name, _) in overrides.iter().filter(|(name, _)| !known.contains(&name.as_str())) {
-        errors.push(unknown("parameter", name, &known));
+    let known: Vec<String> = parameters.entries().map(|(name, _)| name.as_str().to_owned()).collect();
+    for (name, _) in overrides.iter().filter(|(name, _)| !known.contains(name)) {
+        errors.push(ParameterError::Unknown { name: name.clone(), known: known.clone() });
     }
     for (name, parameter) in parameters.entries() {
         let name = name.as_str();
-        let provided = overrides.iter().rfind(|(overrides, _)| overrides == name).map(|(_, value)| value.clone());
+        let provided =
+            overrides.iter().rfind(|(overrides, _)| overrides == name).map(|(_, value)| value.clone());
         let value = match (provided, &parameter["default"]) {
             (Some(value), _) => value,
             (None, Value::Null) => {
-                let about =
-                    parameter["description"].as_str().map_or(String::new(), |about| format!(" ({about})"));
-                errors.push(format!("parameter {name} has no default and was not given{about}"));
+                let description = parameter["description"].as_str().map(str::to_owned);
+                errors.push(ParameterError::Missing { name: name.to_owned(), description });
                 continue;
             }
             (None, default) => default.clone(),
@@ -36,30 +40,26 @@ pub(crate) fn bind_parameters(parameters: &Value, overrides: &[(String, Value)],
         }
         match coerce(parameter, &value) {
             Ok(value) => bound_scope.set(format!("config.{name}"), value),
-            Err(why) => {
-                let value = if parameter["sensitive"].bool() {
-                    "its value".to_owned()
-                } else {
-                    json::to_string(&value)
-                };
-                errors.push(format!("parameter {name}: {value} {why}"));
+            Err(source) if parameter["sensitive"].bool() => {
+                errors.push(ParameterError::InvalidSensitive { name: name.to_owned(), source });
             }
+            Err(source) => errors.push(ParameterError::Invalid { name: name.to_owned(), value, source }),
         }
     }
-    if errors.is_empty() { Ok(bound_scope) } else { Err(errors.join("; ")) }
+    if errors.is_empty() { Ok(bound_scope) } else { Err(PlanError::Parameters(errors)) }
 }
 
 /// Gives the value as the parameter has it.
 ///
 /// # Errors
 /// With what is wrong about it.
-pub(crate) fn coerce(parameter: &Value, value: &Value) -> Result<Value, String> {
+pub(crate) fn coerce(parameter: &Value, value: &Value) -> Result<Value, ConstraintError> {
     let value = convert(parameter, value)?;
     check_bounds(parameter, &value).map(|()| value)
 }
 
 /// Gives the value as the type that the parameter has.
-fn convert(parameter: &Value, value: &Value) -> Result<Value, String> {
+fn convert(parameter: &Value, value: &Value) -> Result<Value, ConstraintError> {
     let string = text(value);
     let number = || string.trim().parse::<f64>().ok().filter(|number| number.is_finite());
     // What is only known later cannot be looked at now.
@@ -72,47 +72,44 @@ fn convert(parameter: &Value, value: &Value) -> Result<Value, String> {
             whole
                 .or(number().filter(|number| number.fract() == 0.0).map(|number| number as i64))
                 .map(Value::Int)
-                .ok_or("is no whole number")
+                .ok_or(ConstraintError::NotAnInteger)
         }
-        "number" => number().map(Value::Float).ok_or("is no number"),
-        "boolean" => string.trim().parse().map(Value::Bool).map_err(|_| "is neither true nor false"),
+        "number" => number().map(Value::Float).ok_or(ConstraintError::NotANumber),
+        "boolean" => string.trim().parse().map(Value::Bool).map_err(|_| ConstraintError::NotABoolean),
         _ => Ok(Value::from(string)),
     }
-    .map_err(str::to_owned)
 }
 
-/// Whether a size keeps to a bound.
-type Holds = fn(f64, f64) -> bool;
+/// A field with a bound, whether a value satisfies that bound, and the error if it does not.
+type Bound<'a> = (&'a str, &'a dyn Fn(f64) -> bool, fn(i64) -> ConstraintError);
 
-fn check_bounds(parameter: &Value, value: &Value) -> Result<(), String> {
+fn check_bounds(parameter: &Value, value: &Value) -> Result<(), ConstraintError> {
     let string = text(value);
     if string.contains("{{") {
         return Ok(());
     }
     let allowed = parameter["enum"].items();
     if !allowed.is_empty() && !allowed.iter().any(|one| text(one) == string) {
-        return Err(format!("is none of {}", allowed.iter().map(text).collect::<Vec<_>>().join(", ")));
+        return Err(ConstraintError::NotInEnum { allowed: allowed.iter().map(text).collect() });
     }
-    if let Some(pattern) = parameter["pattern"].as_str() {
-        let pattern = Regex::new(pattern).map_err(|error| error.to_string())?;
-        if !pattern.is_match(&string) {
-            return Err(format!("does not match {pattern}"));
-        }
+    if let Some(pattern) = parameter["pattern"].as_str()
+        && !Regex::new(pattern)?.is_match(&string)
+    {
+        return Err(ConstraintError::PatternMismatch { pattern: pattern.to_owned() });
     }
     let (length, size) = (string.chars().count() as f64, string.trim().parse::<f64>().unwrap_or(f64::NAN));
-    let bounds: [(&str, Holds, f64, &str); 7] = [
-        ("minLength", |it, bound| it >= bound, length, "is shorter than"),
-        ("maxLength", |it, bound| it <= bound, length, "is longer than"),
-        ("minimum", |it, bound| it >= bound, size, "is less than"),
-        ("maximum", |it, bound| it <= bound, size, "is more than"),
-        ("exclusiveMinimum", |it, bound| it > bound, size, "is not more than"),
-        ("exclusiveMaximum", |it, bound| it < bound, size, "is not less than"),
-        ("multipleOf", |it, bound| (it / bound).fract() == 0.0, size, "is no multiple of"),
+    let bounds: [Bound<'_>; 7] = [
+        ("minLength", &|bound| length >= bound, ConstraintError::MinLength),
+        ("maxLength", &|bound| length <= bound, ConstraintError::MaxLength),
+        ("minimum", &|bound| size >= bound, ConstraintError::Minimum),
+        ("maximum", &|bound| size <= bound, ConstraintError::Maximum),
+        ("exclusiveMinimum", &|bound| size > bound, ConstraintError::ExclusiveMinimum),
+        ("exclusiveMaximum", &|bound| size < bound, ConstraintError::ExclusiveMaximum),
+        ("multipleOf", &|bound| (size / bound).fract() == 0.0, ConstraintError::MultipleOf),
     ];
-    for (name, holds, it, says) in bounds {
-        let bound = parameter[name].as_i64().map(|bound| bound as f64);
-        if bound.is_some_and(|bound| !holds(it, bound)) {
-            return Err(format!("{says} {}", text(&parameter[name])));
+    for (field, is_satisfied, error) in bounds {
+        if let Some(bound) = parameter[field].as_i64().filter(|bound| !is_satisfied(*bound as f64)) {
+            return Err(error(bound));
         }
     }
     Ok(())

@@ -1,5 +1,6 @@
 //! What is done, in which order: a workflow with its templates and parameters filled in, taken apart into steps.
 
+use crate::error::PlanError;
 use crate::expression::Scope;
 use crate::fields::SPEC;
 use crate::interpolate::interpolate;
@@ -28,11 +29,20 @@ pub struct Step {
     /// Whether somebody must let it begin.
     pub is_paused: bool,
     /// How often it is tried again, and until when.
-    pub retry: Option<(u32, String)>,
+    pub retry: Option<Retry>,
     /// How long it may take.
     pub timeout: Option<String>,
     /// What it does, one after the other.
     pub actions: Vec<Action>,
+}
+
+/// The retry policy of a step.
+#[derive(Clone, Debug)]
+pub struct Retry {
+    /// The number of attempts after the first.
+    pub count: u32,
+    /// The condition that ends the retries.
+    pub until: String,
 }
 
 /// One thing that a step does.
@@ -77,14 +87,14 @@ impl Plan {
         workflow: &Manifest,
         overrides: &[(String, Value)],
         scope: &Scope,
-    ) -> Result<Self, String> {
+    ) -> Result<Self, PlanError> {
         let mut scope = scope.clone().with("workflow.name", workflow.name.as_str());
         for (label, text) in workflow.value["metadata"]["labels"].entries() {
             scope.set(format!("labels.{}", label.as_str().replace(['.', '-', '/'], "_")), text.clone());
         }
         let spec = &workflow.value["spec"];
         let own = bind_parameters(&spec["config"], overrides, &scope)?;
-        let spec = interpolate(spec, &SPEC, &own).map_err(|error| format!("spec{error}"))?;
+        let spec = interpolate(spec, &SPEC, &own)?;
         let spec = TemplateExpander { library, scope: &scope }.spec(&spec)?;
         let root = Self::build_steps(&spec, &Value::Null)?;
         Ok(Self { name: workflow.name.clone(), spec, root })
@@ -94,7 +104,7 @@ impl Plan {
     ///
     /// # Errors
     /// When a step does nothing, or what nobody knows.
-    pub fn build_steps(spec: &Value, container: &Value) -> Result<Vec<Step>, String> {
+    pub fn build_steps(spec: &Value, container: &Value) -> Result<Vec<Step>, PlanError> {
         let mut builder = StepBuilder { ids: BTreeSet::new() };
         let main = value!({
             "name": "", "content": spec["content"].clone(), "services": spec["services"].clone(),
@@ -107,14 +117,12 @@ impl Plan {
         }
         Ok(steps)
     }
-}
 
-impl Plan {
     /// Gives the steps of each copy of what runs in parallel: what it does itself comes first, all else is as in a workflow.
     ///
     /// # Errors
     /// When a step does nothing, or what nobody knows.
-    pub fn worker_steps(parallel: &Value) -> Result<Vec<Step>, String> {
+    pub fn worker_steps(parallel: &Value) -> Result<Vec<Step>, PlanError> {
         let mut own = Value::map();
         for field in [
             "negative",
@@ -147,21 +155,24 @@ struct StepBuilder {
 }
 
 impl StepBuilder {
-    fn steps(&mut self, list: &Value, container: &Value) -> Result<Vec<Step>, String> {
+    fn steps(&mut self, list: &Value, container: &Value) -> Result<Vec<Step>, PlanError> {
         let steps = list.items().iter().enumerate();
         steps
-            .map(|(at, step)| self.step(step, container).map_err(|error| format!("step {}: {error}", at + 1)))
+            .map(|(at, step)| {
+                self.step(step, container)
+                    .map_err(|error| PlanError::InStep { number: at + 1, source: Box::new(error) })
+            })
             .collect()
     }
 
-    fn step(&mut self, step: &Value, container: &Value) -> Result<Step, String> {
+    fn step(&mut self, step: &Value, container: &Value) -> Result<Step, PlanError> {
         let text = |name: &str| step[name].as_str().map(str::to_owned);
         let mut container = merge(container, &step["container"]);
         if let Some(directory) = text("workingDir") {
             container.set(&["workingDir"], directory);
         }
         if !step["testCases"].is_null() {
-            return Err("testCases is known to Testkube's commercial edition alone".to_owned());
+            return Err(PlanError::TestCasesUnsupported);
         }
         let mut actions = Vec::new();
         actions.extend(text("delay").map(Action::Delay));
@@ -206,9 +217,10 @@ impl StepBuilder {
             is_negative: step["negative"].bool(),
             is_optional: step["optional"].bool(),
             is_paused: step["paused"].bool(),
-            retry: retry["count"]
-                .as_i64()
-                .map(|count| (count as u32, retry["until"].as_str().unwrap_or("passed").to_owned())),
+            retry: retry["count"].as_i64().map(|count| Retry {
+                count: count as u32,
+                until: retry["until"].as_str().unwrap_or("passed").to_owned(),
+            }),
             timeout: text("timeout").filter(|timeout| !timeout.is_empty()),
             name,
             actions,
@@ -218,8 +230,9 @@ impl StepBuilder {
     fn id(&mut self, own: Option<String>, name: &str) -> String {
         let derive = || {
             let characters = name.to_lowercase();
-            let characters =
-                characters.chars().map(|character| if character.is_ascii_alphanumeric() { character } else { '_' });
+            let characters = characters
+                .chars()
+                .map(|character| if character.is_ascii_alphanumeric() { character } else { '_' });
             characters.collect::<String>().trim_matches('_').to_owned()
         };
         let id = own.unwrap_or_else(derive);
@@ -246,7 +259,8 @@ fn title(actions: &[Action]) -> String {
         Action::Artifacts(_) => "save artifacts".to_owned(),
     };
     // Waiting is the least that a step does.
-    let (waits, others): (Vec<&Action>, Vec<&Action>) = actions.iter().partition(|action| matches!(action, Action::Delay(_)));
+    let (waits, others): (Vec<&Action>, Vec<&Action>) =
+        actions.iter().partition(|action| matches!(action, Action::Delay(_)));
     others.into_iter().chain(waits).map(of).find(|title| !title.is_empty()).unwrap_or_default()
 }
 

@@ -1,7 +1,7 @@
 //! What is wrong with a file, on all of its levels.
 
 use crate::expression::{Expression, ParseError, Template, is_function, known_functions};
-use crate::fields::{Field, FieldType, TEMPLATE_REFERENCES, PARAMETER, ObjectType, TEMPLATE};
+use crate::fields::{EXECUTED, Field, FieldType, ObjectType, PARAMETER, RUN, TEMPLATE, TEMPLATE_REFERENCES};
 use crate::parameters::coerce;
 use document::{Document, DocumentError, unknown};
 use object::yaml::Position;
@@ -59,12 +59,12 @@ impl Validator<'_> {
     }
 
     /// Says what is wrong at a place within a text.
-    fn report_syntax_error(&mut self, pointer: &str, text: &str, error: &ParseError) {
-        let mut error = self.document.error(pointer, error.message.clone());
+    fn report_syntax_error(&mut self, pointer: &str, text: &str, syntax: &ParseError) {
+        let mut error = self.document.error(pointer, syntax.to_string());
         if let Some(position) = &mut error.position {
             let (lines, last) = (
-                text[..error.at].matches('\n').count(),
-                text[..error.at].rsplit('\n').next().unwrap_or_default(),
+                text[..syntax.at].matches('\n').count(),
+                text[..syntax.at].rsplit('\n').next().unwrap_or_default(),
             );
             let line = self.text.lines().nth(position.line.saturating_sub(1)).unwrap_or_default();
             // The lines of a block stand below its sign, each as it is.
@@ -80,9 +80,10 @@ impl Validator<'_> {
     }
 
     /// Looks at a map with known fields.
-    pub(crate) fn object_type(&mut self, value: &Value, pointer: &str, object_type: &ObjectType) {
+    pub(crate) fn check_object(&mut self, value: &Value, pointer: &str, object_type: &ObjectType) {
         let Some(map) = value.as_map() else {
-            return self.report(pointer, format!("{} must be a map, not {}", object_type.name, describe(value)));
+            return self
+                .report(pointer, format!("{} must be a map, not {}", object_type.name, describe(value)));
         };
         for (key, value) in map.iter() {
             let name = key.as_str();
@@ -95,43 +96,36 @@ impl Validator<'_> {
                 continue;
             }
             match field_type {
-                Some(field_type) if !value.is_null() => self.value(value, &below, field_type),
+                Some(field_type) if !value.is_null() => self.check_value(value, &below, field_type),
                 Some(_) => {}
                 None => {
                     let known: Vec<&str> = object_type.fields().map(|(name, _): &Field| *name).collect();
                     let message = unknown("field", name, &known);
                     let (head, tail) = message.split_once(';').unwrap_or((&message, ""));
-                    self.errors
-                        .push(self.document.key_error(&below, format!("{head} in {};{tail}", object_type.name)));
+                    self.errors.push(
+                        self.document.key_error(&below, format!("{head} in {};{tail}", object_type.name)),
+                    );
                 }
             }
         }
-        self.together(value, pointer, object_type);
+        self.check_constraints(value, pointer, object_type);
     }
 
     /// Looks at what only holds of several fields together.
-    fn together(&mut self, value: &Value, pointer: &str, object_type: &ObjectType) {
+    fn check_constraints(&mut self, value: &Value, pointer: &str, object_type: &ObjectType) {
         let has = |name: &str| !value[name].is_null();
-        let required = match object_type.name {
-            "a variable" | "a template" => "name",
-            "a file" => "path",
-            "cronjob" => "cron",
-            "retry" => "count",
-            "a tarball" => "url",
-            "git" => "uri",
-            "a transfer" => "from",
-            _ => "",
-        };
-        if !required.is_empty() && !has(required) && !pointer.contains("/git/") {
+        if let Some(required) =
+            object_type.required_field().filter(|field| !has(field) && !pointer.contains("/git/"))
+        {
             self.report(pointer, format!("{required} is missing in {}", object_type.name));
         }
-        if object_type.name == "run" && has("shell") && (has("command") || has("args")) {
+        if object_type.is(&RUN) && has("shell") && (has("command") || has("args")) {
             self.report(pointer, "run has either a shell script, or command and args, not both");
         }
-        if object_type.name == "a workflow to execute" && has("name") == has("selector") {
+        if object_type.is(&EXECUTED) && has("name") == has("selector") {
             self.report(pointer, "a workflow to execute has either a name or a selector");
         }
-        if std::ptr::eq(object_type, &raw const PARAMETER) {
+        if object_type.is(&PARAMETER) {
             if let Some(error) =
                 value["pattern"].as_str().and_then(|pattern| regex::Regex::new(pattern).err())
             {
@@ -145,7 +139,7 @@ impl Validator<'_> {
         }
     }
 
-    fn value(&mut self, value: &Value, pointer: &str, field_type: FieldType) {
+    fn check_value(&mut self, value: &Value, pointer: &str, field_type: FieldType) {
         let name = pointer.rsplit('/').next().unwrap_or_default().to_owned();
         let mut expect = |is_valid: bool, what: &str| {
             if !is_valid {
@@ -158,13 +152,14 @@ impl Validator<'_> {
         match field_type {
             FieldType::Text => {
                 if expect(value.as_str().is_some(), "a text, in quotes if it looks like a number") {
-                    self.template(value.str(), pointer);
+                    self.check_template(value.str(), pointer);
                 }
             }
             FieldType::Plain if name == "id" => {
                 let is_id = |id: &str| {
                     let mut characters = id.bytes();
-                    let is_first = |character: u8| character.is_ascii_lowercase() || character.is_ascii_digit();
+                    let is_first =
+                        |character: u8| character.is_ascii_lowercase() || character.is_ascii_digit();
                     characters.next().is_some_and(is_first)
                         && characters.all(|character| is_first(character) || character == b'_')
                 };
@@ -173,18 +168,18 @@ impl Validator<'_> {
             FieldType::Plain => drop(expect(value.as_str().is_some(), "a text")),
             FieldType::Expression => {
                 if expect(value.as_str().is_some(), "an expression, in quotes") {
-                    self.code(value.str(), pointer);
+                    self.check_expression(value.str(), pointer);
                 }
             }
             FieldType::Count if value.as_i64().is_some() => {}
             FieldType::Count => {
                 if expect(value.as_str().is_some(), "a whole number or an expression") {
-                    self.code(value.str(), pointer);
+                    self.check_expression(value.str(), pointer);
                 }
             }
             FieldType::Scalar => {
                 if expect(value.as_map().is_none() && value.as_list().is_none(), "a single value") {
-                    self.template(value.str(), pointer);
+                    self.check_template(value.str(), pointer);
                 }
             }
             FieldType::Int(min, max) => {
@@ -198,8 +193,11 @@ impl Validator<'_> {
             FieldType::Bool => drop(expect(value.as_bool().is_some(), "true or false")),
             FieldType::Duration => {
                 let text = value.str();
-                if expect(is_wait(text) || text.contains("{{"), "a length of time such as 90s or 1h30m") {
-                    self.template(text, pointer);
+                if expect(
+                    parse_duration(text).is_some() || text.contains("{{"),
+                    "a length of time such as 90s or 1h30m",
+                ) {
+                    self.check_template(text, pointer);
                 }
             }
             FieldType::OneOf(words) => {
@@ -208,23 +206,31 @@ impl Validator<'_> {
                     self.report(pointer, unknown(&name, text, words));
                 }
             }
-            FieldType::Texts | FieldType::Items if value.as_str().is_some() && matches!(field_type, FieldType::Items) => {
-                self.code(value.str(), pointer)
+            FieldType::Texts | FieldType::Items
+                if value.as_str().is_some() && matches!(field_type, FieldType::Items) =>
+            {
+                self.check_expression(value.str(), pointer)
             }
             FieldType::Texts | FieldType::Items => {
                 if expect(value.as_list().is_some(), "a list") {
                     for (at, item) in value.items().iter().enumerate() {
-                        let field_type = if matches!(field_type, FieldType::Texts) { FieldType::Text } else { FieldType::Any };
-                        self.value(item, &format!("{pointer}/{at}"), field_type);
+                        let field_type = if matches!(field_type, FieldType::Texts) {
+                            FieldType::Text
+                        } else {
+                            FieldType::Any
+                        };
+                        self.check_value(item, &format!("{pointer}/{at}"), field_type);
                     }
                 }
             }
             FieldType::Any => match value {
-                Value::Str(text) => self.template(text, pointer),
-                _ => for_each_child(value, pointer, |item, below| self.value(item, below, FieldType::Any)),
+                Value::Str(text) => self.check_template(text, pointer),
+                _ => for_each_child(value, pointer, |item, below| {
+                    self.check_value(item, below, FieldType::Any)
+                }),
             },
-            FieldType::Api(name) => self.api(value, pointer, type_of(name)),
-            FieldType::One(object_type) => self.object_type(value, pointer, object_type),
+            FieldType::Api(name) => self.check_kubernetes_type(value, pointer, type_of(name)),
+            FieldType::One(object_type) => self.check_object(value, pointer, object_type),
             FieldType::Scalars | FieldType::ItemsByName | FieldType::ApisByName(_) | FieldType::ByName(_) => {
                 if expect(value.as_map().is_some(), "a map") {
                     let field_type = match field_type {
@@ -234,12 +240,12 @@ impl Validator<'_> {
                         FieldType::ByName(object_type) => FieldType::One(object_type),
                         other => other,
                     };
-                    for_each_child(value, pointer, |item, below| self.value(item, below, field_type));
+                    for_each_child(value, pointer, |item, below| self.check_value(item, below, field_type));
                 }
             }
             // Testkube's own documentation writes one template without the list around it.
-            FieldType::Many(object_type) if std::ptr::eq(object_type, &raw const TEMPLATE) && value.as_map().is_some() => {
-                self.object_type(value, pointer, object_type)
+            FieldType::Many(object_type) if object_type.is(&TEMPLATE) && value.as_map().is_some() => {
+                self.check_object(value, pointer, object_type)
             }
             FieldType::Apis(_) | FieldType::Many(_) => {
                 if expect(value.as_list().is_some(), "a list") {
@@ -248,22 +254,22 @@ impl Validator<'_> {
                         FieldType::Many(object_type) => FieldType::One(object_type),
                         other => other,
                     };
-                    for_each_child(value, pointer, |item, below| self.value(item, below, field_type));
+                    for_each_child(value, pointer, |item, below| self.check_value(item, below, field_type));
                 }
             }
         }
     }
 
     /// Looks at what Kubernetes defines.
-    fn api(&mut self, value: &Value, pointer: &str, ty: TypeRef<'_>) {
+    fn check_kubernetes_type(&mut self, value: &Value, pointer: &str, ty: TypeRef<'_>) {
         match (ty.form(), value) {
             (_, Value::Null) => {}
-            (_, Value::Str(text)) if text.contains("{{") => self.template(text, pointer),
+            (_, Value::Str(text)) if text.contains("{{") => self.check_template(text, pointer),
             (Form::Object, Value::Map(map)) => {
                 for (key, value) in map.iter() {
                     let below = format!("{pointer}/{}", key.as_str().replace('~', "~0").replace('/', "~1"));
                     if let Some(field) = ty.field(key.as_str()) {
-                        self.api(value, &below, field.ty());
+                        self.check_kubernetes_type(value, &below, field.ty());
                     } else if !ty.keeps_unknown_fields() {
                         let known: Vec<&str> = ty.fields().map(|field| field.name()).collect();
                         let message = unknown("field", key.as_str(), &known);
@@ -272,7 +278,7 @@ impl Validator<'_> {
                 }
             }
             (Form::List(ty), Value::List(_)) | (Form::Map(ty), Value::Map(_)) => {
-                for_each_child(value, pointer, |item, below| self.api(item, below, ty))
+                for_each_child(value, pointer, |item, below| self.check_kubernetes_type(item, below, ty))
             }
             (Form::Scalar(scalar), _) if matches_scalar(scalar, value) => {}
             (form, _) => {
@@ -287,14 +293,16 @@ impl Validator<'_> {
         }
     }
 
-    fn template(&mut self, text: &str, pointer: &str) {
+    fn check_template(&mut self, text: &str, pointer: &str) {
         match Template::parse(text) {
-            Ok(template) => template.expressions().for_each(|expression| self.scope(expression, pointer)),
+            Ok(template) => {
+                template.expressions().for_each(|expression| self.check_references(expression, pointer))
+            }
             Err(error) => self.report_syntax_error(pointer, text, &error),
         }
     }
 
-    fn code(&mut self, text: &str, pointer: &str) {
+    fn check_expression(&mut self, text: &str, pointer: &str) {
         let inner = text.trim().strip_prefix("{{").and_then(|text| text.strip_suffix("}}"));
         if let Some(inner) = inner {
             return self.report(
@@ -303,13 +311,13 @@ impl Validator<'_> {
             );
         }
         match Expression::parse(text) {
-            Ok(expression) => self.scope(&expression, pointer),
+            Ok(expression) => self.check_references(&expression, pointer),
             Err(error) => self.report_syntax_error(pointer, text, &error),
         }
     }
 
     /// Looks whether names and functions can ever be known.
-    fn scope(&mut self, expression: &Expression, pointer: &str) {
+    fn check_references(&mut self, expression: &Expression, pointer: &str) {
         let mut collect_references = Vec::new();
         expression.collect_references(&mut collect_references);
         for (name, is_call) in collect_references {
@@ -359,9 +367,10 @@ fn matches_scalar(scalar: Scalar, value: &Value) -> bool {
     }
 }
 
-/// Tells whether a text is a length of time as Testkube writes it.
-pub(crate) fn is_wait(text: &str) -> bool {
-    !text.is_empty() && !text.starts_with('-') && GoDuration::parse(text).is_ok()
+/// Parses a duration as Testkube does: Go's syntax, but not negative.
+pub(crate) fn parse_duration(text: &str) -> Option<std::time::Duration> {
+    let is_allowed = !text.is_empty() && !text.starts_with('-');
+    GoDuration::parse(text).ok().filter(|_| is_allowed).map(GoDuration::to_std)
 }
 
 fn describe(value: &Value) -> String {

@@ -1,24 +1,29 @@
 //! `seaworthy workflow run`.
 
-use super::{Answer, ChoiceArgs, FilesArgs, names, parse_pair};
+use super::{Answer, ChoiceArgs, FilesArgs, display_paths, parse_pair, usage};
 use crate::console::Console;
 use crate::failure::Failure;
 use crate::files;
 use crate::output::{OutputArgs, complain};
 use crate::sources::SourceArgs;
 use clap::{Args, ValueEnum};
-use object::{ObjectExt, Value};
+use kubeclient::ClientConfig;
+use object::Value;
 use report::{Draft, Source};
-use source::Access;
 use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use workflow::Library;
-use workflow::run::{ClusterRunner, ContainerRunner, RunEvent, Kept, ProcessRunner, RIGHTS, RunContext, Runner, CancelToken, CancelReason, break_off};
+use workflow::run::{
+    CancelReason, CancelToken, ClusterRunner, ConfigSource, ContainerRunner, ProcessRunner, ResumeError,
+    RunContext, RunEvent, Runner,
+};
 
-/// How long one request to the cluster may take.
-const REQUEST_MAX: Duration = Duration::from_secs(30);
+/// The timeout of a request of the cluster runner.
+const RUNNER_REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
+/// The timeout of a request for a Secret or ConfigMap.
+const CONFIG_REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Run workflows, one after the other
 ///
@@ -38,7 +43,7 @@ pub(in crate::commands) struct RunArgs {
 
     /// Where steps run
     #[arg(long, value_name = "WHERE", default_value = "process", help_heading = "Runner")]
-    runner: Where,
+    runner: RunnerKind,
 
     /// Let steps see this variable of this machine, or give it a value
     #[arg(long, value_name = "NAME[=VALUE]", help_heading = "Runner")]
@@ -73,7 +78,7 @@ pub(in crate::commands) struct RunArgs {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-enum Where {
+enum RunnerKind {
     /// As processes of this machine; no images are needed
     Process,
     /// In containers of this machine, by podman or docker
@@ -82,23 +87,11 @@ enum Where {
     Cluster,
 }
 
-/// Writes what the cluster runner may do, as a role of its namespace.
-fn role(namespace: &str) -> String {
-    let rule = |(group, resource, verbs): (&str, &str, &str)| {
-        let verbs: Value = verbs.split(", ").map(Value::from).collect();
-        object::value!({"apiGroups": [group], "resources": [resource], "verbs": verbs})
-    };
-    let rules: Value = RIGHTS.into_iter().map(rule).collect();
-    object::yaml::to_string(&object::value!({
-        "apiVersion": "rbac.authorization.k8s.io/v1", "kind": "Role",
-        "metadata": {"name": "seaworthy-workflow", "namespace": namespace}, "rules": rules,
-    }))
-}
-
 impl RunArgs {
     /// Gives the role if only that is asked for.
     pub(in crate::commands) fn role(&self) -> Option<Answer> {
-        self.rbac.then(|| Answer::Text(role(&self.namespace)))
+        self.rbac
+            .then(|| Answer::Text(object::yaml::to_string(&ClusterRunner::role(&self.namespace).to_value())))
     }
 }
 
@@ -106,8 +99,8 @@ pub(super) fn run(args: &RunArgs, console: &Console) -> Result<Answer, Failure> 
     if let Some(role) = args.role() {
         return Ok(role);
     }
-    let library = args.files.read_whole()?;
-    run_workflows(args, library, &names(args.files()), console)
+    let library = args.files.read_valid()?;
+    run_workflows(args, library, &display_paths(args.files()), console)
 }
 
 /// Runs the workflows that were read from somewhere.
@@ -117,61 +110,83 @@ pub(in crate::commands) fn run_workflows(
     source: &str,
     console: &Console,
 ) -> Result<Answer, Failure> {
-    let from: Vec<(String, Value)> = args
+    let secrets: Vec<(String, Value)> = args
         .config_from
         .iter()
-        .map(|(name, place)| Ok((name.clone(), Value::from(files::kept_at(place, Path::new(""))?.expose()))))
+        .map(|(name, reference)| {
+            let secret = host::secret::resolve(reference, Path::new("")).map_err(usage)?;
+            Ok((name.clone(), Value::from(secret.expose())))
+        })
         .collect::<Result<_, Failure>>()?;
     let chosen = args.choice.choose(&library)?;
-    let scratch = host::files::temporary_directory("run")
+    let temp_dir = host::files::temporary_directory("run")
         .map_err(|error| Failure::usage(format!("a temporary directory could not be created: {error}")))?;
-    let runner = args.runner(&library, scratch.path())?;
-    let shown = Mutex::new(String::new());
-    let say = |event: RunEvent<'_>| {
+    let runner = args.runner(temp_dir.path())?;
+    let current_step = Mutex::new(String::new());
+    let on_event = |event: RunEvent<'_>| {
         if !console.quiet {
-            tell(event, &mut shown.lock().unwrap_or_else(PoisonError::into_inner));
+            print_event(event, &mut current_step.lock().unwrap_or_else(PoisonError::into_inner));
         }
     };
     let pause = |_: &str| {
         if !std::io::stdin().is_terminal() {
-            return Err("it is paused, and there is no terminal from which to let it go on".to_owned());
+            return Err(ResumeError::NoTerminal);
         }
-        std::io::stdin().read_line(&mut String::new()).map(drop).map_err(|error| error.to_string())
+        std::io::stdin().read_line(&mut String::new()).map(drop).map_err(ResumeError::Input)
     };
-    let stop = CancelToken::new(CancelReason::Canceled, None);
-    break_off(&stop);
-    let run = RunContext::new(&library, runner, stop.clone(), args.artifacts.clone(), &args.namespace, &say, &pause);
+    let cancel = CancelToken::new(CancelReason::Canceled, None);
+    let runtime = crate::runtime::handle();
+    cancel.cancel_on_shutdown(runtime);
+    let config = ConfigSource {
+        objects: library.config_objects.clone(),
+        client_config: args.client_config(CONFIG_REQUEST_TIMEOUT),
+        namespace: args.namespace.clone(),
+        runtime: runtime.clone(),
+    };
+    let run = RunContext {
+        library: &library,
+        runner,
+        cancel: cancel.clone(),
+        artifacts: args.artifacts.clone(),
+        namespace: args.namespace.clone(),
+        on_event: &on_event,
+        pause: &pause,
+        config: Arc::new(config),
+        runtime: runtime.clone(),
+        execution_counts: Mutex::default(),
+    };
     let mut draft = Draft::new("workflow run", Source::new("workflows", source));
-    for (workflow, given) in chosen {
-        if stop.reason().is_some() {
+    for (workflow, overrides) in chosen {
+        if cancel.reason().is_some() {
             draft.notes.push(format!("{} was not run any more.", workflow.name));
             continue;
         }
-        let given: Vec<(String, Value)> = given.into_iter().chain(from.clone()).collect();
-        draft.chapters.push(run.workflow(workflow, &given).chapter());
+        let overrides: Vec<(String, Value)> = overrides.into_iter().chain(secrets.clone()).collect();
+        draft.chapters.push(run.workflow(workflow, &overrides).chapter());
     }
     Ok(Answer::Report(Box::new(draft.conclude())))
 }
 
 /// Tells people what happens. What several steps write at once is told apart by their names.
-fn tell(event: RunEvent<'_>, shown: &mut String) {
+fn print_event(event: RunEvent<'_>, current_step: &mut String) {
     match event {
         RunEvent::Started(step) => {
-            shown.clear();
-            shown.push_str(step);
+            current_step.clear();
+            current_step.push_str(step);
             complain(&format!("> {step}"));
         }
         RunEvent::Line(step, line) => {
-            if shown != step {
-                shown.clear();
-                shown.push_str(step);
+            if current_step != step {
+                current_step.clear();
+                current_step.push_str(step);
                 complain(&format!("> {step}"));
             }
             complain(&format!("  {line}"));
         }
         RunEvent::Ended(step, result) => {
-            let why = if result.reason.is_empty() { String::new() } else { format!(": {}", result.reason) };
-            complain(&format!("< {step} {}{why}", result.status.as_str()));
+            let reason =
+                if result.reason.is_empty() { String::new() } else { format!(": {}", result.reason) };
+            complain(&format!("< {step} {}{reason}", result.status.as_str()));
         }
         RunEvent::Paused(step) => complain(&format!("> {step} is paused; press Enter to let it go on")),
     }
@@ -188,49 +203,51 @@ impl RunArgs {
         &self.files.files
     }
 
-    fn runner(&self, library: &Library, scratch: &Path) -> Result<Arc<dyn Runner>, Failure> {
-        let passed = self.env.iter().map(|variable| match variable.split_once('=') {
+    fn runner(&self, temp_dir: &Path) -> Result<Arc<dyn Runner>, Failure> {
+        let host_env = self.env.iter().map(|variable| match variable.split_once('=') {
             Some((name, value)) => Ok((name.to_owned(), value.to_owned())),
             None => match std::env::var(variable) {
                 Ok(value) => Ok((variable.clone(), value)),
                 Err(_) => Err(Failure::usage(format!("the variable {variable} is not set here"))),
             },
         });
-        let mut passed = passed.collect::<Result<Vec<_>, _>>()?;
-        for (name, value) in &passed {
+        let mut host_env = host_env.collect::<Result<Vec<_>, _>>()?;
+        for (name, value) in &host_env {
             redact::learn_variable(name, value);
         }
-        passed.extend(self.cluster(scratch)?.map(|path| ("KUBECONFIG".to_owned(), path)));
-        let kept = self.kept(library);
-        let scratch = scratch.to_owned();
+        host_env.extend(self.step_kubeconfig(temp_dir)?.map(|path| ("KUBECONFIG".to_owned(), path)));
+
+        let temp_dir = temp_dir.to_owned();
         let runner: Arc<dyn Runner> = match self.runner {
-            Where::Process => Arc::new(ProcessRunner::new(scratch, passed, kept).map_err(Failure::usage)?),
-            Where::Container => Arc::new(ContainerRunner::new(scratch, passed, kept).map_err(Failure::usage)?),
-            Where::Cluster if !self.env.is_empty() => {
+            RunnerKind::Process => Arc::new(ProcessRunner::new(temp_dir, host_env).map_err(usage)?),
+            RunnerKind::Container => Arc::new(ContainerRunner::new(temp_dir, host_env).map_err(usage)?),
+            RunnerKind::Cluster if !self.env.is_empty() => {
                 return Err(Failure::usage(
                     "--env is of this machine: in a cluster, steps get what the workflow gives them by env",
                 ));
             }
-            Where::Cluster => {
-                let (access, namespace, image) = (self.access(), self.namespace.clone(), self.image.clone());
-                Arc::new(ClusterRunner { access, namespace, image, kept })
-            }
+            RunnerKind::Cluster => Arc::new(ClusterRunner {
+                client_config: self.client_config(RUNNER_REQUEST_TIMEOUT),
+                namespace: self.namespace.clone(),
+                image: self.image.clone(),
+                runtime: crate::runtime::handle().clone(),
+            }),
         };
         Ok(runner)
     }
 
     /// Gives the kubeconfig that steps see, if it is another than usually. A context is chosen by a file of its own.
-    fn cluster(&self, scratch: &Path) -> Result<Option<String>, Failure> {
+    fn step_kubeconfig(&self, temp_dir: &Path) -> Result<Option<String>, Failure> {
         let own = self
             .kubeconfig
             .as_ref()
             .map(|path| std::path::absolute(path).map(|path| path.display().to_string()));
         let own = own.transpose().map_err(|error| Failure::usage(error.to_string()))?;
         let Some(context) = &self.context else { return Ok(own) };
-        let path = scratch.join("kubeconfig/context.yaml");
+        let path = temp_dir.join("kubeconfig/context.yaml");
         let chosen =
             object::value!({"apiVersion": "v1", "kind": "Config", "current-context": context.as_str()});
-        std::fs::create_dir_all(scratch.join("kubeconfig"))
+        std::fs::create_dir_all(temp_dir.join("kubeconfig"))
             .map_err(|error| Failure::usage(error.to_string()))?;
         files::write(&path, &object::yaml::to_string(&chosen))?;
         let usual = std::env::var("KUBECONFIG").ok().filter(|usual| !usual.is_empty());
@@ -244,45 +261,7 @@ impl RunArgs {
         ))
     }
 
-    fn access(&self) -> Access {
-        SourceArgs::cluster(self.context.as_deref(), self.kubeconfig.as_deref(), REQUEST_MAX).access()
-    }
-
-    /// Gives what Secrets and ConfigMaps hold: those of the files, or else those of the cluster.
-    fn kept(&self, library: &Library) -> Kept {
-        let given = library.kept.clone();
-        let source =
-            SourceArgs::cluster(self.context.as_deref(), self.kubeconfig.as_deref(), Duration::from_secs(10));
-        let (access, namespace) = (source.access(), self.namespace.clone());
-        Arc::new(move |kind, name, key| {
-            let own = given.iter().find(|object| object.kind() == kind && object.name() == name);
-            let resource = if kind == "Secret" { "secrets" } else { "configmaps" };
-            let data = own.map(source::data_of).or_else(|| {
-                crate::runtime::block_on(source::read_data(&access, resource, &namespace, name)).ok()
-            })?;
-            let text = |value: &Vec<u8>| String::from_utf8_lossy(value).into_owned();
-            if kind == "Secret" && key.is_empty() {
-                // A whole Secret also holds user names and ports, which must stay readable.
-                let values: Value = data
-                    .iter()
-                    .map(|(key, value)| (object::Key::new(key), Value::from(text(value))))
-                    .collect();
-                redact::learn(&object::value!({"kind": "Secret", "stringData": &values}));
-                let named = values.entries().filter(|(key, _)| redact::suggests_secret(key.as_str()));
-                named.for_each(|(_, value)| redact::register(value.str()));
-            }
-            if key.is_empty() {
-                let whole: Value = data
-                    .iter()
-                    .map(|(key, value)| (object::Key::new(key), Value::from(text(value))))
-                    .collect();
-                return Some(object::json::to_string(&whole));
-            }
-            let value = data.iter().find(|(known, _)| known == key).map(|(_, value)| text(value))?;
-            if kind == "Secret" {
-                redact::register(&value);
-            }
-            Some(value)
-        })
+    fn client_config(&self, timeout: Duration) -> ClientConfig {
+        SourceArgs::cluster(self.context.as_deref(), self.kubeconfig.as_deref(), timeout).access()
     }
 }

@@ -5,7 +5,7 @@ use crate::failure::Failure;
 use clap::Args;
 use object::{Value, yaml};
 use workflow::expression::{Scope, text};
-use workflow::{Action, Plan, Step};
+use workflow::{Action, Plan, Retry, Step};
 
 /// Show what a workflow would do: its steps in their order, with templates and parameters filled in
 #[derive(Args, Debug)]
@@ -22,56 +22,57 @@ pub(super) struct ShowArgs {
 }
 
 pub(super) fn run(args: &ShowArgs) -> Result<Answer, Failure> {
-    let library = args.files.read_whole()?;
-    let mut written = String::new();
-    for (workflow, given) in args.choice.choose(&library)? {
-        let plan = Plan::new(&library, workflow, &given, &Scope::default());
-        let plan = plan
-            .map_err(|why| Failure::usage(format!("{}: workflow {}: {why}", workflow.file, workflow.name)))?;
+    let library = args.files.read_valid()?;
+    let mut output = String::new();
+    for (workflow, overrides) in args.choice.choose(&library)? {
+        let plan = Plan::new(&library, workflow, &overrides, &Scope::default());
+        let plan = plan.map_err(|error| {
+            Failure::usage(format!("{}: workflow {}: {error}", workflow.file, workflow.name))
+        })?;
         if args.yaml {
             let mut whole = workflow.value.clone();
             whole.set(&["spec"], plan.spec);
-            written += &format!("---\n{}", yaml::to_string(&redact::value(&whole)));
+            output += &format!("---\n{}", yaml::to_string(&redact::value(&whole)));
         } else {
-            written += &format!("{} ({})\n", plan.name, workflow.file);
+            output += &format!("{} ({})\n", plan.name, workflow.file);
             let mut listed = String::new();
-            steps(&plan.root, 1, &mut listed);
-            written += &redact::text(&listed);
+            write_steps(&plan.root, 1, &mut listed);
+            output += &redact::text(&listed);
         }
     }
-    Ok(Answer::Text(written))
+    Ok(Answer::Text(output))
 }
 
-fn steps(steps: &[Step], depth: usize, out: &mut String) {
+fn write_steps(steps: &[Step], depth: usize, out: &mut String) {
     let indent = "  ".repeat(depth);
     for step in steps {
         let depth = if step.name.is_empty() {
             depth
         } else {
-            *out += &format!("{indent}- {}{}\n", step.name, control(step));
+            *out += &format!("{indent}- {}{}\n", step.name, modifiers(step));
             depth + 1
         };
         for action in &step.actions {
-            tell(action, depth, out);
+            write_action(action, depth, out);
         }
     }
 }
 
 /// Says what is special about a step.
-fn control(step: &Step) -> String {
+fn modifiers(step: &Step) -> String {
     let words = [
         step.condition.as_ref().map(|condition| format!("if {condition}")),
         step.is_negative.then(|| "must fail".to_owned()),
         step.is_optional.then(|| "optional".to_owned()),
         step.is_paused.then(|| "paused".to_owned()),
         step.timeout.as_ref().map(|timeout| format!("at most {timeout}")),
-        step.retry.as_ref().map(|(count, until)| format!("up to {count} times more until {until}")),
+        step.retry.as_ref().map(|Retry { count, until }| format!("up to {count} times more until {until}")),
     ];
     let words: Vec<String> = words.into_iter().flatten().collect();
     if words.is_empty() { String::new() } else { format!(" ({})", words.join(", ")) }
 }
 
-fn tell(action: &Action, depth: usize, out: &mut String) {
+fn write_action(action: &Action, depth: usize, out: &mut String) {
     let indent = "  ".repeat(depth);
     let mut line = |text: String| *out += &format!("{indent}{text}\n");
     match action {
@@ -113,16 +114,16 @@ fn tell(action: &Action, depth: usize, out: &mut String) {
                 let name = entry["name"]
                     .as_str()
                     .map_or_else(|| object::json::to_string(&entry["selector"]), str::to_owned);
-                line(format!("runs workflow {name}{}", copies(entry)));
+                line(format!("runs workflow {name}{}", matrix_summary(entry)));
             }
         }
         Action::Parallel(parallel) => {
-            line(format!("runs in parallel{}:", copies(parallel)));
+            line(format!("runs in parallel{}:", matrix_summary(parallel)));
             if let Ok(inner) = Plan::worker_steps(parallel) {
-                steps(&inner, depth + 1, out);
+                write_steps(&inner, depth + 1, out);
             }
         }
-        Action::Steps(inner) => steps(inner, depth, out),
+        Action::Steps(inner) => write_steps(inner, depth, out),
         Action::Artifacts(artifacts) => line(format!(
             "keeps {}",
             artifacts["paths"].items().iter().map(text).collect::<Vec<_>>().join(", ")
@@ -130,7 +131,7 @@ fn tell(action: &Action, depth: usize, out: &mut String) {
     }
 }
 
-fn copies(strategy: &Value) -> String {
+fn matrix_summary(strategy: &Value) -> String {
     let parts =
         ["count", "maxCount", "matrix", "shards"].into_iter().filter(|part| !strategy[*part].is_null());
     let parts: Vec<String> =

@@ -1,22 +1,77 @@
-//! Clusters on which an entry must show that it sees what is wrong, and only that.
+//! Fixtures: simulated clusters on which an entry must report the expected problem, or none.
 
-use super::{Folder, roles};
-use ::workflow::{Library, Manifest};
-use explore::ScenarioBuilder;
+use super::Verifier;
+use super::roles::{RolesError, required_roles};
+use super::work_dir::{WorkDir, WorkDirError};
+use crate::library::BYTES_MAX;
+use crate::{Library, Manifest};
+use api::rbac::Role;
+use host::files::{ReadError, read_text};
 use host::process::Child;
+use object::yaml::YamlError;
 use object::{Value, value, yaml};
-use scenario::ScenarioBuilder;
-use schema::KubernetesVersion;
-use std::io::{Read, Write};
+use std::io::{self, Read, Write};
 use std::net::TcpListener;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 /// How long a simulated cluster may take to start, and an entry to run.
-const START_MAX: Duration = Duration::from_secs(60);
-const RUN_MAX: Duration = Duration::from_secs(120);
+const START_TIMEOUT: Duration = Duration::from_secs(60);
+const RUN_TIMEOUT: Duration = Duration::from_secs(120);
 const POLL: Duration = Duration::from_millis(20);
+
+/// The fields of a fixture.
+const FIELDS: [&str; 11] = [
+    "name",
+    "config",
+    "after",
+    "cluster",
+    "objects",
+    "operator",
+    "without",
+    "answers",
+    "finds",
+    "privileged",
+    "speed",
+];
+
+/// Why the fixtures of an entry could not be read.
+#[derive(Debug, thiserror::Error)]
+pub enum FixturesFileError {
+    #[error("{file} is missing: on which clusters does it show that it works?")]
+    NotFound { file: String },
+    #[error(transparent)]
+    Read(#[from] ReadError),
+    #[error("{file}: {source}")]
+    Yaml { file: String, source: YamlError },
+    #[error("{file}: fixtures have no field {field:?}, only {}", FIELDS.join(", "))]
+    UnknownField { file: String, field: String },
+    #[error("{file}: a cluster that is {kind} is missing")]
+    MissingFixture { file: String, kind: &'static str },
+}
+
+/// Why an entry did not behave on a fixture as expected.
+#[derive(Debug, thiserror::Error)]
+pub enum FixtureError {
+    #[error(transparent)]
+    WorkDir(#[from] WorkDirError),
+    #[error(transparent)]
+    Roles(#[from] RolesError),
+    #[error(transparent)]
+    Io(#[from] io::Error),
+    #[error("{}: {source}", log.display())]
+    Spawn { log: PathBuf, source: io::Error },
+    /// The entry timed out.
+    #[error("it {0}")]
+    Wait(#[source] io::Error),
+    #[error("its cluster does not start: {}", log.trim())]
+    ClusterStart { log: String },
+    #[error("it should pass, and ends with exit code {code}:\n{output}")]
+    ExpectedPass { code: i32, output: String },
+    #[error("it should find {expected}, and ends with exit code {code}:\n{output}")]
+    ExpectedFinding { expected: String, code: i32, output: String },
+}
 
 /// One cluster, and what an entry must make of it.
 #[derive(Clone, Debug)]
@@ -28,34 +83,19 @@ pub(super) struct Fixture {
 }
 
 impl Fixture {
-    /// Reads the fixtures of an entry.
-    ///
-    /// # Errors
-    /// When a field is not known, or one of the three that each entry needs is missing.
-    pub(super) fn read_all(file: &str, text: &str) -> Result<Vec<Self>, String> {
-        const FIELDS: [&str; 11] = [
-            "name",
-            "config",
-            "after",
-            "cluster",
-            "objects",
-            "operator",
-            "without",
-            "answers",
-            "finds",
-            "privileged",
-            "speed",
-        ];
-        let whole = yaml::parse(text).map_err(|error| format!("{file}: {error}"))?;
+    /// Reads `NAME.fixtures.yaml` beside the entry's file. It must have a healthy, a broken and a lookalike fixture.
+    pub(super) fn read_all(workflow: &Manifest) -> Result<Vec<Self>, FixturesFileError> {
+        let file = format!("{}.fixtures.yaml", workflow.file.strip_suffix(".yaml").unwrap_or(&workflow.file));
+        if !Path::new(&file).exists() {
+            return Err(FixturesFileError::NotFound { file });
+        }
+        let whole = yaml::parse(&read_text(Path::new(&file), BYTES_MAX)?);
+        let whole = whole.map_err(|source| FixturesFileError::Yaml { file: file.clone(), source })?;
         let mut fixtures = Vec::new();
         for spec in whole["fixtures"].items() {
             let other = spec.entries().find(|(name, _)| !FIELDS.contains(&name.as_str()));
             if let Some((name, _)) = other {
-                return Err(format!(
-                    "{file}: fixtures have no field {:?}, only {}",
-                    name.as_str(),
-                    FIELDS.join(", ")
-                ));
+                return Err(FixturesFileError::UnknownField { file, field: name.as_str().to_owned() });
             }
             fixtures.push(Self {
                 name: spec["name"].str().to_owned(),
@@ -63,85 +103,89 @@ impl Fixture {
                 common: whole["objects"].clone(),
             });
         }
-        for wanted in ["healthy", "broken", "lookalike"] {
-            if !fixtures.iter().any(|fixture| fixture.name.starts_with(wanted)) {
-                return Err(format!("{file}: a cluster that is {wanted} is missing"));
+        for kind in ["healthy", "broken", "lookalike"] {
+            if !fixtures.iter().any(|fixture| fixture.name.starts_with(kind)) {
+                return Err(FixturesFileError::MissingFixture { file, kind });
             }
         }
         Ok(fixtures)
     }
 
-    /// Runs an entry on the cluster, with no more rights than its roles give.
-    ///
-    /// # Errors
-    /// With what it should have made of it, and what it said.
-    pub(super) fn prove(&self, library: &Library, workflow: &Manifest, directory: &Folder) -> Result<(), String> {
+    /// Runs an entry on this cluster, with only the RBAC permissions of its computed roles, and checks the result.
+    pub(super) fn run(
+        &self,
+        verifier: &Verifier<'_>,
+        library: &Library,
+        workflow: &Manifest,
+    ) -> Result<(), FixtureError> {
+        let directory = WorkDir::new()?;
         let mut config: Vec<(String, String)> = self.spec["config"]
             .entries()
-            .map(|(name, value)| (name.as_str().to_owned(), ::workflow::expression::text(value)))
+            .map(|(name, value)| (name.as_str().to_owned(), crate::expression::text(value)))
             .collect();
-        let server =
-            (!self.spec["answers"].is_null()).then(|| Answers::start(&self.spec["answers"])).transpose()?;
+        let server = (!self.spec["answers"].is_null())
+            .then(|| StubServer::start(&self.spec["answers"]))
+            .transpose()?;
         if let Some(server) = &server {
             config.push(("address".to_owned(), server.address.clone()));
         }
-        let given: Vec<(String, Value)> =
+        let overrides: Vec<(String, Value)> =
             config.iter().map(|(name, value)| (name.clone(), Value::from(value))).collect();
-        let roles = roles::of(library, workflow, &given)?;
-        let cluster = self.start(directory, &roles)?;
-        let admin = std::fs::read_to_string(directory.join("admin.yaml")).map_err(|error| error.to_string())?;
-        let least = directory.write("least.yaml", &admin.replace("token-of-admin", "token-of-entry"))?;
-        let program = std::env::current_exe().map_err(|error| error.to_string())?;
+        let roles = required_roles(library, workflow, &overrides, verifier.command_roles)?;
+        let cluster = self.start_cluster(verifier, &directory, &roles)?;
+        let admin = std::fs::read_to_string(directory.join("admin.yaml"))?;
+        let restricted = directory.write("least.yaml", &admin.replace("token-of-admin", "token-of-entry"))?;
+
         let operator = if self.spec["operator"].is_null() {
             None
         } else {
             let steps = value!({"apiVersion": "seaworthy.dev/v1alpha1", "kind": "Steps", "steps": self.spec["operator"].clone()});
             let file = directory.write("operator.yaml", &yaml::to_string(&steps))?;
-            let mut play = Command::new(&program);
+            let mut play = Command::new(verifier.program);
             play.args(["--quiet", "steps"]).arg(file).arg("--kubeconfig").arg(directory.join("admin.yaml"));
-            Some(Running::start(&mut play, &directory.join("operator.log"))?)
+            Some(spawn(&mut play, &directory.join("operator.log"))?)
         };
-        let mut run = Command::new(&program);
+        let mut run = Command::new(verifier.program);
         run.args(["workflow", "run"]).arg(directory.write("entry.yaml", &yaml::to_string(&workflow.value))?);
-        run.arg("--kubeconfig").arg(least).arg("--artifacts").arg(directory.join("artifacts"));
+        run.arg("--kubeconfig").arg(restricted).arg("--artifacts").arg(directory.join("artifacts"));
         for (name, value) in &config {
             run.arg("--config").arg(format!("{name}={value}"));
         }
-        let code = Running::start(&mut run, &directory.join("run.log"))?.wait(RUN_MAX)?;
-        let said = std::fs::read_to_string(directory.join("run.log")).unwrap_or_default();
-        let played = operator.map(|operator| {
-            drop(operator);
-            std::fs::read_to_string(directory.join("operator.log")).unwrap_or_default()
-        });
-        drop((cluster, server));
-        let whole = || {
-            let played = played
-                .as_deref()
-                .filter(|text| !text.trim().is_empty())
-                .map(|text| format!("\nthe operator:\n{text}"));
-            format!("\n{said}{}", played.unwrap_or_default())
-        };
-        match (self.spec["finds"].as_str(), code) {
-            (None, 0) => Ok(()),
-            (None, code) => Err(format!("it should pass, and ends with exit code {code}:{}", whole())),
-            (Some(finds), 1) if said.contains(finds) => Ok(()),
-            (Some(finds), code) => {
-                Err(format!("it should find {finds}, and ends with exit code {code}:{}", whole()))
-            }
+        let status =
+            spawn(&mut run, &directory.join("run.log"))?.wait(RUN_TIMEOUT).map_err(FixtureError::Wait)?;
+        let code = status.code().unwrap_or(-1);
+        drop((operator, cluster));
+        let mut output = directory.read_log("run.log");
+        let expected = self.spec["finds"].as_str();
+        if expected.map_or(code == 0, |expected| code == 1 && output.contains(expected)) {
+            return Ok(());
         }
+        let operator_log = directory.read_log("operator.log");
+        if !operator_log.trim().is_empty() {
+            output += &format!("\nthe operator:\n{operator_log}");
+        }
+        Err(match expected {
+            None => FixtureError::ExpectedPass { code, output },
+            Some(expected) => FixtureError::ExpectedFinding { expected: expected.to_owned(), code, output },
+        })
     }
 
-    fn start(&self, directory: &Folder, roles: &[Value]) -> Result<Running, String> {
+    /// Starts `seaworthy up` and waits for its kubeconfig.
+    fn start_cluster(
+        &self,
+        verifier: &Verifier<'_>,
+        directory: &WorkDir,
+        roles: &[Role],
+    ) -> Result<Child, FixtureError> {
         let mut objects: Vec<Value> =
             self.common.items().iter().chain(self.spec["objects"].items()).cloned().collect();
         for role in roles {
             let entry = value!({"kind": "User", "apiGroup": "rbac.authorization.k8s.io", "name": "entry"});
-            let binding = roles::binding(role, "entry", entry);
-            objects.extend([role.clone(), binding]);
+            objects.extend([role.to_value(), role.binding("entry", entry)]);
         }
         let text: String = objects.iter().map(|object| format!("---\n{}", yaml::to_string(object))).collect();
         let tokens = "token-of-admin,admin,1,\"system:masters\"\ntoken-of-entry,entry,2\n";
-        let mut up = Command::new(std::env::current_exe().map_err(|error| error.to_string())?);
+        let mut up = Command::new(verifier.program);
         up.args(["up", "--listen", "127.0.0.1:0", "--kubeconfig"]).arg(directory.join("admin.yaml"));
         up.arg("--manifests").arg(directory.write("objects.yaml", &text)?);
         up.arg("--token-auth-file").arg(directory.write("tokens.csv", tokens)?);
@@ -159,20 +203,15 @@ impl Fixture {
             // The Nodes of a fixture do not set its version, as those of a dump would.
             up.args(["--kubernetes-version", "1.36"]);
         } else {
-            let scenario =
-                ScenarioBuilder::new("fixture", "A fixture").version(KubernetesVersion::V1_36).nodes(3);
-            let scenario = self.spec["cluster"]
-                .entries()
-                .fold(scenario, |scenario, (name, section)| scenario.section(name.as_str(), section.clone()));
-            up.arg("--scenario").arg(directory.write("scenario.yaml", &scenario.to_text())?);
+            let scenario = (verifier.scenario)(&self.spec["cluster"]);
+            up.arg("--scenario").arg(directory.write("scenario.yaml", &scenario)?);
         }
-        let mut running = Running::start(&mut up, &directory.join("up.log"))?;
+        let mut running = spawn(&mut up, &directory.join("up.log"))?;
         let started = Instant::now();
         while !directory.join("admin.yaml").exists() {
-            let has_ended = running.child.try_wait().map_err(|error| error.to_string())?.is_some();
-            if has_ended || started.elapsed() > START_MAX {
-                let said = std::fs::read_to_string(directory.join("up.log")).unwrap_or_default();
-                return Err(format!("its cluster does not start: {}", said.trim()));
+            let has_ended = running.try_wait()?.is_some();
+            if has_ended || started.elapsed() > START_TIMEOUT {
+                return Err(FixtureError::ClusterStart { log: directory.read_log("up.log") });
             }
             std::thread::sleep(POLL);
         }
@@ -180,35 +219,23 @@ impl Fixture {
     }
 }
 
-/// A program that ends with this.
-struct Running {
-    child: Child,
-}
-
-impl Running {
-    fn start(command: &mut Command, log: &Path) -> Result<Self, String> {
-        let refuse = |error: std::io::Error| format!("{}: {error}", log.display());
-        let file = std::fs::File::create(log).map_err(refuse)?;
-        let other = file.try_clone().map_err(refuse)?;
-        let child = Child::spawn(command.stdin(Stdio::null()).stdout(file).stderr(other)).map_err(refuse)?;
-        Ok(Self { child })
-    }
-
-    fn wait(mut self, limit: Duration) -> Result<i32, String> {
-        Ok(self.child.wait(limit).map_err(|error| format!("it {error}"))?.code().unwrap_or(-1))
-    }
+/// Starts a program with its stdout and stderr in a log file.
+fn spawn(command: &mut Command, log: &Path) -> Result<Child, FixtureError> {
+    let spawned = std::fs::File::create(log)
+        .and_then(|file| Child::spawn(command.stdin(Stdio::null()).stdout(file.try_clone()?).stderr(file)));
+    spawned.map_err(|source| FixtureError::Spawn { log: log.to_owned(), source })
 }
 
 /// A server behind the routes of a cluster: it answers with these codes, one after the other, and with the last for ever.
-struct Answers {
+struct StubServer {
     address: String,
 }
 
-impl Answers {
-    fn start(codes: &Value) -> Result<Self, String> {
+impl StubServer {
+    fn start(codes: &Value) -> io::Result<Self> {
         let codes: Vec<i64> = codes.items().iter().filter_map(Value::as_i64).collect();
-        let listener = TcpListener::bind("127.0.0.1:0").map_err(|error| error.to_string())?;
-        let address = listener.local_addr().map_err(|error| error.to_string())?.to_string();
+        let listener = TcpListener::bind("127.0.0.1:0")?;
+        let address = listener.local_addr()?.to_string();
         std::thread::spawn(move || {
             for (at, stream) in listener.incoming().enumerate() {
                 let Ok(mut stream) = stream else { return };

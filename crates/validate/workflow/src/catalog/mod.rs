@@ -1,6 +1,20 @@
-//! The workflows that come with this program.
+//! The built-in workflows, and the verification of catalog entries.
+//!
+//! [`policy`] checks an entry statically, [`required_roles`] computes its minimal RBAC roles, and a [`Verifier`] runs it
+//! against simulated clusters.
 
+mod fixture;
 pub mod policy;
+mod roles;
+mod verify;
+mod work_dir;
+
+pub use fixture::{FixtureError, FixturesFileError};
+pub use roles::{CommandRoles, RolesError, required_roles, service_account_manifests};
+pub use verify::{FixtureOutcome, Verifier};
+pub use work_dir::WorkDirError;
+
+use crate::Library;
 
 /// One of them, as its file has it.
 #[derive(Clone, Copy, Debug)]
@@ -48,3 +62,27 @@ pub const ENTRIES: &[Entry] = entries![
     "dependencies" / "upgrade-readiness",
     "accelerators" / "device-health",
 ];
+
+impl Entry {
+    /// Returns the built-in entry with this name.
+    pub fn find(name: &str) -> Option<&'static Self> {
+        ENTRIES.iter().find(|entry| entry.name == name)
+    }
+
+    /// Parses the entry.
+    pub fn library(&self) -> Library {
+        let mut library = Library::default();
+        library.add(self.name, self.text);
+        library.primary_count = library.workflows.len();
+        library
+    }
+
+    /// Returns the entry's YAML with another reference for the Seaworthy image.
+    pub fn text_with_image(&self, image: &str) -> String {
+        let line = |line: &str| {
+            let head = line.split_once("image: seaworthy@sha256:").map(|(head, _)| head);
+            head.map_or_else(|| format!("{line}\n"), |head| format!("{head}image: {image}\n"))
+        };
+        self.text.lines().map(line).collect()
+    }
+}

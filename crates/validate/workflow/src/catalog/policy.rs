@@ -4,6 +4,7 @@ use crate::expression::text;
 use crate::library::{Library, Manifest};
 use object::Value;
 use regex::Regex;
+use report::Code;
 use std::sync::LazyLock;
 
 /// The repositories whose images are taken: each by its whole name, or all below a name that ends in a slash.
@@ -34,7 +35,7 @@ pub const ANNOTATIONS: [&str; 2] =
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Violation {
     /// Its code.
-    pub code: &'static str,
+    pub code: Code,
     /// What it is about.
     pub message: String,
 }
@@ -46,7 +47,7 @@ pub fn check(library: &Library, workflow: &Manifest) -> Vec<Violation> {
     checker.has_privilege_reason = !metadata["annotations"][PRIVILEGE_REASON].str().trim().is_empty();
     for (field, wanted) in [("labels", &LABELS[..]), ("annotations", &ANNOTATIONS)] {
         for key in wanted.iter().filter(|key| metadata[field][**key].str().is_empty()) {
-            checker.report("LABEL_MISSING", format!("it has no {key} among its {field}"));
+            checker.report(Code::LABEL_MISSING, format!("it has no {key} among its {field}"));
         }
     }
     checker.parameters(&workflow.value["spec"]["config"]);
@@ -79,7 +80,7 @@ static PATH_COMPONENT: LazyLock<Regex> =
     LazyLock::new(|| Regex::new(r"^[a-z0-9]+((\.|_|__|-+)[a-z0-9]+)*$").expect("it is tested"));
 
 impl PolicyChecker<'_> {
-    fn report(&mut self, code: &'static str, message: String) {
+    fn report(&mut self, code: Code, message: String) {
         self.violations.push(Violation { code, message });
     }
 
@@ -87,12 +88,15 @@ impl PolicyChecker<'_> {
         for (name, parameter) in parameters.entries() {
             for field in ["type", "description"] {
                 if parameter[field].str().is_empty() {
-                    self.report("PARAMETER_UNTOLD", format!("parameter {} has no {field}", name.as_str()));
+                    self.report(
+                        Code::PARAMETER_UNTOLD,
+                        format!("parameter {} has no {field}", name.as_str()),
+                    );
                 }
             }
             if parameter["sensitive"].bool() && !text(&parameter["default"]).is_empty() {
                 self.report(
-                    "SECRET_WRITTEN",
+                    Code::SECRET_WRITTEN,
                     format!("parameter {} is sensitive, and its default stands in the file", name.as_str()),
                 );
             }
@@ -125,7 +129,7 @@ impl PolicyChecker<'_> {
                 }
                 ("tarball", Value::List(tarballs)) if !tarballs.is_empty() => {
                     self.report(
-                        "FETCHES_UNFIXED",
+                        Code::FETCHES_UNFIXED,
                         format!("{field_path}: what is fetched there may be another thing tomorrow"),
                     );
                 }
@@ -147,14 +151,14 @@ impl PolicyChecker<'_> {
                 let spec = template.value["spec"].clone();
                 self.visit(&spec, &format!("{at}: template {name}"));
             }
-            Err(reason) => self.report("TEMPLATE_UNKNOWN", format!("{at}: {reason}")),
+            Err(reason) => self.report(Code::TEMPLATE_UNKNOWN, format!("{at}: {reason}")),
         }
     }
 
     fn privilege(&mut self, at: &str) {
         if !self.has_privilege_reason {
             self.report(
-                "PRIVILEGED",
+                Code::PRIVILEGED,
                 format!(
                     "{at} gives it more than others have; if it must, say why in the annotation {PRIVILEGE_REASON}"
                 ),
@@ -165,22 +169,22 @@ impl PolicyChecker<'_> {
     fn script(&mut self, script: &str, at: &str) {
         if let Some(found) = INSTALLS.find(script) {
             let what = found.as_str().split_whitespace().collect::<Vec<_>>().join(" ");
-            self.report("INSTALLS_WHILE_IT_RUNS", format!("{at}: {what:?} brings what no digest fixes"));
+            self.report(Code::INSTALLS_WHILE_IT_RUNS, format!("{at}: {what:?} brings what no digest fixes"));
         } else if FETCHES.is_match(script) && !script.contains("sha256sum") {
-            self.report("FETCHES_UNFIXED", format!("{at} fetches a file and never compares its digest"));
+            self.report(Code::FETCHES_UNFIXED, format!("{at} fetches a file and never compares its digest"));
         }
     }
 
     fn image(&mut self, image: &str, at: &str) {
         let mut report = |code, reason: &str| self.report(code, format!("{at}: {image}: {reason}"));
         if image.contains("{{") {
-            return report("IMAGE_OPEN", "which image runs must stand in the file");
+            return report(Code::IMAGE_OPEN, "which image runs must stand in the file");
         }
         let Some((name, digest)) = image.split_once('@') else {
-            return report("IMAGE_NOT_FIXED", "it has no digest: write NAME@sha256:…");
+            return report(Code::IMAGE_NOT_FIXED, "it has no digest: write NAME@sha256:…");
         };
         if !DIGEST.is_match(digest) {
-            report("IMAGE_NOT_FIXED", "a digest is sha256: and 64 hexadecimal digits");
+            report(Code::IMAGE_NOT_FIXED, "a digest is sha256: and 64 hexadecimal digits");
         }
         let (host, path) = match name.split_once('/') {
             Some((host, path)) if host.contains(['.', ':']) || host == "localhost" => (host, path),
@@ -188,7 +192,7 @@ impl PolicyChecker<'_> {
         };
         let path = path.rsplit_once(':').map_or(path, |(path, _)| path);
         if !path.split('/').all(|part| PATH_COMPONENT.is_match(part)) {
-            return report("IMAGE_INVALID", "that is no name of a repository");
+            return report(Code::IMAGE_INVALID, "that is no name of a repository");
         }
         let path = if host == "docker.io" && !path.contains('/') {
             format!("library/{path}")
@@ -200,7 +204,7 @@ impl PolicyChecker<'_> {
             .iter()
             .any(|known| whole == *known || known.ends_with('/') && whole.starts_with(known))
         {
-            report("IMAGE_FROM_ELSEWHERE", "its repository is none of those that are looked after");
+            report(Code::IMAGE_FROM_ELSEWHERE, "its repository is none of those that are looked after");
         }
     }
 }
@@ -211,7 +215,7 @@ mod tests {
 
     const DIGEST: &str = "@sha256:0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef";
 
-    fn codes(steps: &str) -> Vec<&'static str> {
+    fn codes(steps: &str) -> Vec<Code> {
         let mut library = Library::default();
         let head =
             "apiVersion: testworkflows.testkube.io/v1\nkind: TestWorkflow\nmetadata:\n  name: a\n  labels:\n";
@@ -223,10 +227,7 @@ mod tests {
         );
         library.add("a.yaml", &text);
         assert_eq!(library.errors, [], "{text}");
-        check(&library, library.workflow("a").unwrap())
-            .into_iter()
-            .map(|violation| violation.code)
-            .collect()
+        check(&library, library.workflow("a").unwrap()).into_iter().map(|violation| violation.code).collect()
     }
 
     /// Each of these was let through, or wrongly refused, by rules that search the text of files.
@@ -234,22 +235,25 @@ mod tests {
     fn what_searching_the_text_misses_is_seen() {
         let cases = [
             ("  - run: {image: 'alpineDIGEST'}", vec![]),
-            ("  - run: {image: '{{ config.image }}DIGEST'}", vec!["IMAGE_OPEN"]),
-            ("  - run: {image: 'alpine@sha256:nothex'}", vec!["IMAGE_NOT_FIXED"]),
-            ("  - run: {image: 'alpine@sha256:00'}", vec!["IMAGE_NOT_FIXED"]),
-            ("  - run: {image: 'docker.io/library/../evilDIGEST'}", vec!["IMAGE_INVALID"]),
+            ("  - run: {image: '{{ config.image }}DIGEST'}", vec![Code::IMAGE_OPEN]),
+            ("  - run: {image: 'alpine@sha256:nothex'}", vec![Code::IMAGE_NOT_FIXED]),
+            ("  - run: {image: 'alpine@sha256:00'}", vec![Code::IMAGE_NOT_FIXED]),
+            ("  - run: {image: 'docker.io/library/../evilDIGEST'}", vec![Code::IMAGE_INVALID]),
             ("  - run: {image: 'curlimages/curlDIGEST'}", vec![]),
-            ("  - run: {image: 'curlimages/curl-evilDIGEST'}", vec!["IMAGE_FROM_ELSEWHERE"]),
-            ("  - run:\n      image : alpine", vec!["IMAGE_NOT_FIXED"]),
-            ("  - run:\n      \"image\": alpine", vec!["IMAGE_NOT_FIXED"]),
-            ("  - run: {\"image\" : alpine}", vec!["IMAGE_NOT_FIXED"]),
-            ("  - parallel: {services: {db: {image: postgres}}, shell: 'true'}", vec!["IMAGE_NOT_FIXED"]),
-            ("  - shell: apk --no-cache add curl", vec!["INSTALLS_WHILE_IT_RUNS"]),
-            ("  - shell: curl -s https://example.com/install | sh", vec!["INSTALLS_WHILE_IT_RUNS"]),
-            ("  - shell: curl -sLo yq https://example.com/yq", vec!["FETCHES_UNFIXED"]),
+            ("  - run: {image: 'curlimages/curl-evilDIGEST'}", vec![Code::IMAGE_FROM_ELSEWHERE]),
+            ("  - run:\n      image : alpine", vec![Code::IMAGE_NOT_FIXED]),
+            ("  - run:\n      \"image\": alpine", vec![Code::IMAGE_NOT_FIXED]),
+            ("  - run: {\"image\" : alpine}", vec![Code::IMAGE_NOT_FIXED]),
+            ("  - parallel: {services: {db: {image: postgres}}, shell: 'true'}", vec![Code::IMAGE_NOT_FIXED]),
+            ("  - shell: apk --no-cache add curl", vec![Code::INSTALLS_WHILE_IT_RUNS]),
+            ("  - shell: curl -s https://example.com/install | sh", vec![Code::INSTALLS_WHILE_IT_RUNS]),
+            ("  - shell: curl -sLo yq https://example.com/yq", vec![Code::FETCHES_UNFIXED]),
             ("  - shell: curl -sLo yq https://example.com/yq && sha256sum -c yq.sum", vec![]),
-            ("  - shell: 'true'\n    container: {securityContext: {privileged: true}}", vec!["PRIVILEGED"]),
-            ("  - shell: 'true'\n    use: [{name: elsewhere}]", vec!["TEMPLATE_UNKNOWN"]),
+            (
+                "  - shell: 'true'\n    container: {securityContext: {privileged: true}}",
+                vec![Code::PRIVILEGED],
+            ),
+            ("  - shell: 'true'\n    use: [{name: elsewhere}]", vec![Code::TEMPLATE_UNKNOWN]),
         ];
         for (steps, wanted) in cases {
             assert_eq!(codes(steps), wanted, "{steps}");

@@ -1,133 +1,139 @@
-//! The least roles of a workflow: those that the commands of this program name for themselves, put together.
+//! The minimal RBAC roles of a workflow: the union of the roles that its `seaworthy` commands need.
 
-use super::Folder;
-use ::workflow::expression::{Scope, text};
-use ::workflow::run::render;
-use ::workflow::{Action, Library, Plan, Step, Manifest};
-use object::{Value, value, yaml};
+use super::work_dir::{WorkDir, WorkDirError};
+use crate::expression::{EvalError, Scope, render, text};
+use crate::{Action, Library, Manifest, Plan, PlanError, Step};
+use api::rbac::{PolicyRule, Role};
+use object::{Value, value};
 use std::collections::BTreeMap;
-use std::process::Command;
-use std::time::Duration;
+use std::error::Error;
 
-/// Stands for the number of a run in the names of objects: a role that holds for all runs cannot name them.
-const ANY: &str = "any-run";
+/// Stands in for the execution's name and ID. A role must cover all runs, so it cannot name objects that contain them.
+const ANY_RUN: &str = "any-run";
 
-/// Gives the roles, one for each namespace and one for what lies in none.
-///
-/// # Errors
-/// When a step runs another program, of which nobody knows what it needs.
-pub(super) fn of(
+/// Returns the roles that one `seaworthy` command needs. The first argument is the program name.
+pub type CommandRoles<'a> = &'a (dyn Fn(&[String]) -> Result<Vec<Role>, Box<dyn Error + Send + Sync>> + Sync);
+
+/// Why the roles of a workflow could not be computed.
+#[derive(Debug, thiserror::Error)]
+pub enum RolesError {
+    #[error(transparent)]
+    WorkDir(#[from] WorkDirError),
+    #[error(transparent)]
+    Plan(#[from] PlanError),
+    #[error(transparent)]
+    Expression(#[from] EvalError),
+    #[error("it runs other programs, of which nobody knows here what they need")]
+    ForeignProgram,
+    #[error("{}: {source}", argv.join(" "))]
+    Command { argv: Vec<String>, source: Box<dyn Error + Send + Sync> },
+}
+
+/// Returns at most one ClusterRole, followed by one Role per namespace.
+pub fn required_roles(
     library: &Library,
     workflow: &Manifest,
-    given: &[(String, Value)],
-) -> Result<Vec<Value>, String> {
-    let directory = Folder::new()?;
+    overrides: &[(String, Value)],
+    command_roles: CommandRoles<'_>,
+) -> Result<Vec<Role>, RolesError> {
+    let directory = WorkDir::new()?;
     let scope = Scope::default()
-        .with("execution.id", ANY)
-        .with("execution.name", ANY)
+        .with("execution.id", ANY_RUN)
+        .with("execution.name", ANY_RUN)
         .with("execution.scheduledAt", "2026-01-01T00:00:00Z")
         .with("namespace", "default");
-    let plan = Plan::new(library, workflow, given, &scope)?;
+    let plan = Plan::new(library, workflow, overrides, &scope)?;
     let mut commands = Vec::new();
-    gather(&plan.root, &scope, &directory, &mut commands)?;
-    let mut rules: BTreeMap<(String, String), Vec<Value>> = BTreeMap::new();
-    for words in commands {
-        let program = std::env::current_exe().map_err(|error| error.to_string())?;
-        let asked = host::process::output(
-            Command::new(program).args(&words[1..]).arg("--rbac"),
-            Duration::from_secs(60),
-        );
-        let asked = asked.map_err(|error| error.to_string())?;
-        if !asked.status.success() {
-            return Err(format!("{}: {}", words.join(" "), String::from_utf8_lossy(&asked.stderr).trim()));
-        }
-        for role in
-            yaml::parse_all(&String::from_utf8_lossy(&asked.stdout)).map_err(|error| error.to_string())?
-        {
-            // A namespace that each run makes anew has no role yet.
-            let namespace = role["metadata"]["namespace"].str();
-            let place = match (role["kind"].str(), namespace.contains(ANY)) {
-                (_, true) => ("ClusterRole".to_owned(), String::new()),
-                (kind, false) => (kind.to_owned(), namespace.to_owned()),
-            };
-            let own = rules.entry(place).or_default();
-            for mut rule in role["rules"].items().iter().cloned() {
-                if rule["resourceNames"].items().iter().any(|name| name.str().contains(ANY)) {
-                    rule.remove(&["resourceNames"]);
+    collect_commands(&plan.root, &scope, &directory, &mut commands)?;
+    let mut by_namespace: BTreeMap<String, Vec<PolicyRule>> = BTreeMap::new();
+    for argv in commands {
+        for role in command_roles(&argv).map_err(|source| RolesError::Command { argv, source })? {
+            // A namespace that each run creates cannot contain a Role beforehand.
+            let namespace = if role.namespace.contains(ANY_RUN) { String::new() } else { role.namespace };
+            let rules = by_namespace.entry(namespace).or_default();
+            for mut rule in role.rules {
+                if rule.resource_names.iter().any(|name| name.contains(ANY_RUN)) {
+                    rule.resource_names.clear();
                 }
-                if !own.contains(&rule) {
-                    own.push(rule);
+                if !rules.contains(&rule) {
+                    rules.push(rule);
                 }
             }
         }
     }
-    let role = |((kind, namespace), rules): ((String, String), Vec<Value>)| {
-        let mut role = value!({
-            "apiVersion": "rbac.authorization.k8s.io/v1", "kind": kind, "metadata": {"name": workflow.name.as_str()},
-            "rules": rules.into_iter().collect::<Value>(),
-        });
-        if !namespace.is_empty() {
-            role.set(&["metadata", "namespace"], namespace);
-        }
-        role
-    };
-    Ok(rules.into_iter().map(role).collect())
+    Ok(by_namespace
+        .into_iter()
+        .map(|(namespace, rules)| Role::new(&workflow.name, &namespace, rules))
+        .collect())
 }
 
-/// Gives an account of that name in a namespace, with the roles and what binds them to it.
-pub(super) fn bound(name: &str, namespace: &str, roles: Vec<Value>) -> Vec<Value> {
+/// Returns a ServiceAccount, the roles, and the bindings that grant them to it.
+pub fn service_account_manifests(name: &str, namespace: &str, roles: &[Role]) -> Vec<Value> {
     let subject = value!({"kind": "ServiceAccount", "name": name, "namespace": namespace});
     let account = value!({"apiVersion": "v1", "kind": "ServiceAccount", "metadata": {"name": name, "namespace": namespace}});
-    let with_binding = |role: Value| [binding(&role, name, subject.clone()), role];
-    [account].into_iter().chain(roles.into_iter().flat_map(with_binding)).collect()
+    let with_binding = |role: &Role| [role.binding(name, subject.clone()), role.to_value()];
+    [account].into_iter().chain(roles.iter().flat_map(with_binding)).collect()
 }
 
-/// Gives a role to somebody.
-pub(super) fn binding(role: &Value, name: &str, subject: Value) -> Value {
-    let mut binding = value!({
-        "apiVersion": "rbac.authorization.k8s.io/v1", "kind": format!("{}Binding", role["kind"].str()),
-        "metadata": {"name": name},
-        "roleRef": {
-            "apiGroup": "rbac.authorization.k8s.io", "kind": role["kind"].clone(), "name": role["metadata"]["name"].clone(),
-        },
-        "subjects": [subject],
-    });
-    binding.set_or_omit(&["metadata", "namespace"], role["metadata"]["namespace"].clone());
-    binding
-}
-
-/// Gathers the commands of steps, and writes the files that they name.
-fn gather(
+/// Collects the command lines of steps, and writes the files that they refer to.
+fn collect_commands(
     steps: &[Step],
     scope: &Scope,
-    directory: &Folder,
+    directory: &WorkDir,
     commands: &mut Vec<Vec<String>>,
-) -> Result<(), String> {
+) -> Result<(), RolesError> {
     for action in steps.iter().flat_map(|step| &step.actions) {
         match action {
-            Action::Steps(inner) => gather(inner, scope, directory, commands)?,
+            Action::Steps(nested) => collect_commands(nested, scope, directory, commands)?,
             Action::Content(content) => {
                 for file in content["files"].items() {
                     directory.write(file["path"].str(), &render(file["content"].str(), scope)?)?;
                 }
             }
             Action::Run(container) => {
-                let words = ["command", "args"].into_iter().flat_map(|field| container[field].items());
-                let words = words.map(|word| {
-                    let word = render(&text(word), scope)?;
-                    let own = directory.join(&word);
-                    Ok(if word.starts_with('/') && own.is_file() { own.display().to_string() } else { word })
+                let argv = ["command", "args"].into_iter().flat_map(|field| container[field].items());
+                let argv = argv.map(|arg| {
+                    let arg = render(&text(arg), scope)?;
+                    let local = directory.join(&arg);
+                    Ok(if arg.starts_with('/') && local.is_file() {
+                        local.display().to_string()
+                    } else {
+                        arg
+                    })
                 });
-                let words: Vec<String> = words.collect::<Result<_, String>>()?;
-                if words.first().is_none_or(|first| first != "seaworthy") {
-                    return Err(
-                        "it runs other programs, of which nobody knows here what they need".to_owned()
-                    );
+                let argv: Vec<String> = argv.collect::<Result<_, EvalError>>()?;
+                if argv.first().is_none_or(|program| program != "seaworthy") {
+                    return Err(RolesError::ForeignProgram);
                 }
-                commands.push(words);
+                commands.push(argv);
             }
             _ => {}
         }
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn rules_are_merged_and_name_no_object_of_a_single_run() {
+        let mut library = Library::default();
+        library.add(
+            "a.yaml",
+            "apiVersion: testworkflows.testkube.io/v1\nkind: TestWorkflow\nmetadata: {name: a}\nspec:\n  steps:
+  - run: {command: [seaworthy, shop, 'pod-{{ execution.id }}']}
+  - run: {command: [seaworthy, shop, '']}
+  - run: {command: [seaworthy, 'test-{{ execution.id }}', web]}",
+        );
+        let get_pods = || PolicyRule::new("", &["pods"], &["get"]);
+        let roles = required_roles(&library, &library.workflows[0], &[], &|argv| {
+            Ok(vec![Role::new("command", &argv[1], [get_pods().named(&argv[2])])])
+        });
+        assert_eq!(
+            roles.unwrap(),
+            [Role::new("a", "", [get_pods().named("web")]), Role::new("a", "shop", [get_pods()])]
+        );
+    }
 }

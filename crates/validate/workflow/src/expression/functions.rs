@@ -1,18 +1,16 @@
 //! The functions of expressions.
 
-use super::value::{number, normalize_numbers, text, is_truthy};
-use super::{Expression, Scope};
+use super::value::{is_truthy, normalize_numbers, number, text};
+use super::{EvalError, Expression, Scope, jq};
 use object::{Value, json, yaml};
-use std::io::Write;
-use std::process::{Command, Stdio};
 
-type Function = fn(&[Value], &Scope) -> Result<Value, String>;
+type Function = fn(&[Value], &Scope) -> Result<Value, EvalError>;
 
 /// Functions that only answer where a step runs.
 const RUNTIME_FUNCTIONS: [&str; 6] = ["file", "glob", "secret", "credential", "execution", "parallel"];
 
 /// The most items that a range has.
-const RANGE_MAX: usize = 100_000;
+pub(super) const RANGE_MAX: usize = 100_000;
 
 const FUNCTIONS: &[(&str, Function)] = &[
     ("string", |args, _| Ok(Value::from(text(only_arg(args)?)))),
@@ -21,14 +19,16 @@ const FUNCTIONS: &[(&str, Function)] = &[
     ("float", |args, _| Ok(Value::Float(number(only_arg(args)?)?))),
     ("bool", |args, _| Ok(Value::Bool(is_truthy(only_arg(args)?)))),
     ("tojson", |args, _| Ok(Value::from(json::to_string(&normalize_numbers(only_arg(args)?))))),
-    ("json", |args, _| json::parse(text(only_arg(args)?).as_bytes()).map_err(|error| error.to_string())),
+    ("json", |args, _| Ok(json::parse(text(only_arg(args)?).as_bytes())?)),
     ("toyaml", |args, _| Ok(Value::from(yaml::to_string(&normalize_numbers(only_arg(args)?))))),
-    ("yaml", |args, _| yaml::parse(&text(only_arg(args)?)).map_err(|error| error.to_string())),
+    ("yaml", |args, _| Ok(yaml::parse(&text(only_arg(args)?))?)),
     ("join", |args, _| {
         let items: Vec<String> = list(args)?.iter().map(text).collect();
         Ok(Value::from(items.join(&second_arg_or(args, ","))))
     }),
-    ("split", |args, _| Ok(text(first_arg(args)?).split(&second_arg_or(args, ",")).collect::<Vec<_>>().into())),
+    ("split", |args, _| {
+        Ok(text(first_arg(args)?).split(&second_arg_or(args, ",")).collect::<Vec<_>>().into())
+    }),
     ("trim", |args, _| Ok(Value::from(text(only_arg(args)?).trim()))),
     ("shellquote", |args, _| {
         Ok(Value::from(args.iter().map(|word| shell_quote(&text(word))).collect::<Vec<_>>().join(" ")))
@@ -46,24 +46,21 @@ const FUNCTIONS: &[(&str, Function)] = &[
     ("round", |args, _| Ok(Value::Float(number(only_arg(args)?)?.round()))),
     ("chunk", |args, _| {
         let size = args.get(1).map_or(Ok(0.0), number)?;
-        if size < 1.0 {
-            Err("chunks have at least one item".to_owned())
-        } else {
-            Ok(chunks(list(args)?, size as usize))
-        }
+        if size < 1.0 { Err(EvalError::EmptyChunk) } else { Ok(chunks(list(args)?, size as usize)) }
     }),
     ("at", |args, _| {
-        let (of, place) = (first_arg(args)?, args.get(1).unwrap_or(&Value::Null));
-        let index = || Ok::<_, String>(number(place)?.trunc() as usize);
+        let (of, position) = (first_arg(args)?, args.get(1).unwrap_or(&Value::Null));
+        let index = || Ok::<_, EvalError>(number(position)?.trunc() as usize);
         match of {
-            Value::Map(map) => Ok(map.get(&text(place)).cloned().unwrap_or_default()),
+            Value::Map(map) => Ok(map.get(&text(position)).cloned().unwrap_or_default()),
             Value::List(items) => {
                 let item = items.as_slice().get(index()?).cloned();
-                item.ok_or_else(|| format!("there is no item {}, only {}", text(place), items.len()))
+                item.ok_or_else(|| EvalError::NoSuchItem { index: text(position), length: items.len() })
             }
             other => {
-                let character = text(other).chars().nth(index()?).map(|character| Value::from(character.to_string()));
-                character.ok_or_else(|| format!("there is no letter {}", text(place)))
+                let character =
+                    text(other).chars().nth(index()?).map(|character| Value::from(character.to_string()));
+                character.ok_or_else(|| EvalError::NoSuchCharacter { index: text(position) })
             }
         }
     }),
@@ -95,28 +92,39 @@ const FUNCTIONS: &[(&str, Function)] = &[
         let entry = |(key, value): (&object::Key, &Value)| object::value!({"key": key.as_str(), "value": value.clone()});
         Ok(only_arg(args)?.entries().map(entry).collect())
     }),
-    ("jq", |args, _| jq(first_arg(args)?, &second_arg_or(args, "."))),
+    ("jq", |args, _| Ok(jq::run(first_arg(args)?, &second_arg_or(args, "."))?)),
     ("range", |args, _| {
         let from = if args.len() > 1 { number(&args[0])? } else { 0.0 } as i64;
         let to = number(args.last().unwrap_or(&Value::Null))? as i64;
         let count = usize::try_from(to.saturating_sub(from)).unwrap_or(0);
         if count > RANGE_MAX {
-            Err(format!("more than {RANGE_MAX} numbers"))
+            Err(EvalError::RangeTooLong)
         } else {
             Ok((from..to.max(from)).collect::<Vec<_>>().into())
         }
     }),
     ("any", |args, _| Ok(args.iter().find(|value| !value.is_null()).cloned().unwrap_or_default())),
-    ("date", |args, _| date(&second_arg_or(&[&[Value::Null], args].concat(), "2006-01-02T15:04:05.000Z07:00"))),
+    ("date", |args, _| {
+        date(&second_arg_or(&[&[Value::Null], args].concat(), "2006-01-02T15:04:05.000Z07:00"))
+    }),
     ("abspath", |args, scope| {
-        Ok(Value::from(absolute_path(&text(first_arg(args)?), &second_arg_or(args, &scope.text("workingDir")))))
+        Ok(Value::from(absolute_path(
+            &text(first_arg(args)?),
+            &second_arg_or(args, &scope.text("workingDir")),
+        )))
     }),
     ("makepath", |args, scope| {
-        Ok(Value::from(absolute_path(&text(first_arg(args)?), &second_arg_or(args, &scope.text("workingDir")))))
+        Ok(Value::from(absolute_path(
+            &text(first_arg(args)?),
+            &second_arg_or(args, &scope.text("workingDir")),
+        )))
     }),
     ("relpath", |args, scope| {
         let base = second_arg_or(args, &scope.text("workingDir"));
-        Ok(Value::from(relative_path(&absolute_path(&text(first_arg(args)?), "/"), &absolute_path(&base, "/"))))
+        Ok(Value::from(relative_path(
+            &absolute_path(&text(first_arg(args)?), "/"),
+            &absolute_path(&base, "/"),
+        )))
     }),
 ];
 
@@ -130,32 +138,32 @@ pub fn is_function(name: &str) -> bool {
     known_functions().any(|known| known == name)
 }
 
-pub(super) fn call(name: &str, args: &[Value], scope: &Scope) -> Option<Result<Expression, String>> {
+pub(super) fn call(name: &str, args: &[Value], scope: &Scope) -> Option<Result<Expression, EvalError>> {
     if name == "eval" {
-        let evaluate = || Expression::parse(&text(only_arg(args)?)).map_err(|error| error.message)?.resolve(scope);
+        let evaluate = || Expression::parse(&text(only_arg(args)?))?.resolve(scope);
         return Some(evaluate());
     }
     let (_, function) = FUNCTIONS.iter().find(|(known, _)| *known == name)?;
     Some(function(args, scope).map(Expression::Value))
 }
 
-fn first_arg(args: &[Value]) -> Result<&Value, String> {
-    args.first().ok_or_else(|| "an argument is missing".to_owned())
+fn first_arg(args: &[Value]) -> Result<&Value, EvalError> {
+    args.first().ok_or(EvalError::MissingArgument)
 }
 
-fn only_arg(args: &[Value]) -> Result<&Value, String> {
-    if args.len() > 1 { Err(format!("it takes one argument, not {}", args.len())) } else { first_arg(args) }
+fn only_arg(args: &[Value]) -> Result<&Value, EvalError> {
+    if args.len() > 1 { Err(EvalError::TooManyArguments(args.len())) } else { first_arg(args) }
 }
 
 fn second_arg_or(args: &[Value], default: &str) -> String {
     args.get(1).map_or_else(|| default.to_owned(), text)
 }
 
-fn list(args: &[Value]) -> Result<&[Value], String> {
+fn list(args: &[Value]) -> Result<&[Value], EvalError> {
     match first_arg(args)? {
         Value::List(list) => Ok(list.as_slice()),
         Value::Null => Ok(&[]),
-        other => Err(format!("{} is no list", json::to_string(other))),
+        other => Err(EvalError::NotAList(other.clone())),
     }
 }
 
@@ -167,17 +175,17 @@ fn chunks(items: &[Value], size: usize) -> Value {
 fn item_evaluator<'a>(
     args: &[Value],
     scope: &'a Scope,
-) -> Result<impl Fn(&str, Value, &Value) -> Result<Value, String> + 'a, String> {
-    let expression = Expression::parse(&second_arg_or(args, "_.value")).map_err(|error| error.message)?;
-    Ok(move |place: &str, at: Value, item: &Value| {
-        let scope = scope.clone().with(format!("_.{place}"), at).with("_.value", item.clone());
+) -> Result<impl Fn(&str, Value, &Value) -> Result<Value, EvalError> + 'a, EvalError> {
+    let expression = Expression::parse(&second_arg_or(args, "_.value"))?;
+    Ok(move |key: &str, at: Value, item: &Value| {
+        let scope = scope.clone().with(format!("_.{key}"), at).with("_.value", item.clone());
         let computed = expression.resolve(&scope)?;
-        computed.value().cloned().ok_or_else(|| format!("{computed} is not known"))
+        computed.value().cloned().ok_or(EvalError::UnresolvedOperand(computed))
     })
 }
 
 /// Writes a word so that a shell reads it as it is.
-pub(crate) fn shell_quote(word: &str) -> String {
+fn shell_quote(word: &str) -> String {
     let is_plain = |character: char| character.is_ascii_alphanumeric() || "@%+=:,./-_".contains(character);
     if !word.is_empty() && word.chars().all(is_plain) {
         word.to_owned()
@@ -187,13 +195,15 @@ pub(crate) fn shell_quote(word: &str) -> String {
 }
 
 /// Takes a line apart as a shell does, without any expansion.
-fn shell_split(line: &str) -> Result<Vec<String>, String> {
+fn shell_split(line: &str) -> Result<Vec<String>, EvalError> {
     let (mut shell_split, mut word, mut quoted) = (Vec::new(), None::<String>, None);
     let mut characters = line.chars();
     while let Some(character) = characters.next() {
         match (character, quoted) {
             (_, Some(shell_quote)) if character == shell_quote => quoted = None,
-            ('\\', shell_quote) if shell_quote != Some('\'') => word.get_or_insert_default().extend(characters.next()),
+            ('\\', shell_quote) if shell_quote != Some('\'') => {
+                word.get_or_insert_default().extend(characters.next())
+            }
             ('\'' | '"', None) => {
                 quoted = Some(character);
                 word.get_or_insert_default();
@@ -203,30 +213,7 @@ fn shell_split(line: &str) -> Result<Vec<String>, String> {
         }
     }
     shell_split.extend(word);
-    if quoted.is_some() { Err("a quote has no end".to_owned()) } else { Ok(shell_split) }
-}
-
-const JQ_TIME_MAX: std::time::Duration = std::time::Duration::from_secs(60);
-
-/// Has `jq` itself answer; it always gives a list.
-fn jq(value: &Value, filter: &str) -> Result<Value, String> {
-    let mut command = Command::new("jq");
-    command
-        .args(["--compact-output", filter])
-        .stdin(Stdio::piped())
-        .stdout(Stdio::piped())
-        .stderr(Stdio::piped());
-    let mut running = host::process::Child::spawn(&mut command)
-        .map_err(|error| format!("the program jq is needed for it: {error}"))?;
-    let (input, text) = (running.take_stdin(), json::to_string(&normalize_numbers(value)));
-    // jq reports a wrong filter before it reads anything.
-    std::thread::spawn(move || input.map(|mut input| input.write_all(text.as_bytes())));
-    let ended = running.output(JQ_TIME_MAX, &|| false).map_err(|error| format!("jq {error}"))?;
-    if !ended.status.success() {
-        return Err(String::from_utf8_lossy(&ended.stderr).trim().to_owned());
-    }
-    let answers = ended.stdout.split(|byte| *byte == b'\n').filter(|line| !line.is_empty());
-    answers.map(|line| json::parse(line).map_err(|error| error.to_string())).collect()
+    if quoted.is_some() { Err(EvalError::UnterminatedQuote) } else { Ok(shell_split) }
 }
 
 /// How Go's layouts write the parts of a time, the longer first, and how `strftime` does.
@@ -256,7 +243,7 @@ const GO_LAYOUT: [(&str, &str); 23] = [
     ("5", "%-S"),
 ];
 
-fn date(layout: &str) -> Result<Value, String> {
+fn date(layout: &str) -> Result<Value, EvalError> {
     let (mut format, mut rest) = (String::new(), layout);
     while let Some(character) = rest.chars().next() {
         let part = GO_LAYOUT.iter().find(|(part, _)| rest.starts_with(part));
@@ -269,11 +256,10 @@ fn date(layout: &str) -> Result<Value, String> {
         }
         rest = &rest[length..];
     }
-    let since = std::time::SystemTime::UNIX_EPOCH.elapsed().map_err(|error| error.to_string())?;
-    let now =
-        jiff::Timestamp::from_millisecond(since.as_millis() as i64).map_err(|error| error.to_string())?;
+    let since = std::time::SystemTime::UNIX_EPOCH.elapsed()?;
+    let now = jiff::Timestamp::from_millisecond(since.as_millis() as i64).map_err(EvalError::Date)?;
     let now = now.to_zoned(jiff::tz::TimeZone::UTC);
-    jiff::fmt::strtime::format(format, &now).map(Value::from).map_err(|error| error.to_string())
+    jiff::fmt::strtime::format(format, &now).map(Value::from).map_err(EvalError::Date)
 }
 
 /// Gives a path from the root on, without `.` and `..`.

@@ -6,31 +6,26 @@
 //! Some of its answers surprise: `&&` and `||` bind alike, `-5+3` is -8, and a literal million is written `1e+06`. They are as
 //! in Testkube, because a workflow must mean the same there.
 
+mod error;
 mod functions;
-mod scope;
+mod jq;
 mod parse;
+mod scope;
 mod template;
 mod token;
 mod value;
 
-pub(crate) use functions::{absolute_path, quote};
+pub use error::{EvalError, ParseError, SyntaxError};
+pub(crate) use functions::absolute_path;
 pub use functions::{is_function, known_functions};
+pub use jq::JqError;
 pub use scope::Scope;
-pub use template::{Segment, Template};
-pub use value::{count, normalize_numbers, text, is_truthy};
+pub use template::{Segment, Template, render};
+pub use value::{count, is_truthy, normalize_numbers, text};
 
 use object::{Value, json};
 use std::fmt;
 use value::number;
-
-/// What is wrong with a text, and where in it.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ParseError {
-    /// The byte at which it shows.
-    pub at: usize,
-    /// What is wrong.
-    pub message: String,
-}
 
 /// An expression, as far as it is known.
 #[derive(Clone, Debug, PartialEq)]
@@ -64,7 +59,7 @@ impl Expression {
     ///
     /// # Errors
     /// When something cannot be computed.
-    pub fn resolve(&self, scope: &Scope) -> Result<Self, String> {
+    pub fn resolve(&self, scope: &Scope) -> Result<Self, EvalError> {
         Ok(match self {
             Self::Value(_) => self.clone(),
             Self::Name(name) => scope.find(name).map_or_else(|| self.clone(), Self::Value),
@@ -81,9 +76,11 @@ impl Expression {
             },
             Self::Conditional(condition, yes, no) => match condition.resolve(scope)? {
                 Self::Value(value) => if is_truthy(&value) { yes } else { no }.resolve(scope)?,
-                condition => {
-                    Self::Conditional(Box::new(condition), yes.resolve(scope)?.into(), no.resolve(scope)?.into())
-                }
+                condition => Self::Conditional(
+                    Box::new(condition),
+                    yes.resolve(scope)?.into(),
+                    no.resolve(scope)?.into(),
+                ),
             },
             Self::Binary(operator, left, right) => {
                 apply_operator(operator, left.resolve(scope)?, || right.resolve(scope))?
@@ -91,9 +88,14 @@ impl Expression {
             Self::Call(name, arguments) => {
                 let arguments =
                     arguments.iter().map(|(argument, is_spread)| Ok((argument.resolve(scope)?, *is_spread)));
-                let arguments = arguments.collect::<Result<Vec<_>, String>>()?;
-                match argument_values(&arguments).and_then(|argument_values| scope.call(name, &argument_values)) {
-                    Some(result) => result.map_err(|error| format!("{name}: {error}"))?,
+                let arguments = arguments.collect::<Result<Vec<_>, EvalError>>()?;
+                match argument_values(&arguments)
+                    .and_then(|argument_values| scope.call(name, &argument_values))
+                {
+                    Some(result) => result.map_err(|error| EvalError::Call {
+                        function: name.clone(),
+                        source: Box::new(error),
+                    })?,
                     None => Self::Call(name.clone(), arguments),
                 }
             }
@@ -106,7 +108,9 @@ impl Expression {
             Self::Value(_) => {}
             Self::Name(name) => found.push((name.clone(), false)),
             Self::Member(operand, _) | Self::Not(operand) => operand.collect_references(found),
-            Self::Binary(_, left, right) => [left, right].into_iter().for_each(|side| side.collect_references(found)),
+            Self::Binary(_, left, right) => {
+                [left, right].into_iter().for_each(|side| side.collect_references(found))
+            }
             Self::Conditional(condition, yes, no) => {
                 for operand in [condition, yes, no] {
                     operand.collect_references(found);
@@ -138,8 +142,8 @@ fn argument_values(arguments: &[(Expression, bool)]) -> Option<Vec<Value>> {
 fn apply_operator(
     operator: &'static str,
     left: Expression,
-    right: impl FnOnce() -> Result<Expression, String>,
-) -> Result<Expression, String> {
+    right: impl FnOnce() -> Result<Expression, EvalError>,
+) -> Result<Expression, EvalError> {
     if let (Some(value), "&&" | "||") = (left.value(), operator) {
         return if is_truthy(value) == (operator == "&&") { right() } else { Ok(left) };
     }
@@ -187,9 +191,9 @@ impl fmt::Display for Expression {
             Self::Binary(operator, left, right) => write!(out, "({left}){operator}({right})"),
             Self::Conditional(condition, yes, no) => write!(out, "({condition})?({yes}):({no})"),
             Self::Call(name, arguments) => {
-                let arguments = arguments
-                    .iter()
-                    .map(|(argument, is_spread)| format!("{argument}{}", if *is_spread { "..." } else { "" }));
+                let arguments = arguments.iter().map(|(argument, is_spread)| {
+                    format!("{argument}{}", if *is_spread { "..." } else { "" })
+                });
                 write!(out, "{name}({})", arguments.collect::<Vec<_>>().join(","))
             }
         }

@@ -1,7 +1,7 @@
 //! Tokens, put together.
 
 use super::token::{Token, tokens};
-use super::{DEPTH_MAX, Expression, ParseError};
+use super::{DEPTH_MAX, Expression, ParseError, SyntaxError};
 use object::Value;
 
 impl Expression {
@@ -12,7 +12,7 @@ impl Expression {
     pub fn parse(text: &str) -> Result<Self, ParseError> {
         let (found, end) = tokens(text, 0)?;
         if end < text.len() {
-            return Err(ParseError { at: end, message: "a brace closes that was never opened".to_owned() });
+            return Err(ParseError { at: end, kind: SyntaxError::UnopenedBrace });
         }
         Self::from_tokens(&found, end)
     }
@@ -25,21 +25,20 @@ impl Expression {
         let mut parser = Parser { found, at: 0, end, depth: 0 };
         let expression = parser.operation(None)?;
         match parser.found.get(parser.at) {
-            Some((token, at)) => {
-                Err(ParseError { at: *at, message: format!("{} is not expected here", named(token)) })
-            }
+            Some((token, at)) => Err(ParseError { at: *at, kind: unexpected(token) }),
             None => Ok(expression),
         }
     }
 }
 
-fn named(token: &Token) -> String {
-    match token {
+fn unexpected(token: &Token) -> SyntaxError {
+    let token = match token {
         Token::Punctuation(punctuation) => format!("{punctuation:?}"),
         Token::Operator(operator, _) => format!("{operator:?}"),
         Token::Value(value) => value.to_string(),
         Token::Name(name) | Token::Member(name) => name.clone(),
-    }
+    };
+    SyntaxError::UnexpectedToken { token }
 }
 
 struct Parser<'a> {
@@ -54,9 +53,9 @@ impl Parser<'_> {
         self.found.get(self.at).map(|(token, _)| token)
     }
 
-    fn fail<T>(&self, message: impl Into<String>) -> Result<T, ParseError> {
+    fn fail<T>(&self, kind: SyntaxError) -> Result<T, ParseError> {
         let at = self.found.get(self.at).map_or(self.end, |(_, at)| *at);
-        Err(ParseError { at, message: message.into() })
+        Err(ParseError { at, kind })
     }
 
     /// Takes a sign if it is the next one.
@@ -66,15 +65,19 @@ impl Parser<'_> {
         is_next
     }
 
-    fn expect(&mut self, punctuation: &str) -> Result<(), ParseError> {
-        if self.accept(punctuation) { Ok(()) } else { self.fail(format!("{punctuation:?} is missing")) }
+    fn expect(&mut self, punctuation: &'static str) -> Result<(), ParseError> {
+        if self.accept(punctuation) {
+            Ok(())
+        } else {
+            self.fail(SyntaxError::MissingToken { expected: punctuation })
+        }
     }
 
     /// Reads what binds more tightly than a level; nothing stands for all, a choice included.
     fn operation(&mut self, level: Option<u8>) -> Result<Expression, ParseError> {
         self.depth += 1;
         if self.depth > DEPTH_MAX {
-            return self.fail("it is nested too deeply");
+            return self.fail(SyntaxError::TooDeep);
         }
         let mut left = self.operand()?;
         loop {
@@ -82,7 +85,8 @@ impl Parser<'_> {
                 Some(Token::Operator(operator, next)) if level.is_none_or(|level| *next > level) => {
                     let (operator, next) = (*operator, *next);
                     self.at += 1;
-                    left = Expression::Binary(operator, Box::new(left), Box::new(self.operation(Some(next))?));
+                    left =
+                        Expression::Binary(operator, Box::new(left), Box::new(self.operation(Some(next))?));
                 }
                 Some(Token::Member(member)) => {
                     left = Expression::Member(Box::new(left), member.clone());
@@ -93,8 +97,11 @@ impl Parser<'_> {
                     self.at += 1;
                     let yes = self.operation(Some(1))?;
                     self.expect(":")?;
-                    left =
-                        Expression::Conditional(Box::new(left), Box::new(yes), Box::new(self.operation(Some(1))?));
+                    left = Expression::Conditional(
+                        Box::new(left),
+                        Box::new(yes),
+                        Box::new(self.operation(Some(1))?),
+                    );
                 }
                 _ => break,
             }
@@ -104,7 +111,7 @@ impl Parser<'_> {
     }
 
     fn operand(&mut self) -> Result<Expression, ParseError> {
-        let Some(token) = self.peek().cloned() else { return self.fail("it ends too early") };
+        let Some(token) = self.peek().cloned() else { return self.fail(SyntaxError::UnexpectedEnd) };
         self.at += 1;
         Ok(match token {
             Token::Value(value) => Expression::Value(value),
@@ -123,7 +130,7 @@ impl Parser<'_> {
             }
             other => {
                 self.at -= 1;
-                return self.fail(format!("{} is not expected here", named(&other)));
+                return self.fail(unexpected(&other));
             }
         })
     }

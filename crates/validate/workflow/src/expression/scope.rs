@@ -1,14 +1,14 @@
 //! What names stand for at one time of a run.
 
 use super::functions;
-use super::{Expression, value};
+use super::{EvalError, Expression, value};
 use object::Value;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
 /// A function that only answers while something runs, such as `file`.
-type RuntimeFunctions = Arc<dyn Fn(&str, &[Value]) -> Option<Result<Value, String>> + Send + Sync>;
+type RuntimeFunctions = Arc<dyn Fn(&str, &[Value]) -> Option<Result<Value, EvalError>> + Send + Sync>;
 
 /// Names with their values. Those that are missing may become known later.
 #[derive(Clone, Default)]
@@ -67,9 +67,15 @@ impl Scope {
         is_closed.then(|| Value::from(""))
     }
 
+    /// Returns a variable as a string, or an empty string if it is undefined.
+    pub fn text(&self, name: &str) -> String {
+        self.find(name).map(|found| value::text(&found)).unwrap_or_default()
+    }
+
     /// Calls a function; nothing comes of one that is not known, or not yet.
-    pub(super) fn call(&self, name: &str, arguments: &[Value]) -> Option<Result<Expression, String>> {
-        let runtime_functions = self.runtime_functions.as_ref().and_then(|function| function(name, arguments));
+    pub(super) fn call(&self, name: &str, arguments: &[Value]) -> Option<Result<Expression, EvalError>> {
+        let runtime_functions =
+            self.runtime_functions.as_ref().and_then(|function| function(name, arguments));
         match runtime_functions {
             Some(result) => Some(result.map(Expression::Value)),
             None => functions::call(name, arguments, self),
@@ -92,13 +98,5 @@ pub(super) fn member<'a>(value: &Value, mut path: impl Iterator<Item = &'a str> 
         Value::Null => Some(Value::Null),
         // Text is looked into nowhere.
         _ => None,
-    }
-}
-
-/// Gives the text of a value that a name has, or nothing.
-impl Scope {
-    /// Gives the text that a name stands for; empty where it is not known.
-    pub fn text(&self, name: &str) -> String {
-        self.find(name).map(|found| value::text(&found)).unwrap_or_default()
     }
 }

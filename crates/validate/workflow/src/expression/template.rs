@@ -1,7 +1,7 @@
 //! Texts with expressions in them.
 
 use super::token::tokens;
-use super::{Expression, ParseError, Scope, text};
+use super::{EvalError, Expression, ParseError, Scope, SyntaxError, text};
 use object::Value;
 
 /// A piece of a template.
@@ -16,9 +16,6 @@ pub enum Segment {
 /// A text with expressions in it.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Template(pub Vec<Segment>);
-
-/// How Go's templates begin; Helm and `kubectl -o go-template` speak them.
-const OF_GO: &str = "this is a template of Go, of which workflows know nothing: use an expression, or write {{\"{{\"}} for the braces themselves";
 
 impl Template {
     /// Reads a text.
@@ -35,17 +32,18 @@ impl Template {
             let inner = begin + 2;
             let or_go_template = |error: ParseError| {
                 if is_go_template(&template[inner..]) {
-                    ParseError { at: begin, message: OF_GO.to_owned() }
+                    ParseError { at: begin, kind: SyntaxError::GoTemplate }
                 } else {
                     error
                 }
             };
             let (found, end) = tokens(template, inner).map_err(or_go_template)?;
             if !template[end..].starts_with("}}") {
-                return Err(or_go_template(ParseError { at: begin, message: "{{ is not closed by }}".to_owned() }));
+                return Err(or_go_template(ParseError { at: begin, kind: SyntaxError::UnclosedBraces }));
             }
             if !found.is_empty() {
-                segments.push(Segment::Expression(Expression::from_tokens(&found, end).map_err(or_go_template)?));
+                segments
+                    .push(Segment::Expression(Expression::from_tokens(&found, end).map_err(or_go_template)?));
             }
             rest = end + 2;
         }
@@ -59,7 +57,7 @@ impl Template {
     ///
     /// # Errors
     /// When something cannot be computed.
-    pub fn resolve(&self, scope: &Scope) -> Result<Self, String> {
+    pub fn resolve(&self, scope: &Scope) -> Result<Self, EvalError> {
         let mut segments: Vec<Segment> = Vec::new();
         for segment in &self.0 {
             let next = match segment {
@@ -86,17 +84,17 @@ impl Template {
         }
     }
 
-    /// Gives the text, if nothing is left to be known.
-    pub fn done(&self) -> Option<String> {
-        match self.0.as_slice() {
-            [] => Some(String::new()),
-            [Segment::Text(text)] => Some(text.clone()),
-            _ => None,
-        }
+    /// Returns the final text. Fails if an expression cannot be resolved in this scope.
+    pub fn render(&self, scope: &Scope) -> Result<String, EvalError> {
+        let rendered = self.resolve(scope)?.0.into_iter().map(|segment| match segment {
+            Segment::Text(text) => Ok(text),
+            Segment::Expression(expression) => Err(EvalError::Unresolved(expression)),
+        });
+        rendered.collect()
     }
 
     /// Writes it so that it can be read again.
-    pub fn written(&self) -> String {
+    pub fn to_source(&self) -> String {
         let segment = |segment: &Segment| match segment {
             Segment::Text(text) => text.replace("{{", "{{\"{{\"}}"),
             Segment::Expression(expression) => format!("{{{{{expression}}}}}"),
@@ -106,10 +104,15 @@ impl Template {
 
     /// Gives every expression in it.
     pub fn expressions(&self) -> impl Iterator<Item = &Expression> {
-        self.0
-            .iter()
-            .filter_map(|segment| if let Segment::Expression(expression) = segment { Some(expression) } else { None })
+        self.0.iter().filter_map(|segment| {
+            if let Segment::Expression(expression) = segment { Some(expression) } else { None }
+        })
     }
+}
+
+/// Parses a template and returns its final text. See [`Template::render`].
+pub fn render(template: &str, scope: &Scope) -> Result<String, EvalError> {
+    Template::parse(template)?.render(scope)
 }
 
 fn is_go_template(inner: &str) -> bool {
@@ -120,6 +123,6 @@ fn is_go_template(inner: &str) -> bool {
 
 impl From<&Template> for Value {
     fn from(template: &Template) -> Self {
-        Self::from(template.written())
+        Self::from(template.to_source())
     }
 }

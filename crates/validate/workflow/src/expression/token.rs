@@ -1,6 +1,6 @@
 //! Texts of expressions, taken apart.
 
-use super::ParseError;
+use super::{ParseError, SyntaxError};
 use object::{Value, json};
 
 /// Operators by their text, with how tightly they bind. All of one level are taken from the left.
@@ -48,13 +48,13 @@ pub(super) fn tokens(text: &str, from: usize) -> Result<(Vec<(Token, usize)>, us
         if rest.is_empty() || rest.starts_with('}') {
             return Ok((found, at));
         }
-        let (token, length) = next(rest).map_err(|message| ParseError { at, message })?;
+        let (token, length) = next(rest).map_err(|kind| ParseError { at, kind })?;
         found.push((token, at));
         at += length;
     }
 }
 
-fn next(rest: &str) -> Result<(Token, usize), String> {
+fn next(rest: &str) -> Result<(Token, usize), SyntaxError> {
     if let Some((operator, level)) = OPERATORS.iter().find(|(operator, _)| rest.starts_with(operator)) {
         return Ok((Token::Operator(operator, *level), operator.len()));
     }
@@ -71,13 +71,13 @@ fn next(rest: &str) -> Result<(Token, usize), String> {
             let name = if after.starts_with('*') { "*" } else { name };
             let length = rest.len() - after.len() + name.len();
             if name.is_empty() {
-                Err("a name is missing after the dot".to_owned())
+                Err(SyntaxError::MissingMember)
             } else {
                 Ok((Token::Member(name.to_owned()), length))
             }
         }
         _ if first.is_ascii_alphabetic() || first == '_' => Ok(identifier(rest)),
-        _ => Err(format!("{first:?} has no meaning here")),
+        _ => Err(SyntaxError::UnexpectedCharacter(first)),
     }
 }
 
@@ -111,7 +111,7 @@ fn identifier(rest: &str) -> (Token, usize) {
 }
 
 /// Reads a text between single quotes, in which only the quote itself is escaped.
-fn quoted(rest: &str) -> Result<(Token, usize), String> {
+fn quoted(rest: &str) -> Result<(Token, usize), SyntaxError> {
     let mut text = String::new();
     let mut characters = rest.char_indices().skip(1).peekable();
     while let Some((at, character)) = characters.next() {
@@ -124,24 +124,25 @@ fn quoted(rest: &str) -> Result<(Token, usize), String> {
             '\\' => {
                 let escaped = characters.next().map_or(' ', |(_, character)| character);
                 let unescaped = json::parse(format!("\"\\{escaped}\"").as_bytes());
-                text.push_str(unescaped.map_err(|_| format!("\\{escaped} is no escape"))?.str());
+                text.push_str(unescaped.map_err(|_| SyntaxError::InvalidEscape(escaped))?.str());
             }
             character => text.push(character),
         }
     }
-    Err("the text after ' has no end".to_owned())
+    Err(SyntaxError::UnterminatedString)
 }
 
 /// Reads a value as JSON has it. A text may go over several lines.
-fn literal(rest: &str) -> Result<(Token, usize), String> {
-    let length = literal_length(rest).ok_or("the value has no end")?;
+fn literal(rest: &str) -> Result<(Token, usize), SyntaxError> {
+    let length = literal_length(rest).ok_or(SyntaxError::UnterminatedLiteral)?;
     let source_text = &rest[..length];
     let parsed = if source_text.starts_with('"') {
         json::parse(source_text.replace('\n', "\\n").replace('\t', "\\t").as_bytes())
     } else {
         json::parse(source_text.as_bytes())
     };
-    let value = parsed.map_err(|error| format!("{source_text} is no JSON: {error}"))?;
+    let value =
+        parsed.map_err(|source| SyntaxError::InvalidJson { literal: source_text.to_owned(), source })?;
     Ok((Token::Value(numbers_to_floats(value)), length))
 }
 
@@ -183,7 +184,9 @@ fn numbers_to_floats(value: Value) -> Value {
         Value::Int(number) => Value::Float(number as f64),
         Value::UInt(number) => Value::Float(number as f64),
         Value::List(list) => list.iter().cloned().map(numbers_to_floats).collect(),
-        Value::Map(map) => map.iter().map(|(key, value)| (key.clone(), numbers_to_floats(value.clone()))).collect(),
+        Value::Map(map) => {
+            map.iter().map(|(key, value)| (key.clone(), numbers_to_floats(value.clone()))).collect()
+        }
         other => other,
     }
 }

@@ -1,5 +1,6 @@
 //! What values are as texts, numbers and truths, by the rules of Go and of Testkube.
 
+use super::EvalError;
 use object::{Value, json};
 
 /// Words that are not true.
@@ -40,7 +41,7 @@ pub fn normalize_numbers(value: &Value) -> Value {
     }
 }
 
-pub(super) fn number(value: &Value) -> Result<f64, String> {
+pub(super) fn number(value: &Value) -> Result<f64, EvalError> {
     let number = match value {
         Value::Null => Some(0.0),
         Value::Int(number) => Some(*number as f64),
@@ -49,7 +50,7 @@ pub(super) fn number(value: &Value) -> Result<f64, String> {
         Value::Str(text) => text.trim().parse().ok(),
         _ => None,
     };
-    number.ok_or_else(|| format!("{} is no number", json::to_string(value)))
+    number.ok_or_else(|| EvalError::NotANumber(value.clone()))
 }
 
 /// Tells whether a value counts as true.
@@ -65,8 +66,8 @@ pub fn is_truthy(value: &Value) -> bool {
 }
 
 /// Gives the whole number in a value that says how many there are of something.
-pub fn count(value: &Value) -> Result<usize, String> {
+pub fn count(value: &Value) -> Result<usize, EvalError> {
     let number = number(value)?;
     let is_count = number.fract() == 0.0 && (0.0..=1e6).contains(&number);
-    if is_count { Ok(number as usize) } else { Err(format!("{} is no count", text(value))) }
+    if is_count { Ok(number as usize) } else { Err(EvalError::NotACount(value.clone())) }
 }

@@ -1,12 +1,13 @@
 //! What this program does in the pods of workflows: it keeps them, and gives and takes their files.
 
 use super::directories::{SharedDirectories, make_world_writable};
-use super::sandbox::SandboxFiles;
+use super::{SandboxError, SandboxFiles};
 use probe::Target;
 use std::fs;
 use std::io::{Read, Write};
 use std::path::Path;
 use std::time::{Duration, SystemTime};
+use tokio::runtime::Handle;
 
 /// Written again and again by whoever runs the workflow.
 const HEARTBEAT_FILE: &str = "/testkube/.alive";
@@ -14,26 +15,41 @@ const HEARTBEAT_FILE: &str = "/testkube/.alive";
 const HEARTBEAT_TIMEOUT: Duration = Duration::from_secs(180);
 const POLL: Duration = Duration::from_secs(2);
 
+/// Why a command of the agent failed.
+#[derive(Debug, thiserror::Error)]
+pub enum AgentError {
+    #[error(transparent)]
+    Io(#[from] std::io::Error),
+    #[error(transparent)]
+    Files(#[from] SandboxError),
+    #[error("{url} does not answer")]
+    Unreachable { url: String },
+    #[error("this is what pods of seaworthy workflow run, and of no use elsewhere")]
+    UnknownCommand,
+}
+
 /// Does what the words of a command say.
 ///
 /// # Errors
 /// When it cannot be done.
-pub fn run(args: &[String]) -> Result<(), String> {
+pub fn run(args: &[String], runtime: &Handle) -> Result<(), AgentError> {
     let directories = SharedDirectories::host_root();
     let args: Vec<&str> = args.iter().map(String::as_str).collect();
     let (mut input, mut output) = (std::io::stdin().lock(), std::io::stdout().lock());
     match &args[..] {
-        ["hold"] => hold().map_err(|error| error.to_string()),
-        ["beat"] => fs::write(HEARTBEAT_FILE, "").map_err(|error| format!("{HEARTBEAT_FILE}: {error}")),
-        ["put", directory] => directories.put(directory, &mut input),
+        ["hold"] => hold()?,
+        ["beat"] => {
+            fs::write(HEARTBEAT_FILE, "").map_err(|error| SandboxError::file(HEARTBEAT_FILE, error))?
+        }
+        ["put", directory] => directories.put(directory, &mut input)?,
         ["get", directory, patterns @ ..] => {
             let patterns: Vec<String> = patterns.iter().map(|pattern| (*pattern).to_owned()).collect();
-            directories.get(directory, &patterns, &mut output)
+            directories.get(directory, &patterns, &mut output)?;
         }
         ["write", path, mode] => {
             let mut content = Vec::new();
-            input.read_to_end(&mut content).map_err(|error| error.to_string())?;
-            directories.write(path, &content, u32::from_str_radix(mode, 8).unwrap_or(0o644))
+            input.read_to_end(&mut content)?;
+            directories.write(path, &content, u32::from_str_radix(mode, 8).unwrap_or(0o644))?;
         }
         ["outputs"] => {
             let mut packed = tar::Builder::new(output);
@@ -41,19 +57,20 @@ pub fn run(args: &[String]) -> Result<(), String> {
                 let mut header = tar::Header::new_gnu();
                 header.set_size(content.len() as u64);
                 header.set_mode(0o644);
-                packed
-                    .append_data(&mut header, name, content.as_slice())
-                    .map_err(|error| error.to_string())?;
+                packed.append_data(&mut header, name, content.as_slice())?;
             }
-            packed.into_inner().and_then(|mut output| output.flush()).map_err(|error| error.to_string())
+            packed.into_inner()?.flush()?;
         }
-        ["end"] => kill_steps(),
+        ["end"] => kill_steps()?,
         ["answers", url, seconds] => {
             let limit = Duration::from_secs(seconds.parse().unwrap_or(1));
-            if is_reachable(url, limit) { Ok(()) } else { Err(format!("{url} does not answer")) }
+            if !is_reachable(url, limit, runtime) {
+                return Err(AgentError::Unreachable { url: (*url).to_owned() });
+            }
         }
-        _ => Err("this is what pods of seaworthy workflow run, and of no use elsewhere".to_owned()),
+        _ => return Err(AgentError::UnknownCommand),
     }
+    Ok(())
 }
 
 /// Keeps a pod until nobody needs it any more.
@@ -73,10 +90,10 @@ fn hold() -> std::io::Result<()> {
 }
 
 /// Kills the processes of all other containers of this pod. They are told by where they see their files.
-fn kill_steps() -> Result<(), String> {
+fn kill_steps() -> std::io::Result<()> {
     let mount_namespace = |process: &str| fs::read_link(format!("/proc/{process}/ns/mnt"));
-    let own = mount_namespace("self").map_err(|error| error.to_string())?;
-    for entry in fs::read_dir("/proc").map_err(|error| error.to_string())?.flatten() {
+    let own = mount_namespace("self")?;
+    for entry in fs::read_dir("/proc")?.flatten() {
         let name = entry.file_name().to_string_lossy().into_owned();
         let id = name.parse().ok().and_then(rustix::process::Pid::from_raw);
         // Another user's cannot be seen, and the pod's own first process is one of them.
@@ -89,8 +106,8 @@ fn kill_steps() -> Result<(), String> {
 }
 
 /// Tells whether something answers at an address of [`probe`].
-pub(crate) fn is_reachable(url: &str, limit: Duration) -> bool {
+pub(crate) fn is_reachable(url: &str, limit: Duration, _runtime: &Handle) -> bool {
     let Ok(mut target) = Target::parse(url) else { return false };
     target.trust_anybody();
-    probe::ask_all(&[target], limit).is_ok_and(|seen| seen.iter().all(|seen| seen.failed.is_none()))
+    probe::ask_all(&[target], limit).is_ok_and(|results| results.iter().all(|result| result.failed.is_none()))
 }

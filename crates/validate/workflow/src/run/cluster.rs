@@ -3,35 +3,29 @@
 //! Containers that are added later (`ephemeralContainers`) let each step run in its own image, with its own command, in the order that
 //! is only known then. They can have no limits of their own: those of the pod's first container hold for all of them.
 
+mod error;
 mod objects;
 
-use super::DEFAULT_IMAGE;
+pub use error::ClusterError;
+
 use super::output::from_exit_code;
-use super::sandbox::{ExitOutcome, SandboxFiles, Sandbox, SandboxSpec, Runner, CancelToken, ContainerTask};
+use super::sandbox::{ContainerTask, ExitOutcome, Runner, Sandbox, SandboxFiles, SandboxSpec};
+use super::{CancelReason, CancelToken, DEFAULT_IMAGE, SandboxError, parse_duration, random_hex};
 use active_checks::{lacks_image, why};
-use http::Method;
+use api::rbac::{PolicyRule, Role};
+use kubeclient::{Client, ClientConfig, Container, STRATEGIC_MERGE_PATCH, escape, path_of};
 use object::{GroupVersionResource, ObjectExt, Value, value};
-use objects::{container, job, mounts, job_name};
-use ring::rand::{SecureRandom, SystemRandom};
-use source::{Access, Connection, Container, Refusal, path_of};
+use objects::{container, job, job_name, mounts};
 use std::io::{Read, Write};
+use std::ops::ControlFlow;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
-use tokio::runtime::Runtime;
+use tokio::runtime::Handle;
 use tokio::time::sleep;
 
 /// The label of everything that is made; its value names the run.
 pub const LABEL: &str = "workflow.seaworthy.dev/run";
-/// What it takes in a namespace.
-pub const RIGHTS: [(&str, &str, &str); 6] = [
-    ("batch", "jobs", "create, delete"),
-    ("", "pods", "get, list"),
-    ("", "pods/log", "get"),
-    ("", "pods/exec", "get, create"),
-    ("", "pods/ephemeralcontainers", "patch"),
-    ("", "secrets", "create, get"),
-];
 
 /// What the names of our own volumes begin with.
 const VOLUME_PREFIX: &str = "seaworthy-";
@@ -42,7 +36,8 @@ const AGENT_CONTAINER: &str = "seaworthy";
 /// Where our image has this program.
 const PROGRAM: &str = "/usr/bin/seaworthy";
 /// Folders that a container cannot do without as its image has them.
-const SYSTEM_DIRECTORIES: [&str; 9] = ["", "/etc", "/usr", "/usr/bin", "/bin", "/sbin", "/lib", "/lib64", "/var"];
+const SYSTEM_DIRECTORIES: [&str; 9] =
+    ["", "/etc", "/usr", "/usr/bin", "/bin", "/sbin", "/lib", "/lib64", "/var"];
 const POLL: Duration = Duration::from_millis(200);
 /// How long a pod may take to start, and one more container of it.
 const START_TIMEOUT: Duration = Duration::from_secs(300);
@@ -55,227 +50,211 @@ const DEFAULT_DEADLINE_SECONDS: i64 = 86_400;
 
 /// Runs steps in a cluster.
 pub struct ClusterRunner {
-    /// How the cluster is reached.
-    pub access: Access,
-    /// Where Jobs are made.
+    pub client_config: ClientConfig,
+    /// The namespace of the Jobs, unless a workflow sets `job.namespace`.
     pub namespace: String,
-    /// The image with this program.
+    /// The Seaworthy image, which runs the agent.
     pub image: String,
-    /// Gives what is kept in Secrets and ConfigMaps.
-    pub kept: super::Kept,
+    pub runtime: Handle,
 }
 
-/// Connections to one cluster, each used by one thread at a time.
-struct Lines {
-    access: Access,
-    idle: Mutex<Vec<(Runtime, Connection)>>,
-}
-
-impl Lines {
-    fn with<T>(&self, work: impl AsyncFnOnce(&Connection) -> Result<T, String>) -> Result<T, String> {
-        let idle = self.idle.lock().unwrap_or_else(PoisonError::into_inner).pop();
-        let (runtime, connection) = match idle {
-            Some(line) => line,
-            None => {
-                let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-                let runtime = runtime.map_err(|error| error.to_string())?;
-                let connection =
-                    runtime.block_on(Connection::open(&self.access)).map_err(|error| error.to_string())?;
-                (runtime, connection)
-            }
-        };
-        let done = runtime.block_on(work(&connection));
-        self.idle.lock().unwrap_or_else(PoisonError::into_inner).push((runtime, connection));
-        done
+impl ClusterRunner {
+    /// Returns the Role that the runner needs in a namespace.
+    pub fn role(namespace: &str) -> Role {
+        let rules = [
+            PolicyRule::new("batch", &["jobs"], &["create", "delete"]),
+            PolicyRule::new("", &["pods"], &["get", "list"]),
+            PolicyRule::new("", &["pods/log"], &["get"]),
+            PolicyRule::new("", &["pods/exec"], &["get", "create"]),
+            PolicyRule::new("", &["pods/ephemeralcontainers"], &["patch"]),
+            PolicyRule::new("", &["secrets"], &["create", "get"]),
+        ];
+        Role::new("seaworthy-workflow", namespace, rules)
     }
-}
-
-fn path(resource: &str, namespace: &str, name: Option<&str>) -> String {
-    let group = if resource == "jobs" { "batch" } else { "" };
-    path_of(&GroupVersionResource::new(group, "v1", resource), namespace, name)
-}
-
-/// Says in our words what the server refused.
-fn refused(what: &str) -> impl Fn(Refusal) -> String {
-    move |refusal| format!("{what}: {}", refusal.reason)
 }
 
 impl Runner for ClusterRunner {
-    fn open(&self, pod: &SandboxSpec) -> Result<Arc<dyn Sandbox>, String> {
-        let mut random = [0; 4];
-        SystemRandom::new().fill(&mut random).expect("the operating system gives random bytes");
-        let run: String = random.iter().map(|byte| format!("{byte:02x}")).collect();
-        let name = job_name(&pod.name, &run);
-        let namespace = pod.settings["job"]["namespace"].as_str().unwrap_or(&self.namespace).to_owned();
-        if let Some(directory) = mounts(pod)
-            .iter()
-            .find_map(|mount| SYSTEM_DIRECTORIES.into_iter().find(|needed| mount["mountPath"] == *needed))
-        {
-            return Err(format!(
-                "in a cluster no files can be brought to {directory}, which images need themselves: use /data"
-            ));
-        }
-        let job = job(pod, &name, &run, &self.image);
-        let lines = Arc::new(Lines { access: self.access.clone(), idle: Mutex::default() });
-        let job = lines.with(async |connection| {
-            let body = Some(("application/json", &job));
-            let made = connection.send(Method::POST, &path("jobs", &namespace, None), body).await;
-            made.map_err(refused(&format!("Job {namespace}/{name} could not be made")))
-        })?;
-        // From here on the Job goes with the place, whatever happens.
-        let made = JobGuard { lines: lines.clone(), namespace: namespace.clone(), job };
-        let limit = pod.settings["timeouts"]["initialization"].as_str().filter(|limit| !limit.is_empty());
-        let started = made.await_pod(limit.map(super::executor::wait).transpose()?.unwrap_or(START_TIMEOUT))?;
-        let agent = Agent { lines, namespace, pod: started.name().to_owned() };
-        let done = CancelToken::new(super::CancelReason::Done, None);
-        let (beating, until) = (agent.clone(), done.clone());
-        std::thread::spawn(move || {
-            while until.sleep(HEARTBEAT_INTERVAL).is_none() {
-                // One that is lost is made up for by the next.
-                drop(beating.command(&["beat"], &mut std::io::empty(), &mut std::io::sink()));
-            }
-        });
-        let address = started["status"]["podIP"].str().to_owned();
+    fn open(&self, pod: &SandboxSpec) -> Result<Arc<dyn Sandbox>, SandboxError> {
         let mut mounts = mounts(pod);
-        // Who the pod is, containers that come later are not told by themselves.
-        let first = started["spec"]["containers"]
-            .items()
-            .iter()
-            .flat_map(|container| container["volumeMounts"].items());
-        mounts.extend(first.filter(|mount| mount["mountPath"] == SERVICE_ACCOUNT_PATH).cloned());
-        Ok(Arc::new(PodSandbox { made, agent, address, mounts, count: AtomicUsize::new(0), done }))
-    }
-
-    fn kept(&self, kind: &str, name: &str, key: &str) -> Option<String> {
-        (self.kept)(kind, name, key)
+        let is_mounted = |directory: &&str| mounts.iter().any(|mount| mount["mountPath"] == **directory);
+        if let Some(directory) = SYSTEM_DIRECTORIES.into_iter().find(is_mounted) {
+            return Err(ClusterError::SystemDirectory { directory }.into());
+        }
+        let namespace = pod.settings["job"]["namespace"].as_str().unwrap_or(&self.namespace).to_owned();
+        let client = self.runtime.block_on(Client::open(&self.client_config));
+        let client = client.map_err(|error| ClusterError::Open(Box::new(error)))?;
+        let api = Arc::new(NamespacedClient { client, namespace, runtime: self.runtime.clone() });
+        let run_id = random_hex::<4>();
+        let job = JobGuard::create(&api, &job(pod, &job_name(&pod.name, &run_id), &run_id, &self.image))?;
+        let timeout =
+            pod.settings["timeouts"]["initialization"].as_str().filter(|timeout| !timeout.is_empty());
+        let running = job.await_pod(timeout.map(parse_duration).transpose()?.unwrap_or(START_TIMEOUT))?;
+        let agent = Agent { api, pod: running.name().to_owned() };
+        let heartbeat = agent.start_heartbeat();
+        // Admission mounts the ServiceAccount token only into the containers that a pod is created with.
+        let containers = running["spec"]["containers"].items().iter();
+        let admitted = containers.flat_map(|container| container["volumeMounts"].items());
+        mounts.extend(admitted.filter(|mount| mount["mountPath"] == SERVICE_ACCOUNT_PATH).cloned());
+        let address = running["status"]["podIP"].str().to_owned();
+        Ok(Arc::new(PodSandbox { job, agent, address, mounts, count: AtomicUsize::new(0), heartbeat }))
     }
 }
 
-/// A Job, which goes when nobody needs it any more.
-struct JobGuard {
-    lines: Arc<Lines>,
+/// The client of one sandbox, shared by all threads that use it.
+struct NamespacedClient {
+    client: Client,
     namespace: String,
-    job: Value,
+    runtime: Handle,
+}
+
+impl NamespacedClient {
+    fn path(&self, resource: &str, name: Option<&str>) -> String {
+        let group = if resource == "jobs" { "batch" } else { "" };
+        path_of(&GroupVersionResource::new(group, "v1", resource), &self.namespace, name)
+    }
+}
+
+/// A Job that is deleted when this guard is dropped.
+struct JobGuard {
+    api: Arc<NamespacedClient>,
+    object: Value,
 }
 
 impl JobGuard {
-    /// Waits until its pod runs.
-    fn await_pod(&self, limit: Duration) -> Result<Value, String> {
-        let started = Instant::now();
-        let selector = format!("?labelSelector=job-name%3D{}", self.job.name());
-        let pods = path("pods", &self.namespace, None) + &selector;
-        self.lines.with(async |connection| {
-            loop {
-                let list = connection
-                    .send(Method::GET, &pods, None)
-                    .await
-                    .map_err(refused("pods could not be listed"))?;
-                let pod = list["items"].items().first();
-                if let Some(pod) =
-                    pod.filter(|pod| pod.phase() == "Running" && !pod["status"]["podIP"].is_null())
-                {
-                    return Ok(pod.clone());
+    fn create(api: &Arc<NamespacedClient>, job: &Value) -> Result<Self, ClusterError> {
+        let created = api.runtime.block_on(api.client.create(&api.path("jobs", None), job));
+        let object = created.map_err(|error| ClusterError::CreateJob {
+            namespace: api.namespace.clone(),
+            name: job.name().to_owned(),
+            source: Box::new(error),
+        })?;
+        tracing::debug!(namespace = api.namespace, job = object.name(), "created Job");
+        Ok(Self { api: api.clone(), object })
+    }
+
+    /// Waits until the Job's pod is running and has an IP address.
+    fn await_pod(&self, timeout: Duration) -> Result<Value, ClusterError> {
+        let api = &self.api;
+        let selector = escape(&format!("job-name={}", self.object.name()));
+        let pods = format!("{}?labelSelector={selector}", api.path("pods", None));
+        let not_running = |pod: Option<Value>| {
+            let namespace = api.namespace.clone();
+            match pod {
+                None => ClusterError::NoPod { namespace },
+                Some(pod) if lacks_image(&pod) => {
+                    ClusterError::ImageUnavailable { namespace, status: why(&pod) }
                 }
-                let has_ended = pod.is_some_and(|pod| pod.is_finished());
-                if has_ended || pod.is_some_and(lacks_image) || started.elapsed() > limit {
-                    let none =
-                        "its Job makes no pod: is there a quota, or a policy that forbids it?".to_owned();
-                    let image = if pod.is_some_and(lacks_image) {
-                        "; --image names the image with this program"
-                    } else {
-                        ""
-                    };
-                    return Err(format!(
-                        "no pod runs in namespace {}: {}{image}",
-                        self.namespace,
-                        pod.map_or(none, why)
-                    ));
-                }
-                sleep(POLL).await;
+                Some(pod) => ClusterError::PodNotRunning { namespace, status: why(&pod) },
             }
-        })
+        };
+        let check = async || match api.client.list(&pods).await.map(|pods| pods.into_iter().next()) {
+            Err(error) => ControlFlow::Break(Err(ClusterError::ListPods(Box::new(error)))),
+            Ok(Some(pod)) if pod.phase() == "Running" && !pod["status"]["podIP"].is_null() => {
+                ControlFlow::Break(Ok(pod))
+            }
+            Ok(Some(pod)) if pod.is_finished() || lacks_image(&pod) => {
+                ControlFlow::Break(Err(not_running(Some(pod))))
+            }
+            Ok(pod) => ControlFlow::Continue(pod),
+        };
+        api.runtime
+            .block_on(kubeclient::wait(timeout, POLL, check))
+            .unwrap_or_else(|pod| Err(not_running(pod)))
     }
 }
 
 impl Drop for JobGuard {
     fn drop(&mut self) {
-        let job = path("jobs", &self.namespace, Some(self.job.name()));
-        let options = value!({"gracePeriodSeconds": 0, "propagationPolicy": "Background", "preconditions": {"uid": self.job.uid()}});
-        // Where it cannot be deleted, its pod ends as soon as it hears nothing more, and the Job a minute later.
-        drop(self.lines.with(async |connection| {
-            let gone = connection.send(Method::DELETE, &job, Some(("application/json", &options))).await;
-            gone.map(drop).map_err(refused("delete"))
-        }));
+        let api = &self.api;
+        let path = api.path("jobs", Some(self.object.name()));
+        // If this fails, the pod exits when the heartbeat stops, and the Job's TTL removes it a minute later.
+        if let Err(error) = api.runtime.block_on(api.client.delete_by_uid(&path, &self.object)) {
+            tracing::debug!(namespace = api.namespace, job = self.object.name(), %error, "could not delete Job");
+        }
     }
 }
 
-/// The container of a pod that gives and takes its files.
+/// Runs commands of the [`agent`](super::agent) in the pod's first container.
 #[derive(Clone)]
 struct Agent {
-    lines: Arc<Lines>,
-    namespace: String,
+    api: Arc<NamespacedClient>,
     pod: String,
 }
 
 impl Agent {
     fn container<'a>(&'a self, name: &'a str) -> Container<'a> {
-        Container { namespace: &self.namespace, pod: &self.pod, name }
+        Container { namespace: &self.api.namespace, pod: &self.pod, name }
     }
 
-    async fn run(
+    async fn exec(
         &self,
-        connection: &Connection,
-        words: &[&str],
+        args: &[&str],
         input: &mut dyn Read,
         output: &mut dyn Write,
-    ) -> Result<(), String> {
-        let words = [&[PROGRAM, "workflow", "inside"], words].concat();
-        let ran = connection.exec(self.container(AGENT_CONTAINER), &words, input, output).await;
-        ran.map_err(|refusal| refusal.reason)
+    ) -> Result<(), ClusterError> {
+        let command = [&[PROGRAM, "workflow", "inside"], args].concat();
+        let result = self.api.client.exec(self.container(AGENT_CONTAINER), &command, input, output).await;
+        result.map_err(|error| ClusterError::Exec(Box::new(error)))
     }
 
-    fn command(&self, words: &[&str], input: &mut dyn Read, output: &mut dyn Write) -> Result<(), String> {
-        self.lines.with(async |connection| self.run(connection, words, input, output).await)
+    fn command(
+        &self,
+        args: &[&str],
+        input: &mut dyn Read,
+        output: &mut dyn Write,
+    ) -> Result<(), SandboxError> {
+        Ok(self.api.runtime.block_on(self.exec(args, input, output))?)
+    }
+
+    /// Keeps the pod alive until the returned token is canceled.
+    fn start_heartbeat(&self) -> CancelToken {
+        let token = CancelToken::new(CancelReason::Done, None);
+        let (agent, until) = (self.clone(), token.clone());
+        std::thread::spawn(move || {
+            while until.sleep(HEARTBEAT_INTERVAL).is_none() {
+                // The pod tolerates several missed heartbeats.
+                if let Err(error) = agent.command(&["beat"], &mut std::io::empty(), &mut std::io::sink()) {
+                    tracing::debug!(pod = agent.pod, %error, "heartbeat failed");
+                }
+            }
+        });
+        token
     }
 }
 
 /// The pod of a Job.
 struct PodSandbox {
-    made: JobGuard,
+    job: JobGuard,
     agent: Agent,
     address: String,
     mounts: Vec<Value>,
+    /// The number of steps started so far.
     count: AtomicUsize,
-    /// Set when it is needed no more.
-    done: CancelToken,
+    heartbeat: CancelToken,
 }
 
 impl PodSandbox {
     async fn run_step(
         &self,
-        connection: &Connection,
         task: &ContainerTask,
         on_line: &(dyn Fn(&str) + Sync),
         cancel: &CancelToken,
-    ) -> Result<ExitOutcome, String> {
+    ) -> Result<ExitOutcome, ClusterError> {
         let name = format!("step-{}", self.count.fetch_add(1, Ordering::Relaxed));
-        let (container, secret) = container(&self.made.job, &self.mounts, task, &name);
-        let secrets = path("secrets", &self.made.namespace, None);
-        let made = connection.send(Method::POST, &secrets, Some(("application/json", &secret))).await;
-        made.map_err(refused("the Secret for its texts could not be made"))?;
-        let pod = path("pods", &self.made.namespace, Some(&self.agent.pod));
+        let api = &self.job.api;
+        let (container, secret) = container(&self.job.object, &self.mounts, task, &name);
+        let created = api.client.create(&api.path("secrets", None), &secret).await;
+        created.map_err(|error| ClusterError::CreateSecret(Box::new(error)))?;
+        let pod = api.path("pods", Some(&self.agent.pod));
         let patch = value!({"spec": {"ephemeralContainers": [container]}});
-        let body = Some(("application/strategic-merge-patch+json", &patch));
-        let added = connection.send(Method::PATCH, &format!("{pod}/ephemeralcontainers"), body).await;
-        added.map_err(refused("its container could not be added to the pod"))?;
+        let added =
+            api.client.patch(&format!("{pod}/ephemeralcontainers"), STRATEGIC_MERGE_PATCH, &patch).await;
+        added.map_err(|error| ClusterError::AddContainer(Box::new(error)))?;
         let started = Instant::now();
         let mut reader = LogReader { on_line, second: String::new(), in_second: 0, rest: Vec::new() };
         let mut ending = None;
         loop {
-            let object = connection
-                .send(Method::GET, &pod, None)
-                .await
-                .map_err(refused("its pod could not be read"))?;
+            let object = api.client.get(&pod).await.map_err(|error| ClusterError::GetPod(Box::new(error)))?;
             let status = object["status"]["ephemeralContainerStatuses"]
                 .items()
                 .iter()
@@ -284,37 +263,36 @@ impl PodSandbox {
             let state = &status["state"];
             if state["terminated"].as_map().is_some() {
                 // Its last lines may not have been read yet.
-                self.follow(
-                    connection,
-                    &name,
-                    &mut reader,
-                    cancel,
-                    &mut Some((super::CancelReason::Done, Instant::now())),
-                )
-                .await?;
-                return Ok(
-                    ending.map_or_else(|| outcome(&state["terminated"], task), |(why, _)| ExitOutcome::Stopped(why))
-                );
+                self.follow(&name, &mut reader, cancel, &mut Some((CancelReason::Done, Instant::now())))
+                    .await?;
+                return Ok(ending.map_or_else(
+                    || outcome(&state["terminated"], task),
+                    |(reason, _)| ExitOutcome::Stopped(reason),
+                ));
             }
             if object.is_finished() {
                 let is_late = object["status"]["reason"] == "DeadlineExceeded";
-                let why = format!("ended with its pod: {}", why(&object));
-                return Ok(if is_late { ExitOutcome::Stopped(super::CancelReason::TimedOut) } else { ExitOutcome::Killed(why) });
+                let reason = format!("ended with its pod: {}", why(&object));
+                return Ok(if is_late {
+                    ExitOutcome::Stopped(CancelReason::TimedOut)
+                } else {
+                    ExitOutcome::Killed(reason)
+                });
             }
             if state["running"].as_map().is_some() {
-                self.follow(connection, &name, &mut reader, cancel, &mut ending).await?;
+                self.follow(&name, &mut reader, cancel, &mut ending).await?;
             } else {
-                let alone = value!({"status": {"containerStatuses": [status.clone()], "phase": "Pending"}});
+                let as_pod = value!({"status": {"containerStatuses": [status.clone()], "phase": "Pending"}});
                 let reason = state["waiting"]["reason"].str();
-                if lacks_image(&alone) || reason.ends_with("Error") || started.elapsed() > START_TIMEOUT {
-                    return Ok(ExitOutcome::Error(format!("its container does not start: {}", why(&alone))));
+                if lacks_image(&as_pod) || reason.ends_with("Error") || started.elapsed() > START_TIMEOUT {
+                    return Ok(ExitOutcome::Error(format!("its container does not start: {}", why(&as_pod))));
                 }
-                if let Some(why) = cancel.reason() {
-                    return Ok(ExitOutcome::Stopped(why));
+                if let Some(reason) = cancel.reason() {
+                    return Ok(ExitOutcome::Stopped(reason));
                 }
             }
             if ending.is_some_and(|(_, since): (_, Instant)| since.elapsed() > KILL_TIMEOUT) {
-                return Err("it could not be ended: does it run as another user than its pod?".to_owned());
+                return Err(ClusterError::KillFailed);
             }
             sleep(POLL).await;
         }
@@ -323,14 +301,15 @@ impl PodSandbox {
     /// Reads what a container writes, until it ends or must.
     async fn follow(
         &self,
-        connection: &Connection,
         name: &str,
         reader: &mut LogReader<'_>,
         cancel: &CancelToken,
-        ending: &mut Option<(super::CancelReason, Instant)>,
-    ) -> Result<(), String> {
-        let log = connection.follow(self.agent.container(name), &reader.second).await;
-        let Some(mut log) = log.map_err(refused("its output could not be read"))? else { return Ok(()) };
+        ending: &mut Option<(CancelReason, Instant)>,
+    ) -> Result<(), ClusterError> {
+        let log = self.job.api.client.follow(self.agent.container(name), &reader.second).await;
+        let Some(mut log) = log.map_err(|error| ClusterError::ReadLog(Box::new(error)))? else {
+            return Ok(());
+        };
         let mut skips = std::mem::take(&mut reader.in_second);
         loop {
             tokio::select! {
@@ -342,11 +321,9 @@ impl PodSandbox {
             }
             match (&ending, cancel.reason()) {
                 (Some((_, since)), _) if since.elapsed() > KILL_TIMEOUT => return Ok(()),
-                (None, Some(why)) => {
-                    *ending = Some((why, Instant::now()));
-                    self.agent
-                        .run(connection, &["end"], &mut std::io::empty(), &mut std::io::sink())
-                        .await?;
+                (None, Some(reason)) => {
+                    *ending = Some((reason, Instant::now()));
+                    self.agent.exec(&["end"], &mut std::io::empty(), &mut std::io::sink()).await?;
                 }
                 _ => {}
             }
@@ -394,7 +371,10 @@ fn outcome(terminated: &Value, task: &ContainerTask) -> ExitOutcome {
         {
             let image = task.container["image"].as_str().unwrap_or(DEFAULT_IMAGE);
             let first = task.command.as_ref().and_then(|words| words.first().cloned());
-            ExitOutcome::MissingPrograms(vec![format!("{} in {image}", first.unwrap_or_else(|| "/bin/sh".to_owned()))])
+            ExitOutcome::MissingPrograms(vec![format!(
+                "{} in {image}",
+                first.unwrap_or_else(|| "/bin/sh".to_owned())
+            )])
         }
         "StartError" | "ContainerCannotRun" => {
             ExitOutcome::Error(format!("its container does not start: {message}"))
@@ -404,16 +384,21 @@ fn outcome(terminated: &Value, task: &ContainerTask) -> ExitOutcome {
 }
 
 impl Sandbox for PodSandbox {
-    fn run(&self, task: &ContainerTask, on_line: &(dyn Fn(&str) + Sync), cancel: &CancelToken) -> ExitOutcome {
-        let ran = self.made.lines.with(async |connection| self.run_step(connection, task, on_line, cancel).await);
-        ran.unwrap_or_else(ExitOutcome::Error)
+    fn run(
+        &self,
+        task: &ContainerTask,
+        on_line: &(dyn Fn(&str) + Sync),
+        cancel: &CancelToken,
+    ) -> ExitOutcome {
+        let outcome = self.job.api.runtime.block_on(self.run_step(task, on_line, cancel));
+        outcome.unwrap_or_else(|error| ExitOutcome::Error(error.to_string()))
     }
 
     fn address(&self) -> String {
         self.address.clone()
     }
 
-    fn is_reachable(&self, url: &str, limit: Duration) -> bool {
+    fn is_reachable(&self, url: &str, limit: Duration, _: &Handle) -> bool {
         let seconds = limit.as_secs().max(1).to_string();
         self.agent.command(&["answers", url, &seconds], &mut std::io::empty(), &mut std::io::sink()).is_ok()
     }
@@ -428,21 +413,21 @@ impl Sandbox for PodSandbox {
 }
 
 impl SandboxFiles for Agent {
-    fn write(&self, path: &str, mut content: &[u8], mode: u32) -> Result<(), String> {
+    fn write(&self, path: &str, mut content: &[u8], mode: u32) -> Result<(), SandboxError> {
         self.command(&["write", path, &format!("{mode:o}")], &mut content, &mut std::io::sink())
     }
 
-    fn put(&self, directory: &str, tar: &mut dyn Read) -> Result<(), String> {
+    fn put(&self, directory: &str, tar: &mut dyn Read) -> Result<(), SandboxError> {
         self.command(&["put", directory], tar, &mut std::io::sink())
     }
 
-    fn outputs(&self) -> Result<Vec<(String, Vec<u8>)>, String> {
+    fn outputs(&self) -> Result<Vec<(String, Vec<u8>)>, SandboxError> {
         let mut packed = Vec::new();
         self.command(&["outputs"], &mut std::io::empty(), &mut packed)?;
         super::content::unpack(&packed)
     }
 
-    fn get(&self, directory: &str, patterns: &[String], tar: &mut dyn Write) -> Result<(), String> {
+    fn get(&self, directory: &str, patterns: &[String], tar: &mut dyn Write) -> Result<(), SandboxError> {
         let words: Vec<&str> =
             ["get", directory].into_iter().chain(patterns.iter().map(String::as_str)).collect();
         self.command(&words, &mut std::io::empty(), tar)
@@ -451,6 +436,6 @@ impl SandboxFiles for Agent {
 
 impl Drop for PodSandbox {
     fn drop(&mut self) {
-        self.done.cancel();
+        self.heartbeat.cancel();
     }
 }

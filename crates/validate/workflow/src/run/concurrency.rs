@@ -1,6 +1,7 @@
 //! Groups of runs of which only so many go on at once (`concurrency`), on this machine: each holds a locked file.
 
-use super::sandbox::{CancelToken, CancelReason};
+use super::error::ConcurrencyError;
+use super::{CancelReason, CancelToken};
 use crate::expression::text;
 use object::Value;
 use std::fs::{self, File, OpenOptions, TryLockError};
@@ -38,14 +39,15 @@ pub(crate) fn wait(
     concurrency: &Value,
     limit: Option<Duration>,
     cancel: &CancelToken,
-) -> Result<Option<ConcurrencySlot>, String> {
+) -> Result<Option<ConcurrencySlot>, ConcurrencyError> {
     let group = concurrency["group"].str();
     if group.is_empty() {
         return Ok(None);
     }
     let slots = text(&concurrency["max"]).parse::<usize>().unwrap_or(1).max(1);
-    let directory = directory(group).map_err(|error| format!("concurrency group {group}: {error}"))?;
-    let io_error = |error: std::io::Error| format!("{}: {error}", directory.display());
+    let directory =
+        directory(group).map_err(|source| ConcurrencyError::Directory { group: group.to_owned(), source })?;
+    let io_error = |source| ConcurrencyError::Lock { directory: directory.clone(), source };
     fs::create_dir_all(&directory).map_err(io_error)?;
     let started = Instant::now();
     loop {
@@ -67,8 +69,14 @@ pub(crate) fn wait(
                     let mut other = String::new();
                     let id =
                         file.read_to_string(&mut other).ok().and_then(|_| other.trim().parse::<i32>().ok());
-                    let id = id.filter(|id| i64::from(*id) != i64::from(std::process::id()) && is_seaworthy(*id));
+                    let id =
+                        id.filter(|id| i64::from(*id) != i64::from(std::process::id()) && is_seaworthy(*id));
                     if let Some(id) = id.and_then(rustix::process::Pid::from_raw) {
+                        tracing::debug!(
+                            group,
+                            pid = id.as_raw_nonzero().get(),
+                            "canceling the run in progress"
+                        );
                         // It cleans up and ends; its place is free then.
                         let _ = rustix::process::kill_process(id, rustix::process::Signal::TERM);
                     }
@@ -78,11 +86,14 @@ pub(crate) fn wait(
             }
         }
         if limit.is_some_and(|limit| started.elapsed() > limit) {
-            return Err(format!("concurrency group {group} had no place for it in time (timeouts.queue)"));
+            return Err(ConcurrencyError::QueueTimeout { group: group.to_owned() });
         }
-        if let Some(reason) = cancel.sleep(POLL) {
-            let reason = if reason == CancelReason::TimedOut { "its time was up" } else { "it was broken off" };
-            return Err(format!("{reason} while it waited for its concurrency group {group}"));
+        match cancel.sleep(POLL) {
+            None => {}
+            Some(CancelReason::TimedOut) => {
+                return Err(ConcurrencyError::DeadlineExceeded { group: group.to_owned() });
+            }
+            Some(_) => return Err(ConcurrencyError::Canceled { group: group.to_owned() }),
         }
     }
 }

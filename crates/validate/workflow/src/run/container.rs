@@ -1,9 +1,9 @@
 //! Steps in containers of this machine, by the command line that podman and docker share.
 
 use super::directories::{SharedDirectories, make_world_writable, set_mode};
-use super::output::Output;
-use super::sandbox::{ExitOutcome, SandboxFiles, Sandbox, SandboxSpec, Runner, CancelToken, ContainerTask};
-use super::{DEFAULT_IMAGE, shell};
+use super::output::run_streaming;
+use super::sandbox::{ContainerTask, ExitOutcome, Runner, Sandbox, SandboxFiles, SandboxSpec};
+use super::{CancelToken, DEFAULT_IMAGE, RunnerError, SandboxError, shell};
 use object::{Quantity, Value};
 use std::collections::VecDeque;
 use std::fs;
@@ -25,7 +25,7 @@ pub struct ContainerRunner {
     temp_dir: PathBuf,
     kubeconfigs: Vec<PathBuf>,
     host_env: Vec<(String, String)>,
-    kept: super::Kept,
+
     count: AtomicUsize,
 }
 
@@ -33,12 +33,15 @@ pub struct ContainerRunner {
 type Variables = Vec<(String, String)>;
 
 /// Copies the kubeconfigs that are passed on: users of containers are others than here, and may not read what is ours alone.
-fn copy_kubeconfigs(temp_dir: &Path, mut host_env: Variables) -> Result<(Vec<PathBuf>, Variables), String> {
+fn copy_kubeconfigs(
+    temp_dir: &Path,
+    mut host_env: Variables,
+) -> Result<(Vec<PathBuf>, Variables), RunnerError> {
     let Some((_, paths)) = host_env.iter_mut().find(|(name, _)| name == "KUBECONFIG") else {
         return Ok((Vec::new(), host_env));
     };
     let directory = temp_dir.join("lent");
-    let io_error = |error: std::io::Error| format!("{}: {error}", directory.display());
+    let io_error = |source| RunnerError::CopyKubeconfig { directory: directory.clone(), source };
     fs::create_dir_all(&directory).and_then(|()| set_mode(&directory, 0o700)).map_err(io_error)?;
     let mut kubeconfigs = Vec::new();
     for path in std::env::split_paths(paths.as_str()).filter(|path| path.exists()) {
@@ -46,7 +49,8 @@ fn copy_kubeconfigs(temp_dir: &Path, mut host_env: Variables) -> Result<(Vec<Pat
         fs::copy(path, &copy).and_then(|_| set_mode(&copy, 0o644)).map_err(io_error)?;
         kubeconfigs.push(copy);
     }
-    *paths = (0..kubeconfigs.len()).map(|at| format!("{KUBECONFIG_PREFIX}{at}")).collect::<Vec<_>>().join(":");
+    *paths =
+        (0..kubeconfigs.len()).map(|at| format!("{KUBECONFIG_PREFIX}{at}")).collect::<Vec<_>>().join(":");
     Ok((kubeconfigs, host_env))
 }
 
@@ -55,39 +59,42 @@ impl ContainerRunner {
     ///
     /// # Errors
     /// When neither does.
-    pub fn new(temp_dir: PathBuf, host_env: Vec<(String, String)>, kept: super::Kept) -> Result<Self, String> {
-        let mut reason = Vec::new();
+    pub fn new(temp_dir: PathBuf, host_env: Vec<(String, String)>) -> Result<Self, RunnerError> {
+        let mut attempts = Vec::new();
         for engine in ["podman", "docker"] {
             let result =
                 host::process::output(Command::new(engine).args(["ps", "--quiet"]), super::ENGINE_TIMEOUT);
             let stderr = match result {
                 Ok(outcome) if outcome.status.success() => {
+                    tracing::debug!(engine, "using container engine");
                     let (kubeconfigs, host_env) = copy_kubeconfigs(&temp_dir, host_env)?;
                     let engine = engine.to_owned();
-                    return Ok(Self { engine, temp_dir, kubeconfigs, host_env, kept, count: AtomicUsize::new(0) });
+                    return Ok(Self { engine, temp_dir, kubeconfigs, host_env, count: AtomicUsize::new(0) });
                 }
                 Ok(outcome) => {
                     String::from_utf8_lossy(&outcome.stderr).lines().last().unwrap_or("it fails").to_owned()
                 }
                 Err(error) => error.to_string(),
             };
-            reason.push(format!("{engine}: {stderr}"));
+            attempts.push((engine, stderr));
         }
-        Err(format!("neither podman nor docker runs containers here ({})", reason.join("; ")))
+        Err(RunnerError::NoContainerEngine { attempts })
     }
 }
 
 impl Runner for ContainerRunner {
-    fn open(&self, pod: &SandboxSpec) -> Result<Arc<dyn Sandbox>, String> {
+    fn open(&self, pod: &SandboxSpec) -> Result<Arc<dyn Sandbox>, SandboxError> {
         let at = self.count.fetch_add(1, Ordering::Relaxed);
         let root = self.temp_dir.join(at.to_string());
-        let directories = SharedDirectories::create(root.clone(), &pod.shared, false).and_then(|directories| {
-            make_world_writable(&root)?;
-            Ok(directories)
-        });
-        let directories = directories.map_err(|error| format!("{}: {error}", root.display()))?;
+        let directories =
+            SharedDirectories::create(root.clone(), &pod.shared, false).and_then(|directories| {
+                make_world_writable(&root)?;
+                Ok(directories)
+            });
+        let directories = directories.map_err(|error| SandboxError::file(&root, error))?;
         let name = format!("seaworthy-{}-{at}", std::process::id());
-        let (engine, kubeconfigs, host_env) = (self.engine.clone(), self.kubeconfigs.clone(), self.host_env.clone());
+        let (engine, kubeconfigs, host_env) =
+            (self.engine.clone(), self.kubeconfigs.clone(), self.host_env.clone());
         Ok(Arc::new(ContainerSandbox {
             engine,
             name,
@@ -97,10 +104,6 @@ impl Runner for ContainerRunner {
             count: AtomicUsize::new(0),
             last: Mutex::default(),
         }))
-    }
-
-    fn kept(&self, kind: &str, name: &str, key: &str) -> Option<String> {
-        (self.kept)(kind, name, key)
     }
 }
 
@@ -177,7 +180,12 @@ impl ContainerSandbox {
 }
 
 impl Sandbox for ContainerSandbox {
-    fn run(&self, task: &ContainerTask, on_line: &(dyn Fn(&str) + Sync), cancel: &CancelToken) -> ExitOutcome {
+    fn run(
+        &self,
+        task: &ContainerTask,
+        on_line: &(dyn Fn(&str) + Sync),
+        cancel: &CancelToken,
+    ) -> ExitOutcome {
         let name = format!("{}-{}", self.name, self.count.fetch_add(1, Ordering::Relaxed));
         let last = Mutex::new(VecDeque::new());
         let record_line = |line: &str| {
@@ -189,7 +197,7 @@ impl Sandbox for ContainerSandbox {
             on_line(line);
         };
         let end = || self.engine(&["rm", "--force", &name]);
-        let outcome = Output::run(&mut self.command(task, &name), &record_line, cancel, &end);
+        let outcome = run_streaming(&mut self.command(task, &name), &record_line, cancel, &end);
         let last: Vec<String> = last.into_inner().unwrap_or_else(PoisonError::into_inner).into();
         match outcome {
             ExitOutcome::Exited(ENGINE_FAILURE) => {

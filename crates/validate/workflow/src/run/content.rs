@@ -1,9 +1,12 @@
 //! Files that workflows bring along: from a Git repository, written out, or packed somewhere.
 
-use super::executor::{Executor, wait};
-use super::sandbox::{SandboxFiles, Sandbox, Runner, CancelToken};
-use super::task::{render, kept};
-use crate::expression::{Scope, absolute_path, text};
+use super::CancelToken;
+use super::ConfigSource;
+use super::error::{SandboxError, StepError, ToolError};
+use super::executor::Executor;
+use super::sandbox::{Sandbox, SandboxFiles};
+use super::task::value_from;
+use crate::expression::{EvalError, Scope, absolute_path, render, text};
 use host::files::Readers;
 use host::process::{Child, piped};
 use object::Value;
@@ -23,20 +26,20 @@ const GIT_RETRY_DELAY: Duration = Duration::from_millis(100);
 const TOOL_TIMEOUT: Duration = Duration::from_mins(30);
 
 /// Brings all files of a step.
-pub(crate) fn fetch_content(executor: &mut Executor<'_>, content: &Value) -> Result<(), String> {
+pub(crate) fn fetch_content(executor: &mut Executor<'_>, content: &Value) -> Result<(), StepError> {
     for file in content["files"].items() {
         let path = render(file["path"].str(), &executor.scope)?;
         let from = &file["contentFrom"];
         let body = if from.is_null() {
             render(file["content"].str(), &executor.scope)?
         } else {
-            kept(from, &*executor.run.runner, &executor.scope)
-                .ok_or_else(|| format!("{path}: what it holds is kept where it cannot be read"))?
+            value_from(from, &executor.run.config, &executor.scope)
+                .ok_or_else(|| StepError::FileSourceUnreadable { path: path.clone() })?
         };
         let mode = file["mode"].as_i64().map_or(0o644, |mode| mode as u32);
         executor.sandbox.files().write(&path, body.as_bytes(), mode)?;
     }
-    let temp_dir = host::files::temporary_directory("content").map_err(|error| error.to_string())?;
+    let temp_dir = host::files::temporary_directory("content").map_err(StepError::Staging)?;
     if content["git"].as_map().is_some() {
         clone(executor, &content["git"], temp_dir.path())?;
     }
@@ -52,7 +55,7 @@ pub(crate) fn fetch_content(executor: &mut Executor<'_>, content: &Value) -> Res
             &executor.cancel,
         )?;
         let unpacked = temp_dir.path().join("unpacked");
-        fs::create_dir_all(&unpacked).map_err(|error| error.to_string())?;
+        fs::create_dir_all(&unpacked).map_err(StepError::Staging)?;
         run_tool(
             Command::new("tar").arg("--extract").arg("--file").arg(&packed).arg("--directory").arg(&unpacked),
             &executor.cancel,
@@ -63,38 +66,39 @@ pub(crate) fn fetch_content(executor: &mut Executor<'_>, content: &Value) -> Res
     Ok(())
 }
 
-fn copy(executor: &Executor<'_>, from: &Path, to: &str) -> Result<(), String> {
+fn copy(executor: &Executor<'_>, from: &Path, to: &str) -> Result<(), StepError> {
     let mut packed = tar::Builder::new(Vec::new());
     packed.follow_symlinks(false);
-    let bytes = packed
-        .append_dir_all(".", from)
-        .and_then(|()| packed.into_inner())
-        .map_err(|error| error.to_string())?;
-    executor.sandbox.files().put(to, &mut bytes.as_slice())
+    let bytes =
+        packed.append_dir_all(".", from).and_then(|()| packed.into_inner()).map_err(StepError::Staging)?;
+    Ok(executor.sandbox.files().put(to, &mut bytes.as_slice())?)
 }
 
-fn run_tool(command: &mut Command, cancel: &CancelToken) -> Result<(), String> {
-    let name = command.get_program().to_string_lossy().into_owned();
+fn run_tool(command: &mut Command, cancel: &CancelToken) -> Result<(), ToolError> {
+    let program = command.get_program().to_string_lossy().into_owned();
     let child = Child::spawn(piped(command))
-        .map_err(|error| format!("the program {name} is needed for it: {error}"))?;
-    let outcome =
-        child.output(TOOL_TIMEOUT, &|| cancel.reason().is_some()).map_err(|error| format!("{name} {error}"))?;
-    let said = String::from_utf8_lossy(&outcome.stderr);
-    let last: Vec<&str> = said.lines().filter(|line| !line.trim().is_empty()).collect();
-    let last = last[last.len().saturating_sub(3)..].join("; ");
-    if outcome.status.success() { Ok(()) } else { Err(format!("{name}: {last}")) }
+        .map_err(|source| ToolError::Spawn { program: program.clone(), source })?;
+    let output = child
+        .output(TOOL_TIMEOUT, &|| cancel.reason().is_some())
+        .map_err(|source| ToolError::Wait { program: program.clone(), source })?;
+    if output.status.success() {
+        return Ok(());
+    }
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    let lines: Vec<&str> = stderr.lines().filter(|line| !line.trim().is_empty()).collect();
+    Err(ToolError::Failed { program, stderr: lines[lines.len().saturating_sub(3)..].join("; ") })
 }
 
 /// Fetches a repository as `git` does, and gives it to the place. What proves who asks is never an argument.
-fn clone(executor: &mut Executor<'_>, git: &Value, temp_dir: &Path) -> Result<(), String> {
+fn clone(executor: &mut Executor<'_>, git: &Value, temp_dir: &Path) -> Result<(), StepError> {
     let field = |name: &str| render(git[name].str(), &executor.scope);
-    let secret = |name: &str| -> Result<String, String> {
+    let secret = |name: &str| -> Result<String, StepError> {
         let from = &git[format!("{name}From").as_str()];
         if from.is_null() {
-            return field(name);
+            return Ok(field(name)?);
         }
-        kept(from, &*executor.run.runner, &executor.scope).ok_or_else(|| {
-            format!("git: the {name} is kept where it cannot be read: {}", object::json::to_string(from))
+        value_from(from, &executor.run.config, &executor.scope).ok_or_else(|| {
+            StepError::GitCredentialUnreadable { field: name.to_owned(), reference: from.clone() }
         })
     };
     let (uri, revision) = (field("uri")?, field("revision")?);
@@ -116,7 +120,7 @@ fn clone(executor: &mut Executor<'_>, git: &Value, temp_dir: &Path) -> Result<()
     let ssh = temp_dir.join("key");
     if !key.is_empty() {
         let key = key.trim_end().to_owned() + "\n";
-        host::files::write(&ssh, key.as_bytes(), Readers::Owner).map_err(|error| error.to_string())?;
+        host::files::write(&ssh, key.as_bytes(), Readers::Owner).map_err(StepError::Staging)?;
     }
     let run = |words: &[&str]| {
         let mut command = Command::new("git");
@@ -142,7 +146,7 @@ fn clone(executor: &mut Executor<'_>, git: &Value, temp_dir: &Path) -> Result<()
         .iter()
         .map(|path| render(&text(path), &executor.scope))
         .collect::<Result<Vec<_>, _>>()?;
-    let fetch = || -> Result<(), String> {
+    let fetch = || -> Result<(), ToolError> {
         drop(fs::remove_dir_all(&repository));
         run(&["init", "--quiet", &at])?;
         run(&["-C", &at, "remote", "add", "origin", "--", &uri])?;
@@ -166,25 +170,30 @@ fn clone(executor: &mut Executor<'_>, git: &Value, temp_dir: &Path) -> Result<()
     };
     let tries = git["retry"]["count"].as_i64().unwrap_or(GIT_ATTEMPTS);
     let mut pause =
-        git["retry"]["delay"].as_str().map_or(Ok(GIT_RETRY_DELAY), |delay| wait(&render(delay, &executor.scope)?))?;
+        git["retry"]["delay"].as_str().map_or(Ok(GIT_RETRY_DELAY), |delay| executor.duration(delay))?;
     let mut fetched = fetch();
     for _ in 1..tries {
         if fetched.is_ok() || executor.cancel.sleep(pause).is_some() {
             break;
         }
+        tracing::debug!(?pause, "retrying git fetch");
         pause *= 2;
         fetched = fetch();
     }
-    fetched.map_err(|reason| format!("{uri} could not be fetched: {reason}"))?;
+    fetched.map_err(|source| StepError::GitFetch { uri: uri.clone(), source })?;
     let to = field("mountPath")?;
     copy(executor, &repository, if to.is_empty() { DEFAULT_MOUNT_PATH } else { to.trim_end_matches('/') })
 }
 
 /// Adds the functions that answer where a step runs.
-pub(crate) fn with_runtime_functions(mut scope: Scope, sandbox: &Arc<dyn Sandbox>, runner: &Arc<dyn Runner>) -> Scope {
+pub(crate) fn with_runtime_functions(
+    mut scope: Scope,
+    sandbox: &Arc<dyn Sandbox>,
+    config: &Arc<ConfigSource>,
+) -> Scope {
     let directory = scope.text("workingDir");
     let directory = if directory.is_empty() { "/data".to_owned() } else { directory };
-    let (sandbox, runner) = (sandbox.clone(), runner.clone());
+    let (sandbox, config) = (sandbox.clone(), config.clone());
     scope.set_runtime_functions(Arc::new(move |name, args| {
         let texts: Vec<String> = args.iter().map(text).collect();
         let first = texts.first().map_or("", String::as_str);
@@ -194,21 +203,23 @@ pub(crate) fn with_runtime_functions(mut scope: Scope, sandbox: &Arc<dyn Sandbox
                 None => absolute_path(pattern, &directory),
             });
             read(sandbox.files(), &whole.collect::<Vec<_>>())
+                .map_err(|error| EvalError::ReadFiles(Box::new(error)))
         };
         Some(match name {
             "glob" => found().map(|found| found.into_iter().map(|(path, _)| Value::from(path)).collect()),
             "file" => found().and_then(|found| match found.into_iter().next() {
                 Some((_, content)) => Ok(Value::from(String::from_utf8_lossy(&content).into_owned())),
-                None => Err(format!("there is no file {first}")),
+                None => Err(EvalError::NoSuchFile { path: first.to_owned() }),
             }),
             "secret" => {
                 let key = texts.get(1).map_or("", String::as_str);
-                let value = runner.kept("Secret", first, key).map(Value::from);
-                value.ok_or_else(|| format!("Secret {first} with key {key:?} cannot be read"))
+                let value = config.get("Secret", first, key).map(Value::from);
+                value.ok_or_else(|| EvalError::SecretUnreadable {
+                    name: first.to_owned(),
+                    key: key.to_owned(),
+                })
             }
-            "credential" => {
-                Err(format!("{first} is kept by Testkube's control plane; keep it in a Secret instead"))
-            }
+            "credential" => Err(EvalError::CredentialUnsupported { name: first.to_owned() }),
             _ => return None,
         })
     }));
@@ -216,20 +227,20 @@ pub(crate) fn with_runtime_functions(mut scope: Scope, sandbox: &Arc<dyn Sandbox
 }
 
 /// Reads the files that patterns match, by their whole paths.
-fn read(files: &dyn SandboxFiles, patterns: &[String]) -> Result<Vec<(String, Vec<u8>)>, String> {
+fn read(files: &dyn SandboxFiles, patterns: &[String]) -> Result<Vec<(String, Vec<u8>)>, SandboxError> {
     let mut packed = Vec::new();
     files.get("/", patterns, &mut packed)?;
     Ok(unpack(&packed)?.into_iter().map(|(path, content)| (format!("/{path}"), content)).collect())
 }
 
 /// Gives the files of an archive.
-pub(crate) fn unpack(packed: &[u8]) -> Result<Vec<(String, Vec<u8>)>, String> {
+pub(crate) fn unpack(packed: &[u8]) -> Result<Vec<(String, Vec<u8>)>, SandboxError> {
     let mut archive = tar::Archive::new(packed);
-    let entries = archive.entries().map_err(|error| error.to_string())?;
+    let entries = archive.entries().map_err(SandboxError::Archive)?;
     let read = entries.map(|entry| {
         let (mut entry, mut content) = (entry?, Vec::new());
         entry.read_to_end(&mut content)?;
         Ok((entry.path()?.display().to_string(), content))
     });
-    read.collect::<std::io::Result<_>>().map_err(|error| error.to_string())
+    read.collect::<std::io::Result<_>>().map_err(SandboxError::Archive)
 }

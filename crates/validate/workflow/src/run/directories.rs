@@ -1,8 +1,8 @@
 //! Files that the containers of one place share, as they lie on this machine.
 
-use super::sandbox::SandboxFiles;
+use super::{SandboxError, SandboxFiles};
+use globset::{GlobBuilder, GlobMatcher};
 use object::Value;
-use regex::Regex;
 use std::fs;
 use std::io::{Read, Write};
 use std::os::unix::fs::PermissionsExt;
@@ -12,7 +12,7 @@ use std::sync::{Mutex, PoisonError};
 /// What all containers of a pod share.
 pub(crate) const SHARED_MOUNTS: [&str; 3] = ["/data", "/testkube", "/tmp"];
 /// The most files that one pattern finds.
-const FILES_MAX: usize = 200_000;
+pub(super) const FILES_MAX: usize = 200_000;
 
 /// Folders and files of a place, by the paths under which its containers see them.
 #[derive(Debug)]
@@ -29,7 +29,8 @@ impl SharedDirectories {
     pub(crate) fn create(root: PathBuf, shared: &[Value], falls_back_to_host: bool) -> std::io::Result<Self> {
         let directories = Self { root, mounts: Mutex::default(), falls_back_to_host };
         let shared = shared.iter().map(|mount| mount["mountPath"].str());
-        for path in SHARED_MOUNTS.into_iter().chain(shared).chain(["/testkube/outputs", "/testkube/results"]) {
+        for path in SHARED_MOUNTS.into_iter().chain(shared).chain(["/testkube/outputs", "/testkube/results"])
+        {
             let directory = directories.add(path);
             fs::create_dir_all(&directory)?;
             make_world_writable(&directory)?;
@@ -91,15 +92,20 @@ impl SharedDirectories {
 
     /// Gives where something lies that containers see.
     pub(crate) fn find(&self, path: &str) -> Option<PathBuf> {
-        if self.is_mounted(path) { Some(self.host_path(path)) } else { self.falls_back_to_host.then(|| PathBuf::from(path)) }
+        if self.is_mounted(path) {
+            Some(self.host_path(path))
+        } else {
+            self.falls_back_to_host.then(|| PathBuf::from(path))
+        }
     }
 
     /// Gives the paths of all files that patterns match; those after a `!` are left out.
-    pub(crate) fn glob(&self, directory: &str, patterns: &[String]) -> Result<Vec<String>, String> {
+    pub(crate) fn glob(&self, directory: &str, patterns: &[String]) -> Result<Vec<String>, SandboxError> {
         let whole = |pattern: &str| crate::expression::absolute_path(pattern, directory);
         let (excluded, included): (Vec<&String>, Vec<&String>) =
             patterns.iter().partition(|pattern| pattern.starts_with('!'));
-        let excluded = excluded.iter().map(|pattern| matcher(&whole(&pattern[1..]))).collect::<Result<Vec<_>, _>>()?;
+        let excluded =
+            excluded.iter().map(|pattern| matcher(&whole(&pattern[1..]))).collect::<Result<Vec<_>, _>>()?;
         let mut found = Vec::new();
         for pattern in included {
             let pattern = whole(pattern);
@@ -111,7 +117,7 @@ impl SharedDirectories {
                 .join("/");
             let start = if fixed.is_empty() { "/" } else { &fixed };
             let Some(at) = self.find(start) else {
-                return Err(format!("{start} is no folder that containers share: keep files below /data"));
+                return Err(SandboxError::NotShared { path: start.to_owned() });
             };
             // Who names a folder means what is in it.
             let is_directory = fixed == pattern && at.is_dir();
@@ -130,14 +136,14 @@ impl SharedDirectories {
 }
 
 impl SandboxFiles for SharedDirectories {
-    fn write(&self, path: &str, content: &[u8], mode: u32) -> Result<(), String> {
+    fn write(&self, path: &str, content: &[u8], mode: u32) -> Result<(), SandboxError> {
         let at = self.add(path);
         let made = self.reject_escape(&at).and_then(|()| at.parent().map_or(Ok(()), fs::create_dir_all));
         let written = made.and_then(|()| fs::write(&at, content));
-        written.and_then(|()| set_mode(&at, mode)).map_err(|error| format!("{path}: {error}"))
+        written.and_then(|()| set_mode(&at, mode)).map_err(|error| SandboxError::file(path, error))
     }
 
-    fn put(&self, directory: &str, tar: &mut dyn Read) -> Result<(), String> {
+    fn put(&self, directory: &str, tar: &mut dyn Read) -> Result<(), SandboxError> {
         let to = self.add(directory);
         let unpacked = self.reject_escape(&to).and_then(|()| fs::create_dir_all(&to)).and_then(|()| {
             let mut archive = tar::Archive::new(tar);
@@ -146,11 +152,14 @@ impl SandboxFiles for SharedDirectories {
             archive.unpack(&to)
         });
         // A volume of a pod belongs to root, and is open to all already.
-        let open = || make_world_writable(&to).or_else(|error| if self.falls_back_to_host { Ok(()) } else { Err(error) });
-        unpacked.and_then(|()| open()).map_err(|error| format!("{directory}: {error}"))
+        let open = || {
+            make_world_writable(&to)
+                .or_else(|error| if self.falls_back_to_host { Ok(()) } else { Err(error) })
+        };
+        unpacked.and_then(|()| open()).map_err(|error| SandboxError::file(directory, error))
     }
 
-    fn outputs(&self) -> Result<Vec<(String, Vec<u8>)>, String> {
+    fn outputs(&self) -> Result<Vec<(String, Vec<u8>)>, SandboxError> {
         let mut taken = Vec::new();
         for path in self.glob("/testkube/outputs", &["**/*".to_owned()])? {
             let at = self.host_path(&path);
@@ -159,12 +168,12 @@ impl SandboxFiles for SharedDirectories {
             }
             let content = fs::read(&at).and_then(|content| fs::remove_file(&at).map(|()| content));
             let key = path.trim_start_matches("/testkube/outputs/").to_owned();
-            taken.push((key, content.map_err(|error| format!("{path}: {error}"))?));
+            taken.push((key, content.map_err(|error| SandboxError::file(&path, error))?));
         }
         Ok(taken)
     }
 
-    fn get(&self, directory: &str, patterns: &[String], tar: &mut dyn Write) -> Result<(), String> {
+    fn get(&self, directory: &str, patterns: &[String], tar: &mut dyn Write) -> Result<(), SandboxError> {
         let mut archive = tar::Builder::new(tar);
         archive.follow_symlinks(false);
         let files = self.glob(directory, patterns)?;
@@ -176,9 +185,9 @@ impl SandboxFiles for SharedDirectories {
                 .unwrap_or(path);
             archive
                 .append_path_with_name(&at, name.trim_start_matches('/'))
-                .map_err(|error| format!("{path}: {error}"))?;
+                .map_err(|error| SandboxError::file(path, error))?;
         }
-        archive.finish().map_err(|error| error.to_string())
+        archive.finish().map_err(SandboxError::Archive)
     }
 }
 
@@ -196,52 +205,53 @@ fn walk(
     path: &str,
     matches: &mut impl FnMut(&str) -> bool,
     found: &mut Vec<String>,
-) -> Result<(), String> {
+) -> Result<(), SandboxError> {
     let Ok(kind) = fs::symlink_metadata(at) else { return Ok(()) };
     if !kind.is_dir() {
         found.extend(matches(path).then(|| path.to_owned()));
-        return if found.len() > FILES_MAX {
-            Err(format!("more than {FILES_MAX} files match"))
-        } else {
-            Ok(())
-        };
+        return if found.len() > FILES_MAX { Err(SandboxError::TooManyFiles) } else { Ok(()) };
     }
-    let entries = fs::read_dir(at).map_err(|error| format!("{path}: {error}"))?;
+    let entries = fs::read_dir(at).map_err(|error| SandboxError::file(path, error))?;
     for entry in entries.flatten() {
         walk(&entry.path(), &format!("{path}/{}", entry.file_name().to_string_lossy()), matches, found)?;
     }
     Ok(())
 }
 
-/// Makes a pattern of paths an expression: `**` stands for any number of folders, `*` for any part of a name.
-fn matcher(pattern: &str) -> Result<Regex, String> {
-    let (mut written, mut rest) = ("^".to_owned(), pattern);
-    let signs = [
-        ("/**/", "/(?:.*/)?"),
-        ("**", ".*"),
-        ("*", "[^/]*"),
-        ("?", "[^/]"),
-        ("{", "(?:"),
-        ("}", ")"),
-        (",", "|"),
-        ("[!", "[^"),
-        ("[", "["),
-        ("]", "]"),
-    ];
-    while let Some(character) = rest.chars().next() {
-        let (length, meant) = match signs.iter().find(|(sign, _)| rest.starts_with(sign)) {
-            Some((sign, meant)) => (sign.len(), (*meant).to_owned()),
-            None => (character.len_utf8(), regex::escape(character.encode_utf8(&mut [0; 4]))),
-        };
-        written.push_str(&meant);
-        rest = &rest[length..];
-    }
-    Regex::new(&(written + "$")).map_err(|error| format!("{pattern} is no pattern: {error}"))
+/// Compiles a glob in which `*` matches within a path component and `**` also matches across components.
+fn matcher(pattern: &str) -> Result<GlobMatcher, SandboxError> {
+    // globset gives `**` that meaning only as a whole component, not in `**.xml`.
+    let component =
+        |part: &str| if part == "**" { part.to_owned() } else { part.replace("**", "{*,*/**/*}") };
+    let glob = pattern.split('/').map(component).collect::<Vec<_>>().join("/");
+    let glob = GlobBuilder::new(&glob)
+        .literal_separator(true)
+        .backslash_escape(false)
+        .empty_alternates(true)
+        .build();
+    let glob = glob.map_err(|source| SandboxError::InvalidGlob { pattern: pattern.to_owned(), source })?;
+    Ok(glob.compile_matcher())
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_a_double_star_matches_across_directories() {
+        let paths = ["/data/a.xml", "/data/b/c.xml", "/data/b/d/e.xml", "/data/f.json"];
+        let cases = [
+            ("/data/*", [true, false, false, true]),
+            ("/data/**", [true; 4]),
+            ("/data/**/*.xml", [true, true, true, false]),
+            ("/data/**.xml", [true, true, true, false]),
+            ("/data/[!a].{xml,json}", [false, false, false, true]),
+        ];
+        for (pattern, expected) in cases {
+            assert_eq!(paths.map(|path| matcher(pattern).unwrap().is_match(path)), expected, "{pattern}");
+        }
+        assert!(matches!(matcher("/data/[a"), Err(SandboxError::InvalidGlob { .. })));
+    }
 
     #[test]
     fn nothing_is_written_outside() {

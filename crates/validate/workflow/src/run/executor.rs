@@ -1,32 +1,23 @@
 //! Steps of one place, one after the other.
 
-use super::junit::JunitSummary;
+use super::artifacts::{Artifacts, EMPTY_TAR};
+use super::error::{ResumeError, StepError};
 use super::output::missing_command;
-use super::sandbox::{ExitOutcome, Sandbox, CancelToken, CancelReason};
-use super::result::{LOG_LINES_MAX, StepStatus, StepResult};
+use super::result::{LOG_LINES_MAX, StepResult, StepStatus};
+use super::sandbox::{ExitOutcome, Sandbox};
 use super::shell;
-use super::task::{render, task};
-use super::{RunEvent, RunContext, content};
-use crate::expression::{Expression, Scope, text, is_truthy};
+use super::task::task;
+use super::{CancelReason, CancelToken, RunContext, RunEvent, content, parse_duration};
+use crate::expression::{EvalError, Expression, Scope, is_truthy, render};
 use crate::plan::{Action, Step};
-use flate2::Compression;
-use flate2::write::GzEncoder;
-use object::{GoDuration, Value};
+use object::Value;
 use std::collections::{BTreeSet, VecDeque};
-use std::fs;
-use std::io::Write;
+
 use std::sync::{Arc, Mutex, PoisonError};
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 /// The largest value that a step leaves to others.
 const OUTPUT_BYTES_MAX: usize = 4096;
-/// What an archive of nothing has.
-const EMPTY_TAR_BYTES: u64 = 1024;
-/// The largest report of tests that is read.
-const REPORT_BYTES_MAX: u64 = 64 << 20;
-
-/// Artifacts that were kept, and reports of tests among them.
-pub(crate) type KeptFiles = Mutex<(Vec<String>, Vec<JunitSummary>)>;
 
 /// The course of steps in one place.
 pub(crate) struct Executor<'f> {
@@ -38,7 +29,7 @@ pub(crate) struct Executor<'f> {
     /// The names of what the next step lies in, for people; and the folder for its artifacts.
     pub path: String,
     pub directory: String,
-    pub kept: &'f KeptFiles,
+    pub saved: &'f Mutex<Artifacts>,
     pub depth: usize,
     /// Variables that services have, too.
     pub globals: Vec<Value>,
@@ -56,7 +47,7 @@ impl<'f> Executor<'f> {
         scope: Scope,
         cancel: CancelToken,
         directory: &str,
-        kept: &'f KeptFiles,
+        saved: &'f Mutex<Artifacts>,
         depth: usize,
     ) -> Self {
         let directory = directory.to_owned();
@@ -67,7 +58,7 @@ impl<'f> Executor<'f> {
             cancel,
             path: String::new(),
             directory,
-            kept,
+            saved,
             depth,
             globals: Vec::new(),
             barrier: None,
@@ -92,7 +83,7 @@ impl<'f> Executor<'f> {
             let is_failure = result.status.is_failure();
             if is_failure && !result.is_optional {
                 self.fail();
-                all.escalate(result.status, result.reason.clone());
+                all.inherit(&result);
             } else if result.status == StepStatus::Passed || is_failure {
                 all.escalate(StepStatus::Passed, "");
             }
@@ -117,7 +108,12 @@ impl<'f> Executor<'f> {
         scope.set("status", if has_failed { "failed" } else { "passed" });
         if let Some(own) = own {
             let is_failure = own.status.is_failure();
-            let words = [("passed", !is_failure), ("success", !is_failure), ("failed", is_failure), ("error", is_failure)];
+            let words = [
+                ("passed", !is_failure),
+                ("success", !is_failure),
+                ("failed", is_failure),
+                ("error", is_failure),
+            ];
             for (name, evaluate_condition) in words {
                 scope.set(name, evaluate_condition);
                 scope.set(format!("self.{name}"), evaluate_condition);
@@ -127,10 +123,10 @@ impl<'f> Executor<'f> {
         scope
     }
 
-    fn evaluate_condition(&self, condition: &str, scope: Scope) -> Result<bool, String> {
-        let scope = content::with_runtime_functions(scope, &self.sandbox, &self.run.runner);
-        let expression = Expression::parse(condition).map_err(|error| error.message)?.resolve(&scope)?;
-        expression.value().map(is_truthy).ok_or_else(|| format!("{expression} is not known here"))
+    fn evaluate_condition(&self, condition: &str, scope: Scope) -> Result<bool, EvalError> {
+        let scope = content::with_runtime_functions(scope, &self.sandbox, &self.run.config);
+        let expression = Expression::parse(condition)?.resolve(&scope)?;
+        expression.value().map(is_truthy).ok_or(EvalError::Unresolved(expression))
     }
 
     fn step(&mut self, step: &Step) -> StepResult {
@@ -138,23 +134,20 @@ impl<'f> Executor<'f> {
         let name = render(&step.name, &self.scope).unwrap_or_else(|_| step.name.clone());
         let mut result =
             StepResult { name: name.clone(), is_optional: step.is_optional, ..StepResult::default() };
-        let runs = match &step.condition {
-            None if self.group_has_failed => Err("a step before it has failed".to_owned()),
-            None => Ok(()),
+        let skip_reason = match &step.condition {
+            None => self.group_has_failed.then(|| "a step before it has failed".to_owned()),
             Some(condition) => match self.evaluate_condition(condition, self.status_scope(None)) {
-                Ok(true) => Ok(()),
-                Ok(false) => Err(format!("its condition does not hold: {condition}")),
-                Err(reason) => {
-                    result.escalate(StepStatus::Aborted, format!("its condition {condition}: {reason}"));
+                Ok(true) => None,
+                Ok(false) => Some(format!("its condition does not hold: {condition}")),
+                Err(error) => {
+                    result.abort(format!("its condition {condition}: {error}"));
                     return result;
                 }
             },
         };
-        if let Err(reason) = runs.and_then(|()| {
-            self.cancel
-                .reason()
-                .map_or(Ok(()), |_| Err("the time of the whole was up, or it was broken off".to_owned()))
-        }) {
+        let canceled =
+            || self.cancel.reason().map(|_| "the time of the whole was up, or it was broken off".to_owned());
+        if let Some(reason) = skip_reason.or_else(canceled) {
             result.reason = reason;
             self.report_skipped(step, &result);
             return result;
@@ -165,20 +158,15 @@ impl<'f> Executor<'f> {
             .collect::<Vec<_>>()
             .join(" / ");
         if step.is_paused
-            && let Err(reason) = self.pause(&path)
+            && let Err(error) = self.pause(&path)
         {
-            result.escalate(StepStatus::Aborted, reason);
+            result.abort(error);
             return result;
         }
-        let limit = step
-            .timeout
-            .as_ref()
-            .map(|limit| render(limit, &self.scope).and_then(|limit| wait(&limit)))
-            .transpose();
-        let limit = match limit {
+        let limit = match step.timeout.as_ref().map(|timeout| self.duration(timeout)).transpose() {
             Ok(limit) => limit,
-            Err(reason) => {
-                result.escalate(StepStatus::Aborted, format!("timeout: {reason}"));
+            Err(error) => {
+                result.abort(format!("timeout: {error}"));
                 return result;
             }
         };
@@ -187,15 +175,12 @@ impl<'f> Executor<'f> {
             (self.run.on_event)(RunEvent::Started(&path));
         }
         let cancel = self.cancel.child(CancelReason::TimedOut, limit);
-        let outer = (
-            std::mem::replace(&mut self.cancel, cancel),
-            std::mem::replace(&mut self.path, path),
-            self.has_failed,
-            self.group_has_failed,
-        );
-        let attempts = step.retry.as_ref().map_or(0, |(count, _)| *count) + 1;
+        let outer_cancel = std::mem::replace(&mut self.cancel, cancel);
+        let outer_path = std::mem::replace(&mut self.path, path);
+        let (had_failed, group_had_failed) = (self.has_failed, self.group_has_failed);
+        let attempts = step.retry.as_ref().map_or(0, |retry| retry.count) + 1;
         for attempt in 1..=attempts {
-            (self.has_failed, self.group_has_failed) = (outer.2, false);
+            (self.has_failed, self.group_has_failed) = (had_failed, false);
             result = StepResult {
                 attempts: attempt,
                 name: name.clone(),
@@ -206,12 +191,12 @@ impl<'f> Executor<'f> {
             if result.status == StepStatus::Skipped && result.steps.is_empty() {
                 result.status = StepStatus::Passed;
             }
-            let until = step.retry.as_ref().map_or("always", |(_, until)| until.as_str());
+            let until = step.retry.as_ref().map_or("always", |retry| retry.until.as_str());
             match self.evaluate_condition(until, self.status_scope(Some(&result))) {
                 Ok(false) if self.cancel.reason().is_none() => {}
                 Ok(_) => break,
-                Err(reason) => {
-                    result.escalate(StepStatus::Aborted, format!("until {until}: {reason}"));
+                Err(error) => {
+                    result.abort(format!("until {until}: {error}"));
                     break;
                 }
             }
@@ -219,7 +204,9 @@ impl<'f> Executor<'f> {
         self.publish_status(step, &result);
         if step.is_negative {
             match result.status {
-                StepStatus::Passed => result.escalate(StepStatus::Failed, "it passed, and should have failed"),
+                StepStatus::Passed => {
+                    result.escalate(StepStatus::Failed, "it passed, and should have failed")
+                }
                 StepStatus::Failed | StepStatus::TimedOut => {
                     (result.status, result.reason) = (StepStatus::Passed, String::new());
                     // Failures that were wanted are none to report.
@@ -230,13 +217,19 @@ impl<'f> Executor<'f> {
             }
         }
         result.duration = started.elapsed();
-        let path;
-        (self.cancel, path, self.has_failed, self.group_has_failed) = outer;
-        let own = std::mem::replace(&mut self.path, path);
+        self.cancel = outer_cancel;
+        (self.has_failed, self.group_has_failed) = (had_failed, group_had_failed);
+        let path = std::mem::replace(&mut self.path, outer_path);
+        tracing::debug!(step = path, status = result.status.as_str(), attempts = result.attempts, duration = ?result.duration, "step finished");
         if has_own_actions && !name.is_empty() {
-            (self.run.on_event)(RunEvent::Ended(&own, &result));
+            (self.run.on_event)(RunEvent::Ended(&path, &result));
         }
         result
+    }
+
+    /// Renders and parses a timeout or delay.
+    pub(crate) fn duration(&self, template: &str) -> Result<std::time::Duration, StepError> {
+        Ok(parse_duration(&render(template, &self.scope)?)?)
     }
 
     fn report_skipped(&self, step: &Step, result: &StepResult) {
@@ -246,11 +239,9 @@ impl<'f> Executor<'f> {
     }
 
     /// Waits until somebody, or all other copies, let it go on.
-    fn pause(&self, path: &str) -> Result<(), String> {
+    fn pause(&self, path: &str) -> Result<(), ResumeError> {
         if let Some(barrier) = &self.barrier {
-            return barrier
-                .pass(&self.cancel)
-                .map_or(Ok(()), |_| Err("it was broken off while it waited for the others".to_owned()));
+            return barrier.pass(&self.cancel).map_or(Ok(()), |_| Err(ResumeError::Canceled));
         }
         (self.run.on_event)(RunEvent::Paused(path));
         (self.run.pause)(path)
@@ -277,7 +268,7 @@ impl<'f> Executor<'f> {
             let before = result.status;
             match self.action(step, action, result) {
                 Ok(()) => result.escalate(StepStatus::Passed, ""),
-                Err(reason) => result.escalate(StepStatus::Aborted, reason),
+                Err(error) => result.abort(error),
             }
             if result.status > before && result.status.is_failure() {
                 self.fail();
@@ -285,10 +276,10 @@ impl<'f> Executor<'f> {
         }
     }
 
-    fn action(&mut self, step: &Step, action: &Action, result: &mut StepResult) -> Result<(), String> {
+    fn action(&mut self, step: &Step, action: &Action, result: &mut StepResult) -> Result<(), StepError> {
         match action {
             Action::Delay(time) => {
-                let time = wait(&render(time, &self.scope)?)?;
+                let time = self.duration(time)?;
                 if let Some(reason) = self.cancel.sleep(time) {
                     result.end(ExitOutcome::Stopped(reason));
                 }
@@ -299,29 +290,33 @@ impl<'f> Executor<'f> {
             Action::Parallel(parallel) => self.parallel(step, parallel, result)?,
             Action::Steps(steps) => {
                 let inner = self.steps(steps);
-                result.escalate(inner.status, inner.reason);
+                result.inherit(&inner);
                 result.steps.extend(inner.steps);
             }
-            Action::Artifacts(artifacts) => self.keep(artifacts)?,
+            Action::Artifacts(artifacts) => self.save_artifacts(artifacts)?,
             Action::Services(_) => {}
         }
         Ok(())
     }
 
-    fn command(&mut self, step: &Step, container: &Value, result: &mut StepResult) -> Result<(), String> {
-        let mut scope = content::with_runtime_functions(self.status_scope(None), &self.sandbox, &self.run.runner);
+    fn command(&mut self, step: &Step, container: &Value, result: &mut StepResult) -> Result<(), StepError> {
+        let mut scope =
+            content::with_runtime_functions(self.status_scope(None), &self.sandbox, &self.run.config);
         if container["shell"].str().contains(".results")
             || container["env"].items().iter().any(|env| env["value"].str().contains(".results"))
         {
             let results = format!("/testkube/results/{}", step.id);
-            self.sandbox.files().put(&results, &mut empty_tar().as_slice())?;
+            self.sandbox.files().put(&results, &mut std::io::Cursor::new(EMPTY_TAR))?;
             scope.set("step.results", results.as_str());
             self.scope.set(format!("step.{}.results", step.id), results);
         }
-        let (task, _) = task(container, &scope, &*self.run.runner)?;
+        let task = task(container, &scope, &self.run.config)?;
         let (last, missing) = (Mutex::new(VecDeque::new()), Mutex::new(BTreeSet::new()));
         let on_line = |line: &str| {
-            missing.lock().unwrap_or_else(PoisonError::into_inner).extend(missing_command(line).map(str::to_owned));
+            missing
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner)
+                .extend(missing_command(line).map(str::to_owned));
             let line = redact::text(line);
             (self.run.on_event)(RunEvent::Line(&self.path, &line));
             let mut last = last.lock().unwrap_or_else(PoisonError::into_inner);
@@ -360,71 +355,11 @@ impl<'f> Executor<'f> {
         };
         // A command that is missing ends a script, or does not.
         let nothing_is_missing = missing.is_empty() || !matches!(outcome, ExitOutcome::Exited(_));
-        result.end(if nothing_is_missing { outcome } else { ExitOutcome::MissingPrograms(missing.into_iter().collect()) });
-        outputs.map(drop)
-    }
-
-    /// Keeps files, and reads reports of tests among them.
-    fn keep(&mut self, artifacts: &Value) -> Result<(), String> {
-        let directory = render(artifacts["workingDir"].as_str().unwrap_or("/data"), &self.scope)?;
-        let patterns = artifacts["paths"]
-            .items()
-            .iter()
-            .map(|path| render(&text(path), &self.scope))
-            .collect::<Result<Vec<_>, _>>()?;
-        let packed = self.run.artifacts.join(format!(".{}.tar", self.scope.text("execution.id")));
-        let io_error = |error: std::io::Error| {
-            format!("artifacts cannot be kept in {}: {error}", self.run.artifacts.display())
-        };
-        fs::create_dir_all(&self.run.artifacts).map_err(io_error)?;
-        self.sandbox.files().get(&directory, &patterns, &mut fs::File::create(&packed).map_err(io_error)?)?;
-        let is_empty = fs::metadata(&packed).map_err(io_error)?.len() <= EMPTY_TAR_BYTES;
-        let to = self.run.artifacts.join(&self.directory);
-        if !is_empty {
-            fs::create_dir_all(&to).map_err(io_error)?;
-        }
-        let mut scope = Vec::new();
-        if let Some(name) = artifacts["compress"]["name"].as_str().filter(|_| !is_empty) {
-            let name = render(name, &self.scope)?;
-            let name = if name.contains('.') { name } else { format!("{name}.tar.gz") };
-            if name.contains('/') || name.starts_with('.') {
-                return Err(format!("{name} is no name of a file"));
-            }
-            let mut out =
-                GzEncoder::new(fs::File::create(to.join(&name)).map_err(io_error)?, Compression::default());
-            std::io::copy(&mut fs::File::open(&packed).map_err(io_error)?, &mut out).map_err(io_error)?;
-            out.finish().and_then(|mut file| file.flush()).map_err(io_error)?;
-            scope.push(name);
+        result.end(if nothing_is_missing {
+            outcome
         } else {
-            let mut archive = tar::Archive::new(fs::File::open(&packed).map_err(io_error)?);
-            for entry in archive.entries().map_err(io_error)? {
-                let mut entry = entry.map_err(io_error)?;
-                scope.push(entry.path().map_err(io_error)?.display().to_string());
-                entry.unpack_in(&to).map_err(io_error)?;
-            }
-        }
-        fs::remove_file(&packed).map_err(io_error)?;
-        let mut kept = self.kept.lock().unwrap_or_else(PoisonError::into_inner);
-        for name in scope {
-            let whole = format!("{}/{name}", self.directory);
-            let path = to.join(&name);
-            let is_small = |about: fs::Metadata| about.is_file() && about.len() <= REPORT_BYTES_MAX;
-            let is_small = fs::symlink_metadata(&path).is_ok_and(is_small);
-            if path.extension().is_some_and(|extension| extension == "xml") && is_small {
-                kept.1.extend(fs::read_to_string(&path).ok().and_then(|text| JunitSummary::read(&whole, &text)));
-            }
-            kept.0.push(whole);
-        }
-        Ok(())
+            ExitOutcome::MissingPrograms(missing.into_iter().collect())
+        });
+        Ok(outputs.map(drop)?)
     }
-}
-
-/// Reads a length of time.
-pub(crate) fn wait(text: &str) -> Result<Duration, String> {
-    let read = GoDuration::parse(text).ok().filter(|_| crate::validate::is_wait(text));
-    read.map(GoDuration::to_std).ok_or_else(|| format!("{text:?} is no length of time such as 90s"))
-}
-
-pub(crate) fn empty_tar() -> Vec<u8> {
-    vec![0; 1024]
 }

@@ -1,21 +1,25 @@
 //! Copies of a service, a worker or a workflow: a matrix of all combinations, and shards of what is distributed.
 
-use crate::expression::{Expression, Scope, count, normalize_numbers};
+use super::error::MatrixError;
+use crate::expression::{EvalError, Expression, Scope, count, normalize_numbers};
 use crate::interpolate::interpolate_any;
 use object::Value;
 
 /// The most copies of one thing.
-const INSTANCES_MAX: usize = 1000;
+pub(super) const INSTANCES_MAX: usize = 1000;
 
 /// Gives the names that each copy knows, in the order of their numbers.
-pub(crate) fn instances(strategy: &Value, scope: &Scope) -> Result<Vec<Scope>, String> {
-    let lists = |field: &str| -> Result<Vec<(String, Vec<Value>)>, String> {
+pub(crate) fn instances(strategy: &Value, scope: &Scope) -> Result<Vec<Scope>, MatrixError> {
+    let lists = |field: &str| -> Result<Vec<(String, Vec<Value>)>, MatrixError> {
         strategy[field]
             .entries()
             .map(|(key, value)| {
                 Ok((
                     key.as_str().to_owned(),
-                    items(value, scope).map_err(|error| format!("{field}.{}: {error}", key.as_str()))?,
+                    items(value, scope).map_err(|source| MatrixError::Expression {
+                        field: format!("{field}.{}", key.as_str()),
+                        source,
+                    })?,
                 ))
             })
             .collect()
@@ -23,7 +27,9 @@ pub(crate) fn instances(strategy: &Value, scope: &Scope) -> Result<Vec<Scope>, S
     let (matrix, shards) = (lists("matrix")?, lists("shards")?);
     let number = |field: &str| match &strategy[field] {
         Value::Null => Ok(None),
-        given => number(given, scope).map(Some).map_err(|error| format!("{field}: {error}")),
+        given => number(given, scope)
+            .map(Some)
+            .map_err(|source| MatrixError::Expression { field: field.to_owned(), source }),
     };
     let shortest = shards.iter().map(|(_, items)| items.len()).min();
     let shard_count = match (number("count")?, number("maxCount")?) {
@@ -34,16 +40,13 @@ pub(crate) fn instances(strategy: &Value, scope: &Scope) -> Result<Vec<Scope>, S
     let matrix_count = matrix.iter().map(|(_, items)| items.len()).fold(1, usize::saturating_mul);
     let total = matrix_count.saturating_mul(shard_count);
     if total > INSTANCES_MAX {
-        let count = if total == usize::MAX { "too many".to_owned() } else { total.to_string() };
-        return Err(format!("the matrix and the shards expand to {count} copies; the limit is {INSTANCES_MAX}"));
+        return Err(MatrixError::TooLarge { count: total });
     }
     // `count: 0` switches a step off on purpose; an empty list usually comes from a pattern that matched nothing.
     if total == 0 && number("count")? != Some(0) {
         for (field, lists) in [("matrix", &matrix), ("shards", &shards)] {
             if let Some((name, _)) = lists.iter().find(|(_, items)| items.is_empty()) {
-                return Err(format!(
-                    "{field}.{name} is empty, so nothing would run; use a condition to skip the step"
-                ));
+                return Err(MatrixError::EmptyList { field, name: name.clone() });
             }
         }
     }
@@ -79,21 +82,23 @@ pub(crate) fn instances(strategy: &Value, scope: &Scope) -> Result<Vec<Scope>, S
     Ok((0..total).map(copy).collect())
 }
 
-fn number(given: &Value, scope: &Scope) -> Result<usize, String> {
+fn number(given: &Value, scope: &Scope) -> Result<usize, EvalError> {
     if given.as_i64().is_some() {
         return count(given);
     }
-    let expression = Expression::parse(given.str()).map_err(|error| error.message)?.resolve(scope)?;
-    count(expression.value().ok_or_else(|| format!("{expression} is not known"))?)
+    let expression = Expression::parse(given.str())?.resolve(scope)?;
+    count(expression.value().ok_or_else(|| EvalError::UnresolvedOperand(expression.clone()))?)
 }
 
 /// Gives the items of a list, or of what an expression gives. A map gives its values.
-pub(crate) fn items(given: &Value, scope: &Scope) -> Result<Vec<Value>, String> {
+pub(crate) fn items(given: &Value, scope: &Scope) -> Result<Vec<Value>, EvalError> {
     let list = match given.as_str() {
         None => interpolate_any(given, scope)?,
         Some(text) => {
-            let expression = Expression::parse(text).map_err(|error| error.message)?.resolve(scope)?;
-            normalize_numbers(expression.value().ok_or_else(|| format!("{expression} is not known"))?)
+            let expression = Expression::parse(text)?.resolve(scope)?;
+            normalize_numbers(
+                expression.value().ok_or_else(|| EvalError::UnresolvedOperand(expression.clone()))?,
+            )
         }
     };
     match &list {
@@ -130,6 +135,9 @@ mod tests {
     fn no_more_copies_are_made_than_there_are_shards() {
         let strategy = value!({"maxCount": 5, "shards": {"file": "range(2)"}});
         assert_eq!(instances(&strategy, &Scope::default()).unwrap().len(), 2);
-        assert_eq!(instances(&value!({"count": "-1"}), &Scope::default()).unwrap_err(), "count: -1 is no count");
+        assert_eq!(
+            instances(&value!({"count": "-1"}), &Scope::default()).unwrap_err().to_string(),
+            "count: -1 is no count"
+        );
     }
 }

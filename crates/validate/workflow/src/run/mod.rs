@@ -1,34 +1,42 @@
 //! Workflows, run: in which order steps come, and what each knows of the others. Where they run is another's business.
 
+pub mod agent;
+mod artifacts;
+mod cancel;
 mod cluster;
+mod concurrency;
+mod config;
 mod container;
 mod content;
-mod matrix;
-mod executor;
 mod directories;
-pub mod agent;
+mod error;
+mod executor;
 mod junit;
+mod matrix;
 mod output;
 mod parallel;
-mod sandbox;
 mod process;
-mod concurrency;
 mod result;
+mod sandbox;
 mod services;
 mod shell;
 mod task;
 
-pub use cluster::{ClusterRunner, RIGHTS};
+pub use cancel::{CancelReason, CancelToken};
+pub use cluster::{ClusterError, ClusterRunner};
+pub use config::ConfigSource;
 pub use container::ContainerRunner;
+pub use error::{InvalidDuration, ResumeError, RunnerError, SandboxError};
 pub use junit::JunitSummary;
-pub use sandbox::{ExitOutcome, SandboxFiles, Sandbox, SandboxSpec, Runner, CancelToken, ContainerTask, CancelReason, break_off};
 pub use process::ProcessRunner;
-pub use result::{StepStatus, StepResult, WorkflowResult};
-pub use task::render;
+pub use result::{StepResult, StepStatus, WorkflowResult};
+pub use sandbox::{ContainerTask, ExitOutcome, Runner, Sandbox, SandboxFiles, SandboxSpec};
 
 use crate::expression::Scope;
 use crate::library::{Library, Manifest};
 use crate::plan::Plan;
+use artifacts::Artifacts;
+use error::StepError;
 use executor::Executor;
 use object::Value;
 use ring::rand::{SecureRandom, SystemRandom};
@@ -36,9 +44,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
-
-/// Gives all that a Secret or ConfigMap holds: its kind, its name, and a key.
-pub type Kept = Arc<dyn Fn(&str, &str, &str) -> Option<String> + Send + Sync>;
+use tokio::runtime::Handle;
 
 /// The image of steps that name none.
 const DEFAULT_IMAGE: &str = "busybox:1";
@@ -49,8 +55,20 @@ const ENGINE_TIMEOUT: Duration = Duration::from_secs(60);
 /// How deeply workflows may run others.
 const DEPTH_MAX: usize = 10;
 
-/// Makes a name one of a folder.
-fn normalize_numbers(name: &str) -> String {
+/// Returns `N` random bytes in hexadecimal.
+fn random_hex<const N: usize>() -> String {
+    let mut random = [0; N];
+    SystemRandom::new().fill(&mut random).expect("the operating system gives random bytes");
+    random.iter().map(|byte| format!("{byte:02x}")).collect()
+}
+
+/// Parses a timeout or delay.
+fn parse_duration(text: &str) -> Result<Duration, InvalidDuration> {
+    crate::validate::parse_duration(text).ok_or_else(|| InvalidDuration { text: text.to_owned() })
+}
+
+/// Turns a name into a single path component.
+fn directory_name(name: &str) -> String {
     name.trim_start_matches('.').replace(['/', '\\', '\0'], "-")
 }
 
@@ -85,25 +103,15 @@ pub struct RunContext<'a> {
     ///
     /// # Errors
     /// When nobody is there.
-    pub pause: &'a (dyn Fn(&str) -> Result<(), String> + Sync),
-    numbers: Mutex<BTreeMap<String, usize>>,
+    pub pause: &'a (dyn Fn(&str) -> Result<(), ResumeError> + Sync),
+    pub config: Arc<ConfigSource>,
+    /// The runtime for requests and probes. The calling thread must not be inside it.
+    pub runtime: Handle,
+    /// How often each workflow has run so far, for `execution.number`. Start with the default.
+    pub execution_counts: Mutex<BTreeMap<String, usize>>,
 }
 
-impl<'a> RunContext<'a> {
-    /// Makes ready to run.
-    pub fn new(
-        library: &'a Library,
-        runner: Arc<dyn Runner>,
-        cancel: CancelToken,
-        artifacts: PathBuf,
-        namespace: &str,
-        on_event: &'a (dyn Fn(RunEvent<'_>) + Sync),
-        pause: &'a (dyn Fn(&str) -> Result<(), String> + Sync),
-    ) -> Self {
-        let namespace = namespace.to_owned();
-        Self { library, runner, cancel, artifacts, namespace, on_event, pause, numbers: Mutex::default() }
-    }
-
+impl RunContext<'_> {
     /// Runs a workflow with parameters.
     pub fn workflow(&self, workflow: &Manifest, overrides: &[(String, Value)]) -> WorkflowResult {
         self.execute(workflow, overrides, None, &self.cancel, 0)
@@ -119,7 +127,7 @@ impl<'a> RunContext<'a> {
     ) -> WorkflowResult {
         let started = Instant::now();
         let number = {
-            let mut numbers = self.numbers.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut numbers = self.execution_counts.lock().unwrap_or_else(PoisonError::into_inner);
             let number = numbers.entry(workflow.name.clone()).or_default();
             *number += 1;
             *number
@@ -132,21 +140,20 @@ impl<'a> RunContext<'a> {
             artifacts: Vec::new(),
             tests: Vec::new(),
         };
-        let mut random = [0; 12];
-        SystemRandom::new().fill(&mut random).expect("the operating system gives random bytes");
-        let id: String = random.iter().map(|byte| format!("{byte:02x}")).collect();
+        let id = random_hex::<12>();
+        tracing::info!(workflow = workflow.name, execution, "workflow started");
         let scope = Scope::default()
             .with("execution.id", id.as_str())
             .with("execution.name", execution.as_str())
             .with("execution.number", number)
-            .with("execution.scheduledAt", source::clock().rfc3339())
+            .with("execution.scheduledAt", host::clock::now().rfc3339())
             .with("resource.id", id.as_str())
             .with("resource.root", id.as_str())
             .with("namespace", self.namespace.as_str());
         let planned = if depth > DEPTH_MAX {
-            Err(format!("workflows run each other more than {DEPTH_MAX} deep"))
+            Err(StepError::TooDeep)
         } else {
-            Plan::new(self.library, workflow, overrides, &scope)
+            Plan::new(self.library, workflow, overrides, &scope).map_err(StepError::from)
         };
         let done = planned.and_then(|plan| {
             let seconds = [&plan.spec["job"], &plan.spec["pod"]]
@@ -162,31 +169,37 @@ impl<'a> RunContext<'a> {
                 limit,
             };
             let queue = plan.spec["timeouts"]["queue"].as_str().filter(|limit| !limit.is_empty());
-            let _slot = concurrency::wait(&plan.spec["concurrency"], queue.map(executor::wait).transpose()?, &cancel)?;
+            let _slot = concurrency::wait(
+                &plan.spec["concurrency"],
+                queue.map(parse_duration).transpose()?,
+                &cancel,
+            )?;
             let sandbox = self.runner.open(&pod)?;
-            task::populate_volumes(&plan.spec, &*sandbox, &*self.runner)?;
-            let kept = Mutex::default();
+            task::populate_volumes(&plan.spec, &*sandbox, &self.config)?;
+            let saved = Mutex::default();
             let mut executor = Executor::new(
                 self,
                 sandbox,
                 scope.with("workflow.name", workflow.name.as_str()),
                 cancel,
-                &normalize_numbers(&execution),
-                &kept,
+                &directory_name(&execution),
+                &saved,
                 depth,
             );
             let variables = plan.spec["container"]["env"].items().iter();
             executor.globals = variables.filter(|variable| variable["global"].bool()).cloned().collect();
             let steps = executor.steps(&plan.root);
             drop(executor);
-            (result.artifacts, result.tests) = kept.into_inner().unwrap_or_else(PoisonError::into_inner);
+            Artifacts { files: result.artifacts, reports: result.tests } =
+                saved.into_inner().unwrap_or_else(PoisonError::into_inner);
             Ok(steps)
         });
         match done {
             Ok(steps) => result.root = StepResult { name: String::new(), ..steps },
-            Err(reason) => result.root.escalate(StepStatus::Aborted, reason),
+            Err(error) => result.root.abort(error),
         }
         result.root.duration = started.elapsed();
+        tracing::info!(execution, status = result.root.status.as_str(), duration = ?result.root.duration, "workflow finished");
         result
     }
 }

@@ -1,6 +1,6 @@
 //! A command of this machine, line by line, until it ends or must.
 
-use super::sandbox::{ExitOutcome, CancelToken};
+use super::{CancelToken, ExitOutcome};
 use host::process::Child;
 use std::io::{BufRead, BufReader, Read};
 use std::os::unix::process::ExitStatusExt;
@@ -16,69 +16,65 @@ const DRAIN_TIMEOUT: Duration = Duration::from_millis(300);
 const LINES_MAX: usize = 1024;
 const POLL: Duration = Duration::from_millis(10);
 
-/// What a command writes.
-pub(crate) struct Output;
-
-impl Output {
-    /// Runs a command to its end; `end` is called before its process group is killed.
-    pub(crate) fn run(
-        command: &mut Command,
-        on_line: &(dyn Fn(&str) + Sync),
-        cancel: &CancelToken,
-        clean_up: &dyn Fn(),
-    ) -> ExitOutcome {
-        let name = command.get_program().to_string_lossy().into_owned();
-        let spawned = std::io::pipe().and_then(|(reader, writer)| {
-            let child =
-                Child::spawn(command.stdin(Stdio::null()).stdout(writer.try_clone()?).stderr(writer))?;
-            // Or the pipe would never end.
-            command.stdout(Stdio::null()).stderr(Stdio::null());
-            Ok((child, reader))
-        });
-        let (mut child, reader) = match spawned {
-            Ok(spawned) => spawned,
-            Err(error) if error.kind() == std::io::ErrorKind::NotFound => return ExitOutcome::MissingPrograms(vec![name]),
-            Err(error) => return ExitOutcome::Error(format!("{name}: {error}")),
-        };
-        let lines = lines(reader);
-        let (mut stopped, mut is_open) = (None, true);
-        let status = loop {
-            if is_open {
-                match lines.recv_timeout(POLL) {
-                    Ok(line) => {
-                        on_line(&line);
-                        if cancel.reason().is_none() {
-                            continue;
-                        }
-                    }
-                    Err(RecvTimeoutError::Disconnected) => is_open = false,
-                    Err(RecvTimeoutError::Timeout) => {}
-                }
-            } else {
-                std::thread::sleep(POLL);
-            }
-            match child.try_wait() {
-                Ok(Some(status)) => break status,
-                Ok(None) => {}
-                Err(error) => return ExitOutcome::Error(error.to_string()),
-            }
-            if stopped.is_none() {
-                stopped = cancel.reason();
-                if stopped.is_some() {
-                    clean_up();
-                    child.kill();
-                }
-            }
-        };
-        // What it left running in the background ends with it, as in a container.
-        clean_up();
-        child.kill();
-        let started = Instant::now();
-        while let Ok(line) = lines.recv_timeout(DRAIN_TIMEOUT.saturating_sub(started.elapsed())) {
-            on_line(&line);
+/// Runs a command to its end; `end` is called before its process group is killed.
+pub(crate) fn run_streaming(
+    command: &mut Command,
+    on_line: &(dyn Fn(&str) + Sync),
+    cancel: &CancelToken,
+    clean_up: &dyn Fn(),
+) -> ExitOutcome {
+    let name = command.get_program().to_string_lossy().into_owned();
+    let spawned = std::io::pipe().and_then(|(reader, writer)| {
+        let child = Child::spawn(command.stdin(Stdio::null()).stdout(writer.try_clone()?).stderr(writer))?;
+        // Or the pipe would never end.
+        command.stdout(Stdio::null()).stderr(Stdio::null());
+        Ok((child, reader))
+    });
+    let (mut child, reader) = match spawned {
+        Ok(spawned) => spawned,
+        Err(error) if error.kind() == std::io::ErrorKind::NotFound => {
+            return ExitOutcome::MissingPrograms(vec![name]);
         }
-        stopped.map_or_else(|| from_exit_status(status), ExitOutcome::Stopped)
+        Err(error) => return ExitOutcome::Error(format!("{name}: {error}")),
+    };
+    let lines = lines(reader);
+    let (mut stopped, mut is_open) = (None, true);
+    let status = loop {
+        if is_open {
+            match lines.recv_timeout(POLL) {
+                Ok(line) => {
+                    on_line(&line);
+                    if cancel.reason().is_none() {
+                        continue;
+                    }
+                }
+                Err(RecvTimeoutError::Disconnected) => is_open = false,
+                Err(RecvTimeoutError::Timeout) => {}
+            }
+        } else {
+            std::thread::sleep(POLL);
+        }
+        match child.try_wait() {
+            Ok(Some(status)) => break status,
+            Ok(None) => {}
+            Err(error) => return ExitOutcome::Error(error.to_string()),
+        }
+        if stopped.is_none() {
+            stopped = cancel.reason();
+            if stopped.is_some() {
+                clean_up();
+                child.kill();
+            }
+        }
+    };
+    // What it left running in the background ends with it, as in a container.
+    clean_up();
+    child.kill();
+    let started = Instant::now();
+    while let Ok(line) = lines.recv_timeout(DRAIN_TIMEOUT.saturating_sub(started.elapsed())) {
+        on_line(&line);
     }
+    stopped.map_or_else(|| from_exit_status(status), ExitOutcome::Stopped)
 }
 
 /// Tells how a process ended.

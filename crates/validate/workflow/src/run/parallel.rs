@@ -1,15 +1,18 @@
 //! Copies that run at once: workers of one step, each in a place of its own, and other workflows.
 
-use super::matrix::instances;
+use super::error::StepError;
 use super::executor::Executor;
-use super::sandbox::{SandboxFiles, SandboxSpec, CancelToken, CancelReason};
-use super::result::{StepStatus, StepResult};
-use super::task::{self, render};
-use crate::expression::{Scope, text};
+use super::matrix::instances;
+use super::result::{StepResult, StepStatus};
+use super::sandbox::{SandboxFiles, SandboxSpec};
+use super::task;
+use super::{CancelReason, CancelToken};
+use crate::expression::{Scope, render, text};
 use crate::plan::{Plan, Step};
+use crate::pool::map_parallel;
 use object::Value;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 
 /// How many copies run at once that say nothing about it.
@@ -41,28 +44,9 @@ impl PauseBarrier {
     }
 }
 
-/// Does something for each of many, so many at once; gives what came of each, in their order.
-fn map_parallel<T: Send>(count: usize, parallelism: &Value, work: impl Fn(usize) -> T + Sync) -> Vec<T> {
-    let threads =
-        usize::try_from(parallelism.as_i64().unwrap_or(PARALLELISM)).unwrap_or(1).clamp(1, count.max(1));
-    let (next, done) = (AtomicUsize::new(0), Mutex::new(Vec::new()));
-    std::thread::scope(|scope| {
-        for _ in 0..threads {
-            scope.spawn(|| {
-                loop {
-                    let at = next.fetch_add(1, Ordering::Relaxed);
-                    if at >= count {
-                        return;
-                    }
-                    let result = work(at);
-                    done.lock().unwrap_or_else(PoisonError::into_inner).push((at, result));
-                }
-            });
-        }
-    });
-    let mut done = done.into_inner().unwrap_or_else(PoisonError::into_inner);
-    done.sort_by_key(|(at, _)| *at);
-    done.into_iter().map(|(_, result)| result).collect()
+/// Returns how many instances of a `parallel` or `execute` step may run at once.
+fn parallelism(step: &Value) -> usize {
+    usize::try_from(step["parallelism"].as_i64().unwrap_or(PARALLELISM)).unwrap_or(1)
 }
 
 impl Executor<'_> {
@@ -72,8 +56,9 @@ impl Executor<'_> {
         step: &Step,
         parallel: &Value,
         result: &mut StepResult,
-    ) -> Result<(), String> {
-        let scope = super::content::with_runtime_functions(self.scope.clone(), &self.sandbox, &self.run.runner);
+    ) -> Result<(), StepError> {
+        let scope =
+            super::content::with_runtime_functions(self.scope.clone(), &self.sandbox, &self.run.config);
         let instances = instances(parallel, &scope)?;
         let cancel = self.cancel.child(CancelReason::FailedFast, None);
         let fails_fast = parallel["failFast"].bool();
@@ -81,14 +66,13 @@ impl Executor<'_> {
             || object::json::to_string(&parallel["steps"]).contains("\"paused\":true");
         let barrier = waits.then(|| Arc::new(PauseBarrier { awaited: AtomicUsize::new(instances.len()) }));
         let executor = &*self;
-        let workers = map_parallel(instances.len(), &parallel["parallelism"], |at| {
-            let name =
-                render(parallel["description"].str(), &instances[at]).ok().filter(|name| !name.is_empty());
+        let workers = map_parallel(&instances, parallelism(parallel), |at, instance| {
+            let name = render(parallel["description"].str(), instance).ok().filter(|name| !name.is_empty());
             let name = name.unwrap_or_else(|| format!("worker {}", at + 1));
-            let done = executor.worker(step, parallel, &instances[at], &name, &cancel, barrier.as_ref());
-            let mut worker = done.unwrap_or_else(|reason| StepResult {
+            let done = executor.worker(step, parallel, instance, &name, &cancel, barrier.as_ref());
+            let mut worker = done.unwrap_or_else(|error| StepResult {
                 status: StepStatus::Aborted,
-                reason,
+                reason: error.to_string(),
                 ..StepResult::default()
             });
             if let Some(barrier) = &barrier {
@@ -120,7 +104,7 @@ impl Executor<'_> {
         name: &str,
         cancel: &CancelToken,
         barrier: Option<&Arc<PauseBarrier>>,
-    ) -> Result<StepResult, String> {
+    ) -> Result<StepResult, StepError> {
         let root = Plan::worker_steps(parallel)?;
         let pod = SandboxSpec {
             name: name.to_owned(),
@@ -129,11 +113,18 @@ impl Executor<'_> {
             ..SandboxSpec::default()
         };
         let sandbox = self.run.runner.open(&pod)?;
-        task::populate_volumes(parallel, &*sandbox, &*self.run.runner)?;
+        task::populate_volumes(parallel, &*sandbox, &self.run.config)?;
         self.transfer(&parallel["transfer"], scope, self.sandbox.files(), sandbox.files())?;
         let directory = format!("{}/{}/{}", self.directory, step.id, scope.text("index"));
-        let mut executor =
-            Executor::new(self.run, sandbox.clone(), scope.clone(), cancel.clone(), &directory, self.kept, self.depth);
+        let mut executor = Executor::new(
+            self.run,
+            sandbox.clone(),
+            scope.clone(),
+            cancel.clone(),
+            &directory,
+            self.saved,
+            self.depth,
+        );
         executor.path = format!("{} / {name}", self.path);
         (executor.barrier, executor.globals) = (barrier.cloned(), self.globals.clone());
         let done = executor.steps(&root);
@@ -149,7 +140,7 @@ impl Executor<'_> {
         scope: &Scope,
         from: &dyn SandboxFiles,
         to: &dyn SandboxFiles,
-    ) -> Result<(), String> {
+    ) -> Result<(), StepError> {
         for transfer in list.items() {
             let source = render(transfer["from"].str(), scope)?;
             let target = render(transfer["to"].as_str().unwrap_or(&source), scope)?;
@@ -164,50 +155,53 @@ impl Executor<'_> {
     }
 
     /// Runs other workflows.
-    pub(crate) fn execute(&mut self, execute: &Value, result: &mut StepResult) -> Result<(), String> {
+    pub(crate) fn execute(&mut self, execute: &Value, result: &mut StepResult) -> Result<(), StepError> {
         if !execute["tests"].is_empty() {
-            return Err("tests are an old kind of Testkube, which it has replaced by workflows".to_owned());
+            return Err(StepError::TestsUnsupported);
         }
         let mut wanted = Vec::new();
         for entry in execute["workflows"].items() {
-            let scope = super::content::with_runtime_functions(self.scope.clone(), &self.sandbox, &self.run.runner);
+            let scope =
+                super::content::with_runtime_functions(self.scope.clone(), &self.sandbox, &self.run.config);
             let workflows = match entry["name"].as_str() {
                 Some(name) => vec![self.run.library.workflow(&render(name, &scope)?)?],
                 None => self.run.library.selected(&entry["selector"])?,
             };
             if workflows.is_empty() {
-                return Err("its selector matches no workflow".to_owned());
+                return Err(StepError::EmptySelection);
             }
             if !entry["tarball"].is_empty() {
-                return Err("tarball: files are handed on by Testkube's control plane alone; use transfer in parallel".to_owned());
+                return Err(StepError::TarballUnsupported);
             }
             for scope in instances(entry, &scope)? {
                 let overrides = entry["config"].entries().map(|(name, value)| {
                     Ok((name.as_str().to_owned(), Value::from(render(&text(value), &scope)?)))
                 });
-                let overrides = overrides.collect::<Result<Vec<(String, Value)>, String>>()?;
+                let overrides = overrides.collect::<Result<Vec<(String, Value)>, StepError>>()?;
                 let name = entry["executionName"].as_str().map(|name| render(name, &scope)).transpose()?;
                 wanted.extend(workflows.iter().map(|workflow| (*workflow, overrides.clone(), name.clone())));
             }
         }
         let is_awaited = !execute["async"].bool();
         let (run, cancel, depth) = (self.run, &self.cancel, self.depth + 1);
-        let done = map_parallel(wanted.len(), &execute["parallelism"], |at| {
-            let (workflow, overrides, name) = &wanted[at];
+        let done = map_parallel(&wanted, parallelism(execute), |_, (workflow, overrides, name)| {
             run.execute(workflow, overrides, name.clone(), cancel, depth)
         });
-        let mut kept = self.kept.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut saved = self.saved.lock().unwrap_or_else(PoisonError::into_inner);
         for workflow in done {
             let name = workflow.execution;
             if is_awaited {
                 let is_failure = workflow.root.status.is_failure();
-                let reason =
-                    if is_failure { format!("workflow {name}: {}", workflow.root.reason) } else { String::new() };
+                let reason = if is_failure {
+                    format!("workflow {name}: {}", workflow.root.reason)
+                } else {
+                    String::new()
+                };
                 result.escalate(workflow.root.status, reason);
             }
             result.steps.push(StepResult { name, is_optional: !is_awaited, ..workflow.root });
-            kept.0.extend(workflow.artifacts);
-            kept.1.extend(workflow.tests);
+            saved.files.extend(workflow.artifacts);
+            saved.reports.extend(workflow.tests);
         }
         Ok(())
     }

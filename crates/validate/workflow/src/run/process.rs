@@ -1,10 +1,9 @@
 //! Steps as processes of this machine, without images: in folders of their own that lie where a pod would have them.
 
 use super::directories::{SharedDirectories, set_mode};
-use super::output::Output;
-use super::sandbox::{ExitOutcome, SandboxFiles, Sandbox, SandboxSpec, Runner, CancelToken, ContainerTask};
-use super::shell;
-use crate::expression::quote;
+use super::output::run_streaming;
+use super::sandbox::{ContainerTask, ExitOutcome, Runner, Sandbox, SandboxFiles, SandboxSpec};
+use super::{CancelToken, RunnerError, SandboxError, shell};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -41,8 +40,7 @@ pub struct ProcessRunner {
     pub temp_dir: PathBuf,
     /// Variables of this machine that commands see, too.
     pub host_env: Vec<(String, String)>,
-    /// Gives what is kept in Secrets and ConfigMaps.
-    pub kept: super::Kept,
+
     /// The words before a command that gives it folders of its own.
     pub unshare: Vec<String>,
     count: AtomicUsize,
@@ -53,37 +51,34 @@ impl ProcessRunner {
     ///
     /// # Errors
     /// When this machine gives a command no folders of its own.
-    pub fn new(temp_dir: PathBuf, host_env: Vec<(String, String)>, kept: super::Kept) -> Result<Self, String> {
+    pub fn new(temp_dir: PathBuf, host_env: Vec<(String, String)>) -> Result<Self, RunnerError> {
         let candidates = [vec!["unshare", "--mount"], vec!["unshare", "--map-root-user", "--mount"]];
-        let mut reason = String::new();
+        let mut stderr = String::new();
         let works = |candidate: &&Vec<&str>| {
             let mut mount = Command::new(candidate[0]);
             mount.args(&candidate[1..]).args(["mount", "-t", "tmpfs", "seaworthy", "/mnt"]);
             let tried = host::process::output(&mut mount, super::ENGINE_TIMEOUT);
             match tried {
                 Ok(outcome) if outcome.status.success() => return true,
-                Ok(outcome) => reason = String::from_utf8_lossy(&outcome.stderr).trim().to_owned(),
-                Err(error) => reason = error.to_string(),
+                Ok(outcome) => stderr = String::from_utf8_lossy(&outcome.stderr).trim().to_owned(),
+                Err(error) => stderr = error.to_string(),
             }
             false
         };
-        let unshare = candidates.iter().find(works).ok_or_else(|| {
-            let else_where = "run as root, or use --runner container or cluster";
-            format!(
-                "this machine lets no command have folders of its own (unshare --mount: {reason}): {else_where}"
-            )
-        })?;
+        let unshare = candidates.iter().find(works);
+        let unshare = unshare.ok_or(RunnerError::NoMountNamespace { stderr })?;
         let unshare = unshare.iter().map(|word| (*word).to_owned()).collect();
-        Ok(Self { temp_dir, host_env, kept, unshare, count: AtomicUsize::new(0) })
+        Ok(Self { temp_dir, host_env, unshare, count: AtomicUsize::new(0) })
     }
 }
 
 impl Runner for ProcessRunner {
-    fn open(&self, pod: &SandboxSpec) -> Result<Arc<dyn Sandbox>, String> {
+    fn open(&self, pod: &SandboxSpec) -> Result<Arc<dyn Sandbox>, SandboxError> {
         let at = self.count.fetch_add(1, Ordering::Relaxed);
         let root = self.temp_dir.join(at.to_string());
-        let io_error = |error: std::io::Error| format!("{}: {error}", root.display());
-        let directories = SharedDirectories::create(root.join("shared"), &pod.shared, true).map_err(io_error)?;
+        let io_error = |error| SandboxError::file(&root, error);
+        let directories =
+            SharedDirectories::create(root.join("shared"), &pod.shared, true).map_err(io_error)?;
         let bin = root.join("ours/bin");
         fs::create_dir_all(&bin).map_err(io_error)?;
         fs::create_dir_all(root.join("root")).map_err(io_error)?;
@@ -93,19 +88,19 @@ impl Runner for ProcessRunner {
             set_mode(&bin.join(name), 0o755).map_err(io_error)?;
         }
         let executable = std::env::current_exe().map_err(io_error)?;
-        fs::write(
-            bin.join("seaworthy"),
-            format!("#!/bin/sh\nexec {} \"$@\"\n", quote(&executable.display().to_string())),
-        )
-        .map_err(io_error)?;
+        let path = executable.display().to_string();
+        let quoted = shlex::try_quote(&path).expect("a path contains no NUL");
+        fs::write(bin.join("seaworthy"), format!("#!/bin/sh\nexec {quoted} \"$@\"\n")).map_err(io_error)?;
         for path in [&root, &root.join("ours"), &bin, &bin.join("seaworthy")] {
             set_mode(path, 0o755).map_err(io_error)?;
         }
-        Ok(Arc::new(ProcessSandbox { directories, root, executable, host_env: self.host_env.clone(), unshare: self.unshare.clone() }))
-    }
-
-    fn kept(&self, kind: &str, name: &str, key: &str) -> Option<String> {
-        (self.kept)(kind, name, key)
+        Ok(Arc::new(ProcessSandbox {
+            directories,
+            root,
+            executable,
+            host_env: self.host_env.clone(),
+            unshare: self.unshare.clone(),
+        }))
     }
 }
 
@@ -133,13 +128,16 @@ impl ProcessSandbox {
         command.arg(TOOLS_DIRECTORY).arg(self.root.join("ours"));
         // A kubeconfig and this program stay where they were, even if that is in a folder that is now another.
         let lookup = |name: &str| {
-            std::env::var(name)
-                .ok()
-                .or_else(|| self.host_env.iter().find(|(executable, _)| executable == name).map(|(_, value)| value.clone()))
+            std::env::var(name).ok().or_else(|| {
+                self.host_env
+                    .iter()
+                    .find(|(executable, _)| executable == name)
+                    .map(|(_, value)| value.clone())
+            })
         };
         let configs = lookup("KUBECONFIG").unwrap_or_default();
-        let kept = std::env::split_paths(&configs).chain([self.executable.clone()]);
-        for directory in kept.filter_map(|path| path.parent().map(Path::to_owned)) {
+        let visible = std::env::split_paths(&configs).chain([self.executable.clone()]);
+        for directory in visible.filter_map(|path| path.parent().map(Path::to_owned)) {
             if directory.starts_with("/tmp") && directory != Path::new("/tmp")
                 || directory.starts_with("/data") && directory != Path::new("/data")
             {
@@ -191,15 +189,22 @@ fn guess_entrypoint(image: &str) -> String {
 }
 
 impl Sandbox for ProcessSandbox {
-    fn run(&self, task: &ContainerTask, on_line: &(dyn Fn(&str) + Sync), cancel: &CancelToken) -> ExitOutcome {
+    fn run(
+        &self,
+        task: &ContainerTask,
+        on_line: &(dyn Fn(&str) + Sync),
+        cancel: &CancelToken,
+    ) -> ExitOutcome {
         let mut command = match self.command(task) {
             Ok(command) => command,
             Err(outcome) => return outcome,
         };
-        match Output::run(&mut command, on_line, cancel, &|| {}) {
+        match run_streaming(&mut command, on_line, cancel, &|| {}) {
             ExitOutcome::Exited(126 | 127) if task.shell.is_none() => {
                 let first = task.command.as_ref().and_then(|words| words.first().cloned());
-                ExitOutcome::MissingPrograms(vec![first.unwrap_or_else(|| guess_entrypoint(task.container["image"].str()))])
+                ExitOutcome::MissingPrograms(vec![
+                    first.unwrap_or_else(|| guess_entrypoint(task.container["image"].str())),
+                ])
             }
             outcome => outcome,
         }

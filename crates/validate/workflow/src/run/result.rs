@@ -1,8 +1,8 @@
 //! How steps end, and what a report says of it.
 
 use super::junit::JunitSummary;
-use super::sandbox::{ExitOutcome, CancelReason};
-use report::{Chapter, CheckResult, Evidence, Finding, ObjectRef, Outcome, Table, plural};
+use super::{CancelReason, ExitOutcome};
+use report::{Chapter, CheckResult, Code, Evidence, Finding, ObjectRef, Outcome, Table, plural};
 use std::time::Duration;
 
 /// How many of the last lines of a step are kept for the report.
@@ -69,14 +69,31 @@ pub struct StepResult {
     pub is_optional: bool,
     /// The steps within it.
     pub steps: Vec<StepResult>,
+    /// Whether `failFast` canceled it. Such a step is reported as skipped.
+    pub is_failed_fast: bool,
 }
 
 impl StepResult {
     /// Takes over how a part of it ended, if that is worse.
     pub(crate) fn escalate(&mut self, status: StepStatus, reason: impl Into<String>) {
         if status > self.status {
-            (self.status, self.reason) = (status, reason.into());
+            self.status = status;
+            self.reason = reason.into();
+            self.is_failed_fast = false;
         }
+    }
+
+    /// Adopts the status and reason of a nested step, if its status is worse.
+    pub(crate) fn inherit(&mut self, nested: &Self) {
+        if nested.status > self.status {
+            self.escalate(nested.status, nested.reason.clone());
+            self.is_failed_fast = nested.is_failed_fast;
+        }
+    }
+
+    /// Records that the step could not run.
+    pub(crate) fn abort(&mut self, error: impl std::fmt::Display) {
+        self.escalate(StepStatus::Aborted, error.to_string());
     }
 
     /// Takes over how its command ended.
@@ -90,12 +107,20 @@ impl StepResult {
                 self.escalate(StepStatus::Failed, format!("its command ended with exit code {code}"))
             }
             ExitOutcome::Killed(how) => self.escalate(StepStatus::Aborted, format!("its command was {how}")),
-            ExitOutcome::Stopped(CancelReason::TimedOut) => self.escalate(StepStatus::TimedOut, "its time was up"),
-            ExitOutcome::Stopped(CancelReason::FailedFast) => self.escalate(StepStatus::Canceled, FAILED_FAST),
-            ExitOutcome::Stopped(_) => self.escalate(StepStatus::Canceled, "it was broken off"),
-            ExitOutcome::MissingPrograms(programs) => {
-                self.escalate(StepStatus::Aborted, format!("it needs {}, which is not there", programs.join(", ")))
+            ExitOutcome::Stopped(CancelReason::TimedOut) => {
+                self.escalate(StepStatus::TimedOut, "its time was up")
             }
+            ExitOutcome::Stopped(CancelReason::FailedFast) => self.inherit(&Self {
+                status: StepStatus::Canceled,
+                reason: FAILED_FAST.to_owned(),
+                is_failed_fast: true,
+                ..Self::default()
+            }),
+            ExitOutcome::Stopped(_) => self.escalate(StepStatus::Canceled, "it was broken off"),
+            ExitOutcome::MissingPrograms(programs) => self.escalate(
+                StepStatus::Aborted,
+                format!("it needs {}, which is not there", programs.join(", ")),
+            ),
             ExitOutcome::Error(reason) => self.escalate(StepStatus::Aborted, reason),
         }
     }
@@ -119,12 +144,13 @@ pub struct WorkflowResult {
 impl WorkflowResult {
     /// Makes it a chapter of a report, with a check for each step that does something.
     pub fn chapter(&self) -> Chapter {
-        let object = ObjectRef::new("testworkflows.testkube.io/v1", "TestWorkflow", "", &self.name);
+        let object = crate::workflow_ref(&self.name);
         let mut checks = Vec::new();
         add_checks(&self.root, "", false, &object, &mut checks);
         let mut chapter = Chapter::of_checks(&self.name, &format!("Workflow {}", self.name), checks);
-        let count =
-            |among: &[StepStatus]| leaves(&self.root).iter().filter(|step| among.contains(&step.status)).count();
+        let count = |among: &[StepStatus]| {
+            leaves(&self.root).iter().filter(|step| among.contains(&step.status)).count()
+        };
         let others = [
             (count(&[StepStatus::Failed, StepStatus::TimedOut]), "failed"),
             (count(&[StepStatus::Aborted, StepStatus::Canceled]), "did not come to an end"),
@@ -182,16 +208,16 @@ fn add_checks(
     match step.status {
         StepStatus::Passed => {}
         StepStatus::Skipped => check = check.with_skipped(step.reason.clone()),
-        StepStatus::Canceled if step.reason == FAILED_FAST => check = check.with_skipped(FAILED_FAST),
+        StepStatus::Canceled if step.is_failed_fast => check = check.with_skipped(FAILED_FAST),
         StepStatus::Aborted | StepStatus::Canceled => {
             check = check.with_errors([format!("{}{last}", step.reason)]);
         }
         StepStatus::Failed | StepStatus::TimedOut => {
             let outcome = if is_optional { Outcome::Warn } else { Outcome::Fail };
             let (code, verb) = if step.status == StepStatus::Failed {
-                ("STEP_FAILED", "failed")
+                (Code::STEP_FAILED, "failed")
             } else {
-                ("STEP_TIMED_OUT", "took too long")
+                (Code::STEP_TIMED_OUT, "took too long")
             };
             let title = format!("step {label:?} {verb}: {}{last}", step.reason);
             let mut finding = Finding::new(code, outcome, object.clone(), title)

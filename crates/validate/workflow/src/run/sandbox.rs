@@ -1,10 +1,11 @@
 //! Where steps run: one trait, and what stands for a pod on each side.
 
+use super::{CancelReason, CancelToken, SandboxError};
 use object::Value;
 use std::io::{Read, Write};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
+use tokio::runtime::Handle;
 
 /// Makes places to run steps in.
 pub trait Runner: Send + Sync {
@@ -12,10 +13,7 @@ pub trait Runner: Send + Sync {
     ///
     /// # Errors
     /// When there is no room for it.
-    fn open(&self, pod: &SandboxSpec) -> Result<Arc<dyn Sandbox>, String>;
-
-    /// Gives a value that is kept in a Secret or ConfigMap, if it can be read; without a key all of them, as JSON.
-    fn kept(&self, kind: &str, name: &str, key: &str) -> Option<String>;
+    fn open(&self, pod: &SandboxSpec) -> Result<Arc<dyn Sandbox>, SandboxError>;
 }
 
 /// What is asked of a place.
@@ -34,16 +32,17 @@ pub struct SandboxSpec {
 /// One pod, or what stands for it. Its containers share `/data`, `/tmp` and `/testkube`.
 pub trait Sandbox: Send + Sync {
     /// Runs a command to its end, or until it must stop.
-    fn run(&self, task: &ContainerTask, on_line: &(dyn Fn(&str) + Sync), cancel: &CancelToken) -> ExitOutcome;
+    fn run(&self, task: &ContainerTask, on_line: &(dyn Fn(&str) + Sync), cancel: &CancelToken)
+    -> ExitOutcome;
 
     /// Gives the address under which others reach it: that of this machine, unless it is another.
     fn address(&self) -> String {
         "127.0.0.1".to_owned()
     }
 
-    /// Tells whether something answers at an address of [`probe`].
-    fn is_reachable(&self, url: &str, limit: Duration) -> bool {
-        super::agent::is_reachable(url, limit)
+    /// Returns whether a readiness probe, given as a URL of the [`probe`] crate, succeeds from inside the sandbox.
+    fn is_reachable(&self, url: &str, limit: Duration, runtime: &Handle) -> bool {
+        super::agent::is_reachable(url, limit, runtime)
     }
 
     /// Tells whether it has the volumes that its pod names.
@@ -61,25 +60,25 @@ pub trait SandboxFiles {
     ///
     /// # Errors
     /// When it cannot be written.
-    fn write(&self, path: &str, content: &[u8], mode: u32) -> Result<(), String>;
+    fn write(&self, path: &str, content: &[u8], mode: u32) -> Result<(), SandboxError>;
 
     /// Unpacks files below a folder.
     ///
     /// # Errors
     /// When they cannot be written.
-    fn put(&self, directory: &str, tar: &mut dyn Read) -> Result<(), String>;
+    fn put(&self, directory: &str, tar: &mut dyn Read) -> Result<(), SandboxError>;
 
     /// Takes the values that a step has left in `/testkube/outputs`.
     ///
     /// # Errors
     /// When they cannot be read.
-    fn outputs(&self) -> Result<Vec<(String, Vec<u8>)>, String>;
+    fn outputs(&self) -> Result<Vec<(String, Vec<u8>)>, SandboxError>;
 
     /// Packs the files below a folder that patterns match.
     ///
     /// # Errors
     /// When they cannot be read.
-    fn get(&self, directory: &str, patterns: &[String], tar: &mut dyn Write) -> Result<(), String>;
+    fn get(&self, directory: &str, patterns: &[String], tar: &mut dyn Write) -> Result<(), SandboxError>;
 }
 
 /// A command with its surroundings.
@@ -112,91 +111,4 @@ pub enum ExitOutcome {
     MissingPrograms(Vec<String>),
     /// It could not be run.
     Error(String),
-}
-
-/// Why something had to stop.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum CancelReason {
-    /// Its time was up.
-    TimedOut,
-    /// Another copy of it had failed.
-    FailedFast,
-    /// Somebody wanted it to end.
-    Canceled,
-    /// It was there for others, who have ended.
-    Done,
-}
-
-/// Says when to stop.
-#[derive(Clone, Debug)]
-pub struct CancelToken(Arc<TokenState>);
-
-#[derive(Debug)]
-struct TokenState {
-    above: Option<CancelToken>,
-    at: Option<Instant>,
-    reason: CancelReason,
-    is_set: AtomicBool,
-}
-
-impl CancelToken {
-    /// Makes one that stops after a time, or when it is told to.
-    pub fn new(reason: CancelReason, after: Option<Duration>) -> Self {
-        Self(Arc::new(TokenState {
-            above: None,
-            at: after.map(|after| Instant::now() + after),
-            reason,
-            is_set: AtomicBool::new(false),
-        }))
-    }
-
-    /// Makes one that stops with this one, too.
-    #[must_use]
-    pub fn child(&self, reason: CancelReason, after: Option<Duration>) -> Self {
-        let at = after.map(|after| Instant::now() + after);
-        Self(Arc::new(TokenState { above: Some(self.clone()), at, reason, is_set: AtomicBool::new(false) }))
-    }
-
-    /// Stops.
-    pub fn set(&self) {
-        self.0.is_set.store(true, Ordering::Relaxed);
-    }
-
-    /// Tells whether it is time to stop, and why.
-    pub fn reason(&self) -> Option<CancelReason> {
-        let own = self.0.is_set.load(Ordering::Relaxed) || self.0.at.is_some_and(|at| Instant::now() >= at);
-        self.0.above.as_ref().and_then(Self::reason).or(own.then_some(self.0.reason))
-    }
-
-    /// Waits for a time, or until it is time to stop.
-    pub fn sleep(&self, time: Duration) -> Option<CancelReason> {
-        let end = Instant::now() + time;
-        loop {
-            let left = end.saturating_duration_since(Instant::now());
-            if let Some(reason) = self.reason() {
-                return Some(reason);
-            }
-            if left.is_zero() {
-                return None;
-            }
-            std::thread::sleep(left.min(Duration::from_millis(20)));
-        }
-    }
-}
-
-/// Stops when somebody wants this program to end, by Ctrl-C or as a pod is ended.
-pub fn break_off(cancel: &CancelToken) {
-    let cancel = cancel.clone();
-    std::thread::spawn(move || {
-        let Ok(runtime) = tokio::runtime::Builder::new_current_thread().enable_all().build() else { return };
-        runtime.block_on(async {
-            use tokio::signal::unix::{SignalKind, signal};
-            let Ok(mut outcome) = signal(SignalKind::terminate()) else { return };
-            tokio::select! {
-                _ = tokio::signal::ctrl_c() => {}
-                _ = outcome.recv() => {}
-            }
-        });
-        cancel.cancel();
-    });
 }

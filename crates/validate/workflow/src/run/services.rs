@@ -1,16 +1,18 @@
 //! Servers that a step needs: started before it, and ended with it.
 
+use super::error::{ReadinessError, StepError};
+use super::executor::Executor;
 use super::matrix::instances;
-use super::executor::{Executor, wait};
-use super::sandbox::{ExitOutcome, Sandbox, SandboxSpec, CancelToken, ContainerTask, CancelReason};
-use super::result::{StepStatus, StepResult};
-use super::task::{render, task};
-use super::{RunEvent, content};
-use crate::expression::Scope;
+use super::result::{StepResult, StepStatus};
+use super::sandbox::{ContainerTask, ExitOutcome, Sandbox, SandboxSpec};
+use super::task::task;
+use super::{CancelReason, CancelToken, RunEvent, content};
+use crate::expression::{Scope, render};
 use crate::plan::{Action, Step};
 use object::{Value, value};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
+use tokio::runtime::Handle;
 
 /// How long something is watched that has no probe: what is wrong from the beginning shows by then.
 const STARTUP_GRACE: Duration = Duration::from_millis(300);
@@ -37,21 +39,24 @@ impl Executor<'_> {
         result: &mut StepResult,
     ) {
         let started = services.entries().map(|(name, spec)| {
-            self.prepare(name.as_str(), spec).map_err(|reason| format!("service {}: {reason}", name.as_str()))
+            self.prepare(name.as_str(), spec).map_err(|error| StepError::InService {
+                name: name.as_str().to_owned(),
+                source: Box::new(error),
+            })
         });
-        let groups = match started.collect::<Result<Vec<_>, String>>() {
+        let groups = match started.collect::<Result<Vec<_>, StepError>>() {
             Ok(groups) => groups,
-            Err(reason) => {
-                result.escalate(StepStatus::Aborted, reason);
+            Err(error) => {
+                result.abort(error);
                 self.fail();
                 return self.actions(step, rest, result);
             }
         };
         let all: Vec<RunningService> = groups.into_iter().flatten().collect();
         let run = self.run;
-        std::thread::scope(|scope| {
+        std::thread::scope(|threads| {
             for service in &all {
-                scope.spawn(|| {
+                threads.spawn(|| {
                     let shows_logs = !matches!(service.spec["logs"].as_str(), None | Some("never" | "false"));
                     let on_line = |line: &str| {
                         if shows_logs {
@@ -72,8 +77,8 @@ impl Executor<'_> {
             let ready = all.iter().try_for_each(|service| self.await_ready(service));
             match ready {
                 Ok(()) => self.actions(step, rest, result),
-                Err(reason) => {
-                    result.escalate(StepStatus::Failed, reason);
+                Err(error) => {
+                    result.escalate(StepStatus::Failed, error.to_string());
                     self.fail();
                     self.actions(step, rest, result);
                 }
@@ -84,22 +89,24 @@ impl Executor<'_> {
         });
         for service in all {
             let outcome = service.outcome.into_inner().unwrap_or_else(PoisonError::into_inner);
-            let reason = match outcome {
+            let (status, reason) = match outcome {
                 None | Some(ExitOutcome::Exited(0) | ExitOutcome::Stopped(_)) => continue,
-                Some(ExitOutcome::Exited(code)) => (StepStatus::Failed, format!("it ended with exit code {code}")),
+                Some(ExitOutcome::Exited(code)) => {
+                    (StepStatus::Failed, format!("it ended with exit code {code}"))
+                }
                 Some(ExitOutcome::Killed(how)) => (StepStatus::Aborted, format!("it was {how}")),
                 Some(ExitOutcome::MissingPrograms(programs)) => {
                     (StepStatus::Aborted, format!("it needs {}, which is not there", programs.join(", ")))
                 }
                 Some(ExitOutcome::Error(reason)) => (StepStatus::Aborted, reason),
             };
-            result.escalate(reason.0, format!("service {}: {}", service.name, reason.1));
+            result.escalate(status, format!("service {}: {reason}", service.name));
         }
     }
 
     /// Makes a place for each copy of a service, and lets steps know their addresses.
-    fn prepare(&mut self, name: &str, spec: &Value) -> Result<Vec<RunningService>, String> {
-        let scope = content::with_runtime_functions(self.scope.clone(), &self.sandbox, &self.run.runner);
+    fn prepare(&mut self, name: &str, spec: &Value) -> Result<Vec<RunningService>, StepError> {
+        let scope = content::with_runtime_functions(self.scope.clone(), &self.sandbox, &self.run.config);
         let (mut services, mut addresses) = (Vec::new(), Vec::new());
         for scope in instances(spec, &scope)? {
             // Of the workflow's own variables only those are known that are meant for all.
@@ -109,7 +116,7 @@ impl Executor<'_> {
                 .iter()
                 .filter(|global| !spec["env"].items().iter().any(|own| own["name"] == global["name"]));
             container.set(&["env"], global.chain(spec["env"].items()).cloned().collect::<Value>());
-            let (task, _) = task(&container, &scope, &*self.run.runner)?;
+            let task = task(&container, &scope, &self.run.config)?;
             let label = if scope.text("count") == "1" {
                 name.to_owned()
             } else {
@@ -126,7 +133,7 @@ impl Executor<'_> {
                 scope.clone(),
                 self.cancel.clone(),
                 &self.directory,
-                self.kept,
+                self.saved,
                 self.depth,
             );
             content::fetch_content(&mut inner, &spec["content"])?;
@@ -148,9 +155,8 @@ impl Executor<'_> {
     }
 
     /// Waits until a service answers its probe, or has done what it is there for.
-    fn await_ready(&self, service: &RunningService) -> Result<(), String> {
-        let limit =
-            render(service.spec["timeout"].str(), &self.scope).ok().and_then(|limit| wait(&limit).ok());
+    fn await_ready(&self, service: &RunningService) -> Result<(), ReadinessError> {
+        let limit = self.duration(service.spec["timeout"].str()).ok();
         let started = Instant::now();
         let probe = &service.spec["readinessProbe"];
         let seconds = |field: &str, default: i64| {
@@ -161,7 +167,7 @@ impl Executor<'_> {
             let outcome = service.outcome.lock().unwrap_or_else(PoisonError::into_inner).clone();
             match outcome {
                 Some(ExitOutcome::Exited(0)) if probe.is_null() => return Ok(()),
-                Some(_) => return Err(format!("service {} ended before it was ready", service.name)),
+                Some(_) => return Err(ReadinessError::Exited { service: service.name.clone() }),
                 None if probe.is_null() && started.elapsed() >= STARTUP_GRACE => return Ok(()),
                 None if !probe.is_null()
                     && is_ready(
@@ -169,6 +175,7 @@ impl Executor<'_> {
                         probe,
                         seconds("timeoutSeconds", 1).max(Duration::from_secs(1)),
                         &self.scope,
+                        &self.run.runtime,
                     ) =>
                 {
                     return Ok(());
@@ -176,11 +183,10 @@ impl Executor<'_> {
                 None => {}
             }
             if limit.is_some_and(|limit| started.elapsed() > limit) {
-                return Err(format!(
-                    "service {} was not ready after {} s",
-                    service.name,
-                    started.elapsed().as_secs()
-                ));
+                return Err(ReadinessError::TimedOut {
+                    service: service.name.clone(),
+                    seconds: started.elapsed().as_secs(),
+                });
             }
             let pause = if probe.is_null() {
                 Duration::from_millis(20)
@@ -194,20 +200,27 @@ impl Executor<'_> {
                 pause
             };
             if self.cancel.sleep(pause).is_some() {
-                return Err(format!("service {} was not ready in time", service.name));
+                return Err(ReadinessError::Canceled { service: service.name.clone() });
             }
         }
     }
 }
 
 /// Asks a service as the kubelet would.
-fn is_ready(service: &RunningService, probe: &Value, limit: Duration, scope: &Scope) -> bool {
+fn is_ready(
+    service: &RunningService,
+    probe: &Value,
+    limit: Duration,
+    scope: &Scope,
+    runtime: &Handle,
+) -> bool {
     let address = service.sandbox.address();
     let port = |of: &Value| render(&crate::expression::text(&of["port"]), scope).unwrap_or_default();
     let url = if probe["exec"].as_map().is_some() {
         let command = probe["exec"]["command"].items().iter().map(crate::expression::text).collect();
         let task = ContainerTask { command: Some(command), args: None, shell: None, ..service.task.clone() };
-        return service.sandbox.run(&task, &|_| {}, &CancelToken::new(CancelReason::TimedOut, Some(limit))) == ExitOutcome::Exited(0);
+        return service.sandbox.run(&task, &|_| {}, &CancelToken::new(CancelReason::TimedOut, Some(limit)))
+            == ExitOutcome::Exited(0);
     } else if probe["httpGet"].as_map().is_some() {
         let get = &probe["httpGet"];
         let scheme = get["scheme"].as_str().unwrap_or("HTTP").to_lowercase();
@@ -217,5 +230,5 @@ fn is_ready(service: &RunningService, probe: &Value, limit: Duration, scope: &Sc
     } else {
         format!("tcp://{address}:{}", port(&probe["tcpSocket"]))
     };
-    service.sandbox.is_reachable(&url, limit)
+    service.sandbox.is_reachable(&url, limit, runtime)
 }

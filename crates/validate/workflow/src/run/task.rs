@@ -1,7 +1,9 @@
 //! Containers as they are written, made into commands.
 
-use super::sandbox::{Sandbox, Runner, ContainerTask};
-use crate::expression::{Scope, Template, text};
+use super::ConfigSource;
+use super::error::StepError;
+use super::sandbox::{ContainerTask, Sandbox};
+use crate::expression::{EvalError, Scope, render, text};
 use crate::fields::CONTAINER;
 use crate::interpolate::interpolate;
 use object::{Value, value};
@@ -10,7 +12,11 @@ use object::{Value, value};
 ///
 /// # Errors
 /// With a name that nobody knows.
-pub(crate) fn task(container: &Value, scope: &Scope, runner: &dyn Runner) -> Result<(ContainerTask, Scope), String> {
+pub(crate) fn task(
+    container: &Value,
+    scope: &Scope,
+    config: &ConfigSource,
+) -> Result<ContainerTask, StepError> {
     let mut scope = scope.clone();
     scope.close_prefix("env.");
     let mut env = Vec::new();
@@ -23,11 +29,10 @@ pub(crate) fn task(container: &Value, scope: &Scope, runner: &dyn Runner) -> Res
         for (field, kind) in [("secretRef", "Secret"), ("configMapRef", "ConfigMap")] {
             let from = &source[field];
             if let Some(name) = from["name"].as_str() {
-                let whole =
-                    runner.kept(kind, name, "").and_then(|whole| object::json::parse(whole.as_bytes()).ok());
+                let whole = config.get_all(kind, name);
                 let whole = whole
                     .or(from["optional"].bool().then(Value::map))
-                    .ok_or_else(|| format!("{kind} {name} cannot be read"))?;
+                    .ok_or_else(|| StepError::EnvSourceUnreadable { kind, name: name.to_owned() })?;
                 for (key, value) in whole.entries() {
                     set(&mut scope, source["prefix"].str().to_owned() + key.as_str(), text(value));
                 }
@@ -38,7 +43,7 @@ pub(crate) fn task(container: &Value, scope: &Scope, runner: &dyn Runner) -> Res
         let value = match &variable["valueFrom"] {
             Value::Null => render(variable["value"].str(), &scope)?,
             // As in Testkube: what is not there is empty.
-            from => kept(from, runner, &scope).unwrap_or_default(),
+            from => value_from(from, config, &scope).unwrap_or_default(),
         };
         redact::learn_variable(variable["name"].str(), &value);
         set(&mut scope, variable["name"].str().to_owned(), value);
@@ -53,15 +58,14 @@ pub(crate) fn task(container: &Value, scope: &Scope, runner: &dyn Runner) -> Res
     let list = |name: &str| container[name].as_list().map(|list| list.iter().map(text).collect::<Vec<_>>());
     let shell = shell.map(|script| render(script, &scope)).transpose()?;
     let directory = container["workingDir"].str().to_owned();
-    let task = ContainerTask { shell, command: list("command"), args: list("args"), env, directory, container };
-    Ok((task, scope))
+    Ok(ContainerTask { shell, command: list("command"), args: list("args"), env, directory, container })
 }
 
 /// Gives a value that is kept elsewhere.
-pub(crate) fn kept(from: &Value, runner: &dyn Runner, scope: &Scope) -> Option<String> {
+pub(crate) fn value_from(from: &Value, config: &ConfigSource, scope: &Scope) -> Option<String> {
     let at = |field: &str, kind: &str| {
         let reference = &from[field];
-        runner.kept(kind, reference["name"].as_str()?, reference["key"].str())
+        config.get(kind, reference["name"].as_str()?, reference["key"].str())
     };
     let of_pod = || match from["fieldRef"]["fieldPath"].as_str()? {
         "metadata.namespace" => Some(scope.text("namespace")),
@@ -71,17 +75,7 @@ pub(crate) fn kept(from: &Value, runner: &dyn Runner, scope: &Scope) -> Option<S
     at("secretKeyRef", "Secret").or_else(|| at("configMapKeyRef", "ConfigMap")).or_else(of_pod)
 }
 
-/// Fills a text in, with nothing left to be known.
-///
-/// # Errors
-/// With what is not known.
-pub fn render(written: &str, scope: &Scope) -> Result<String, String> {
-    let template = Template::parse(written).map_err(|error| error.message)?.resolve(scope)?;
-    let open = template.expressions().next().map(|open| format!("{open} is not known here"));
-    template.done().ok_or_else(|| open.unwrap_or_default())
-}
-
-fn render_all(value: &Value) -> Result<Value, String> {
+fn render_all(value: &Value) -> Result<Value, EvalError> {
     match value {
         Value::Str(text) => render(text, &Scope::default()).map(Value::from),
         Value::List(list) => list.iter().map(render_all).collect(),
@@ -94,7 +88,7 @@ fn render_all(value: &Value) -> Result<Value, String> {
 ///
 /// # Errors
 /// When a container wants a volume that the pod has not.
-pub(crate) fn volumes(spec: &Value) -> Result<Vec<Value>, String> {
+pub(crate) fn volumes(spec: &Value) -> Result<Vec<Value>, StepError> {
     let mut mounts = Vec::new();
     collect_mounts(spec, &mut mounts);
     let volumes = spec["pod"]["volumes"].items();
@@ -103,7 +97,7 @@ pub(crate) fn volumes(spec: &Value) -> Result<Vec<Value>, String> {
         if !volumes.iter().any(|volume| volume["name"] == *name)
             && !spec["pvcs"].entries().any(|_| name.str().contains("pvcs."))
         {
-            return Err(format!("a container mounts volume {name}, which the pod does not have"));
+            return Err(StepError::UnknownVolume { name: name.clone() });
         }
     }
     Ok(mounts)
@@ -124,7 +118,11 @@ fn collect_mounts(value: &Value, mounts: &mut Vec<Value>) {
 ///
 /// # Errors
 /// When they cannot be read.
-pub(crate) fn populate_volumes(spec: &Value, sandbox: &dyn Sandbox, runner: &dyn Runner) -> Result<(), String> {
+pub(crate) fn populate_volumes(
+    spec: &Value,
+    sandbox: &dyn Sandbox,
+    config: &ConfigSource,
+) -> Result<(), StepError> {
     if sandbox.has_volumes() {
         return Ok(());
     }
@@ -139,10 +137,10 @@ pub(crate) fn populate_volumes(spec: &Value, sandbox: &dyn Sandbox, runner: &dyn
         ];
         for (kind, name) in named {
             let Some(name) = name else { continue };
-            let whole =
-                runner.kept(kind, name, "").and_then(|whole| object::json::parse(whole.as_bytes()).ok());
-            for (key, value) in
-                whole.ok_or_else(|| format!("{kind} {name}, a volume, cannot be read"))?.entries()
+            let whole = config.get_all(kind, name);
+            for (key, value) in whole
+                .ok_or_else(|| StepError::VolumeSourceUnreadable { kind, name: name.to_owned() })?
+                .entries()
             {
                 sandbox.files().write(
                     &format!("{}/{}", mount["mountPath"].str(), key.as_str()),

@@ -18,12 +18,12 @@ fn answer(case: &Case) -> String {
     let given = case.input.trim_end_matches('\n');
     let said = match &*case.command {
         "expression" => Expression::parse(given)
-            .map_err(|error| format!("at {}: {}", error.at, error.message))
-            .and_then(|expression| expression.resolve(&scope()))
+            .map_err(|error| format!("at {}: {}", error.at, error.kind))
+            .and_then(|expression| expression.resolve(&scope()).map_err(|error| error.to_string()))
             .map(|expression| expression.to_string()),
         "template" => Template::parse(given)
-            .map_err(|error| format!("at {}: {}", error.at, error.message))
-            .and_then(|template| template.resolve(&scope()))
+            .map_err(|error| format!("at {}: {}", error.at, error.kind))
+            .and_then(|template| template.resolve(&scope()).map_err(|error| error.to_string()))
             .map(|template| Value::from(&template).str().to_owned()),
         other => panic!("no command {other}"),
     };

@@ -59,15 +59,7 @@ fn files(directory: &Path, found: &mut Vec<PathBuf>) {
 
 #[test]
 fn plans_run_what_the_files_say_in_that_order() {
-    let directory =
-        Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../../shared").join("data").join("testkube");
-    if !directory.is_dir() {
-        drop(std::io::Write::write_all(
-            &mut std::io::stderr(),
-            b"public workflows: skipped, they are not here\n",
-        ));
-        return;
-    }
+    let Some(directory) = testkit::shared_data("testkube") else { return };
     let mut paths = Vec::new();
     files(&directory, &mut paths);
     let mut compared = 0;

@@ -1,9 +1,9 @@
 //! The objects that are made in a cluster: a Job for each pod, and for each step a container with its Secret.
 
 use super::super::directories::SHARED_MOUNTS;
-use super::super::sandbox::{SandboxSpec, ContainerTask};
+use super::super::sandbox::{ContainerTask, SandboxSpec};
 use super::super::{DEFAULT_IMAGE, shell};
-use super::{AGENT_CONTAINER, LABEL, VOLUME_PREFIX, PROGRAM, DEFAULT_DEADLINE_SECONDS};
+use super::{AGENT_CONTAINER, DEFAULT_DEADLINE_SECONDS, LABEL, PROGRAM, VOLUME_PREFIX};
 use crate::fields::POD;
 use crate::merge::merge;
 use active_checks::USER;
@@ -11,7 +11,9 @@ use object::{ObjectExt, Value, value};
 
 /// Gives a name that a Job may have.
 pub(super) fn job_name(wanted: &str, run: &str) -> String {
-    let sanitize = |character: char| if character.is_ascii_alphanumeric() { character.to_ascii_lowercase() } else { '-' };
+    let sanitize = |character: char| {
+        if character.is_ascii_alphanumeric() { character.to_ascii_lowercase() } else { '-' }
+    };
     let characters: String = wanted.chars().map(sanitize).take(45).collect();
     let characters = characters.trim_matches('-');
     if characters.is_empty() { format!("workflow-{run}") } else { format!("{characters}-{run}") }
@@ -103,7 +105,8 @@ pub(super) fn job(pod: &SandboxSpec, name: &str, run: &str, image: &str) -> Valu
     let volumes = directories.map(|mount| value!({"name": mount["name"].clone(), "emptyDir": {}}));
     spec.set(&["volumes"], volumes.chain(settings["volumes"].items().iter().cloned()).collect::<Value>());
     let label = value!({LABEL: run});
-    let seconds = pod.limit.and_then(|limit| i64::try_from(limit.as_secs()).ok()).unwrap_or(DEFAULT_DEADLINE_SECONDS);
+    let seconds =
+        pod.limit.and_then(|limit| i64::try_from(limit.as_secs()).ok()).unwrap_or(DEFAULT_DEADLINE_SECONDS);
     let metadata = |own: &Value| value!({"labels": merge(&own["labels"], &label), "annotations": merge(&Value::map(), &own["annotations"])});
     let mut job = value!({
         "apiVersion": "batch/v1", "kind": "Job", "metadata": metadata(&pod.settings["job"]),

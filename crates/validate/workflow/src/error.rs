@@ -1,0 +1,154 @@
+//! Errors from reading workflow files and from planning a workflow.
+
+use crate::expression::{EvalError, ParseError};
+use crate::library::FILES_MAX;
+use object::{SelectorError, Value, json};
+use std::io;
+use std::path::PathBuf;
+
+/// Why a file or directory could not be read.
+#[derive(Debug, thiserror::Error)]
+pub enum LoadError {
+    #[error(transparent)]
+    File(#[from] host::files::ReadError),
+    #[error("{} could not be read: {source}", path.display())]
+    Directory { path: PathBuf, source: io::Error },
+    #[error("{} could not be read: there are more than {FILES_MAX} files", path.display())]
+    TooManyFiles { path: PathBuf },
+}
+
+/// A workflow or template that is not in the library.
+#[derive(Debug, thiserror::Error)]
+pub enum LookupError {
+    #[error("{}", unknown("workflow", name, known))]
+    UnknownWorkflow { name: String, known: Vec<String> },
+    #[error("{}{}", unknown("template", name, known), testkube_hint(name))]
+    UnknownTemplate { name: String, known: Vec<String> },
+    #[error(transparent)]
+    InvalidSelector(#[from] SelectorError),
+}
+
+fn unknown(what: &str, name: &str, known: &[String]) -> String {
+    document::unknown(what, name, &known.iter().map(String::as_str).collect::<Vec<_>>())
+}
+
+fn testkube_hint(template: &str) -> &'static str {
+    let is_bundled = template.starts_with("official") || template.starts_with("distribute");
+    if is_bundled { ": it comes with Testkube; give its file by --with" } else { "" }
+}
+
+/// An expression that failed, with the path of its field.
+#[derive(Debug, thiserror::Error)]
+#[error("{path}: {source}")]
+pub struct FieldError {
+    /// A relative path such as `.steps[0].shell`.
+    pub path: String,
+    pub source: EvalError,
+}
+
+impl FieldError {
+    pub(crate) fn in_field(self, name: &str) -> Self {
+        Self { path: format!(".{name}{}", self.path), ..self }
+    }
+
+    pub(crate) fn in_item(self, index: usize) -> Self {
+        Self { path: format!("[{index}]{}", self.path), ..self }
+    }
+}
+
+impl From<EvalError> for FieldError {
+    fn from(source: EvalError) -> Self {
+        Self { path: String::new(), source }
+    }
+}
+
+impl From<ParseError> for FieldError {
+    fn from(source: ParseError) -> Self {
+        EvalError::from(source).into()
+    }
+}
+
+/// A problem with one parameter of a workflow or template.
+#[derive(Debug, thiserror::Error)]
+pub enum ParameterError {
+    #[error("{}", unknown("parameter", name, known))]
+    Unknown { name: String, known: Vec<String> },
+    #[error(
+        "parameter {name} has no default and was not given{}",
+        description.as_ref().map(|description| format!(" ({description})")).unwrap_or_default()
+    )]
+    Missing { name: String, description: Option<String> },
+    #[error("parameter {name}: {} {source}", json::to_string(value))]
+    Invalid { name: String, value: Value, source: ConstraintError },
+    /// The value of a sensitive parameter is not retained.
+    #[error("parameter {name}: its value {source}")]
+    InvalidSensitive { name: String, source: ConstraintError },
+}
+
+/// How a value violates the declaration of its parameter. The message follows the value in a sentence.
+#[derive(Debug, thiserror::Error)]
+pub enum ConstraintError {
+    #[error("is no whole number")]
+    NotAnInteger,
+    #[error("is no number")]
+    NotANumber,
+    #[error("is neither true nor false")]
+    NotABoolean,
+    #[error("is none of {}", allowed.join(", "))]
+    NotInEnum { allowed: Vec<String> },
+    #[error(transparent)]
+    InvalidPattern(#[from] regex::Error),
+    #[error("does not match {pattern}")]
+    PatternMismatch { pattern: String },
+    #[error("is shorter than {0}")]
+    MinLength(i64),
+    #[error("is longer than {0}")]
+    MaxLength(i64),
+    #[error("is less than {0}")]
+    Minimum(i64),
+    #[error("is more than {0}")]
+    Maximum(i64),
+    #[error("is not more than {0}")]
+    ExclusiveMinimum(i64),
+    #[error("is not less than {0}")]
+    ExclusiveMaximum(i64),
+    #[error("is no multiple of {0}")]
+    MultipleOf(i64),
+}
+
+/// Why a workflow could not be turned into a [`Plan`](crate::Plan).
+#[derive(Debug, thiserror::Error)]
+pub enum PlanError {
+    #[error("{}", .0.iter().map(ToString::to_string).collect::<Vec<_>>().join("; "))]
+    Parameters(Vec<ParameterError>),
+    #[error("spec{0}")]
+    Expression(#[from] FieldError),
+    #[error(transparent)]
+    Lookup(#[from] LookupError),
+    #[error("a service cannot use a template that has {field}")]
+    UnsuitableServiceTemplate { field: &'static str },
+    #[error("testCases is known to Testkube's commercial edition alone")]
+    TestCasesUnsupported,
+    #[error("template {name}: {source}")]
+    InTemplate { name: String, source: Box<Self> },
+    #[error("service {name}: {source}")]
+    InService { name: String, source: Box<Self> },
+    #[error("step {name:?}: {source}")]
+    InNamedStep { name: String, source: Box<Self> },
+    /// Steps are numbered from 1.
+    #[error("step {number}: {source}")]
+    InStep { number: usize, source: Box<Self> },
+}
+
+impl PlanError {
+    /// Returns the innermost error, without the templates, services and steps around it.
+    pub fn root_cause(&self) -> &Self {
+        match self {
+            Self::InTemplate { source, .. }
+            | Self::InService { source, .. }
+            | Self::InNamedStep { source, .. }
+            | Self::InStep { source, .. } => source.root_cause(),
+            cause => cause,
+        }
+    }
+}

@@ -1,0 +1,93 @@
+//! Cancellation of steps, with deadlines and a reason.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::{Duration, Instant};
+use tokio::runtime::Handle;
+
+/// Why something had to stop.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum CancelReason {
+    /// Its time was up.
+    TimedOut,
+    /// Another copy of it had failed.
+    FailedFast,
+    /// Somebody wanted it to end.
+    Canceled,
+    /// It was there for others, who have ended.
+    Done,
+}
+
+/// Says when to stop.
+#[derive(Clone, Debug)]
+pub struct CancelToken(Arc<TokenState>);
+
+#[derive(Debug)]
+struct TokenState {
+    parent: Option<CancelToken>,
+    deadline: Option<Instant>,
+    reason: CancelReason,
+    is_canceled: AtomicBool,
+}
+
+impl CancelToken {
+    /// Makes one that stops after a time, or when it is told to.
+    pub fn new(reason: CancelReason, timeout: Option<Duration>) -> Self {
+        Self(Arc::new(TokenState {
+            parent: None,
+            deadline: timeout.map(|timeout| Instant::now() + timeout),
+            reason,
+            is_canceled: AtomicBool::new(false),
+        }))
+    }
+
+    /// Makes one that stops with this one, too.
+    #[must_use]
+    pub fn child(&self, reason: CancelReason, timeout: Option<Duration>) -> Self {
+        let deadline = timeout.map(|timeout| Instant::now() + timeout);
+        Self(Arc::new(TokenState {
+            parent: Some(self.clone()),
+            deadline,
+            reason,
+            is_canceled: AtomicBool::new(false),
+        }))
+    }
+
+    /// Stops.
+    pub fn cancel(&self) {
+        self.0.is_canceled.store(true, Ordering::Relaxed);
+    }
+
+    /// Cancels this token when the process receives SIGINT or SIGTERM.
+    pub fn cancel_on_shutdown(&self, runtime: &Handle) {
+        let _context = runtime.enter();
+        let requested = host::shutdown::requested();
+        let token = self.clone();
+        runtime.spawn(async move {
+            requested.await;
+            token.cancel();
+        });
+    }
+
+    /// Tells whether it is time to stop, and why.
+    pub fn reason(&self) -> Option<CancelReason> {
+        let own = self.0.is_canceled.load(Ordering::Relaxed)
+            || self.0.deadline.is_some_and(|deadline| Instant::now() >= deadline);
+        self.0.parent.as_ref().and_then(Self::reason).or(own.then_some(self.0.reason))
+    }
+
+    /// Waits for a time, or until it is time to stop.
+    pub fn sleep(&self, time: Duration) -> Option<CancelReason> {
+        let end = Instant::now() + time;
+        loop {
+            let left = end.saturating_duration_since(Instant::now());
+            if let Some(reason) = self.reason() {
+                return Some(reason);
+            }
+            if left.is_zero() {
+                return None;
+            }
+            std::thread::sleep(left.min(Duration::from_millis(20)));
+        }
+    }
+}
