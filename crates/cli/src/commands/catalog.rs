@@ -1,4 +1,4 @@
-//! `seaworthy catalog`: the workflows that come with this program.
+//! `seaworthy catalog`: lists, shows, runs and verifies the built-in workflows.
 
 mod verify;
 
@@ -65,7 +65,7 @@ struct ShowArgs {
 }
 
 impl CatalogArgs {
-    /// Says how and where the answer is written.
+    /// Returns the format and destination of the output.
     pub(super) fn output(&self) -> Output {
         match &self.command {
             CatalogCommand::List { output } => output.output(),

@@ -1,4 +1,4 @@
-//! `seaworthy workflow`: Test Workflows, checked, shown and run.
+//! `seaworthy workflow`: lints, lists, shows and runs Test Workflows.
 
 mod run;
 pub(super) use run::{RunArgs, run_workflows};
@@ -80,14 +80,14 @@ pub(super) fn usage(error: impl std::error::Error) -> Failure {
 }
 
 impl FilesArgs {
-    /// Reads all files; what is wrong with one that is only used is told, too.
+    /// Reads all files, including those of `--with`. Validation errors are recorded in the library.
     fn read(&self) -> Result<Library, Failure> {
         let mut library = Library::read(&self.files).map_err(usage)?;
         library.add_all(&self.with).map_err(usage)?;
         Ok(library)
     }
 
-    /// Reads all files, in which nothing may be wrong.
+    /// Reads all files, and fails if any is invalid.
     fn read_valid(&self) -> Result<Library, Failure> {
         let library = self.read()?;
         let Some(first) = library.errors.first() else { return Ok(library) };
@@ -101,11 +101,11 @@ impl FilesArgs {
     }
 }
 
-/// Values of parameters, by their names.
+/// Parameter names and values.
 type Overrides = Vec<(String, Value)>;
 
 impl ChoiceArgs {
-    /// Gives the workflows that are meant, each with its parameters.
+    /// Returns the selected workflows, each with its parameter values.
     fn choose<'a>(&self, library: &'a Library) -> Result<Vec<(&'a Manifest, Overrides)>, Failure> {
         let own = library.primary_workflows();
         let mut chosen: Vec<&Manifest> = Vec::new();
@@ -158,7 +158,7 @@ struct ListArgs {
 }
 
 impl WorkflowArgs {
-    /// Says how and where the answer is written.
+    /// Returns the format and destination of the output.
     pub(super) fn output(&self) -> Output {
         match &self.command {
             WorkflowCommand::Run(args) => args.output.output(),
@@ -191,7 +191,7 @@ fn lint(args: &LintArgs) -> Result<Answer, Failure> {
     problems.extend(library.warnings.iter().map(|warning| of_document(Outcome::Warn, warning)));
     for workflow in library.primary_workflows() {
         let is_known_bad = library.errors.iter().any(|error| error.file == workflow.file);
-        // A parameter without a default is given when it is run.
+        // A parameter without a default gets its value only at run time.
         let overrides = workflow.value["spec"]["config"]
             .entries()
             .filter(|(_, parameter)| parameter["default"].is_null());

@@ -1,39 +1,39 @@
-//! The fields of Testkube's kinds: what each may hold, and where expressions stand. Files are checked, filled in and merged by
-//! this one table, on all levels; the definitions of these kinds leave most levels open.
+//! The schema of Testkube's kinds: the type of each field, and where expressions are allowed. Validation,
+//! interpolation and merging all use this table, because Testkube's CRDs leave most nested levels
+//! unvalidated.
 //!
 //! Source: `api/testworkflows/v1` of kubeshop/testkube 2.12 (MIT).
 
-/// What a field holds.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum FieldType {
-    /// Text in which expressions may stand.
+    /// A string that may contain `{{ expressions }}`.
     Text,
-    /// Text as it is.
+    /// A literal string.
     Plain,
-    /// Text that is an expression.
+    /// A string that is itself an expression, without braces.
     Expression,
-    /// A number, or an expression that gives one.
+    /// An integer, or an expression that evaluates to one.
     Count,
-    /// A text, number or truth value; a text may hold expressions.
+    /// A string, number or boolean. A string may contain expressions.
     Scalar,
-    /// A whole number between bounds.
+    /// An integer within inclusive bounds.
     Int(i64, i64),
     Bool,
-    /// A length of time such as `1h30m`, perhaps by an expression.
+    /// A duration such as `1h30m`. It may contain expressions.
     Duration,
-    /// One of a few words.
+    /// An enum.
     OneOf(&'static [&'static str]),
-    /// Texts with expressions; one that is a list stands for its items.
+    /// A list of strings with expressions. An item that evaluates to a list is replaced by that list's items.
     Texts,
-    /// Scalars by their names.
+    /// A map of scalars.
     Scalars,
-    /// A list, or an expression that gives one.
+    /// A list, or an expression that evaluates to one.
     Items,
-    /// Such lists by their names.
+    /// A map of [`Self::Items`].
     ItemsByName,
-    /// Anything. Every text in it may hold expressions.
+    /// Any value. Every string in it may contain expressions.
     Any,
-    /// Something of Kubernetes, by the name of its type. Every text in it may hold expressions.
+    /// A Kubernetes API type, by its name. Every string in it may contain expressions.
     Api(&'static str),
     Apis(&'static str),
     ApisByName(&'static str),
@@ -42,19 +42,17 @@ pub(crate) enum FieldType {
     ByName(&'static ObjectType),
 }
 
-/// A map with known fields, which stand in groups that several shapes share.
+/// An object with known fields. The fields are listed in groups, which several types share.
 #[derive(Debug)]
 pub(crate) struct ObjectType {
-    /// What messages call it.
+    /// The name in error messages.
     pub name: &'static str,
     pub groups: &'static [&'static [Field]],
 }
 
-/// A field's name and what it holds.
 pub(crate) type Field = (&'static str, FieldType);
 
 impl ObjectType {
-    /// Gives all fields.
     pub(crate) fn fields(&self) -> impl Iterator<Item = &'static Field> {
         self.groups.iter().copied().flatten()
     }
@@ -69,7 +67,6 @@ impl ObjectType {
         std::ptr::eq(self, other)
     }
 
-    /// Gives what a field holds.
     pub(crate) fn field_type(&self, name: &str) -> Option<FieldType> {
         self.fields().find(|(known, _)| *known == name).map(|(_, field_type)| *field_type)
     }
@@ -80,7 +77,7 @@ use FieldType::{
     One, OneOf, Plain, Scalar, Scalars, Text, Texts,
 };
 
-/// `use` and `template`, which templates themselves have not.
+/// Fields that are not allowed in a template.
 pub(crate) const TEMPLATE_REFERENCES: [&str; 2] = ["use", "template"];
 
 static REQUIRED: [(&ObjectType, &str); 9] = [
@@ -200,7 +197,7 @@ pub(crate) static SERVICE: ObjectType = ObjectType {
             ("timeout", Duration),
             ("transfer", Many(&TRANSFER)),
             ("content", One(&CONTENT)),
-            // The documentation's own examples have it, too.
+            // Examples in Testkube's documentation use this field.
             ("container", One(&CONTAINER)),
             ("pod", One(&POD)),
             ("shell", Text),

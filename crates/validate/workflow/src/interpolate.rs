@@ -1,14 +1,11 @@
-//! Expressions filled in, wherever the table of fields says that they stand.
+//! Evaluates the expressions in the fields where the schema allows them.
 
 use crate::error::FieldError;
 use crate::expression::{EvalError, Expression, Scope, Template, normalize_numbers};
 use crate::fields::{FieldType, ObjectType};
 use object::{Key, Value};
 
-/// Fills in what is known in a map with known fields; what is not, stays as it was written.
-///
-/// # Errors
-/// With the field and what cannot be computed.
+/// Evaluates the expressions in an object as far as the scope allows. Unresolved expressions are kept.
 pub(crate) fn interpolate(
     value: &Value,
     object_type: &ObjectType,
@@ -29,7 +26,7 @@ pub(crate) fn interpolate(
 
 fn interpolate_field(value: &Value, field_type: FieldType, scope: &Scope) -> Result<Value, FieldError> {
     let by_name = |interpolate: &dyn Fn(&Value) -> Result<Value, FieldError>| {
-        // Names may hold expressions, too, as those of labels do.
+        // Keys may contain expressions too, for example label names.
         let entry = |(key, value): (&Key, &Value)| {
             let name = interpolate_string(key.as_str(), scope)?;
             Ok((Key::new(name.str()), interpolate(value).map_err(|error| error.in_field(key.as_str()))?))
@@ -74,7 +71,7 @@ fn interpolate_field(value: &Value, field_type: FieldType, scope: &Scope) -> Res
     }
 }
 
-/// Gives the items of a list for which an expression stands alone.
+/// Returns the items if the string is a single expression that evaluates to a list.
 fn spread_items(item: &Value, scope: &Scope) -> Result<Option<Vec<Value>>, EvalError> {
     let template = Template::parse(item.str())?;
     let Some(expression) = template.single_expression() else { return Ok(None) };
@@ -98,7 +95,7 @@ fn interpolate_string(text: &str, scope: &Scope) -> Result<Value, EvalError> {
     Ok(Value::from(&template.resolve(scope)?))
 }
 
-/// Fills in every text of a value. One that is a single expression becomes what that gives, if it is no text.
+/// Interpolates every string in a value. A string that is a single expression takes the type of its result.
 pub(crate) fn interpolate_any(value: &Value, scope: &Scope) -> Result<Value, EvalError> {
     match value {
         Value::Str(text) => {

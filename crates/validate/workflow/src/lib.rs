@@ -1,8 +1,10 @@
-//! Test Workflows: files in the form of Testkube's kinds, read, checked, filled in and run.
+//! Reads, validates and runs Test Workflows, in the format of Testkube's CRDs.
 //!
-//! A [`Library`] holds what files hold, and all that is wrong with them. A [`Plan`] is one workflow with its templates and parameters
-//! filled in, taken apart into steps. [`run`] does the steps in their order, in a place that a [`run::Runner`] opens: folders of this
-//! machine, containers, or pods. What came of it is a chapter of a report.
+//! A [`Library`] holds the manifests of a set of files, and their validation errors. One schema, in `fields`, drives
+//! validation, interpolation and merging. A [`Plan`] is one workflow with its templates and parameters expanded. [`run`]
+//! executes its steps: a [`run::Runner`] creates a [`run::Sandbox`] for each pod that Testkube would start, as local
+//! processes, containers or a real pod. The result is a chapter of a report. [`catalog`] has the built-in workflows and
+//! their verification.
 //!
 //! ```
 //! use workflow::expression::Scope;
@@ -25,7 +27,12 @@
 //! # Ok::<(), workflow::PlanError>(())
 //! ```
 //!
-//! This crate must never know a simulation, or pass a step that could not run.
+//! # Invariants
+//!
+//! - A step that could not run is an error. No condition, `optional` or `negative` turns it into a pass.
+//! - Secret values appear in no output. A value that is interpolated into a script is part of a command line, as the
+//!   rest of the script is.
+//! - This crate does not depend on the simulator, and does not implement features of Testkube's commercial edition.
 
 pub mod catalog;
 

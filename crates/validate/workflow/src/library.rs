@@ -1,4 +1,4 @@
-//! Files of workflows, and what else is in them.
+//! Loads workflows, templates, executions, Secrets and ConfigMaps from files.
 
 use crate::error::{LoadError, LookupError};
 use crate::fields::{FieldType, ObjectType, RUN_SPEC, SPEC};
@@ -8,7 +8,7 @@ use object::{ObjectExt, Selector, Value};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-/// The group and version of Testkube's workflows.
+/// The group and version of Testkube's kinds.
 const API_VERSION: &str = "testworkflows.testkube.io/v1";
 pub(crate) const BYTES_MAX: u64 = 4 << 20;
 pub(crate) const FILES_MAX: usize = 10_000;
@@ -25,14 +25,12 @@ static HEAD: [(&str, FieldType); 5] = [
     ("status", FieldType::Any),
 ];
 
-/// A workflow, a template or an execution, as it was written.
+/// A TestWorkflow, TestWorkflowTemplate or TestWorkflowExecution, as it appears in its file.
 #[derive(Clone, Debug)]
 pub struct Manifest {
-    /// The file that holds it.
     pub file: String,
-    /// Its name.
     pub name: String,
-    /// All of it.
+    /// The whole object.
     pub value: Value,
 }
 
@@ -49,32 +47,28 @@ pub fn workflow_ref(name: &str) -> report::ObjectRef {
     report::ObjectRef::new(API_VERSION, "TestWorkflow", "", name)
 }
 
-/// What files hold.
+/// The contents of a set of files, and the problems found in them.
 #[derive(Debug, Default)]
 pub struct Library {
-    /// Workflows, in the order of the files.
+    /// Workflows in file order.
     pub workflows: Vec<Manifest>,
-    /// How many of them are meant; the others are only there to be used.
+    /// How many of the first workflows the user asked for. The others are only available to `execute` steps.
     pub primary_count: usize,
-    /// Templates.
     pub templates: Vec<Manifest>,
-    /// Executions: a workflow's name with parameters.
+    /// Each execution names a workflow and its parameter values.
     pub executions: Vec<Manifest>,
-    /// ConfigMaps and Secrets, which steps may refer to.
+    /// ConfigMaps and Secrets that steps may refer to.
     pub config_objects: Vec<Value>,
-    /// What is wrong, with its place.
+    /// Validation errors with their positions.
     pub errors: Vec<DocumentError>,
-    /// What works and is probably not meant.
+    /// Constructs that are valid but probably unintended.
     pub warnings: Vec<DocumentError>,
-    /// The files that were read.
     files: BTreeSet<PathBuf>,
 }
 
 impl Library {
-    /// Reads files, and all YAML and JSON files of folders.
-    ///
-    /// # Errors
-    /// When one cannot be read. What is wrong within them is told by [`Library::errors`].
+    /// Reads files, and all YAML and JSON files below directories. Invalid content is not an error here; it
+    /// is recorded in [`Library::errors`].
     pub fn read(paths: &[PathBuf]) -> Result<Self, LoadError> {
         let mut library = Self::default();
         library.add_all(paths)?;
@@ -82,10 +76,7 @@ impl Library {
         Ok(library)
     }
 
-    /// Reads more files.
-    ///
-    /// # Errors
-    /// When one cannot be read.
+    /// Reads more files, whose workflows are not counted as primary.
     pub fn add_all(&mut self, paths: &[PathBuf]) -> Result<(), LoadError> {
         paths.iter().try_for_each(|path| self.read_path(path))
     }
@@ -107,7 +98,7 @@ impl Library {
         Ok(())
     }
 
-    /// Reads the text of a file.
+    /// Parses and validates the text of one file.
     pub fn add(&mut self, file: &str, text: &str) {
         let documents = match Document::parse_all(file, text) {
             Ok(documents) => documents,
@@ -141,7 +132,7 @@ impl Library {
                     .errors
                     .push(document.error(&format!("{pointer}/kind"), unknown("kind", kind, &known)));
             }
-            // Files may hold other things of a cluster, too.
+            // Files may contain other Kubernetes objects.
             _ => return,
         };
         let parameters = value["spec"]["config"].entries().map(|(name, _)| name.as_str()).collect();
@@ -168,28 +159,18 @@ impl Library {
         &self.workflows[..self.primary_count]
     }
 
-    /// Finds a workflow by its name.
-    ///
-    /// # Errors
-    /// When there is none, with the name that was probably meant.
     pub fn workflow(&self, name: &str) -> Result<&Manifest, LookupError> {
         find(&self.workflows, name)
             .map_err(|known| LookupError::UnknownWorkflow { name: name.to_owned(), known })
     }
 
-    /// Finds a template by its name, in which a slash stands for two dashes.
-    ///
-    /// # Errors
-    /// When there is none, with the name that was probably meant.
+    /// Finds a template by name. A slash in the name is equivalent to two dashes.
     pub fn template(&self, name: &str) -> Result<&Manifest, LookupError> {
         let name = name.replace('/', "--");
         find(&self.templates, &name).map_err(|known| LookupError::UnknownTemplate { name, known })
     }
 
-    /// Gives the workflows whose labels a selector matches.
-    ///
-    /// # Errors
-    /// When it is none.
+    /// Returns the workflows that match a label selector.
     pub fn selected(&self, selector: &Value) -> Result<Vec<&Manifest>, LookupError> {
         let selector = Selector::from_label_selector(selector)?;
         Ok(self

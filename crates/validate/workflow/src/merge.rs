@@ -1,4 +1,4 @@
-//! Templates, put into what uses them.
+//! Expands templates into the workflows, steps and services that use them.
 
 use crate::error::PlanError;
 use crate::expression::Scope;
@@ -8,19 +8,19 @@ use crate::library::Library;
 use crate::parameters::bind_parameters;
 use object::{Value, value};
 
-/// Lists of which only the newer one counts; all others are put one after the other.
+/// Lists that an overlay replaces. All other lists are concatenated.
 const REPLACED_LISTS: [&str; 3] = ["command", "args", "paths"];
-/// Maps of which only the newer one counts.
+/// Maps that an overlay replaces.
 const REPLACED_MAPS: [&str; 2] = ["git", "retry"];
 
-/// Lays one value over another: maps are merged, lists follow each other, of all else the upper one counts.
+/// Merges maps recursively and concatenates lists. For any other value, the overlay wins.
 pub(crate) fn merge(base_value: &Value, overlay: &Value) -> Value {
     let (Value::Map(old), Value::Map(new)) = (base_value, overlay) else {
         return if overlay.is_null() { base_value.clone() } else { overlay.clone() };
     };
     let mut merged = base_value.clone();
     if new.contains("image") {
-        // Another image has other programs in it.
+        // The command of one image does not apply to another.
         for name in ["command", "args"] {
             merged.remove(&[name]);
         }
@@ -45,21 +45,20 @@ pub(crate) fn merge(base_value: &Value, overlay: &Value) -> Value {
     merged
 }
 
-/// Puts variables one after the other; of equal names the last one counts.
+/// Concatenates environment variables. A new variable replaces an old one of the same name.
 fn merge_env(old: &[Value], new: &[Value]) -> Value {
     let is_retained = |variable: &&Value| !new.iter().any(|new| new["name"] == variable["name"]);
     old.iter().filter(is_retained).chain(new).cloned().collect()
 }
 
-/// Puts templates in.
 pub(crate) struct TemplateExpander<'a> {
     pub library: &'a Library,
-    /// What holds in every template.
+    /// The variables that every template can use.
     pub scope: &'a Scope,
 }
 
 impl TemplateExpander<'_> {
-    /// Gives what a template says, with its parameters.
+    /// Returns the spec of a referenced template, with its parameters substituted.
     fn template(&self, used: &Value) -> Result<Value, PlanError> {
         let name = used["name"].str();
         let manifest = self.library.template(name)?;
@@ -75,7 +74,7 @@ impl TemplateExpander<'_> {
         Ok(spec)
     }
 
-    /// Gives what several templates say together.
+    /// Removes the `use` field and returns the merged specs of its templates.
     fn templates(&self, value: &mut Value) -> Result<Value, PlanError> {
         let used = value.remove(&["use"]).unwrap_or_default();
         let used = if used.as_map().is_some() { value!([used]) } else { used };
@@ -84,14 +83,14 @@ impl TemplateExpander<'_> {
             .try_fold(Value::map(), |base_value, used| Ok(merge(&base_value, &self.template(used)?)))
     }
 
-    /// Puts templates into a workflow, or into what runs in parallel like one.
+    /// Expands the templates in the spec of a workflow or of a `parallel` step.
     pub(crate) fn spec(&self, spec: &Value) -> Result<Value, PlanError> {
         let mut own = spec.clone();
         let base = self.templates(&mut own)?;
         self.expand_nested(merge(&base, &own))
     }
 
-    /// Looks into steps and services.
+    /// Expands the templates in nested steps and services.
     fn expand_nested(&self, mut value: Value) -> Result<Value, PlanError> {
         for list in ["setup", "steps", "after"] {
             if value[list].as_list().is_some() {
@@ -112,7 +111,7 @@ impl TemplateExpander<'_> {
             value.set(&["services"], services);
         }
         if let Some(used) = value.remove(&["template"]) {
-            // It runs by itself, before whatever else there is.
+            // The template runs as a separate group, before the step's other actions.
             let mut group = self.template(&used)?;
             let after = group.remove(&["after"]).unwrap_or_default();
             let steps = group["steps"].items().iter().chain(after.items()).cloned().collect::<Value>();
@@ -132,7 +131,7 @@ impl TemplateExpander<'_> {
     fn step(&self, step: &Value) -> Result<Value, PlanError> {
         let mut own = step.clone();
         let mut base = self.templates(&mut own).map_err(|error| in_step(step, error))?;
-        // What would come after a workflow comes after the step's own.
+        // The template's `after` steps run after the step's own.
         let after = base.remove(&["after"]).unwrap_or_default();
         retain_step_fields(&mut base);
         let mut merged = merge(&base, &own);
@@ -160,7 +159,7 @@ impl TemplateExpander<'_> {
     }
 }
 
-/// Leaves out what a step has not, such as the settings of the pod.
+/// Removes the fields that a step does not have, such as `pod`.
 fn retain_step_fields(value: &mut Value) {
     retain_fields(value, &STEP);
 }

@@ -1,14 +1,12 @@
-//! The values of parameters: their types, patterns and bounds are held to, which Testkube itself does not do.
+//! Parameter values. Unlike Testkube, this enforces their declared types, patterns and bounds.
 
 use crate::error::{ConstraintError, ParameterError, PlanError};
 use crate::expression::{Scope, text};
 use object::Value;
 use regex::Regex;
 
-/// Adds the names of all parameters to `names`, with what was given or their defaults.
-///
-/// # Errors
-/// With all that is wrong.
+/// Returns the scope with a `config.NAME` variable for each parameter, from `overrides` or its default. All
+/// errors are reported together.
 pub(crate) fn bind_parameters(
     parameters: &Value,
     overrides: &[(String, Value)],
@@ -49,20 +47,16 @@ pub(crate) fn bind_parameters(
     if errors.is_empty() { Ok(bound_scope) } else { Err(PlanError::Parameters(errors)) }
 }
 
-/// Gives the value as the parameter has it.
-///
-/// # Errors
-/// With what is wrong about it.
+/// Converts a value to the parameter's type and checks its constraints.
 pub(crate) fn coerce(parameter: &Value, value: &Value) -> Result<Value, ConstraintError> {
     let value = convert(parameter, value)?;
     check_bounds(parameter, &value).map(|()| value)
 }
 
-/// Gives the value as the type that the parameter has.
 fn convert(parameter: &Value, value: &Value) -> Result<Value, ConstraintError> {
     let string = text(value);
     let number = || string.trim().parse::<f64>().ok().filter(|number| number.is_finite());
-    // What is only known later cannot be looked at now.
+    // An unresolved expression cannot be checked yet.
     if string.contains("{{") {
         return Ok(value.clone());
     }

@@ -1,4 +1,4 @@
-//! What is done, in which order: a workflow with its templates and parameters filled in, taken apart into steps.
+//! The execution plan: a workflow with its templates and parameters expanded, as a tree of steps.
 
 use crate::error::PlanError;
 use crate::expression::Scope;
@@ -10,29 +10,27 @@ use crate::parameters::bind_parameters;
 use object::{Value, value};
 use std::collections::BTreeSet;
 
-/// How much of a script's first line names a step.
+/// How many characters of a script's first line are used as the name of an unnamed step.
 const TITLE_LENGTH: usize = 60;
 
-/// A step, ready to be run.
 #[derive(Clone, Debug, Default)]
 pub struct Step {
-    /// By what other steps know it.
+    /// The identifier in `step.ID.…` variables.
     pub id: String,
-    /// What people call it; expressions may stand in it.
+    /// The display name, which may contain expressions.
     pub name: String,
-    /// When it is run, if not after all before it have passed.
+    /// The condition for running. Without one, the step runs if the preceding steps passed.
     pub condition: Option<String>,
-    /// Whether it must fail.
+    /// Whether the step is expected to fail.
     pub is_negative: bool,
-    /// Whether its failure matters to nobody.
+    /// Whether a failure of the step is only a warning.
     pub is_optional: bool,
-    /// Whether somebody must let it begin.
+    /// Whether the step waits to be resumed before it starts.
     pub is_paused: bool,
-    /// How often it is tried again, and until when.
     pub retry: Option<Retry>,
-    /// How long it may take.
+    /// A duration, which may contain expressions.
     pub timeout: Option<String>,
-    /// What it does, one after the other.
+    /// The actions in execution order.
     pub actions: Vec<Action>,
 }
 
@@ -45,43 +43,38 @@ pub struct Retry {
     pub until: String,
 }
 
-/// One thing that a step does.
+/// One action of a step.
 #[derive(Clone, Debug)]
 pub enum Action {
-    /// Waits.
     Delay(String),
-    /// Brings files: `git`, `files` and `tarball`.
+    /// Fetches content: `git`, `files` and `tarball`.
     Content(Value),
-    /// Starts services, which end with the step.
+    /// Starts services, which are stopped when the step ends.
     Services(Value),
     /// Runs a command in a container.
     Run(Value),
     /// Runs other workflows.
     Execute(Value),
-    /// Runs copies of something at once, each in a pod of its own.
+    /// Runs workers in parallel, each in its own sandbox.
     Parallel(Value),
-    /// Runs other steps.
+    /// Runs nested steps.
     Steps(Vec<Step>),
-    /// Keeps files.
+    /// Saves artifacts.
     Artifacts(Value),
 }
 
-/// A workflow, ready to be run.
+/// A workflow that is ready to run.
 #[derive(Clone, Debug)]
 pub struct Plan {
-    /// Its name.
     pub name: String,
-    /// Its specification, with everything filled in that is known before it runs.
+    /// The spec, with every expression evaluated that does not depend on the run.
     pub spec: Value,
-    /// All of it as one step: what it sets up, does, and does at the end.
+    /// One step for `setup` and `steps`, and a second for `after` if there is any.
     pub root: Vec<Step>,
 }
 
 impl Plan {
-    /// Fills a workflow in.
-    ///
-    /// # Errors
-    /// With what is missing or wrong.
+    /// Binds the parameters, expands the templates and builds the steps.
     pub fn new(
         library: &Library,
         workflow: &Manifest,
@@ -100,10 +93,7 @@ impl Plan {
         Ok(Self { name: workflow.name.clone(), spec, root })
     }
 
-    /// Takes apart what is written like a workflow; `container` is what all of its containers have.
-    ///
-    /// # Errors
-    /// When a step does nothing, or what nobody knows.
+    /// Builds the steps of a workflow spec. `container` holds the defaults for all its containers.
     pub fn build_steps(spec: &Value, container: &Value) -> Result<Vec<Step>, PlanError> {
         let mut builder = StepBuilder { ids: BTreeSet::new() };
         let main = value!({
@@ -118,10 +108,8 @@ impl Plan {
         Ok(steps)
     }
 
-    /// Gives the steps of each copy of what runs in parallel: what it does itself comes first, all else is as in a workflow.
-    ///
-    /// # Errors
-    /// When a step does nothing, or what nobody knows.
+    /// Builds the steps of one worker of a `parallel` step. Its own actions come first; the rest is as in a
+    /// workflow.
     pub fn worker_steps(parallel: &Value) -> Result<Vec<Step>, PlanError> {
         let mut own = Value::map();
         for field in [
@@ -149,7 +137,7 @@ impl Plan {
     }
 }
 
-/// What is read of all steps.
+/// Builds steps and gives them unique IDs.
 struct StepBuilder {
     ids: BTreeSet<String>,
 }
@@ -243,7 +231,7 @@ impl StepBuilder {
     }
 }
 
-/// Names a step after what it does.
+/// Derives the name of an unnamed step from its actions.
 fn title(actions: &[Action]) -> String {
     let of = |action: &Action| match action {
         Action::Delay(time) => format!("wait {time}"),
@@ -258,7 +246,7 @@ fn title(actions: &[Action]) -> String {
         Action::Steps(_) => String::new(),
         Action::Artifacts(_) => "save artifacts".to_owned(),
     };
-    // Waiting is the least that a step does.
+    // A delay names the step only if no other action does.
     let (waits, others): (Vec<&Action>, Vec<&Action>) =
         actions.iter().partition(|action| matches!(action, Action::Delay(_)));
     others.into_iter().chain(waits).map(of).find(|title| !title.is_empty()).unwrap_or_default()

@@ -1,4 +1,4 @@
-//! What is wrong with a file, on all of its levels.
+//! Validates a manifest against the schema in [`crate::fields`], at every nesting level.
 
 use crate::expression::{Expression, ParseError, Template, is_function, known_functions};
 use crate::fields::{EXECUTED, Field, FieldType, ObjectType, PARAMETER, RUN, TEMPLATE, TEMPLATE_REFERENCES};
@@ -8,7 +8,7 @@ use object::yaml::Position;
 use object::{GoDuration, Value, json};
 use schema::{Form, KubernetesVersion, Scalar, Schema, TypeRef};
 
-/// What names may begin with, beside those of parameters.
+/// The first components of valid variable names.
 const BUILTIN_VARIABLES: [&str; 29] = [
     "config",
     "always",
@@ -41,14 +41,14 @@ const BUILTIN_VARIABLES: [&str; 29] = [
     "tarball",
 ];
 
-/// Looks at one document.
+/// Validates one YAML document.
 pub(crate) struct Validator<'a> {
     pub document: &'a Document,
-    /// The text of its file.
+    /// The text of the whole file.
     pub text: &'a str,
-    /// Whether it is a template, which uses no others.
+    /// Templates cannot use other templates.
     pub is_template: bool,
-    /// The parameters it has.
+    /// The names of the declared parameters.
     pub parameters: Vec<&'a str>,
     pub errors: Vec<DocumentError>,
 }
@@ -58,7 +58,7 @@ impl Validator<'_> {
         self.errors.push(self.document.error(pointer, message));
     }
 
-    /// Says what is wrong at a place within a text.
+    /// Reports a syntax error at its position within a string.
     fn report_syntax_error(&mut self, pointer: &str, text: &str, syntax: &ParseError) {
         let mut error = self.document.error(pointer, syntax.to_string());
         if let Some(position) = &mut error.position {
@@ -67,7 +67,7 @@ impl Validator<'_> {
                 text[..syntax.at].rsplit('\n').next().unwrap_or_default(),
             );
             let line = self.text.lines().nth(position.line.saturating_sub(1)).unwrap_or_default();
-            // The lines of a block stand below its sign, each as it is.
+            // A block scalar starts on the line after its `|`, and keeps its line breaks.
             if line.chars().nth(position.column.saturating_sub(1)) == Some('|') {
                 let line = position.line + 1 + lines;
                 let indent =
@@ -79,7 +79,6 @@ impl Validator<'_> {
         self.errors.push(error);
     }
 
-    /// Looks at a map with known fields.
     pub(crate) fn check_object(&mut self, value: &Value, pointer: &str, object_type: &ObjectType) {
         let Some(map) = value.as_map() else {
             return self
@@ -111,7 +110,7 @@ impl Validator<'_> {
         self.check_constraints(value, pointer, object_type);
     }
 
-    /// Looks at what only holds of several fields together.
+    /// Checks the constraints that involve several fields.
     fn check_constraints(&mut self, value: &Value, pointer: &str, object_type: &ObjectType) {
         let has = |name: &str| !value[name].is_null();
         if let Some(required) =
@@ -243,7 +242,7 @@ impl Validator<'_> {
                     for_each_child(value, pointer, |item, below| self.check_value(item, below, field_type));
                 }
             }
-            // Testkube's own documentation writes one template without the list around it.
+            // Testkube's documentation writes a single template without the enclosing list.
             FieldType::Many(object_type) if object_type.is(&TEMPLATE) && value.as_map().is_some() => {
                 self.check_object(value, pointer, object_type)
             }
@@ -260,7 +259,7 @@ impl Validator<'_> {
         }
     }
 
-    /// Looks at what Kubernetes defines.
+    /// Checks a value against a type of the Kubernetes schema.
     fn check_kubernetes_type(&mut self, value: &Value, pointer: &str, ty: TypeRef<'_>) {
         match (ty.form(), value) {
             (_, Value::Null) => {}
@@ -316,7 +315,7 @@ impl Validator<'_> {
         }
     }
 
-    /// Looks whether names and functions can ever be known.
+    /// Checks that every variable and function can be defined at some point of a run.
     fn check_references(&mut self, expression: &Expression, pointer: &str) {
         let mut collect_references = Vec::new();
         expression.collect_references(&mut collect_references);

@@ -1,4 +1,4 @@
-//! `seaworthy catalog verify`: whether entries may be given to others, and whether they work.
+//! `seaworthy catalog verify`: checks entries against the policy and runs them on their fixtures.
 
 use super::command_roles;
 use crate::commands::Answer;

@@ -88,7 +88,7 @@ enum RunnerKind {
 }
 
 impl RunArgs {
-    /// Gives the role if only that is asked for.
+    /// Returns the Role if `--rbac` is given.
     pub(in crate::commands) fn role(&self) -> Option<Answer> {
         self.rbac
             .then(|| Answer::Text(object::yaml::to_string(&ClusterRunner::role(&self.namespace).to_value())))
@@ -103,7 +103,7 @@ pub(super) fn run(args: &RunArgs, console: &Console) -> Result<Answer, Failure> 
     run_workflows(args, library, &display_paths(args.files()), console)
 }
 
-/// Runs the workflows that were read from somewhere.
+/// Runs the selected workflows of a library. `source` names their origin in the report.
 pub(in crate::commands) fn run_workflows(
     args: &RunArgs,
     library: Library,
@@ -167,7 +167,7 @@ pub(in crate::commands) fn run_workflows(
     Ok(Answer::Report(Box::new(draft.conclude())))
 }
 
-/// Tells people what happens. What several steps write at once is told apart by their names.
+/// Prints progress. When the output of concurrent steps interleaves, the name of the step is repeated.
 fn print_event(event: RunEvent<'_>, current_step: &mut String) {
     match event {
         RunEvent::Started(step) => {
@@ -193,12 +193,12 @@ fn print_event(event: RunEvent<'_>, current_step: &mut String) {
 }
 
 impl RunArgs {
-    /// Gives the image with this program.
+    /// Returns the Seaworthy image.
     pub(in crate::commands) fn image(&self) -> &str {
         &self.image
     }
 
-    /// Gives what was named to be run.
+    /// Returns the positional arguments: paths, or the names of catalog entries.
     pub(in crate::commands) fn files(&self) -> &[PathBuf] {
         &self.files.files
     }
@@ -236,7 +236,7 @@ impl RunArgs {
         Ok(runner)
     }
 
-    /// Gives the kubeconfig that steps see, if it is another than usually. A context is chosen by a file of its own.
+    /// Returns `KUBECONFIG` for steps if it differs from the default. `--context` is set by an additional file.
     fn step_kubeconfig(&self, temp_dir: &Path) -> Result<Option<String>, Failure> {
         let own = self
             .kubeconfig

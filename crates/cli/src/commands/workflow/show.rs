@@ -1,4 +1,4 @@
-//! `seaworthy workflow show`: what a workflow would do, with its templates and parameters filled in.
+//! `seaworthy workflow show`: prints the plan of a workflow, with templates and parameters expanded.
 
 use super::{Answer, ChoiceArgs, FilesArgs};
 use crate::failure::Failure;
@@ -58,7 +58,7 @@ fn write_steps(steps: &[Step], depth: usize, out: &mut String) {
     }
 }
 
-/// Says what is special about a step.
+/// Describes a step's condition, timeout, retries and flags.
 fn modifiers(step: &Step) -> String {
     let words = [
         step.condition.as_ref().map(|condition| format!("if {condition}")),

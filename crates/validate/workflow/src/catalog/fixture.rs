@@ -16,7 +16,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
-/// How long a simulated cluster may take to start, and an entry to run.
+/// Timeouts for starting a simulated cluster and for running an entry.
 const START_TIMEOUT: Duration = Duration::from_secs(60);
 const RUN_TIMEOUT: Duration = Duration::from_secs(120);
 const POLL: Duration = Duration::from_millis(20);
@@ -73,12 +73,12 @@ pub enum FixtureError {
     ExpectedFinding { expected: String, code: i32, output: String },
 }
 
-/// One cluster, and what an entry must make of it.
+/// One simulated cluster, and the result that an entry must produce on it.
 #[derive(Clone, Debug)]
 pub(super) struct Fixture {
     pub name: String,
     spec: Value,
-    /// Objects that all clusters of the entry have.
+    /// Objects that all fixtures of the entry share.
     common: Value,
 }
 
@@ -226,7 +226,8 @@ fn spawn(command: &mut Command, log: &Path) -> Result<Child, FixtureError> {
     spawned.map_err(|source| FixtureError::Spawn { log: log.to_owned(), source })
 }
 
-/// A server behind the routes of a cluster: it answers with these codes, one after the other, and with the last for ever.
+/// An HTTP backend for the cluster's routes. It responds with the given status codes in order, and then
+/// repeats the last.
 struct StubServer {
     address: String,
 }
@@ -240,7 +241,7 @@ impl StubServer {
             for (at, stream) in listener.incoming().enumerate() {
                 let Ok(mut stream) = stream else { return };
                 let code = codes.get(at).or(codes.last()).copied().unwrap_or(200);
-                // One that goes away early is not waited for.
+                // Errors are ignored, because a client may disconnect early.
                 drop(stream.set_read_timeout(Some(Duration::from_secs(2))));
                 drop(stream.read(&mut [0; 4096]));
                 drop(write!(stream, "HTTP/1.1 {code} X\r\nContent-Length: 2\r\nConnection: close\r\n\r\nok"));

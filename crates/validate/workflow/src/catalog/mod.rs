@@ -16,14 +16,13 @@ pub use work_dir::WorkDirError;
 
 use crate::Library;
 
-/// One of them, as its file has it.
+/// A built-in workflow.
 #[derive(Clone, Copy, Debug)]
 pub struct Entry {
-    /// The layer that it is about, which is its folder.
+    /// The category, which is also its directory in `catalog/`.
     pub layer: &'static str,
-    /// Its name.
     pub name: &'static str,
-    /// Its text.
+    /// The YAML source.
     pub text: &'static str,
 }
 
@@ -37,7 +36,7 @@ macro_rules! entries {
     };
 }
 
-/// All of them, layer by layer.
+/// All built-in workflows, grouped by layer.
 pub const ENTRIES: &[Entry] = entries![
     "compute" / "capacity",
     "compute" / "node-health",

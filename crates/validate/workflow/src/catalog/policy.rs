@@ -1,4 +1,5 @@
-//! What a workflow must keep to before others run it in their clusters: judged on what was read, not on the text.
+//! The security policy that a workflow must meet before it is published in a catalog. The checks apply to the
+//! parsed workflow, not to its text.
 
 use crate::expression::text;
 use crate::library::{Library, Manifest};
@@ -7,7 +8,7 @@ use regex::Regex;
 use report::Code;
 use std::sync::LazyLock;
 
-/// The repositories whose images are taken: each by its whole name, or all below a name that ends in a slash.
+/// The allowed image repositories. A name that ends in a slash allows every repository below it.
 pub const REPOSITORIES: [&str; 9] = [
     "docker.io/library/",
     "docker.io/apache/",
@@ -19,28 +20,26 @@ pub const REPOSITORIES: [&str; 9] = [
     "docker.io/confluentinc/",
     "nvcr.io/nvidia/",
 ];
-/// The annotation that says why a workflow may do more than others.
+/// The annotation that justifies a workflow's elevated privileges.
 pub const PRIVILEGE_REASON: &str = "seaworthy.dev/privileges";
-/// What every entry of a catalogue says of itself, as in Testkube's marketplace.
+/// The labels that every entry must have, as in Testkube's marketplace.
 pub const LABELS: [&str; 3] = [
     "marketplace.testkube.io/category",
     "marketplace.testkube.io/component",
     "marketplace.testkube.io/validation-type",
 ];
-/// Likewise.
+/// The annotations that every entry must have.
 pub const ANNOTATIONS: [&str; 2] =
     ["marketplace.testkube.io/display-name", "marketplace.testkube.io/description"];
 
-/// What is held against a workflow.
+/// A violation of the policy.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Violation {
-    /// Its code.
     pub code: Code,
-    /// What it is about.
     pub message: String,
 }
 
-/// Gives all that a workflow does not keep to, templates that it uses included.
+/// Returns all violations in a workflow and in the templates that it uses.
 pub fn check(library: &Library, workflow: &Manifest) -> Vec<Violation> {
     let mut checker = PolicyChecker { library, violations: Vec::new(), has_privilege_reason: false };
     let metadata = &workflow.value["metadata"];
@@ -63,19 +62,19 @@ struct PolicyChecker<'a> {
     has_privilege_reason: bool,
 }
 
-/// What installs something, or runs what it has just fetched.
+/// Matches commands that install packages or execute a downloaded script.
 static INSTALLS: LazyLock<Regex> = LazyLock::new(|| {
     let managers = r"\b(apk\s+(-\S+\s+)*add|(apt|apt-get|yum|dnf|microdnf|tdnf|zypper)\s+(-\S+\s+)*install|pip3?\s+install|npm\s+(i|install|ci)\b|gem\s+install|go\s+install|cargo\s+install|krew\s+install)";
     let fetched = r"\b(curl|wget)\b[^\n|;]*\|\s*(sudo\s+)?(ba|da|a)?sh\b|\b(ba|da|a)?sh\s+<\(|\beval\b";
     Regex::new(&format!("{managers}|{fetched}")).expect("it is tested")
 });
-/// What fetches files whose content nobody has fixed.
+/// Matches commands that download to a file.
 static FETCHES: LazyLock<Regex> = LazyLock::new(|| {
     Regex::new(r"\b(wget\b.*\s(-O|--output-document)|curl\b.*\s(-[a-zA-Z]*[oO]|--output))")
         .expect("it is tested")
 });
 static DIGEST: LazyLock<Regex> = LazyLock::new(|| Regex::new("^sha256:[0-9a-f]{64}$").expect("it is tested"));
-/// A part of a repository's name (`distribution/reference`).
+/// One path component of a repository name (`distribution/reference`).
 static PATH_COMPONENT: LazyLock<Regex> =
     LazyLock::new(|| Regex::new(r"^[a-z0-9]+((\.|_|__|-+)[a-z0-9]+)*$").expect("it is tested"));
 
@@ -103,7 +102,7 @@ impl PolicyChecker<'_> {
         }
     }
 
-    /// Looks at everything below a value.
+    /// Checks a value recursively.
     fn visit(&mut self, value: &Value, at: &str) {
         for (key, child) in value.entries() {
             let field_path = format!("{at}.{}", key.as_str());
@@ -230,7 +229,7 @@ mod tests {
         check(&library, library.workflow("a").unwrap()).into_iter().map(|violation| violation.code).collect()
     }
 
-    /// Each of these was let through, or wrongly refused, by rules that search the text of files.
+    /// Checks that search the YAML text missed or wrongly rejected each of these cases.
     #[test]
     fn what_searching_the_text_misses_is_seen() {
         let cases = [

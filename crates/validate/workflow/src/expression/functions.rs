@@ -1,4 +1,4 @@
-//! The functions of expressions.
+//! The built-in functions of expressions.
 
 use super::value::{is_truthy, normalize_numbers, number, text};
 use super::{EvalError, Expression, Scope, jq};
@@ -6,10 +6,10 @@ use object::{Value, json, yaml};
 
 type Function = fn(&[Value], &Scope) -> Result<Value, EvalError>;
 
-/// Functions that only answer where a step runs.
+/// Functions that can be evaluated only while a step runs.
 const RUNTIME_FUNCTIONS: [&str; 6] = ["file", "glob", "secret", "credential", "execution", "parallel"];
 
-/// The most items that a range has.
+/// The maximum length of a `range`.
 pub(super) const RANGE_MAX: usize = 100_000;
 
 const FUNCTIONS: &[(&str, Function)] = &[
@@ -128,12 +128,11 @@ const FUNCTIONS: &[(&str, Function)] = &[
     }),
 ];
 
-/// Gives the names of all functions.
+/// Returns the names of all functions.
 pub fn known_functions() -> impl Iterator<Item = &'static str> {
     FUNCTIONS.iter().map(|(name, _)| *name).chain(["eval"]).chain(RUNTIME_FUNCTIONS)
 }
 
-/// Tells whether there is such a function.
 pub fn is_function(name: &str) -> bool {
     known_functions().any(|known| known == name)
 }
@@ -171,7 +170,7 @@ fn chunks(items: &[Value], size: usize) -> Value {
     items.chunks(size).map(|chunk| chunk.iter().cloned().collect::<Value>()).collect()
 }
 
-/// Gives what computes the expression of `map` and `filter` for an item and its place.
+/// Returns a closure that evaluates the expression of `map` or `filter` for one item and its index or key.
 fn item_evaluator<'a>(
     args: &[Value],
     scope: &'a Scope,
@@ -184,7 +183,8 @@ fn item_evaluator<'a>(
     })
 }
 
-/// Writes a word so that a shell reads it as it is.
+/// Quotes a word for a POSIX shell. This is not `shlex`, which switches to double quotes (`"it's"`) and so
+/// would change the text that `shellquote` inserts into scripts.
 fn shell_quote(word: &str) -> String {
     let is_plain = |character: char| character.is_ascii_alphanumeric() || "@%+=:,./-_".contains(character);
     if !word.is_empty() && word.chars().all(is_plain) {
@@ -194,7 +194,8 @@ fn shell_quote(word: &str) -> String {
     }
 }
 
-/// Takes a line apart as a shell does, without any expansion.
+/// Splits a line into shell words, without expansion. This is not `shlex`, which treats `#` as the start of a
+/// comment.
 fn shell_split(line: &str) -> Result<Vec<String>, EvalError> {
     let (mut shell_split, mut word, mut quoted) = (Vec::new(), None::<String>, None);
     let mut characters = line.chars();
@@ -216,7 +217,7 @@ fn shell_split(line: &str) -> Result<Vec<String>, EvalError> {
     if quoted.is_some() { Err(EvalError::UnterminatedQuote) } else { Ok(shell_split) }
 }
 
-/// How Go's layouts write the parts of a time, the longer first, and how `strftime` does.
+/// The elements of Go's time layouts, longest first, with their `strftime` equivalents.
 const GO_LAYOUT: [(&str, &str); 23] = [
     ("2006", "%Y"),
     ("January", "%B"),
@@ -262,7 +263,7 @@ fn date(layout: &str) -> Result<Value, EvalError> {
     jiff::fmt::strtime::format(format, &now).map(Value::from).map_err(EvalError::Date)
 }
 
-/// Gives a path from the root on, without `.` and `..`.
+/// Resolves a path against `base` and removes `.` and `..`, without accessing the file system.
 pub(crate) fn absolute_path(path: &str, base: &str) -> String {
     let whole = if path.starts_with('/') { path.to_owned() } else { format!("{base}/{path}") };
     let mut steps: Vec<&str> = Vec::new();

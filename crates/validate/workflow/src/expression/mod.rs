@@ -1,10 +1,11 @@
-//! The expressions of Test Workflows, as Testkube documents them: <https://docs.testkube.io/articles/test-workflows-expressions>.
+//! The expression language of Test Workflows: <https://docs.testkube.io/articles/test-workflows-expressions>.
 //!
-//! An expression is simplified by what is known at a time; what is not, stays, and is asked for again later. So the names of a
-//! template's parameters are replaced when it is used, and those of a running service once it has an address.
+//! Expressions are evaluated partially. Variables that are defined are substituted, and the rest is kept for
+//! a later evaluation. For example, a template's parameters are substituted when the template is expanded,
+//! and a service's address when the service is running.
 //!
-//! Some of its answers surprise: `&&` and `||` bind alike, `-5+3` is -8, and a literal million is written `1e+06`. They are as
-//! in Testkube, because a workflow must mean the same there.
+//! Some results are surprising: `&&` and `||` have the same precedence, `-5+3` is -8, and the literal 1000000
+//! is formatted as `1e+06`. They match Testkube, because a workflow must mean the same there.
 
 mod error;
 mod functions;
@@ -27,38 +28,32 @@ use object::{Value, json};
 use std::fmt;
 use value::number;
 
-/// An expression, as far as it is known.
+/// A parsed, possibly partially evaluated expression.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Expression {
-    /// A value.
     Value(Value),
-    /// A name with its parts.
+    /// A dotted variable name.
     Name(String),
-    /// A part of something.
+    /// Member access on the result of an expression.
     Member(Box<Self>, String),
-    /// A function with its arguments, and whether each stands for several.
+    /// A function call. Each argument has a flag for the spread operator `...`.
     Call(String, Vec<(Self, bool)>),
-    /// The opposite.
     Not(Box<Self>),
-    /// Two sides with an operator between them.
     Binary(&'static str, Box<Self>, Box<Self>),
-    /// One of two, by a condition.
+    /// `condition ? yes : no`.
     Conditional(Box<Self>, Box<Self>, Box<Self>),
 }
 
-/// How deeply expressions may lead to others.
+/// The maximum nesting depth.
 const DEPTH_MAX: usize = 64;
 
 impl Expression {
-    /// Gives the value, if nothing is left to be known.
+    /// Returns the value if the expression is fully evaluated.
     pub fn value(&self) -> Option<&Value> {
         if let Self::Value(value) = self { Some(value) } else { None }
     }
 
-    /// Simplifies it by what is known.
-    ///
-    /// # Errors
-    /// When something cannot be computed.
+    /// Evaluates the expression as far as the scope allows.
     pub fn resolve(&self, scope: &Scope) -> Result<Self, EvalError> {
         Ok(match self {
             Self::Value(_) => self.clone(),
@@ -102,7 +97,7 @@ impl Expression {
         })
     }
 
-    /// Gives every name and every function that is still to be known.
+    /// Collects the unresolved variables and functions. The flag is true for a function.
     pub fn collect_references(&self, found: &mut Vec<(String, bool)>) {
         match self {
             Self::Value(_) => {}
@@ -126,7 +121,7 @@ impl Expression {
     }
 }
 
-/// Gives the values of arguments, if all are known.
+/// Returns the values of the arguments if all are fully evaluated.
 fn argument_values(arguments: &[(Expression, bool)]) -> Option<Vec<Value>> {
     let mut values = Vec::new();
     for (argument, is_spread) in arguments {
@@ -138,7 +133,7 @@ fn argument_values(arguments: &[(Expression, bool)]) -> Option<Vec<Value>> {
     Some(values)
 }
 
-/// Computes two sides. The right one may not be needed.
+/// Applies a binary operator. `&&` and `||` short-circuit.
 fn apply_operator(
     operator: &'static str,
     left: Expression,
@@ -171,7 +166,7 @@ fn apply_operator(
                 "-" => Value::Float(a - b),
                 "*" => Value::Float(a * b),
                 "**" => Value::Float(a.powf(b)),
-                // As documented: dividing by nothing gives nothing.
+                // Testkube documents that division by zero yields zero.
                 "/" | "%" if b == 0.0 => Value::Float(0.0),
                 "/" => Value::Float(a / b),
                 _ => Value::Float(a % b),

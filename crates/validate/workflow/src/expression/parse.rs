@@ -1,14 +1,10 @@
-//! Tokens, put together.
+//! The precedence-climbing parser.
 
 use super::token::{Token, tokens};
 use super::{DEPTH_MAX, Expression, ParseError, SyntaxError};
 use object::Value;
 
 impl Expression {
-    /// Reads an expression.
-    ///
-    /// # Errors
-    /// With the place of what is wrong.
     pub fn parse(text: &str) -> Result<Self, ParseError> {
         let (found, end) = tokens(text, 0)?;
         if end < text.len() {
@@ -17,7 +13,7 @@ impl Expression {
         Self::from_tokens(&found, end)
     }
 
-    /// Puts tokens together that end at a place; of none comes nothing.
+    /// Parses tokens that end at the byte offset `end`. An empty list yields null.
     pub(super) fn from_tokens(found: &[(Token, usize)], end: usize) -> Result<Self, ParseError> {
         if found.is_empty() {
             return Ok(Self::Value(Value::Null));
@@ -58,7 +54,7 @@ impl Parser<'_> {
         Err(ParseError { at, kind })
     }
 
-    /// Takes a sign if it is the next one.
+    /// Consumes the next token if it is this punctuation.
     fn accept(&mut self, punctuation: &str) -> bool {
         let is_next = matches!(self.peek(), Some(Token::Punctuation(next)) if *next == punctuation);
         self.at += usize::from(is_next);
@@ -73,7 +69,8 @@ impl Parser<'_> {
         }
     }
 
-    /// Reads what binds more tightly than a level; nothing stands for all, a choice included.
+    /// Parses operators whose precedence is above `level`. `None` accepts all operators, including the
+    /// conditional.
     fn operation(&mut self, level: Option<u8>) -> Result<Expression, ParseError> {
         self.depth += 1;
         if self.depth > DEPTH_MAX {
@@ -92,7 +89,7 @@ impl Parser<'_> {
                     left = Expression::Member(Box::new(left), member.clone());
                     self.at += 1;
                 }
-                // The two answers reach as far as `&&`: what needs more has parentheses.
+                // Each branch ends at `&&` or `||`, unless it is in parentheses.
                 Some(Token::Punctuation("?")) if level.is_none() => {
                     self.at += 1;
                     let yes = self.operation(Some(1))?;
@@ -123,7 +120,7 @@ impl Parser<'_> {
                 inner
             }
             Token::Punctuation("!") => Expression::Not(Box::new(self.operation(Some(u8::MAX))?)),
-            // It takes all that follows, as in Testkube.
+            // As in Testkube, a unary minus applies to the whole rest of the expression.
             Token::Operator("-", _) => {
                 let zero = Expression::Value(Value::Float(0.0));
                 Expression::Binary("-", Box::new(zero), Box::new(self.operation(None)?))

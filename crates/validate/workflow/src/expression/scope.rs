@@ -1,4 +1,4 @@
-//! What names stand for at one time of a run.
+//! The variables that are defined at one point of a run.
 
 use super::functions;
 use super::{EvalError, Expression, value};
@@ -7,14 +7,15 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
-/// A function that only answers while something runs, such as `file`.
+/// Evaluates the functions that need a running sandbox, such as `file`. Returns `None` for any other
+/// function.
 type RuntimeFunctions = Arc<dyn Fn(&str, &[Value]) -> Option<Result<Value, EvalError>> + Send + Sync>;
 
-/// Names with their values. Those that are missing may become known later.
+/// Variables and their values. A missing variable may be defined in a later scope.
 #[derive(Clone, Default)]
 pub struct Scope {
     values: BTreeMap<String, Value>,
-    /// Beginnings of names of which all are known: what is missing there is an empty text.
+    /// Prefixes whose variables are all defined. A missing one evaluates to an empty string.
     closed_prefixes: Vec<&'static str>,
     runtime_functions: Option<RuntimeFunctions>,
 }
@@ -26,35 +27,36 @@ impl fmt::Debug for Scope {
 }
 
 impl Scope {
-    /// Says what a name stands for; its parts may be names, too: `config.replicas`.
+    /// Defines a variable. The name may be dotted, as in `config.replicas`.
     pub fn set(&mut self, name: impl Into<String>, value: impl Into<Value>) {
         self.values.insert(name.into(), value.into());
     }
 
-    /// The same, for a chain of them.
+    /// The builder form of [`Self::set`].
     #[must_use]
     pub fn with(mut self, name: impl Into<String>, value: impl Into<Value>) -> Self {
         self.set(name, value);
         self
     }
 
-    /// Forgets all names that begin so, and says that there are no others than those that are set from now on.
+    /// Removes all variables with this prefix. From now on, one that is not set again evaluates to an empty
+    /// string.
     pub fn close_prefix(&mut self, prefix: &'static str) {
         self.values.retain(|name, _| !name.starts_with(prefix));
         self.closed_prefixes.push(prefix);
     }
 
-    /// Adds the functions that only answer while something runs.
+    /// Adds the functions that need a running sandbox.
     pub fn set_runtime_functions(&mut self, function: RuntimeFunctions) {
         self.runtime_functions = Some(function);
     }
 
-    /// Gives all names that begin so, without their beginning.
+    /// Returns the variables with this prefix, with the prefix removed from their names.
     pub fn with_prefix<'a>(&'a self, prefix: &'a str) -> impl Iterator<Item = (&'a str, &'a Value)> {
         self.values.iter().filter_map(move |(name, value)| Some((name.strip_prefix(prefix)?, value)))
     }
 
-    /// Gives what a name stands for, as far as it is known.
+    /// Returns the value of a variable or of one of its members, if it is defined.
     pub fn find(&self, name: &str) -> Option<Value> {
         let ends = name.match_indices('.').map(|(at, _)| at).chain([name.len()]);
         let ends: Vec<usize> = ends.collect();
@@ -72,7 +74,7 @@ impl Scope {
         self.find(name).map(|found| value::text(&found)).unwrap_or_default()
     }
 
-    /// Calls a function; nothing comes of one that is not known, or not yet.
+    /// Calls a function. Returns `None` if it is unknown or not available yet.
     pub(super) fn call(&self, name: &str, arguments: &[Value]) -> Option<Result<Expression, EvalError>> {
         let runtime_functions =
             self.runtime_functions.as_ref().and_then(|function| function(name, arguments));
@@ -83,7 +85,8 @@ impl Scope {
     }
 }
 
-/// Gives a part of a value; nothing where there is none and may never be. `*` stands for that part of every item.
+/// Returns the member at a path, or `None` if the path cannot be resolved. `*` selects the member of every
+/// item.
 pub(super) fn member<'a>(value: &Value, mut path: impl Iterator<Item = &'a str> + Clone) -> Option<Value> {
     let Some(step) = path.next() else { return Some(value.clone()) };
     match value {
@@ -96,7 +99,7 @@ pub(super) fn member<'a>(value: &Value, mut path: impl Iterator<Item = &'a str> 
         Value::List(items) => member(items.as_slice().get(step.parse::<usize>().ok()?)?, path),
         Value::Map(map) => member(map.get(step).unwrap_or(&Value::Null), path),
         Value::Null => Some(Value::Null),
-        // Text is looked into nowhere.
+        // Scalars have no members.
         _ => None,
     }
 }

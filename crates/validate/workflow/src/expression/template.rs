@@ -1,27 +1,23 @@
-//! Texts with expressions in them.
+//! Strings with embedded `{{ expressions }}`.
 
 use super::token::tokens;
 use super::{EvalError, Expression, ParseError, Scope, SyntaxError, text};
 use object::Value;
 
-/// A piece of a template.
+/// One part of a template.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Segment {
-    /// Text as it is.
+    /// Literal text.
     Text(String),
-    /// What stood between `{{` and `}}`.
+    /// The expression between `{{` and `}}`.
     Expression(Expression),
 }
 
-/// A text with expressions in it.
+/// A string with embedded expressions.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Template(pub Vec<Segment>);
 
 impl Template {
-    /// Reads a text.
-    ///
-    /// # Errors
-    /// With the place of what is wrong.
     pub fn parse(template: &str) -> Result<Self, ParseError> {
         let mut segments = Vec::new();
         let mut rest = 0;
@@ -53,10 +49,7 @@ impl Template {
         Ok(Self(segments))
     }
 
-    /// Fills in what is known.
-    ///
-    /// # Errors
-    /// When something cannot be computed.
+    /// Evaluates the expressions as far as the scope allows.
     pub fn resolve(&self, scope: &Scope) -> Result<Self, EvalError> {
         let mut segments: Vec<Segment> = Vec::new();
         for segment in &self.0 {
@@ -75,7 +68,8 @@ impl Template {
         Ok(Self(segments))
     }
 
-    /// Gives the value of the only expression, if it holds nothing else. What a wildcard gathers is one text.
+    /// Returns the expression if the template consists of nothing else. A name with a wildcard is excluded,
+    /// because its matches are joined into one string.
     pub fn single_expression(&self) -> Option<&Expression> {
         match self.0.as_slice() {
             [Segment::Expression(Expression::Name(name))] if name.contains('*') => None,
@@ -93,7 +87,7 @@ impl Template {
         rendered.collect()
     }
 
-    /// Writes it so that it can be read again.
+    /// Formats the template so that it can be parsed again.
     pub fn to_source(&self) -> String {
         let segment = |segment: &Segment| match segment {
             Segment::Text(text) => text.replace("{{", "{{\"{{\"}}"),
@@ -102,7 +96,6 @@ impl Template {
         self.0.iter().map(segment).collect()
     }
 
-    /// Gives every expression in it.
     pub fn expressions(&self) -> impl Iterator<Item = &Expression> {
         self.0.iter().filter_map(|segment| {
             if let Segment::Expression(expression) = segment { Some(expression) } else { None }

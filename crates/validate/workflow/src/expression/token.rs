@@ -1,9 +1,9 @@
-//! Texts of expressions, taken apart.
+//! The lexer.
 
 use super::{ParseError, SyntaxError};
 use object::{Value, json};
 
-/// Operators by their text, with how tightly they bind. All of one level are taken from the left.
+/// Operators and their precedence. All are left-associative.
 pub(super) const OPERATORS: [(&str, u8); 16] = [
     ("&&", 1),
     ("||", 1),
@@ -29,16 +29,16 @@ pub(super) enum Token {
     Punctuation(&'static str),
     Operator(&'static str, u8),
     Value(Value),
-    /// A name with its parts, such as `services.db.*.ip`.
+    /// A dotted name, such as `services.db.*.ip`.
     Name(String),
-    /// A part of what stands before it, such as `.ip`.
+    /// Member access on the preceding expression, such as `.ip`.
     Member(String),
 }
 
 const PUNCTUATION: [&str; 7] = [",", "(", ")", ":", "?", "!", "..."];
 
-/// Gives the tokens from a place on with where each begins, and where they end: at the end of the text, or at a brace that
-/// closes more than was opened.
+/// Tokenizes from the byte offset `from` to the end of the text or to an unmatched `}`. Returns each token
+/// with its offset, and the end offset.
 pub(super) fn tokens(text: &str, from: usize) -> Result<(Vec<(Token, usize)>, usize), ParseError> {
     let mut found = Vec::new();
     let mut at = from;
@@ -86,7 +86,7 @@ fn word(text: &str) -> &str {
     &text[..end.unwrap_or(text.len())]
 }
 
-/// Reads a name with its parts, or one of the words that are values.
+/// Reads a dotted name, or `true`, `false` or `null`.
 fn identifier(rest: &str) -> (Token, usize) {
     let mut name = word(rest).to_owned();
     let mut length = name.len();
@@ -110,7 +110,7 @@ fn identifier(rest: &str) -> (Token, usize) {
     (Token::Value(value), length)
 }
 
-/// Reads a text between single quotes, in which only the quote itself is escaped.
+/// Reads a single-quoted string, in which `\'` and JSON's single-character escapes are valid.
 fn quoted(rest: &str) -> Result<(Token, usize), SyntaxError> {
     let mut text = String::new();
     let mut characters = rest.char_indices().skip(1).peekable();
@@ -132,7 +132,7 @@ fn quoted(rest: &str) -> Result<(Token, usize), SyntaxError> {
     Err(SyntaxError::UnterminatedString)
 }
 
-/// Reads a value as JSON has it. A text may go over several lines.
+/// Reads a JSON literal. A string may span several lines.
 fn literal(rest: &str) -> Result<(Token, usize), SyntaxError> {
     let length = literal_length(rest).ok_or(SyntaxError::UnterminatedLiteral)?;
     let source_text = &rest[..length];
@@ -178,7 +178,7 @@ fn literal_length(rest: &str) -> Option<usize> {
     None
 }
 
-/// Makes all numbers of a literal what Go's JSON makes of them.
+/// Converts all numbers to floats, as Go's JSON decoder does.
 fn numbers_to_floats(value: Value) -> Value {
     match value {
         Value::Int(number) => Value::Float(number as f64),

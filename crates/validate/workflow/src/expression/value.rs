@@ -1,12 +1,12 @@
-//! What values are as texts, numbers and truths, by the rules of Go and of Testkube.
+//! Conversions to strings, numbers and booleans, by the rules of Go and Testkube.
 
 use super::EvalError;
 use object::{Value, json};
 
-/// Words that are not true.
+/// The strings that count as false.
 const FALSY: [&str; 4] = ["", "0", "false", "off"];
 
-/// Gives a value as text: of a list the items with commas between them, of a map its JSON.
+/// Converts a value to a string. A list is joined with commas, and a map becomes JSON.
 pub fn text(value: &Value) -> String {
     match value {
         Value::Null => String::new(),
@@ -18,7 +18,7 @@ pub fn text(value: &Value) -> String {
     }
 }
 
-/// Writes a number as Go's `%v` does: with an exponent from a million on.
+/// Formats a number like Go's `%v`, which uses an exponent from one million on.
 fn format_float(number: f64) -> String {
     let scientific = format!("{number:e}");
     let (digits, exponent) = scientific.split_once('e').unwrap_or((&scientific, "0"));
@@ -31,7 +31,7 @@ fn format_float(number: f64) -> String {
     }
 }
 
-/// Makes whole numbers integers again, as JSON and YAML write them.
+/// Converts floats without a fraction to integers, so that JSON and YAML print them as such.
 pub fn normalize_numbers(value: &Value) -> Value {
     match value {
         Value::Float(number) if number.fract() == 0.0 && number.abs() < 9e15 => Value::Int(*number as i64),
@@ -53,7 +53,6 @@ pub(super) fn number(value: &Value) -> Result<f64, EvalError> {
     number.ok_or_else(|| EvalError::NotANumber(value.clone()))
 }
 
-/// Tells whether a value counts as true.
 pub fn is_truthy(value: &Value) -> bool {
     match value {
         Value::Null => false,
@@ -65,7 +64,7 @@ pub fn is_truthy(value: &Value) -> bool {
     }
 }
 
-/// Gives the whole number in a value that says how many there are of something.
+/// Converts a value to an integer between zero and one million.
 pub fn count(value: &Value) -> Result<usize, EvalError> {
     let number = number(value)?;
     let is_count = number.fract() == 0.0 && (0.0..=1e6).contains(&number);

@@ -1,4 +1,5 @@
-//! What this program does in the pods of workflows: it keeps them, and gives and takes their files.
+//! The agent that runs in the cluster runner's pods, as `seaworthy workflow inside`. It keeps the pod alive
+//! and transfers files.
 
 use super::directories::{SharedDirectories, make_world_writable};
 use super::{SandboxError, SandboxFiles};
@@ -9,9 +10,9 @@ use std::path::Path;
 use std::time::{Duration, SystemTime};
 use tokio::runtime::Handle;
 
-/// Written again and again by whoever runs the workflow.
+/// The runner touches this file periodically.
 const HEARTBEAT_FILE: &str = "/testkube/.alive";
-/// After how long without that a pod ends by itself.
+/// The pod exits after this long without a heartbeat.
 const HEARTBEAT_TIMEOUT: Duration = Duration::from_secs(180);
 const POLL: Duration = Duration::from_secs(2);
 
@@ -28,10 +29,7 @@ pub enum AgentError {
     UnknownCommand,
 }
 
-/// Does what the words of a command say.
-///
-/// # Errors
-/// When it cannot be done.
+/// Runs one agent command. Files are transferred on stdin and stdout.
 pub fn run(args: &[String], runtime: &Handle) -> Result<(), AgentError> {
     let directories = SharedDirectories::host_root();
     let args: Vec<&str> = args.iter().map(String::as_str).collect();
@@ -73,7 +71,7 @@ pub fn run(args: &[String], runtime: &Handle) -> Result<(), AgentError> {
     Ok(())
 }
 
-/// Keeps a pod until nobody needs it any more.
+/// Keeps the pod alive until the heartbeat stops.
 fn hold() -> std::io::Result<()> {
     for directory in ["/testkube/outputs", "/testkube/results"] {
         fs::create_dir_all(directory)?;
@@ -89,23 +87,23 @@ fn hold() -> std::io::Result<()> {
     }
 }
 
-/// Kills the processes of all other containers of this pod. They are told by where they see their files.
+/// Kills the processes of all other containers in this pod, which are recognized by their mount namespace.
 fn kill_steps() -> std::io::Result<()> {
     let mount_namespace = |process: &str| fs::read_link(format!("/proc/{process}/ns/mnt"));
     let own = mount_namespace("self")?;
     for entry in fs::read_dir("/proc")?.flatten() {
         let name = entry.file_name().to_string_lossy().into_owned();
         let id = name.parse().ok().and_then(rustix::process::Pid::from_raw);
-        // Another user's cannot be seen, and the pod's own first process is one of them.
+        // The namespace of another user's process cannot be read. That excludes the pod's pause process.
         if let Some(id) = id.filter(|_| mount_namespace(&name).is_ok_and(|other| other != own)) {
-            // One that has ended needs no signal.
+            // The process may have exited already.
             let _ = rustix::process::kill_process(id, rustix::process::Signal::KILL);
         }
     }
     Ok(())
 }
 
-/// Tells whether something answers at an address of [`probe`].
+/// Returns whether a probe of the URL succeeds. Like the kubelet, it does not verify certificates.
 pub(crate) fn is_reachable(url: &str, limit: Duration, _runtime: &Handle) -> bool {
     let Ok(mut target) = Target::parse(url) else { return false };
     target.trust_anybody();

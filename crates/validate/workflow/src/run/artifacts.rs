@@ -25,7 +25,6 @@ pub(crate) struct Artifacts {
 }
 
 impl Executor<'_> {
-    /// Keeps files, and reads reports of tests among them.
     pub(crate) fn save_artifacts(&mut self, artifacts: &Value) -> Result<(), StepError> {
         let directory = render(artifacts["workingDir"].as_str().unwrap_or("/data"), &self.scope)?;
         let patterns = artifacts["paths"]

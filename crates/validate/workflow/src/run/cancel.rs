@@ -5,20 +5,18 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 use tokio::runtime::Handle;
 
-/// Why something had to stop.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CancelReason {
-    /// Its time was up.
     TimedOut,
-    /// Another copy of it had failed.
+    /// Another worker failed, and `failFast` is set.
     FailedFast,
-    /// Somebody wanted it to end.
+    /// A user or a signal canceled the run.
     Canceled,
-    /// It was there for others, who have ended.
+    /// The steps that needed the service or heartbeat have finished.
     Done,
 }
 
-/// Says when to stop.
+/// A cancellation flag with an optional deadline. Clones share their state.
 #[derive(Clone, Debug)]
 pub struct CancelToken(Arc<TokenState>);
 
@@ -31,7 +29,7 @@ struct TokenState {
 }
 
 impl CancelToken {
-    /// Makes one that stops after a time, or when it is told to.
+    /// Creates a token that reports `reason` once it is canceled or the timeout has passed.
     pub fn new(reason: CancelReason, timeout: Option<Duration>) -> Self {
         Self(Arc::new(TokenState {
             parent: None,
@@ -41,7 +39,7 @@ impl CancelToken {
         }))
     }
 
-    /// Makes one that stops with this one, too.
+    /// Creates a token that is also canceled when this one is.
     #[must_use]
     pub fn child(&self, reason: CancelReason, timeout: Option<Duration>) -> Self {
         let deadline = timeout.map(|timeout| Instant::now() + timeout);
@@ -53,7 +51,6 @@ impl CancelToken {
         }))
     }
 
-    /// Stops.
     pub fn cancel(&self) {
         self.0.is_canceled.store(true, Ordering::Relaxed);
     }
@@ -69,14 +66,14 @@ impl CancelToken {
         });
     }
 
-    /// Tells whether it is time to stop, and why.
+    /// Returns the reason if the token is canceled. The reason of a parent takes precedence.
     pub fn reason(&self) -> Option<CancelReason> {
         let own = self.0.is_canceled.load(Ordering::Relaxed)
             || self.0.deadline.is_some_and(|deadline| Instant::now() >= deadline);
         self.0.parent.as_ref().and_then(Self::reason).or(own.then_some(self.0.reason))
     }
 
-    /// Waits for a time, or until it is time to stop.
+    /// Sleeps, but returns early with the reason if the token is canceled.
     pub fn sleep(&self, time: Duration) -> Option<CancelReason> {
         let end = Instant::now() + time;
         loop {

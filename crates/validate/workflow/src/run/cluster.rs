@@ -1,7 +1,7 @@
-//! Steps in a cluster: a Job for each place, whose pod this program keeps, and a container in it for each step.
+//! The cluster runner: one Job per sandbox, and one ephemeral container per step.
 //!
-//! Containers that are added later (`ephemeralContainers`) let each step run in its own image, with its own command, in the order that
-//! is only known then. They can have no limits of their own: those of the pod's first container hold for all of them.
+//! Ephemeral containers let each step run its own image and command, in an order that is known only at run
+//! time. They cannot have resource limits, so the limits of the pod's first container apply to all of them.
 
 mod error;
 mod objects;
@@ -24,31 +24,29 @@ use std::time::{Duration, Instant};
 use tokio::runtime::Handle;
 use tokio::time::sleep;
 
-/// The label of everything that is made; its value names the run.
+/// The label on every created object. Its value identifies the run.
 pub const LABEL: &str = "workflow.seaworthy.dev/run";
 
-/// What the names of our own volumes begin with.
+/// The name prefix of the volumes that the runner adds.
 const VOLUME_PREFIX: &str = "seaworthy-";
-/// Where pods find their service account.
 const SERVICE_ACCOUNT_PATH: &str = "/var/run/secrets/kubernetes.io/serviceaccount";
-/// The container that keeps the pod.
+/// The container that runs the agent.
 const AGENT_CONTAINER: &str = "seaworthy";
-/// Where our image has this program.
+/// The path of the binary in the Seaworthy image.
 const PROGRAM: &str = "/usr/bin/seaworthy";
-/// Folders that a container cannot do without as its image has them.
+/// Directories that a volume must not hide, because images need their contents.
 const SYSTEM_DIRECTORIES: [&str; 9] =
     ["", "/etc", "/usr", "/usr/bin", "/bin", "/sbin", "/lib", "/lib64", "/var"];
 const POLL: Duration = Duration::from_millis(200);
-/// How long a pod may take to start, and one more container of it.
+/// How long a pod or an ephemeral container may take to start.
 const START_TIMEOUT: Duration = Duration::from_secs(300);
-/// How long something may take to end that was killed.
+/// How long a killed container may take to terminate.
 const KILL_TIMEOUT: Duration = Duration::from_secs(20);
-/// How often a pod hears that it is still needed.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(30);
-/// How long a Job may last of which nothing else is said: a day.
+/// The Job's `activeDeadlineSeconds` if the workflow sets none: one day.
 const DEFAULT_DEADLINE_SECONDS: i64 = 86_400;
 
-/// Runs steps in a cluster.
+/// Runs steps in a cluster. Its methods block on `runtime`, so they must not be called from inside it.
 pub struct ClusterRunner {
     pub client_config: ClientConfig,
     /// The namespace of the Jobs, unless a workflow sets `job.namespace`.
@@ -262,7 +260,7 @@ impl PodSandbox {
             let status = status.cloned().unwrap_or_default();
             let state = &status["state"];
             if state["terminated"].as_map().is_some() {
-                // Its last lines may not have been read yet.
+                // Read the last lines of its log.
                 self.follow(&name, &mut reader, cancel, &mut Some((CancelReason::Done, Instant::now())))
                     .await?;
                 return Ok(ending.map_or_else(
@@ -298,7 +296,7 @@ impl PodSandbox {
         }
     }
 
-    /// Reads what a container writes, until it ends or must.
+    /// Streams a container's log until it ends. On cancellation, kills the container's processes.
     async fn follow(
         &self,
         name: &str,
@@ -331,10 +329,12 @@ impl PodSandbox {
     }
 }
 
-/// Makes lines of what a container writes. After a lost connection, all of a second comes again.
+/// Splits a log stream into lines. `sinceTime` has a resolution of one second, so after a reconnect the lines
+/// of that second are repeated and must be skipped.
 struct LogReader<'a> {
     on_line: &'a (dyn Fn(&str) + Sync),
-    /// The second of the last line, and how many lines it had.
+    /// The timestamp of the last line, truncated to seconds. `in_second` counts the lines with that
+    /// timestamp.
     second: String,
     in_second: usize,
     rest: Vec<u8>,
@@ -361,7 +361,7 @@ impl LogReader<'_> {
     }
 }
 
-/// Says how a container ended.
+/// Converts a container's `terminated` state.
 fn outcome(terminated: &Value, task: &ContainerTask) -> ExitOutcome {
     let message = terminated["message"].str();
     match terminated["reason"].str() {

@@ -1,4 +1,5 @@
-//! Groups of runs of which only so many go on at once (`concurrency`), on this machine: each holds a locked file.
+//! Concurrency groups (`spec.concurrency`) on this machine. Each run holds a lock on one of the group's
+//! files.
 
 use super::error::ConcurrencyError;
 use super::{CancelReason, CancelToken};
@@ -11,19 +12,19 @@ use std::time::{Duration, Instant};
 
 const POLL: Duration = Duration::from_millis(200);
 
-/// A place among those that may go on, kept for as long as this lives.
+/// A slot in a group, which is released on drop.
 pub(crate) struct ConcurrencySlot {
     locked: File,
 }
 
 impl Drop for ConcurrencySlot {
     fn drop(&mut self) {
-        // Whoever comes next must not take this process for the one that holds the place.
+        // Clear the PID, so that a later run does not signal this process.
         drop(self.locked.set_len(0));
     }
 }
 
-/// Tells whether a process is one of this program: numbers are used again.
+/// Returns whether a PID belongs to this executable. PIDs are reused.
 fn is_seaworthy(id: i32) -> bool {
     let own = std::env::current_exe().ok();
     own.is_some() && fs::read_link(format!("/proc/{id}/exe")).ok() == own
@@ -34,7 +35,7 @@ fn directory(group: &str) -> std::io::Result<PathBuf> {
     Ok(host::files::shared_directory("queues")?.join(&name[..name.len().min(200)]))
 }
 
-/// Waits until a run may go on; with `cancelInProgress`, those that do are ended.
+/// Waits for a free slot. With `cancelInProgress`, sends SIGTERM to the runs that hold one.
 pub(crate) fn wait(
     concurrency: &Value,
     limit: Option<Duration>,
@@ -77,7 +78,7 @@ pub(crate) fn wait(
                             pid = id.as_raw_nonzero().get(),
                             "canceling the run in progress"
                         );
-                        // It cleans up and ends; its place is free then.
+                        // The other run cleans up and exits, which frees its slot.
                         let _ = rustix::process::kill_process(id, rustix::process::Signal::TERM);
                     }
                 }

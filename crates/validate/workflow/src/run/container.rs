@@ -1,4 +1,4 @@
-//! Steps in containers of this machine, by the command line that podman and docker share.
+//! The container runner, which uses the command line that podman and docker have in common.
 
 use super::directories::{SharedDirectories, make_world_writable, set_mode};
 use super::output::run_streaming;
@@ -12,14 +12,14 @@ use std::process::Command;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
-/// The code with which both say that a container could not be made.
+/// The exit code of both engines when a container could not be created.
 const ENGINE_FAILURE: i32 = 125;
-/// Where containers find kubeconfigs, by their numbers.
+/// Kubeconfigs are mounted at this path followed by their index.
 const KUBECONFIG_PREFIX: &str = "/.seaworthy/kubeconfig-";
-/// Variables that the command line itself needs as they are here.
+/// Variables that the engine's own process needs unchanged.
 const ENGINE_ENV: [&str; 5] = ["PATH", "HOME", "DOCKER_HOST", "XDG_RUNTIME_DIR", "TMPDIR"];
 
-/// Runs steps in containers of this machine.
+/// Runs steps in containers on this machine.
 pub struct ContainerRunner {
     engine: String,
     temp_dir: PathBuf,
@@ -29,10 +29,10 @@ pub struct ContainerRunner {
     count: AtomicUsize,
 }
 
-/// Variables with their values.
 type Variables = Vec<(String, String)>;
 
-/// Copies the kubeconfigs that are passed on: users of containers are others than here, and may not read what is ours alone.
+/// Copies the kubeconfigs that steps use, because a container's user may be unable to read the originals.
+/// Returns the copies, and the environment with `KUBECONFIG` adjusted.
 fn copy_kubeconfigs(
     temp_dir: &Path,
     mut host_env: Variables,
@@ -55,10 +55,7 @@ fn copy_kubeconfigs(
 }
 
 impl ContainerRunner {
-    /// Makes ready to run steps by podman or docker, whichever answers.
-    ///
-    /// # Errors
-    /// When neither does.
+    /// Selects podman or docker, whichever works first. Steps receive the variables in `host_env`.
     pub fn new(temp_dir: PathBuf, host_env: Vec<(String, String)>) -> Result<Self, RunnerError> {
         let mut attempts = Vec::new();
         for engine in ["podman", "docker"] {
@@ -114,7 +111,7 @@ struct ContainerSandbox {
     kubeconfigs: Vec<PathBuf>,
     host_env: Vec<(String, String)>,
     count: AtomicUsize,
-    /// The last image that has run.
+    /// The image of the most recent step.
     last: Mutex<String>,
 }
 
@@ -132,7 +129,7 @@ impl ContainerSandbox {
         if !task.directory.is_empty() {
             command.args(["--workdir", &task.directory]);
         }
-        // Values stand in the environment: other users of this machine see command lines.
+        // Values are passed in the environment, because other users of this machine can read command lines.
         for (name, value) in self.host_env.iter().chain(&task.env) {
             if ENGINE_ENV.contains(&name.as_str()) {
                 command.args(["--env", &format!("{name}={value}")]);
@@ -174,7 +171,7 @@ impl ContainerSandbox {
     }
 
     fn engine(&self, words: &[&str]) {
-        // What is gone already needs no end.
+        // This fails if the container is already gone.
         drop(host::process::output(Command::new(&self.engine).args(words), super::ENGINE_TIMEOUT));
     }
 }
@@ -226,7 +223,7 @@ impl Drop for ContainerSandbox {
     fn drop(&mut self) {
         let root: &Path = &self.directories.root;
         if fs::remove_dir_all(root).is_err() && root.exists() {
-            // Files of other users go as they came.
+            // Files that belong to a container's user must be removed from within a container.
             let volume = format!("{}:/gone", root.display());
             let image = self.last.lock().unwrap_or_else(PoisonError::into_inner).clone();
             self.engine(&[

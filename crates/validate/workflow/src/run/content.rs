@@ -1,4 +1,5 @@
-//! Files that workflows bring along: from a Git repository, written out, or packed somewhere.
+//! The `content` of a step (inline files, Git repositories and tarballs), and the functions that read from a
+//! sandbox.
 
 use super::CancelToken;
 use super::ConfigSource;
@@ -17,15 +18,15 @@ use std::process::Command;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Where a repository lies that says nothing about it.
+/// Where a repository is placed if it has no `mountPath`.
 const DEFAULT_MOUNT_PATH: &str = "/data/repo";
-/// How often fetching is tried, and the first pause between.
+/// The default number of fetch attempts, and the delay before the first retry.
 const GIT_ATTEMPTS: i64 = 5;
 const GIT_RETRY_DELAY: Duration = Duration::from_millis(100);
-/// How long git, curl and tar may take in a step without a timeout.
+/// The timeout for git, curl and tar, if the step has no shorter one.
 const TOOL_TIMEOUT: Duration = Duration::from_mins(30);
 
-/// Brings all files of a step.
+/// Copies a step's content into its sandbox.
 pub(crate) fn fetch_content(executor: &mut Executor<'_>, content: &Value) -> Result<(), StepError> {
     for file in content["files"].items() {
         let path = render(file["path"].str(), &executor.scope)?;
@@ -89,7 +90,7 @@ fn run_tool(command: &mut Command, cancel: &CancelToken) -> Result<(), ToolError
     Err(ToolError::Failed { program, stderr: lines[lines.len().saturating_sub(3)..].join("; ") })
 }
 
-/// Fetches a repository as `git` does, and gives it to the place. What proves who asks is never an argument.
+/// Fetches a repository with `git` and copies it into the sandbox. Credentials are never passed as arguments.
 fn clone(executor: &mut Executor<'_>, git: &Value, temp_dir: &Path) -> Result<(), StepError> {
     let field = |name: &str| render(git[name].str(), &executor.scope);
     let secret = |name: &str| -> Result<String, StepError> {
@@ -161,7 +162,7 @@ fn clone(executor: &mut Executor<'_>, git: &Value, temp_dir: &Path) -> Result<()
         let filter: &[&str] = if paths.is_empty() { &[] } else { &["--filter=blob:none"] };
         let shallow =
             [&["-C", at.as_str(), "fetch", "--quiet", "--depth=1"], filter, &["origin", wanted]].concat();
-        // A server may refuse to look for a commit by its digest; then all of them are asked for.
+        // A server may refuse to fetch a commit by its hash. Then fall back to a full fetch.
         if run(&shallow).is_ok() {
             return run(&["-C", &at, "checkout", "--quiet", "FETCH_HEAD"]);
         }
@@ -185,7 +186,7 @@ fn clone(executor: &mut Executor<'_>, git: &Value, temp_dir: &Path) -> Result<()
     copy(executor, &repository, if to.is_empty() { DEFAULT_MOUNT_PATH } else { to.trim_end_matches('/') })
 }
 
-/// Adds the functions that answer where a step runs.
+/// Adds `file`, `glob`, `secret` and `credential` to a scope.
 pub(crate) fn with_runtime_functions(
     mut scope: Scope,
     sandbox: &Arc<dyn Sandbox>,
@@ -226,14 +227,14 @@ pub(crate) fn with_runtime_functions(
     scope
 }
 
-/// Reads the files that patterns match, by their whole paths.
+/// Returns the absolute path and content of each file that matches the globs.
 fn read(files: &dyn SandboxFiles, patterns: &[String]) -> Result<Vec<(String, Vec<u8>)>, SandboxError> {
     let mut packed = Vec::new();
     files.get("/", patterns, &mut packed)?;
     Ok(unpack(&packed)?.into_iter().map(|(path, content)| (format!("/{path}"), content)).collect())
 }
 
-/// Gives the files of an archive.
+/// Returns the path and content of each file in a tar archive.
 pub(crate) fn unpack(packed: &[u8]) -> Result<Vec<(String, Vec<u8>)>, SandboxError> {
     let mut archive = tar::Archive::new(packed);
     let entries = archive.entries().map_err(SandboxError::Archive)?;

@@ -1,4 +1,4 @@
-//! Files that the containers of one place share, as they lie on this machine.
+//! The directories that the containers of a sandbox share, stored on the local file system.
 
 use super::{SandboxError, SandboxFiles};
 use globset::{GlobBuilder, GlobMatcher};
@@ -9,23 +9,23 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Component, Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
-/// What all containers of a pod share.
+/// The directories that every sandbox shares.
 pub(crate) const SHARED_MOUNTS: [&str; 3] = ["/data", "/testkube", "/tmp"];
-/// The most files that one pattern finds.
+/// The maximum number of files that globs may match.
 pub(super) const FILES_MAX: usize = 200_000;
 
-/// Folders and files of a place, by the paths under which its containers see them.
+/// Maps the paths that containers see to paths on the host.
 #[derive(Debug)]
 pub(crate) struct SharedDirectories {
-    /// Where they lie.
+    /// The host directory that contains them.
     pub root: PathBuf,
     mounts: Mutex<Vec<String>>,
-    /// Whether all other paths are those of this machine.
+    /// Whether paths outside the mounts refer to the host's own files.
     falls_back_to_host: bool,
 }
 
 impl SharedDirectories {
-    /// Makes them anew.
+    /// Creates the standard directories and those of the volume mounts in `shared`.
     pub(crate) fn create(root: PathBuf, shared: &[Value], falls_back_to_host: bool) -> std::io::Result<Self> {
         let directories = Self { root, mounts: Mutex::default(), falls_back_to_host };
         let shared = shared.iter().map(|mount| mount["mountPath"].str());
@@ -38,12 +38,12 @@ impl SharedDirectories {
         Ok(directories)
     }
 
-    /// Those of this machine, as they are.
+    /// Maps every path to itself. The agent uses this inside a pod.
     pub(crate) fn host_root() -> Self {
         Self { root: PathBuf::from("/"), mounts: Mutex::default(), falls_back_to_host: true }
     }
 
-    /// Gives the paths that containers see, with where each lies.
+    /// Returns the container path and host path of each mount.
     pub(crate) fn all(&self) -> Vec<(String, PathBuf)> {
         let mounts = self.mounts.lock().unwrap_or_else(PoisonError::into_inner);
         mounts.iter().map(|path| (path.clone(), self.host_path(path))).collect()
@@ -51,7 +51,7 @@ impl SharedDirectories {
 
     fn host_path(&self, path: &str) -> PathBuf {
         let mut host_path = self.root.clone();
-        // A container sees nothing above its own root.
+        // As in a container, `..` cannot leave the root.
         for part in Path::new(path).components() {
             match part {
                 Component::Normal(part) => host_path.push(part),
@@ -62,7 +62,8 @@ impl SharedDirectories {
         host_path
     }
 
-    /// Fails where a link leads out: containers can make links, and what is written here follows them on this machine.
+    /// Fails if a symbolic link leads outside the root. Containers can create links, which a write on the
+    /// host would follow.
     fn reject_escape(&self, at: &Path) -> std::io::Result<()> {
         if fs::symlink_metadata(at).is_ok_and(|metadata| metadata.is_symlink()) {
             fs::remove_file(at)?;
@@ -81,7 +82,7 @@ impl SharedDirectories {
         })
     }
 
-    /// Gives where something lies that is to be written, so that containers will see it.
+    /// Returns the host path for writing, and adds a mount if none contains the path.
     pub(crate) fn add(&self, path: &str) -> PathBuf {
         let path = path.trim_end_matches('/');
         if !self.is_mounted(path) {
@@ -90,7 +91,7 @@ impl SharedDirectories {
         self.host_path(path)
     }
 
-    /// Gives where something lies that containers see.
+    /// Returns the host path for reading.
     pub(crate) fn find(&self, path: &str) -> Option<PathBuf> {
         if self.is_mounted(path) {
             Some(self.host_path(path))
@@ -99,7 +100,7 @@ impl SharedDirectories {
         }
     }
 
-    /// Gives the paths of all files that patterns match; those after a `!` are left out.
+    /// Returns the files that match the globs. A glob that starts with `!` excludes files.
     pub(crate) fn glob(&self, directory: &str, patterns: &[String]) -> Result<Vec<String>, SandboxError> {
         let whole = |pattern: &str| crate::expression::absolute_path(pattern, directory);
         let (excluded, included): (Vec<&String>, Vec<&String>) =
@@ -119,7 +120,7 @@ impl SharedDirectories {
             let Some(at) = self.find(start) else {
                 return Err(SandboxError::NotShared { path: start.to_owned() });
             };
-            // Who names a folder means what is in it.
+            // A plain directory name matches everything in it.
             let is_directory = fixed == pattern && at.is_dir();
             walk(
                 &at,
@@ -148,10 +149,10 @@ impl SandboxFiles for SharedDirectories {
         let unpacked = self.reject_escape(&to).and_then(|()| fs::create_dir_all(&to)).and_then(|()| {
             let mut archive = tar::Archive::new(tar);
             archive.set_preserve_permissions(true);
-            // What leads out of the folder is left out.
+            // The tar crate skips entries that would leave the directory.
             archive.unpack(&to)
         });
-        // A volume of a pod belongs to root, and is open to all already.
+        // In a pod, a volume belongs to root and is already world-writable.
         let open = || {
             make_world_writable(&to)
                 .or_else(|error| if self.falls_back_to_host { Ok(()) } else { Err(error) })
@@ -191,7 +192,7 @@ impl SandboxFiles for SharedDirectories {
     }
 }
 
-/// Lets every user write there, as in a volume of a pod.
+/// Sets the mode that an `emptyDir` volume has.
 pub(crate) fn make_world_writable(path: &Path) -> std::io::Result<()> {
     set_mode(path, 0o777)
 }

@@ -1,4 +1,4 @@
-//! Steps of one place, one after the other.
+//! Runs the steps of one sandbox in order, with their conditions, retries and timeouts.
 
 use super::artifacts::{Artifacts, EMPTY_TAR};
 use super::error::{ResumeError, StepError};
@@ -16,26 +16,26 @@ use std::collections::{BTreeSet, VecDeque};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Instant;
 
-/// The largest value that a step leaves to others.
+/// The size limit of one step output.
 const OUTPUT_BYTES_MAX: usize = 4096;
 
-/// The course of steps in one place.
+/// The state of the steps that run in one sandbox.
 pub(crate) struct Executor<'f> {
     pub run: &'f RunContext<'f>,
     pub sandbox: Arc<dyn Sandbox>,
-    /// What expressions know, but for how things stand.
+    /// The variables, without the status variables that [`Self::status_scope`] adds.
     pub scope: Scope,
     pub cancel: CancelToken,
-    /// The names of what the next step lies in, for people; and the folder for its artifacts.
+    /// The names of the enclosing steps, for display. `directory` is the subdirectory for artifacts.
     pub path: String,
     pub directory: String,
     pub saved: &'f Mutex<Artifacts>,
     pub depth: usize,
-    /// Variables that services have, too.
+    /// Environment variables with `global: true`, which services also receive.
     pub globals: Vec<Value>,
-    /// Lets copies that run at once wait for each other.
+    /// Synchronizes the paused steps of parallel workers.
     pub barrier: Option<Arc<super::parallel::PauseBarrier>>,
-    /// Whether something has failed since the beginning, and in this group of steps.
+    /// Whether any step has failed so far. `group_has_failed` covers only the current group of steps.
     has_failed: bool,
     group_has_failed: bool,
 }
@@ -67,12 +67,11 @@ impl<'f> Executor<'f> {
         }
     }
 
-    /// Notes that something has failed.
     pub(crate) fn fail(&mut self) {
         (self.has_failed, self.group_has_failed) = (true, true);
     }
 
-    /// Runs steps, and gives what came of them together.
+    /// Runs steps and returns their combined result.
     pub(crate) fn steps(&mut self, steps: &[Step]) -> StepResult {
         let mut all = StepResult {
             status: if steps.is_empty() { StepStatus::Passed } else { StepStatus::Skipped },
@@ -92,7 +91,8 @@ impl<'f> Executor<'f> {
         all
     }
 
-    /// Gives all names, with how things stand.
+    /// Returns the scope with `passed`, `failed` and the other status variables. With `own`, they describe
+    /// that step.
     fn status_scope(&self, own: Option<&StepResult>) -> Scope {
         let mut scope = self.scope.clone().with("always", true).with("never", false);
         let has_failed = self.has_failed;
@@ -209,10 +209,10 @@ impl<'f> Executor<'f> {
                 }
                 StepStatus::Failed | StepStatus::TimedOut => {
                     (result.status, result.reason) = (StepStatus::Passed, String::new());
-                    // Failures that were wanted are none to report.
+                    // Expected failures are not reported.
                     result.steps.clear();
                 }
-                // What could not run proves nothing.
+                // A step that could not run is not an expected failure.
                 _ => {}
             }
         }
@@ -238,7 +238,7 @@ impl<'f> Executor<'f> {
         }
     }
 
-    /// Waits until somebody, or all other copies, let it go on.
+    /// Waits until the user resumes the step or, in a parallel worker, until all workers have paused.
     fn pause(&self, path: &str) -> Result<(), ResumeError> {
         if let Some(barrier) = &self.barrier {
             return barrier.pass(&self.cancel).map_or(Ok(()), |_| Err(ResumeError::Canceled));
@@ -247,7 +247,7 @@ impl<'f> Executor<'f> {
         (self.run.pause)(path)
     }
 
-    /// Lets later steps know how this one ended.
+    /// Defines `step.ID.status` and `step.ID.exitCode` for later steps.
     fn publish_status(&mut self, step: &Step, result: &StepResult) {
         self.scope.set(format!("step.{}.status", step.id), result.status.as_str());
         if let Some(code) = result.exit_code {
@@ -255,10 +255,10 @@ impl<'f> Executor<'f> {
         }
     }
 
-    /// Does one thing after the other.
+    /// Runs actions in order.
     pub(crate) fn actions(&mut self, step: &Step, actions: &[Action], result: &mut StepResult) {
         for (at, action) in actions.iter().enumerate() {
-            // Steps have conditions of their own, and artifacts are most wanted of what has failed.
+            // Nested steps have their own conditions, and artifacts are most useful after a failure.
             if self.group_has_failed && !matches!(action, Action::Steps(_) | Action::Artifacts(_)) {
                 continue;
             }
@@ -341,7 +341,7 @@ impl<'f> Executor<'f> {
                 self.scope.set(format!("step.{}.outputs.{key}", step.id), value.trim());
             }
         }
-        // This program says by codes of its own that it has proven nothing.
+        // Seaworthy's exit codes 2 to 4 mean that it could not check, which is not a failed check.
         let is_seaworthy = task
             .command
             .as_ref()
@@ -353,7 +353,7 @@ impl<'f> Executor<'f> {
             }
             outcome => outcome,
         };
-        // A command that is missing ends a script, or does not.
+        // A missing command aborts the step even if the script ignored the error.
         let nothing_is_missing = missing.is_empty() || !matches!(outcome, ExitOutcome::Exited(_));
         result.end(if nothing_is_missing {
             outcome

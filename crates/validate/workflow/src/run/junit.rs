@@ -1,23 +1,21 @@
-//! Reports of tests in JUnit's form, which many tools write.
+//! Summaries of JUnit XML reports.
 
 use quick_xml::Reader;
 use quick_xml::events::{BytesStart, Event};
 
-/// What a report of tests says.
+/// The test counts of one report.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct JunitSummary {
-    /// The file.
+    /// The path of the report among the artifacts.
     pub name: String,
-    /// How many tests there were.
     pub total: usize,
-    /// The names of those that failed or could not run.
+    /// The names of the tests with a failure or an error.
     pub failed: Vec<String>,
-    /// How many were left out.
     pub skipped: usize,
 }
 
 impl JunitSummary {
-    /// Reads a file, if it is such a report.
+    /// Parses a file. Returns `None` if it is not a JUnit report.
     pub(crate) fn read(name: &str, text: &str) -> Option<Self> {
         let mut reader = Reader::from_str(text);
         let mut tests = Self { name: name.to_owned(), ..Self::default() };

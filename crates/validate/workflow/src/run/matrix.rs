@@ -1,14 +1,14 @@
-//! Copies of a service, a worker or a workflow: a matrix of all combinations, and shards of what is distributed.
+//! Expands `matrix`, `shards` and `count` into the instances of a service, parallel worker or executed
+//! workflow.
 
 use super::error::MatrixError;
 use crate::expression::{EvalError, Expression, Scope, count, normalize_numbers};
 use crate::interpolate::interpolate_any;
 use object::Value;
 
-/// The most copies of one thing.
 pub(super) const INSTANCES_MAX: usize = 1000;
 
-/// Gives the names that each copy knows, in the order of their numbers.
+/// Returns the scope of each instance, in index order.
 pub(crate) fn instances(strategy: &Value, scope: &Scope) -> Result<Vec<Scope>, MatrixError> {
     let lists = |field: &str| -> Result<Vec<(String, Vec<Value>)>, MatrixError> {
         strategy[field]
@@ -64,14 +64,14 @@ pub(crate) fn instances(strategy: &Value, scope: &Scope) -> Result<Vec<Scope>, M
         for (name, value) in counters {
             scope.set(name, value);
         }
-        // The last name changes with each copy, the first one least often.
+        // The last matrix key varies fastest.
         let mut rest = matrix_index;
         for (name, items) in matrix.iter().rev() {
             scope.set(format!("matrix.{name}"), items[rest % items.len()].clone());
             rest /= items.len();
         }
         for (name, items) in &shards {
-            // What cannot be shared out evenly goes to the first ones.
+            // The first shards take the remainder.
             let (each, more) = (items.len() / shard_count, items.len() % shard_count);
             let from = shard_index * each + shard_index.min(more);
             let to = from + each + usize::from(shard_index < more);
@@ -90,7 +90,7 @@ fn number(given: &Value, scope: &Scope) -> Result<usize, EvalError> {
     count(expression.value().ok_or_else(|| EvalError::UnresolvedOperand(expression.clone()))?)
 }
 
-/// Gives the items of a list, or of what an expression gives. A map gives its values.
+/// Returns the items of a list, or of an expression's result. A map yields its values.
 pub(crate) fn items(given: &Value, scope: &Scope) -> Result<Vec<Value>, EvalError> {
     let list = match given.as_str() {
         None => interpolate_any(given, scope)?,

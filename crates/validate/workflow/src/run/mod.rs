@@ -1,4 +1,7 @@
-//! Workflows, run: in which order steps come, and what each knows of the others. Where they run is another's business.
+//! Runs workflows. The order of steps and their variables are handled here; a [`Runner`] decides where they
+//! run.
+//!
+//! Steps run on plain threads. Requests and probes block on the caller's tokio runtime.
 
 pub mod agent;
 mod artifacts;
@@ -46,13 +49,13 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 use tokio::runtime::Handle;
 
-/// The image of steps that name none.
+/// The image of steps that specify none.
 const DEFAULT_IMAGE: &str = "busybox:1";
 
-/// How long podman, docker and unshare may take to answer.
+/// The timeout for short calls of podman, docker and unshare.
 const ENGINE_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// How deeply workflows may run others.
+/// The maximum nesting of workflows that execute other workflows.
 const DEPTH_MAX: usize = 10;
 
 /// Returns `N` random bytes in hexadecimal.
@@ -72,37 +75,28 @@ fn directory_name(name: &str) -> String {
     name.trim_start_matches('.').replace(['/', '\\', '\0'], "-")
 }
 
-/// What happens while a workflow runs.
+/// Progress of a running workflow. The first field is the name of the step.
 #[derive(Clone, Copy, Debug)]
 pub enum RunEvent<'a> {
-    /// A step begins.
     Started(&'a str),
-    /// A step writes a line.
+    /// One line of the step's output.
     Line(&'a str, &'a str),
-    /// A step has ended.
     Ended(&'a str, &'a StepResult),
-    /// A step waits until somebody lets it go on.
+    /// The step is waiting to be resumed.
     Paused(&'a str),
 }
 
-/// What all workflows of one run share.
+/// The state that all workflows of one run share.
 pub struct RunContext<'a> {
-    /// What files hold.
     pub library: &'a Library,
-    /// Where steps run.
     pub runner: Arc<dyn Runner>,
-    /// When to stop.
     pub cancel: CancelToken,
-    /// Where artifacts are kept.
+    /// The directory in which artifacts are saved.
     pub artifacts: PathBuf,
-    /// The namespace that expressions know.
+    /// The value of the `namespace` variable.
     pub namespace: String,
-    /// Is told what happens.
     pub on_event: &'a (dyn Fn(RunEvent<'_>) + Sync),
-    /// Waits until somebody lets a step go on.
-    ///
-    /// # Errors
-    /// When nobody is there.
+    /// Blocks until the user resumes the named step.
     pub pause: &'a (dyn Fn(&str) -> Result<(), ResumeError> + Sync),
     pub config: Arc<ConfigSource>,
     /// The runtime for requests and probes. The calling thread must not be inside it.
@@ -112,7 +106,7 @@ pub struct RunContext<'a> {
 }
 
 impl RunContext<'_> {
-    /// Runs a workflow with parameters.
+    /// Runs a workflow. `overrides` are the values of its parameters.
     pub fn workflow(&self, workflow: &Manifest, overrides: &[(String, Value)]) -> WorkflowResult {
         self.execute(workflow, overrides, None, &self.cancel, 0)
     }

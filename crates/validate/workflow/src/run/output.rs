@@ -1,4 +1,4 @@
-//! A command of this machine, line by line, until it ends or must.
+//! Runs a local command and streams its output line by line.
 
 use super::{CancelToken, ExitOutcome};
 use host::process::Child;
@@ -8,15 +8,15 @@ use std::process::{Command, ExitStatus, Stdio};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, sync_channel};
 use std::time::{Duration, Instant};
 
-/// The longest line; a longer one becomes several.
+/// Longer lines are split.
 const LINE_BYTES_MAX: u64 = 16 << 10;
-/// How long is waited for the last words of what has ended.
+/// How long remaining output is read after the command has exited.
 const DRAIN_TIMEOUT: Duration = Duration::from_millis(300);
-/// How many lines may wait to be told.
+/// The capacity of the line buffer.
 const LINES_MAX: usize = 1024;
 const POLL: Duration = Duration::from_millis(10);
 
-/// Runs a command to its end; `end` is called before its process group is killed.
+/// Runs a command until it exits or is canceled. `clean_up` is called before its process group is killed.
 pub(crate) fn run_streaming(
     command: &mut Command,
     on_line: &(dyn Fn(&str) + Sync),
@@ -26,7 +26,7 @@ pub(crate) fn run_streaming(
     let name = command.get_program().to_string_lossy().into_owned();
     let spawned = std::io::pipe().and_then(|(reader, writer)| {
         let child = Child::spawn(command.stdin(Stdio::null()).stdout(writer.try_clone()?).stderr(writer))?;
-        // Or the pipe would never end.
+        // `Command` holds the write ends, so the reader would otherwise never see the end of the pipe.
         command.stdout(Stdio::null()).stderr(Stdio::null());
         Ok((child, reader))
     });
@@ -67,7 +67,7 @@ pub(crate) fn run_streaming(
             }
         }
     };
-    // What it left running in the background ends with it, as in a container.
+    // As in a container, background processes are killed when the command exits.
     clean_up();
     child.kill();
     let started = Instant::now();
@@ -77,12 +77,11 @@ pub(crate) fn run_streaming(
     stopped.map_or_else(|| from_exit_status(status), ExitOutcome::Stopped)
 }
 
-/// Tells how a process ended.
 pub(crate) fn from_exit_status(status: ExitStatus) -> ExitOutcome {
     status.signal().map_or_else(|| from_exit_code(status.code().unwrap_or(-1)), killed)
 }
 
-/// Tells how a command ended, by its code. Shells and containers pass on by one above 128 that a signal was the cause.
+/// Converts an exit code. Shells and container engines report a signal as 128 plus its number.
 pub(crate) fn from_exit_code(code: i32) -> ExitOutcome {
     if [137, 143].contains(&code) { killed(code - 128) } else { ExitOutcome::Exited(code) }
 }
@@ -94,7 +93,7 @@ fn killed(signal: i32) -> ExitOutcome {
     })
 }
 
-/// Gives the program that a shell says it has not found.
+/// Returns the program name if the line is a shell's "not found" message.
 pub(crate) fn missing_command(line: &str) -> Option<&str> {
     let (shell, message) = line.split_once(": ")?;
     let is_shell = ["sh", "bash", "dash", "ash"].contains(&shell.rsplit('/').next()?);

@@ -1,4 +1,4 @@
-//! Copies that run at once: workers of one step, each in a place of its own, and other workflows.
+//! The `parallel` and `execute` steps, which run workers or other workflows concurrently.
 
 use super::error::StepError;
 use super::executor::Executor;
@@ -15,13 +15,13 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 
-/// How many copies run at once that say nothing about it.
+/// The default of `parallelism`.
 const PARALLELISM: i64 = 100;
 
-/// Where copies wait until all of them have come.
+/// Holds paused workers until all of them have arrived.
 #[derive(Debug)]
 pub(crate) struct PauseBarrier {
-    /// How many are still to come.
+    /// The number of workers that have not arrived.
     awaited: AtomicUsize,
 }
 
@@ -36,9 +36,9 @@ impl PauseBarrier {
         None
     }
 
-    /// Says that one will not come any more.
+    /// Records that a worker has finished, so that the others do not wait for it.
     fn leave(&self) {
-        // One that has passed was counted then.
+        // Saturates at zero, because a worker that passed the barrier was already counted.
         let _ =
             self.awaited.fetch_update(Ordering::SeqCst, Ordering::SeqCst, |awaited| awaited.checked_sub(1));
     }
@@ -50,7 +50,7 @@ fn parallelism(step: &Value) -> usize {
 }
 
 impl Executor<'_> {
-    /// Runs copies of something at once.
+    /// Runs the workers of a `parallel` step, each in its own sandbox.
     pub(crate) fn parallel(
         &mut self,
         step: &Step,
@@ -129,11 +129,11 @@ impl Executor<'_> {
         (executor.barrier, executor.globals) = (barrier.cloned(), self.globals.clone());
         let done = executor.steps(&root);
         let fetched = self.transfer(&parallel["fetch"], scope, sandbox.files(), self.sandbox.files());
-        // What failed has left nothing to fetch, perhaps.
+        // A failed worker may have left nothing to fetch.
         if done.status.is_failure() { Ok(done) } else { fetched.map(|()| done) }
     }
 
-    /// Copies files from one place to another.
+    /// Copies files between two sandboxes.
     pub(crate) fn transfer(
         &self,
         list: &Value,
@@ -154,7 +154,7 @@ impl Executor<'_> {
         Ok(())
     }
 
-    /// Runs other workflows.
+    /// Runs the workflows of an `execute` step.
     pub(crate) fn execute(&mut self, execute: &Value, result: &mut StepResult) -> Result<(), StepError> {
         if !execute["tests"].is_empty() {
             return Err(StepError::TestsUnsupported);

@@ -1,4 +1,5 @@
-//! Steps as processes of this machine, without images: in folders of their own that lie where a pod would have them.
+//! The process runner. Steps run on this machine without images, in a mount namespace that has the
+//! directories of a pod.
 
 use super::directories::{SharedDirectories, set_mode};
 use super::output::run_streaming;
@@ -10,11 +11,11 @@ use std::process::Command;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-/// Where commands find what is ours.
+/// Where steps find the `seaworthy` wrapper and the package manager stubs.
 const TOOLS_DIRECTORY: &str = "/.seaworthy";
-/// Package managers of images, for which one script stands.
+/// The package managers that `install.sh` replaces.
 const INSTALLERS: [&str; 8] = ["apk", "apt", "apt-get", "yum", "dnf", "microdnf", "zypper", "tdnf"];
-/// What is known of this machine to every command; all else is of the workflow.
+/// The host's environment variables that every step inherits.
 const INHERITED_ENV: [&str; 16] = [
     "HOME",
     "USER",
@@ -34,23 +35,20 @@ const INHERITED_ENV: [&str; 16] = [
     "XDG_CACHE_HOME",
 ];
 
-/// Runs steps on this machine.
+/// Runs steps as processes on this machine.
 pub struct ProcessRunner {
-    /// Where places are made.
+    /// The parent directory of the sandboxes.
     pub temp_dir: PathBuf,
-    /// Variables of this machine that commands see, too.
+    /// Additional environment variables for every step.
     pub host_env: Vec<(String, String)>,
 
-    /// The words before a command that gives it folders of its own.
+    /// The `unshare` command line that works on this machine.
     pub unshare: Vec<String>,
     count: AtomicUsize,
 }
 
 impl ProcessRunner {
-    /// Makes ready to run steps below a folder.
-    ///
-    /// # Errors
-    /// When this machine gives a command no folders of its own.
+    /// Fails if this machine does not allow mount namespaces.
     pub fn new(temp_dir: PathBuf, host_env: Vec<(String, String)>) -> Result<Self, RunnerError> {
         let candidates = [vec!["unshare", "--mount"], vec!["unshare", "--map-root-user", "--mount"]];
         let mut stderr = String::new();
@@ -107,7 +105,6 @@ impl Runner for ProcessRunner {
 struct ProcessSandbox {
     directories: SharedDirectories,
     root: PathBuf,
-    /// This program.
     executable: PathBuf,
     host_env: Vec<(String, String)>,
     unshare: Vec<String>,
@@ -126,7 +123,8 @@ impl ProcessSandbox {
             command.arg(path).arg(at);
         }
         command.arg(TOOLS_DIRECTORY).arg(self.root.join("ours"));
-        // A kubeconfig and this program stay where they were, even if that is in a folder that is now another.
+        // Keep the kubeconfigs and this executable visible even if they are below `/tmp` or `/data`, which
+        // are replaced.
         let lookup = |name: &str| {
             std::env::var(name).ok().or_else(|| {
                 self.host_env
@@ -165,7 +163,7 @@ impl ProcessSandbox {
     }
 }
 
-/// Gives the user and group as `chroot` wants them.
+/// Returns the value of `chroot --userspec`, or an empty string for the current user.
 fn user(task: &ContainerTask) -> Result<String, ExitOutcome> {
     let context = &task.container["securityContext"];
     let id = |name: &str| context[name].as_i64().or_else(|| context[name].as_str()?.parse().ok());
@@ -179,7 +177,7 @@ fn user(task: &ContainerTask) -> Result<String, ExitOutcome> {
     Err(ExitOutcome::Error(format!("only root can run it as user {user} (securityContext.runAsUser)")))
 }
 
-/// Guesses what an image runs that says no command: mostly the program that it is named after.
+/// Guesses an image's entrypoint from its name.
 fn guess_entrypoint(image: &str) -> String {
     let name = image.split('@').next().unwrap_or_default();
     let steps: Vec<&str> = name.split('/').collect();
@@ -217,7 +215,7 @@ impl Sandbox for ProcessSandbox {
 
 impl Drop for ProcessSandbox {
     fn drop(&mut self) {
-        // Whatever somebody else still writes there is not ours to wait for.
+        // This may fail if another process is still writing there.
         drop(fs::remove_dir_all(&self.root));
     }
 }

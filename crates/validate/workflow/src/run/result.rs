@@ -1,36 +1,31 @@
-//! How steps end, and what a report says of it.
+//! The results of steps and workflows, and their conversion to a report.
 
 use super::junit::JunitSummary;
 use super::{CancelReason, ExitOutcome};
 use report::{Chapter, CheckResult, Code, Evidence, Finding, ObjectRef, Outcome, Table, plural};
 use std::time::Duration;
 
-/// How many of the last lines of a step are kept for the report.
+/// How many of a step's last log lines the report includes.
 pub(crate) const LOG_LINES_MAX: usize = 20;
 
-/// Why copies are ended whose result matters no more.
+/// The reason shown for workers that `failFast` canceled.
 const FAILED_FAST: &str = "another copy had failed";
 
-/// How a step ended.
+/// The status of a finished step, ordered from best to worst.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum StepStatus {
-    /// It did not have to run.
     #[default]
     Skipped,
-    /// It did what it should.
     Passed,
-    /// It said that something is wrong.
     Failed,
-    /// It took too long.
     TimedOut,
-    /// Somebody ended it.
     Canceled,
-    /// It did not come to an end, or could not begin: nobody knows what it would have said.
+    /// The step could not start or was killed, so its result is unknown.
     Aborted,
 }
 
 impl StepStatus {
-    /// Gives the word that Testkube has for it.
+    /// Returns Testkube's name for the status.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Skipped => "skipped",
@@ -42,39 +37,33 @@ impl StepStatus {
         }
     }
 
-    /// Tells whether what comes after it has a reason not to run.
+    /// Returns whether the following steps are skipped by default.
     pub(crate) fn is_failure(self) -> bool {
         self > Self::Passed
     }
 }
 
-/// What came of a step.
 #[derive(Clone, Debug, Default)]
 pub struct StepResult {
-    /// What people call it.
     pub name: String,
-    /// How it ended.
     pub status: StepStatus,
-    /// Why it ended so, if it did not pass.
+    /// The explanation of any status other than passed.
     pub reason: String,
-    /// The code with which its command ended.
     pub exit_code: Option<i32>,
-    /// How often it ran.
     pub attempts: u32,
-    /// How long it took.
     pub duration: Duration,
-    /// The last lines that it wrote.
+    /// The last lines of its output.
     pub log: Vec<String>,
-    /// Whether its failure matters to nobody.
+    /// Whether a failure is only a warning.
     pub is_optional: bool,
-    /// The steps within it.
+    /// The results of nested steps.
     pub steps: Vec<StepResult>,
     /// Whether `failFast` canceled it. Such a step is reported as skipped.
     pub is_failed_fast: bool,
 }
 
 impl StepResult {
-    /// Takes over how a part of it ended, if that is worse.
+    /// Sets the status and reason, if the new status is worse.
     pub(crate) fn escalate(&mut self, status: StepStatus, reason: impl Into<String>) {
         if status > self.status {
             self.status = status;
@@ -96,7 +85,7 @@ impl StepResult {
         self.escalate(StepStatus::Aborted, error.to_string());
     }
 
-    /// Takes over how its command ended.
+    /// Records the outcome of the step's command.
     pub(crate) fn end(&mut self, outcome: ExitOutcome) {
         if let ExitOutcome::Exited(code) = outcome {
             self.exit_code = Some(code);
@@ -126,23 +115,20 @@ impl StepResult {
     }
 }
 
-/// What came of a workflow.
 #[derive(Clone, Debug)]
 pub struct WorkflowResult {
-    /// Its name.
     pub name: String,
-    /// The name of this run.
+    /// The name of this execution.
     pub execution: String,
-    /// Its steps.
     pub root: StepResult,
-    /// Files that were kept, below the folder of artifacts.
+    /// The saved files, relative to the artifact directory.
     pub artifacts: Vec<String>,
-    /// Reports of tests among them.
+    /// The JUnit reports among the artifacts.
     pub tests: Vec<JunitSummary>,
 }
 
 impl WorkflowResult {
-    /// Makes it a chapter of a report, with a check for each step that does something.
+    /// Returns a report chapter with one check per step that has its own actions.
     pub fn chapter(&self) -> Chapter {
         let object = crate::workflow_ref(&self.name);
         let mut checks = Vec::new();
@@ -193,7 +179,7 @@ fn add_checks(
     for inner in &step.steps {
         add_checks(inner, &name, is_optional, object, checks);
     }
-    // What only holds others is told by them, unless it ended otherwise than they did.
+    // A step that only groups others gets no check, unless its status is worse than theirs.
     let worst_nested = step.steps.iter().map(|inner| inner.status).max().unwrap_or_default();
     if !step.steps.is_empty()
         && (step.exit_code.is_none() || !step.status.is_failure())

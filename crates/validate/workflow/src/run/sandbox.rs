@@ -1,4 +1,4 @@
-//! Where steps run: one trait, and what stands for a pod on each side.
+//! The interface that the process, container and cluster runners implement.
 
 use super::{CancelReason, CancelToken, SandboxError};
 use object::Value;
@@ -7,35 +7,32 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::runtime::Handle;
 
-/// Makes places to run steps in.
+/// Creates sandboxes.
 pub trait Runner: Send + Sync {
-    /// Opens a place; what was made for it goes with it.
-    ///
-    /// # Errors
-    /// When there is no room for it.
+    /// Creates a sandbox. Its resources are removed when it is dropped.
     fn open(&self, pod: &SandboxSpec) -> Result<Arc<dyn Sandbox>, SandboxError>;
 }
 
-/// What is asked of a place.
+/// The requirements for a sandbox.
 #[derive(Clone, Debug, Default)]
 pub struct SandboxSpec {
-    /// What it is for, in a few words.
+    /// The name of the execution, worker or service.
     pub name: String,
-    /// What was written of it: `pod`, `job`, `container`, `content`.
+    /// The spec with `pod`, `job`, `container` and `content`.
     pub settings: Value,
-    /// Where its containers see volumes that they share, as Kubernetes has it.
+    /// The `volumeMounts` of its containers.
     pub shared: Vec<Value>,
-    /// How long it may last.
+    /// The maximum lifetime.
     pub limit: Option<Duration>,
 }
 
-/// One pod, or what stands for it. Its containers share `/data`, `/tmp` and `/testkube`.
+/// A pod, or its local equivalent. Its containers share `/data`, `/tmp` and `/testkube`.
 pub trait Sandbox: Send + Sync {
-    /// Runs a command to its end, or until it must stop.
+    /// Runs a command until it exits or is canceled.
     fn run(&self, task: &ContainerTask, on_line: &(dyn Fn(&str) + Sync), cancel: &CancelToken)
     -> ExitOutcome;
 
-    /// Gives the address under which others reach it: that of this machine, unless it is another.
+    /// Returns the IP address at which other sandboxes reach this one.
     fn address(&self) -> String {
         "127.0.0.1".to_owned()
     }
@@ -45,70 +42,54 @@ pub trait Sandbox: Send + Sync {
         super::agent::is_reachable(url, limit, runtime)
     }
 
-    /// Tells whether it has the volumes that its pod names.
+    /// Returns whether Secret and ConfigMap volumes are really mounted. Otherwise the caller writes their
+    /// files.
     fn has_volumes(&self) -> bool {
         false
     }
 
-    /// Gives its files.
     fn files(&self) -> &dyn SandboxFiles;
 }
 
-/// The files that the containers of a place share.
+/// Access to the files that the containers of a sandbox share.
 pub trait SandboxFiles {
-    /// Writes one file.
-    ///
-    /// # Errors
-    /// When it cannot be written.
     fn write(&self, path: &str, content: &[u8], mode: u32) -> Result<(), SandboxError>;
 
-    /// Unpacks files below a folder.
-    ///
-    /// # Errors
-    /// When they cannot be written.
+    /// Extracts a tar archive into a directory.
     fn put(&self, directory: &str, tar: &mut dyn Read) -> Result<(), SandboxError>;
 
-    /// Takes the values that a step has left in `/testkube/outputs`.
-    ///
-    /// # Errors
-    /// When they cannot be read.
+    /// Returns and removes the files that a step wrote to `/testkube/outputs`.
     fn outputs(&self) -> Result<Vec<(String, Vec<u8>)>, SandboxError>;
 
-    /// Packs the files below a folder that patterns match.
-    ///
-    /// # Errors
-    /// When they cannot be read.
+    /// Writes a tar archive of the files that match the globs, which are relative to `directory`.
     fn get(&self, directory: &str, patterns: &[String], tar: &mut dyn Write) -> Result<(), SandboxError>;
 }
 
-/// A command with its surroundings.
+/// A command with its container settings.
 #[derive(Clone, Debug, Default)]
 pub struct ContainerTask {
-    /// The container as it was written, with everything filled in.
+    /// The container spec, with all expressions evaluated.
     pub container: Value,
-    /// The script for a shell, if it is one.
+    /// A shell script, which takes precedence over `command`.
     pub shell: Option<String>,
-    /// The command instead of the image's own.
+    /// Replaces the image's entrypoint.
     pub command: Option<Vec<String>>,
-    /// Its arguments.
     pub args: Option<Vec<String>>,
-    /// Variables with their values.
     pub env: Vec<(String, String)>,
-    /// The folder in which it begins; empty for the image's own.
+    /// The working directory. Empty for the image's default.
     pub directory: String,
 }
 
 /// How a command ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ExitOutcome {
-    /// By itself, with a code.
     Exited(i32),
-    /// Somebody or something killed it.
+    /// It was killed by a signal or for lack of memory. The text describes the cause.
     Killed(String),
-    /// It had to stop.
+    /// It was canceled.
     Stopped(CancelReason),
-    /// It needs programs that are not there.
+    /// It needs programs that are not installed.
     MissingPrograms(Vec<String>),
-    /// It could not be run.
+    /// It could not be run. The text is the reason for the report.
     Error(String),
 }

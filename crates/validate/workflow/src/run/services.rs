@@ -1,4 +1,4 @@
-//! Servers that a step needs: started before it, and ended with it.
+//! Services: servers that are started before a step and stopped after it.
 
 use super::error::{ReadinessError, StepError};
 use super::executor::Executor;
@@ -14,12 +14,11 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 use tokio::runtime::Handle;
 
-/// How long something is watched that has no probe: what is wrong from the beginning shows by then.
+/// How long a service without a readiness probe is watched for an immediate crash.
 const STARTUP_GRACE: Duration = Duration::from_millis(300);
-/// The usual pause between two probes, and how long one may take.
+/// The upper limit for `periodSeconds`.
 const PERIOD_MAX: Duration = Duration::from_secs(10);
 
-/// One server.
 struct RunningService {
     name: String,
     spec: Value,
@@ -30,7 +29,7 @@ struct RunningService {
 }
 
 impl Executor<'_> {
-    /// Does the rest of a step while services run.
+    /// Runs the remaining actions of a step while its services are running.
     pub(crate) fn with_services(
         &mut self,
         services: &Value,
@@ -104,12 +103,12 @@ impl Executor<'_> {
         }
     }
 
-    /// Makes a place for each copy of a service, and lets steps know their addresses.
+    /// Creates a sandbox for each instance of a service, and defines the `services.NAME` variable.
     fn prepare(&mut self, name: &str, spec: &Value) -> Result<Vec<RunningService>, StepError> {
         let scope = content::with_runtime_functions(self.scope.clone(), &self.sandbox, &self.run.config);
         let (mut services, mut addresses) = (Vec::new(), Vec::new());
         for scope in instances(spec, &scope)? {
-            // Of the workflow's own variables only those are known that are meant for all.
+            // A service inherits only the environment variables that are marked `global`.
             let mut container = spec.clone();
             let global = self
                 .globals
@@ -154,7 +153,8 @@ impl Executor<'_> {
         Ok(services)
     }
 
-    /// Waits until a service answers its probe, or has done what it is there for.
+    /// Waits until the readiness probe succeeds. Without a probe, the service must survive its startup or
+    /// exit with code 0.
     fn await_ready(&self, service: &RunningService) -> Result<(), ReadinessError> {
         let limit = self.duration(service.spec["timeout"].str()).ok();
         let started = Instant::now();
@@ -193,7 +193,7 @@ impl Executor<'_> {
             } else {
                 seconds("periodSeconds", 10).clamp(Duration::from_millis(200), PERIOD_MAX)
             };
-            // In the beginning it is looked at more often: most are ready soon.
+            // Poll more often at first, because most services are ready quickly.
             let pause = if started.elapsed() < Duration::from_secs(5) {
                 pause.min(Duration::from_millis(200))
             } else {
@@ -206,7 +206,7 @@ impl Executor<'_> {
     }
 }
 
-/// Asks a service as the kubelet would.
+/// Runs a readiness probe as the kubelet would.
 fn is_ready(
     service: &RunningService,
     probe: &Value,

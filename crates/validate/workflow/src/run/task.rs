@@ -1,4 +1,4 @@
-//! Containers as they are written, made into commands.
+//! Resolves container specs into commands, environment variables and volumes.
 
 use super::ConfigSource;
 use super::error::StepError;
@@ -8,10 +8,7 @@ use crate::fields::CONTAINER;
 use crate::interpolate::interpolate;
 use object::{Value, value};
 
-/// Makes a container a command, with all that is known now.
-///
-/// # Errors
-/// With a name that nobody knows.
+/// Evaluates all expressions of a container and reads its environment variables.
 pub(crate) fn task(
     container: &Value,
     scope: &Scope,
@@ -42,7 +39,7 @@ pub(crate) fn task(
     for variable in container["env"].items() {
         let value = match &variable["valueFrom"] {
             Value::Null => render(variable["value"].str(), &scope)?,
-            // As in Testkube: what is not there is empty.
+            // As in Testkube, a missing source yields an empty value.
             from => value_from(from, config, &scope).unwrap_or_default(),
         };
         redact::learn_variable(variable["name"].str(), &value);
@@ -61,7 +58,7 @@ pub(crate) fn task(
     Ok(ContainerTask { shell, command: list("command"), args: list("args"), env, directory, container })
 }
 
-/// Gives a value that is kept elsewhere.
+/// Resolves an `EnvVarSource`.
 pub(crate) fn value_from(from: &Value, config: &ConfigSource, scope: &Scope) -> Option<String> {
     let at = |field: &str, kind: &str| {
         let reference = &from[field];
@@ -84,10 +81,7 @@ fn render_all(value: &Value) -> Result<Value, EvalError> {
     }
 }
 
-/// Gives where the containers of a workflow see volumes that they share.
-///
-/// # Errors
-/// When a container wants a volume that the pod has not.
+/// Returns the `volumeMounts` of all containers. Fails if one refers to a volume that the pod does not have.
 pub(crate) fn volumes(spec: &Value) -> Result<Vec<Value>, StepError> {
     let mut mounts = Vec::new();
     collect_mounts(spec, &mut mounts);
@@ -114,10 +108,7 @@ fn collect_mounts(value: &Value, mounts: &mut Vec<Value>) {
     value.items().iter().for_each(|item| collect_mounts(item, mounts));
 }
 
-/// Writes what volumes hold from the beginning, the entries of Secrets and ConfigMaps, where a place has no volumes itself.
-///
-/// # Errors
-/// When they cannot be read.
+/// Writes the files of Secret and ConfigMap volumes, unless the sandbox mounts real volumes.
 pub(crate) fn populate_volumes(
     spec: &Value,
     sandbox: &dyn Sandbox,

@@ -1,4 +1,5 @@
-//! What expressions give. Most cases are what Testkube 2.12 says to them; all others are from its documentation.
+//! The results of expressions. Most cases were recorded from Testkube 2.12; the others are from its
+//! documentation.
 
 use object::{Value, value};
 use testkit::Case;

@@ -1,11 +1,11 @@
-//! Plans of public workflows, compared with what their files say.
+//! Compares the plans of public workflows with their files.
 
 use object::{Value, yaml};
 use std::path::{Path, PathBuf};
 use workflow::expression::{Scope, text};
 use workflow::{Action, Library, Plan, Step};
 
-/// Gives what steps run, in their order, as their file has it.
+/// Collects the commands of a spec in file order.
 fn written(spec: &Value, found: &mut Vec<String>) {
     let step = |step: &Value, found: &mut Vec<String>| {
         step["setup"].items().iter().for_each(|inner| one(inner, found));
@@ -66,7 +66,7 @@ fn plans_run_what_the_files_say_in_that_order() {
     for path in paths.iter().filter(|path| path.extension().is_some_and(|extension| extension == "yaml")) {
         let library = Library::read(std::slice::from_ref(path)).expect("it can be read");
         for workflow in &library.workflows {
-            // What templates and expressions add cannot be read off the file.
+            // The effect of templates and expressions cannot be read from the file.
             let whole = yaml::to_string(&workflow.value["spec"]);
             if whole.contains("{{") || whole.contains("use:") || whole.contains("template:") {
                 continue;

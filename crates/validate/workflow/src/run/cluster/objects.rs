@@ -1,4 +1,5 @@
-//! The objects that are made in a cluster: a Job for each pod, and for each step a container with its Secret.
+//! The objects that the cluster runner creates: a Job per sandbox, and an ephemeral container and a Secret
+//! per step.
 
 use super::super::directories::SHARED_MOUNTS;
 use super::super::sandbox::{ContainerTask, SandboxSpec};
@@ -9,7 +10,7 @@ use crate::merge::merge;
 use active_checks::USER;
 use object::{ObjectExt, Value, value};
 
-/// Gives a name that a Job may have.
+/// Returns a valid Job name.
 pub(super) fn job_name(wanted: &str, run: &str) -> String {
     let sanitize = |character: char| {
         if character.is_ascii_alphanumeric() { character.to_ascii_lowercase() } else { '-' }
@@ -19,7 +20,8 @@ pub(super) fn job_name(wanted: &str, run: &str) -> String {
     if characters.is_empty() { format!("workflow-{run}") } else { format!("{characters}-{run}") }
 }
 
-/// Gives the folders that files are brought to: a container that comes later can be given folders alone, and no single files.
+/// Collects the directories that receive content. An ephemeral container can mount only whole directories,
+/// not single files.
 fn collect_content_directories(value: &Value, directories: &mut Vec<String>) {
     for (key, value) in value.entries() {
         if key.as_str() == "content" {
@@ -38,7 +40,7 @@ fn collect_content_directories(value: &Value, directories: &mut Vec<String>) {
     value.items().iter().for_each(|item| collect_content_directories(item, directories));
 }
 
-/// Gives where all containers of a pod see its volumes.
+/// Returns the volume mounts that all containers of the pod have.
 pub(super) fn mounts(pod: &SandboxSpec) -> Vec<Value> {
     let own = SHARED_MOUNTS.into_iter().enumerate();
     let mut mounts: Vec<Value> =
@@ -64,7 +66,7 @@ pub(super) fn mounts(pod: &SandboxSpec) -> Vec<Value> {
     mounts
 }
 
-/// What the strictest level of pod security wants of a container.
+/// Adds the defaults that the `restricted` Pod Security Standard requires of a container.
 fn restricted(own: &Value) -> Value {
     merge(&value!({"allowPrivilegeEscalation": false, "capabilities": {"drop": ["ALL"]}}), own)
 }
@@ -82,7 +84,7 @@ pub(super) fn job(pod: &SandboxSpec, name: &str, run: &str, image: &str) -> Valu
     ];
     let mut spec = value!({
         "restartPolicy": "Never", "terminationGracePeriodSeconds": 0, "enableServiceLinks": false,
-        // What a step has started can only be ended by who sees it.
+        // The agent must see a step's processes in order to kill them.
         "shareProcessNamespace": true,
         "securityContext": merge(
             &value!({"runAsNonRoot": true, "runAsUser": USER, "fsGroup": USER, "seccompProfile": {"type": "RuntimeDefault"}}),
@@ -119,7 +121,8 @@ pub(super) fn job(pod: &SandboxSpec, name: &str, run: &str, image: &str) -> Valu
     job
 }
 
-/// Gives the container of a step, and the Secret with all of its texts: who may read pods learns none of them.
+/// Returns the ephemeral container of a step, and a Secret with its command, arguments and environment.
+/// Permission to read pods therefore reveals none of them.
 pub(super) fn container(job: &Value, mounts: &[Value], task: &ContainerTask, name: &str) -> (Value, Value) {
     let own = &task.container;
     let secret_name = format!("{}-{name}", job.name());
@@ -169,7 +172,8 @@ pub(super) fn container(job: &Value, mounts: &[Value], task: &ContainerTask, nam
 mod tests {
     use super::*;
 
-    /// Who may read pods must learn no text of a step, and the strictest level of pod security must let it in.
+    /// The pod spec must not reveal a step's script or environment, and must meet the `restricted` Pod
+    /// Security Standard.
     #[test]
     fn pods_tell_nothing_and_may_do_little() {
         let settings = value!({"pod": {"nodeSelector": {"disk": "fast"}}, "content": {"files": [{"path": "/www/index.html"}]}});
