@@ -18,7 +18,6 @@ pub struct DurationRange {
 }
 
 impl DurationRange {
-    /// Creates a span.
     pub const fn new(min: Duration, max: Duration) -> Self {
         Self { min, max }
     }

@@ -176,7 +176,7 @@ pub enum ClusterError {
     NotStored { object: String, source: Box<store::CommitError> },
 }
 
-// `CommitError` contains objects, whose floats are compared bit by bit, so equality is reflexive.
+// `CommitError` does not derive `Eq`, but its equality is reflexive: objects compare floats bit by bit.
 impl Eq for ClusterError {}
 
 /// How often a simulated user polls for the API server to be up.

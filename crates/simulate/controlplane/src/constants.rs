@@ -201,7 +201,7 @@ pub const WATCHER_CHANNEL_MIN: usize = 10;
 pub const WATCHER_CHANNEL_MAX: usize = 100;
 /// Maximum buffer size of a watcher on an indexed resource without a trigger (same file).
 pub const WATCHER_CHANNEL_MAX_INDEXED: usize = 1000;
-/// The maximum number of time one dispatch may wait for blocked watchers (`storage/cacher/time_budget.go`).
+/// The maximum time one dispatch may wait for blocked watchers (`storage/cacher/time_budget.go`).
 pub const DISPATCH_BUDGET_MAX: Duration = ms(100);
 /// What the dispatch budget regains each second (same file).
 pub const DISPATCH_BUDGET_REFILL_PER_SECOND: Duration = ms(50);

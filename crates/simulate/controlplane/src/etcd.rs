@@ -16,7 +16,7 @@ use store::{Event, EventKind, ObjectKey, Snapshot, Transaction};
 pub struct EtcdTimes {
     /// The least time a write takes to reach the disk.
     pub write_min: Duration,
-    /// The maximum number of time a write takes to reach the disk.
+    /// The maximum time a write takes to reach the disk.
     pub write_max: Duration,
 }
 

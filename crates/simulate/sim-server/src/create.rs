@@ -110,7 +110,7 @@ async fn custom(frontend: &Frontend, kind: &GroupVersionKind) -> Result<(String,
     let found = definitions["items"].items().iter().find(is_meant);
     let found = found.ok_or_else(|| CreateError::UnknownKind {
         kind: kind.kind.to_string(),
-        api_version: kind.api_version().to_string(),
+        api_version: kind.api_version(),
     })?;
     let spec = &found["spec"];
     Ok((spec["names"]["plural"].str().to_owned(), spec["scope"] == "Namespaced"))

@@ -18,7 +18,7 @@ use std::time::{Duration, Instant};
 use tokio::sync::mpsc::UnboundedSender;
 use tokio::sync::oneshot;
 
-/// The maximum number of virtual time to simulate between checks for commands, so that a lagging simulation
+/// The maximum virtual time to simulate between checks for commands, so that a lagging simulation
 /// still responds.
 const SLICE: Duration = Duration::from_millis(5);
 /// The longest that the thread sleeps.

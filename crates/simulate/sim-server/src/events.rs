@@ -23,7 +23,7 @@ pub(crate) struct SharedEvent {
     plain: OnceLock<Bytes>,
 }
 
-/// The maximum number of recent events.
+/// The most recent events.
 #[derive(Default)]
 pub(crate) struct RecentEvents(VecDeque<Arc<SharedEvent>>);
 

@@ -200,8 +200,7 @@ impl RecordedRun {
         let stops: Vec<Position> =
             self.changes().filter(|(.., event)| is_it(event)).map(|(at, ..)| at).collect();
         if stops.is_empty() {
-            let properties =
-                self.result.verdicts.iter().map(|verdict| verdict.property.to_string()).collect();
+            let properties = self.result.verdicts.iter().map(|verdict| verdict.property.clone()).collect();
             return Err(NavigationError::UnknownStop { what: what.to_owned(), properties });
         }
         Ok(stops)

@@ -246,7 +246,7 @@ impl CronJobController {
         Ok(())
     }
 
-    /// Returns whether a Job for a scheduled time may be made now.
+    /// Returns whether a Job for a scheduled time may be created now.
     fn may_start(&self, work: &CronJobSync, scheduled: Time, now: Time) -> bool {
         let cronjob = work.cronjob();
         let deadline_s = cronjob["spec"]["startingDeadlineSeconds"].as_i64();

@@ -111,7 +111,7 @@ impl Kubelet {
         Ok(Some(name).filter(|_| needs_attach(driver.as_ref())))
     }
 
-    /// Marks the volumes of a pod as used, and tells whether all of them can be mounted.
+    /// Marks the volumes of a pod as used, and returns whether all of them can be mounted.
     pub(super) async fn prepare_volumes(&self, pod: &Value) -> bool {
         let Some(volumes) = self.volumes_of(pod).await else { return false };
         let mut are_ready = true;

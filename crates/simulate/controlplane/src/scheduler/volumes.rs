@@ -12,7 +12,7 @@ pub(super) const SELECTED_NODE: &str = "volume.kubernetes.io/selected-node";
 /// The provisioner of a StorageClass whose PVs are created manually.
 const NO_PROVISIONER: &str = "kubernetes.io/no-provisioner";
 
-/// The claims of one pod as the scheduler's caches show them.
+/// The PVCs of one pod as the scheduler's caches show them.
 #[derive(Default)]
 pub(super) struct VolumeView {
     /// A problem that makes the pod unschedulable on every node.
